@@ -77,6 +77,20 @@ TEST(FrameCodec, HeadIsAsDocumented) {
   EXPECT_EQ(ToString(EncodePreface()), std::string("PICKET\x01\x00", 8));
 }
 
+TEST(FrameCodec, ABurstOfSmallFramesTakesFewReadsAndGivesItsMemoryBack) {
+  FrameDecoder decoder(&Buffer::Allocate, false);
+  const size_t idle = decoder.Spaces()[0].size();
+  std::string stream;
+  for (char c = 0; c < 100; ++c) stream += Encode("header", std::string(4096, c));
+  std::vector<Frame> frames;
+  Error error;
+  size_t reads = 0;
+  ASSERT_TRUE(Feed(decoder, stream, [&] { return ++reads, stream.size(); }, &frames, &error));
+  for (char c = 0; c < 100; ++c) EXPECT_EQ(frames.at(c).payload.buffer().view(), std::string(4096, c));
+  EXPECT_EQ(reads, 3u);
+  EXPECT_EQ(decoder.Spaces()[0].size(), idle);
+}
+
 TEST(FrameCodec, StreamsCutAnywhere) {
   for (uint64_t seed = 1; seed <= 24; ++seed) {
     Rng rng(seed);

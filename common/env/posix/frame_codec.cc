@@ -44,24 +44,21 @@ FrameDecoder::FrameDecoder(Allocate allocate, bool expect_preface)
     : allocate_(std::move(allocate)), expect_preface_(expect_preface) {}
 
 std::array<FrameDecoder::Space, 2> FrameDecoder::Spaces() {
-  if (partial_) {
-    // Next() has emptied the buffer into the partial frame.
-    PICKET_CHECK(buffered() == 0);
-    begin_ = end_ = 0;
-    const Space rest(buffer_.get(), kBufferSize);
-    Partial& p = *partial_;
-    if (p.header_filled < p.header.size()) {
-      auto* data = reinterpret_cast<std::byte*>(p.header.data());
-      return {Space(data + p.header_filled, p.header.size() - p.header_filled), rest};
-    }
-    return {p.payload.span().subspan(p.payload_filled), rest};
+  // The rest of a small frame is on its way, and probably more of its kind.
+  const bool burst = end_ == buffer_.size() && partial_ && partial_->header.size() + partial_->payload_size < kBufferSize;
+  const Buffer old = std::exchange(buffer_, burst ? allocate_(kBurstSize) : own_);
+  std::memmove(buffer_.data(), old.data() + begin_, buffered());
+  end_ -= begin_;
+  begin_ = 0;
+  const Space rest = buffer_.span().subspan(end_);
+  if (!partial_) return {rest, Space()};
+  // Next() has emptied the buffer into the partial frame.
+  PICKET_CHECK(buffered() == 0);
+  Partial& p = *partial_;
+  if (p.header_filled < p.header.size()) {
+    return {std::as_writable_bytes(std::span(p.header)).subspan(p.header_filled), rest};
   }
-  if (begin_ > 0) {
-    std::memmove(buffer_.get(), buffer_.get() + begin_, buffered());
-    end_ -= begin_;
-    begin_ = 0;
-  }
-  return {Space(buffer_.get() + end_, kBufferSize - end_), Space()};
+  return {p.payload.span().subspan(p.payload_filled), rest};
 }
 
 void FrameDecoder::Filled(size_t size) {
@@ -75,7 +72,7 @@ void FrameDecoder::Filled(size_t size) {
     size -= taken;
   }
   end_ += size;
-  PICKET_CHECK(end_ <= kBufferSize);
+  PICKET_CHECK(end_ <= buffer_.size());
 }
 
 size_t FrameDecoder::PayloadLeft() const {
@@ -108,13 +105,13 @@ Result<std::optional<Frame>> FrameDecoder::Next() {
 
 size_t FrameDecoder::TakeBuffered(std::byte* to, size_t size_max) {
   const size_t n = std::min(size_max, buffered());
-  if (n > 0) std::memcpy(to, buffer_.get() + begin_, n);
+  if (n > 0) std::memcpy(to, buffer_.data() + begin_, n);
   begin_ += n;
   return n;
 }
 
 Status FrameDecoder::DecodePreface() {
-  const std::byte* at = buffer_.get() + begin_;
+  const std::byte* at = buffer_.data() + begin_;
   if (std::memcmp(at, kPrefaceName, sizeof kPrefaceName) != 0) {
     return Fail(Code::kCorrupt, "the peer does not speak Picket's protocol");
   }
@@ -129,7 +126,7 @@ Status FrameDecoder::DecodePreface() {
 }
 
 Status FrameDecoder::DecodeHead() {
-  const std::byte* at = buffer_.get() + begin_;
+  const std::byte* at = buffer_.data() + begin_;
   if (LoadFixed<uint32_t>(at) != kFrameMagic) return Fail(Code::kCorrupt, "bytes that are not a frame");
   const size_t header_size = LoadFixed<uint32_t>(at + 4);
   const size_t payload_size = LoadFixed<uint32_t>(at + 8);

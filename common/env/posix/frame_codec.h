@@ -53,6 +53,8 @@ class FrameDecoder {
  private:
   // Bigger wastes a copy of the payload's first part, smaller costs system calls for small frames.
   static constexpr size_t kBufferSize = 16 << 10;
+  // While small frames come faster than that holds them. It is borrowed: an idle connection has the small one only.
+  static constexpr size_t kBurstSize = 256 << 10;
 
   // A frame whose head is decoded and whose rest has not all come yet.
   struct Partial {
@@ -74,7 +76,8 @@ class FrameDecoder {
 
   const Allocate allocate_;
   bool expect_preface_;
-  const std::unique_ptr<std::byte[]> buffer_ = std::make_unique_for_overwrite<std::byte[]>(kBufferSize);
+  const Buffer own_ = Buffer::Allocate(kBufferSize);
+  Buffer buffer_ = own_;
   size_t begin_ = 0;
   size_t end_ = 0;
   std::optional<Partial> partial_;

@@ -15,7 +15,7 @@ namespace picket::posix {
 
 class SendQueue {
  public:
-  static constexpr size_t kPiecesMax = 64;
+  static constexpr size_t kPiecesMax = 256;
 
   // What goes out next: pieces of memory for one sendmsg, else bytes of a file, else (both empty)
   // nothing, because the queue is empty or waits for Loaded().
@@ -38,6 +38,7 @@ class SendQueue {
   void Clear();
 
   bool empty() const { return items_.empty(); }
+  size_t frames() const { return items_.size(); }
   size_t bytes() const { return bytes_; }
 
  private:
