@@ -1,6 +1,7 @@
 add_library(picket_pch OBJECT pch/pch.cc)
 target_link_libraries(picket_pch PUBLIC picket_options fmt::fmt protobuf::libprotobuf)
 target_precompile_headers(picket_pch PRIVATE pch/pch.h)
+add_dependencies(picket_pch picket_proto)
 
 # std only
 picket_library(picket_base
@@ -9,7 +10,7 @@ picket_library(picket_base
 
 # the seam
 picket_library(picket_env
-  SOURCES env/asio_impl.cc env/env.cc env/fs.cc env/net.cc
+  SOURCES env/env.cc env/fs.cc env/net.cc env/sync.cc env/task.cc
   LINK picket_base Boost::headers)
 
 add_subdirectory(env/posix)

@@ -7,6 +7,7 @@ add_library(picket_test_pch OBJECT pch.cc)
 target_link_libraries(picket_test_pch PUBLIC picket_options fmt::fmt protobuf::libprotobuf GTest::gtest GTest::gmock)
 target_compile_options(picket_test_pch PRIVATE $<$<CONFIG:Release>:-O0>)
 target_precompile_headers(picket_test_pch PRIVATE pch.h)
+add_dependencies(picket_test_pch picket_proto)
 
 # Programs that link it can switch a mutation point off (common/base/mutation.h). Nothing that is installed does.
 add_library(picket_mutation_switch OBJECT mutation_switch.cc)

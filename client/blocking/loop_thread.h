@@ -65,7 +65,7 @@ class LoopThread {
       object.reset();
       env_.loop().RunReady();
     } else {
-      env_.PostFromAnyThread([this, object = std::move(object)]() mutable {
+      env_.Post([this, object = std::move(object)]() mutable {
         object.reset();
         lead_.Served();
       });
@@ -99,7 +99,7 @@ class LoopThread {
       Answer<T>* answer;
       Make make;
     } call{this, answer, std::move(make)};
-    env_.PostFromAnyThread(
+    env_.Post(
         [&call] { call.loop->env_.Spawn(Deliver<T>(call.make(call.loop->files_), call.answer, call.loop)); });
     answer->here.Wait();
     return std::move(*answer->value);

@@ -1,33 +1,27 @@
 #include "common/env/env.h"
 
-#include <boost/asio/co_spawn.hpp>
-
 #include "common/env/one_shot.h"
 
 namespace picket {
+namespace {
 
-void Env::Spawn(Task<> task) {
-  asio::co_spawn(executor(), std::move(task), [this](std::exception_ptr e) {
-    if (!e) return;
-    try {
-      std::rethrow_exception(e);
-    } catch (const std::exception& x) {
-      Fatal(std::string("exception left a task: ") + x.what());
-    } catch (...) {
-      Fatal("unknown exception left a task");
-    }
-  });
+Task<> Guarded(Env* env, Task<> task) {
+  try {
+    co_await std::move(task);
+  } catch (const std::exception& x) {
+    env->Fatal(std::string("exception left a task: ") + x.what());
+  } catch (...) {
+    env->Fatal("unknown exception left a task");
+  }
 }
 
+}  // namespace
+
+void Env::Spawn(Task<> task) { Post(Guarded(this, std::move(task)).AsStack()); }
+
 Task<> Env::Sleep(Nanos duration) {
-  struct Timer {
-    Env* env;
-    TimerId id = 0;
-    ~Timer() { env->Cancel(id); }
-  };
   OneShot<> fired(*this);
-  Timer timer{this};
-  timer.id = At(Now() + duration, [&fired] { fired.Set(); });
+  const ScopedTimer timer(*this, duration, [&fired] { fired.Set(); });
   co_await fired.Wait();
 }
 

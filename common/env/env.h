@@ -2,7 +2,7 @@
 // one per node incarnation in the simulator. Product code reads time and randomness only through
 // it, suspends only through OneShot and what is built on it, and starts tasks only through Spawn.
 //
-// Everything runs on executor(), one thread; no member is thread-safe except where it says so.
+// Everything runs on the executor, one thread; no member is thread-safe except where it says so.
 // Teardown (orderly in production, a crash in the simulator) never resumes suspended tasks: it
 // destroys their frames, then the objects they used. So a task may use the object that spawned it
 // without keeping it alive, and destructors must not assume that Env still does anything: every
@@ -76,15 +76,15 @@ class Env {
  public:
   virtual ~Env() = default;
 
-  // Never runs a posted function inline.
-  virtual Executor executor() = 0;
+  // Runs `fn` on the executor, never inside this call.
+  virtual void Post(Fn fn) = 0;
   virtual Mono Now() = 0;
   // Nanoseconds since the Unix epoch: for display, file times and logs; may jump. Never for leases.
   virtual int64_t WallNanos() = 0;
   virtual uint64_t Random() = 0;
   // Bytes fit for keys and nonces. (The simulator's are seeded like all else.)
   virtual std::string RandomBytes(size_t n) = 0;
-  // Runs `fn` once on executor(), never before `when` on this node's clock.
+  // Runs `fn` once on the executor, never before `when` on this node's clock.
   virtual TimerId At(Mono when, Fn fn) = 0;
   virtual void Cancel(TimerId id) noexcept = 0;  // destroys fn; unknown or fired ids are ignored
   // Runs `fn` where blocking is allowed (production: a worker thread; the simulator: inline, then the
@@ -120,6 +120,18 @@ class Env {
   void Link(WaiterHook* w);
   void Unlink(WaiterHook* w);
   WaiterHook* waiters_ = nullptr;
+};
+
+// A timer that is cancelled at the end of its scope.
+class ScopedTimer {
+ public:
+  ScopedTimer(Env& env, Nanos after, Fn fn) : env_(env), id_(env.At(env.Now() + after, std::move(fn))) {}
+  ~ScopedTimer() { env_.Cancel(id_); }
+  ScopedTimer(const ScopedTimer&) = delete;
+
+ private:
+  Env& env_;
+  const TimerId id_;
 };
 
 }  // namespace picket

@@ -2,13 +2,8 @@
 // taken by one waiter. Lives in the waiting coroutine's frame (or in an object that outlives it).
 #pragma once
 
-#include <boost/asio/associated_executor.hpp>
-#include <boost/asio/deferred.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
-#include <memory>
+#include <coroutine>
 #include <optional>
-#include <type_traits>
 #include <utility>
 
 #include "common/env/env.h"
@@ -24,64 +19,60 @@ class OneShot final : WaiterHook {
   OneShot(const OneShot&) = delete;
   OneShot& operator=(const OneShot&) = delete;
   ~OneShot() {
-    if (handler_) env_.Unlink(this);
+    if (!waiter_) return;
+    env_.Unlink(this);
+    Abandon();
   }
 
   // The first value wins; later ones return false. The waiter resumes through the executor, never
-  // inside this call.
+  // inside this call, and needs this object no longer.
   bool Set(T value = T()) {
     if (done_) return false;
     done_ = true;
-    if (handler_) {
+    target_->emplace(std::move(value));
+    if (waiter_) {
       env_.Unlink(this);
-      auto handler = std::move(handler_);
-      handler->Complete(std::move(value));
-    } else {
-      value_.emplace(std::move(value));
+      env_.Post(std::move(waiter_));
     }
     return true;
   }
   bool done() const { return done_; }
 
-  // co_await one_shot.Wait(): the value. At most once.
-  auto Wait() {
-    return asio::async_initiate<const asio::deferred_t, void(T)>(
-        [this](auto handler) {
-          using H = std::decay_t<decltype(handler)>;
-          if (value_) {
-            T v = std::move(*value_);
-            value_.reset();
-            Impl<H>(std::move(handler), env_.executor()).Complete(std::move(v));
-            return;
-          }
-          handler_ = std::make_unique<Impl<H>>(std::move(handler), env_.executor());
-          env_.Link(this);
-        },
-        asio::deferred);
-  }
+  // co_await one_shot.Wait(): the value. At most once. What else is ready runs first, also when the value is there.
+  [[nodiscard]] auto Wait() { return Waiting{{}, this}; }
 
  private:
-  struct Handler {
-    virtual ~Handler() = default;
-    virtual void Complete(T value) = 0;
-  };
-  template <class H>
-  struct Impl final : Handler {
-    Impl(H h, Executor e) : handler(std::move(h)), executor(std::move(e)) {}
-    void Complete(T value) override {
-      auto ex = asio::get_associated_executor(handler, executor);
-      asio::post(ex, [h = std::move(handler), v = std::move(value)]() mutable { std::move(h)(std::move(v)); });
+  struct Waiting : std::suspend_always {
+    template <class Promise>
+    void await_suspend(std::coroutine_handle<Promise> frame) {
+      one->Suspend(Suspended(frame), &value);
     }
-    H handler;
-    Executor executor;
+    T await_resume() { return std::move(*value); }
+    OneShot* one;
+    std::optional<T> value;
   };
 
-  void Abandon() override { auto dying = std::move(handler_); }
+  void Suspend(Suspended waiter, std::optional<T>* target) {
+    if (early_) {
+      target->emplace(std::move(*early_));
+      early_.reset();
+      return env_.Post(std::move(waiter));
+    }
+    target_ = target;
+    waiter_ = std::move(waiter);
+    env_.Link(this);
+  }
+  // Not here: its frames may hold this object, and whatever is on its way to destroy it.
+  void Abandon() override {
+    target_ = &early_;
+    env_.Post([dying = std::move(waiter_)] {});
+  }
 
   Env& env_;
   bool done_ = false;
-  std::optional<T> value_;
-  std::unique_ptr<Handler> handler_;
+  std::optional<T> early_;  // set before anybody waited
+  std::optional<T>* target_ = &early_;
+  Suspended waiter_;
 };
 
 }  // namespace picket

@@ -2,7 +2,6 @@
 // deadline for one wait. All on one executor.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -15,113 +14,58 @@
 namespace picket {
 
 // Mutual exclusion across co_await, strictly in the order of Enqueue. A ticket can be drawn in a
-// plain function (so that arrival order is kept) and awaited later in a task.
+// plain function (so that arrival order is kept) and awaited later in a task. A lock that nobody wants holds no memory.
 class FifoLock {
- public:
-  explicit FifoLock(Env& env) : env_(env), state_(std::make_shared<State>()) {}
+  struct Place;
 
-  // A place in the queue. Destroying it leaves the queue, or releases the lock when held.
+ public:
+  explicit FifoLock(Env& env) : env_(env) {}
+  ~FifoLock();
+  FifoLock(const FifoLock&) = delete;
+
+  // A place in the queue. Destroying it leaves the queue, or releases the lock when held. May outlive the lock.
   class Ticket {
    public:
-    Ticket() = default;
-    Ticket(Ticket&& o) noexcept : state_(std::move(o.state_)), entry_(std::move(o.entry_)) {}
-    Ticket& operator=(Ticket&& o) noexcept {
-      if (this != &o) {
-        Release();
-        state_ = std::move(o.state_);
-        entry_ = std::move(o.entry_);
-      }
-      return *this;
-    }
-    ~Ticket() { Release(); }
     // Returns when this ticket is first in the queue.
-    Task<> Wait() {
-      auto entry = entry_;
-      if (!entry->granted) co_await entry->turn.Wait();
-    }
-    void Release() {
-      if (!state_) return;
-      auto state = std::move(state_);
-      auto entry = std::move(entry_);
-      auto& queue = state->queue;
-      const bool first = !queue.empty() && queue.front() == entry;
-      std::erase(queue, entry);
-      if (first && !queue.empty()) {
-        queue.front()->granted = true;
-        queue.front()->turn.Set();
-      }
-    }
-    bool held() const { return entry_ && entry_->granted; }
+    Task<> Wait();
+    void Release() { place_.reset(); }
+    bool held() const;
 
    private:
     friend class FifoLock;
-    struct Entry {
-      explicit Entry(Env& env) : turn(env) {}
-      OneShot<> turn;
-      bool granted = false;
+    struct Leave {
+      void operator()(Place* place) const;
     };
-    struct State {
-      std::deque<std::shared_ptr<Entry>> queue;
-    };
-    std::shared_ptr<State> state_;
-    std::shared_ptr<Entry> entry_;
+    std::unique_ptr<Place, Leave> place_;
   };
 
-  Ticket Enqueue() {
-    Ticket t;
-    t.state_ = state_;
-    t.entry_ = std::make_shared<Ticket::Entry>(env_);
-    t.entry_->granted = state_->queue.empty();
-    state_->queue.push_back(t.entry_);
-    return t;
-  }
-  Task<Ticket> Lock() {
-    Ticket t = Enqueue();
-    co_await t.Wait();
-    co_return t;
-  }
-  size_t waiting() const { return state_->queue.size(); }  // holder included
+  Ticket Enqueue();
+  Task<Ticket> Lock();
+  size_t waiting() const { return waiting_; }  // holder included
 
  private:
-  using State = Ticket::State;
   Env& env_;
-  std::shared_ptr<State> state_;
+  Place* last_ = nullptr;
+  size_t waiting_ = 0;
 };
 
 // Wakes every waiter; state is re-checked by the waiter ("while (!condition) co_await signal.Wait()").
 class Signal {
  public:
   explicit Signal(Env& env) : env_(env) {}
-  Task<> Wait() {
-    auto one = std::make_shared<OneShot<>>(env_);
-    waiters_.push_back(one);
-    co_await one->Wait();
-  }
+  Task<> Wait();
   // False if `timeout` passed first.
-  Task<bool> WaitFor(Nanos timeout) {
-    struct Timer {
-      Env* env;
-      TimerId id = 0;
-      ~Timer() { env->Cancel(id); }
-    };
-    auto one = std::make_shared<OneShot<>>(env_);
-    auto fired = std::make_shared<bool>(false);
-    waiters_.push_back(one);
-    Timer timer{&env_};
-    timer.id = env_.At(env_.Now() + timeout, [one, fired] { *fired = one->Set(); });
-    co_await one->Wait();
-    if (*fired) std::erase(waiters_, one);
-    co_return !*fired;
-  }
-  void NotifyAll() {
-    auto woken = std::exchange(waiters_, {});
-    for (auto& w : woken) w->Set();
-  }
+  Task<bool> WaitFor(Nanos timeout);
+  void NotifyAll();
 
  private:
   Env& env_;
-  std::deque<std::shared_ptr<OneShot<>>> waiters_;
+  std::vector<std::shared_ptr<OneShot<bool>>> waiters_;
 };
+
+// Calls `step(0)` … `step(count - 1)` in that order, with at most `lanes` of their tasks running at a time, and returns
+// when all are done. `step` must not be a capturing lambda that is itself a coroutine.
+Task<> InLanes(Env* env, size_t lanes, size_t count, std::function<Task<>(size_t)> step);
 
 // Counts work in flight; Close refuses new work and waits for the old.
 class Gate {

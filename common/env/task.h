@@ -1,21 +1,20 @@
 // Coroutine type, callbacks and clock types of the seam. Included by everything that suspends.
+//
+// A task owns the one that it awaits, so a spawned task and all below it are one stack of frames. It runs, or one
+// Suspended owns it; destroyed, it unwinds from the innermost frame on, as a thread's stack would. A call and its return
+// are jumps: the executor hears of a task only when it really waits.
 #pragma once
 
-#include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/awaitable.hpp>
 #include <chrono>
+#include <coroutine>
+#include <exception>
 #include <functional>
+#include <optional>
+#include <utility>
 
 #include "common/base/error.h"
 
 namespace picket {
-
-namespace asio = boost::asio;
-
-using Executor = asio::any_io_executor;
-// Runs on the environment's one executor. Lazily started: nothing runs before co_await or Env::Spawn.
-template <class T = void>
-using Task = asio::awaitable<T, Executor>;
 
 using Fn = std::move_only_function<void()>;
 
@@ -26,5 +25,122 @@ struct MonoClockTag {};
 using Mono = std::chrono::time_point<MonoClockTag, Nanos>;
 
 using namespace std::chrono_literals;
+
+// What the frame of every task has.
+struct TaskFrame {
+  struct Return : std::suspend_always {
+    template <class Promise>
+    std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> frame) const noexcept {
+      if (const auto to = frame.promise().caller) return to;
+      frame.destroy();  // a spawned one: nobody else will
+      return std::noop_coroutine();
+    }
+  };
+
+  // Frames are made and dropped a dozen times for each request: their memory goes round (task.cc).
+  static void* operator new(size_t size);
+  static void operator delete(void* memory, size_t size) noexcept;
+
+  std::suspend_always initial_suspend() const noexcept { return {}; }
+  Return final_suspend() const noexcept { return {}; }
+  void unhandled_exception() noexcept { exception = std::current_exception(); }
+
+  std::coroutine_handle<> caller;     // null: it was spawned
+  std::coroutine_handle<> outermost;  // of its stack
+  std::exception_ptr exception;
+};
+
+template <class T>
+struct TaskValue : TaskFrame {
+  template <class U = T>
+  void return_value(U&& returned) {
+    value.emplace(std::forward<U>(returned));
+  }
+  T Take() { return std::move(*value); }
+  std::optional<T> value;
+};
+template <>
+struct TaskValue<void> : TaskFrame {
+  void return_void() {}
+  void Take() {}
+};
+
+// A stack of tasks that does not run. Calling it, once, resumes it; destroying it instead destroys every frame.
+class Suspended {
+ public:
+  Suspended() = default;
+  template <class Promise>
+  explicit Suspended(std::coroutine_handle<Promise> innermost)
+      : innermost_(innermost), outermost_(innermost.promise().outermost) {}
+  Suspended(Suspended&& o) noexcept : innermost_(o.innermost_), outermost_(std::exchange(o.outermost_, nullptr)) {}
+  Suspended& operator=(Suspended o) noexcept {
+    std::swap(innermost_, o.innermost_);
+    std::swap(outermost_, o.outermost_);
+    return *this;
+  }
+  ~Suspended() {
+    if (outermost_) outermost_.destroy();
+  }
+
+  explicit operator bool() const { return outermost_ != nullptr; }
+  void operator()() {
+    outermost_ = nullptr;
+    innermost_.resume();
+  }
+
+ private:
+  std::coroutine_handle<> innermost_;
+  std::coroutine_handle<> outermost_;
+};
+
+// Runs on the environment's one executor. Lazily started: nothing runs before co_await or Env::Spawn. Its arguments are
+// destroyed before whoever awaits it goes on.
+template <class T = void>
+class [[nodiscard]] Task {
+ public:
+  using value_type = T;
+  struct promise_type : TaskValue<T> {
+    Task get_return_object() { return Task(Handle::from_promise(*this)); }
+  };
+
+  Task() = default;
+  Task(Task&& o) noexcept : frame_(std::exchange(o.frame_, nullptr)) {}
+  Task& operator=(Task o) noexcept {
+    std::swap(frame_, o.frame_);
+    return *this;
+  }
+  ~Task() {
+    if (frame_) frame_.destroy();
+  }
+
+  auto operator co_await() && noexcept { return Call{{}, std::move(*this)}; }
+
+ private:
+  friend class Env;
+  using Handle = std::coroutine_handle<promise_type>;
+
+  struct Call : std::suspend_always {
+    template <class Promise>
+    std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> caller) const noexcept {
+      called.frame_.promise().caller = caller;
+      called.frame_.promise().outermost = caller.promise().outermost;
+      return called.frame_;
+    }
+    T await_resume() {
+      const Task ended = std::move(called);
+      if (ended.frame_.promise().exception) std::rethrow_exception(ended.frame_.promise().exception);
+      return ended.frame_.promise().Take();
+    }
+    Task called;
+  };
+
+  explicit Task(Handle frame) : frame_(frame) {}
+  Suspended AsStack() && {
+    frame_.promise().outermost = frame_;
+    return Suspended(std::exchange(frame_, nullptr));
+  }
+
+  Handle frame_;
+};
 
 }  // namespace picket

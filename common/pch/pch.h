@@ -1,13 +1,6 @@
 // The precompiled header: what nearly every file includes, slow to parse and seldom changed.
 #pragma once
 
-#include <boost/asio/any_io_executor.hpp>
-#include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/deferred.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -34,3 +27,8 @@
 #include "common/env/env.h"
 #include "common/env/one_shot.h"
 #include "common/env/sync.h"
+#include "proto/chunkserver_master.pb.h"
+#include "proto/client_master.pb.h"
+#include "proto/data.pb.h"
+#include "proto/records.pb.h"
+#include "proto/rpc.pb.h"

@@ -85,7 +85,7 @@ Result<RpcReply> Unanswered() { return Fail(Code::kInternal, "the request was dr
 
 Responder& Responder::operator=(Responder&& other) noexcept {
   if (this != &other) {
-    Reply(Unanswered());
+    if (!conn_.expired()) Reply(Unanswered());
     conn_ = std::exchange(other.conn_, {});
     id_ = other.id_;
     bytes_ = other.bytes_;
@@ -96,7 +96,9 @@ Responder& Responder::operator=(Responder&& other) noexcept {
   return *this;
 }
 
-Responder::~Responder() { Reply(Unanswered()); }
+Responder::~Responder() {
+  if (!conn_.expired()) Reply(Unanswered());
+}
 
 void Responder::Reply(Result<RpcReply> reply) {
   auto conn = std::exchange(conn_, {}).lock();

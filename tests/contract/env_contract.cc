@@ -1,8 +1,6 @@
 // Timers, tasks, blocking work and teardown.
 #include "tests/contract/env_fixture.h"
 
-#include <boost/asio/post.hpp>
-
 #include <set>
 #include <vector>
 
@@ -97,7 +95,7 @@ Task<> SpawnIsNotInline(Env* env) {
   int n = 0;
   env->Spawn(Increment(&n));
   bool posted = false;
-  asio::post(env->executor(), [&posted] { posted = true; });
+  env->Post([&posted] { posted = true; });
   EXPECT_EQ(n, 0);
   EXPECT_FALSE(posted);
   co_await env->Sleep(1ms);
@@ -196,7 +194,7 @@ struct Clinging {
   ~Clinging() {
     env->Cancel(env->At(env->Now(), [s = seen] { s->posted_ran = true; }));
     env->At(env->Now(), [s = seen] { s->posted_ran = true; });
-    asio::post(env->executor(), [s = seen] { s->posted_ran = true; });
+    env->Post([s = seen] { s->posted_ran = true; });
     env->Spawn(WaitForever(env, seen));
   }
 };
@@ -235,6 +233,27 @@ TEST_P(EnvContract, AReadyTaskIsDestroyedToo) {
   EXPECT_TRUE(seen.frame_destroyed);
   EXPECT_FALSE(seen.resumed);
 }
+
+Task<> Nested(Env* env, int depth, std::vector<int>* unwound) {
+  const std::shared_ptr<void> local(nullptr, [=](void*) { unwound->push_back(depth); });
+  co_await (depth == 2 ? env->Sleep(1h) : Nested(env, depth + 1, unwound));
+}
+TEST_P(EnvContract, TeardownUnwindsFromTheInnermostFrame) {
+  std::vector<int> unwound;
+  env().Spawn(Nested(&env(), 0, &unwound));
+  RunTask(env().Sleep(1ms));
+  fixture_.reset();
+  EXPECT_EQ(unwound, (std::vector{2, 1, 0}));
+}
+
+Task<bool> Holds(Witness) { co_return true; }
+Task<> CallsInARow() {
+  int n = 0;
+  for (int i = 0; i < 1'000'000; ++i) co_await Increment(&n);
+  bool destroyed = false;
+  EXPECT_TRUE(co_await Holds(Witness(&destroyed)) && destroyed);
+}
+TEST_P(EnvContract, CallsThatNeverWaitLeaveNeitherStackNorArgumentsBehind) { RunTask(CallsInARow()); }
 
 }  // namespace
 }  // namespace picket::contract

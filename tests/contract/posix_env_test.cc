@@ -29,8 +29,8 @@ TEST(PosixEnv, RunsUntilStoppedFromAnotherThread) {
   PosixEnv env(Quiet());
   int count = 0;
   std::thread other([&] {
-    for (int i = 0; i < 1000; ++i) env.PostFromAnyThread([&count] { ++count; });
-    env.PostFromAnyThread([&env] { env.RequestStop(); });
+    for (int i = 0; i < 1000; ++i) env.Post([&count] { ++count; });
+    env.Post([&env] { env.RequestStop(); });
   });
   env.Run();
   other.join();
@@ -40,7 +40,7 @@ TEST(PosixEnv, RunsUntilStoppedFromAnotherThread) {
 TEST(PosixEnv, ATurnThatDoesNotWaitRunsWhatIsThere) {
   PosixEnv env(Quiet());
   bool ran = false;
-  env.PostFromAnyThread([&ran] { ran = true; });
+  env.Post([&ran] { ran = true; });
   EXPECT_TRUE(env.RunOnce(0ns));
   EXPECT_TRUE(ran);
 }
@@ -57,9 +57,9 @@ TEST(PosixEnv, WhatTheLoopPostsRunsBeforeTheNextEvent) {
   int hops = 0;
   int hops_at_read = -1;
   std::function<void()> hop = [&] {
-    if (++hops < kHops) asio::post(env.executor(), hop);
+    if (++hops < kHops) env.Post(hop);
   };
-  env.PostFromAnyThread([&] {
+  env.Post([&] {
     socket.async_wait(asio::socket_base::wait_read, [&](const boost::system::error_code&) {
       hops_at_read = hops;
       env.RequestStop();
@@ -83,7 +83,7 @@ TEST(PosixEnv, ADeadEnvironmentDestroysWhatItIsGiven) {
   env.RequestStop();
   env.Run();
   bool ran = false;
-  env.PostFromAnyThread([token, &ran] { ran = true; });
+  env.Post([token, &ran] { ran = true; });
   EXPECT_EQ(env.At(env.Now(), [token, &ran] { ran = true; }), 0u);
   env.TearDown();
   EXPECT_FALSE(ran);

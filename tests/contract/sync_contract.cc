@@ -155,5 +155,37 @@ Task<> AllWithFailures(Env* env) {
 }
 TEST_P(SyncContract, WhenAllReturnsFailuresAsValues) { RunTask(AllWithFailures(&env())); }
 
+Task<> TicketsOutliveTheLock(Env* env) {
+  auto lock = std::make_unique<FifoLock>(*env);
+  FifoLock::Ticket first = lock->Enqueue(), second = lock->Enqueue(), third = lock->Enqueue();
+  lock.reset();
+  second.Release();
+  EXPECT_FALSE(third.held());
+  first.Release();
+  co_await third.Wait();
+  EXPECT_TRUE(third.held());
+}
+TEST_P(SyncContract, TicketsOutliveTheirLock) { RunTask(TicketsOutliveTheLock(&env())); }
+
+struct Laps {
+  Task<> Lap(size_t i) {
+    begun.push_back(i);
+    most = std::max(most, ++running);
+    co_await env->Sleep(5ms);
+    --running;
+  }
+  Env* env;
+  std::vector<size_t> begun;
+  int running = 0;
+  int most = 0;
+};
+TEST_P(SyncContract, LanesBoundWhatRunsAndKeepTheOrder) {
+  Laps laps{&env()};
+  RunTask(InLanes(&env(), 3, 7, std::bind_front(&Laps::Lap, &laps)));
+  EXPECT_EQ(laps.begun, (std::vector<size_t>{0, 1, 2, 3, 4, 5, 6}));
+  EXPECT_EQ(laps.most, 3);
+  EXPECT_EQ(laps.running, 0);
+}
+
 }  // namespace
 }  // namespace picket::contract

@@ -26,7 +26,7 @@ _BANS = [
      "no mutable statics: all nodes of a simulation share one process"),
     ("asio", r"\b(?:steady_timer|system_timer|deadline_timer|high_resolution_timer)\b", "Env::At"),
     ("asio", r"\basio::(?:thread_pool|system_executor|system_context|strand|make_strand|io_context|signal_set|ip::)",
-     "Env::executor, Env::net"),
+     "Env::Post, Env::net"),
     ("asio", r"\b(?:make_parallel_group|awaitable_operators|experimental::)", "WhenAll, OneShot"),
     ("spawn", r"\bdetached\b|\bco_spawn\s*\(", "Env::Spawn"),
     ("file", r"\bstd::(?:[io]?fstream|filebuf)\b|\bstd::filesystem::|\bboost::filesystem::|" + _CALL +
@@ -51,8 +51,8 @@ _BANS = [(rule, re.compile(pattern, re.M), instead) for rule, pattern, instead i
 _EXEMPT = {
     ("common/base/check.cc", "exit"),
     ("common/base/mutation.cc", "environment"),
-    ("common/env/env.cc", "spawn"),
     ("common/env/env.cc", "exception"),
+    ("common/env/task.cc", "thread"),
     ("common/obs/toml.cc", "exception"),
     ("master/table_sums.cc", "thread"),
     ("master/table_sums.h", "thread"),

@@ -42,7 +42,7 @@ _ALLOWED = {
     "rpc": _SEAM | {"obs", "proto", "rpc"},
     "identity": _SEAM | {"obs", "proto", "identity"},
     "daemon": _SEAM | {"obs", "posix", "daemon"},
-    "pch": _SEAM,
+    "pch": _SEAM | {"proto"},
     "master": _ROLE | {"master"},
     "chunkserver": _ROLE | {"chunkserver"},
     "client_core": _ROLE | {"client_core"},
@@ -65,15 +65,12 @@ _WORLD_HEADERS = re.compile(
     | sys/.* | netinet/.* | arpa/.* | net/.* | linux/.*
     | thread | mutex | shared_mutex | condition_variable | future | semaphore | latch | barrier | stop_token
     | random | fstream | filesystem | iostream | ctime
-    | boost/asio\.hpp | boost/asio/ip/.* | boost/asio/local/.* | boost/asio/posix/.* | boost/asio/ts/.*
-    | boost/asio/(?:io_context|thread_pool|system_executor|system_context|signal_set|strand|detached
-                   |steady_timer|system_timer|deadline_timer|high_resolution_timer|read|write|connect)\.hpp
-    | boost/asio/experimental/.* | boost/filesystem.* | boost/thread.*
+    | boost/asio.* | boost/filesystem.* | boost/thread.*
     )$""",
     re.X,
 )
-# The seam's own machinery.
-_WORLD_HEADERS_ALLOWED = {"common/env/asio_impl.cc", "master/table_sums.h"}
+# LevelDB calls it from threads of its own.
+_WORLD_HEADERS_ALLOWED = {"master/table_sums.h"}
 
 _LEVELDB_ALLOWED = re.compile(r"^(?:master/meta_database\.cc|master/table_sums\.(?:h|cc)|common/env/posix/.*|tests/.*|bench/.*)$")
 

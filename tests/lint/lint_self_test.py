@@ -144,7 +144,7 @@ BAD = [
 # Look-alikes that nothing may flag.
 GOOD = [
     ("master/x.cc", '#include "common/rpc/client.h"\n#include "proto/rpc.pb.h"\n#include "master/master.h"\n'
-                    "#include <algorithm>\n#include <boost/asio/awaitable.hpp>"),
+                    "#include <algorithm>\n#include <coroutine>"),
     ("master/main.cc", '#include "common/daemon/daemon.h"\n#include "common/env/posix/posix_env.h"'),
     ("master/meta_database.cc", "#include <leveldb/db.h>"),
     ("common/env/posix/x.cc", "#include <unistd.h>\nstd::mutex m; int fd = ::open(p, 0); throw 1;"),
@@ -198,7 +198,7 @@ class LintSelfTest(unittest.TestCase):
 
     def test_exemptions_are_narrow(self):
         self.assertEqual(rules("common/base/check.cc", "std::abort(); std::mutex m;"), ["thread"])
-        self.assertEqual(rules("common/env/env.cc", "asio::co_spawn(a, b, c); getenv(x);"), ["environment"])
+        self.assertEqual(rules("common/env/env.cc", "throw a; getenv(x);"), ["environment"])
 
     def test_findings_name_the_line(self):
         files = {"master/x.cc": "int a;\n\nstd::mutex m;\n"}

@@ -1,7 +1,5 @@
 #include "tests/sim/leveldb_env.h"
 
-#include <boost/asio/post.hpp>
-
 #include "tests/sim/node.h"
 
 namespace picket::sim {
@@ -135,7 +133,7 @@ void SimLevelDbEnv::Schedule(void (*function)(void*), void* arg) {
   queue_.emplace_back(function, arg);
   if (offloaded_ || draining_ || drain_posted_ || node_.dying()) return;
   drain_posted_ = true;
-  asio::post(node_.executor(), [this] {
+  node_.Post([this] {
     drain_posted_ = false;
     Drain();
   });

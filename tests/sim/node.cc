@@ -1,6 +1,5 @@
 #include "tests/sim/node.h"
 
-#include "tests/sim/executor.h"
 #include "tests/sim/fs.h"
 #include "tests/sim/net.h"
 
@@ -134,10 +133,8 @@ std::string Node::RandomBytes(size_t n) {
   return bytes;
 }
 
-Executor Node::executor() { return SimExecutor(this, incarnation_); }
-
-void Node::Post(uint32_t incarnation, Fn fn) {
-  if (alive_ && !tearing_down_ && incarnation == incarnation_) {
+void Node::Post(Fn fn) {
+  if (alive_ && !tearing_down_) {
     world_.MakeReady(this, std::move(fn));
   } else if (tearing_down_) {
     graveyard_.push_back(std::move(fn));

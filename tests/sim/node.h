@@ -82,7 +82,7 @@ class Node final : public Env {
   bool dying() const { return !alive_ || condemned_.has_value(); }
 
   // Env.
-  Executor executor() override;
+  void Post(Fn fn) override;
   Mono Now() override { return Mono(ToLocal(world_.now())); }
   int64_t WallNanos() override;
   uint64_t Random() override { return rng_.Next(); }
@@ -102,13 +102,11 @@ class Node final : public Env {
 
  private:
   friend class World;
-  friend class SimExecutor;
   struct Timer {
     Mono when;
     Fn fn;
   };
 
-  void Post(uint32_t incarnation, Fn fn);
   void Arm(TimerId id, Mono when);
   void Fire(TimerId id);
   void Die(Death death);

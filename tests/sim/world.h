@@ -7,7 +7,6 @@
 // 3. Nothing is ordered by an address.
 #pragma once
 
-#include <boost/asio/execution_context.hpp>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -166,10 +165,6 @@ class World {
   std::map<std::string, uint64_t> marks_;
   std::deque<std::string> log_;
   std::optional<Violation> violation_;
-
- public:
-  // What executors of this world answer as their Asio context; nothing runs in it.
-  boost::asio::execution_context context;
 };
 
 std::string_view KindName(ProtocolEvent::Kind kind);

@@ -47,7 +47,7 @@ Wire::~Wire() {
 Result<ClusterSecret> Wire::LoadSecret(const std::string& path) {
   auto done = std::make_shared<std::promise<Result<ClusterSecret>>>();
   auto secret = done->get_future();
-  env_.PostFromAnyThread([this, path, done] { env_.Spawn(Load(&env_.fs(), path, done)); });
+  env_.Post([this, path, done] { env_.Spawn(Load(&env_.fs(), path, done)); });
   return secret.get();
 }
 
@@ -56,7 +56,7 @@ Result<RpcReply> Wire::Send(const Endpoint& to, proto::Method method, std::strin
   auto done = std::make_shared<std::promise<Answer>>();
   auto answer = done->get_future();
   Payload bytes = payload.empty() ? Payload() : Payload(Buffer::Copy(payload));
-  env_.PostFromAnyThread([this, to, method, body = std::move(body), bytes = std::move(bytes), timeout, done]() mutable {
+  env_.Post([this, to, method, body = std::move(body), bytes = std::move(bytes), timeout, done]() mutable {
     env_.Spawn(Deliver(channels_.Get(to), method, std::move(body), std::move(bytes), timeout, std::move(done)));
   });
   return answer.get();

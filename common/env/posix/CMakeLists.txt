@@ -1,7 +1,7 @@
 # The seam's production side: the only place of the product with sockets, files and threads.
 picket_library(picket_env_posix
   SOURCES
-    buffer_pool.cc database_env.cc disk_threads.cc frame_codec.cc log_sink.cc loop.cc os_user.cc posix_env.cc
+    asio_impl.cc buffer_pool.cc database_env.cc disk_threads.cc frame_codec.cc log_sink.cc loop.cc os_user.cc posix_env.cc
     posix_file.cc posix_fs.cc send_queue.cc signals.cc tcp_conn.cc tcp_net.cc tcp_options.cc timer_heap.cc wake.cc
     worker_pool.cc
   LINK picket_env Boost::filesystem leveldb::leveldb spdlog::spdlog nlohmann_json::nlohmann_json)

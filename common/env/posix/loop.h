@@ -5,7 +5,6 @@
 // A turn runs what is ready and what that makes ready, up to a bound; only then is the kernel asked again.
 #pragma once
 
-#include <boost/asio/execution.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -19,26 +18,14 @@
 #include "common/env/posix/timer_heap.h"
 #include "common/env/task.h"
 
+namespace picket {
+namespace asio = boost::asio;
+}
+
 namespace picket::posix {
 
 class Loop {
  public:
-  // Holds the loop's address only: copies must not be used once the loop is gone.
-  class ExecutorType {
-   public:
-    explicit ExecutorType(Loop* loop) : loop_(loop) {}
-    template <class F>
-    void execute(F&& f) const { loop_->Post(std::forward<F>(f)); }
-    asio::execution_context& query(asio::execution::context_t) const noexcept { return loop_->io_; }
-    static constexpr asio::execution::blocking_t query(asio::execution::blocking_t) noexcept {
-      return asio::execution::blocking.never;
-    }
-    bool operator==(const ExecutorType&) const noexcept = default;
-
-   private:
-    Loop* loop_;
-  };
-
   // While it lives, its thread is the one that runs the loop: what it posts needs no lock and wakes nobody.
   class Running {
    public:
@@ -55,7 +42,6 @@ class Loop {
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
 
-  Executor executor() { return ExecutorType(this); }
   asio::io_context& io() { return io_; }
   bool dead() const { return dead_; }
 

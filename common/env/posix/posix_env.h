@@ -54,9 +54,8 @@ class PosixEnv final : public Env {
   // Any thread, also before Run.
   void RequestStop() { loop_.Stop(); }
   // Any thread. Runs `fn` on the loop; destroys it unrun after the teardown.
-  void PostFromAnyThread(Fn fn) { loop_.Post(std::move(fn)); }
+  void Post(Fn fn) override { loop_.Post(std::move(fn)); }
 
-  Executor executor() override { return loop_.executor(); }
   Mono Now() override { return posix::Loop::Now(); }
   int64_t WallNanos() override;
   uint64_t Random() override { return rng_.Next(); }

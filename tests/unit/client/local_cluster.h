@@ -61,7 +61,7 @@ class LocalCluster {
   Status Run(Task<Status> task) {
     std::promise<Status> done;
     auto result = done.get_future();
-    env_.PostFromAnyThread([&, task = std::move(task)]() mutable { env_.Spawn(Keep(&done, std::move(task))); });
+    env_.Post([&, task = std::move(task)]() mutable { env_.Spawn(Keep(&done, std::move(task))); });
     return result.get();
   }
   static Task<> Keep(std::promise<Status>* done, Task<Status> task) {
