@@ -97,7 +97,8 @@ Status MutationService::VerifyPieces(const Packet& packet) const {
 }
 
 Task<Result<std::unique_ptr<PendingCall>>> MutationService::Forward(const Packet* packet, uint64_t acked,
-                                                                    proto::Hop next) {
+                                                                    int hop, Route route) {
+  const proto::Hop& next = packet->request.chain(hop);
   const Nanos left = NextHopTime(packet->deadline - env_.Now());
   if (left <= 0ns) {
     // Spent here: it waited for the chunk's lock.
@@ -115,7 +116,7 @@ Task<Result<std::unique_ptr<PendingCall>>> MutationService::Forward(const Packet
   onward.set_acked_length(acked);
   onward.set_target_incarnation(next.incarnation());
   onward.set_forward_proof(verifier_.Proof(onward.token(), ServerId(next.server()), Incarnation(next.incarnation())));
-  onward.mutable_chain()->DeleteSubrange(0, 1);
+  onward.mutable_chain()->DeleteSubrange(0, route == Route::kStar ? onward.chain_size() : 1);
   const Nanos rest = NextHopTime(packet->deadline - env_.Now());
   co_return channel->Start(proto::WRITE_PACKET, onward.SerializeAsString(), Payload(packet->bytes), rest);
 }
@@ -142,13 +143,19 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   // What every member has the primary knows itself: a client's word for it would be shown to readers.
   const uint64_t acked = from_client && !PICKET_MUTANT(acked_by_client) ? replica->known_acked : r.acked_length();
 
-  proto::Hop next;
-  std::unique_ptr<PendingCall> onward;
+  std::vector<std::unique_ptr<PendingCall>> onward;  // by hop
+  std::shared_ptr<const Route> route;
   if (r.chain_size() > 0 && !packet.announcement()) {
-    next = r.chain(0);
-    auto started = co_await Forward(&packet, acked, next);
-    if (!started) co_return Fail(BlameHop(std::move(started).error(), next, self_.server));
-    onward = std::move(*started);
+    route = replica->route.lock();
+    if (!route) replica->route = route = std::make_shared<Route>(packet.small ? Route::kStar : Route::kChain);
+    for (int hop = 0; hop < (*route == Route::kStar ? r.chain_size() : 1); ++hop) {
+      auto started = co_await Forward(&packet, acked, hop, *route);
+      if (!started) {
+        if (hop > 0) replica->out_of_step = Version(r.token().version());  // an earlier hop has it
+        co_return Fail(BlameHop(std::move(started).error(), r.chain(hop), self_.server));
+      }
+      onward.push_back(std::move(*started));
+    }
     if (from_client) announcer_.Told(packet.chunk(), acked);
   }
 
@@ -181,6 +188,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     Trace(ProtocolEvent::Kind::kMutationApplied, packet, length, r.serial());
   }
   ticket.Release();
+  packet.bytes = Buffer();  // serves the next packet while the answers are awaited
 
   if (r.sync() && !PICKET_MUTANT(sync_packet)) {
     Status synced = co_await file->SyncUpTo(length, lineage);
@@ -189,9 +197,9 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
       co_return Fail(BlameSelf(std::move(synced).error(), self_.server));
     }
   }
-  if (onward && !PICKET_MUTANT(ack_every_member)) {
-    auto answered = co_await onward->Wait();
-    if (!answered) co_return Fail(BlameHop(std::move(answered).error(), next, self_.server));
+  for (int hop = 0; hop < std::ssize(onward) && !PICKET_MUTANT(ack_every_member); ++hop) {
+    auto answered = co_await onward[hop]->Wait();
+    if (!answered) co_return Fail(BlameHop(std::move(answered).error(), r.chain(hop), self_.server));
   }
   // Applied on every member: a later version takes none of it away.
   if (from_client && file == replica->file && file->slot().lineage == lineage) {

@@ -9,6 +9,8 @@
 // 4. The next hop has less time than this server, so that silence is blamed on the right one.
 // 5. A flush is answered when every member knows how much is acknowledged: whichever of them a reader asks then,
 //    and whoever is gone, it sees what was flushed (F16).
+// 6. Small records go from the primary to all other members at once, which saves a hop of waiting (design §9). Packets
+//    that are under way together take one route: on another they could overtake each other.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -45,6 +47,7 @@ class MutationService {
     Buffer bytes;
     Mono deadline;
     bool own = false;  // made by this server, as primary, in a client's name: a record, padding
+    bool small = false;  // records whose appenders wait for each hop more than for the bytes
     // Told the chunk's length when the packet is applied here, before the lock is released.
     std::function<void(uint64_t length)> applied;
     ChunkId chunk() const { return ChunkId(request.token().chunk()); }
@@ -67,7 +70,8 @@ class MutationService {
  private:
   Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder);
   Task<Result<proto::WritePacketResponse>> Announce(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet);
-  Task<Result<std::unique_ptr<PendingCall>>> Forward(const Packet* packet, uint64_t acked, proto::Hop next);
+  // To that hop of the packet's chain.
+  Task<Result<std::unique_ptr<PendingCall>>> Forward(const Packet* packet, uint64_t acked, int hop, Route route);
   Status VerifyPieces(const Packet& packet) const;
   void Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const;
 

@@ -3,10 +3,16 @@
 #include "chunkserver/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
-#include "common/base/record_frame.h"
 
 namespace picket::cs {
 namespace {
+
+constexpr size_t kMaxGroup = 256;  // records
+constexpr uint64_t kSmallFrame = kRecordHeaderSize + (64 << 10);
+// A packet has the time of its first record: the others get neither much less than they asked for, nor much more.
+constexpr Nanos kDeadlineSpread = 100ms;
+
+uint64_t Room(const Replica& replica) { return replica.file->slot().chunk_size - replica.file->length(); }
 
 void SetBytes(Buffer bytes, MutationService::Packet* packet) {
   const uint64_t offset = packet->request.offset();
@@ -37,19 +43,16 @@ void RecordAppendService::OnAppend(RpcRequest request, Responder responder) {
     none.chunk = chunk;
     return responder.Reply(Result<RpcReply>(Fail(Blame(FenceMutation(none, self_, MutationTokens()).error()))));
   }
-  FifoLock::Ticket ticket = replica->lock().Enqueue();
-  env_.Spawn(Run(std::move(replica), std::move(ticket), std::move(append), std::move(responder)));
-}
-
-Task<> RecordAppendService::Run(ReplicaPtr replica, FifoLock::Ticket ticket, Append append, Responder responder) {
-  co_await ticket.Wait();
-  auto result = co_await Process(std::move(replica), std::move(ticket), std::move(append));
-  responder.Reply(result);
+  append.responder = std::move(responder);
+  const auto [waiting, first] = waiting_.try_emplace(chunk);
+  waiting->second.push_back(std::move(append));
+  if (first) env_.Spawn(Turn(replica, replica->lock().Enqueue()));
 }
 
 RecordAppendService::Packet RecordAppendService::NextPacket(const Replica& replica, const Append& append) const {
   Packet packet;
   packet.own = true;
+  packet.small = append.frame_size() <= kSmallFrame;
   packet.deadline = append.deadline;
   *packet.request.mutable_token() = append.request.token();
   packet.request.set_target_incarnation(append.request.target_incarnation());
@@ -82,49 +85,103 @@ Status RecordAppendService::VerifyRecord(const Append& append, uint64_t chunk_si
   return {};
 }
 
-Task<Result<proto::AppendRecordResponse>> RecordAppendService::Process(ReplicaPtr replica, FifoLock::Ticket ticket,
-                                                                       Append append) {
-  Packet packet = NextPacket(*replica, append);
-  if (Status judged = mutations_.Judge(*replica, &packet); !judged) co_return Fail(Blame(std::move(judged).error()));
-  auto file = replica->file;
-  const uint64_t chunk_size = file->slot().chunk_size;
+Status RecordAppendService::Judge(const Replica& replica, const Append& append, Packet* packet) const {
+  if (Status judged = mutations_.Judge(replica, packet); !judged) return Fail(Blame(std::move(judged).error()));
   // Names nobody when the bytes were damaged on the way: who did it cannot be told.
-  if (Status verified = VerifyRecord(append, chunk_size); !verified) co_return Fail(std::move(verified).error());
+  return VerifyRecord(append, replica.file->slot().chunk_size);
+}
+
+Task<Result<RecordAppendService::RecordsPtr>> RecordAppendService::RecordsOf(ReplicaPtr replica) {
   if (Status ready = co_await store_.Use(replica); !ready) {
     if (ready.error().code == Code::kCorrupt) changes_.Changed(replica->chunk);
     co_return Fail(Blame(std::move(ready).error()));
   }
   auto records = co_await windows_.Of(replica);
   if (!records) co_return Fail(Blame(std::move(records).error()));
+  co_return records;
+}
 
-  const RecordId id{ClientId(append.request.token().holder()), append.request.sequence()};
-  auto found = (*records)->window.Find(id, append.request.known_end());
-  if (!found) co_return Fail(Blame(std::move(found).error()));
-  if (*found) env_.Reached("record_answered_again");
-  if (*found) co_return co_await AnswerAgain(std::move(replica), std::move(ticket), std::move(packet), **found);
+Task<> RecordAppendService::Turn(ReplicaPtr replica, FifoLock::Ticket ticket) {
+  co_await ticket.Wait();
+  Waiting& waiting = waiting_.at(replica->chunk);  // only this turn removes it
+  std::vector<Append> group;
+  group.push_back(std::move(waiting.front()));
+  waiting.pop_front();
 
-  RecordHeader header;
-  header.length = static_cast<uint32_t>(append.record.size());
-  header.client = id.client.value;
-  header.sequence = id.sequence;
-  header.crc = append.request.crc();
-  const uint64_t offset = packet.request.offset();
-  if ((*records)->torn || header.frame_size() > chunk_size - offset) {
-    const bool torn = (*records)->torn;
-    Error full = co_await FillUp(std::move(replica), std::move(ticket), std::move(packet), torn, header.frame_size());
-    co_return Fail(std::move(full));
+  Packet packet = NextPacket(*replica, group[0]);
+  const Status judged = Judge(*replica, group[0], &packet);
+  const Result<RecordsPtr> records = judged ? co_await RecordsOf(replica) : Fail(judged.error());
+  auto found = records ? (*records)->window.Find(group[0].id(), group[0].request.known_end()) : Fail(records.error());
+  const bool appends = found && !*found && !(*records)->torn && group[0].frame_size() <= Room(*replica);
+  if (appends) Gather(*replica, (*records)->window, &waiting, &group);
+  if (waiting.empty()) {
+    waiting_.erase(replica->chunk);
+  } else {
+    env_.Spawn(Turn(replica, replica->lock().Enqueue()));
   }
-  Buffer frame = env_.Allocate(header.frame_size());
-  std::memcpy(frame.data(), EncodeRecordHeader(header).data(), kRecordHeaderSize);
-  std::memcpy(frame.data() + kRecordHeaderSize, append.record.data(), append.record.size());
-  SetBytes(std::move(frame), &packet);
-  packet.applied = [records = *records, id, size = header.frame_size()](uint64_t) { records->window.Note(id, size); };
-  auto written = co_await mutations_.Process(std::move(replica), std::move(ticket), std::move(packet));
-  if (!written) co_return Fail(std::move(written).error());
-  proto::AppendRecordResponse response;
-  response.set_offset(offset);
-  response.set_length(written->length());
-  co_return response;
+  if (appends) co_return co_await Write(replica, std::move(ticket), std::move(packet), *records, std::move(group));
+
+  Result<proto::AppendRecordResponse> answer;
+  if (!found) {
+    answer = Fail(records ? Blame(std::move(found).error()) : records.error());
+  } else if (*found) {
+    env_.Reached("record_answered_again");
+    answer = co_await AnswerAgain(replica, std::move(ticket), std::move(packet), **found);
+  } else {
+    answer = Fail(co_await FillUp(replica, std::move(ticket), std::move(packet), *records, group[0].frame_size()));
+  }
+  group[0].responder.Reply(answer);
+}
+
+void RecordAppendService::Gather(const Replica& replica, const RecordWindow& window, Waiting* waiting,
+                                 std::vector<Append>* group) const {
+  group->reserve(std::min(kMaxGroup, 1 + waiting->size()));
+  const Append& first = group->front();
+  const uint64_t room = std::min<uint64_t>(Room(replica), kMaxFramePayload);
+  for (uint64_t size = first.frame_size(); !waiting->empty() && group->size() < kMaxGroup; waiting->pop_front()) {
+    Append& next = waiting->front();
+    size += next.frame_size();
+    if (size > room || next.request.sync() != first.request.sync()) return;
+    if (std::chrono::abs(next.deadline - first.deadline) > kDeadlineSpread) return;
+    Packet alone = NextPacket(replica, next);
+    if (!Judge(replica, next, &alone) && !PICKET_MUTANT(record_group_fence)) return;
+    const auto found = window.Find(next.id(), next.request.known_end());
+    const bool is_new = found && !*found && std::ranges::find(*group, next.id(), &Append::id) == group->end();
+    if (!is_new && !PICKET_MUTANT(record_group_dedup)) return;
+    group->push_back(std::move(next));
+  }
+}
+
+Task<> RecordAppendService::Write(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, RecordsPtr records,
+                                  std::vector<Append> group) {
+  uint64_t size = 0;
+  for (const Append& append : group) size += append.frame_size();
+  Buffer frames = env_.Allocate(size);
+  std::byte* frame = frames.data();
+  for (const Append& append : group) {
+    RecordHeader header;
+    header.length = static_cast<uint32_t>(append.record.size());
+    header.client = append.id().client.value;
+    header.sequence = append.id().sequence;
+    header.crc = append.request.crc();
+    std::memcpy(frame, EncodeRecordHeader(header).data(), kRecordHeaderSize);
+    std::memcpy(frame + kRecordHeaderSize, append.record.data(), append.record.size());
+    frame += append.frame_size();
+  }
+  SetBytes(std::move(frames), &packet);
+  packet.small = size / group.size() <= kSmallFrame;
+  packet.applied = [&records, &group](uint64_t) {
+    for (const Append& append : group) records->window.Note(append.id(), append.frame_size());
+  };
+  Result<proto::AppendRecordResponse> answer;
+  answer->set_offset(packet.request.offset());
+  answer->set_length(packet.request.offset() + size);
+  const auto written = co_await mutations_.Process(std::move(replica), std::move(ticket), std::move(packet));
+  if (!written) answer = Fail(written.error());
+  for (Append& append : group) {
+    append.responder.Reply(answer);
+    if (answer) answer->set_offset(answer->offset() + append.frame_size());
+  }
 }
 
 Task<Result<proto::AppendRecordResponse>> RecordAppendService::AnswerAgain(ReplicaPtr replica, FifoLock::Ticket ticket,
@@ -141,18 +198,15 @@ Task<Result<proto::AppendRecordResponse>> RecordAppendService::AnswerAgain(Repli
   co_return response;
 }
 
-Task<Error> RecordAppendService::FillUp(ReplicaPtr replica, FifoLock::Ticket ticket, Packet last, bool torn,
+Task<Error> RecordAppendService::FillUp(ReplicaPtr replica, FifoLock::Ticket ticket, Packet last, RecordsPtr records,
                                         uint64_t wanted) {
   const ChunkId chunk = replica->chunk;
-  auto file = replica->file;
-  const uint64_t room = torn || PICKET_MUTANT(record_pad) ? 0 : file->slot().chunk_size - last.request.offset();
+  const uint64_t room = records->torn || PICKET_MUTANT(record_pad) ? 0 : Room(*replica);
   const uint64_t length = last.request.offset() + room;
   last.request.set_sync(false);
   if (room > 0) {
-    auto records = co_await windows_.Of(replica);
-    if (!records) co_return Blame(std::move(records).error());
     SetBytes(Buffer::Copy(MakePadding(room)), &last);
-    last.applied = [records = *records, room](uint64_t) { records->window.Skip(room); };
+    last.applied = [records, room](uint64_t) { records->window.Skip(room); };
   }
   if (room > 0 || length > replica->known_acked) {
     auto answered = co_await mutations_.Process(std::move(replica), std::move(ticket), std::move(last));
@@ -177,12 +231,8 @@ Task<Result<proto::LookupRecordResponse>> RecordAppendService::Lookup(proto::Loo
                              .WithTokens(version.value, l.marks.version.value)
                              .WithNextStep("ask the primary")));
   }
-  if (Status ready = co_await store_.Use(l.replica); !ready) {
-    if (ready.error().code == Code::kCorrupt) changes_.Changed(chunk);
-    co_return Fail(Blame(std::move(ready).error()));
-  }
-  auto records = co_await windows_.Of(l.replica);
-  if (!records) co_return Fail(Blame(std::move(records).error()));
+  auto records = co_await RecordsOf(l.replica);
+  if (!records) co_return Fail(std::move(records).error());
   auto found = (*records)->window.Find({ClientId(request.client()), request.sequence()}, request.known_end());
   if (!found) co_return Fail(Blame(std::move(found).error()));
   proto::LookupRecordResponse response;

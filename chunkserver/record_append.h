@@ -8,11 +8,18 @@
 // 3. A frame that does not fit: the chunk is padded to its end on every member, and only then is it said to
 //    be full.
 // 4. "Not applied" is definite only of a sealed replica at exactly the asked version.
+// 5. Records that wait for the chunk's lock together are one packet, so one write and one sync on each member. Each is
+//    judged by itself, under its own token; one that needs more than appending has the next turn alone.
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include <deque>
+#include <map>
+#include <vector>
+
 #include "chunkserver/mutation.h"
 #include "chunkserver/record_windows.h"
+#include "common/base/record_frame.h"
 
 namespace picket::cs {
 
@@ -38,12 +45,24 @@ class RecordAppendService {
     proto::AppendRecordRequest request;
     Buffer record;
     Mono deadline;
+    Responder responder;
+    RecordId id() const { return {ClientId(request.token().holder()), request.sequence()}; }
+    uint64_t frame_size() const { return kRecordHeaderSize + record.size(); }
   };
-  Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Append append, Responder responder);
-  Task<Result<proto::AppendRecordResponse>> Process(ReplicaPtr replica, FifoLock::Ticket ticket, Append append);
+  using Waiting = std::deque<Append>;  // bounded by what the RPC server has in flight
+  using RecordsPtr = std::shared_ptr<RecordWindows::Records>;
+
+  // Takes the first that waits for the replica, and those that can go with it, and answers them.
+  Task<> Turn(ReplicaPtr replica, FifoLock::Ticket ticket);
+  // The fence and the checksum; `packet` is its NextPacket. REQUIRES: the lock.
+  Status Judge(const Replica& replica, const Append& append, Packet* packet) const;
+  Task<Result<RecordsPtr>> RecordsOf(ReplicaPtr replica);
+  // Moves from `waiting` to `group` while they are new, and fit into one packet with it.
+  void Gather(const Replica& replica, const RecordWindow& window, Waiting* waiting, std::vector<Append>* group) const;
+  Task<> Write(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, RecordsPtr records, std::vector<Append> group);
   Task<Result<proto::AppendRecordResponse>> AnswerAgain(ReplicaPtr replica, FifoLock::Ticket ticket, Packet behind,
                                                         RecordWindow::Place place);
-  Task<Error> FillUp(ReplicaPtr replica, FifoLock::Ticket ticket, Packet last, bool torn, uint64_t wanted);
+  Task<Error> FillUp(ReplicaPtr replica, FifoLock::Ticket ticket, Packet last, RecordsPtr records, uint64_t wanted);
   // An empty one, next in turn.
   Packet NextPacket(const Replica& replica, const Append& append) const;
   Status VerifyRecord(const Append& append, uint64_t chunk_size) const;
@@ -56,6 +75,7 @@ class RecordAppendService {
   ChangeLog& changes_;
   MutationService& mutations_;
   RecordWindows windows_;
+  std::map<ChunkId, Waiting> waiting_;  // for each, one turn is to come
 };
 
 }  // namespace picket::cs

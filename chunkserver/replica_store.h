@@ -27,6 +27,9 @@
 
 namespace picket::cs {
 
+// How a packet comes to the other members: each passes it on to the next, or the primary sends it to all.
+enum class Route : uint8_t { kChain, kStar };
+
 // One chunk's place on this server: its lock, its files, and what this boot knows about its version.
 // Everything but `chunk` and `lock()` is read and changed with the lock held.
 class Replica {
@@ -55,6 +58,7 @@ class Replica {
 
   // Of the marked version, in this boot; forgotten when the mark is raised.
   uint64_t last_serial = 0;
+  std::weak_ptr<const Route> route;  // held by the packets that are under way from here
   // The version under which it could not apply a packet: other members may have it, so nothing takes that one's place,
   // and no seal makes it seem complete.
   Version out_of_step;

@@ -91,17 +91,24 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
                                                std::to_string(self->max_record()) + " bytes, this one has " +
                                                std::to_string(bytes.size()));
   }
-  while (self->in_flight_ >= RecordAppender::kMaxInFlight && self->usable()) co_await self->news_.Wait();
   PICKET_CO_TRY(self->Usable());
   if (self->closing_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the appender is closed");
+  if (++self->unanswered_ > RecordAppender::kMaxInFlight) {
+    OneShot<> turn(self->env_);
+    self->unsent_.push_back(&turn);
+    co_await turn.Wait();
+  }
   Record record;
   record.crc = Crc32c(bytes.view());
   record.bytes = std::move(bytes);
   record.sequence = self->all_->NextSequence();
   record.sync = sync;
-  ++self->in_flight_;
   auto offset = co_await Deliver(self, std::move(record));
-  --self->in_flight_;
+  --self->unanswered_;
+  if (!self->unsent_.empty()) {
+    self->unsent_.front()->Set();
+    self->unsent_.pop_front();
+  }
   self->news_.NotifyAll();
   co_return offset;
 }
@@ -244,7 +251,7 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
 }
 
 Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self) {
-  while (self->in_flight_ > 0) co_await self->news_.Wait();
+  while (self->unanswered_ > 0) co_await self->news_.Wait();
   if (--self->appenders_ > 0) co_return self->Usable();
   // This client may have opened the file again under the same generation: then the session is the new one's.
   if (self->error_ && !self->all_->Current(*self)) co_return Fail(*self->error_);

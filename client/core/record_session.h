@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -168,7 +169,8 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   Version conflict_version_;
 
   size_t appenders_ = 0;
-  size_t in_flight_ = 0;
+  size_t unanswered_ = 0;
+  std::deque<OneShot<>*> unsent_;  // those of them beyond kMaxInFlight, in the order of their calls
   bool closing_ = false;
   std::optional<Error> error_;
 };

@@ -2,6 +2,7 @@
 // right but for one thing. Tokens are signed with the master's keys, so that it is the fence that refuses them.
 #include "client/core/record_appender.h"
 #include "common/base/crc32c.h"
+#include "common/base/record_frame.h"
 #include "common/identity/token_signer.h"
 #include "proto/records.pb.h"
 #include "tests/sim/fence_scene.h"
@@ -199,6 +200,87 @@ TEST_F(RecordFence, Records) {
   EXPECT_FALSE(found.definite());
   NothingIsLostAnyMore();
   Recover();
+}
+
+// Records that reach a paused primary wait together, and go on in one packet as far as they may.
+class RecordGroup : public FenceScene {
+ protected:
+  struct Record {
+    uint64_t sequence;
+    std::string bytes = "two";
+    bool forged = false;
+  };
+  void SetUp() override {
+    Capture(proto::APPEND_RECORD);
+    appender_ = Do(fs_->AppendRecords("/f", {})).value();
+    ASSERT_TRUE(Do(appender_->Append(Buffer::Copy("one"), false)));
+    first_ = Newest<proto::AppendRecordRequest>(TakeCaptured(proto::APPEND_RECORD));
+    world_.RunFor(1s);
+    Capture(proto::WRITE_PACKET);
+  }
+  void TearDown() override { EXPECT_TRUE(Do(appender_->Close())); }
+
+  // What each is answered: its offset, or the code of the refusal.
+  std::vector<std::string> Together(const std::vector<Record>& records) {
+    Node& primary = server(SetOf(Chunk()).primary);
+    Channel channel(me(), Endpoint(primary.host(), Cluster::kChunkserverPort));
+    EXPECT_TRUE(Do(channel.Connect(1s)));
+    primary.Pause();
+    std::vector<std::unique_ptr<PendingCall>> calls;
+    for (const Record& record : records) {
+      proto::AppendRecordRequest request = first_;
+      request.set_sequence(record.sequence);
+      request.set_crc(Crc32c(record.bytes));
+      if (record.forged) request.mutable_token()->set_holder(7);
+      calls.push_back(channel.Start(proto::APPEND_RECORD, request.SerializeAsString(), Buffer::Copy(record.bytes), 10s));
+    }
+    world_.RunFor(1s);
+    primary.Resume();
+    std::vector<std::string> answers;
+    for (const auto& call : calls) {
+      const auto reply = Do(call->Wait());
+      proto::AppendRecordResponse placed;
+      EXPECT_TRUE(!reply || placed.ParseFromString(reply->body));
+      answers.push_back(reply ? std::to_string(placed.offset()) : std::string(CodeName(reply.error().code)));
+    }
+    return answers;
+  }
+  // Of the record that has so many of three bytes before it.
+  static std::string Offset(size_t place) { return std::to_string(place * (kRecordHeaderSize + 3)); }
+  // Of each packet with bytes since the last call: to how many its receiver was to pass it on.
+  std::multiset<int> HopsLeft() {
+    std::multiset<int> hops;
+    for (const Captured& packet : TakeCaptured(proto::WRITE_PACKET)) {
+      if (!packet.payload.empty()) hops.insert(Newest<proto::WritePacketRequest>({packet}).chain_size());
+    }
+    return hops;
+  }
+
+  std::unique_ptr<RecordAppender> appender_;
+  proto::AppendRecordRequest first_;
+};
+
+TEST_F(RecordGroup, IsOnePacketFromThePrimaryToEachMember) {
+  EXPECT_EQ(Together({{2}, {3}, {4}}), (std::vector{Offset(1), Offset(2), Offset(3)}));
+  EXPECT_EQ(HopsLeft(), (std::multiset{0, 0}));
+}
+
+TEST_F(RecordGroup, EachRecordNeedsAGoodTokenOfItsOwn) {
+  EXPECT_EQ(Together({{2}, {.sequence = 3, .forged = true}, {4}}),
+            (std::vector<std::string>{Offset(1), "TOKEN_FORGED", Offset(2)}));
+}
+
+TEST_F(RecordGroup, ARetryBesideItsFirstAttemptOrLongAfterItIsNotAppended) {
+  EXPECT_EQ(Together({{2}, {2}, {3}, {1, "one"}}), (std::vector{Offset(1), Offset(1), Offset(2), Offset(0)}));
+}
+
+TEST_F(RecordGroup, ASmallRecordDoesNotOvertakeALargeOneInTheChain) {
+  const std::string large(appender_->max_record(), 'l');
+  // The forged one keeps the two from being one packet.
+  Together({{2, large}, {.sequence = 3, .forged = true}, {4}});
+  EXPECT_EQ(HopsLeft(), (std::multiset{0, 0, 1, 1}));
+  Together({{5}});
+  EXPECT_EQ(HopsLeft(), (std::multiset{0, 0}));
 }
 
 // Where the next record does not fit, every member fills the chunk up alike.

@@ -145,6 +145,19 @@ TEST(RecordAppend, APrimaryThatCouldNotApplyWhatItForwardedAppendsNoMore) {
   EXPECT_EQ(Count(c.DataOn(1), 2), 1u);
 }
 
+// The second member has the record by the time that the third is found to be gone.
+TEST(RecordAppend, WhatWasSentToSomeMembersOnlyIsNotAcknowledgedAndKeepsItsPlace) {
+  Cluster c(3);
+  c.Open({0, 1, 2});
+  c.nodes[2]->Crash(sim::Node::Death::kProcess);
+  auto failed = Append(c, 0, 1, "one");
+  ASSERT_FALSE(failed);
+  EXPECT_EQ(failed.error().server, c.ids[2].value);
+  EXPECT_EQ(CodeOf(Append(c, 0, 2, "two")), Code::kOutOfOrder);
+  c.world.RunFor(1s);
+  EXPECT_EQ(Count(c.DataOn(1), 1), 1u);
+}
+
 TEST(RecordAppend, ADamagedRecordIsRefusedAndBlamesNoServer) {
   Cluster c(1);
   c.Open({0});
