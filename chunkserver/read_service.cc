@@ -7,6 +7,9 @@
 namespace picket::cs {
 namespace {
 
+// So few bytes are copied sooner than the system calls for a sendfile are made.
+constexpr uint64_t kCopiedMax = 16 << 10;
+
 Error DoesNotParse() { return Error(Code::kInvalidArgument, "the request does not parse as its method's message"); }
 
 std::optional<Version> ReadableFrom(const LockedReplica& l) {
@@ -58,7 +61,7 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
     response.add_block_crcs(file->BlockCrc(block));
   }
   Payload payload;
-  if (sealed) {
+  if (sealed && end - begin > kCopiedMax) {
     if (Status held = co_await file->HasData(end); !held) {
       if (held.error().code != Code::kCorrupt) co_return Fail(Blame(std::move(held).error()));
       co_return Fail(co_await FoundCorrupt(l.replica, held.error().message));
@@ -66,7 +69,7 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
     payload = file->Slice(begin, end - begin);
   } else {
     uint32_t tail_crc = response.block_crcs(response.block_crcs_size() - 1);
-    auto bytes = co_await ReadOpen(l.replica, begin, end, &tail_crc);
+    auto bytes = co_await ReadCopy(l.replica, begin, end, &tail_crc);
     if (!bytes) co_return Fail(Blame(std::move(bytes).error()));
     response.set_block_crcs(response.block_crcs_size() - 1, tail_crc);
     payload = std::move(*bytes);
@@ -74,7 +77,7 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   co_return RpcReply(response.SerializeAsString(), std::move(payload));
 }
 
-Task<Result<Payload>> ReadService::ReadOpen(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc) {
+Task<Result<Payload>> ReadService::ReadCopy(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc) {
   auto file = replica->file;
   // The last block as far as it is written: its CRC is of all of that.
   const uint64_t whole = std::min(BlocksIn(end) * kBlockSize, file->length());

@@ -28,7 +28,7 @@ class ReadService {
 
  private:
   Task<Status> Use(ReplicaPtr replica);
-  Task<Result<Payload>> ReadOpen(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc);
+  Task<Result<Payload>> ReadCopy(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc);
   Task<Error> FoundCorrupt(ReplicaPtr replica, std::string why);
   Error Blame(Error e) const;
 

@@ -31,8 +31,7 @@ std::shared_ptr<ReplicaFile::Handles> ReplicaFile::OpenLogged() const {
   auto handles = std::make_shared<Handles>();
   handles->data = logged_->file;
   handles->data_at = logged_->at;
-  handles->table.resize(BlocksIn(slot_.chunk_size));
-  handles->table[0] = logged_->crc;
+  handles->table = {logged_->crc};  // before it grows it gets files, and their handles
   return handles;
 }
 

@@ -5,6 +5,21 @@
 #include "master/access.h"
 
 namespace picket {
+namespace {
+
+// Most files have one chunk, which is found by its key, and so in the cache of rows; a scan goes to LevelDB.
+Result<std::vector<ChunkRow>> ChunksOf(const ChunkTable& table, const Entry& file, uint64_t first, size_t limit) {
+  if (file.inode.chunk_count() != 1 || first != 0 || file.as_of != kNow) {
+    return table.OfFile(file.id, first, limit, file.as_of);
+  }
+  auto only = table.At(file.id, 0);
+  if (!only) return Fail(only.error());
+  std::vector<ChunkRow> chunks;
+  if (*only) chunks.push_back(std::move(**only));
+  return chunks;
+}
+
+}  // namespace
 
 void ChunkService::Register(RpcServer* server) {
   server->Handle<proto::AddChunkRequest, proto::WriteGrant>(
@@ -73,7 +88,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
   proto::GetFileResponse response;
   if (file) {
     const uint32_t limit = request.limit() == 0 ? kChunksPage : std::min(request.limit(), kChunksPage);
-    auto chunks = chunks_.OfFile(file->id, request.first_index(), limit + 1, file->as_of);
+    auto chunks = ChunksOf(chunks_, *file, request.first_index(), limit + 1);
     if (!chunks) co_return Fail(chunks.error());
     response.set_more(chunks->size() > limit);
     if (chunks->size() > limit) chunks->pop_back();

@@ -5,7 +5,6 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
-#include "client/core/open_file.h"
 
 namespace picket::client {
 
@@ -32,9 +31,11 @@ Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) 
 Result<> BlockingReader::Fetch() {
   if (!piece_.empty()) return {};
   auto read = [file = file_.get()](FileSystem&) { return file->Read(); };
-  // Of a large file the next pieces come while this one is used.
-  auto bytes = status_.length <= OpenFile::kPieceSize ? loop_->Run<picket::Result<Buffer>>(read)
-                                                      : loop_->RunAhead<picket::Result<Buffer>>(read);
+  // A quick caller receives for itself: what was asked for ahead waits in the socket, and is verified and used while it
+  // is in one processor's cache. For a slow one the loop goes on, or its time would be held against the servers.
+  const bool slow = fetched_at_ && posix::Loop::Now() - *fetched_at_ > kQuickCaller;
+  auto bytes = slow ? loop_->RunAhead<picket::Result<Buffer>>(read) : loop_->Run<picket::Result<Buffer>>(read);
+  fetched_at_ = posix::Loop::Now();
   if (!bytes) return PublicFailure(bytes.error());
   piece_ = std::move(*bytes);
   return {};

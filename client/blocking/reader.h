@@ -22,6 +22,7 @@ class BlockingReader final : public Reader {
   const FileStatus& status() const override { return status_; }
 
  private:
+  static constexpr Nanos kQuickCaller = 1ms;  // asks for the next piece within so long
   // One request of ReadAt to the loop: bounds the memory of a large one.
   static constexpr size_t kReadAtPart = 8 << 20;
 
@@ -33,6 +34,7 @@ class BlockingReader final : public Reader {
   const FileStatus status_;
   Buffer piece_;           // of the sequential position, what has not been given out yet
   Buffer given_;           // by Next
+  std::optional<Mono> fetched_at_;
 };
 
 }  // namespace picket::client
