@@ -1,4 +1,5 @@
-// The part of the blocking client that is about what directories limit and say, what names bear, and snapshots.
+// The part of the blocking client that is about many names at once, what directories limit and say, what names bear,
+// and snapshots.
 #pragma once
 
 #include <memory>
@@ -15,6 +16,9 @@ class NameCalls : public Client {
  public:
   explicit NameCalls(std::shared_ptr<LoopThread> loop) : loop_(std::move(loop)) {}
 
+  std::vector<Result<FileStatus>> StatMany(const std::vector<std::string>& paths) final;
+  std::vector<Result<FileStatus>> MkdirMany(const std::vector<std::string>& paths, bool parents,
+                                            std::optional<uint32_t> mode) final;
   Result<FileStatus> SetReplication(std::string_view path, uint32_t replication, const Conditions& conditions) final;
   Result<FileStatus> SetDefaults(std::string_view path, const DirectoryDefaults& defaults) final;
   Result<std::vector<Quota>> Quotas(std::string_view path) final;

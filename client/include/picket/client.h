@@ -249,6 +249,13 @@ class Client {
   // Without a mode: what the process's umask leaves of 0777.
   virtual Result<FileStatus> Mkdir(std::string_view path, bool parents, std::optional<uint32_t> mode = {},
                                    const Conditions& conditions = {}) = 0;
+  // Stat and Mkdir of many paths, with kManyInFlight requests under way at a time: they share system calls and the
+  // master's syncs. Each succeeds or fails for itself, in no promised order; the results are in the order of the paths.
+  // When the master is unavailable, what was not sent yet fails with the same error, without another wait.
+  static constexpr size_t kManyInFlight = 64;
+  virtual std::vector<Result<FileStatus>> StatMany(const std::vector<std::string>& paths) = 0;
+  virtual std::vector<Result<FileStatus>> MkdirMany(const std::vector<std::string>& paths, bool parents,
+                                                    std::optional<uint32_t> mode = {}) = 0;
   // `to` is the exact new path. With overwrite, an existing file there is replaced atomically.
   virtual Result<> Rename(std::string_view from, std::string_view to, bool overwrite = false,
                           const Conditions& conditions = {}) = 0;

@@ -117,6 +117,27 @@ TEST_F(BlockingTest, WritesAndReadsBack) {
   }
 }
 
+TEST_F(BlockingTest, OfManyNamesEachSucceedsOrFailsInItsPlace) {
+  auto client = Connect();
+  std::vector<std::string> paths;
+  for (size_t i = 0; i < 5 * Client::kManyInFlight; ++i) paths.push_back("/many-names/" + std::to_string(i));
+  paths[7] = "/many-names/\xff";
+  paths[100] = "/many-names/file/below";
+  Put(*client, "/many-names/file", "");
+  const auto made = client->MkdirMany(paths, /*parents=*/true, 0750);
+  const auto seen = client->StatMany(paths);
+  for (size_t i = 0; i < paths.size(); ++i) {
+    const bool good = i != 7 && i != 100;
+    ASSERT_EQ(made.at(i).has_value(), good) << paths[i];
+    ASSERT_EQ(seen.at(i).has_value(), good) << paths[i];
+    if (!good) continue;
+    EXPECT_EQ(seen[i]->mode, 0750u);
+    EXPECT_EQ(seen[i]->create_revision, made[i]->create_revision);
+    EXPECT_EQ(seen[i]->create_revision, client->Stat(paths[i])->create_revision);
+  }
+  EXPECT_TRUE(client->StatMany({}).empty());
+}
+
 TEST_F(BlockingTest, WritesAndReadsWithoutACopy) {
   auto client = Connect();
   const std::string bytes = Bytes((3 << 20) + 777, 5);
