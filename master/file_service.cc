@@ -136,10 +136,12 @@ Result<proto::MkdirResponse> FileService::Mkdir(const proto::MkdirRequest& reque
   PICKET_TRY(CheckOutsideTrash(*path));
   const Namespace::Ownership as{request.owner(), request.group(), request.mode()};
   PICKET_TRY(CheckOwnership(as));
-  auto present = names_.Find(*path);
-  if (!present) return Fail(present.error());
-  PICKET_TRY(CheckConditions(request.conditions(), *path, *present ? &**present : nullptr,
-                             *present && files_.InChange((*present)->id)));
+  if (request.conditions().ByteSizeLong() > 0) {
+    auto present = names_.Find(*path);
+    if (!present) return Fail(present.error());
+    PICKET_TRY(CheckConditions(request.conditions(), *path, *present ? &**present : nullptr,
+                               *present && files_.InChange((*present)->id)));
+  }
   auto made = names_.MakeDirectory(batch, *path, request.parents(), as);
   if (!made) return Fail(made.error());
   proto::MkdirResponse response;

@@ -258,7 +258,7 @@ Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::strin
       ++over;
     } else {
       out.push_back(MetaRow{std::string(it.key()), std::string(it.value())});
-      it.Next();
+      if (out.size() < limit) it.Next();  // a step passes over all that was deleted there lately
     }
   }
   PICKET_TRY(it.status());
