@@ -50,6 +50,16 @@ class Cluster:
             raise RuntimeError(f"picket {' '.join(words)}: {done.stderr.strip()}")
         return json.loads(done.stdout)
 
+    def write_back(self):
+        """What earlier work left in the page cache is on the disk: later syncs do not wait for it."""
+        subprocess.run(["sync", "--file-system", self.directory], check=True)
+
+    def fetch_pages(self, path):
+        """Every replica of that file is in the page cache: each client picks its own."""
+        for chunk in self.ask("chunk", "show", path)["chunks"]:
+            replicas = self.directory.rglob(f"replicas/{chunk['id']}.data")
+            subprocess.run(["cat", "/dev/null", *replicas], stdout=subprocess.DEVNULL, check=True)
+
     def forget_pages(self):
         """The replicas leave the page cache; nothing else of the machine does."""
         for path in self.directory.rglob("*.data"):

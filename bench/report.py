@@ -29,7 +29,7 @@ def _summarize_small(row, runs):
     result = {
         "name": row.name,
         "guarantee": row.guarantee,
-        "in_flight": row.clients,
+        "in_flight": rows.MANY_IN_FLIGHT if row.many else row.clients,
         "operations_per_s": _median(own, _rate),
         "operations_per_s_range": [min(map(_rate, own)), max(map(_rate, own))],
         "cpu_us_per_operation": _median(own, lambda run: run["cpu_s"] / run["operations"] * 1e6),

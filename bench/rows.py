@@ -31,6 +31,7 @@ class Bulk:
 
 BULK_BYTES = 256 * MIB
 READ_BYTES = 512 * MIB
+MANY_IN_FLIGHT = 64  # the library's
 IDLE_PERCENT_MAX = 1  # of a core
 
 BASELINES = [
@@ -55,47 +56,58 @@ BULK = [
 
 @dataclasses.dataclass(frozen=True)
 class Small:
-    """Many small operations by so many callers at once, threads of one client."""
+    """Many small operations by so many callers at once, threads of one client. With `many` there is one caller, whose
+    operations the library has in flight together."""
 
     name: str
     workload: str
     operations: int
     guarantee: str
     clients: int = 1
-    path: str = "/bench/names"
+    path: str = "/bench/names{round}"
     arguments: tuple = ()
+    many: bool = False
     rate_min: float | None = None  # operations per second
     p99_us_max: float | None = None
 
 
 _DURABLE = "durable in the master's log"
+_COMMITTED = "as of the master's last commit"
 _SEEN = "applied on 3 replicas, visible to readers"
 _SYNCED = "on the disks of 3 replicas"
 _GRANTED = "a new version on the disks of 3 replicas and in the master's log, then the lease"
 
+_MANY = "/bench/many{round}"
+_FILES = "/bench/small{round}"
+_RECORDS = "/bench/records{round}"
+
 # In this order: later ones use the names and files of earlier ones.
 SMALL = [
-    Small("raw_sync", "raw-sync", 100, "no store: 4 KiB written and synced, one after the other"),
-    Small("raw_leveldb_put", "raw-leveldb-put", 100, "no store: the rows of a file in LevelDB, synced"),
+    Small("raw_sync", "raw-sync", 500, "no store: 4 KiB written and synced, one after the other"),
+    Small("raw_leveldb_put", "raw-leveldb-put", 500, "no store: the rows of a file in LevelDB, synced"),
     Small("raw_leveldb_put_64", "raw-leveldb-put", 12_800, "the same, 64 files share a sync", 64),
     Small("raw_leveldb_get", "raw-leveldb-get", 20_000, "no store: a row of LevelDB"),
-    Small("mkdir_1", "mkdir", 200, _DURABLE, rate_min=3_000),
-    Small("rename_1", "rename", 200, _DURABLE),
-    Small("remove_1", "remove", 200, _DURABLE),
-    Small("mkdir_64", "mkdir", 4_000, _DURABLE, 64, rate_min=60_000),
-    Small("stat_1", "stat", 2_000, "as of the master's last commit"),
-    Small("stat_64", "stat", 4_000, "as of the master's last commit", 64, rate_min=200_000),
-    Small("list", "list", 40_000, "an operation is an entry with its attributes", rate_min=1_500_000),
-    Small("rename_64", "rename", 4_000, _DURABLE, 64),
-    Small("remove_64", "remove", 4_000, _DURABLE, 64),
-    Small("file_write_4k_1", "write-small", 50, f"create, write, close: {_SYNCED}", path="/bench/small"),
-    Small("file_write_4k_8", "write-small", 200, f"create, write, close: {_SYNCED}", 8, "/bench/small", rate_min=2_500),
-    Small("file_read_4k_1", "read-small", 200, "open, read, verified", path="/bench/small"),
-    Small("file_read_4k_8", "read-small", 200, "open, read, verified", 8, "/bench/small", rate_min=25_000),
-    Small("append_4k_1", "append-record", 500, _SEEN, path="/bench/records", arguments=("--no-sync",), rate_min=6_000),
-    Small("append_4k_16", "append-record", 2_000, _SEEN, 16, "/bench/records", ("--no-sync",)),
-    Small("append_4k_sync_1", "append-record", 200, _SYNCED, path="/bench/records", rate_min=1_800),
-    Small("append_4k_sync_16", "append-record", 1_000, _SYNCED, 16, "/bench/records"),
+    Small("mkdir_1", "mkdir", 1_000, _DURABLE, rate_min=3_000),
+    Small("rename_1", "rename", 1_000, _DURABLE),
+    Small("remove_1", "remove", 1_000, _DURABLE),
+    Small("mkdir_64", "mkdir-many", 20_000, _DURABLE, path=_MANY, many=True, rate_min=60_000),
+    Small("stat_1", "stat", 2_000, _COMMITTED, path=_MANY),
+    Small("stat_64", "stat-many", 20_000, _COMMITTED, path=_MANY, many=True, rate_min=200_000),
+    Small("stat_64_threads", "stat", 20_000, _COMMITTED, 64, _MANY),
+    Small("mkdir_64_threads", "mkdir", 4_000, _DURABLE, 64),
+    Small("list", "list", 200_000, "an operation is an entry with its attributes", rate_min=1_500_000),
+    Small("rename_64_threads", "rename", 4_000, _DURABLE, 64),
+    Small("remove_64_threads", "remove", 4_000, _DURABLE, 64),
+    Small("file_write_4k_1", "write-small", 200, f"create, write, close: {_SYNCED}", path="/bench/few{round}"),
+    Small("file_write_4k_8", "write-small", 1_000, f"create, write, close: {_SYNCED}", 8, _FILES, rate_min=2_500),
+    Small("file_read_4k_1", "read-small", 1_000, "open, read, verified", path=_FILES),
+    Small("file_read_4k_8", "read-small", 1_000, "open, read, verified", 8, _FILES, rate_min=25_000),
+    Small("append_4k_1", "append-record", 2_000, _SEEN, 1, _RECORDS, ("--no-sync",), rate_min=6_000),
+    Small("append_4k_16", "append-record", 4_000, _SEEN, 16, _RECORDS, ("--no-sync",)),
+    Small("append_4k_64", "append-many", 10_000, _SEEN, 1, _RECORDS, ("--no-sync",), many=True, rate_min=60_000),
+    Small("append_4k_sync_1", "append-record", 500, _SYNCED, 1, _RECORDS, rate_min=1_800),
+    Small("append_4k_sync_16", "append-record", 2_000, _SYNCED, 16, _RECORDS),
+    Small("append_4k_sync_64", "append-many", 10_000, _SYNCED, 1, _RECORDS, many=True, rate_min=25_000),
     Small("overwrite_4k", "overwrite", 200, _SEEN, path="/bench/read", arguments=("--no-sync", "--bytes", str(BULK_BYTES))),
     Small("read_random_4k", "read-random", 1_000, "verified", path="/bench/read", arguments=("--bytes", str(BULK_BYTES))),
     # An operation raises the version of three replicas: 10,000 of these a second are wanted.

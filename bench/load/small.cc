@@ -1,5 +1,5 @@
 // Many small operations, each measured alone: names, small files, records, blocks of a large file. The callers are
-// threads of one client.
+// threads of one client; or one caller hands the library many operations at once, of which it has 64 in flight.
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -16,12 +16,14 @@ using client::Client;
 using client::Result;
 
 constexpr size_t kSmallBytes = 4 << 10;
+constexpr uint32_t kMany = 1000;  // operations in one call
 
 // What one caller does.
 struct Step {
   // One operation; `number` is its place among those of all callers.
   std::function<Result<>(uint32_t number)> run;
   std::function<Result<>()> finish = [] { return Result<>(); };  // unmeasured
+  uint32_t operations = 1;                                       // that one run does, from `number` on
 };
 // What a caller does first, unmeasured.
 using Prepare = std::function<Result<Step>(Client& client, const WorkloadOptions& options)>;
@@ -32,8 +34,20 @@ Result<> Dropped(const Result<T>& result) {
   return {};
 }
 
+template <class T>
+Result<> Dropped(const std::vector<Result<T>>& results) {
+  const auto failed = std::ranges::find(results, false, &Result<T>::has_value);
+  return failed == results.end() ? Result<>() : Dropped(*failed);
+}
+
 std::string Name(const WorkloadOptions& options, uint32_t number, const char* kind = "f") {
   return options.path + "/" + kind + std::to_string(number);
+}
+
+std::vector<std::string> ManyNames(const WorkloadOptions& options, uint32_t first) {
+  std::vector<std::string> names;
+  for (uint32_t i = 0; i < kMany; ++i) names.push_back(Name(options, first + i));
+  return names;
 }
 
 struct Caller {
@@ -43,7 +57,7 @@ struct Caller {
 };
 
 void Work(Caller& caller, uint32_t first, uint32_t end, uint32_t stride) {
-  for (uint32_t number = first; number < end; number += stride) {
+  for (uint32_t number = first * caller.step.operations; number < end; number += stride * caller.step.operations) {
     const auto begun = std::chrono::steady_clock::now();
     if (auto done = caller.step.run(number); !done) {
       caller.error = done.error();
@@ -75,7 +89,8 @@ Outcome Repeat(const WorkloadOptions& options, const Prepare& prepare) {
     if (caller.error) return std::unexpected(caller.error->ToString());
     if (auto finished = caller.step.finish(); !finished)
       return std::unexpected("finish: " + finished.error().ToString());
-    measured.operations += caller.latencies_us.size();
+    measured.operations += caller.latencies_us.size() * caller.step.operations;
+    if (caller.step.operations > 1) continue;  // how long each one took is not known
     measured.latencies_us.insert(measured.latencies_us.end(), caller.latencies_us.begin(), caller.latencies_us.end());
   }
   return measured;
@@ -91,6 +106,14 @@ Result<Step> Stat(Client& client, const WorkloadOptions& options) {
     const uint32_t which = options.files == 0 ? number : std::minstd_rand(number + 1)() % options.files;
     return Dropped(client.Stat(Name(options, which)));
   }};
+}
+Result<Step> MakeMany(Client& client, const WorkloadOptions& options) {
+  return Step{.run = [&](uint32_t first) { return Dropped(client.MkdirMany(ManyNames(options, first), /*parents=*/true)); },
+              .operations = kMany};
+}
+Result<Step> StatMany(Client& client, const WorkloadOptions& options) {
+  return Step{.run = [&](uint32_t first) { return Dropped(client.StatMany(ManyNames(options, first))); },
+              .operations = kMany};
 }
 Result<Step> Rename(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) { return client.Rename(Name(options, number), Name(options, number, "renamed")); }};
@@ -143,14 +166,16 @@ Result<Step> ReadSmall(Client& client, const WorkloadOptions& options) {
 
 // ---- inside of one file ----------------------------------------------------------------------------
 
-Result<Step> AppendRecord(Client& client, const WorkloadOptions& options) {
+template <uint32_t kAtOnce>
+Result<Step> AppendRecords(Client& client, const WorkloadOptions& options) {
   auto opened = client.AppendRecords(options.path, {.create = true, .made = {.replication = options.replication}});
   if (!opened) return std::unexpected(opened.error());
   const std::shared_ptr<client::RecordAppender> appender = std::move(*opened);
-  return Step{[appender, sync = options.sync, bytes = std::string(kSmallBytes, 'x')](uint32_t) {
-                return Dropped(appender->Append(bytes, sync));
+  return Step{[appender, sync = options.sync, records = std::vector(kAtOnce, std::string(kSmallBytes, 'x'))](uint32_t) {
+                return kAtOnce == 1 ? Dropped(appender->Append(records[0], sync))
+                                    : Dropped(appender->AppendAll(records, sync));
               },
-              [appender] { return appender->Close(); }};
+              [appender] { return appender->Close(); }, kAtOnce};
 }
 
 uint64_t RandomBlock(std::mt19937_64& random, uint64_t file_bytes) {
@@ -187,13 +212,16 @@ Workload Repeated(Prepare prepare) {
 
 std::map<std::string, Workload> SmallWorkloads() {
   return {{"mkdir", Repeated(MakeDirectory)},
+          {"mkdir-many", Repeated(MakeMany)},
           {"stat", Repeated(Stat)},
+          {"stat-many", Repeated(StatMany)},
           {"rename", Repeated(Rename)},
           {"remove", Repeated(Remove)},
           {"list", List},
           {"write-small", Repeated(WriteSmall)},
           {"read-small", Repeated(ReadSmall)},
-          {"append-record", Repeated(AppendRecord)},
+          {"append-record", Repeated(AppendRecords<1>)},
+          {"append-many", Repeated(AppendRecords<kMany>)},
           {"overwrite", Repeated(Overwrite)},
           {"read-random", Repeated(ReadRandom)}};
 }
