@@ -27,6 +27,8 @@ std::string_view StateName(MemberAnswer::State state) {
   return "?";
 }
 
+// The phase of a job that only an operator gets going again.
+constexpr char kStopped[] = "stopped";
 constexpr size_t kScanPage = 256;
 // Then it is looked at again: the copy goes on.
 constexpr Nanos kPreserveTime = 60s;
@@ -99,6 +101,7 @@ Error Recoverer::Waiting(const Job& job) const {
   Error error(Code::kWaitingFor, fmt::format("file {} is being recovered: {}",
                                              named ? (*path)->Quoted() : ToString(job.ask.inode), why));
   error.retry_after_ms = 1000;
+  if (job.phase == kStopped) return error;  // the failure names the next step
   return std::move(error).WithNextStep(fmt::format(
       "it goes on by itself when the servers that it waits for are back; 'picket lease show{}' tells how far it is",
       named ? " " + (*path)->ToString() : ""));
@@ -113,6 +116,7 @@ Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
       break;
     }
     job->failure = outcome.error().ToString();
+    if (outcome.error().code == Code::kIntegrity) job->phase = kStopped;
     PICKET_LOG(self->env_, kWarning, "file {}: attempt {} at its recovery: {}", ToString(job->ask.inode), job->attempts,
                job->failure);
     if (IsOvertaken(outcome.error().code)) {
@@ -254,7 +258,7 @@ Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
   job->generation = generation;
   job->changed.NotifyAll();
   begun.entry = std::move(*entry);
-  if (stopped) co_return Fail(Code::kIntegrity, "its open chunk is stopped");
+  if (stopped) co_return Fail(IsStopped((*target)->chunk.id));
   co_return begun;
 }
 

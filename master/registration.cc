@@ -88,7 +88,8 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
                                            std::to_string(incarnation.value) + ", but boot " +
                                            std::to_string(known->incarnation.value) + " of it has registered")
                     .WithTokens(incarnation.value, known->incarnation.value)
-                    .WithNextStep("two processes use copies of one directory: stop the older one"));
+                    .WithNextStep("two processes use copies of one directory: stop the older one. If there is one process, "
+                                  "bring back the data directory that it ran on last; if that is lost, restart the master"));
   }
   const Endpoint endpoint(request.host(), static_cast<uint16_t>(request.port()));
   // A boot counter is durable before the first registration: two of the same boot are two processes.

@@ -123,7 +123,7 @@ struct LeaseInfo {
   uint64_t attempt = 0;
   uint64_t recovery_version = 0;
   uint32_t attempts = 0;
-  std::string phase;                // "asking", "waiting", "finishing", "committing"
+  std::string phase;                // "asking", "waiting", "finishing", "committing", "stopped"
   std::string reason;               // why it began
   std::string waiting_for;          // empty: nobody
   std::string stalled_holder;       // who held the file before; empty: nobody
