@@ -33,6 +33,7 @@ struct Config {
   uint64_t disk_capacity_bytes = 1ull << 40;
   double writeback_chance = 0.05;   // that the kernel has written a dirty sector before it is overwritten
   double sector_survival = 0.5;     // of an un-synced sector in a power loss
+  double name_survival = 0.7;       // of an un-synced change of a directory, if those before it survive
   bool sync_is_noop = false;        // a lying disk: the negative control of durability tests
 
   // Clocks: each node's rate is off by up to this, and its origin differs at each start.

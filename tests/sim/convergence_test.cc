@@ -57,8 +57,7 @@ TEST_F(ConvergenceOfFour, AReplicaTooManyGoesThoughItsOrderWasLost) {
   Create();
   Write(0, 100'000);
   ASSERT_TRUE(Close());
-  const Set set = SetOf(Chunk());
-  Away(set.primary, 5min);
+  Away(Holder(), 5min);
   LoseRequests(proto::DELETE_REPLICA, "");
   world_.RunFor(2min);
   EXPECT_EQ(WrongAfter(20min), "");

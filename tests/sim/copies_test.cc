@@ -90,6 +90,39 @@ TEST_F(Copies, BytesThatChangeOnTheWay) {
   EXPECT_THAT(refused.error().message, HasSubstr("as received")) << "known with the frame that changed";
 }
 
+TEST_F(Copies, OneThatIsAnsweredOutlivesAPowerCut) {
+  world_.mutable_config().sector_survival = 0;
+  ASSERT_EQ(Ask(target_, proto::CLONE_REPLICA, CopyFor(target_, chunk_)), Code::kOk);
+  Reboot(server(target_), Node::Death::kPower);
+  EXPECT_TRUE(Counted(Chunk(), target_));
+}
+
+// Between two frames the half copy is deleted, and an operator brings an earlier replica back from quarantine.
+TEST_F(Copies, NoneGoesOnInAnotherInstance) {
+  proto::CloneReplicaRequest order = CopyFor(target_, chunk_);
+  ASSERT_EQ(Ask(target_, proto::CLONE_REPLICA, order), Code::kOk);
+  ASSERT_EQ(Ask(target_, proto::DELETE_REPLICA, DeletionFor(target_)), Code::kOk);
+  proto::QuarantineRequest request;
+  request.set_server(cluster_.server_id(target_).value);
+  request.add_entries(Do(fs_->Quarantine(request)).value().entries().at(0).name());
+  request.set_action(proto::QuarantineRequest::RESTORE);
+  Pending copy = BeginSlowly(&order);
+  ASSERT_EQ(Ask(target_, proto::DELETE_REPLICA, DeletionFor(target_)), Code::kOk);
+  ASSERT_TRUE(Do(fs_->Quarantine(request)));
+  EXPECT_EQ(End(copy), Code::kSuperseded);
+}
+
+// Between two frames its disk goes, and comes back without the first. That is not the source's fault.
+TEST_F(Copies, NoneGoesOnAfterAGap) {
+  proto::CloneReplicaRequest order;
+  Pending copy = BeginSlowly(&order);
+  OrderDisk(target_, proto::ManageDisksRequest::ADD, "/second");
+  OrderDisk(target_, proto::ManageDisksRequest::REMOVE, "/picket");
+  server(target_).disk().Find(FileOf(ChunkId(chunk_.chunk()), "data"))->Truncate(0);
+  OrderDisk(target_, proto::ManageDisksRequest::ADD, "/picket");
+  EXPECT_EQ(End(copy), Code::kOutOfOrder);
+}
+
 class Excess : public Scene {
  protected:
   Excess() : Scene(4) {}
@@ -104,6 +137,7 @@ TEST_F(Excess, GoesFromTheFullestRackWhenItHasSettled) {
   const proto::ChunkLocation chunk = Chunk();
   const size_t away = Counted(chunk, 1) ? 1 : 2;  // s0 and s3 are in one rack
   ASSERT_TRUE(Counted(chunk, away));
+  server(away).disk().Open("/ballast", OpenMode::kCreate).value()->Reserve(uint64_t{4} << 30);  // the fullest
   Away(away, 3min);
   world_.RunFor(150s);
   Nanos deleted{};

@@ -2,6 +2,7 @@
 // and nobody reads it.
 #include "client/core/random_writer.h"
 #include "proto/data.pb.h"
+#include "proto/scrub.pb.h"
 #include "tests/sim/scene.h"
 
 namespace picket::sim {
@@ -33,6 +34,12 @@ class Damage : public Scene {
   void Restart(size_t i) {
     server(i).Crash(Node::Death::kProcess);
     ASSERT_TRUE(world_.RunUntil([&] { return cluster_.AllRegistered(); }, 2min));
+  }
+  void Scrub(size_t i) {
+    proto::ScrubRequest request;
+    request.set_server(cluster_.server_id(i).value);
+    request.set_now(true);
+    ASSERT_TRUE(Do(fs_->Scrub(request)));
   }
   // The file is closed, and opened for bytes at any offset.
   std::unique_ptr<RandomWriter> Reopened() {
@@ -77,6 +84,7 @@ TEST_F(Damage, NeitherDoesItTakePartInARecovery) {
 
 TEST_F(Damage, WhileItsServerWasDown) {
   const size_t member = Written(true);
+  world_.RunFor(2min);  // scrubbing has passed it: the start must find it
   Away(member, 5s);
   Rot(member, kSize - 10);
   ASSERT_TRUE(world_.RunUntil([&] { return cluster_.AllRegistered(); }, 2min));
@@ -157,6 +165,36 @@ TEST_F(Damage, ReplacedBytesThatWereNotAcknowledgedAreSentAgain) {
   BreakConnections(me());
   ASSERT_TRUE(Do(writer->Close()));
   EXPECT_EQ(ReadAll(), Patched(50, "two"));
+}
+
+// What is left of that block gets a new checksum.
+TEST_F(Damage, InTheBlockThatATruncationCuts) {
+  const size_t member = Written(true);
+  ASSERT_TRUE(Close());
+  Rot(member, 70'000);
+  ASSERT_EQ(CodeOf(Do(fs_->Truncate("/f", 80'000, {}))), Code::kOk);
+  EXPECT_FALSE(Counted(Chunk(), member));
+  ExpectFile(80'000);
+}
+
+TEST_F(Damage, IsNotFoundInABlockThatGrowsWhileItIsScrubbed) {
+  const size_t member = Written(true);
+  server(member).disk().faults.extra_latency = 1s;
+  Scrub(member);
+  server(member).disk().faults = {};
+  WriteAndFlush(kSize, 10);
+  world_.RunFor(5s);
+  EXPECT_EQ(Replica(member, chunk_).replica().state(), proto::OPEN);
+}
+
+TEST_F(Damage, IsNotFoundOnADiskThatReadsNothingForAWhile) {
+  const size_t member = Written(true);
+  server(member).disk().faults.fail_reads = true;
+  Scrub(member);
+  world_.RunFor(30s);
+  server(member).disk().faults = {};
+  world_.RunFor(1min);
+  EXPECT_EQ(Replica(member, chunk_).replica().state(), proto::OPEN);
 }
 
 }  // namespace

@@ -283,7 +283,7 @@ Nanos SimDisk::SyncTime() {
 void SimDisk::LosePower() {
   std::set<std::string> broken;
   for (NameOp& op : journal_) {
-    const bool kept = rng_.Chance(0.7) &&
+    const bool kept = rng_.Chance(node_.world().config().name_survival) &&
                       std::ranges::none_of(op.dirs, [&](const std::string& d) { return broken.contains(d); });
     if (kept) {
       Apply(&durable_, op);

@@ -37,7 +37,6 @@ class FailureMode : public Scene {
     request.set_length(1);
     return CodeOf(SendAgain({proto::READ, request.SerializeAsString(), "", server(from).name()}));
   }
-  static Code CodeOf(const Result<RpcReply>& reply) { return reply ? Code::kOk : reply.error().code; }
 
   // A new version of the set, which goes on with `size` bytes.
   void GoOnUnderANewVersion(uint64_t offset, size_t size) {

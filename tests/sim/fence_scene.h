@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "proto/data.pb.h"
+#include "proto/disks.pb.h"
 #include "tests/sim/scene.h"
 
 namespace picket::sim {
@@ -13,8 +14,6 @@ namespace picket::sim {
 class FenceScene : public Scene {
  protected:
   using Scene::Scene;
-
-  static Code CodeOf(const Result<RpcReply>& reply) { return reply ? Code::kOk : reply.error().code; }
 
   // An order without a payload is signed, as a server would.
   template <class Request>
@@ -94,6 +93,22 @@ class FenceScene : public Scene {
       if (replica.counted() && replica.hop().server() != cluster_.server_id(to).value) *order.mutable_source() = replica.hop();
     }
     return order;
+  }
+  // To delete its replica of the chunk of /f.
+  proto::DeleteReplicaRequest DeletionFor(size_t to) {
+    auto order = OrderFor<proto::DeleteReplicaRequest>(to, Chunk());
+    const proto::ReplicaReport replica = Replica(to, ChunkId(order.chunk())).replica();
+    order.set_version(replica.version());
+    order.set_instance(replica.instance());
+    return order;
+  }
+  // A data directory comes or goes. Each server begins with "/picket".
+  void OrderDisk(size_t to, proto::ManageDisksRequest::Action action, const std::string& path) {
+    proto::ManageDisksRequest order;
+    *order.mutable_header() = HeaderFor(to);
+    order.set_action(action);
+    order.set_path(path);
+    ASSERT_EQ(Ask(to, proto::MANAGE_DISKS, order), Code::kOk);
   }
 
  private:

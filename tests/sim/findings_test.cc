@@ -88,7 +88,11 @@ TEST_F(Finding, F5AnAnswerIsAPromise) {
     });
   });
   BreakConnections(me());
-  WriteAndFlush(100'000, 10);
+  LoseRequests(proto::WRITE_PACKET, "", 1000);  // what came after the promise could be lost by right
+  BeginFlush(100'000, 10);
+  world_.RunFor(1s);
+  NothingIsLostAnyMore();
+  AwaitFlush();
   EXPECT_EQ(raised.size(), 3u);
   ASSERT_TRUE(Close());
   ExpectFile(100'010);
@@ -104,6 +108,8 @@ TEST_F(Finding, F6WhatIsAppliedCountsNotWhatIsKnownToBeAcknowledged) {
   BeginFlush(1000, 500);
   world_.RunFor(50ms);
   NothingIsLostAnyMore();
+  AlterAnswers<proto::AdvanceVersionResponse>(proto::ADVANCE_VERSION,
+                                              [](auto& promise, Message&) { promise.clear_known_acked(); });
   BreakConnections(me());
   AwaitFlush();
   ASSERT_TRUE(Close());

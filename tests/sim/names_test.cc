@@ -10,12 +10,6 @@ namespace {
 
 class NameScene : public Scene {
  protected:
-  template <class T>
-  static Code CodeOf(const Result<T>& result) {
-    return result ? Code::kOk : result.error().code;
-  }
-  static Code CodeOf(const Status& status) { return status ? Code::kOk : status.error().code; }
-
   // A closed file of that many bytes.
   void Put(const std::string& path, size_t size) {
     Create({}, path);

@@ -155,7 +155,7 @@ bool Socket::Deliver(Socket& to) {
   world_.Mix(sent.frame.header);
   world_.Mix(sent.checksum);
   if (world_.Passes(node_, to.node_, sent.frame)) {
-    to.inbox_bytes_ += size;
+    to.inbox_bytes_ += sent.frame.header.size() + sent.frame.payload.size();  // as the tap left it
     to.inbox_.push_back(std::move(sent.frame));
     if (to.reader_ != nullptr) to.reader_->Set();
   }

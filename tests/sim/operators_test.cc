@@ -2,6 +2,7 @@
 // mode, disks, and files that are given up.
 #include <gmock/gmock.h>
 
+#include "chunkserver/chunkserver.h"
 #include "proto/disks.pb.h"
 #include "proto/fsck.pb.h"
 #include "tests/sim/scene.h"
@@ -16,10 +17,6 @@ class Operators : public Scene {
  protected:
   explicit Operators(size_t servers = 5) : Scene(servers) {}
 
-  template <class T>
-  static Code CodeOf(const Result<T>& result) {
-    return result ? Code::kOk : result.error().code;
-  }
   std::string Id(size_t i) const { return ToString(cluster_.server_id(i)); }
   Result<proto::ServerAdminResponse::State> Ask(Admin::Action action, const std::string& server,
                                                 Nanos maintenance = Nanos(0)) {
@@ -96,7 +93,10 @@ TEST_F(Operators, AServerThatLeavesIsNotMissed) {
 // The primary of a file that is being written leaves: the writer goes on without it.
 TEST_F(Operators, AServerThatLeavesAnOpenChunk) {
   const size_t victim = Put("/f", 3, false)[0];
+  AlterAnswers<proto::AdvanceVersionResponse>(proto::ADVANCE_VERSION, [](auto&, Message& answer) { answer.PutOff(); });
   ASSERT_TRUE(Ask(Admin::DECOMMISSION, Id(victim)));
+  EXPECT_FALSE(MayStop(victim, 20s)) << "there is no set without it yet";
+  NothingIsLostAnyMore();
   ASSERT_TRUE(MayStop(victim));
   EXPECT_TRUE(world_.marks().contains("open_chunk_moved") && world_.marks().contains("server_let_go"));
   EXPECT_FALSE(Counted(Chunk(), victim));
@@ -121,7 +121,7 @@ TEST_F(Operators, AServerThatIsAwayMayBeNeeded) {
 TEST_F(Operators, ServersOfNoUseAreNotAsked) {
   const auto asked = [&](const std::string& prefix) {
     Capture(proto::CREATE_REPLICA);
-    for (int i = 0; i < 12; ++i) Put(prefix + std::to_string(i), 3);
+    for (int i = 0; i < 30; ++i) Put(prefix + std::to_string(i), 3);
     return std::ranges::count(TakeCaptured(proto::CREATE_REPLICA), server(0).name(), &Captured::to);
   };
   server(0).disk().faults.fail_writes = true;
@@ -130,7 +130,78 @@ TEST_F(Operators, ServersOfNoUseAreNotAsked) {
   server(0).Crash(Node::Death::kProcess);
   world_.RunFor(2min);
   server(0).disk().faults.extra_latency = 400ms;
-  EXPECT_LE(asked("/slow"), 4);
+  EXPECT_LE(asked("/slow"), 2);
+}
+
+TEST_F(Operators, AServerThatLeavesIsOfferedNoChunk) {
+  ASSERT_TRUE(Ask(Admin::DECOMMISSION, Id(0)));
+  Capture(proto::CREATE_REPLICA);
+  ClosedFile(1000, 5);
+  EXPECT_FALSE(Arrives(proto::CREATE_REPLICA, 1s, server(0).name()));
+}
+
+TEST_F(Operators, AServerThatLeavesWhileAChunkIsMadeThereGetsNoBytes) {
+  Create({.replication = 1});
+  Capture(proto::WRITE_PACKET);
+  BeginFlush(0, 1000);
+  ASSERT_TRUE(Arrives(proto::CREATE_REPLICA, 1s));
+  const size_t victim = IndexOf(TakeCaptured(proto::CREATE_REPLICA).at(0).to);
+  server(victim).Pause();
+  ASSERT_TRUE(Ask(Admin::DECOMMISSION, Id(victim)));
+  server(victim).Resume();
+  AwaitFlush();
+  EXPECT_FALSE(Arrives(proto::WRITE_PACKET, 1s, server(victim).name()));
+}
+
+// A new master does not know what the server in maintenance has. That it may have the chunk lets nobody go.
+TEST_F(Operators, AServerLeavesWhileAnotherIsInMaintenance) {
+  ASSERT_TRUE(Ask(Admin::MAINTAIN, Id(0), 1h));
+  Away(0, 1h);
+  const size_t victim = Put("/f", 3)[0];
+  master().Restart();
+  world_.RunFor(20s);
+  ASSERT_TRUE(Ask(Admin::DECOMMISSION, Id(victim)));
+  EXPECT_TRUE(MayStop(victim));
+}
+
+TEST_F(Operators, AServerInServiceIsNotForgottenByAMasterThatNeverSawIt) {
+  world_.RunFor(10s);
+  Away(0, 1h);
+  master().Restart();
+  world_.RunFor(2min);
+  EXPECT_EQ(CodeOf(Ask(Admin::FORGET, Id(0))), Code::kConflict);
+}
+
+// A machine gets a new disk, and so a new id. The master has seen neither since its start.
+TEST_F(Operators, AnAddressMeansTheServerThatWasNotLetGo) {
+  const size_t old = std::ranges::min({0uz, 1uz, 2uz, 3uz, 4uz}, {}, [&](size_t i) { return cluster_.server_id(i); });
+  Node& machine = server(old);
+  ASSERT_TRUE(Ask(Admin::DECOMMISSION, Id(old)));
+  ASSERT_TRUE(MayStop(old));
+  world_.RunFor(10s);
+  machine.Crash(Node::Death::kProcess);
+  ServerId id;
+  for (int i = 0; i < 100 && id < cluster_.server_id(old); ++i) {  // so that the old one is found first
+    machine.disk().Wipe();
+    id = RunTask(world_, machine, InitChunkserver(&machine, "/picket", cluster_.secret()))->value();
+    machine.Crash(Node::Death::kProcess);
+  }
+  world_.RunFor(20s);
+  Away(old, 1h);
+  master().Restart();
+  EXPECT_EQ(Ask(Admin::SHOW, Endpoint(machine.host(), Cluster::kChunkserverPort).ToString())->hop().server(), id.value);
+}
+
+TEST_F(Operators, AStartDoesNotCountWhatAServerHadBeforeItRestarted) {
+  Away(Put("/missing", 1)[0], 1h);
+  const size_t holder = Put("/f", 1)[0];
+  master().Restart();
+  world_.RunFor(20s);
+  ASSERT_EQ(SafeMode(proto::SafeModeRequest::GET)->reported(), 1u);
+  WithholdReports(holder);
+  server(holder).Restart();
+  world_.RunFor(20s);
+  EXPECT_EQ(SafeMode(proto::SafeModeRequest::GET)->reported(), 0u);
 }
 
 TEST_F(Operators, TheLastServersStay) {

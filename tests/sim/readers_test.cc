@@ -69,11 +69,12 @@ TEST_F(Readers, AreServedByWhoKnowsWhatWasAcknowledged) {
 
 // One server's disk becomes very slow. A reader that waits for it asks another one too, and then leaves it alone.
 TEST_F(Readers, LeaveASlowServerAlone) {
+  world_.mutable_config().tail_chance = 0;  // or the network uses up the second requests that it may send
   Create();
   for (size_t at = 0; at < 1'000'000; at += 100'000) Write(at, 100'000);
   ASSERT_TRUE(Close());
-  ReadParts("/f", 1'000'000, 20'000);
   for (size_t i = 0; i < 3; ++i) {
+    ReadParts("/f", 1'000'000, 20'000);  // it knows how long that takes
     server(i).disk().faults.extra_latency = 2s;
     const std::vector<Nanos> times = ReadParts("/f", 1'000'000, 20'000);
     Nanos all{};
@@ -83,6 +84,21 @@ TEST_F(Readers, LeaveASlowServerAlone) {
     server(i).disk().faults.extra_latency = Nanos(0);
     world_.RunFor(5min);
   }
+}
+
+TEST_F(Readers, AddLittleToTheLoadWhenAllServersAreSlow) {
+  constexpr size_t kReaders = 40;
+  ClosedFile(1000);
+  ExpectFile(1000);  // and knows how long that takes
+  std::vector<std::unique_ptr<FileReader>> readers;
+  for (size_t i = 0; i < kReaders; ++i) readers.push_back(Do(fs_->Open("/f")).value());
+  world_.mutable_config().latency_min = world_.mutable_config().latency_max = 200ms;
+  Capture(proto::READ);
+  std::vector<Task<Result<Buffer>>> reads;
+  for (const auto& reader : readers) reads.push_back(reader->ReadAt(0, 1000));
+  for (const auto& bytes : Do(WhenAll(&me(), std::move(reads)))) EXPECT_TRUE(bytes);
+  world_.RunFor(2s);
+  EXPECT_LE(TakeCaptured(proto::READ).size(), kReaders + kReaders / 4);
 }
 
 }  // namespace

@@ -233,5 +233,42 @@ TEST_F(RecordScene, AFileOfOtherBytesTakesNoRecords) {
   EXPECT_EQ(refused.error().code, Code::kInvalidArgument);
 }
 
+// F15 b, at a primary that stays: it alone had the record, which the next set cuts off.
+TEST_F(RecordScene, APrimaryForgetsARecordThatItLost) {
+  auto appender = Open(fs_.get());
+  Append(*appender, "one");
+  LoseRequests(proto::WRITE_PACKET, "", 1000);
+  const auto two = Spawn(appender->Append(Buffer::Copy("two"), false));
+  world_.RunFor(500ms);
+  NothingIsLostAnyMore();
+  BreakConnections(me());
+  const Result<uint64_t> offset = Await(two);
+  ASSERT_TRUE(offset) << offset.error().ToString();
+  ASSERT_TRUE(Do(appender->Close()));
+  EXPECT_EQ(Find("two"), Offsets{*offset});
+}
+
+TEST_F(RecordScene, AppendersThatLoseTheSameSetShareTheNext) {
+  const auto other = AnotherClient();
+  const auto first = Open(fs_.get()), second = Open(other.get());
+  Append(*first, "one");
+  Append(*second, "two");
+  Reboot(server(SetOf(Chunk(0, "/r")).primary));
+  Append(*first, "three");
+  const uint64_t version = Chunk(0, "/r").version();
+  Append(*second, "four");
+  EXPECT_EQ(Chunk(0, "/r").version(), version) << "or each would fence the other in turn";
+}
+
+TEST_F(RecordScene, ARecordThatSomebodyWroteIntoIsNotRead) {
+  auto appender = Open(fs_.get());
+  Append(*appender, "one");
+  ASSERT_TRUE(Do(appender->Close()));
+  const auto writer = Do(fs_->OpenForWrite("/r", {})).value();
+  ASSERT_TRUE(Do(writer->WriteAt(kRecordHeaderSize, Buffer::Copy("two"))) && Do(writer->Close()));
+  const auto reader = Do(fs_->ReadRecords("/r")).value();
+  EXPECT_EQ(CodeOf(Do(reader->Next())), Code::kCorrupt);
+}
+
 }  // namespace
 }  // namespace picket::sim

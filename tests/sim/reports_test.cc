@@ -110,5 +110,27 @@ TEST_F(Reports, AnOvertakenGrantIsNotGivenAgain) {
   ExpectFile(2000);
 }
 
+// The master is so busy that requests wait for up to 200 ms, and their callers wait for 5.
+TEST_F(Reports, NoChangeBeginsWhenItsCallerHasGivenUp) {
+  Channel channel(me(), cluster_.master_endpoint());
+  ASSERT_TRUE(Do(channel.Connect(10s)));
+  world_.mutable_config().buggify_site = world_.mutable_config().buggify_fire = 1;
+  std::vector<std::unique_ptr<PendingCall>> calls;
+  for (uint64_t client = 1; client <= 20; ++client) {
+    proto::SnapshotRequest request;
+    request.mutable_mutation()->set_client(client);
+    request.mutable_mutation()->set_sequence(1);
+    request.mutable_mutation()->set_first_unacked(1);
+    request.set_action(proto::SnapshotRequest::CREATE);
+    request.set_path("/");
+    request.set_name(std::to_string(client));
+    calls.push_back(channel.Start(proto::SNAPSHOT, request.SerializeAsString(), Payload(), 5ms));
+  }
+  world_.RunFor(1s);
+  proto::SnapshotRequest list;
+  list.set_path("/");
+  EXPECT_LT(Do(fs_->Snapshot(list))->snapshots_size(), 10);
+}
+
 }  // namespace
 }  // namespace picket::sim

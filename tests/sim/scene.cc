@@ -6,13 +6,18 @@
 
 namespace picket::sim {
 
+void Message::PutOff() {
+  header.mutable_error()->set_code(static_cast<uint32_t>(Code::kUnavailable));
+  header.mutable_error()->set_retry_after_ms(200);
+}
+
 Scene::Scene(size_t chunkservers, uint64_t seed, MasterOptions timers)
     : world_({}, seed), cluster_(world_, {.chunkservers = chunkservers, .clients = 0, .master = std::move(timers)}) {
   cluster_.Start();
   FileSystemOptions options;
   options.master = cluster_.master_endpoint();
   fs_ = std::make_unique<FileSystem>(me(), options);
-  world_.SetTap([this](Node& from, Node& to, const Frame& frame) { return OnFrame(from, to, frame); });
+  world_.SetTap([this](Node& from, Node& to, Frame& frame) { return OnFrame(from, to, frame); });
 }
 
 Scene::~Scene() {
@@ -37,7 +42,7 @@ size_t Scene::IndexOf(const std::string& name) const {
   return cluster_.servers().size();
 }
 
-bool Scene::OnFrame(Node& from, Node& to, const Frame& frame) {
+bool Scene::OnFrame(Node& from, Node& to, Frame& frame) {
   proto::RpcHeader header;
   if (!header.ParseFromString(frame.header)) return true;
   proto::Method method = header.method();
@@ -51,6 +56,15 @@ bool Scene::OnFrame(Node& from, Node& to, const Frame& frame) {
     if (capturing_.contains(method)) {
       const Buffer payload = frame.payload.buffer();
       captured_.push_back({method, header.body(), std::string(payload.view()), to.name()});
+    }
+  }
+  for (Alteration& alteration : alterations_) {
+    if (alteration.method != method || alteration.answer != header.response() || header.has_error()) continue;
+    Message message{from, to, header, frame.payload};
+    alteration.change(message);
+    frame.header = header.SerializeAsString();
+    if (!header.response() && (IsOrder(method) || IsReport(method))) {
+      frame.payload = Payload(Buffer::Copy(Proof(method, header.body())));
     }
   }
   for (Loss& loss : losses_) {
@@ -69,7 +83,24 @@ void Scene::LoseRequests(proto::Method method, std::string to, size_t count) {
 void Scene::LoseAnswers(proto::Method method, std::string from, size_t count) {
   losses_.push_back({method, true, std::move(from), count});
 }
-void Scene::NothingIsLostAnyMore() { losses_.clear(); }
+void Scene::NothingIsLostAnyMore() {
+  losses_.clear();
+  alterations_.clear();
+}
+
+void Scene::WithholdReports(size_t i) {
+  AlterRequests<proto::ChunkReportRequest>(proto::CHUNK_REPORT, [this, i](auto& page, Message& message) {
+    if (&message.from != &server(i)) return;
+    page.clear_replicas();
+    page.set_last(false);
+  });
+}
+
+bool Scene::Arrives(proto::Method method, Nanos within, const std::string& to) {
+  Capture(method);
+  const auto is_it = [&](const Captured& c) { return c.method == method && (to.empty() || c.to == to); };
+  return world_.RunUntil([&] { return std::ranges::any_of(captured_, is_it); }, within);
+}
 
 std::vector<Captured> Scene::TakeCaptured(proto::Method method) {
   std::vector<Captured> out;
@@ -129,6 +160,12 @@ void Scene::Away(size_t i, Nanos lasts) {
   cluster_.Apply({.kind = FaultKind::kKill, .node = server(i).name(), .lasts = lasts});
 }
 
+void Scene::Reboot(Node& node, Node::Death death) {
+  node.Restart(death);
+  if (&node == &master()) world_.RunFor(10s);  // the servers notice it by their next beat
+  ASSERT_TRUE(world_.RunUntil([&] { return cluster_.AllRegistered(); }, 1min)) << "after a start of " << node.name();
+}
+
 void Scene::GrantWithoutTheAnswerOf(size_t left_out) {
   LoseAnswers(proto::ADVANCE_VERSION, server(left_out).name(), 1000);
   BreakConnections(me());
@@ -137,6 +174,25 @@ void Scene::GrantWithoutTheAnswerOf(size_t left_out) {
 void Scene::GrantWithout(size_t left_out) {
   LoseRequests(proto::ADVANCE_VERSION, server(left_out).name(), 1000);
   BreakConnections(me());
+}
+
+ChunkId Scene::OpenFile(size_t size, uint32_t replication, const std::string& path) {
+  Create({.replication = replication}, path);
+  WriteAndFlush(0, size);
+  return ChunkId(Chunk(0, path).chunk());
+}
+
+ChunkId Scene::ClosedFile(size_t size, uint32_t replication, const std::string& path) {
+  const ChunkId chunk = OpenFile(size, replication, path);
+  EXPECT_TRUE(Close());
+  return chunk;
+}
+
+void Scene::SetGoal(uint32_t replication, std::string path) {
+  proto::SetAttributesRequest request;
+  request.set_path(std::move(path));
+  request.set_replication(replication);
+  ASSERT_TRUE(Do(fs_->SetAttributes(request)));
 }
 
 void Scene::Create(CreateFileOptions options, std::string path) {
@@ -250,6 +306,19 @@ bool Scene::Counted(const proto::ChunkLocation& chunk, ServerId server) {
     if (ServerId(replica.hop().server()) == server) return replica.counted();
   }
   return false;
+}
+
+size_t Scene::Holder(std::string path) {
+  const proto::ChunkLocation chunk = Chunk(0, std::move(path));
+  for (size_t i = 0; i < cluster_.servers().size(); ++i) {
+    if (Counted(chunk, i)) return i;
+  }
+  ADD_FAILURE() << "no replica counts";
+  return 0;
+}
+
+std::string Scene::FileOf(ChunkId chunk, const std::string& kind) {
+  return "/picket/replicas/" + ToString(chunk) + "." + kind;
 }
 
 proto::DescribeReplicaResponse Scene::Replica(size_t i, ChunkId chunk) {

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -27,6 +28,17 @@ struct Captured {
   std::string body;
   std::string payload;
   std::string to;  // name of the node
+};
+
+// A request or an answer as it arrives.
+struct Message {
+  Node& from;
+  Node& to;
+  proto::RpcHeader& header;
+  Payload& payload;
+
+  // Of an answer: "not now, ask again soon" in its place.
+  void PutOff();
 };
 
 class Scene : public testing::Test {
@@ -54,12 +66,28 @@ class Scene : public testing::Test {
     return ServerProof(cluster_.secret(), method, message);
   }
   void NothingIsLostAnyMore();
+  // Until then the receiver gets what `change(Body&, Message&)` makes of each such request, or of each answer that is no
+  // refusal: its sender lies. Orders and reports are signed anew.
+  template <class Body, class Change>
+  void AlterRequests(proto::Method method, Change change) {
+    alterations_.push_back({method, false, OfBody<Body>(std::move(change))});
+  }
+  template <class Body, class Change>
+  void AlterAnswers(proto::Method method, Change change) {
+    alterations_.push_back({method, true, OfBody<Body>(std::move(change))});
+  }
+  // The server registers and beats, but no full report of it comes to its end.
+  void WithholdReports(size_t server);
+  // Whether such a request, to that node or to any, is among the captured ones now or within that time.
+  bool Arrives(proto::Method method, Nanos within, const std::string& to = "");
   // The server's next heartbeat also says this of a replica, true or not.
   void ReportFalsely(size_t server, const proto::ReplicaReport& replica);
   // The order in which packets, captured, first went through these servers.
   std::vector<size_t> ChainOfCaptured();
   // Dead, and up again afterwards.
   void Away(size_t server, Nanos lasts);
+  // Up again at once, and every server registered.
+  void Reboot(Node& node, Node::Death death = Node::Death::kProcess);
   // The writer's connections break: it asks the master for a grant.
   void BreakConnections(Node& node);
   // A set without `left_out`, whose answer to the grant is lost although it raised its mark.
@@ -72,8 +100,28 @@ class Scene : public testing::Test {
   T Do(Task<T> task, Nanos limit = 10min) {
     auto r = RunTask(world_, me(), std::move(task), limit);
     EXPECT_TRUE(r.has_value()) << "the task did not end";
-    return std::move(*r);
+    return std::move(r.value());
   }
+  // Do in two halves. What is spawned must be awaited.
+  template <class T>
+  std::shared_ptr<internal::TaskResult<T>> Spawn(Task<T> task) {
+    auto result = std::make_shared<internal::TaskResult<T>>();
+    me().Spawn(internal::RunAndKeep<T>(result, std::move(task)));
+    return result;
+  }
+  template <class T>
+  T Await(const std::shared_ptr<internal::TaskResult<T>>& spawned) {
+    EXPECT_TRUE(world_.RunUntil([&] { return spawned->value.has_value(); }, 10min)) << "the task did not end";
+    return std::move(spawned->value.value());
+  }
+  template <class T>
+  static Code CodeOf(const Result<T>& result) {
+    return result ? Code::kOk : result.error().code;
+  }
+  // A file of one chunk, flushed and left open, or closed.
+  ChunkId OpenFile(size_t size, uint32_t replication = 3, const std::string& path = "/f");
+  ChunkId ClosedFile(size_t size, uint32_t replication = 3, const std::string& path = "/f");
+  void SetGoal(uint32_t replication, std::string path = "/f");
   void Create(CreateFileOptions options = {}, std::string path = "/f");
   void Write(uint64_t offset, size_t size);
   // Written, and acknowledged by every member.
@@ -102,6 +150,10 @@ class Scene : public testing::Test {
   bool Counted(const proto::ChunkLocation& chunk, size_t server) const {
     return Counted(chunk, cluster_.server_id(server));
   }
+  // The first server whose replica of the file's first chunk counts.
+  size_t Holder(std::string path = "/f");
+  // Where its "data", "meta" or "redo" file is.
+  static std::string FileOf(ChunkId chunk, const std::string& kind);
   // What a replica's server says of it.
   proto::DescribeReplicaResponse Replica(size_t server, ChunkId chunk);
   std::string Bytes(size_t server, ChunkId chunk) const;
@@ -120,10 +172,25 @@ class Scene : public testing::Test {
     std::string node;
     size_t left;
   };
-  bool OnFrame(Node& from, Node& to, const Frame& frame);
+  struct Alteration {
+    proto::Method method;
+    bool answer;
+    std::function<void(Message&)> change;
+  };
+  template <class Body, class Change>
+  static std::function<void(Message&)> OfBody(Change change) {
+    return [change](Message& message) mutable {
+      Body body;
+      ASSERT_TRUE(body.ParseFromString(message.header.body()));
+      change(body, message);
+      message.header.set_body(body.SerializeAsString());
+    };
+  }
+  bool OnFrame(Node& from, Node& to, Frame& frame);
 
   std::shared_ptr<std::optional<Status>> flushed_;
   std::vector<Loss> losses_;
+  std::vector<Alteration> alterations_;
   std::set<proto::Method> capturing_;
   std::vector<Captured> captured_;
   std::map<std::tuple<uint32_t, uint32_t, uint64_t>, proto::Method> asked_;  // client, server, id

@@ -30,8 +30,11 @@ TEST_F(Silence, OfAMasterThatStoodStill) {
   CreateWithHardLimit(20s);
   for (int i = 0; i < 3; ++i) {
     master().Pause();
+    me().Pause();  // its renewal comes a moment after the master is back
     world_.RunFor(30s + i * 300ms);
     master().Resume();
+    world_.RunFor(100ms);
+    me().Resume();
     world_.RunFor(10s);
   }
   GoesOn();
@@ -40,14 +43,12 @@ TEST_F(Silence, OfAMasterThatStoodStill) {
 TEST_F(Silence, OfAMasterThatWasCutOff) {
   CreateWithHardLimit(10min);
   Isolate(master(), 65s);
-  world_.RunFor(66s);
-  std::set<std::string> states;
-  for (int i = 0; i < 60; ++i) {
-    auto report = Do(fs_->Report());
-    for (int s = 0; report && s < report->servers_size(); ++s) states.insert(report->servers(s).state());
-    world_.RunFor(50ms);
-  }
-  EXPECT_FALSE(states.contains("dead"));
+  server(0).Pause();  // it is not the first to be heard again
+  world_.RunFor(64s);
+  ASSERT_TRUE(Arrives(proto::HEARTBEAT, 1min));
+  const proto::ClusterReportResponse report = Do(fs_->Report()).value();
+  for (const auto& server : report.servers()) EXPECT_NE(server.state(), "dead");
+  server(0).Resume();
   GoesOn();
 }
 

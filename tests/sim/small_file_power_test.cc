@@ -23,6 +23,7 @@ class SmallFilePower : public Scene {
   SmallFilePower() : Scene(3, 11, ShortKeys()) {
     Capture(proto::PUT_CHUNK);
     world_.mutable_config().sector_survival = 0;
+    world_.mutable_config().name_survival = 0;
     world_.mutable_config().writeback_chance = 0;
   }
   void Put(const std::string& path) {
@@ -80,6 +81,7 @@ TEST_F(SmallFilePower, WhatWasDeletedAndForgottenStaysAway) {
   master().Crash(Node::Death::kProcess);  // no order of that one's is under way any more
   ASSERT_TRUE(world_.RunUntil([&] { return std::ranges::none_of(cluster_.servers(), has_marks); }, 3min));
   for (const Captured& put : puts) EXPECT_FALSE(SendAgain(put));
+  world_.RunFor(1s);  // until the last removal is synced
   CutAll();
   for (size_t i = 0; i < 3; ++i) EXPECT_FALSE(cluster_.ReplicasOf(i).contains(chunk)) << i;
 }

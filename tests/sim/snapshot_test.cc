@@ -171,5 +171,59 @@ TEST_P(SnapshotStorm, ShowsTheSameAtTheEnd) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SnapshotStorm, testing::Range<uint64_t>(1, 5));
 
+class SnapshotRace : public Scene {
+ protected:
+  Task<Result<proto::SnapshotResponse>> Ask(proto::SnapshotRequest::Action action, const std::string& name) {
+    proto::SnapshotRequest request;
+    request.set_action(action);
+    request.set_path("/");
+    request.set_name(name);
+    return fs_->Snapshot(request);
+  }
+};
+
+// While it closes one file a second gets a chunk. A third must wait, or writers could keep it off for ever.
+TEST_F(SnapshotRace, WritersWaitFromTheSecondRoundOn) {
+  uint64_t slow = 1000;  // the length of the file whose recovery does not get on
+  AlterAnswers<proto::BeginRecoveryResponse>(proto::BEGIN_RECOVERY, [&](auto& answer, Message& message) {
+    if (answer.promise().length() == slow) message.PutOff();
+  });
+  OpenFile(1000, 3, "/first");
+  const auto taken = Spawn(Ask(proto::SnapshotRequest::CREATE, "s"));
+  world_.RunFor(200ms);
+  OpenFile(2000, 3, "/second");
+  slow = 2000;
+  world_.RunFor(700ms);
+  Create();
+  BeginFlush(0, 3000);
+  world_.RunFor(300ms);
+  NothingIsLostAnyMore();
+  EXPECT_TRUE(Await(taken));
+  AwaitFlush();
+  ExpectFile(2000, "/.snapshot/s/second");
+  ExpectFile(0, "/.snapshot/s/f");
+}
+
+// Before the copy for a snapshot is answered, that snapshot is removed, the chunk grows, and another one is taken.
+TEST_F(SnapshotRace, ACopyOfWhatHasChangedSinceIsNotShown) {
+  ClosedFile(1000);
+  ASSERT_TRUE(Do(Ask(proto::SnapshotRequest::CREATE, "old")));
+  AlterAnswers<proto::CloneReplicaResponse>(proto::CLONE_REPLICA, [](auto&, Message& answer) { answer.PutOff(); });
+  Append();
+  BeginFlush(1000, 1);
+  ASSERT_TRUE(Arrives(proto::CLONE_REPLICA, 1s));
+  const auto fenced = std::move(writer_);
+  ASSERT_TRUE(Do(Ask(proto::SnapshotRequest::REMOVE, "old")));
+  Recover();
+  Append();
+  Write(1000, 500);
+  ASSERT_TRUE(Close());
+  ASSERT_TRUE(Do(Ask(proto::SnapshotRequest::CREATE, "new")));
+  NothingIsLostAnyMore();
+  EXPECT_FALSE(FlushResult());
+  world_.RunFor(1s);
+  ExpectFile(1500, "/.snapshot/new/f");
+}
+
 }  // namespace
 }  // namespace picket::sim

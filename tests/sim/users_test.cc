@@ -31,10 +31,6 @@ class Users : public FenceScene {
     ASSERT_TRUE(Do((*writer)->Write(Buffer::Copy("hers"))));
     ASSERT_TRUE(Do((*writer)->Close()));
   }
-  template <class T>
-  static Code CodeOf(const Result<T>& result) {
-    return result ? Code::kOk : result.error().code;
-  }
 
   std::unique_ptr<FileSystem> ann_;
   std::unique_ptr<FileSystem> bob_;

@@ -165,7 +165,7 @@ void World::Cut(const Node& from, const Node& to) { cuts_.insert({from.index(), 
 void World::Heal(const Node& from, const Node& to) { cuts_.erase({from.index(), to.index()}); }
 void World::HealAll() { cuts_.clear(); }
 
-bool World::Passes(Node& from, Node& to, const Frame& frame) {
+bool World::Passes(Node& from, Node& to, Frame& frame) {
   for (auto& observer : frame_observers_) observer(from, to, frame);
   return !tap_ || tap_(from, to, frame);
 }

@@ -87,10 +87,10 @@ class World {
   const std::optional<Violation>& violation() const { return violation_; }
 
   // Asked about every frame as it arrives; false loses it. What follows on the connection still comes, as if
-  // after a reconnect: for scenes that need one certain message lost, or a copy of it.
-  using Tap = std::function<bool(Node& from, Node& to, const Frame& frame)>;
+  // after a reconnect: for scenes that need one certain message lost or altered, or a copy of it.
+  using Tap = std::function<bool(Node& from, Node& to, Frame& frame)>;
   void SetTap(Tap tap) { tap_ = std::move(tap); }
-  bool Passes(Node& from, Node& to, const Frame& frame);
+  bool Passes(Node& from, Node& to, Frame& frame);
 
   // Told of every frame that arrives, before the tap is asked.
   using FrameObserver = std::function<void(Node& from, Node& to, const Frame& frame)>;
