@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "chunkserver/put_record.h"
+#include "chunkserver/write_again.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -17,6 +18,17 @@ Buffer Zeros(size_t size) {
   Buffer b = Buffer::Allocate(size);
   std::memset(b.data(), 0, size);
   return b;
+}
+
+// The records that no later one calls durable: their writer may have been killed before its sync, or that failed. Those
+// that cannot be made durable now are taken out.
+Task<Status> SettleLast(File* file, std::vector<PutScan::Found>* found) {
+  if (found->empty() || PICKET_MUTANT(put_replay_sync)) co_return Status();
+  const uint64_t durable = found->back().record.durable;
+  Status done = co_await WriteAgain(file, durable, found->back().data_at + found->back().record.size);
+  if (done) done = co_await file->Sync();
+  if (!done) std::erase_if(*found, [&](const PutScan::Found& f) { return f.data_at >= durable; });
+  co_return done;
 }
 
 }  // namespace
@@ -273,6 +285,11 @@ Task<std::vector<PutLeft>> PutLog::TakeOver(std::string name) {
     PICKET_LOG(env_, kError, "{}: {} bytes that were durable cannot be read: replicas in them are missing here",
                segment->path, scan.lost);
   }
+  if (Status settled = co_await SettleLast(segment->file.get(), &scan.found); !settled) {
+    segment->kept = kept_ = true;
+    PICKET_LOG(env_, kError, "{} cannot be synced ({}): its last replicas are missing here; check the disk",
+               segment->path, settled.error().message);
+  }
   for (PutScan::Found& found : scan.found) {
     segment->end = found.data_at + found.record.size;
     segment->replicas[found.record.slot.chunk];
@@ -286,8 +303,6 @@ Task<Result<Buffer>> PutLog::ReadLeft(SegmentPtr segment) {
   auto file = co_await env_.fs().Open(segment->path, OpenMode::kReadWrite);
   if (!file) co_return Fail(file.error());
   segment->file = std::move(*file);
-  // An earlier process may have been killed before it did.
-  if (!PICKET_MUTANT(put_replay_sync)) PICKET_CO_TRY(co_await segment->file->Sync());
   auto size = co_await segment->file->Size();
   if (!size) co_return Fail(size.error());
   Buffer bytes = Buffer::Allocate(std::min(*size, 2 * kMaxFile));

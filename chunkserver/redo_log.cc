@@ -1,5 +1,6 @@
 #include "chunkserver/redo_log.h"
 
+#include "chunkserver/write_again.h"
 #include "common/base/block.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
@@ -65,6 +66,7 @@ Task<Result<bool>> RedoLog::Open(InstanceId instance, uint64_t sequence) {
     entries_[head->block] = {end_ + kRedoHeadSize, head->size, head->crc};
     end_ += kRedoHeadSize + head->size;
   }
+  PICKET_CO_TRY(co_await WriteAgain(file_.get(), 0, end_));
   co_return true;
 }
 

@@ -1,5 +1,6 @@
 #include "chunkserver/replica_file.h"
 
+#include "chunkserver/write_again.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
@@ -260,6 +261,7 @@ Task<Status> ReplicaFile::SyncContent(uint64_t length) {
 Task<Status> ReplicaFile::PutSlot(std::shared_ptr<File> meta, Slot* next) {
   // The other slot is about to be overwritten: until the newest one is durable it is all there is.
   if (slot_unsynced_) {
+    PICKET_CO_TRY(co_await WriteAgain(meta.get(), 0, 2 * kSlotSize));
     if (Status done = co_await meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
     slot_unsynced_ = false;
   }
@@ -392,6 +394,7 @@ Task<Status> ReplicaFile::Settle() {
   auto meta = co_await OpenMeta();
   if (!meta) co_return Fail(meta.error());
   if (!PICKET_MUTANT(sync_settle)) {
+    PICKET_CO_TRY(co_await WriteAgain(meta->get(), 0, 2 * kSlotSize));
     if (Status done = co_await (*meta)->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
   }
   slot_unsynced_ = false;

@@ -1,5 +1,6 @@
 // ReplicaFile: what only reads: recovery after a start, verification, and the bytes for readers.
 #include "chunkserver/replica_file.h"
+#include "chunkserver/write_again.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
@@ -55,6 +56,10 @@ Task<Status> ReplicaFile::Recover() {
     if (end.error().code != Code::kCorrupt) co_return Fail(end.error());
     co_await MarkCorrupt(end.error().message);
     co_return Status();
+  }
+  if (end->length > promised.length) {
+    PICKET_CO_TRY(co_await WriteAgain(open_->data.get(), promised.length, end->length));
+    PICKET_CO_TRY(co_await WriteAgain(open_->meta.get(), kTableOffset, kTableOffset + BlocksIn(end->length) * 4));
   }
   if (sealed) {
     if (end->length < slot_.length) {

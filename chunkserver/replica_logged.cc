@@ -70,15 +70,23 @@ Task<Status> ReplicaFile::OwnLocked() {
   PICKET_CO_TRY(co_await PlaceLocked());
   auto own = co_await OpenOwn();
   if (!own) co_return Fail(own.error());
-  logged_.reset();
-  if (PICKET_MUTANT(put_own)) co_return Status();
+  if (PICKET_MUTANT(put_own)) {
+    logged_.reset();
+    co_return Status();
+  }
   std::vector<Task<Status>> syncs;
   syncs.push_back((*own)->data->Sync());
   syncs.push_back((*own)->meta->Sync());
   syncs.push_back(DirSync::Run(names));
   for (Status& done : co_await WhenAll(&env_, std::move(syncs))) {
-    if (!done) co_return GiveUp("sync", done.error());
+    if (done) continue;
+    if (!logged_) co_return GiveUp("sync", done.error());
+    // The log has it still, and stays until a sync has covered files that were written anew.
+    logged_->placed = false;
+    (void)co_await PlaceLocked();
+    co_return done;
   }
+  logged_.reset();
   slot_unsynced_ = false;
   co_return Status();
 }

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "chunkserver/machine_boot.h"
+#include "chunkserver/write_again.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
@@ -134,6 +135,7 @@ Task<Result<ServerNumbers>> ServerState::Read(std::string path, ServerId server)
                        .WithNextStep("do not mix files of two chunkservers"));
   }
   // A process that was killed may have left the newest slot unsynced, and the other is about to go.
+  PICKET_CO_TRY(co_await WriteAgain(file.get(), 0, 2 * kServerSlotSize));
   PICKET_CO_TRY(co_await file->Sync());
   copies_.push_back(Copy{std::move(path), std::move(file)});
   co_return numbers;

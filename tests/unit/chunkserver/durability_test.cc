@@ -1,6 +1,7 @@
 // A replica through crashes at every single step: marks never go back, what was promised is there, what
 // is there verifies.
 #include "tests/unit/chunkserver/disk_rig.h"
+#include "tests/unit/chunkserver/failing_syncs.h"
 
 namespace picket::cs {
 namespace {
@@ -190,6 +191,33 @@ TEST_P(DurabilityTest, TheProcessIsKilledAtEveryStep) {
     Continue(&rig);
     if (w.finished || testing::Test::HasFailure()) break;
     ASSERT_LT(steps, 20000);
+  }
+}
+
+TEST(FailedSync, WhatTheNextProcessPromisesOfAReplicaIsOnTheDisk) {
+  for (uint64_t at = 0;; ++at) {
+    SCOPED_TRACE("syncs fail from operation " + std::to_string(at / 2));
+    Rig rig(at);
+    Witness w;
+    const bool finished = RestartAfterFailedSync(&rig, at / 2, Script(&rig, &w));
+    Check(&rig, w, false);
+    if (at % 2 == 0) AnswerAgain(&rig, w);
+    Continue(&rig);
+    if (finished || HasFailure()) break;
+    ASSERT_LT(at, 2000u);
+  }
+}
+
+// The start overwrites the one slot that the disk has of the promised epoch.
+TEST(FailedSync, TheEpochMarkOutlivesATornStart) {
+  for (uint64_t seed = 0; seed < 100 && !HasFailure(); ++seed) {
+    Rig rig(seed);
+    ASSERT_TRUE(*rig.Run(rig.state->RaiseEpoch(Epoch{5, 50})));
+    rig.node.disk().faults.fail_syncs = true;
+    ASSERT_FALSE(*rig.Run(rig.state->RaiseEpoch(Epoch{6, 60})));
+    rig.node.disk().faults.fail_syncs = false;
+    RestartAndLosePower(&rig, 1 + seed % 5);
+    EXPECT_GE(rig.state->mark().epoch.number, 5u) << "seed " << seed;
   }
 }
 

@@ -1,6 +1,7 @@
 // Bytes that are replaced: through crashes at every step each block is old or new, and what was promised is
 // there (F10, D13).
 #include "tests/unit/chunkserver/disk_rig.h"
+#include "tests/unit/chunkserver/failing_syncs.h"
 
 namespace picket::cs {
 namespace {
@@ -201,6 +202,39 @@ TEST_P(OverwriteDurabilityTest, TheProcessIsKilledAtEveryStep) {
     Continue(&rig);
     if (s.finished || HasFailure()) break;
     ASSERT_LT(steps, 40000);
+  }
+}
+
+// Also when the next process loses its power while it puts blocks into place, which only the redo file has whole.
+TEST(FailedSync, OverwrittenBlocksAreOldOrNewAllTheSame) {
+  for (uint64_t at = 1;; ++at) {
+    SCOPED_TRACE("power lost at change " + std::to_string(at) + " of the start");
+    Rig rig(at);
+    Story s;
+    ASSERT_TRUE(*rig.Run(rig.store->Create(rig.store->FindOrAdd(kChunk), rig.NewSlot())));
+    ASSERT_TRUE(*rig.Run(Append(&rig, &s, 1, 200000)));
+    ASSERT_TRUE(*rig.Run(Sync(&rig, &s)));
+    ASSERT_TRUE(*rig.Run(Overwrite(&rig, &s, 2, 10, 150000)));
+    rig.node.disk().faults.fail_syncs = true;
+    ASSERT_FALSE(*rig.Run(Sync(&rig, &s)));
+    rig.node.disk().faults.fail_syncs = false;
+    const bool up = RestartAndLosePower(&rig, at);
+    Check(&rig, s, true);
+    if (up || HasFailure()) break;
+    ASSERT_LT(at, 200u);
+  }
+}
+
+TEST(FailedSync, WhatTheNextProcessPromisesOfOverwritesIsOnTheDisk) {
+  for (uint64_t at = 0;; ++at) {
+    SCOPED_TRACE("syncs fail from operation " + std::to_string(at));
+    Rig rig(at);
+    Story s;
+    const bool finished = RestartAfterFailedSync(&rig, at, Script(&rig, &s));
+    Check(&rig, s, false);
+    Continue(&rig);
+    if (finished || HasFailure()) break;
+    ASSERT_LT(at, 2000u);
   }
 }
 

@@ -2,6 +2,7 @@
 #include "chunkserver/put_log.h"
 
 #include "tests/unit/chunkserver/disk_rig.h"
+#include "tests/unit/chunkserver/failing_syncs.h"
 
 namespace picket::cs {
 namespace {
@@ -152,6 +153,8 @@ Stage StageOf(Rig* rig, ChunkId chunk, const Fate& fate) {
   if (!replica) return fate.begun == Stage::kForgotten ? Stage::kForgotten : Stage::kNone;
   const Marks marks = replica->marks();
   if (marks.state == ReplicaState::kTombstone) return Stage::kDeleted;
+  // Of one that nobody had synced a power cut may leave half-made files: it is lost, and said to be.
+  if (marks.state == ReplicaState::kCorrupt && !fate.synced) return Stage::kNone;
   EXPECT_EQ(marks.state, ReplicaState::kSealed);
   return marks.version == Version(3, 1) ? Stage::kPut : Stage::kRaised;
 }
@@ -205,13 +208,7 @@ TEST_P(PutCrashTest, PowerIsLostAtEveryChangeOfAStart) {
     ASSERT_TRUE(*rig.Run(PutMany(&rig, &fates, 1, 8)));
     ASSERT_TRUE(*rig.Run(Delete(&rig, &fates, 2)));
     rig.Down(Node::Death::kPower);
-    rig.node.Start();
-    rig.node.disk().faults.lose_power_at = at;
-    rig.state = std::make_unique<ServerState>(rig.node);
-    rig.store = std::make_unique<ReplicaStore>(rig.node, Rig::StoreOptions());
-    const bool up = rig.Run(Rig::OpenAll(rig.state.get(), rig.store.get())).has_value();
-    rig.Down(Node::Death::kPower);
-    rig.Boot();
+    const bool up = RestartAndLosePower(&rig, at);
     Check(&rig, fates, true);
     if (up || testing::Test::HasFailure()) break;
     ASSERT_LT(at, 1000u);
@@ -238,6 +235,24 @@ TEST_P(PutCrashTest, TheProcessIsKilledAtEveryStep) {
     Check(&rig, fates, false);
     if (*ended || testing::Test::HasFailure()) break;
     ASSERT_LT(steps, 20000);
+  }
+}
+
+TEST(FailedSync, WhatTheNextProcessServesFromTheLogIsOnTheDisk) {
+  for (uint64_t at = 0;; ++at) {
+    SCOPED_TRACE("syncs fail from operation " + std::to_string(at));
+    Rig rig(at);
+    Fates fates;
+    const bool finished = RestartAfterFailedSync(&rig, at, Script(&rig, &fates));
+    Check(&rig, fates, false);
+    for (auto& [chunk, fate] : fates) {
+      if (StageOf(&rig, chunk, fate) == Stage::kPut) fate.done = Stage::kPut;
+    }
+    rig.Down(Node::Death::kPower);
+    rig.Boot();
+    Check(&rig, fates, false);
+    if (finished || HasFailure()) break;
+    ASSERT_LT(at, 2000u);
   }
 }
 
@@ -371,6 +386,18 @@ TEST_F(PutLogTest, AfterAFailedSyncTheLogTakesNothingMore) {
   rig_.Down(Node::Death::kPower);
   rig_.Boot();
   for (const uint64_t n : {1, 3}) EXPECT_TRUE(ContentOf(&rig_, Chunk(n)) == fates_[Chunk(n)].content);
+}
+
+TEST_F(PutLogTest, TheLogStaysUntilFilesWhoseSyncFailedAreMadeAnew) {
+  ASSERT_TRUE(PutOne(1, 1000));
+  rig_.node.disk().faults.fail_syncs = true;
+  rig_.world.RunFor(PutLog::kKeptFor + 1s);
+  rig_.node.disk().faults.fail_syncs = false;
+  rig_.world.RunFor(5min);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
 }
 
 TEST_F(PutLogTest, AStartServesFromTheLogAndMakesFilesOnceThereIsRoom) {
