@@ -19,6 +19,14 @@ Result<RpcReply> ToReply(Result<std::string> answer) {
   return RpcReply(std::move(*answer), Payload());
 }
 
+// Such a lock keeps nobody out any more: its holder has to hear of that.
+bool LocksWhatIsDeleted(const Namespace& names, const SessionTable& sessions, InodeId inode) {
+  const auto session = sessions.Find(inode);
+  if (!session || !session->lock) return false;
+  const auto path = names.PathOf(inode);
+  return path && (!*path || Trash::Contains(**path));
+}
+
 }  // namespace
 
 FileService::FileService(Env& env, MetaStore& store, const Serving& serving, AnswerTable& answers, Namespace& names,
@@ -69,13 +77,15 @@ void FileService::HandleChange(RpcServer* server, proto::Method method, Change<R
 template <class Request, class Response>
 void FileService::AnswerChange(const Request& request, Responder responder, proto::Method method,
                                Change<Request, Response> change) {
+  // A repeat reserves nothing: else one session could have any number of reservations.
+  std::optional<ClientId> reserve_for;
   Changes::Made made = changes_.Make(request, method, [&](const Request& r, Batch* batch) -> Result<Response> {
     PICKET_TRY(CheckCaller(names_, r));
+    reserve_for = ReserveFor(r);
     return (this->*change)(r, batch);
   });
   const uint64_t revision = made.revision;
-  unanswered_.Add(revision, [this, mutation = request.mutation(), made = std::move(made),
-                             reserve_for = ReserveFor(request),
+  unanswered_.Add(revision, [this, mutation = request.mutation(), made = std::move(made), reserve_for,
                              responder = std::move(responder)](const Status& durable) mutable {
     auto answer = changes_.End(mutation, std::move(made), durable);
     if (answer && reserve_for) AddReservation(*reserve_for, &*answer);
@@ -384,7 +394,9 @@ Result<std::string> FileService::Renew(const proto::RenewRequest& request) {
   proto::RenewResponse response;
   for (const auto& session : request.sessions()) {
     const InodeId inode(session.inode());
-    if (!sessions_.Renew(inode, Generation(session.generation()), holder)) response.add_lost_inodes(inode.value);
+    if (LocksWhatIsDeleted(names_, sessions_, inode) || !sessions_.Renew(inode, Generation(session.generation()), holder)) {
+      response.add_lost_inodes(inode.value);
+    }
   }
   return Serialized(std::move(response));
 }

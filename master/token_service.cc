@@ -73,6 +73,9 @@ Result<proto::CheckSequencerResponse> TokenService::Judge(const std::string& tex
     response.set_detail("the file is gone");
     return response;
   }
+  auto path = names_.PathOf(inode);
+  if (!path) return Fail(path.error());
+  const auto locked = Path::Parse(sequencer->path());
   const auto session = sessions_.Find(inode);
   response.set_newest_generation(file->inode.generation());
   if (session && !session->recovering) response.set_holder(ToString(session->holder()));
@@ -82,6 +85,9 @@ Result<proto::CheckSequencerResponse> TokenService::Judge(const std::string& tex
     response.set_detail("it was released, and nobody has taken the file since");
   } else if (session->recovering || session->mode != sequencer->mode() || !session->Holds(holder)) {
     response.set_detail("its holder has left");
+  } else if (!*path || !locked || (*path)->names() != locked->names()) {
+    // Whoever is shown a sequencer goes by its path, which another one may have locked by now.
+    response.set_detail("its file was moved or deleted");
   } else {
     response.set_verdict(Response::VALID);
   }

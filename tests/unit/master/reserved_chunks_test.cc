@@ -18,7 +18,7 @@ class ReservedTest : public ClusterTest {
  protected:
   explicit ReservedTest(size_t servers = 3) : ClusterTest(servers, Eager()) {}
 
-  proto::CreateResponse Reserve(const std::string& path) {
+  proto::CreateRequest Reserving(const std::string& path) {
     proto::CreateRequest r;
     Identify(r.mutable_mutation());
     r.set_path(path);
@@ -28,7 +28,11 @@ class ReservedTest : public ClusterTest {
     r.set_holder(kWriter);
     r.set_writer_id("me");
     r.set_reserve(true);
-    auto created = Call<proto::CreateResponse>(proto::CREATE, r);
+    return r;
+  }
+  proto::CreateResponse Reserve(const std::string& path) { return Reserve(Reserving(path)); }
+  proto::CreateResponse Reserve(const proto::CreateRequest& request) {
+    auto created = Call<proto::CreateResponse>(proto::CREATE, request);
     EXPECT_TRUE(created) << created.error().ToString();
     if (!created) return {};
     file = OpenFile{created->status().inode(), created->generation()};
@@ -85,6 +89,14 @@ TEST_F(ReservedTest, AChunkThatWasPutIsCommittedTogetherWithTheClose) {
   auto again = CommitSeal(closing);
   ASSERT_TRUE(again) << again.error().ToString();
   EXPECT_EQ(again->SerializeAsString(), closed->SerializeAsString());
+}
+
+TEST_F(ReservedTest, ACreateThatIsRepeatedReservesNothingMore) {
+  const proto::CreateRequest request = Reserving("/f");
+  const proto::WriteGrant reserved = Reserve(request).reserved();
+  EXPECT_FALSE(Reserve(request).has_reserved());
+  Put(reserved, "small");
+  EXPECT_EQ(CodeOfCommit(Closing(reserved)), Code::kOk);
 }
 
 TEST_F(ReservedTest, EveryMemberMustHaveIt) {
