@@ -10,6 +10,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <set>
+
+#include "client/cli/descendants.h"
 
 namespace picket::cli {
 namespace {
@@ -81,6 +84,8 @@ std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
 
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) return std::unexpected(errno);
+  std::vector<pid_t> strangers = Descendants({});
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t parent = getpid();
   const pid_t pid = fork();
   if (pid == 0) Become(argv.data(), envp.data(), parent, report[1]);
@@ -92,7 +97,7 @@ std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
   close(report[0]);
   if (pid < 0) return std::unexpected(fork_error);
   const int fd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
-  Child child(pid, fd);
+  Child child(pid, fd, std::move(strangers));
   if (failed) {
     child.Reap();
     return std::unexpected(why);
@@ -108,15 +113,40 @@ Child::Wait Child::Await(const HeldSignals& signals, std::chrono::milliseconds a
   pollfd waits[2] = {{fd_, POLLIN, 0}, {signals.fd(), POLLIN, 0}};
   poll(waits, 2, static_cast<int>(at_most.count()));
   // Asked for itself: where the kernel gives no descriptor of a process, only this tells.
-  siginfo_t info{};
-  if (waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == pid_) {
-    return Wait::kEnded;
-  }
+  if (Ended()) return Wait::kEnded;
   return waits[1].revents != 0 ? Wait::kSignal : Wait::kTimeout;
 }
 
 void Child::Signal(int signal) const {
   if (pid_ > 0) kill(pid_, signal);
+}
+
+bool Child::Ended() const {
+  while (pid_ > 0) {
+    siginfo_t info{};
+    if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0) return false;
+    if (info.si_pid == pid_) break;
+    waitpid(info.si_pid, nullptr, 0);
+  }
+  return true;
+}
+
+void Child::StopAll(std::chrono::milliseconds grace) const {
+  constexpr int kLookMs = 20;
+  const auto end = std::chrono::steady_clock::now() + grace;
+  const std::vector<pid_t> all = Descendants(strangers_);
+  Signal(SIGTERM);
+  for (const pid_t pid : all) {
+    if (pid != pid_) kill(pid, SIGTERM);
+  }
+  while (std::chrono::steady_clock::now() < end && !(Ended() && Descendants(strangers_).empty())) poll(nullptr, 0, kLookMs);
+  Signal(SIGKILL);
+  // Until a look finds no new one: each may have started another before it was killed.
+  std::set<pid_t> killed;
+  for (bool more = true; more;) {
+    more = false;
+    for (const pid_t pid : Descendants(strangers_)) more |= killed.insert(pid).second && kill(pid, SIGKILL) == 0;
+  }
 }
 
 int Child::Reap() {

@@ -30,10 +30,11 @@ class HeldSignals {
 class Child {
  public:
   // In this process's group; with `variables` added to its environment. It gets a SIGTERM if this process
-  // dies. The error: errno of the exec.
+  // dies, and what it leaves behind becomes this process's. The error: errno of the exec.
   static std::expected<Child, int> Start(const std::vector<std::string>& command,
                                          const std::vector<std::pair<std::string, std::string>>& variables);
-  Child(Child&& other) noexcept : pid_(std::exchange(other.pid_, 0)), fd_(std::exchange(other.fd_, -1)) {}
+  Child(Child&& other) noexcept
+      : pid_(std::exchange(other.pid_, 0)), fd_(std::exchange(other.fd_, -1)), strangers_(std::move(other.strangers_)) {}
   Child& operator=(Child&&) = delete;
   ~Child();
 
@@ -41,14 +42,19 @@ class Child {
   enum class Wait { kEnded, kSignal, kTimeout };
   Wait Await(const HeldSignals& signals, std::chrono::milliseconds at_most) const;
   void Signal(int signal) const;
+  // Ends it and all that it has started: SIGTERM, and SIGKILL for what is left after `grace`.
+  void StopAll(std::chrono::milliseconds grace) const;
   // The exit status, or 128 + signal. REQUIRES: it has ended, or will.
   int Reap();
 
  private:
-  Child(pid_t pid, int fd) : pid_(pid), fd_(fd) {}
+  Child(pid_t pid, int fd, std::vector<pid_t> strangers) : pid_(pid), fd_(fd), strangers_(std::move(strangers)) {}
+  // Those that it left behind and that have ended are reaped on the way.
+  bool Ended() const;
 
   pid_t pid_ = 0;
   int fd_ = -1;  // of the process
+  std::vector<pid_t> strangers_;  // below this process before: of the shell that it was
 };
 
 }  // namespace picket::cli

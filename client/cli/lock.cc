@@ -55,21 +55,22 @@ struct Ending {
 
 Ending RunUnder(Lock& lock, Child& child, HeldSignals& signals) {
   const milliseconds grace = std::min<milliseconds>(kLongestGrace, milliseconds(lock.left_ms() / 4));
-  std::optional<steady_clock::time_point> kill_at;
   while (true) {
     const Child::Wait waited = child.Await(signals, kLook);
     const milliseconds left(lock.left_ms());
-    if (waited == Child::Wait::kEnded) return {child.Reap(), kill_at.has_value() || left.count() == 0};
+    if (waited == Child::Wait::kEnded) {
+      const Ending ending{child.Reap(), left.count() == 0};
+      // A shell that a signal has ended leaves the step running that it was waiting for.
+      if (ending.lost || ending.code > 128) child.StopAll(grace);
+      return ending;
+    }
     if (waited == Child::Wait::kSignal) {
       bool from_terminal = false;
       const int signal = signals.Take(&from_terminal);
       if (signal != 0 && !from_terminal) child.Signal(signal);
     }
-    if (!kill_at && left <= grace) {
-      kill_at = steady_clock::now() + grace;
-      child.Signal(SIGTERM);
-    } else if (kill_at && steady_clock::now() >= *kill_at) {
-      child.Signal(SIGKILL);
+    if (left <= grace) {
+      child.StopAll(grace);
       return {child.Reap(), true};
     }
   }
@@ -91,7 +92,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
       .Duration("--ttl", options.ttl_ms, "Others may take it when it was not renewed for so long (the cluster's soft limit)")
       .Duration("--lock-delay", options.lock_delay_ms,
                 "Keep others out so long when it ends without a release (the cluster's)")
-      .Positionals("path", paths, 1, 1, "The file that is locked; made if it is missing");
+      .Positionals("path", paths, 1, 1, "The file that is locked (made if it is missing), then -- and the command");
   if (auto code = arguments.Parse(own)) return *code;
   if (command.empty()) return context.UsageError("a command is required: picket lock PATH -- COMMAND...");
 

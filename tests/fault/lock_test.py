@@ -108,6 +108,28 @@ class Locks(ClusterTest):
         self.assertIn(b"STALE_GENERATION", holder.stderr.read())
         self.assertEqual(self.check(new)[1]["verdict"], "valid", "the late one released nothing that is not its own")
 
+    def test_what_the_command_started_is_stopped_with_it(self):
+        # One step that the shell waits for, and one that has left it and does not listen. Both hold the pipe open.
+        script = "(trap '' TERM; setsid sleep 100 &); sh -c 'echo $PICKET_SEQUENCER; exec sleep 100'; echo late"
+        for path, code, end in (("/lost", EXIT_FENCED, lambda: self.cluster.ok("lease", "recover", "/lost")),
+                                ("/ended", 128 + signal.SIGTERM, lambda: holder.terminate())):
+            holder, _ = self.hold(path, "--ttl=6s", script=script)
+            end()
+            out, _ = holder.communicate(timeout=60)
+            self.assertEqual((holder.returncode, out), (code, b""))
+
+    def test_one_path_never_has_two_valid_sequencers(self):
+        _, old = self.hold("/here/lock")
+        self.cluster.ok("mv", "/here", "/there")
+        _, new = self.hold("/here/lock")
+        self.assertEqual([self.check(s)[1]["verdict"] for s in (old, new)], ["stale", "valid"])
+
+    def test_a_lock_in_the_trash_is_lost(self):
+        holder, sequencer = self.hold("/removed/lock", "--ttl=6s")
+        self.cluster.ok("rm", "-r", "/removed")
+        self.assertEqual(self.check(sequencer)[1]["verdict"], "stale")
+        self.assertEqual(holder.wait(60), EXIT_FENCED)
+
     def test_without_a_master_the_command_is_stopped_before_the_lock_ends(self):
         address = next(p["address"] for n, p in self.cluster.processes().items() if n != "master")
         master = self.cluster.pid("master")
