@@ -13,7 +13,8 @@ namespace {
 using client::Client;
 using client::QuarantineEntry;
 
-void PrintEntries(Output& out, const std::vector<QuarantineEntry>& entries, bool refusals) {
+void PrintEntries(Output& out, std::vector<QuarantineEntry> entries, bool refusals) {
+  std::erase_if(entries, [](const QuarantineEntry& entry) { return entry.chunk == 0; });  // a name of nothing
   if (entries.empty()) return;
   using enum Table::Align;
   Table table({{"NAME"},

@@ -13,6 +13,11 @@ namespace picket::cli {
 void AddConditions(Arguments& arguments, client::Conditions& into);
 // A revision or version is that of one object: it cannot be demanded of several. Reports the mistake.
 bool FitConditions(Context& context, const client::Conditions& conditions, size_t paths);
+// The same, and of this very object: its name may mean another one by now.
+inline client::Conditions OfObject(client::Conditions conditions, const client::FileStatus& object) {
+  if (!conditions.if_revision) conditions.if_revision = object.create_revision;
+  return conditions;
+}
 
 // --writer-id, --soft-limit, --hard-limit.
 struct HoldOptions {

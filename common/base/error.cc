@@ -81,6 +81,7 @@ namespace {
 
 std::string Spelled(const char* what, uint64_t token) {
   if (token == 0) return std::string("no ") + what;
+  if (token >> 32 == 0) return std::string(what) + " " + std::to_string(token);  // an epoch, a serial, a length
   return std::string(what) + " " + std::to_string(token >> 32) + "." + std::to_string(token & 0xffffffffu);
 }
 

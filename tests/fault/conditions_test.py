@@ -34,6 +34,14 @@ class Conditions(ClusterTest):
             thread.join()
         self.assertEqual(self.cluster.ok("cat", "/counter").out, str(2 * each))
 
+    def test_modes_and_owners(self):
+        self.cluster.ok("touch", "/owned")
+        for verb, value in ("chmod", "600"), ("chown", "ann"), ("chgrp", "staff"):
+            change = (verb, "--if-version", str(self.stat("/owned")["mod_revision"]), value, "/owned")
+            self.cluster.run(*change, "-R", code=EXIT_USAGE)
+            self.cluster.ok(*change)
+            self.cluster.run(*change, code=EXIT_CONFLICT)
+
     def test_an_old_version_is_refused_with_the_present_one(self):
         self.cluster.ok("put", "-", "/f", stdin=b"one")
         old = self.stat("/f")["mod_revision"]

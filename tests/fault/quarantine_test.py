@@ -64,7 +64,8 @@ class StaleReplica(ClusterTest):
         self.same_content(f"{self.scratch}/content", "/f")
         entries = eventually(lambda: self.quarantined(victim), "it is in quarantine again", 60)
 
-        self.cluster.run("quarantine", "restore", victim, "0000000000000000.0000000000000000", code=EXIT_CONFLICT)
+        unknown = self.cluster.run("quarantine", "restore", victim, "0000000000000000.0000000000000000", code=EXIT_CONFLICT)
+        self.assertEqual(unknown.out, "")
         self.cluster.run("quarantine", "ls", "nobody", code=EXIT_NOT_FOUND)
         self.cluster.ok("quarantine", "purge", victim)
         self.assertEqual(self.quarantined(victim), [])

@@ -53,6 +53,7 @@ TEST(Error, TextNamesTokensHolderAndNextStep) {
             "STALE_VERSION: chunk 1f (token 3.7, mark 3.9, holder writer-2); ask the master for a new grant");
   EXPECT_EQ(Error(Code::kLeaseConflict, "held").WithTokens(0, uint64_t{1} << 32 | 3).WithHolder("w").ToString(),
             "LEASE_CONFLICT: held (no token, mark 1.3, holder w)");
+  EXPECT_EQ(Error(Code::kStaleEpoch, "old").WithTokens(1, 2).ToString(), "STALE_EPOCH: old (token 1, mark 2)");
   EXPECT_EQ(Error(Code::kConflict, "open").WithHolder("w").ToString(), "CONFLICT: open (holder w)");
 }
 
