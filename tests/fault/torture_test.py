@@ -11,7 +11,7 @@ import unittest.mock
 
 from harness import eventually, main
 
-from torture import faults, plan, programs, replicas, report, scenarios, settings, summary, tokens
+from torture import cli, cluster, faults, plan, programs, replicas, report, scenarios, settings, summary, tokens
 from torture.bridge import Bridge
 from torture.events import read_lines
 from torture.faults import operations
@@ -269,6 +269,17 @@ class Report(unittest.TestCase):
             self.assertIn(part, text)
         self.assertNotIn("\033", text)
         self.assertIn("\033", report.render(self.made, colour=True))
+
+
+class Sizes(unittest.TestCase):
+    def test_a_run_without_end_is_refused(self):
+        for minutes in "inf", "nan", "1e12":
+            with self.assertRaises(cli.Usage):
+                cli.run(types.SimpleNamespace(minutes=float(minutes), chunkservers=5, clients=1), [])
+
+    def test_by_default_every_workload_runs_and_writers_have_rivals(self):
+        names = list(cli.user_workloads(os.environ["PICKET_TORTURE_WORKER"]))
+        self.assertCountEqual(cluster.turns(names)[:cli.CLIENTS], [*names, "contest", "records"])
 
 
 class Filters(unittest.TestCase):

@@ -16,6 +16,8 @@ from .run import Run, repro_command
 
 EXIT_PASSED, EXIT_VIOLATION, EXIT_USAGE, EXIT_CANNOT, EXIT_INTERRUPTED = 0, 1, 2, 3, 130
 EXIT_OF = {"passed": EXIT_PASSED, "failed": EXIT_VIOLATION, "interrupted": EXIT_INTERRUPTED}
+MINUTES_MAX = 7 * 24 * 60  # the whole plan is made before the first fault
+CLIENTS = 8
 CLIENTS_MAX = CHUNKSERVERS_MAX = 100
 
 
@@ -46,7 +48,7 @@ def parser():
     run.add_argument("--seed", type=int, metavar="S", help="of the plan and the workloads [random]")
     run.add_argument("--dir", metavar="D", help="new or empty directory for all of the run [in the temporary directory]")
     run.add_argument("--chunkservers", type=int, default=5, metavar="N", help="[5]")
-    run.add_argument("--clients", type=int, default=6, metavar="N", help="[6]")
+    run.add_argument("--clients", type=int, default=CLIENTS, metavar="N", help=f"[{CLIENTS}]")
     run.add_argument("--production-timers", action="store_true", help="leases and time-outs as shipped; a long run")
     run.add_argument("--network", choices=("auto", "namespaces", "loopback"), default="auto",
                      help="namespaces where permitted, else loopback with a proxy [auto]")
@@ -111,9 +113,10 @@ def again(options):
 # One run.
 
 def run(options, arguments):
-    if options.minutes <= 0 or not 3 <= options.chunkservers <= CHUNKSERVERS_MAX \
+    if not 0 < options.minutes <= MINUTES_MAX or not 3 <= options.chunkservers <= CHUNKSERVERS_MAX \
             or not 1 <= options.clients <= CLIENTS_MAX:
-        raise Usage(f"--minutes above 0, 3 to {CHUNKSERVERS_MAX} chunkservers, 1 to {CLIENTS_MAX} clients")
+        raise Usage(f"--minutes above 0 and at most {MINUTES_MAX}, 3 to {CHUNKSERVERS_MAX} chunkservers, "
+                    f"1 to {CLIENTS_MAX} clients")
     options.fault_names = chosen_faults(options)
     options.seed = random.SystemRandom().randrange(1, 1 << 31) if options.seed is None else options.seed
     try:

@@ -22,6 +22,11 @@ class SetupFailed(Exception):
     pass
 
 
+def turns(workloads):
+    """The order in which clients take them: each once, then again those that show nothing without a rival."""
+    return [*workloads, *(name for name in ("contest", "records") if name in workloads)]
+
+
 class Cluster:
     def __init__(self, directory, programs, network, events, options):
         """options: chunkservers, clients, workloads, seed, production_timers, preload (of disk faults), small_disk."""
@@ -36,7 +41,7 @@ class Cluster:
             os.makedirs(self.path(name), exist_ok=True)
         self.master = self._server("master", "picket-master")
         self.chunkservers = [self._server(f"cs{i + 1}", "picket-chunkserver") for i in range(options.chunkservers)]
-        names = list(options.workloads)
+        names = turns(options.workloads)
         self.workers = [self._worker(f"w{i + 1}", names[i % len(names)], i + 1) for i in range(options.clients)]
         self.final = self._worker("final", "final", options.clients + 1, root="/torture")
 

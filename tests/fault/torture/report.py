@@ -61,7 +61,7 @@ def _facts(report):
     rows.append(("quiet again after", seconds_text(report["seconds_until_quiet"])))
     replicas = report.get("replicas")
     if replicas:
-        rows.append(("replicas compared", f"{replicas['replicas']} of {replicas['chunks']} chunks"))
+        rows.append(("replicas compared", f"{replicas['replicas']}, in {replicas['chunks']} chunks"))
         if replicas["rotten_unnoticed"]:
             rows.append(("rot nobody met", f"{replicas['rotten_unnoticed']} replicas"))
     rows += [(name.replace("_", " "), str(value)) for name, value in report.get("checked", {}).items()]

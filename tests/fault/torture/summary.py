@@ -104,7 +104,7 @@ def make(directory):
         "seed": run["seed"],
         "network": run["network"],
         "network_reason": run["network_reason"],
-        "nodes": len(run["nodes"]),
+        "nodes": sum(node["name"] != "final" for node in run["nodes"]),
         "seconds": round(at.get("heal", end) - at.get("faults", 0), 1),
         "faults": recovery_times(events, found),
         "faults_not_applicable": run.get("not_applicable", {}),

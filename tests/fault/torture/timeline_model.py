@@ -307,6 +307,7 @@ def build(run_dir):
     running = lives(events, end)
     described = [node for node in run.get("nodes", []) if isinstance(node, dict)]
     addresses = {node.get("name"): node.get("address", "") for node in described}
+    workloads = {node.get("name"): node.get("workload", "") for node in described}
     targets = {target for band in faults for target in band["targets"]}
     not_servers = {node.get("name") for node in described if node.get("role") == "worker"} | set(workers) | {"final"}
     nodes = [name for name in addresses if name not in not_servers]
@@ -324,10 +325,11 @@ def build(run_dir):
         "end": end, "phases": spans,
         "nodes": [{"name": name, "address": addresses.get(name, ""), "lives": running.get(name, []),
                    "down_known": name in running} for name in nodes],
-        "workers": [{"name": worker, "lives": running.get(worker, []),
+        "workers": [{"name": worker, "workload": workloads.get(worker, ""), "lives": running.get(worker, []),
                      "bins": bins_of([op for op in live if op.worker == worker], end)} for worker in workers],
         "bins": bins_of(live, end),
         "outcomes": {name: sum(op.outcome == name for op in live) for name in ("ok", "failed", "unknown")},
+        "read_back": len(ops) - len(live),
         "in_logs": _in_logs(report),
         "wait": longest_wait(live, loaded[0]["from"], loaded[-1]["to"]) if loaded else None,
         "faults": faults, "stalls": stalls_, "recoveries": back, "refusals": refused,
