@@ -419,6 +419,7 @@ void Cluster::CheckDisks() {
 }
 
 void Cluster::CheckLeaks() {
+  if (!operator_->done()) world_.Fail("stuck", "the master does not take a server back into service");
   // What waits in a quiet cluster: loops of each role, and a reader for each connection.
   const size_t bound = 64 + 16 * (servers_.size() + clients_.size());
   for (auto& [index, machine] : machines_) {

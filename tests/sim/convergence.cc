@@ -40,6 +40,20 @@ std::optional<std::string> Complaint(const Cluster& cluster, const proto::Descri
   return std::nullopt;
 }
 
+// A chunk of which every member has lost flushed bytes is stopped (INTEGRITY), until somebody accepts what is left.
+Task<> AcceptWhatIsLeft(const Cluster* cluster, FileSystem* fs) {
+  auto leases = co_await fs->ListLeases("/");
+  if (!leases) co_return;
+  for (const proto::LeaseInfo& lease : *leases) {
+    if (!lease.waiting_for().contains(CodeName(Code::kIntegrity))) continue;
+    auto said = co_await fs->DescribeChunk(ChunkId(lease.open_chunk()));
+    if (!said || !cluster->harm().MayLose(said->replication(), false)) continue;
+    proto::AdoptRequest request;
+    request.add_chunks(lease.open_chunk());
+    (void)co_await fs->Adopt(request);  // the next look tells
+  }
+}
+
 }  // namespace
 
 Task<std::optional<std::string>> FirstNotConverged(const Cluster* cluster, FileSystem* fs) {
@@ -72,6 +86,7 @@ Task<std::optional<std::string>> FirstNotConverged(const Cluster* cluster, FileS
 }
 
 Task<std::optional<std::string>> GiveUpWhatIsLost(const Cluster* cluster, FileSystem* fs) {
+  co_await AcceptWhatIsLeft(cluster, fs);
   proto::SafeModeRequest request;
   auto mode = co_await fs->SafeMode(request);
   if (!mode || mode->mode() != proto::SafeModeResponse::STARTING) co_return std::nullopt;

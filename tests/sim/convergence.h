@@ -16,7 +16,8 @@ namespace picket::sim {
 Task<std::optional<std::string>> FirstNotConverged(const Cluster* cluster, FileSystem* fs);
 
 // What an operator does when the master goes on waiting for chunks that nobody has any more: looks which they are, and
-// ends its safe mode. Returns what is missing although some server must have it; nothing when all is in order.
+// ends its safe mode; and accepts what is left of chunks that are stopped after such a loss. Returns what is missing
+// although some server must have it; nothing when all is in order.
 Task<std::optional<std::string>> GiveUpWhatIsLost(const Cluster* cluster, FileSystem* fs);
 
 }  // namespace picket::sim

@@ -106,7 +106,8 @@ TEST(Shrinker, LeavesWhatMatters) {
   EXPECT_EQ(small.work, (std::vector<std::string>{"shared_names"}));
   EXPECT_EQ(small.settings.servers, 4);
   EXPECT_EQ(small.settings.clients, 1);
-  EXPECT_EQ(small.settings.seconds, 1);
+  EXPECT_LT(small.settings.seconds, plan.settings.seconds);
+  EXPECT_LE(small.faults[0].at, std::chrono::seconds(small.settings.seconds)) << "a fault in the quiet phase";
 }
 
 }  // namespace

@@ -55,6 +55,8 @@ bool Shrinker::LowerSettings(Plan* plan) {
       if (value < lowest || value >= plan->settings.*row.value) continue;
       Plan candidate = *plan;
       candidate.settings.*row.value = value;
+      // One in the quiet phase would be a reason of its own why the cluster does not heal.
+      std::erase_if(candidate.faults, [&](const Fault& f) { return f.at > std::chrono::seconds(candidate.settings.seconds); });
       if (!Try(candidate, plan, fmt::format("{} {}", row.name, value))) continue;
       any = true;
       break;
