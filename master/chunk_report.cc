@@ -2,7 +2,6 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "master/meta_store.h"
 
 namespace picket {
 namespace {
@@ -19,52 +18,27 @@ void ChunkReports::Register(RpcServer* server) {
       proto::CHUNK_REPORT, [this](auto request, Mono) { return Page(std::move(request)); });
 }
 
-void ChunkReports::Take(const Server& server, const proto::ReplicaReport& report, Tally* tally) {
+void ChunkReports::Take(const Server& server, const proto::ReplicaReport& report) {
   const ChunkId chunk(report.chunk());
-  const Replica replica = FromReport(server.id, server.session, report);
-  locations_.Update(chunk, replica);
-  if (report.state() == proto::TOMBSTONE) return;
-  auto record = chunks_.Get(chunk);
-  if (!record) {
-    PICKET_LOG(env_, kError, "judging a replica of chunk {}: {}", ToString(chunk), record.error().ToString());
-    return;
-  }
-  const Worth worth =
-      JudgeReplica(*record ? &**record : nullptr, store_.activations(), FactsOf(replica, server.incarnation));
-  ++(*tally)[static_cast<size_t>(worth)];
-  if (worth == Worth::kAhead) {
-    PICKET_LOG(env_, kError, "AHEAD_OF_MASTER: chunk {} on chunkserver {} has version {}, minted here are {}",
-               ToString(chunk), ToString(server.id), replica.version.ToString(),
-               Version(*record ? (*record)->minted() : 0).ToString());
-  }
+  locations_.Update(chunk, FromReport(server.id, server.session, report));
   if (report.state() == proto::CORRUPT) {
     PICKET_LOG(env_, kError, "chunk {} on chunkserver {} is corrupt", ToString(chunk), ToString(server.id));
   }
 }
 
-void ChunkReports::Summarise(const Server& server, const Tally& tally) const {
-  std::string text;
-  for (size_t i = 0; i < tally.size(); ++i) {
-    if (tally[i] == 0) continue;
-    if (!text.empty()) text += ", ";
-    text += std::to_string(tally[i]) + " " + std::string(WorthName(static_cast<Worth>(i)));
-  }
-  PICKET_LOG(env_, kInfo, "chunkserver {} has reported: {}", ToString(server.id), text.empty() ? "no replicas" : text);
-}
-
 Status ChunkReports::Begin(ServerId server) {
-  if (tallies_.contains(server)) return {};
-  if (tallies_.size() >= kMostAtOnce) {
-    std::erase_if(tallies_, [&](const auto& t) {
-      return !in_hand_.contains(t.first) && servers_.LivenessOf(t.first) != Liveness::kLive;
+  if (reporting_.contains(server)) return {};
+  if (reporting_.size() >= kMostAtOnce) {
+    std::erase_if(reporting_, [&](ServerId id) {
+      return !in_hand_.contains(id) && servers_.LivenessOf(id) != Liveness::kLive;
     });
   }
-  if (tallies_.size() >= kMostAtOnce || env_.Buggify("report_waits")) {
+  if (reporting_.size() >= kMostAtOnce || env_.Buggify("report_waits")) {
     Error error(Code::kWaitingFor, "the reports of other chunkservers come first");
     error.retry_after_ms = 8000;  // with chance added, less than makes a server suspect
     return Fail(std::move(error).WithNextStep("report again"));
   }
-  tallies_[server] = Tally{};
+  reporting_.insert(server);
   return {};
 }
 
@@ -92,11 +66,10 @@ Task<Result<proto::ChunkReportResponse>> ChunkReports::Page(proto::ChunkReportRe
       if (i == 0 && request.page() < server->next_page && !PICKET_MUTANT(report_once)) {
         co_return proto::ChunkReportResponse();
       }
-      if (i == 0 && request.page() == 0) tallies_[id] = Tally{};
     }
     if (i < request.replicas_size()) {
       // Looked up again: nothing of the table is kept across the turn.
-      Take(*servers_.FindSession(id, request.session()), request.replicas(i), &tallies_[id]);
+      Take(*servers_.FindSession(id, request.session()), request.replicas(i));
     }
   }
   Server* server = servers_.FindSession(id, request.session());
@@ -108,16 +81,15 @@ Task<Result<proto::ChunkReportResponse>> ChunkReports::Page(proto::ChunkReportRe
     if (server == nullptr) co_return Fail(NotRegistered(id));
   }
   server->reported = true;
-  Summarise(*server, tallies_[id]);
-  tallies_.erase(id);
+  PICKET_LOG(env_, kInfo, "chunkserver {} has reported its replicas", ToString(id));
+  reporting_.erase(id);
   co_return proto::ChunkReportResponse();
 }
 
 void ChunkReports::Changes(const Server& server,
                            const google::protobuf::RepeatedPtrField<proto::ReplicaReport>& changed,
                            const google::protobuf::RepeatedField<uint64_t>& removed) {
-  Tally tally{};
-  for (const proto::ReplicaReport& report : changed) Take(server, report, &tally);
+  for (const proto::ReplicaReport& report : changed) Take(server, report);
   for (uint64_t chunk : removed) locations_.Remove(ChunkId(chunk), server.id);
 }
 

@@ -1,23 +1,19 @@
 // Takes what a chunkserver says of its replicas, in full (paged, after each registration) or in the
-// changes of a heartbeat, into the location map; judges each, and tells the operator what does not fit.
-// Nothing is deleted on a report's word: garbage is the garbage collector's, what does not count the stale
-// collector's.
+// changes of a heartbeat, into the location map; no record is read for that, since there may be tens of millions.
+// What a replica is worth is judged by whoever needs it, and nothing is deleted on a report's word: garbage is the garbage
+// collector's, what does not count the stale collector's.
 // After a master's start every server reports at once (HDFS-7923). So the reports of kMostAtOnce are taken together,
 // and the others are asked to come again, which shows that they live: no page waits so long that its server gives it up
 // or seems dead, and few are in memory. One page is taken at a time, in slices, between which everybody else has a
 // turn. Runs on the master's executor.
 #pragma once
 
-#include <array>
-#include <map>
 #include <set>
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "common/rpc/server.h"
-#include "master/chunk_table.h"
 #include "master/location_map.h"
-#include "master/replica_judge.h"
 #include "master/server_table.h"
 #include "proto/chunkserver_master.pb.h"
 
@@ -25,8 +21,8 @@ namespace picket {
 
 class ChunkReports {
  public:
-  ChunkReports(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations)
-      : env_(env), store_(store), chunks_(chunks), servers_(servers), locations_(locations), turn_(env) {}
+  ChunkReports(Env& env, ServerTable& servers, LocationMap& locations)
+      : env_(env), servers_(servers), locations_(locations), turn_(env) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -40,9 +36,8 @@ class ChunkReports {
   static constexpr size_t kMostAtOnce = 64;  // servers
 
  private:
-  // Replicas looked up between two turns of the executor.
+  // Replicas taken between two turns of the executor.
   static constexpr int kSlice = 256;
-  using Tally = std::array<uint64_t, kWorths>;  // by Worth
 
   // A page that has arrived, until it is answered.
   class InHand {
@@ -56,15 +51,12 @@ class ChunkReports {
     const std::multiset<ServerId>::iterator place_;
   };
   Status Begin(ServerId server);
-  void Take(const Server& server, const proto::ReplicaReport& report, Tally* tally);
-  void Summarise(const Server& server, const Tally& tally) const;
+  void Take(const Server& server, const proto::ReplicaReport& report);
 
   Env& env_;
-  MetaStore& store_;
-  ChunkTable& chunks_;
   ServerTable& servers_;
   LocationMap& locations_;
-  std::map<ServerId, Tally> tallies_;  // of the reports under way
+  std::set<ServerId> reporting_;       // whose reports are under way
   std::multiset<ServerId> in_hand_;    // whose pages are waiting here: they are not silent
   FifoLock turn_;                      // held by the page that is being taken
 };

@@ -226,7 +226,7 @@ struct Master::Parts {
         known(env, store, servers),
         safe_mode(env, store, chunks, servers, locations, known, serving,
                   SafeMode::Options{o.safemode_threshold, o.safemode_extension}),
-        reports(env, store, chunks, servers, locations),
+        reports(env, servers, locations),
         view(env, store, servers, locations, leases),
         heartbeats(env, store, chunks, servers, leases, reports, serving, keys, view, safe_mode),
         attempts(env, store, chunks, sessions, orders, serving),

@@ -38,6 +38,7 @@ Standing StandingOf(const RepairCase& chunk) {
       out.may_come_back.push_back(replica.server);
     }
   }
+  if (out.there.size() >= chunk.record.replication()) return out;  // as nearly all: no walk over thousands of servers
   // A server that leaves waits until the goal is met elsewhere for certain (departure_plan.h): no guess serves it.
   if (leaves && !PICKET_MUTANT(repair_for_leaving)) return out;
   out.maintained += static_cast<size_t>(std::ranges::count_if(

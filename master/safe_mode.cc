@@ -94,6 +94,7 @@ std::string SafeMode::Describe() const {
   if (!count_) return text + "; the chunks are being counted";
   text += fmt::format("; {} of {} chunks are reported, {} are needed", count_->reported, count_->chunks,
                       EnoughChunks(count_->chunks, options_.threshold));
+  if (awaited_ > 0) return text + fmt::format("; {} chunkservers are still reporting", awaited_);
   if (enough_since_) text += fmt::format(", it ends in {:.1f} s", std::chrono::duration<double>(extension_left()).count());
   return text;
 }
@@ -176,6 +177,19 @@ bool SafeMode::EveryServerReported() const {
   return std::ranges::all_of(servers_.all(), [](const auto& entry) { return entry.second.reported; });
 }
 
+bool SafeMode::AwaitsReports() {
+  uint64_t pages = 0;
+  awaited_ = 0;
+  for (const auto& [id, server] : servers_.all()) {
+    pages += 1 + server.next_page;  // a first registration is progress too
+    if (!server.reported && servers_.LivenessOf(server) == Liveness::kLive) ++awaited_;
+  }
+  if (pages > pages_) progressed_ = env_.Now();
+  pages_ = std::max(pages_, pages);
+  if (env_.Now() - progressed_ >= kReportPatience) awaited_ = 0;
+  return awaited_ > 0;
+}
+
 void SafeMode::Judge(const SafeModeCount& count) {
   if (count.chunks == 0) return EndStart("there is no chunk");
   if (count.at_goal == count.chunks && EveryServerReported()) {
@@ -190,6 +204,7 @@ void SafeMode::Judge(const SafeModeCount& count) {
   }
   if (!enough_since_) enough_since_ = env_.Now();
   if (extension_left() > Nanos(0) && !PICKET_MUTANT(start_extension)) return;
+  if (AwaitsReports()) return;
   env_.Reached("safe_mode_extended");
   EndStart("enough chunks are reported, for long enough");
 }
@@ -216,8 +231,15 @@ Task<> SafeMode::Run() {
       PICKET_LOG(env_, kWarning, "counting the chunks for safe mode: {}", count.error().ToString());
     }
     if (!starting_) co_return;
+    const Nanos took = env_.Now() - begun;
+    if (AwaitsReports()) {
+      // A count decides nothing meanwhile, and takes the time that the reports need.
+      const Mono next = env_.Now() + std::max(kInterval, took * kIdlePauses);
+      while (env_.Now() < next && AwaitsReports()) co_await env_.Sleep(kInterval);
+      continue;
+    }
     const bool idle = count_ && count_->at_goal == before;
-    Nanos pause = std::max(kInterval, (env_.Now() - begun) * (idle ? kIdlePauses : kPauses));
+    Nanos pause = std::max(kInterval, took * (idle ? kIdlePauses : kPauses));
     if (enough_since_) pause = std::min(pause, std::max(kInterval, extension_left()));
     co_await env_.Sleep(pause);
   }

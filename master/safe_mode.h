@@ -17,6 +17,8 @@
 //    is between two sets (replica_judge): never a member's promise of an earlier time, and each chunk once (HDFS-6094).
 // 5. Whole counts only: each walks the records as they are, in bounded steps. Nothing is added up from events, so
 //    that deletes, seals and open files during the start cannot leave a wrong total (HDFS-2815, 3921, 5428, 5504).
+// 6. It does not end while live servers are reporting, or wait for their turn: what they have would be copied for nothing.
+//    Reports that get no further for kReportPatience are not waited for, so that one sick server cannot hold it for ever.
 //
 // MANUAL, by an operator: besides, nothing is changed: every mutation is refused (SAFE_MODE), but for the ends of
 // what runs: a session may be renewed, its last chunk sealed and its file closed; recoveries that run come to their
@@ -109,13 +111,16 @@ class SafeMode {
   static constexpr size_t kStep = 256;       // chunks looked at between two turns
   static constexpr Nanos kInterval = 200ms;  // between two counts, and …
   static constexpr int kPauses = 1;          // … as long as the last one took, that many times
-  static constexpr int kIdlePauses = 9;      // the same, when it found no more than the one before
+  static constexpr int kIdlePauses = 9;      // the same, when it found no more than the one before, or servers are reporting
+  static constexpr Nanos kReportPatience = 1min;
 
  private:
   Task<Result<SafeModeCount>> Count() const;
   // Reported replicas that have the chunk's content.
   size_t ReportedReplicas(const ChunkRow& chunk) const;
   bool EveryServerReported() const;
+  // Looks at the reports (6); true: some are waited for.
+  bool AwaitsReports();
   // What the count means now.
   void Judge(const SafeModeCount& count);
   void EndStart(std::string_view why);
@@ -133,6 +138,9 @@ class SafeMode {
   bool manual_ = false;
   std::optional<SafeModeCount> count_;
   std::optional<Mono> enough_since_;
+  size_t awaited_ = 0;  // servers, at the last look
+  uint64_t pages_ = 0;  // the most of all reports together
+  Mono progressed_;     // when they last became more
   Signal changed_;
 };
 

@@ -28,7 +28,7 @@ Task<Status> StaleCollector::Pass() {
     Suspects now;
     for (ChunkId chunk : chunks) PICKET_CO_TRY(Look(chunk, &now, &due));
     // What has become of the suspects in this range is in `now`.
-    const auto from = suspects_.lower_bound({after_, ServerId()});
+    const auto from = suspects_.lower_bound({ChunkId(after_.value + 1), ServerId()});
     const auto to = last ? suspects_.end() : suspects_.lower_bound({ChunkId(chunks.back().value + 1), ServerId()});
     suspects_.erase(from, to);
     suspects_.merge(now);
@@ -62,7 +62,7 @@ Status StaleCollector::Look(ChunkId chunk, Suspects* suspects, std::vector<Victi
   std::optional<Replica> victim;
   for (const Replica& replica : locations_.Of(chunk)) {
     const Worth worth = Judge(record, replica);
-    if (worth != Worth::kStale && worth != Worth::kOrphan) continue;
+    if (worth != Worth::kStale && worth != Worth::kOrphan && worth != Worth::kAhead) continue;
     const std::pair key(chunk, replica.server);
     Suspect suspect{replica.instance, replica.version, env_.Now()};
     const auto known = suspects_.find(key);
@@ -73,6 +73,11 @@ Status StaleCollector::Look(ChunkId chunk, Suspects* suspects, std::vector<Victi
     const bool orphan = worth == Worth::kOrphan && !PICKET_MUTANT(orphan_waits);
     const Nanos grace = orphan ? options_.orphan_grace : options_.settle;
     const bool may_go = MayGo(chunk, record, replica);
+    if (worth == Worth::kAhead && !std::exchange(suspect.told, true)) {
+      PICKET_LOG(env_, kError, "AHEAD_OF_MASTER: chunk {} on chunkserver {} has version {}, minted here are {}",
+                 ToString(chunk), ToString(replica.server), replica.version.ToString(),
+                 Version(record != nullptr ? record->minted() : 0).ToString());
+    }
     if (!may_go && replica.state == proto::CORRUPT && !suspect.told) {
       suspect.told = true;
       PICKET_LOG(env_, kWarning, "chunk {} on chunkserver {} is corrupt and stays: too few other replicas count",

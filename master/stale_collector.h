@@ -63,7 +63,7 @@ class StaleCollector {
     InstanceId instance;
     Version version;
     Mono since;
-    bool told = false;  // that it is corrupt and cannot go
+    bool told = false;  // that it is corrupt, or ahead, and cannot go
   };
   using Suspects = std::map<std::pair<ChunkId, ServerId>, Suspect>;
 

@@ -194,6 +194,24 @@ TEST_F(SafeModeTest, WhoHasNotReportedInItsPresentSessionCountsForNothing) {
   EXPECT_EQ(Get().mode(), Mode::STARTING);
 }
 
+TEST_F(SafeModeTest, AReportIsWaitedForAsLongAsItGetsOn) {
+  Write1("/f");
+  disk(0).report = false;
+  RestartMaster();
+  world.RunFor(10s);
+  proto::ChunkReportRequest page;
+  page.set_server(disk(0).id.value);
+  page.set_session(fake(0).session());
+  for (; page.page() < 20; page.set_page(page.page() + 1)) {
+    ASSERT_TRUE(Call<proto::ChunkReportResponse>(proto::CHUNK_REPORT, page));
+    world.RunFor(10s);
+  }
+  EXPECT_EQ(Get().mode(), Mode::STARTING);
+  EXPECT_THAT(Get().reason(), HasSubstr("1 chunkservers are still reporting"));
+  world.RunFor(SafeMode::kReportPatience);
+  EXPECT_EQ(Get().mode(), Mode::OFF);
+}
+
 TEST_F(SafeModeTest, LeaveNamesWhatIsMissingAndForceExitEndsIt) {
   const uint64_t chunk = Write1("/f");
   StopAll();

@@ -1,6 +1,7 @@
 // Replicas that count for nothing: which are taken away, when, and on whose word.
 #include <gmock/gmock.h>
 
+#include "master/stale_collector.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {
@@ -228,6 +229,17 @@ TEST_F(StaleCollectorTest, AnOrphanGoesAfterItsGrace) {
   EXPECT_TRUE(Goes(spare, unknown, 5min));
   EXPECT_EQ(disk(spare).quarantine.size(), 1u);
   EXPECT_FALSE(Goes(spare, later, 20min));
+}
+
+TEST_F(StaleCollectorTest, TheLastChunkOfAStepIsNotForgottenByTheNext) {
+  RestartMaster();
+  ASSERT_TRUE(AwaitLive(4));
+  for (uint32_t number = 1; number < StaleCollector::kStep; ++number) {
+    disk(spare).replicas[Version(1, number).value].version = Version(77, 1).value;  // ahead: they stay
+  }
+  const uint64_t orphan = Version(1, StaleCollector::kStep).value;
+  Plant(orphan, proto::OPEN, Version(1, 3).value);
+  EXPECT_TRUE(Goes(spare, orphan, 15min));
 }
 
 TEST_F(StaleCollectorTest, NothingIsDeletedWhenTheHistoryIsLost) {
