@@ -56,10 +56,10 @@ struct Chunkserver::Parts {
         leases(e, o.lease_margin_percent),
         verifier(self, secret),
         announcer(e, self, leases, channels, verifier),
-        mutations(e, self, store, leases, channels, changes, announcer, verifier),
+        mutations(e, self, store, leases, channels, changes, announcer, verifier, pace),
         records(e, self, store, leases, changes, mutations),
         seals(e, self, store, leases, channels, changes, verifier),
-        puts(e, self, state, store, channels, changes, verifier),
+        puts(e, self, state, store, channels, changes, verifier, pace),
         reads(e, self, store, changes),
         gate(self, state),
         retirer(e, gate, store, leases, changes, verifier),
@@ -90,6 +90,7 @@ struct Chunkserver::Parts {
   cs::ServerState state;
   cs::ReplicaStore store;
   cs::ChangeLog changes;
+  cs::WritePace pace;
   ChannelPool channels;
   cs::LeaseHolder leases;
   cs::TokenVerifier verifier;
@@ -206,7 +207,8 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   cs::Registrar::Options options = RegistrarOptions(o);
   options.advertise = std::move(advertise);
   registrar = std::make_unique<cs::Registrar>(env, self, secret, state, store, master, verifier, std::move(options));
-  heartbeat = std::make_unique<cs::Heartbeat>(env, self, state, store, leases, changes, *registrar, master, verifier);
+  heartbeat =
+      std::make_unique<cs::Heartbeat>(env, self, state, store, leases, changes, *registrar, master, verifier, pace);
   env.Spawn(heartbeat->Run());
 }
 
@@ -258,7 +260,7 @@ Task<Status> Chunkserver::Start() {
   PICKET_CO_TRY(p.server.Start(options_.listen));
 
   if (advertise.port == 0) advertise.port = p.server.port();
-  const auto totals = p.store.totals();
+  const auto totals = p.store.inventory().totals();
   PICKET_LOG(env_, kInfo, "chunkserver {} of cluster {}, boot {}, serves {} replicas ({} bytes) of {} at {}",
              ToString(p.self.server), p.self.cluster, p.self.incarnation.value, totals.replicas, totals.bytes,
              options_.dir, advertise.ToString());
@@ -282,7 +284,7 @@ void Chunkserver::Stop() {
 Task<> Chunkserver::WatchQuarantine(Chunkserver* self) {
   Parts* p = self->parts_.get();
   while (!p->stopped) {
-    if (Status found = co_await p->store.quarantine().FindExpired(); !found) {
+    if (Status found = co_await p->store.quarantine().Look(); !found) {
       PICKET_LOG(self->env_, kWarning, "{}: the quarantine cannot be looked through: {}", self->options_.dir,
                  found.error().ToString());
     }

@@ -16,6 +16,7 @@ class DirSync {
  public:
   DirSync(Env& env, std::string dir) : env_(env), dir_(std::move(dir)), turns_(env) {}
 
+  const std::string& dir() const { return dir_; }
   // Names made, moved or removed before the call are durable on return.
   static Task<Status> Run(std::shared_ptr<DirSync> self);
 

@@ -15,7 +15,7 @@ struct Disk {
       : dir(path),
         replicas(path + "/replicas"),
         names(std::make_shared<DirSync>(env, replicas)),
-        puts(std::make_shared<PutLog>(env, path + "/puts", names)),
+        puts(std::make_shared<PutLog>(env, path + "/puts")),
         quarantine(env, replicas, names, path + "/quarantine", quarantined_for) {}
 
   const std::string dir;
@@ -25,7 +25,7 @@ struct Disk {
   Quarantine quarantine;
   bool gone = false;     // nothing of it is served, and nothing is written there any more
 
-  // Asked for each new replica, and so remembered for a moment.
+  // Asked for each heartbeat and each new replica, and so remembered for a moment. Zeros: not known.
   SpaceInfo space;
   Mono space_asked_again{};  // when
 };

@@ -124,13 +124,13 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
     offered->set_chunk(chunk.value);
     offered->set_version(replica->marks().version.value);
   }
-  for (const auto& [name, entry] : store_.quarantine().expired()) {
-    if (static_cast<size_t>(beat.expired_quarantine_size()) == kMaxExpired) break;
+  const std::vector<Leaver> leavers = store_.quarantine().Offer(kMaxExpired);
+  for (const Leaver& leaver : leavers) {
     auto* offered = beat.add_expired_quarantine();
-    offered->set_name(name);
-    offered->set_chunk(entry.chunk.value);
-    offered->set_version(entry.slot->version.value);
+    offered->set_name(leaver.name);
+    offered->set_chunk(leaver.chunk.value);
   }
+  for (ServerId server : pace_.TakeSlow()) beat.add_slow_servers(server.value);
   beat.set_beat(++beats_);
   const Mono sent = env_.Now();
   const Nanos timeout = std::clamp<Nanos>(session->heartbeat, 1s, Registrar::kCallTimeout);
@@ -154,13 +154,16 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
     PICKET_LOG(env_, kWarning, "a tombstone stays: {}", gone.error().ToString());
   }
   for (const std::string& name : answer->purge_quarantine()) {
-    if (!store_.quarantine().expired().contains(name)) continue;
+    const auto leaver = std::ranges::find(leavers, name, &Leaver::name);
+    if (leaver == leavers.end()) continue;
     auto removed = co_await store_.Purge(name);
     if (removed) {
-      PICKET_LOG(env_, kInfo, "{} left the quarantine: its time is over, and the master agrees", name);
-    } else {
+      PICKET_LOG(env_, kInfo, "{} left the quarantine: {}, and the master agrees", name,
+                 leaver->early ? "its disk needs the room" : "its time is over");
+    } else if (removed.error().code != Code::kNotFound) {
       PICKET_LOG(env_, kWarning, "{} stays in quarantine: {}", name, removed.error().ToString());
     }
+    if (env_.Now() - sent > timeout) break;  // the next beat must not be late: the rest is offered again
   }
   co_return answer;
 }

@@ -10,6 +10,7 @@
 #include "chunkserver/registrar.h"
 #include "chunkserver/token_verifier.h"
 #include "chunkserver/tombstones.h"
+#include "chunkserver/write_pace.h"
 #include "common/env/sync.h"
 
 namespace picket::cs {
@@ -17,7 +18,7 @@ namespace picket::cs {
 class Heartbeat {
  public:
   Heartbeat(Env& env, const Self& self, ServerState& state, ReplicaStore& store, LeaseHolder& leases,
-            ChangeLog& changes, Registrar& registrar, Channel& master, TokenVerifier& verifier)
+            ChangeLog& changes, Registrar& registrar, Channel& master, TokenVerifier& verifier, WritePace& pace)
       : env_(env),
         self_(self),
         state_(state),
@@ -27,6 +28,7 @@ class Heartbeat {
         registrar_(registrar),
         master_(master),
         verifier_(verifier),
+        pace_(pace),
         tombstones_(env, self, state, store, verifier),
         stopping_(env) {
     verifier_.OnUnknownKey([this] { BeatSoon(); });
@@ -70,6 +72,7 @@ class Heartbeat {
   Registrar& registrar_;
   Channel& master_;
   TokenVerifier& verifier_;
+  WritePace& pace_;
   Tombstones tombstones_;
   uint64_t beats_ = 0;  // rises over sessions too
   Signal stopping_;

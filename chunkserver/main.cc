@@ -87,7 +87,7 @@ void Bind(Config* config, Settings* s) {
                "The master places no more replicas here than this, on a disk that others use too.\n"
                "0B: as the disk has room.");
   config->Duration("quarantine", &o->quarantined_for, 0s, 24h * 365,
-                   "How long the bytes of deleted replicas are kept.");
+                   "How long the bytes of deleted replicas are kept, while their disk has room.");
   config->Size("clone_bandwidth", &o->clone_bytes_per_second, 0, uint64_t{1} << 40,
                "Bytes in a second, of all replicas together that are copied to this server, to repair\n"
                "or to balance. 0B: no limit; the master may order less for a copy.");

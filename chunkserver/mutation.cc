@@ -159,6 +159,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     if (from_client) announcer_.Told(packet.chunk(), acked);
   }
 
+  const Mono begun = env_.Now();
   if (Status verified = VerifyPieces(packet); !verified) co_return Fail(std::move(verified).error());
   replica->out_of_step = Version(r.token().version());  // until it is applied
   std::vector<uint32_t> crcs(r.piece_crcs().begin(), r.piece_crcs().end());
@@ -175,6 +176,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     co_return Fail(BlameSelf(std::move(applied).error(), self_.server));
   }
   replica->out_of_step = Version();
+  applying_ += env_.Now() - begun;
   const uint64_t length = file->length();
   const uint64_t lineage = file->slot().lineage;
   if (!packet.announcement()) replica->last_serial = r.serial();
@@ -197,9 +199,12 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
       co_return Fail(BlameSelf(std::move(synced).error(), self_.server));
     }
   }
+  const Mono done = env_.Now();
+  Timing timing{begun, done, applying_};
   for (int hop = 0; hop < std::ssize(onward) && !PICKET_MUTANT(ack_every_member); ++hop) {
     auto answered = co_await onward[hop]->Wait();
     if (!answered) co_return Fail(BlameHop(std::move(answered).error(), r.chain(hop), self_.server));
+    NotePace(packet, r.chain(hop), answered->body, &timing);
   }
   // Applied on every member: a later version takes none of it away.
   if (from_client && file == replica->file && file->slot().lineage == lineage) {
@@ -209,7 +214,17 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   proto::WritePacketResponse response;
   response.set_serial(r.serial());
   response.set_length(length);
+  response.set_waited_ms(static_cast<uint32_t>((env_.Now() - done) / 1ms));
   co_return response;
+}
+
+void MutationService::NotePace(const Packet& packet, const proto::Hop& hop, const std::string& answer, Timing* timing) {
+  proto::WritePacketResponse response;
+  if (!response.ParseFromString(answer)) return;
+  // Its answer may have lain here while a slow disk of this server took other packets.
+  const Nanos time = env_.Now() - timing->begun - response.waited_ms() * 1ms - (applying_ - timing->applying);
+  pace_.Took(ServerId(hop.server()), packet.request.sync(), timing->begun, time, timing->done - timing->begun);
+  timing->done = env_.Now();
 }
 
 Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr replica, FifoLock::Ticket ticket,

@@ -21,6 +21,7 @@
 #include "chunkserver/lease_holder.h"
 #include "chunkserver/replica_store.h"
 #include "chunkserver/token_verifier.h"
+#include "chunkserver/write_pace.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
 
@@ -29,7 +30,7 @@ namespace picket::cs {
 class MutationService {
  public:
   MutationService(Env& env, const Self& self, ReplicaStore& store, LeaseHolder& leases, ChannelPool& channels,
-                  ChangeLog& changes, AckedAnnouncer& announcer, TokenVerifier& verifier)
+                  ChangeLog& changes, AckedAnnouncer& announcer, TokenVerifier& verifier, WritePace& pace)
       : env_(env),
         self_(self),
         store_(store),
@@ -37,7 +38,8 @@ class MutationService {
         channels_(channels),
         changes_(changes),
         announcer_(announcer),
-        verifier_(verifier) {}
+        verifier_(verifier),
+        pace_(pace) {}
 
   // For RpcServer::HandleOrdered.
   void OnPacket(RpcRequest request, Responder responder);
@@ -73,6 +75,13 @@ class MutationService {
   // To that hop of the packet's chain.
   Task<Result<std::unique_ptr<PendingCall>>> Forward(const Packet* packet, uint64_t acked, int hop, Route route);
   Status VerifyPieces(const Packet& packet) const;
+  struct Timing {
+    Mono begun;      // the packet has left
+    Mono done;       // here, and at the hops that have answered
+    Nanos applying;  // applying_, when it was done here
+  };
+  // The hop has answered just now.
+  void NotePace(const Packet& packet, const proto::Hop& hop, const std::string& answer, Timing* timing);
   void Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const;
 
   Env& env_;
@@ -83,6 +92,8 @@ class MutationService {
   ChangeLog& changes_;
   AckedAnnouncer& announcer_;
   TokenVerifier& verifier_;
+  WritePace& pace_;
+  Nanos applying_{};  // what all packets took to be applied here
 };
 
 // What the next hop gets of the time that is left here.

@@ -93,19 +93,43 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   Status done = co_await segment->file->WriteAt(segment->end, bytes.Slice(0, size));
   if (done && sync && !PICKET_MUTANT(put_sync)) done = co_await segment->file->Sync();
   if (!done) {
-    // What is in the file now is anybody's guess: nothing follows it.
-    PICKET_LOG(env_, kError, "{} failed ({}): small replicas get files of their own from now on; check the disk",
-               segment->path, done.error().message);
-    failed_ = true;
-    Roll();
+    GiveUp(done.error());
     co_return done;
   }
   segment->end += size;
   if (sync) segment->durable = segment->end;
   for (size_t i = 0; i < group.size(); ++i) {
-    group[i]->replica->SetLogged({segment->file, data_at[i], group[i]->crc, names_}, sync);
+    group[i]->replica->SetLogged({segment->file, data_at[i], group[i]->crc, weak_from_this()}, sync);
   }
   co_return Status();
+}
+
+// What is in the file now is anybody's guess: nothing follows it.
+void PutLog::GiveUp(const Error& cause) {
+  PICKET_LOG(env_, kError, "{} failed ({}): small replicas get files of their own from now on; check the disk", dir_,
+             cause.message);
+  failed_ = true;
+  if (current_) Roll();
+}
+
+Task<Status> PutLog::Entomb(Logged record, Slot tombstone) {
+  // In turn with the groups: of two syncs of a file only one may hear that it failed.
+  auto turn = co_await turns_.Lock();
+  if (failed_ || closed_) co_return Fail(Code::kIoError, dir_ + " takes nothing more");
+  const Buffer old = Buffer::Allocate(record.at % kPutAlign);
+  const uint64_t at = record.at - old.size();
+  auto n = co_await record.file->ReadAt(at, old);
+  if (!n) co_return Fail(n.error());
+  const auto head = WithSlot(old.view().substr(0, *n), tombstone);
+  if (!head) {
+    co_return Fail(Error(Code::kNoSpace, "chunk " + ToString(tombstone.chunk) + ": no room for its tombstone in " + dir_)
+                       .WithNextStep("free space on that disk"));
+  }
+  const Buffer bytes = Buffer::Copy(*head);
+  PICKET_CO_TRY(co_await record.file->WriteAt(at, bytes));
+  Status synced = co_await record.file->Sync();
+  if (!synced) GiveUp(synced.error());
+  co_return synced;
 }
 
 // For `size` bytes after the last record, on the disk already: what is written there needs no new space.
@@ -317,7 +341,7 @@ Task<Result<Buffer>> PutLog::ReadLeft(SegmentPtr segment) {
 }
 
 void PutLog::Serve(const PutLeft& left, const std::shared_ptr<ReplicaFile>& replica) {
-  replica->SetLogged({left.segment->file, left.found.data_at, left.found.record.crc, names_}, true);
+  replica->SetLogged({left.segment->file, left.found.data_at, left.found.record.crc, weak_from_this()}, true);
   left.segment->replicas[replica->slot().chunk] = replica;
 }
 

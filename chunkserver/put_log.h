@@ -9,7 +9,8 @@
 // 2. A file of the log goes after every replica in it has durable files of its own, or is no more. Until then a start
 //    goes on serving from it what has no files, or none that say something newer (ReplicaStore::Replay).
 // 3. Whoever changes a replica makes its files durable first (ReplicaFile::Own), and whoever removes the last trace of a
-//    chunk has the log forget it: no record brings back what was deleted.
+//    chunk has the log forget it: no record brings back what was deleted. Only on a full disk is a record itself changed,
+//    into a tombstone.
 // 4. At most kMaxFull full files wait; beyond that the log takes nothing, and replicas get files at once.
 // Runs on the chunkserver's executor.
 #pragma once
@@ -20,7 +21,6 @@
 #include <string>
 #include <vector>
 
-#include "chunkserver/dir_sync.h"
 #include "chunkserver/put_record.h"
 #include "chunkserver/replica_file.h"
 #include "common/env/volume.h"
@@ -47,9 +47,7 @@ struct PutLeft {
 
 class PutLog : public std::enable_shared_from_this<PutLog> {
  public:
-  // `names`: syncs of the directory where the replicas get their files.
-  PutLog(Env& env, std::string dir, std::shared_ptr<DirSync> names)
-      : env_(env), dir_(std::move(dir)), names_(std::move(names)), turns_(env), emptying_(env) {}
+  PutLog(Env& env, std::string dir) : env_(env), dir_(std::move(dir)), turns_(env), emptying_(env) {}
   PutLog(const PutLog&) = delete;
 
   bool Takes(uint64_t size) const {
@@ -57,6 +55,9 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   }
   // A new replica, sealed, with these bytes: `crc` is theirs. kNoSpace: nothing has changed.
   Task<Status> Add(std::shared_ptr<ReplicaFile> replica, Buffer data, uint32_t crc, bool sync);
+
+  // The record bears this slot from now on: durable on return, and without new space.
+  Task<Status> Entomb(Logged record, Slot tombstone);
 
   // On return no start finds a record of the chunk here.
   Task<Status> Forget(ChunkId chunk);
@@ -102,6 +103,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // REQUIRES: a turn.
   Task<> WriteGroup();
   Task<Status> Write(const std::vector<EntryPtr>& group);
+  void GiveUp(const Error& cause);
   Task<Status> MakeRoom(uint64_t size);
   Task<Status> Begin();
   // Before the first file that it has to vouch for.
@@ -120,7 +122,6 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
 
   Env& env_;
   const std::string dir_;
-  const std::shared_ptr<DirSync> names_;
   FifoLock turns_;
   std::deque<EntryPtr> waiting_;
   SegmentPtr current_;

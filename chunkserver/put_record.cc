@@ -14,6 +14,8 @@ namespace {
 constexpr uint64_t kPutMagic = 0x31545550544b4350;  // "PCKTPUT1"
 constexpr size_t kHeadSize = 48;
 constexpr size_t kHeadCrc = kHeadSize - 4;
+constexpr size_t kSlotFields = 256;  // bytes of a slot that say something
+static_assert(kHeadSize + kSlotFields < kPutAlign);
 
 struct Head {
   PutRecord record;
@@ -38,7 +40,7 @@ std::optional<Head> DecodeHead(std::string_view bytes, uint64_t log, uint64_t at
   whole.resize(kSlotSize - 4);
   PutFixed(&whole, Crc32c(whole));
   auto decoded = DecodeSlot(whole);
-  if (!decoded || decoded->state != ReplicaState::kSealed || decoded->length != head.record.size) return std::nullopt;
+  if (!decoded || !MayBeLogged(decoded->state) || decoded->length != head.record.size) return std::nullopt;
   head.record.slot = *std::move(decoded);
   head.size = kHeadSize + slot_size;
   return head;
@@ -51,7 +53,7 @@ std::string EncodePut(const PutRecord& record, uint64_t log, uint64_t at) {
   // Without its checksum and the zeros before it, which are most of it.
   std::string slot = EncodeSlot(record.slot);
   slot.resize(kSlotSize - 4);
-  slot.resize(slot.find_last_not_of('\0') + 1);
+  slot.resize(std::max(kSlotFields, slot.find_last_not_of('\0') + 1));
   std::string out;
   out.reserve(kHeadSize + slot.size());
   PutFixed(&out, kPutMagic);
@@ -63,6 +65,18 @@ std::string EncodePut(const PutRecord& record, uint64_t log, uint64_t at) {
   PutFixed(&out, record.crc);
   PutFixed(&out, Crc32c(slot, Crc32c(out)));
   out += slot;
+  return out;
+}
+
+std::optional<std::string> WithSlot(std::string_view bytes, const Slot& slot) {
+  if (bytes.size() < kHeadSize) return std::nullopt;
+  const auto log = LoadFixed<uint64_t>(bytes.data() + 8);
+  const auto at = LoadFixed<uint64_t>(bytes.data() + 16);
+  auto head = DecodeHead(bytes, log, at);
+  if (!head) return std::nullopt;
+  head->record.slot = slot;
+  std::string out = EncodePut(head->record, log, at);
+  if (out.size() != head->size) return std::nullopt;
   return out;
 }
 
@@ -78,7 +92,8 @@ PutScan ScanPuts(std::string_view bytes, uint64_t log) {
       continue;
     }
     const std::string_view data = bytes.substr(std::min(at + head->size, bytes.size()), head->record.size);
-    const bool whole = data.size() == head->record.size && Crc32c(data) == head->record.crc;
+    const bool deleted = head->record.slot.state == ReplicaState::kTombstone;  // whatever has become of its data
+    const bool whole = data.size() == head->record.size && (deleted || Crc32c(data) == head->record.crc);
     durable = std::max(durable, head->record.durable);
     scan.found.push_back({std::move(head->record), at + head->size, whole || PICKET_MUTANT(put_torn)});
     at += PutExtent(head->size, scan.found.back().record.size);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,10 @@ namespace picket::cs {
 inline constexpr size_t kPutAlign = 512;
 inline constexpr uint64_t kMaxPutData = kBlockSize;  // one checksum
 
+constexpr bool MayBeLogged(ReplicaState state) {
+  return state == ReplicaState::kSealed || state == ReplicaState::kTombstone;
+}
+
 struct PutRecord {
   Slot slot;
   uint32_t size = 0;     // of the data, at least 1
@@ -30,6 +35,9 @@ struct PutRecord {
 
 // The record up to its data, for offset `at` of log `log`.
 std::string EncodePut(const PutRecord& record, uint64_t log, uint64_t at);
+// The same bytes with another slot: as many, and within one sector, so that a power cut leaves the old or the new ones.
+// Nothing if they are not what EncodePut makes.
+std::optional<std::string> WithSlot(std::string_view head, const Slot& slot);
 // From the beginning of a record to that of the next one.
 constexpr size_t PutExtent(size_t head, size_t data) { return (head + data + kPutAlign - 1) / kPutAlign * kPutAlign; }
 

@@ -28,10 +28,23 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
   std::vector<Task<Answer>> puts;
   puts.push_back(PutOwn(request, bytes));  // its failure first: it cannot be somebody else's fault
   for (const proto::Hop& hop : others) puts.push_back(PutOther(request, bytes, hop, rpc.deadline));
+  const Mono begun = env_.Now();
+  std::vector<Mono> ended(puts.size());
+  for (size_t i = 0; i < puts.size() && !others.empty(); ++i) puts[i] = Timed(std::move(puts[i]), &ended[i]);
   const auto answers = co_await WhenAll(&env_, std::move(puts));
   auto agreed = AgreedSeal(chunk, answers);
   if (!agreed) co_return Fail(std::move(agreed).error());
+  for (size_t i = 0; i < answers.size() && !others.empty(); ++i) {
+    const ServerId server(answers[i]->sealed_servers(0));
+    pace_.Took(server, request.sync(), begun, ended[i] - begun, std::ranges::min(ended) - begun);
+  }
   co_return RpcReply(agreed->SerializeAsString(), Payload());
+}
+
+Task<PutService::Answer> PutService::Timed(Task<Answer> put, Mono* ended) {
+  Answer answer = co_await std::move(put);
+  *ended = env_.Now();
+  co_return answer;
 }
 
 Status PutService::Verify(const proto::PutChunkRequest& request, const Buffer& bytes) const {

@@ -12,6 +12,7 @@
 #include "chunkserver/replica_store.h"
 #include "chunkserver/server_state.h"
 #include "chunkserver/token_verifier.h"
+#include "chunkserver/write_pace.h"
 #include "common/rpc/client.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
@@ -22,14 +23,15 @@ namespace picket::cs {
 class PutService {
  public:
   PutService(Env& env, const Self& self, ServerState& state, ReplicaStore& store, ChannelPool& channels,
-             ChangeLog& changes, TokenVerifier& verifier)
+             ChangeLog& changes, TokenVerifier& verifier, WritePace& pace)
       : env_(env),
         self_(self),
         state_(state),
         store_(store),
         channels_(channels),
         changes_(changes),
-        verifier_(verifier) {}
+        verifier_(verifier),
+        pace_(pace) {}
 
   Task<Result<RpcReply>> Put(RpcRequest request);
 
@@ -37,6 +39,7 @@ class PutService {
   using Answer = Result<proto::SealResponse>;
   // The size and the checksums are those of the bytes.
   Status Verify(const proto::PutChunkRequest& request, const Buffer& bytes) const;
+  Task<Answer> Timed(Task<Answer> put, Mono* ended);
   Task<Answer> PutOwn(proto::PutChunkRequest request, Buffer bytes);
   Task<Answer> PutLocked(ReplicaPtr replica, proto::PutChunkRequest request, Buffer bytes);
   Task<Answer> PutOther(proto::PutChunkRequest request, Buffer bytes, proto::Hop hop, Mono deadline);
@@ -48,6 +51,7 @@ class PutService {
   ChannelPool& channels_;
   ChangeLog& changes_;
   TokenVerifier& verifier_;
+  WritePace& pace_;
 };
 
 }  // namespace picket::cs

@@ -43,6 +43,7 @@ Task<Status> Quarantine::MoveData(Slot slot) {
   if (!moved && moved.error().code == Code::kNotFound) co_return Status();
   if (!moved) co_return moved;
   if (!kept) co_return co_await DirSync::Run(replica_names_);
+  Note(NameOf(slot), slot.deleted_ns, slot.length);
   PICKET_CO_TRY(co_await DirSync::Run(names_));
   PICKET_CO_TRY(co_await DirSync::Run(replica_names_));
   // Of a sealed one that was done when it was sealed.
@@ -73,27 +74,39 @@ Task<Result<uint64_t>> Quarantine::SizeOf(std::string path) {
   co_return size;
 }
 
-Task<Result<std::vector<Quarantined>>> Quarantine::List() {
+Task<Result<std::set<std::string>>> Quarantine::Names() {
   auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
-  std::map<std::string, Quarantined> found;
-  for (const std::string& file : *files) {
+  std::set<std::string> names;
+  for (std::string& file : *files) {
     if (!file.ends_with(".meta") && !file.ends_with(".data")) continue;
-    Quarantined entry;
-    entry.name = file.substr(0, file.size() - 5);
-    if (ParseName(entry.name, &entry.chunk)) found.emplace(entry.name, entry);
+    file.resize(file.size() - 5);
+    if (ChunkId chunk; ParseName(file, &chunk)) names.insert(names.end(), std::move(file));
   }
+  co_return names;
+}
+
+Task<Quarantined> Quarantine::Read(std::string name) {
+  Quarantined entry;
+  ParseName(name, &entry.chunk);
+  auto head = co_await ReadHead(&env_.fs(), dir_ + "/" + name + ".meta", 2 * kSlotSize);
+  if (head) {
+    auto slot = NewestSlot(head->view());
+    if (slot && *slot) entry.slot = std::move(**slot);
+  }
+  auto size = co_await SizeOf(dir_ + "/" + name + ".data");
+  if (size) entry.bytes = *size;
+  entry.name = std::move(name);
+  co_return entry;
+}
+
+Task<Result<std::vector<Quarantined>>> Quarantine::List() {
+  auto names = co_await Names();
+  if (!names) co_return Fail(names.error());
   std::vector<Quarantined> out;
-  for (auto& [name, entry] : found) {
+  for (const std::string& name : *names) {
     if (out.size() == kMaxListed) break;
-    auto head = co_await ReadHead(&env_.fs(), dir_ + "/" + name + ".meta", 2 * kSlotSize);
-    if (head) {
-      auto slot = NewestSlot(head->view());
-      if (slot && *slot) entry.slot = std::move(**slot);
-    }
-    auto size = co_await SizeOf(dir_ + "/" + name + ".data");
-    if (size) entry.bytes = *size;
-    out.push_back(std::move(entry));
+    out.push_back(co_await Read(name));
   }
   co_return out;
 }
@@ -124,6 +137,7 @@ Task<Status> Quarantine::TakeData(std::string name, ChunkId chunk) {
 }
 
 Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
+  if (const auto noted = since_ns_.extract(name)) bytes_.erase({noted.mapped(), name});
   auto size = co_await SizeOf(dir_ + "/" + name + ".data");
   bool any = false;
   for (const char* part : {".data", ".meta"}) {
@@ -136,20 +150,42 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   co_return size ? *size : 0;
 }
 
-Task<Result<std::map<std::string, Quarantined>>> Quarantine::FindExpired() {
-  auto all = co_await List();
-  if (!all) co_return Fail(all.error());
-  std::map<std::string, Quarantined> expired;
-  for (Quarantined& entry : *all) {
-    if (expired.size() == kMaxExpired) break;
-    if (!entry.slot || env_.WallNanos() - entry.slot->deleted_ns < kept_for_.count()) continue;
-    std::string name = entry.name;
-    expired.emplace(std::move(name), std::move(entry));
+void Quarantine::Note(std::string name, int64_t since_ns, uint64_t bytes) {
+  if (const auto noted = since_ns_.extract(name)) bytes_.erase({noted.mapped(), name});
+  since_ns_[name] = since_ns;
+  bytes_[{since_ns, std::move(name)}] = bytes + kTableOffset + kSlotSize;
+}
+
+Task<Status> Quarantine::Look() {
+  auto names = co_await Names();
+  if (!names) co_return Fail(names.error());
+  for (const std::string& name : *names) {
+    if (since_ns_.contains(name)) continue;
+    const Quarantined entry = co_await Read(name);
+    if (!since_ns_.contains(name)) Note(name, entry.slot ? entry.slot->deleted_ns : env_.WallNanos(), entry.bytes);
   }
-  co_return expired;
+  co_return Status();
+}
+
+std::vector<Leaver> Quarantine::Offer(uint64_t lacking_bytes, size_t limit) {
+  std::vector<Leaver> out;
+  uint64_t freed = 0;
+  for (auto it = bytes_.upper_bound(offered_); it != bytes_.end(); ++it) {
+    const auto& [since_ns, name] = it->first;
+    const bool early = since_ns > env_.WallNanos() - kept_for_.count();
+    if (early && lacking_bytes == 0) break;
+    if (out.size() == limit || (early && freed >= lacking_bytes)) return out;
+    out.push_back({name, ChunkId(), early});
+    ParseName(name, &out.back().chunk);
+    freed += it->second;
+    offered_ = it->first;
+  }
+  offered_ = Age();
+  return out;
 }
 
 Task<bool> Quarantine::Has(std::string name) {
+  if (since_ns_.contains(name)) co_return true;
   if (co_await env_.fs().Exists(dir_ + "/" + name + ".meta")) co_return true;
   co_return co_await env_.fs().Exists(dir_ + "/" + name + ".data");
 }

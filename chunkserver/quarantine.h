@@ -2,13 +2,15 @@
 // DIR/quarantine/<chunk>.<instance>.{data,meta}. The
 // meta file is a whole replica's, its slot saying when and why: restored, it can be served again.
 //
-// Nothing leaves by itself: what has waited for kept_for is offered to the master, and goes when the master
-// says that nobody will miss it (design §5, D16), or when an operator orders it.
+// Nothing leaves by itself. What has waited for kept_for is offered to the master, and on a disk that lacks room as much
+// more as it lacks, the oldest first. It goes when the master says that nobody will miss it (design §5, D16), or when an
+// operator orders it.
 // Runs on the chunkserver's executor. Whoever removes or restores an entry holds its chunk's lock.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +27,13 @@ struct Quarantined {
   ChunkId chunk;
   std::optional<Slot> slot;  // none: its meta file could not be kept, or cannot be read
   uint64_t bytes = 0;        // of the data file
+};
+
+// An entry that could go.
+struct Leaver {
+  std::string name;
+  ChunkId chunk;
+  bool early = false;  // for room
 };
 
 class Quarantine {
@@ -60,16 +69,17 @@ class Quarantine {
   // What is left of the entry goes for good, durably. Returns the bytes; kNotFound.
   Task<Result<uint64_t>> Remove(std::string name);
 
-  // What has waited long enough, by name; at most kMaxExpired.
-  Task<Result<std::map<std::string, Quarantined>>> FindExpired();
-  // Either of its files is there.
+  // Learns of entries that this process has not made. One that does not say since when it is here waits from now on.
+  Task<Status> Look();
+  // At most `limit`, from where the last offer ended: what the master keeps holds up nothing behind it.
+  std::vector<Leaver> Offer(uint64_t lacking_bytes, size_t limit);
+  // Either of its files is there, or was when it was last seen.
   Task<bool> Has(std::string name);
 
   // False for anything else than a name of an entry: no path is ever made of it.
   static bool ParseName(std::string_view name, ChunkId* chunk);
 
   static constexpr size_t kMaxListed = 20000;
-  static constexpr size_t kMaxExpired = 1000;
 
  private:
   static std::string NameOf(const Slot& slot) { return ToString(slot.chunk) + "." + ToHex(slot.instance.value); }
@@ -77,6 +87,9 @@ class Quarantine {
   // An unsealed replica may have the whole chunk reserved; what was never written is freed. Only space is at stake.
   Task<> GiveBackReserved(std::string path);
   Task<Result<uint64_t>> SizeOf(std::string path);
+  Task<Result<std::set<std::string>>> Names();
+  Task<Quarantined> Read(std::string name);
+  void Note(std::string name, int64_t since_ns, uint64_t bytes);
 
   Env& env_;
   const std::string replicas_dir_;
@@ -84,6 +97,10 @@ class Quarantine {
   const std::string dir_;
   const std::shared_ptr<DirSync> names_;
   const Nanos kept_for_;
+  using Age = std::pair<int64_t, std::string>;  // wall time of the deletion, and the name
+  std::map<Age, uint64_t> bytes_;               // of each entry, both files
+  std::map<std::string, int64_t> since_ns_;     // the same entries
+  Age offered_;                                 // the last one
 };
 
 }  // namespace picket::cs

@@ -42,22 +42,29 @@ Task<Result<Quarantine::Meta>> Quarantines::ReadMeta(std::string name) {
 }
 
 Task<Result<uint64_t>> Quarantines::Remove(std::string name) {
-  expired_.erase(name);
   auto disk = co_await DiskOf(name);
   if (!disk) co_return Fail(disk.error());
   co_return co_await (*disk)->quarantine.Remove(std::move(name));
 }
 
-Task<Status> Quarantines::FindExpired() {
-  std::map<std::string, Quarantined> found;
+Task<Status> Quarantines::Look() {
+  Status all;
   for (const DiskPtr& disk : std::vector(disks_)) {
-    auto some = co_await disk->quarantine.FindExpired();
-    if (!some) co_return Fail(some.error());
-    found.merge(*some);
+    if (Status one = co_await disk->quarantine.Look(); !one) all = std::move(one);
   }
-  while (found.size() > Quarantine::kMaxExpired) found.erase(std::prev(found.end()));
-  expired_ = std::move(found);
-  co_return Status();
+  co_return all;
+}
+
+std::vector<Leaver> Quarantines::Offer(size_t limit) {
+  std::vector<Leaver> out;
+  for (const DiskPtr& disk : disks_) {
+    // Room is made before a writer finds none: for two of the largest chunks, on a small disk a quarter of it.
+    const auto [total, free] = disk->space;
+    const uint64_t wanted = reserve_bytes_ + disk->puts->owed_bytes() + std::min(2 * kMaxChunkSize, total / 4);
+    const uint64_t lacking = total == 0 ? 0 : wanted - std::min(wanted, free);
+    std::ranges::move(disk->quarantine.Offer(lacking, std::max<size_t>(limit / disks_.size(), 1)), std::back_inserter(out));
+  }
+  return out;
 }
 
 }  // namespace picket::cs

@@ -2,7 +2,6 @@
 // Runs on the chunkserver's executor. Whoever removes or restores an entry holds its chunk's lock.
 #pragma once
 
-#include <map>
 #include <string>
 #include <vector>
 
@@ -17,18 +16,19 @@ class Quarantines {
   Task<Result<uint64_t>> Count();
   Task<Result<Quarantine::Meta>> ReadMeta(std::string name);
   Task<Result<uint64_t>> Remove(std::string name);
-  Task<Status> FindExpired();
-  const std::map<std::string, Quarantined>& expired() const { return expired_; }
+  Task<Status> Look();
+  // About `limit` of all disks together, each by the space that it had when it was last asked.
+  std::vector<Leaver> Offer(size_t limit);
 
   // Where the entry is; kNotFound.
   Task<Result<DiskPtr>> DiskOf(std::string name);
 
  private:
   friend class ReplicaStore;
-  explicit Quarantines(const std::vector<DiskPtr>& disks) : disks_(disks) {}
+  Quarantines(const std::vector<DiskPtr>& disks, uint64_t reserve_bytes) : disks_(disks), reserve_bytes_(reserve_bytes) {}
 
   const std::vector<DiskPtr>& disks_;  // the store's
-  std::map<std::string, Quarantined> expired_;
+  const uint64_t reserve_bytes_;
 };
 
 }  // namespace picket::cs

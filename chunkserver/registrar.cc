@@ -6,11 +6,12 @@ namespace picket::cs {
 
 Task<proto::Space> Registrar::Space() {
   proto::Space out;
-  const ReplicaStore::Totals totals = store_.totals();
+  const Inventory::Totals totals = store_.inventory().totals();
   out.set_replica_count(totals.replicas);
   out.set_replica_bytes(totals.bytes);
   for (const DiskPtr& disk : std::vector(store_.disks())) {
     auto space = co_await env_.fs().Space(disk->dir);
+    disk->space = space.value_or(SpaceInfo());
     if (!space) continue;
     out.set_total_bytes(out.total_bytes() + space->total_bytes);
     out.set_free_bytes(out.free_bytes() + space->free_bytes - std::min(space->free_bytes, options_.reserve_bytes));

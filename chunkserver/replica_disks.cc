@@ -26,7 +26,7 @@ Task<Status> ReplicaStore::Open(ServerState* state) {
   co_return co_await ReadDisk(reading);
 }
 
-Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
+Task<Status> ReplicaStore::ReadNames(ReadingPtr reading) {
   const std::string& dir = reading->disk->replicas;
   // Names that an earlier process made and did not live to sync: what is served must not vanish.
   if (!PICKET_MUTANT(sync_start_dir)) PICKET_CO_TRY(co_await env_.fs().SyncDir(dir));
@@ -47,18 +47,22 @@ Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
     f.chunk = chunk;
     (meta ? f.meta : data ? f.data : f.redo) = true;
   }
+  co_return Status();
+}
+
+Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
+  PICKET_CO_TRY(co_await ReadNames(reading));
   PICKET_CO_TRY(co_await Replay(reading));
-  for (const auto& [chunk, f] : found) reading->work.push_back(f);
   std::vector<Task<bool>> workers;
-  for (size_t i = 0; i < std::min(kScanWorkers, reading->work.size()); ++i) workers.push_back(Worker(this, reading));
+  for (size_t i = 0; i < std::min(kScanWorkers, reading->found.size()); ++i) workers.push_back(Worker(this, reading));
   (void)co_await WhenAll(&env_, std::move(workers));
   reading->disk->puts->Resume();
   co_return Status();
 }
 
 Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
-  while (reading->next < reading->work.size()) {
-    const Found found = reading->work[reading->next++];
+  while (!reading->found.empty()) {
+    const Found found = reading->found.extract(reading->found.begin()).mapped();
     co_await self->LoadOne(reading, found);
   }
   co_return true;
@@ -120,6 +124,9 @@ Task<> ReplicaStore::LoadOne(ReadingPtr reading, Found found) {
     co_await ticket.Wait();
   }
   co_await Place(reading, found, std::move(*slot));
+  const ReplicaPtr replica = Find(found.chunk);
+  Count(replica.get());
+  if (reading->serving && replica->disk == disk) reading->came.push_back(found.chunk);
 }
 
 Task<> ReplicaStore::Place(ReadingPtr reading, Found found, Slot slot) {
@@ -140,7 +147,7 @@ Task<> ReplicaStore::Place(ReadingPtr reading, Found found, Slot slot) {
   if (reading->serving && slot.state != ReplicaState::kSealed && !PICKET_MUTANT(disk_vouch)) {
     slot.raised_in = Incarnation();
   }
-  replica->file = found.logged ? found.logged : std::make_shared<ReplicaFile>(env_, disk->replicas, slot);
+  replica->file = found.logged ? found.logged : std::make_shared<ReplicaFile>(env_, disk->names, slot);
   replica->disk = disk;
   replica->known_acked = 0;
   replica->Forget();
@@ -215,12 +222,7 @@ Task<Result<std::vector<ChunkId>>> ReplicaStore::AddDisk(std::string dir, Server
   reading->serving = serving;
   PICKET_CO_TRY(co_await ReadDisk(reading));
   disks_.push_back(reading->disk);
-  std::vector<ChunkId> came;
-  for (const Found& found : reading->work) {
-    const ReplicaPtr replica = Find(found.chunk);
-    if (replica && replica->disk == reading->disk) came.push_back(found.chunk);
-  }
-  co_return came;
+  co_return std::move(reading->came);
 }
 
 std::vector<ReplicaPtr> ReplicaStore::Leave(const DiskPtr& disk) {
@@ -237,6 +239,7 @@ std::vector<ReplicaPtr> ReplicaStore::Leave(const DiskPtr& disk) {
 Task<> ReplicaStore::Lose(ReplicaPtr replica, Retirement retirement) {
   retirement.wall_ns = env_.WallNanos();
   co_await replica->file->Lose(retirement);
+  Count(replica.get());
   replica->last_serial = 0;
   replica->known_acked = 0;
   replica->answered_at.reset();

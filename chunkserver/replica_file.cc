@@ -33,9 +33,9 @@ Task<> RemoveNewFiles(Env* env, std::string data, std::string meta, bool meta_to
 
 }  // namespace
 
-ReplicaFile::ReplicaFile(Env& env, std::string dir, Slot slot)
+ReplicaFile::ReplicaFile(Env& env, std::shared_ptr<DirSync> names, Slot slot)
     : env_(env),
-      dir_(std::move(dir)),
+      names_(std::move(names)),
       slot_(std::move(slot)),
       length_(slot_.state == ReplicaState::kSealed ? slot_.length : slot_.durable_length),
       slot_lock_(env) {}
@@ -55,14 +55,13 @@ Marks ReplicaFile::marks() const {
   return m;
 }
 
-Task<Result<std::unique_ptr<ReplicaFile>>> ReplicaFile::Create(Env* env, std::string dir,
-                                                               std::shared_ptr<DirSync> names, Slot slot,
+Task<Result<std::unique_ptr<ReplicaFile>>> ReplicaFile::Create(Env* env, std::shared_ptr<DirSync> names, Slot slot,
                                                                const Slot* over) {
   slot.sequence = over != nullptr ? over->sequence + 1 : 0;
   slot.lineage = over != nullptr ? over->lineage + 1 : 1;
   slot.length = slot.durable_length = 0;
   const bool fresh = over == nullptr;
-  auto replica = std::make_unique<ReplicaFile>(*env, dir, slot);
+  auto replica = std::make_unique<ReplicaFile>(*env, names, slot);
   const std::string data_path = replica->DataPath();
   const std::string meta_path = replica->MetaPath();
 
@@ -404,7 +403,8 @@ Task<Status> ReplicaFile::Settle() {
 Task<Status> ReplicaFile::Entomb(Retirement r) {
   auto ticket = co_await slot_lock_.Lock();
   auto meta = co_await OpenMeta();
-  if (!meta) co_return Fail(meta.error());
+  const bool in_log = !meta && meta.error().code == Code::kNoSpace && logged_ && !logged_->placed;
+  if (!meta && !in_log) co_return Fail(meta.error());
   Slot next = slot_;
   next.state = ReplicaState::kTombstone;
   next.deleted_ns = r.wall_ns;
@@ -414,6 +414,7 @@ Task<Status> ReplicaFile::Entomb(Retirement r) {
   next.retired = r.why;
   next.overwritten = false;
   ++next.lineage;
+  if (in_log) co_return co_await EntombInLog(std::move(next));
   const bool redo = redo_ || slot_.overwritten;
   PICKET_CO_TRY(co_await WriteSlot(*meta, std::move(next), true));
   open_.reset();
@@ -450,7 +451,7 @@ Task<> ReplicaFile::MarkCorrupt(std::string why) {
 
 Status ReplicaFile::GiveUp(const char* what, const Error& cause) {
   PICKET_LOG(env_, kError, "chunk {}: {} failed ({}): the replica is given up; check the disk under {}",
-             ToString(slot_.chunk), what, cause.message, dir_);
+             ToString(slot_.chunk), what, cause.message, names_->dir());
   given_up_ = true;
   slot_.state = ReplicaState::kCorrupt;
   return Fail(Error(Code::kIoError, "chunk " + ToString(slot_.chunk) + ": " + what + " failed: " + cause.message)

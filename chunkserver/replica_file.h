@@ -55,27 +55,29 @@ struct Retirement {
   Retired why = Retired::kUnknown;
 };
 
+class PutLog;
+
 // Where the bytes of a replica are that has no durable files of its own (put_log.h).
 struct Logged {
   std::shared_ptr<File> file;
   uint64_t at = 0;
   uint32_t crc = 0;
-  std::shared_ptr<DirSync> names;  // of the directory where its files will be
-  bool placed = false;             // they are there, and not synced
+  std::weak_ptr<PutLog> log;
+  bool placed = false;  // its files are there, and not synced
 };
 
 class ReplicaFile {
  public:
-  // A replica that exists; `dir` holds both files. Nothing is opened.
-  ReplicaFile(Env& env, std::string dir, Slot slot);
+  // A replica that exists; the directory of `names` holds both files. Nothing is opened.
+  ReplicaFile(Env& env, std::shared_ptr<DirSync> names, Slot slot);
   ReplicaFile(const ReplicaFile&) = delete;
 
-  // Makes both files and the first slot durable, or nothing; `names` are the syncs of `dir`. With `over`, the
+  // Makes both files and the first slot durable, or nothing. With `over`, the
   // slot of a tombstone, its meta file is taken over and the marks in it stay until the new slot is
   // durable. `slot` needs no sequence, lengths or lineage. A copy, whose length is known, has space for the whole
   // chunk from here on; what a client writes only when it has become more than kSmall. kNoSpace, kIoError;
   // kAlreadyExists: a file of that name is there, which stays.
-  static Task<Result<std::unique_ptr<ReplicaFile>>> Create(Env* env, std::string dir, std::shared_ptr<DirSync> names,
+  static Task<Result<std::unique_ptr<ReplicaFile>>> Create(Env* env, std::shared_ptr<DirSync> names,
                                                            Slot slot, const Slot* over);
 
   const Slot& slot() const { return slot_; }
@@ -101,8 +103,9 @@ class ReplicaFile {
   // sync are verified and made durable. Needs no lock; Load is not required.
   Task<Status> Recover();
 
-  // Of a replica of one block, sealed, that was made by the constructor: its bytes are in a log, which vouches for them.
+  // Of a replica of one block, sealed or deleted, fresh from the constructor: it is in a log, which vouches for it.
   void SetLogged(Logged logged, bool durable);
+  bool logged() const { return logged_ != nullptr; }
   // Makes its own files of them, not synced. Needs no lock, nor do the next two.
   Task<Status> Place();
   // The same, and they are durable on return. What changes a replica begins with it.
@@ -152,7 +155,8 @@ class ReplicaFile {
   // made durable first. Load is not required.
   Task<Status> DropRedo();
 
-  // Durable tombstone with the marks; the files are closed and the data is left to be moved away.
+  // Durable tombstone with the marks; the files are closed and the data is left to be moved away. Needs no space:
+  // one that is logged, and finds no room for files, stays logged.
   Task<Status> Entomb(Retirement retirement);
   // Its disk is gone: a tombstone in memory, which refuses late orders until this process ends (F21). Nothing is
   // written.
@@ -199,8 +203,8 @@ class ReplicaFile {
     size_t count = 0;
   };
 
-  std::string DataPath() const { return dir_ + "/" + DataName(slot_.chunk); }
-  std::string MetaPath() const { return dir_ + "/" + MetaName(slot_.chunk); }
+  std::string DataPath() const { return names_->dir() + "/" + DataName(slot_.chunk); }
+  std::string MetaPath() const { return names_->dir() + "/" + MetaName(slot_.chunk); }
   uint32_t TailCrc() const { return length_ % kBlockSize == 0 ? 0 : open_->table[length_ / kBlockSize]; }
   Task<Status> OpenFiles();
   Task<Result<std::shared_ptr<Handles>>> OpenOwn();
@@ -208,6 +212,7 @@ class ReplicaFile {
   // REQUIRES slot_lock_.
   Task<Status> PlaceLocked();
   Task<Status> OwnLocked();
+  Task<Status> EntombInLog(Slot tombstone);
   // The same, and the replica is one that may be changed.
   Task<Status> Changeable();
   // For changes of the slot alone: the meta file, with or without the rest. REQUIRES slot_lock_.
@@ -247,7 +252,7 @@ class ReplicaFile {
   Status Usable() const;
 
   Env& env_;
-  const std::string dir_;
+  const std::shared_ptr<DirSync> names_;
   Slot slot_;
   uint64_t length_;
   std::shared_ptr<Handles> open_;

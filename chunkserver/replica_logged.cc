@@ -1,4 +1,5 @@
 // ReplicaFile: one that came whole, and whose bytes are in a log until it has durable files of its own (put_log.h).
+#include "chunkserver/put_log.h"
 #include "chunkserver/replica_file.h"
 #include "common/base/check.h"
 #include "common/base/mutation.h"
@@ -6,7 +7,7 @@
 namespace picket::cs {
 
 void ReplicaFile::SetLogged(Logged logged, bool durable) {
-  PICKET_CHECK(slot_.state == ReplicaState::kSealed && slot_.length <= kBlockSize && !open_);
+  PICKET_CHECK(MayBeLogged(slot_.state) && slot_.length <= kBlockSize && !open_);
   logged_ = std::make_unique<Logged>(std::move(logged));
   slot_unsynced_ = !durable;
 }
@@ -45,11 +46,11 @@ Task<Status> ReplicaFile::PlaceLocked() {
   const Logged from = *logged_;
   Buffer data = env_.Allocate(slot_.length);
   auto n = co_await from.file->ReadAt(from.at, data);
-  if (!n && slot_.state != ReplicaState::kCorrupt) {
+  if (!n && slot_.state == ReplicaState::kSealed) {
     co_return Fail(Code::kUnavailable, "it cannot be read from the log: " + n.error().message);
   }
   // Bytes that have rotted there are found here by whoever reads them next, as any others.
-  PICKET_CO_TRY(co_await WriteWhole(&env_, dir_, slot_, data.Slice(0, n ? *n : 0), from.crc));
+  PICKET_CO_TRY(co_await WriteWhole(&env_, names_->dir(), slot_, data.Slice(0, n ? *n : 0), from.crc));
   if (open_) {
     auto own = co_await OpenOwn();
     if (!own) co_return Fail(own.error());
@@ -66,7 +67,6 @@ Task<Status> ReplicaFile::Own() {
 
 Task<Status> ReplicaFile::OwnLocked() {
   if (!logged_) co_return Status();
-  const std::shared_ptr<DirSync> names = logged_->names;
   PICKET_CO_TRY(co_await PlaceLocked());
   auto own = co_await OpenOwn();
   if (!own) co_return Fail(own.error());
@@ -77,7 +77,7 @@ Task<Status> ReplicaFile::OwnLocked() {
   std::vector<Task<Status>> syncs;
   syncs.push_back((*own)->data->Sync());
   syncs.push_back((*own)->meta->Sync());
-  syncs.push_back(DirSync::Run(names));
+  syncs.push_back(DirSync::Run(names_));
   for (Status& done : co_await WhenAll(&env_, std::move(syncs))) {
     if (done) continue;
     if (!logged_) co_return GiveUp("sync", done.error());
@@ -88,6 +88,17 @@ Task<Status> ReplicaFile::OwnLocked() {
   }
   logged_.reset();
   slot_unsynced_ = false;
+  co_return Status();
+}
+
+Task<Status> ReplicaFile::EntombInLog(Slot tombstone) {
+  // Its meta file will begin with this slot, as any other does with its first (first_slot.h).
+  tombstone.sequence += 2;
+  const std::shared_ptr<PutLog> log = logged_->log.lock();
+  PICKET_CO_TRY(co_await log->Entomb(*logged_, tombstone));
+  slot_ = std::move(tombstone);
+  slot_unsynced_ = false;
+  open_.reset();
   co_return Status();
 }
 

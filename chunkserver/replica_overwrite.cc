@@ -14,7 +14,7 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
   PICKET_CHECK(!bytes.empty() && offset + bytes.size() <= length_);
   PICKET_CHECK(crcs.size() == BlocksIn(offset + bytes.size()) - offset / kBlockSize);
   if (!redo_) {
-    auto redo = std::make_unique<RedoLog>(env_, dir_, RedoName(slot_.chunk));
+    auto redo = std::make_unique<RedoLog>(env_, names_->dir(), RedoName(slot_.chunk));
     PICKET_CO_TRY(co_await redo->Create());
     redo_ = std::move(redo);
   }
@@ -95,7 +95,7 @@ Task<Status> ReplicaFile::PlaceOverwrites() {
 }
 
 Task<Status> ReplicaFile::Replay(Progress* promised, Progress* target) {
-  auto redo = std::make_unique<RedoLog>(env_, dir_, RedoName(slot_.chunk));
+  auto redo = std::make_unique<RedoLog>(env_, names_->dir(), RedoName(slot_.chunk));
   auto found = co_await redo->Open(slot_.instance, slot_.sequence);
   if (!found) co_return Fail(found.error());
   if (!*found || PICKET_MUTANT(redo_replay)) co_return Status();
@@ -123,7 +123,7 @@ Task<Status> ReplicaFile::Replay(Progress* promised, Progress* target) {
 }
 
 Task<> ReplicaFile::RemoveRedo() {
-  if (!redo_) redo_ = std::make_unique<RedoLog>(env_, dir_, RedoName(slot_.chunk));
+  if (!redo_) redo_ = std::make_unique<RedoLog>(env_, names_->dir(), RedoName(slot_.chunk));
   co_await redo_->Remove();
   redo_.reset();
 }
@@ -134,7 +134,7 @@ Task<Status> ReplicaFile::DropRedo() {
   if (PICKET_MUTANT(redo_gone)) co_return Status();
   // Its records may be for a slot that a power cut took, and the next slot has that one's sequence: they must not be back
   // by then.
-  co_return co_await env_.fs().SyncDir(dir_);
+  co_return co_await env_.fs().SyncDir(names_->dir());
 }
 
 }  // namespace picket::cs

@@ -45,7 +45,7 @@ Task<Status> ReplicaStore::PutInLog(ReplicaPtr replica, WholeReplica whole, Disk
     slot.durable_length = size;
     slot.tail_crc = size % kBlockSize == 0 ? 0 : crc;
   }
-  auto file = std::make_shared<ReplicaFile>(env_, disk->replicas, std::move(slot));
+  auto file = std::make_shared<ReplicaFile>(env_, disk->names, std::move(slot));
   PICKET_CO_TRY(co_await disk->puts->Add(file, std::move(whole.data), crc, whole.sync));
   if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
   Made(replica.get(), std::move(file), std::move(disk));

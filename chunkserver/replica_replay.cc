@@ -63,7 +63,7 @@ Task<bool> ReplicaStore::ReplayOne(ReadingPtr reading, PutLeft left) {
   Found& found = reading->found[slot.chunk];
   if (found.logged && !Newer(slot, found.logged->slot())) co_return false;
   found.chunk = slot.chunk;
-  const auto file = std::make_shared<ReplicaFile>(env_, disk->replicas, std::move(slot));
+  const auto file = std::make_shared<ReplicaFile>(env_, disk->names, std::move(slot));
   found.logged = file;
   disk->puts->Serve(left, file);
   env_.Reached("put_replayed");

@@ -16,6 +16,7 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
   Slot tombstone = replica->file ? replica->file->slot() : meta.slot;
   const Slot before = tombstone;
   if (replica->file && !elsewhere) {
+    PICKET_CO_TRY(co_await replica->file->Own());
     auto live = co_await env_.fs().Open(meta_path, OpenMode::kReadWrite);
     if (!live) co_return Fail(live.error());
     Buffer rest = Buffer::Copy(meta.rest);
@@ -27,8 +28,9 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
     std::string content = EncodeSlot(tombstone);
     content.resize(2 * kSlotSize);
     PICKET_CO_TRY(co_await WriteFileAtomic(&env_.fs(), meta_path, content + meta.rest));
-    replica->file = std::make_shared<ReplicaFile>(env_, disk->replicas, tombstone);
+    replica->file = std::make_shared<ReplicaFile>(env_, disk->names, tombstone);
     replica->disk = disk;
+    Count(replica.get());
   }
   PICKET_CO_TRY(co_await disk->quarantine.TakeData(name, replica->chunk));
 
@@ -45,7 +47,7 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
   PICKET_CO_TRY(co_await (*live)->WriteAt(slot.sequence % 2 * kSlotSize, bytes));
   PICKET_CO_TRY(co_await (*live)->Sync());
 
-  replica->file = std::make_shared<ReplicaFile>(env_, disk->replicas, slot);
+  replica->file = std::make_shared<ReplicaFile>(env_, disk->names, slot);
   replica->last_serial = 0;
   replica->answered_at.reset();
   replica->known_acked = 0;
@@ -55,6 +57,7 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
     if (!recovered) co_await replica->file->MarkCorrupt(recovered.error().message);
     if (replica->file->loaded()) Touch(replica.get());
   }
+  Count(replica.get());
   if (elsewhere && !elsewhere->gone) co_await Supersede(elsewhere, before, Incarnation());
   if (auto removed = co_await quarantine_.Remove(name); !removed) {
     PICKET_LOG(env_, kWarning, "{}: restored, but its meta file stays in quarantine: {}", name,

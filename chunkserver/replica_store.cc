@@ -24,7 +24,7 @@ ReplicaStore::ReplicaStore(Env& env, Options options)
     : env_(env),
       options_(std::move(options)),
       disks_{std::make_shared<Disk>(env, options_.dir, options_.quarantined_for)},
-      quarantine_(disks_) {}
+      quarantine_(disks_, options_.reserve_bytes) {}
 
 Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
   for (const std::string& name : {ReplicasDir(dir), PutsDir(dir), QuarantineDir(dir), AsideDir(dir)}) {
@@ -61,6 +61,7 @@ ReplicaPtr ReplicaStore::Add(ChunkId chunk) {
 ReplicaPtr ReplicaStore::FindOrAdd(ChunkId chunk) { return Add(chunk); }
 
 void ReplicaStore::ForgetEmpty(const ReplicaPtr& replica) {
+  Count(replica.get());
   // Somebody who waits for the lock keeps the place: there is one lock for a chunk.
   if (replica->file || replica->lock().waiting() > 1) return;
   if (replica->place_) loaded_.erase(*std::exchange(replica->place_, std::nullopt));
@@ -68,20 +69,35 @@ void ReplicaStore::ForgetEmpty(const ReplicaPtr& replica) {
 }
 
 void ReplicaStore::Touch(Replica* replica) {
-  if (replica->place_) loaded_.erase(*replica->place_);
-  replica->place_ = loaded_.insert(loaded_.end(), replica);
-  for (auto it = loaded_.begin(); loaded_.size() > options_.max_loaded && it != loaded_.end();) {
-    Replica* r = *it;
+  if (replica->place_) {
+    loaded_.splice(loaded_.end(), loaded_, *replica->place_);
+  } else {
+    replica->place_ = loaded_.insert(loaded_.end(), replica);
+  }
+  for (size_t passed_over = 0; loaded_.size() > options_.max_loaded && passed_over < kMaxPassedOver;) {
+    Replica* r = loaded_.front();
     const bool gone = !r->file || !r->file->loaded();
     if (r == replica || r->busy() || !(gone || r->file->CanUnload())) {
-      ++it;
+      loaded_.splice(loaded_.end(), loaded_, loaded_.begin());
+      ++passed_over;
       continue;
     }
     if (!gone) r->file->Unload();
+    Count(r);
     r->lock_.reset();
     r->place_.reset();
-    it = loaded_.erase(it);
+    loaded_.pop_front();
   }
+}
+
+void ReplicaStore::Count(Replica* replica) const {
+  const auto& file = replica->file;
+  inventory_.Update(&replica->share_, file ? &file->slot() : nullptr, file ? file->length() : 0);
+}
+
+const Inventory& ReplicaStore::inventory() const {
+  for (Replica* replica : loaded_) Count(replica);
+  return inventory_;
 }
 
 Task<Status> ReplicaStore::Use(ReplicaPtr replica) {
@@ -101,10 +117,11 @@ Task<Status> ReplicaStore::Create(ReplicaPtr replica, Slot slot, DiskPtr disk) {
   const DiskPtr elsewhere = before && replica->disk != disk ? replica->disk : nullptr;
   std::optional<Slot> over;
   if (before && !elsewhere) {
+    PICKET_CO_TRY(co_await before->Own());
     over = before->slot();
     PICKET_CO_TRY(co_await disk->quarantine.MoveData(*over));  // what its deletion could not move away
   }
-  auto made = co_await ReplicaFile::Create(&env_, disk->replicas, disk->names, std::move(slot), over ? &*over : nullptr);
+  auto made = co_await ReplicaFile::Create(&env_, disk->names, std::move(slot), over ? &*over : nullptr);
   if (!made) co_return Fail(made.error());
   if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
   Made(replica.get(), std::move(*made), disk);
@@ -147,8 +164,11 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
                saved.error().message);
   }
   PICKET_CO_TRY(co_await replica->file->Entomb(retirement));
+  Count(replica.get());
   replica->last_serial = 0;
   replica->known_acked = 0;
+  if (file->logged()) co_return Status();  // it has no data file yet
+  slot.length = file->length();
   if (Status moved = co_await replica->disk->quarantine.MoveData(slot); !moved) {
     PICKET_LOG(env_, kWarning, "chunk {}: deleted, but its data stays until the next start: {}",
                ToString(replica->chunk), moved.error().message);
@@ -158,6 +178,7 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
 
 std::vector<ReplicaPtr> ReplicaStore::Tombstones(ChunkId* after, size_t limit) const {
   std::vector<ReplicaPtr> out;
+  if (inventory_.totals().tombstones == 0) return out;
   auto it = replicas_.upper_bound(*after);
   for (size_t i = 0; i < limit && it != replicas_.end(); ++i, ++it) {
     *after = it->first;
@@ -178,14 +199,6 @@ std::vector<ReplicaPtr> ReplicaStore::List(ChunkId after, size_t limit) const {
   return out;
 }
 
-Generation ReplicaStore::NewestGeneration(InodeId inode) const {
-  Generation newest;
-  for (const auto& [chunk, replica] : replicas_) {
-    if (replica->file && replica->file->slot().inode == inode) newest = std::max(newest, replica->file->slot().generation);
-  }
-  return newest;
-}
-
 proto::ReplicaReport ReplicaStore::Report(const Replica& replica, Incarnation own) const {
   const Slot& slot = replica.file->slot();
   proto::ReplicaReport r;
@@ -199,16 +212,6 @@ proto::ReplicaReport ReplicaStore::Report(const Replica& replica, Incarnation ow
   r.set_sealed_generation(slot.sealed_generation.value);
   r.set_clean(slot.raised_in == own);
   return r;
-}
-
-ReplicaStore::Totals ReplicaStore::totals() const {
-  Totals t;
-  for (const auto& [chunk, replica] : replicas_) {
-    if (!replica->file || replica->file->slot().state == ReplicaState::kTombstone) continue;
-    ++t.replicas;
-    t.bytes += replica->file->length();
-  }
-  return t;
 }
 
 }  // namespace picket::cs

@@ -9,6 +9,8 @@
 // 3. At most kMaxLoaded idle replicas keep their files open.
 // 4. A chunk has one place on the server. When two directories have files of it, what has the higher instance
 //    counts: a disk that was away brings nothing back over what was made since.
+// 5. No heartbeat and no request walks all replicas. Lengths and marks change only while a replica is loaded: so the
+//    inventory is told of those when it is asked, and of any other when it comes, is closed or goes.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -19,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "chunkserver/inventory.h"
 #include "chunkserver/quarantines.h"
 #include "chunkserver/replica_file.h"
 #include "chunkserver/server_state.h"
@@ -91,6 +94,7 @@ class Replica {
   Env& env_;
   std::unique_ptr<FifoLock> lock_;
   std::optional<std::list<Replica*>::iterator> place_;  // among the loaded
+  Inventory::Share share_;
 };
 
 using ReplicaPtr = std::shared_ptr<Replica>;
@@ -130,7 +134,7 @@ class ReplicaStore {
   // The directories that serve.
   const std::vector<DiskPtr>& disks() const { return disks_; }
   // Another directory, read as the first. `serving`: the others are in use already. Then no replica that is served
-  // makes way, and nobody vouches for an unsealed one that comes: it was away. Returns the chunks that came.
+  // makes way, and nobody vouches for an unsealed one that comes: it was away. Returns what came then.
   Task<Result<std::vector<ChunkId>>> AddDisk(std::string dir, ServerState* state, bool serving);
   // Nothing new goes to the disk from here on. Returns what is left on it, tombstones too, to be lost one by one.
   std::vector<ReplicaPtr> Leave(const DiskPtr& disk);
@@ -173,15 +177,10 @@ class ReplicaStore {
   std::vector<ReplicaPtr> Tombstones(ChunkId* after, size_t limit) const;
   // In the order of chunk ids, without tombstones, beginning after `after`; at most `limit`.
   std::vector<ReplicaPtr> List(ChunkId after, size_t limit) const;
-  // The highest generation that a replica of the file has here, tombstones too; none: 0. Looks at every one.
-  Generation NewestGeneration(InodeId inode) const;
   proto::ReplicaReport Report(const Replica& replica, Incarnation own) const;
 
-  struct Totals {
-    uint64_t replicas = 0;
-    uint64_t bytes = 0;
-  };
-  Totals totals() const;
+  // As it is now; of the cost of the loaded replicas.
+  const Inventory& inventory() const;
 
  private:
   struct Found {
@@ -196,12 +195,12 @@ class ReplicaStore {
     DiskPtr disk;
     ServerState* state;
     bool serving;
-    std::map<ChunkId, Found> found;
-    std::vector<Found> work;  // the same
-    size_t next = 0;
+    std::map<ChunkId, Found> found;  // and not looked at yet
+    std::vector<ChunkId> came;       // if `serving`
   };
   using ReadingPtr = std::shared_ptr<Reading>;
   Task<Status> ReadDisk(ReadingPtr reading);
+  Task<Status> ReadNames(ReadingPtr reading);
   // Finds the replicas that the disk's log has and that have no files, or less.
   Task<Status> Replay(ReadingPtr reading);
   Task<bool> ReplayOne(ReadingPtr reading, PutLeft left);
@@ -215,9 +214,11 @@ class ReplicaStore {
   void Made(Replica* replica, std::shared_ptr<ReplicaFile> file, DiskPtr disk);
   Task<Status> PutInLog(ReplicaPtr replica, WholeReplica whole, DiskPtr disk);
   void Touch(Replica* replica);
+  void Count(Replica* replica) const;
   ReplicaPtr Add(ChunkId chunk);
 
   static constexpr size_t kScanWorkers = 16;
+  static constexpr size_t kMaxPassedOver = 8;  // replicas that cannot be closed, in one search for those that can
   static constexpr Nanos kSpaceKnownFor = 100ms;
 
   Env& env_;
@@ -226,6 +227,7 @@ class ReplicaStore {
   Quarantines quarantine_;
   std::map<ChunkId, ReplicaPtr> replicas_;
   std::list<Replica*> loaded_;  // least recently used first
+  mutable Inventory inventory_;
 };
 
 }  // namespace picket::cs

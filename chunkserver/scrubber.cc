@@ -90,7 +90,7 @@ void Scrubber::Now() {
   unreadable_ = 0;
   log_.Begin(env_.WallNanos(), true);
   dirty_ = true;
-  left_ = store_.totals().bytes;
+  left_ = store_.inventory().totals().bytes;
   wake_.NotifyAll();
 }
 

@@ -17,7 +17,7 @@ Task<Result<proto::CheckSequencerResponse>> SequencerCheck::Check(proto::CheckSe
   }
   if (verified) {
     const Generation own(sequencer->generation());
-    const Generation mark = store_.NewestGeneration(InodeId(sequencer->inode()));
+    const Generation mark = store_.inventory().NewestGeneration(InodeId(sequencer->inode()));
     if (own < mark && !PICKET_MUTANT(sequencer_mark)) {
       response.set_verdict(Response::STALE);
       *response.mutable_sequencer() = std::move(*sequencer);

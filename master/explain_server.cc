@@ -100,6 +100,11 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     AddStep(&page, "picket disk ls " + ToString(id), "tells of each of its disks");
     AddStep(&page, "picket balance", "moves replicas to servers that have more room");
   }
+  if (liveness == Liveness::kLive && servers_.IsSlow(*server)) {
+    page.add_reasons(fmt::format("it was much slower than its peers {} s ago: new chunks avoid it for {} minutes",
+                                 (env_.Now() - *server->slow) / 1s, ServerTable::kSlowTime / 1min));
+    AddStep(&page, "picket server maintenance --for=4h " + ToString(id), "has open files leave it too");
+  }
   const bool dead = liveness == Liveness::kDead;
   if (only_here > 0) {
     page.add_reasons(fmt::format("the content of {}{} chunks is here and nowhere else", at_least, only_here));

@@ -77,6 +77,7 @@ Result<proto::HeartbeatResponse> HeartbeatService::Beat(const proto::HeartbeatRe
     server->beat = request.beat();
     reports_.Changes(*server, request.changed(), request.removed());
     Consent(request, &response);
+    for (uint64_t slow : request.slow_servers()) servers_.NoteSlow(ServerId(slow));
   }
   for (const auto& wanted : request.extensions()) {
     const ChunkId chunk(wanted.chunk());

@@ -256,6 +256,16 @@ class Chunkserver(FailingClusterTest):
         self.assertEqual(len(self.cluster.counted("/f")[0]), 3)
         self.same_content(local, "/f")
 
+    def test_who_keeps_writers_waiting_is_known_to_the_master(self):
+        self.cluster.fail(f"fsync */data/{self.VICTIM}/puts/* delay:500")  # of small files the master creates no replica
+        address = self.cluster.processes()[self.VICTIM]["address"]
+
+        def avoided():
+            self.cluster.ok("put", "-f", "-", "/f", stdin=b"small")
+            return "new chunks avoid it" in self.cluster.ok("explain", address).out
+
+        eventually(avoided, "it is known to be slow")
+
     def test_eio_on_read_is_read_elsewhere(self):
         local = self.make_file("content", 4 * MIB)
         self.cluster.ok("put", local, "/f")

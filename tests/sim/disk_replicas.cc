@@ -40,7 +40,9 @@ std::map<ChunkId, DiskReplica> ReplicasOn(const SimDisk& disk, const std::string
     if (!path.starts_with(puts) || !FromHex(path.substr(puts.size()), &log)) continue;
     for (const cs::PutScan::Found& found : cs::ScanPuts(*disk.Contents(path), log).found) {
       const cs::Slot& slot = found.record.slot;
-      replicas.try_emplace(slot.chunk, DiskReplica{slot, disk.Find(path), found.data_at, found.record.size});
+      const DiskReplica logged{slot, disk.Find(path), found.data_at, found.record.size};
+      DiskReplica& known = replicas.try_emplace(slot.chunk, logged).first->second;
+      if (known.slot.instance == slot.instance && known.slot.sequence < slot.sequence) known = logged;
     }
   }
   return replicas;

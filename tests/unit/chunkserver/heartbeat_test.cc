@@ -1,6 +1,7 @@
 // A chunkserver and a scripted master: registration, reports, heartbeats, and every way they fail.
 #include "chunkserver/heartbeat.h"
 #include "common/rpc/server.h"
+#include "proto/put.pb.h"
 #include "tests/unit/chunkserver/cluster.h"
 
 namespace picket::cs {
@@ -60,7 +61,11 @@ struct Master final : sim::Process {
     if (r.session() != m->session) co_return Fail(Code::kNotFound, "another session");
     for (const auto& c : r.changed()) m->changed[c.chunk()] = c;
     for (uint64_t chunk : r.removed()) m->removed.push_back(chunk);
+    m->slow.insert(r.slow_servers().begin(), r.slow_servers().end());
     proto::HeartbeatResponse out;
+    for (const auto& e : r.expired_quarantine()) {
+      if (m->consents) out.add_purge_quarantine(e.name());
+    }
     for (const auto& e : r.extensions()) {
       ++m->extensions;
       if (m->extend) *out.add_extended() = e;
@@ -80,6 +85,7 @@ struct Master final : sim::Process {
   Epoch epoch{3, 33};
   Code refuse = Code::kOk;
   bool extend = true;
+  bool consents = true;
   bool report_again = false;
   std::string nonce;
   proto::RegisterCompleteRequest last_registration;
@@ -88,6 +94,7 @@ struct Master final : sim::Process {
   std::vector<proto::ReplicaReport> reported;
   std::map<uint64_t, proto::ReplicaReport> changed;
   std::vector<uint64_t> removed;
+  std::set<uint64_t> slow;
   proto::KeyRing keys;    // none: it says nothing of keys
   uint64_t key_ring = 0;  // that the last beat named
 };
@@ -264,6 +271,79 @@ TEST_F(HeartbeatTest, TellsWhatChangedUntilItIsHeard) {
   ASSERT_TRUE(c_.Delete(0, kFirst, c_.Describe(0).replica().instance()));
   c_.world.RunFor(5s);
   EXPECT_EQ(master_->removed, std::vector<uint64_t>{kChunk});
+}
+
+TEST_F(HeartbeatTest, AFullDiskGivesUpItsQuarantineIfTheMasterAgrees) {
+  c_.Open({0});
+  ASSERT_TRUE(c_.Delete(0, kFirst, c_.Describe(0).replica().instance()));
+  StartMaster();
+  const auto stays = [&] {
+    c_.world.RunFor(30s);
+    return !c_.nodes[0]->disk().List("data/quarantine")->empty();
+  };
+  EXPECT_TRUE(stays());
+  master_->consents = false;
+  c_.nodes[0]->disk().faults.full = true;
+  EXPECT_TRUE(stays());
+  master_->consents = true;
+  EXPECT_FALSE(stays());
+}
+
+// The first of three servers speaks to the master.
+class SlowHopTest : public HeartbeatTest {
+ protected:
+  SlowHopTest() : HeartbeatTest(3) {
+    for (size_t other : {1, 2}) c_.world.Cut(*c_.nodes[other], c_.master);
+    StartMaster();
+    EXPECT_TRUE(WaitRegistered());
+  }
+  void Slow(size_t server) {
+    for (size_t i = 0; i < 3; ++i) c_.nodes[i]->disk().faults.extra_latency = i == server ? 150ms : 0ms;
+  }
+  void Write(int packets) {
+    for (; packets > 0; --packets, ++written_) ASSERT_TRUE(c_.Write(0, written_ + 1, written_, "x"));
+  }
+  std::set<uint64_t> Told() {
+    c_.world.RunFor(2s);
+    return std::exchange(master_->slow, {});
+  }
+  uint64_t written_ = 0;
+};
+
+TEST_F(SlowHopTest, IsNamedByTheOneBeforeItWhenItLasts) {
+  c_.Open({0, 1, 2});
+  for (size_t slow : {1, 2, 1, 0, 0, 2, 2}) {
+    Slow(slow);
+    Write(WritePace::kInARow - 1);
+  }
+  EXPECT_TRUE(Told().empty()) << "for a hiccup, or for the slowness of another";
+  Slow(1);
+  Write(WritePace::kInARow);
+  EXPECT_EQ(Told(), std::set{c_.ids[1].value});
+}
+
+TEST_F(SlowHopTest, OfSmallFilesIsNamedByWhoPassesThemOn) {
+  for (size_t slow : {2, 0}) {
+    Slow(slow);
+    for (int i = 0; i < WritePace::kInARow; ++i) {
+      proto::PutChunkRequest r;
+      *r.mutable_token() = c_.Token();
+      r.mutable_token()->set_chunk(kChunk + ++written_);
+      c_.Sign(r.mutable_token());
+      r.set_chunk_size(kChunkSize);
+      r.add_block_crcs(PieceCrcs(0, "x").front());
+      r.set_target_incarnation(c_.Hop(0).incarnation());
+      for (size_t other : {1, 2}) *r.add_others() = c_.Hop(other);
+      ASSERT_TRUE(c_.Raw(0, proto::PUT_CHUNK, r, Buffer::Copy("x")));
+    }
+    EXPECT_EQ(Told(), std::set{c_.ids[slow].value});
+  }
+}
+
+TEST(WritePace, OneHiccupIsOneHoweverManyPacketsItHolds) {
+  WritePace pace;
+  for (int i = 0; i < 10; ++i) pace.Took(ServerId(1), false, Mono() + i * 1ms, 1s, 1ms);
+  EXPECT_TRUE(pace.TakeSlow().empty());
 }
 
 class HeartbeatOfACopyTest : public HeartbeatTest {

@@ -144,7 +144,13 @@ Task<Status> Script(Rig* rig, Fates* fates) {
   PICKET_CO_TRY(co_await PutMany(rig, fates, 10, 30));
   PICKET_CO_TRY(co_await Delete(rig, fates, 11));
   PICKET_CO_TRY(co_await Forget(rig, fates, 11));  // and of many, with one sync
-  PICKET_CO_TRY(co_await PutMany(rig, fates, 30, 32));
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 30, 34));
+  rig->node.disk().faults.full = true;  // their records become tombstones
+  PICKET_CO_TRY(co_await Delete(rig, fates, 31));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 33));
+  rig->node.disk().faults.full = false;
+  PICKET_CO_TRY(co_await Forget(rig, fates, 31));
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 34, 36));
   co_return Status();
 }
 
@@ -376,6 +382,28 @@ TEST_F(PutLogTest, AFullDiskTakesNothingAndChangesNothing) {
   EXPECT_TRUE(ContentOf(&rig_, Chunk(2)) == fates_[Chunk(2)].content);
 }
 
+TEST_F(PutLogTest, AReplicaIsDeletedOnAFullDiskAndMadeAnewWhenThereIsRoom) {
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 4)));
+  rig_.node.disk().faults.full = true;
+  ASSERT_TRUE(*rig_.Run(Delete(&rig_, &fates_, 2)));
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+  EXPECT_EQ(rig_.store->inventory().totals().replicas, 2u);
+  Slot slot = rig_.NewSlot();
+  slot.version = Version(3, 9);
+  slot.instance = InstanceId(9);
+  EXPECT_EQ(rig_.Run(rig_.store->Create(rig_.store->Find(Chunk(2)), slot))->error().code, Code::kNoSpace);
+  rig_.node.disk().faults.full = false;
+  ASSERT_TRUE(*rig_.Run(rig_.store->Create(rig_.store->Find(Chunk(2)), slot)));
+  rig_.world.RunFor(10min);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  EXPECT_EQ(rig_.store->Find(Chunk(2))->marks().version, slot.version);
+  EXPECT_EQ(rig_.node.disk().Contents(FilesIn("quarantine").at(0)), fates_[Chunk(2)].content);
+}
+
 TEST_F(PutLogTest, AfterAFailedSyncTheLogTakesNothingMore) {
   ASSERT_TRUE(PutOne(1, 100));
   rig_.node.disk().faults.fail_syncs = true;
@@ -431,7 +459,7 @@ TEST_F(PutLogTest, AFileThatCannotBeReadAtAStartStaysAndNothingIsForgotten) {
   for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 1000));
   rig_.Down(Node::Death::kPower);
   rig_.node.Start();
-  const auto log = std::make_shared<PutLog>(rig_.node, "d/puts", nullptr);
+  const auto log = std::make_shared<PutLog>(rig_.node, "d/puts");
   const auto names = rig_.Run(log->List());
   ASSERT_TRUE(names && *names);
   rig_.node.disk().faults.fail_reads = true;

@@ -1,7 +1,7 @@
 // Start-up on directories as they are found in the field; deletion; quarantine; open files.
 #include "chunkserver/replica_store.h"
 
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
 #include "tests/sim/node.h"
 #include "tests/unit/chunkserver/bytes.h"
@@ -11,6 +11,8 @@ namespace {
 
 using sim::Node;
 using sim::RunTask;
+using testing::ElementsAre;
+using testing::IsEmpty;
 
 constexpr ServerId kServer(7);
 
@@ -54,6 +56,7 @@ class ReplicaStoreTest : public testing::Test {
   }
   ReplicaPtr Create(uint64_t chunk, std::string_view content = "", Version version = Version(3, 1)) {
     Slot s;
+    s.inode = InodeId(chunk);
     s.version = version;
     s.generation = Generation(3, 1);
     s.state = ReplicaState::kOpen;
@@ -70,6 +73,11 @@ class ReplicaStoreTest : public testing::Test {
       EXPECT_TRUE(*Run(replica->file->Append(bytes, PieceCrcs(0, content), false)));
     }
     return replica;
+  }
+  std::vector<uint64_t> Offered(size_t limit = 100) {
+    std::vector<uint64_t> chunks;
+    for (const Leaver& leaver : store_->quarantine().Offer(limit)) chunks.push_back(leaver.chunk.value);
+    return chunks;
   }
   template <class T>
   std::optional<T> Run(Task<T> task) {
@@ -146,8 +154,8 @@ TEST_F(ReplicaStoreTest, ThousandReplicasAreReadWithoutTheirBytes) {
     ASSERT_TRUE(*Run(r->file->Seal(Generation(3, 1), true)));
   }
   Boot();
-  EXPECT_EQ(store_->totals().replicas, 300u);
-  EXPECT_EQ(store_->totals().bytes, 300u * 7);
+  EXPECT_EQ(store_->inventory().totals().replicas, 300u);
+  EXPECT_EQ(store_->inventory().totals().bytes, 300u * 7);
   ChunkId after;
   size_t seen = 0;
   for (auto page = store_->List(after, 70); !page.empty(); page = store_->List(after, 70)) {
@@ -259,16 +267,86 @@ TEST_F(ReplicaStoreTest, QuarantineIsOfferedByAgeAndNeverGoesByItself) {
   ASSERT_TRUE(*Run(store_->Delete(Create(1, "one"), {})));
   world_.RunFor(59min);
   ASSERT_TRUE(*Run(store_->Delete(Create(2, "two"), {})));
-  ASSERT_TRUE(*Run(store_->quarantine().FindExpired()));
-  EXPECT_TRUE(store_->quarantine().expired().empty());
+  EXPECT_THAT(Offered(), IsEmpty());
   world_.RunFor(2min);
-  ASSERT_TRUE(*Run(store_->quarantine().FindExpired()));
-  ASSERT_EQ(store_->quarantine().expired().size(), 1u);
+  EXPECT_THAT(Offered(), ElementsAre(1));
+  Boot();
+  ASSERT_TRUE(*Run(store_->quarantine().Look()));
+  ASSERT_THAT(Offered(), ElementsAre(1));
   EXPECT_EQ(FilesIn("d/quarantine").size(), 4u);
-  const std::string name = store_->quarantine().expired().begin()->first;
-  EXPECT_EQ(**Run(store_->Purge(name)), 3u);
-  EXPECT_TRUE(store_->quarantine().expired().empty());
+  EXPECT_EQ(**Run(store_->Purge(store_->quarantine().Offer(1).at(0).name)), 3u);
+  EXPECT_THAT(Offered(), IsEmpty());
   EXPECT_EQ(FilesIn("d/quarantine").size(), 2u);
+}
+
+TEST_F(ReplicaStoreTest, WhatTheMasterKeepsInQuarantineHoldsUpNothingBehindIt) {
+  for (uint64_t c = 1; c <= 3; ++c) ASSERT_TRUE(*Run(store_->Delete(Create(c, "bytes"), {})));
+  world_.RunFor(2h);
+  EXPECT_THAT(Offered(2), ElementsAre(1, 2));
+  EXPECT_THAT(Offered(2), ElementsAre(3));
+  EXPECT_THAT(Offered(2), ElementsAre(1, 2));
+}
+
+TEST_F(ReplicaStoreTest, ADiskThatLacksRoomOffersAsMuchOfItsQuarantineTheOldestFirst) {
+  for (uint64_t c : {3, 1, 2}) ASSERT_TRUE(*Run(store_->Delete(Create(c, std::string(100'000, 'x')), {})));
+  SpaceInfo& space = store_->disks().front()->space;
+  space = {.total_bytes = 4'000'000, .free_bytes = 1'000'000};
+  EXPECT_THAT(Offered(), IsEmpty());
+  space.free_bytes -= 150'000;
+  EXPECT_THAT(Offered(), ElementsAre(3, 1));
+  EXPECT_THAT(Offered(), ElementsAre(2)) << "the master kept those";
+}
+
+TEST_F(ReplicaStoreTest, WhatWasDeletedWithoutRoomForItsMarksLeavesTheQuarantineToo) {
+  const ReplicaPtr replica = Create(1, "one");
+  node_.disk().faults.full = true;
+  ASSERT_TRUE(*Run(store_->Delete(replica, {})));
+  node_.disk().faults.full = false;
+  Boot();
+  ASSERT_FALSE((*Run(store_->quarantine().List()))->at(0).slot);
+  ASSERT_TRUE(*Run(store_->quarantine().Look()));
+  EXPECT_THAT(Offered(), IsEmpty());
+  world_.RunFor(61min);
+  EXPECT_THAT(Offered(), ElementsAre(1));
+}
+
+TEST_F(ReplicaStoreTest, TheInventoryIsWhatAWalkWouldFind) {
+  Boot(Node::Death::kProcess, 2);
+  Rng rng(1);
+  for (int step = 0; step < 400; ++step) {
+    const uint64_t chunk = 1 + rng.Below(8);
+    const ReplicaPtr replica = store_->Find(ChunkId(chunk));
+    const uint64_t choice = rng.Below(3);
+    if (!replica) {
+      Create(chunk, "new");
+    } else if (replica->marks().state != ReplicaState::kTombstone && choice > 0) {
+      ASSERT_TRUE(*Run(store_->Use(replica)));
+      ASSERT_TRUE(*Run(replica->file->Append(Buffer::Copy("more"), PieceCrcs(replica->file->length(), "more"), false)));
+      Marking marking;
+      marking.version = Version(3, 1);
+      marking.generation = Generation(3, step);
+      if (choice == 1) ASSERT_TRUE(*Run(replica->file->Raise(marking)));
+    } else if (replica->marks().state != ReplicaState::kTombstone) {
+      ASSERT_TRUE(*Run(store_->Delete(replica, {})));
+    } else if (choice > 0) {
+      ASSERT_TRUE(*Run(store_->ForgetTombstone(replica)));
+    } else {
+      const std::string name = ToHex(chunk) + "." + ToHex(chunk * 10);
+      ASSERT_TRUE(*Run(store_->Restore(replica, name, **Run(store_->quarantine().ReadMeta(name)), InstanceId(chunk * 10))));
+    }
+    if (step % 7 != 0) continue;
+    const Inventory& inventory = store_->inventory();
+    uint64_t bytes = 0, tombstones = 0;
+    for (const ReplicaPtr& r : store_->List(ChunkId(), 100)) bytes += r->file->length();
+    for (uint64_t c = 1; c <= 8; ++c) {
+      const Marks marks = store_->Find(ChunkId(c)) ? store_->Find(ChunkId(c))->marks() : Marks();
+      tombstones += marks.state == ReplicaState::kTombstone;
+      ASSERT_EQ(inventory.NewestGeneration(InodeId(c)), marks.generation) << step;
+    }
+    ASSERT_EQ(inventory.totals().replicas, store_->List(ChunkId(), 100).size()) << step;
+    ASSERT_EQ(inventory.totals().bytes, bytes) << step;
+    ASSERT_EQ(inventory.totals().tombstones, tombstones) << step;
+  }
 }
 
 TEST_F(ReplicaStoreTest, OnlyIdleCleanReplicasAreClosed) {

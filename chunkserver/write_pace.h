@@ -1,0 +1,39 @@
+// Which servers keep writers waiting. A writer sees only that its whole chain is slow; who passes its bytes on sees which
+// member that is, and tells the master with the next heartbeat. A hint for new chunks, never a verdict.
+//
+// 1. Late is who takes kMuchSlower times as long as another member for the same bytes, and kFelt longer.
+// 2. Slow is who is late kInARow times in a row, each begun after the one before had ended: one hiccup is one, however
+//    many packets it held up. Writes with and without a sync are counted apart.
+// Pure: the caller brings the time. Bounded by the servers of the cluster.
+#pragma once
+
+#include <map>
+#include <set>
+#include <utility>
+
+#include "common/base/ids.h"
+#include "common/env/task.h"
+
+namespace picket::cs {
+
+class WritePace {
+ public:
+  static constexpr int kMuchSlower = 4;
+  static constexpr Nanos kFelt = 100ms;
+  static constexpr int kInARow = 3;
+
+  // From `begun` on, `server` took `time` for what another member did in `usual`.
+  void Took(ServerId server, bool sync, Mono begun, Nanos time, Nanos usual);
+  // Those found slow since the last call.
+  std::set<ServerId> TakeSlow() { return std::exchange(slow_, {}); }
+
+ private:
+  struct Late {
+    int times = 0;
+    Mono ended;
+  };
+  std::map<std::pair<ServerId, bool>, Late> late_;
+  std::set<ServerId> slow_;
+};
+
+}  // namespace picket::cs
