@@ -148,6 +148,7 @@ Task<> DiskKeeper::TakeOut(DiskPtr disk) {
 // ---- orders ----------------------------------------------------------------------------------------
 
 Task<Result<proto::ManageDisksResponse>> DiskKeeper::Manage(proto::ManageDisksRequest r, Mono) {
+  while (r.path().size() > 1 && r.path().ends_with('/')) r.mutable_path()->pop_back();
   Status done = co_await gate_.Admit(r.header());
   if (done && r.action() == proto::ManageDisksRequest::CONTENT) co_return Content(r.path(), ChunkId(r.after()));
   if (done && r.action() == proto::ManageDisksRequest::ADD) done = co_await Add(r.path());
@@ -157,7 +158,6 @@ Task<Result<proto::ManageDisksResponse>> DiskKeeper::Manage(proto::ManageDisksRe
 }
 
 Task<Status> DiskKeeper::Add(std::string path) {
-  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
   if (path.empty() || path.find_first_of("\n,") != std::string::npos) {
     co_return Fail(Code::kInvalidArgument, "the name of a data directory has no line breaks and no commas");
   }
@@ -194,7 +194,6 @@ Task<Status> DiskKeeper::Add(std::string path) {
 }
 
 Task<Status> DiskKeeper::Remove(std::string path) {
-  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
   auto ticket = co_await changing_.Lock();
   const auto row = rows_.find(path);
   if (row == rows_.end()) {

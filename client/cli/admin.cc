@@ -118,7 +118,7 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> ids;
   std::vector<std::string> words;
   Arguments arguments(context);
-  arguments.Flag("--dry-run", dry_run, "With adopt and discard: say what would be done, and do nothing")
+  arguments.Flag("--dry-run", dry_run, "With adopt, discard and safemode force-exit: say what would be done, and do nothing")
       .Texts("--chunk", ids, "ID", "With adopt and discard: only this chunk; may be repeated")
       .Flag("--force", force, "With backup: replace an older backup that is in the directory")
       .Duration("--timeout", timeout_ms, "With safemode wait: give up after so long, with exit code 6 (10m)")
@@ -126,6 +126,11 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
              "report; safemode get, wait, enter, leave or force-exit; repair status; backup DIRECTORY, of the metadata; adopt or discard replicas of a history that this master does not know");
   if (auto code = arguments.Parse(args)) return *code;
   const std::string& verb = words[0];
+  if (dry_run && verb != "adopt" && verb != "discard") {
+    // What it would stop waiting for is what it waits for now.
+    if (verb == "safemode" && words.back() == "force-exit") return RunSafeMode(context, "get", timeout_ms);
+    return context.UsageError("--dry-run goes with adopt, discard and safemode force-exit");
+  }
   if (verb == "safemode") return RunSafeMode(context, words.size() > 1 ? words[1] : "get", timeout_ms);
   if (verb == "repair") return RunRepair(context, words.size() > 1 ? words[1] : "status");
   if (verb == "backup") {

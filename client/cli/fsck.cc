@@ -7,6 +7,8 @@
 #include "client/cli/commands.h"
 #include "client/cli/fsck_report.h"
 #include "client/cli/remote_path.h"
+#include "client/cli/server_id.h"
+#include "client/cli/text.h"
 
 namespace picket::cli {
 namespace {
@@ -143,6 +145,15 @@ int RunFsck(Context& context, const std::vector<std::string>& args) {
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths.front(), client->user());
+  for (std::string& server : options.look.gone) {
+    if (ParseHexId(server)) continue;  // which is in no list if it has not registered with this master
+    const auto id = FindServerId(*client, server);
+    if (!id) {
+      context.Fail(server, id.error());
+      return context.Finish();
+    }
+    server = *id;
+  }
 
   FsckReport report(context.out, context.options.json, {.locations = options.locations});
   std::string cursor;

@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "client/cli/arguments.h"
 #include "client/cli/commands.h"
 #include "client/cli/facts.h"
@@ -35,13 +37,24 @@ void PrintEntries(Output& out, std::vector<QuarantineEntry> entries, bool refusa
   out.Write(table.Render());
 }
 
+void PrintLoss(Output& out, const std::vector<QuarantineEntry>& entries, bool force) {
+  uint64_t bytes = 0;
+  for (const QuarantineEntry& entry : entries) bytes += entry.bytes;
+  out.Print("{} replicas with {} bytes would go for good{}\n", entries.size(), bytes,
+            force ? fmt::format("; {} of them are the last hope of their chunk",
+                                std::ranges::count_if(entries, &QuarantineEntry::last_hope))
+                  : ", but for those whose chunk is below its goal");
+}
+
 }  // namespace
 
 int RunQuarantine(Context& context, const std::vector<std::string>& args) {
   bool force = false;
+  bool dry_run = false;
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments.Flag("--force", force, "With purge: also replicas that are the last hope of their chunk")
+      .Flag("--dry-run", dry_run, "With purge: only tell what would be lost")
       .Words(words, {"ls", "restore", "purge"}, Arguments::kAnyNumber,
              "ls, restore or purge, a chunkserver's id or address, then the names of replicas (purge: else all)");
   if (auto code = arguments.Parse(args)) return *code;
@@ -50,6 +63,7 @@ int RunQuarantine(Context& context, const std::vector<std::string>& args) {
   const std::vector<std::string> names(words.begin() + 2, words.end());
   if (verb == "ls" && !names.empty()) return context.UsageError("ls: lists all of a chunkserver");
   if (verb == "restore" && names.empty()) return context.UsageError("restore: the name of a replica is required");
+  if (dry_run && verb != "purge") return context.UsageError("--dry-run goes with purge");
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const auto server = FindServerId(*client, words[1]);
@@ -57,19 +71,24 @@ int RunQuarantine(Context& context, const std::vector<std::string>& args) {
     context.Fail(words[1], server.error());
     return context.Finish();
   }
-  const auto entries = verb == "ls"        ? client->ListQuarantine(*server)
-                       : verb == "restore" ? client->RestoreQuarantine(*server, names)
-                                           : client->PurgeQuarantine(*server, names, force);
+  const bool looks = verb == "ls" || dry_run;
+  auto entries = looks               ? client->ListQuarantine(*server)
+                 : verb == "restore" ? client->RestoreQuarantine(*server, names)
+                                     : client->PurgeQuarantine(*server, names, force);
   if (!entries) {
     context.Fail(words[1], entries.error());
     return context.Finish();
+  }
+  if (dry_run && !names.empty()) {
+    std::erase_if(*entries, [&](const QuarantineEntry& e) { return std::ranges::find(names, e.name) == names.end(); });
   }
   if (context.options.json) {
     Json list = Json::array();
     for (const QuarantineEntry& entry : *entries) list.push_back(FactsOf(entry));
     context.out.PrintJson({{"server", *server}, {"entries", std::move(list)}});
   } else {
-    PrintEntries(context.out, *entries, verb != "ls");
+    PrintEntries(context.out, *entries, !looks);
+    if (dry_run) PrintLoss(context.out, *entries, force);
   }
   for (const QuarantineEntry& entry : *entries) {
     if (entry.refused.empty()) {

@@ -108,6 +108,7 @@ class DisksTest(OfSeveralDisks):
             self.fail("nothing was placed there")
         refused = self.cluster.run("disk", "rm", self.id, self.second, code=EXIT_CONFLICT)
         self.one_line(refused, "the only good replica", "/one")
+        self.cluster.run("disk", "rm", self.id, self.second + "/", code=EXIT_CONFLICT)  # as a shell completes it
         self.cluster.ok("rm", "-r", "-skipTrash", *[f"/one{n}" for n in range(i + 1)])
         eventually(lambda: self.cluster.run("disk", "rm", self.id, self.second).code == EXIT_OK, "it may go")
         self.assertEqual(list(self.disks("ls", self.id)), [first])

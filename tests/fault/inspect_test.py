@@ -87,6 +87,8 @@ class Health(InspectTest):
         left = self.cluster.run("fsck", "/d", "--delete-corrupt", code=EXIT_CORRUPT)
         self.assertIn("skipped", left.err)
         self.assertIn("--gone", left.err)
+        address = self.cluster.processes()[name]["address"]
+        self.assertIn("would go to the trash", self.cluster.run("fsck", "/d", "--delete-corrupt", "--dry-run", "--gone", address).out)
         self.cluster.ok("test", "-e", "/d/only")
         self.cluster.up()
         eventually(lambda: self.cluster.run("fsck", "/d").code == EXIT_OK, "all is well again")
@@ -161,6 +163,8 @@ class Monitoring(InspectTest):
         # What is not well is said with its reason.
         self.cluster.ok("admin", "safemode", "enter")
         self.addCleanup(self.cluster.run, "admin", "safemode", "leave")
+        self.cluster.ok("admin", "safemode", "force-exit", "--dry-run")
+        self.one_line(self.cluster.run("admin", "safemode", "leave", "--dry-run"), "--dry-run goes with")
         code, text = self.get("master", "/healthz")
         self.assertEqual(code, 503)
         self.assertIn("SAFE_MODE", text)
