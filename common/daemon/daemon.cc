@@ -1,6 +1,7 @@
 #include "common/daemon/daemon.h"
 
 #include <fmt/format.h>
+#include <sys/resource.h>
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -182,7 +183,17 @@ void WarnOfOpenListener(PosixEnv& env, const Endpoint& at) {
              at.ToString());
 }
 
+// A shell gives 1,024 descriptors and allows many more: a master needs two for each chunkserver, and a chunkserver three
+// for each file that is being written.
+void TakeAllDescriptors() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 int Serve(const DaemonSpec& spec, const Flags& flags) {
+  TakeAllDescriptors();
   PosixEnv env(EnvOptions(spec, flags));
   auto daemon = spec.make(env);
   Life life(env);

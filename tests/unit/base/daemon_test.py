@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import re
+import resource
 import signal
 import socket
 import subprocess
@@ -59,6 +60,12 @@ class DaemonTest(Fixture):
         done = Done("--version")
         self.assertEqual(done.code, 0)
         self.assertRegex(done.out, r"^picket-example \d+\.\d+\.\d+\n$")
+
+    def test_it_takes_all_descriptors_that_it_may(self):
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+        resource.setrlimit(resource.RLIMIT_NOFILE, (256, hard))
+        self.assertEqual(resource.prlimit(self.start().pid, resource.RLIMIT_NOFILE), (hard, hard))
 
     def test_help_lists_every_key_with_its_default(self):
         done = Done("--help")
