@@ -20,14 +20,21 @@ Buffer Zeros(size_t size) {
   return b;
 }
 
-// The records that no later one calls durable: their writer may have been killed before its sync, or that failed. Those
-// that cannot be made durable now are taken out.
+// The records that no later one calls durable, and tombstones, which are written over older ones: their writer may have
+// been killed before its sync, or that failed. If they cannot be made durable now, they are taken out.
 Task<Status> SettleLast(File* file, std::vector<PutScan::Found>* found) {
   if (found->empty() || PICKET_MUTANT(put_replay_sync)) co_return Status();
-  const uint64_t durable = found->back().record.durable;
-  Status done = co_await WriteAgain(file, durable, found->back().data_at + found->back().record.size);
+  const auto unsure = [durable = found->back().record.durable](const PutScan::Found& f) {
+    return f.data_at >= durable || f.record.slot.state == ReplicaState::kTombstone;
+  };
+  Status done;
+  // One by one: what lies between them may not be readable.
+  for (const PutScan::Found& f : *found) {
+    if (!done || !unsure(f)) continue;
+    done = co_await WriteAgain(file, f.data_at / kPutAlign * kPutAlign, f.data_at + (f.whole ? f.record.size : 0));
+  }
   if (done) done = co_await file->Sync();
-  if (!done) std::erase_if(*found, [&](const PutScan::Found& f) { return f.data_at >= durable; });
+  if (!done) std::erase_if(*found, unsure);
   co_return done;
 }
 

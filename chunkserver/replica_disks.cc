@@ -171,6 +171,11 @@ Task<> ReplicaStore::Place(ReadingPtr reading, Found found, Slot slot) {
   }
   if (!unfinished) co_return;
   Status recovered = co_await replica->file->Recover();
+  if (!recovered && recovered.error().code == Code::kNoSpace) {
+    // That says nothing against its bytes: a start with room finds them.
+    (void)replica->file->GiveUp("recovery", recovered.error());
+    co_return;
+  }
   if (!recovered) {
     PICKET_LOG(env_, kError, "chunk {}: {}; its replica is not served", ToString(found.chunk),
                recovered.error().ToString());

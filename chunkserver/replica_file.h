@@ -163,6 +163,8 @@ class ReplicaFile {
   Task<> Lose(Retirement retirement);
   // Says durably (if the disk lets it) that the replica is not to be used.
   Task<> MarkCorrupt(std::string why);
+  // The same until this process ends: nothing is written. Returns the failure, for the caller's answer.
+  Status GiveUp(const char* what, const Error& cause);
 
   // The CRC of each block up to length().
   std::vector<uint32_t> BlockCrcs() const;
@@ -248,7 +250,6 @@ class ReplicaFile {
   Task<Result<uint64_t>> VerifiedEnd(Progress promised, Progress target);
   // The end of an unsealed replica: the furthest of what its slot and the progress record say and the bytes bear out.
   Task<Result<Progress>> FindEnd(Progress promised, Progress applied);
-  Status GiveUp(const char* what, const Error& cause);
   Status Usable() const;
 
   Env& env_;

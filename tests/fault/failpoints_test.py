@@ -249,6 +249,20 @@ class Chunkserver(FailingClusterTest):
             self.cluster.kill(other)
         self.same_content(old, "/old")
 
+    def test_a_start_that_cannot_even_overwrite_condemns_nothing(self):
+        # As on a full disk that copies on write.
+        local = self.make_file("content", 2 * MIB)
+        self.cluster.ok("put", "--no-sync", local, "/f")
+        self.cluster.fail("write */replicas/*.data enospc")
+        for counted in (0, 3):
+            for name in self.cluster.processes():
+                self.cluster.kill(name)
+            self.cluster.up()
+            eventually(lambda: len(self.cluster.counted("/f")[0]) == counted, f"{counted} replicas count")
+            self.assertTrue(self.cluster.hits(), "the fault was not met")
+            self.cluster.fail()
+        self.same_content(local, "/f")
+
     def test_slow_disk(self):
         self.cluster.fail(f"persist {self.REPLICAS} delay:30", f"read {self.REPLICAS} delay:30")
         local = self.make_file("content", 4 * MIB)

@@ -154,13 +154,13 @@ Task<Status> Script(Rig* rig, Fates* fates) {
   co_return Status();
 }
 
-Stage StageOf(Rig* rig, ChunkId chunk, const Fate& fate) {
+Stage StageOf(Rig* rig, ChunkId chunk, const Fate& fate, bool power = false) {
   const ReplicaPtr replica = rig->store->Find(chunk);
   if (!replica) return fate.begun == Stage::kForgotten ? Stage::kForgotten : Stage::kNone;
   const Marks marks = replica->marks();
   if (marks.state == ReplicaState::kTombstone) return Stage::kDeleted;
   // Of one that nobody had synced a power cut may leave half-made files: it is lost, and said to be.
-  if (marks.state == ReplicaState::kCorrupt && !fate.synced) return Stage::kNone;
+  if (marks.state == ReplicaState::kCorrupt && power && !fate.synced) return Stage::kNone;
   EXPECT_EQ(marks.state, ReplicaState::kSealed);
   return marks.version == Version(3, 1) ? Stage::kPut : Stage::kRaised;
 }
@@ -175,7 +175,7 @@ std::string ContentOf(Rig* rig, ChunkId chunk) {
 void Check(Rig* rig, const Fates& fates, bool power) {
   for (const auto& [chunk, fate] : fates) {
     SCOPED_TRACE("chunk " + ToString(chunk));
-    const Stage stage = StageOf(rig, chunk, fate);
+    const Stage stage = StageOf(rig, chunk, fate, power);
     const bool lost = power && !fate.synced && stage == Stage::kNone;
     EXPECT_TRUE(stage == fate.done || stage == fate.begun || lost)
         << static_cast<int>(stage) << ", not " << static_cast<int>(fate.done) << " or " << static_cast<int>(fate.begun);
@@ -402,6 +402,19 @@ TEST_F(PutLogTest, AReplicaIsDeletedOnAFullDiskAndMadeAnewWhenThereIsRoom) {
   rig_.Boot();
   EXPECT_EQ(rig_.store->Find(Chunk(2))->marks().version, slot.version);
   EXPECT_EQ(rig_.node.disk().Contents(FilesIn("quarantine").at(0)), fates_[Chunk(2)].content);
+}
+
+TEST_F(PutLogTest, ATombstoneThatAStartShowsOutlivesAPowerCutThoughItsSyncHadFailed) {
+  for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 10'000));
+  auto& faults = rig_.node.disk().faults;
+  faults.full = faults.fail_syncs = true;
+  ASSERT_FALSE(*rig_.Run(Delete(&rig_, &fates_, 1)));
+  faults.fail_syncs = false;
+  for (const auto death : {Node::Death::kProcess, Node::Death::kPower}) {
+    rig_.Down(death);
+    rig_.Boot();
+    EXPECT_EQ(rig_.store->Find(Chunk(1))->marks().state, ReplicaState::kTombstone);
+  }
 }
 
 TEST_F(PutLogTest, AfterAFailedSyncTheLogTakesNothingMore) {
