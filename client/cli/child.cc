@@ -85,7 +85,8 @@ std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) return std::unexpected(errno);
   std::vector<pid_t> strangers = Descendants({});
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  // Orphans of children that this process inherited could not be told from the command's.
+  if (strangers.empty()) prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t parent = getpid();
   const pid_t pid = fork();
   if (pid == 0) Become(argv.data(), envp.data(), parent, report[1]);

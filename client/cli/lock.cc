@@ -61,7 +61,7 @@ Ending RunUnder(Lock& lock, Child& child, HeldSignals& signals) {
     if (waited == Child::Wait::kEnded) {
       const Ending ending{child.Reap(), left.count() == 0};
       // A shell that a signal has ended leaves the step running that it was waiting for.
-      if (ending.lost || ending.code > 128) child.StopAll(grace);
+      if (ending.lost || (ending.code > 128 && ending.code <= 128 + SIGRTMAX)) child.StopAll(grace);
       return ending;
     }
     if (waited == Child::Wait::kSignal) {
