@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import socket
 import subprocess
 import sys
 import tempfile
@@ -17,7 +18,7 @@ from torture.events import read_lines
 from torture.faults import operations
 from torture.faults.base import Cost
 from torture.network import Cut, Loss, cut_both
-from torture.proxy import Proxy, Rules
+from torture.proxy import Proxy, Rules, socket_inode
 from torture.scheduler import cost_for
 
 TOOL = os.environ["PICKET_SOURCE_DIR"] + "/tests/fault/torture/picket-torture"
@@ -303,6 +304,16 @@ class ProxyTest(unittest.TestCase):
         rules.load([])
         self.assertFalse(rules.is_cut("a", "b"))
         self.assertEqual(rules.transfer_time("b", 1000), 0)
+
+    def test_connections_that_share_a_port_are_told_apart(self):
+        port, clients = 0, [self.enterContext(socket.socket()) for _ in range(2)]
+        for client in clients:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            client.bind(("127.0.0.1", port))
+            port = client.getsockname()[1]
+            client.connect(self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname())
+        for client in clients:
+            self.assertEqual(socket_inode(port, client.getpeername()[1]), str(os.fstat(client.fileno()).st_ino))
 
     def test_what_is_cut_is_held_back(self):
         asyncio.run(self.cut_and_heal())

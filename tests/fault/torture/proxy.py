@@ -66,16 +66,16 @@ class Proxy:
                 await self._connection(name, (host, inner), reader, writer)
         return await asyncio.start_server(accepted, host, outer)
 
-    def _who(self, port):
-        """The node whose process has that local port; "" for the tool itself."""
-        inode = socket_inode(port)
+    def _who(self, port, to_port):
+        """The node whose process has that connection; "" for the tool itself."""
+        inode = socket_inode(port, to_port)
         for name, pid in self.pids.items():
             if inode and inode in process_sockets(pid):
                 return name
         return ""
 
     async def _connection(self, name, server, reader, writer):
-        peer = self._who(writer.get_extra_info("peername")[1])
+        peer = self._who(writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1])
         await self._until_open(peer, name)
         try:
             to_reader, to_writer = await asyncio.open_connection(*server)
@@ -126,12 +126,12 @@ class Proxy:
             receiver.cancel()
 
 
-def socket_inode(port):
-    wanted = f":{port:04X}"
+def socket_inode(port, to_port):
+    """Connections to different ports may share their own, with those that have ended too."""
     with contextlib.suppress(OSError), open("/proc/net/tcp") as table:
         for line in list(table)[1:]:
             fields = line.split()
-            if fields[1].endswith(wanted):
+            if fields[1].endswith(f":{port:04X}") and fields[2].endswith(f":{to_port:04X}"):
                 return fields[9]
     return None
 
