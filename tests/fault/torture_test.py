@@ -217,6 +217,22 @@ class Replicas(unittest.TestCase):
         replicas.compare(self.world)
         self.assertEqual(self.found, ["equal"])
 
+    def test_missing_everywhere(self):
+        for node in self.nodes.values():
+            os.remove(replicas.data_file(self.world.cluster, node, "0a"))
+        replicas.compare(self.world)
+        self.assertEqual(self.found, ["equal"])
+
+    def test_one_that_only_the_log_has(self):
+        os.remove(replicas.data_file(self.world.cluster, self.nodes["id1"], "0a"))
+        puts = self.world.cluster.data(self.nodes["id1"]) + "/puts"
+        os.mkdir(puts)
+        for data, found in (b"abcd", []), (b"abxd", ["equal"]):
+            with open(puts + "/1", "wb") as file:
+                file.write(replicas.PUT.pack(b"PCKTPUT1", 0, replicas.PUT.size - replicas.PUT_HEAD, 4, 0xa, 2) + data)
+            replicas.compare(self.world)
+            self.assertEqual(self.found, found)
+
     def test_what_a_fault_spoilt_is_counted(self):
         self.write(self.nodes["id1"], b"abxd")
         self.world.rotten = {"0a": {"cs1"}}

@@ -1,9 +1,15 @@
 """At the end, on the disks: the counted replicas of a sealed chunk are equal byte for byte."""
 
+import contextlib
 import hashlib
 import os
+import pathlib
+import struct
 
 BLOCK = 1 << 20
+# A record of the log of small replicas (docs/FORMATS.md): magic, offset, sizes of slot and data; chunk and version.
+PUT = struct.Struct("<8s8xQ8xII8x88xQ8xQ")
+PUT_HEAD, PUT_ALIGN = 48, 512
 
 
 def data_file(cluster, node, chunk):
@@ -30,6 +36,20 @@ def digest(path, length):
     return hashed.hexdigest()
 
 
+def logged(directory):
+    """{(chunk, version): digest} of the small replicas in a server's log, which need not have files yet."""
+    found = {}
+    for path in pathlib.Path(directory).glob("puts/*"):
+        with contextlib.suppress(FileNotFoundError):  # then they have
+            log = path.read_bytes()
+            for at in range(0, len(log) - PUT.size + 1, PUT_ALIGN):
+                magic, offset, slot_size, size, chunk, version = PUT.unpack_from(log, at)
+                if magic == b"PCKTPUT1" and offset == at:
+                    begin = at + PUT_HEAD + slot_size
+                    found[chunk, version] = hashlib.sha256(log[begin:begin + size]).hexdigest()
+    return found
+
+
 def compare(world):
     """Figures; differences become violations."""
     cluster = world.cluster
@@ -39,29 +59,32 @@ def compare(world):
     if paths is None:
         world.violation("readable", "the namespace cannot be listed after everything was healed")
         return figures
+    logs = {node.name: logged(cluster.data(node)) for node in ids.values()}  # before the files, into which they go
     for path in paths:
         for chunk in cluster.chunks(path):
             figures["chunks"] += 1
             if chunk["sealed"]:
-                _compare_chunk(world, path, chunk, ids, figures)
+                _compare_chunk(world, path, chunk, ids, logs, figures)
             else:
                 figures["unsealed"] += 1
     return figures
 
 
-def _compare_chunk(world, path, chunk, ids, figures):
+def _compare_chunk(world, path, chunk, ids, logs, figures):
     digests = {}
     for replica in chunk["replicas"]:
         node = ids.get(replica["server"])
         if node is None or not replica["counted"]:
             continue
         spoilt = node.name in world.rotten.get(chunk["id"], ())
-        found = digest(data_file(world.cluster, node, chunk["id"]), chunk["length"])
+        found = digest(data_file(world.cluster, node, chunk["id"]), chunk["length"]) \
+            or logs[node.name].get((int(chunk["id"], 16), chunk["version"]))
         figures["replicas"] += 1
         digests[node.name] = found, spoilt
     good = {found for found, spoilt in digests.values() if not spoilt}
     figures["rotten_unnoticed"] += sum(1 for found, spoilt in digests.values() if spoilt and found not in good)
-    if len(good) > 1:
+    if len(good) > 1 or None in good:
         told = ", ".join(f"{name} {found[:12] if found else 'short'}" for name, (found, _) in sorted(digests.items()))
-        world.violation("equal", f"replicas of chunk {chunk['id']} (version {chunk['version']}) differ: {told}",
+        version = f"{chunk['version'] >> 32}.{chunk['version'] & 0xffffffff}"
+        world.violation("equal", f"replicas of chunk {chunk['id']} (version {version}) differ or are short: {told}",
                         path=path)
