@@ -32,7 +32,11 @@ Task<> Reclaimer::Run() {
 
 Task<Result<bool>> Reclaimer::Step() {
   PICKET_CO_TRY(store_.CheckWritable());
-  auto queued = store_.Scan(keys::kPurge, "", kMaxPartsPerStep);
+  auto queued = store_.Scan(keys::kPurge, queue_after_, kMaxPartsPerStep);
+  if (queued && queued->size() < kMaxPartsPerStep && !queue_after_.empty()) {
+    queue_after_.clear();
+    queued = store_.Scan(keys::kPurge, "", kMaxPartsPerStep);
+  }
   if (!queued) co_return Fail(queued.error());
   if (queued->empty()) co_return false;
   Batch batch;
@@ -49,6 +53,11 @@ Task<Result<bool>> Reclaimer::Step() {
     auto part = Read(std::move(*entry), left);
     if (!part) co_return Fail(part.error());
     left -= part->chunks.size() + part->children.size() + (part->last ? 1 : 0);
+    if (part->last) queue_after_ = row.key;
+    if (!part->children.empty()) {
+      directory_ = part->entry.id;
+      child_after_ = part->children.back().inode.name();
+    }
     parts.push_back(std::move(*part));
   }
   for (Part& part : parts) Take(&batch, std::move(part));
@@ -60,7 +69,9 @@ Task<Result<bool>> Reclaimer::Step() {
 Result<Reclaimer::Part> Reclaimer::Read(Entry entry, size_t limit) const {
   Part part;
   if (entry.is_directory()) {
-    auto children = names_.List(entry.id, "", limit);
+    const bool begun = entry.id == directory_;
+    auto children = names_.List(entry.id, begun ? child_after_ : "", limit);
+    if (children && children->size() < limit && begun) children = names_.List(entry.id, "", limit);
     if (!children) return Fail(children.error());
     part.children = std::move(*children);
   } else {

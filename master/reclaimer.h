@@ -45,6 +45,11 @@ class Reclaimer {
   SessionTable& sessions_;
   PurgeQueue& purge_;
   ChunkTable& chunks_;
+  // Where the last step ended. A look from the beginning passes every row that was removed lately; one is taken before
+  // anything is called empty, so these are hints only.
+  std::string queue_after_;
+  InodeId directory_;
+  std::string child_after_;
 };
 
 }  // namespace picket
