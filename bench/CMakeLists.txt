@@ -29,8 +29,7 @@ target_link_options(picket-micro PRIVATE -s)
 picket_executable(picket-many-files SOURCES metadata/many_files.cc LINK picket_master)
 set_target_properties(picket-many-files PROPERTIES EXCLUDE_FROM_ALL ON)
 
-# What bench/scale puts on a master; not installed, built on request.
+# What bench/scale puts on a master or a chunkserver; not installed.
 picket_executable(picket-fleet
-  SOURCES fleet/main.cc fleet/clients.cc fleet/fleet.cc fleet/metadata.cc load/meter.cc
-  LINK picket_master picket_env_posix CLI11::CLI11 nlohmann_json::nlohmann_json)
-set_target_properties(picket-fleet PROPERTIES EXCLUDE_FROM_ALL ON)
+  SOURCES fleet/main.cc fleet/clients.cc fleet/fleet.cc fleet/metadata.cc fleet/replicas.cc load/meter.cc
+  LINK picket_master picket_chunkserver picket_env_posix CLI11::CLI11 nlohmann_json::nlohmann_json)

@@ -1,6 +1,7 @@
 #include "bench/fleet/clients.h"
 
 #include "common/env/sync.h"
+#include "proto/repair.pb.h"
 
 namespace picket::bench {
 namespace {
@@ -37,6 +38,18 @@ Task<> Clients::Look(Clients* self) {
     const Nanos took = self->env_.Now() - begun;
     if (seen) self->stats_us_.push_back(Micros(took));
     co_await self->env_.Sleep(std::max<Nanos>(kStatEvery - took, 0ns));
+  }
+}
+
+Task<Status> Clients::AwaitStart(Mono deadline) {
+  proto::SafeModeRequest request;
+  request.set_action(proto::SafeModeRequest::GET);
+  for (;;) {
+    auto state = co_await master_.Call<proto::SafeModeResponse>(proto::SAFE_MODE, request, kTimeout);
+    if (!state) co_return Fail(state.error());
+    if (state->mode() == proto::SafeModeResponse::OFF) co_return Status();
+    if (env_.Now() > deadline) co_return Fail(Code::kDeadlineExceeded, state->reason());
+    co_await env_.Sleep(200ms);
   }
 }
 

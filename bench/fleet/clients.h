@@ -23,6 +23,8 @@ class Clients {
   Task<Result<std::vector<double>>> OpenFiles(uint64_t count);
   // One renewal of all of them, as their writer sends it; microseconds.
   Task<Result<double>> Renew();
+  // Returns when safe mode is over.
+  Task<Status> AwaitStart(Mono deadline);
 
   static constexpr Nanos kStatEvery = 10ms;
   static constexpr uint64_t kAtOnce = 16;

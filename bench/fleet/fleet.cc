@@ -71,7 +71,7 @@ void Fleet::Describe(uint64_t number, proto::ReplicaReport* out) {
   out->set_generation(Shape::kGeneration.value);
   out->set_state(proto::SEALED);
   out->set_length(Shape::kChunkSize);
-  out->set_digest(Shape::kDigest);
+  out->set_digest(Shape::Digest());
   out->set_instance(number);
   out->set_clean(true);
   out->set_sealed_generation(Shape::kGeneration.value);

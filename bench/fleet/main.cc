@@ -2,6 +2,7 @@
 // bench/scale runs it.
 //
 //   picket-fleet fill --dir DIR --chunks N --servers N
+//   picket-fleet replicas --dir DIR --chunks N --into DIR
 //   picket-fleet run --dir DIR --chunks N --servers N --master HOST:PORT --pid PID
 // `run` prints a line of JSON for each phase.
 #include <CLI/CLI.hpp>
@@ -12,6 +13,7 @@
 
 #include "bench/fleet/clients.h"
 #include "bench/fleet/fleet.h"
+#include "bench/fleet/replicas.h"
 #include "bench/load/meter.h"
 #include "common/env/posix/os_user.h"
 #include "common/env/posix/posix_env.h"
@@ -22,12 +24,13 @@ namespace {
 
 struct Options {
   std::string dir;
+  std::string into;
   Shape shape{.chunks = 1'000'000, .servers = 100};
   uint16_t master_port = kMasterPort;
   pid_t master_pid = 0;
   uint64_t open_files = 10'000;
   int64_t quiet_s = 15;
-  int64_t patience_s = 1500;  // for the reports
+  int64_t patience_s = 1500;  // for the reports, and the end of safe mode
 };
 
 double ResidentMib(pid_t pid) {
@@ -62,6 +65,10 @@ class Run {
       co_await env_.Sleep(10ms);
     }
     Print("reports", {{"replicas", fleet_.replicas()}, {"registrations", fleet_.registered()}, {"before_mib", empty}});
+
+    Begin();
+    PICKET_CO_TRY(co_await clients_.AwaitStart(end));
+    Print("safe_mode", {});
 
     Begin();
     co_await env_.Sleep(std::chrono::seconds(options_.quiet_s));
@@ -129,10 +136,13 @@ int Main(int argc, char** argv) {
   app.add_option("--servers", options.shape.servers, "Chunkservers")->check(CLI::Range(1, 4096));
   app.add_option("--replication", options.shape.replication, "Replicas of each chunk")->check(CLI::Range(1, 16));
   CLI::App* fill = app.add_subcommand("fill", "Make the directory, with metadata of closed files");
+  CLI::App* replicas = app.add_subcommand("replicas", "Make the directory of a real chunkserver that has every chunk");
+  replicas->add_option("--into", options.into, "That directory")->required();
   CLI::App* run = app.add_subcommand("run", "Be its chunkservers, and measure the master");
   run->add_option("--master-port", options.master_port, "Where it listens, on loopback")->required();
   run->add_option("--pid", options.master_pid, "Its process")->required();
   run->add_option("--open-files", options.open_files, "Files that are open at once in the last phase");
+  run->add_option("--quiet", options.quiet_s, "Seconds in which there are heartbeats only");
   CLI11_PARSE(app, argc, argv);
   if (options.shape.replication > options.shape.servers) {
     std::fprintf(stderr, "picket-fleet: %llu replicas need as many servers\n",
@@ -144,8 +154,9 @@ int Main(int argc, char** argv) {
   PosixEnv env({.name = "picket-fleet", .log_level = LogLevel::kWarning});
   MetadataMaker maker(env);
   std::unique_ptr<Run> running;
-  Task<Status> task =
-      fill->parsed() ? maker.Make(options.dir, options.shape) : Measure(&env, &options, &running);
+  Task<Status> task = fill->parsed()       ? maker.Make(options.dir, options.shape)
+                      : replicas->parsed() ? MakeReplicas(&env, options.dir, options.into, options.shape)
+                                           : Measure(&env, &options, &running);
   env.Spawn(Keep(&env, std::move(task), &outcome));
   env.Run();
   if (outcome && *outcome) return 0;

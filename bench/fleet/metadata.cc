@@ -1,5 +1,8 @@
 #include "bench/fleet/metadata.h"
 
+#include "common/base/block.h"
+#include "common/base/coding.h"
+#include "common/base/crc32c.h"
 #include "master/chunk_table.h"
 #include "master/master.h"
 #include "master/meta_store.h"
@@ -12,6 +15,21 @@ constexpr uint64_t kFilesPerSync = 200;
 constexpr size_t kCacheBytes = 32 << 20;
 
 }  // namespace
+
+const std::string& Shape::CrcTable() {
+  static const std::string table = [] {
+    const uint32_t crc = Crc32c(std::string(kBlockSize, '\0'));
+    std::string entries;
+    for (uint64_t block = 0; block < BlocksIn(kChunkSize); ++block) PutFixed(&entries, crc);
+    return entries;
+  }();
+  return table;
+}
+
+uint32_t Shape::Digest() {
+  static const uint32_t digest = Crc32c(CrcTable());
+  return digest;
+}
 
 struct MetadataMaker::Tables {
   Tables(Env& env, const std::string& dir)
@@ -74,7 +92,7 @@ Status MetadataMaker::AddFile(uint64_t number, Shape shape) {
     chunk.set_generation(Shape::kGeneration.value);
     chunk.set_sealed(true);
     chunk.set_length(Shape::kChunkSize);
-    chunk.set_digest(Shape::kDigest);
+    chunk.set_digest(Shape::Digest());
     chunk.set_chunk_size(Shape::kChunkSize);
     chunk.set_replication(static_cast<uint32_t>(shape.replication));
     chunks.Put(&batch, chunks.NewId(), chunk);

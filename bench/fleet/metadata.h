@@ -20,7 +20,9 @@ struct Shape {
   static constexpr uint64_t kChunksPerFile = 100;
   static constexpr uint64_t kFilesPerDirectory = 1000;
   static constexpr uint64_t kChunkSize = 64 << 20;
-  static constexpr uint32_t kDigest = 0x5eed;
+  // Every chunk is all zeros.
+  static const std::string& CrcTable();
+  static uint32_t Digest();
   // Chunks are numbered from 1 in the first epoch; all are sealed and full.
   static ChunkId Chunk(uint64_t number) { return ChunkId(uint64_t{1} << 32 | number); }
   static constexpr Version kVersion{1, 1};
