@@ -160,7 +160,8 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   }
 
   const Mono begun = env_.Now();
-  if (Status verified = VerifyPieces(packet); !verified) co_return Fail(std::move(verified).error());
+  // The checksums of an own packet were made a moment ago, of records that matched theirs.
+  if (!packet.own) PICKET_CO_TRY(VerifyPieces(packet));
   replica->out_of_step = Version(r.token().version());  // until it is applied
   std::vector<uint32_t> crcs(r.piece_crcs().begin(), r.piece_crcs().end());
   Status applied;

@@ -70,7 +70,7 @@ std::optional<ListPage> ParseListPage(std::string_view response, std::string_vie
   using google::protobuf::internal::WireFormatLite;
   constexpr uint32_t kEntry =
       WireFormatLite::MakeTag(proto::ListResponse::kEntriesFieldNumber, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
-  constexpr size_t kSmallEntryBytes = 64;
+  constexpr size_t kSmallEntryBytes = 40;
   ListPage page;
   page.entries.reserve(response.size() / kSmallEntryBytes);
   proto::FileStatus entry;

@@ -21,7 +21,7 @@ using boost::system::error_code;
 // One connection's share of a turn, so that a fast reader on it does not starve the others.
 constexpr size_t kBytesPerTurn = 4 << 20;
 // So many do not wait for the end of the turn: the peer works on them while the next ones are made here.
-constexpr size_t kFramesPerSend = 16;
+constexpr size_t kFramesPerSend = 32;
 // Of a large payload so much is awaited at once: each wake-up costs more than copying 64 KiB.
 constexpr size_t kReadStep = 512 << 10;
 constexpr Nanos kPayloadPatience = 50ms;  // for a step to come whole
