@@ -199,7 +199,7 @@ TEST_P(PutCrashTest, PowerIsLostAtEveryChange) {
       rig.Down(Node::Death::kPower);
       rig.Boot();
       Check(&rig, fates, true);
-      for (auto& [chunk, fate] : fates) fate.done = fate.begun = StageOf(&rig, chunk, fate);
+      for (auto& [chunk, fate] : fates) fate.done = fate.begun = StageOf(&rig, chunk, fate, true);
     }
     if (finished || testing::Test::HasFailure()) break;
     ASSERT_LT(at, 1000u);
