@@ -124,6 +124,7 @@ FileService::Options FileOptions(const MasterOptions& o, Env* env, ServerTable* 
 OpenService::Options OpenOptions(const MasterOptions& o, Env* env, ServerTable* servers, Recoverer* recoverer,
                                  ChunkView* view, TokenKeys* keys) {
   OpenService::Options out;
+  out.recovery_runs = [recoverer](InodeId inode) { return recoverer->Runs(inode); };
   out.recover = [recoverer](Recoverer::Ask ask) { return recoverer->Recover(std::move(ask)); };
   out.describe = [view](const ChunkRow& chunk) { return view->Describe(chunk, false); };
   out.sequencer = [keys](const std::string& path, const SessionTable::Session& session, ClientId holder) {

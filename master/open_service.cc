@@ -111,6 +111,8 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   if (!spec.lock) PICKET_TRY(names_.quotas().CheckGrowth(entry.id));
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
+  // One that is about to begin would fence whoever is let in now.
+  if (options_.recovery_runs(entry.id) && !PICKET_MUTANT(open_awaits_recovery)) claim->way = Claim::Way::kAwait;
 
   Step step;
   step.own_writer = claim->own_writer;

@@ -34,6 +34,7 @@ class OpenService {
   struct Options {
     // Recoverer::Recover.
     std::function<Task<Result<Entry>>(Recoverer::Ask)> recover;
+    std::function<bool(InodeId)> recovery_runs = [](InodeId) { return false; };
     // A chunk as clients see it; without: not told.
     std::function<proto::ChunkLocation(const ChunkRow&)> describe;
     // The signed proof of holding a lock; without: not told.

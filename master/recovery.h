@@ -87,6 +87,8 @@ class Recoverer {
   // chunk is stopped again then.
   void AcceptLoss(InodeId inode);
 
+  // From the moment that it is asked for, which is before the session says so.
+  bool Runs(InodeId inode) const { return jobs_.contains(inode); }
   // What a job is doing, into the fields of LeaseInfo from `recovering` on. False: none runs.
   bool Describe(InodeId inode, proto::LeaseInfo* out) const;
 

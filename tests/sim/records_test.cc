@@ -60,6 +60,22 @@ TEST_F(RecordScene, ALostAnswerCostsNoSecondRecord) {
   EXPECT_EQ(Find("two"), Offsets{two});
 }
 
+// Both requests wait for a paused master, which takes them in any order, and with any steps of its own between them.
+TEST_F(RecordScene, WhoOpensAsTheLastAppenderClosesIsNotFencedByThat) {
+  const auto other = AnotherClient();
+  auto appender = Open(fs_.get());
+  for (int round = 0; round < 30 && !HasFailure(); ++round) {
+    Append(*appender, "one");
+    master().Pause();
+    world_.At(world_.now() + 100ms, [this] { master().Resume(); });
+    me().Spawn([](std::unique_ptr<RecordAppender> last) -> Task<> {
+      EXPECT_TRUE(co_await last->Close());
+    }(std::move(appender)));
+    appender = Open(round % 2 == 0 ? other.get() : fs_.get());
+    world_.RunFor(1s);
+  }
+}
+
 TEST_F(RecordScene, ALostRequestCostsNoRecord) {
   auto appender = Open(fs_.get());
   LoseRequests(proto::APPEND_RECORD, "");
