@@ -13,6 +13,8 @@ constexpr Nanos kPause = 2s;
 
 void Operator::Want(ServerId server, Action action) {
   Wish& wish = wishes_[server];
+  // The end of a long fault comes after all were taken back, perhaps in the last moment of the run.
+  if (action == proto::ServerAdminRequest::RECOMMISSION && wish.action == action) return;
   wish.action = action;
   wish.granted = false;
   if (std::exchange(wish.asking, true)) return;
@@ -20,9 +22,7 @@ void Operator::Want(ServerId server, Action action) {
 }
 
 void Operator::TakeBack() {
-  for (const auto& [server, wish] : wishes_) {
-    if (wish.action != proto::ServerAdminRequest::RECOMMISSION) Want(server, proto::ServerAdminRequest::RECOMMISSION);
-  }
+  for (const auto& [server, wish] : wishes_) Want(server, proto::ServerAdminRequest::RECOMMISSION);
 }
 
 bool Operator::done() const {
