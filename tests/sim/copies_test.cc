@@ -2,6 +2,7 @@
 // a newer master takes over, bytes change on the way, and some servers have too much at the end.
 #include <gmock/gmock.h>
 
+#include "chunkserver/replica_format.h"
 #include "tests/sim/fence_scene.h"
 
 namespace picket::sim {
@@ -121,6 +122,22 @@ TEST_F(Copies, NoneGoesOnAfterAGap) {
   server(target_).disk().Find(FileOf(ChunkId(chunk_.chunk()), "data"))->Truncate(0);
   OrderDisk(target_, proto::ManageDisksRequest::ADD, "/picket");
   EXPECT_EQ(End(copy), Code::kOutOfOrder);
+}
+
+// The same, and somebody has made its slot say that writers may have it. No order brings that about.
+TEST_F(Copies, NoneGoesOnInAReplicaThatIsOpen) {
+  proto::CloneReplicaRequest order;
+  Pending copy = BeginSlowly(&order);
+  OrderDisk(target_, proto::ManageDisksRequest::ADD, "/second");
+  OrderDisk(target_, proto::ManageDisksRequest::REMOVE, "/picket");
+  const std::string meta = FileOf(ChunkId(chunk_.chunk()), "meta");
+  cs::Slot slot = cs::NewestSlot(server(target_).disk().Contents(meta).value()).value().value();
+  slot.state = cs::ReplicaState::kOpen;
+  Rng unused(0);
+  const Buffer bytes = Buffer::Copy(EncodeSlot(slot));
+  server(target_).disk().Find(meta)->Write(slot.sequence % 2 * cs::kSlotSize, bytes.span(), 0, unused);
+  OrderDisk(target_, proto::ManageDisksRequest::ADD, "/picket");
+  EXPECT_EQ(End(copy), Code::kConflict);
 }
 
 class Excess : public Scene {
