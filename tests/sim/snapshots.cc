@@ -71,7 +71,8 @@ std::string Snapshots::Bytes(uint64_t size) {
 bool Snapshots::Good(const Status& status, const std::string& what) {
   if (status) return true;
   ++unknown_;
-  const bool lost = in_.harm->MayLose(3, true);
+  // A writer whose bytes, not synced yet, went with the power of every member is told so.
+  const bool lost = in_.harm->MayLose(3, /*synced=*/status.error().code != Code::kIntegrity);
   if (!FaultsExplain(status.error().code) && !lost) in_.world->Fail("snapshot-error", what + ": " + status.error().ToString());
   return false;
 }
