@@ -163,10 +163,11 @@ void ProtocolChecker::OnCommitted(const ProtocolEvent& e, Chunk* chunk) {
   }
   chunk->committed[e.version] = e.value;
   chunk->untold = false;
-  // The members are among those that answered at this mark.
+  // The members are among those that answered at this mark. If none told of it, they died before they could.
+  const bool told = std::ranges::any_of(chunk->replicas, [&](auto& r) { return r.second.mark == e.version; });
   uint64_t length = 0;
   for (auto& [server, replica] : chunk->replicas) {
-    if (replica.mark == e.version) length = std::max(length, replica.length);
+    if (told ? replica.mark == e.version : replica.untold) length = std::max(length, replica.length);
   }
   CheckLoss(e, chunk, length);
 }
