@@ -71,9 +71,15 @@ Status PlayOldMaster(Play& play) {
   const auto after = stage.client().Report();
   if (!after) return Fail(Of(after.error()));
   if (after->epoch <= before->epoch) return Fail(NotAsTold("a restarted master serves in its old epoch"));
+  // A server is live from its registration on, and hears of the epoch with the answer to that.
+  PICKET_TRY(Until("the chunkserver has heard of the new epoch", [&] {
+    const auto hello =
+        stage.wire().Call<proto::HelloResponse>(target->place, proto::HELLO, proto::HelloRequest(), kCallTimeout);
+    return hello && hello->epoch().number() >= after->epoch;
+  }));
   story.Tell("The master",
              fmt::format(
-                 "is stopped and started again: epoch {}, which every chunkserver has made its mark before it reported",
+                 "is stopped and started again: epoch {}, which every chunkserver makes its mark before it reports",
                  after->epoch));
   PICKET_TRY(
       ExpectRefusal(story, fmt::format("the order of epoch {}", before->epoch), name, send(proof), Code::kStaleEpoch));
