@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 
 namespace picket {
@@ -22,6 +23,8 @@ bool IsGone(Code code) {
 }  // namespace
 
 bool IsUnreached(Code code) {
+  // A server that has registered knows the secret: the order, or its proof, was damaged on the way.
+  if (code == Code::kPermissionDenied) return !PICKET_MUTANT(damaged_order_again);
   return code == Code::kUnavailable || code == Code::kConnectionLost || code == Code::kDeadlineExceeded ||
          code == Code::kConflict;
 }

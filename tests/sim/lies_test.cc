@@ -56,6 +56,17 @@ TEST_F(Lies, AMemberDeniesAcknowledgedBytesInARecovery) {
   EXPECT_THAT(refused.error().ToString(), testing::ContainsRegex("stopped, after: INTEGRITY.*admin adopt[^;]*$"));
 }
 
+// Else one bit on the wire leaves a single replica, and that one may have rotted.
+TEST_F(Lies, AMemberWhoseOrderWasDamagedIsWaitedFor) {
+  OpenFile(kSize, 2);
+  bool damaged = false;
+  AlterRequests<proto::BeginRecoveryRequest>(proto::BEGIN_RECOVERY, [&](auto&, Message& message) {
+    if (!std::exchange(damaged, true)) message.payload = Payload();  // its proof
+  });
+  Recover();
+  EXPECT_EQ(std::ranges::count_if(Chunk().replicas(), &proto::ReplicaLocation::counted), 2);
+}
+
 TEST_F(Lies, OnlyTheMasterRemembersWhatWasSealed) {
   ClosedFile(kSize);
   Append();

@@ -63,7 +63,7 @@ bool Scene::OnFrame(Node& from, Node& to, Frame& frame) {
     Message message{from, to, header, frame.payload};
     alteration.change(message);
     frame.header = header.SerializeAsString();
-    if (!header.response() && (IsOrder(method) || IsReport(method))) {
+    if (!header.response() && (IsOrder(method) || IsReport(method)) && frame.payload.size() > 0) {
       frame.payload = Payload(Buffer::Copy(Proof(method, header.body())));
     }
   }
