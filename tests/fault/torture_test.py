@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import random
 import socket
 import subprocess
 import sys
@@ -17,6 +18,7 @@ from torture.bridge import Bridge
 from torture.events import read_lines
 from torture.faults import operations
 from torture.faults.base import Cost
+from torture.faults.rot import RotData
 from torture.network import Cut, Loss, cut_both
 from torture.proxy import Proxy, Rules, socket_inode
 from torture.scheduler import cost_for
@@ -232,6 +234,12 @@ class Replicas(unittest.TestCase):
                 file.write(replicas.PUT.pack(b"PCKTPUT1", 0, replicas.PUT.size - replicas.PUT_HEAD, 4, 0xa, 2) + data)
             replicas.compare(self.world)
             self.assertEqual(self.found, found)
+
+    def test_rot_passes_over_a_replica_without_files(self):
+        rot = RotData()
+        rot.chunks = [{"id": "0b", "length": 4}, {"id": "0a", "length": 4}]
+        self.assertEqual(rot.inject(self.world, [self.nodes["id1"]], random.Random(1)), {"chunks": ["0a"]})
+        self.assertEqual(self.world.rotten, {"0a": {"cs1"}})
 
     def test_what_a_fault_spoilt_is_counted(self):
         self.write(self.nodes["id1"], b"abxd")

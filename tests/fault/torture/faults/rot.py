@@ -52,10 +52,15 @@ class _Rot(Fault):
 
     def inject(self, world, targets, rng):
         node = targets[0]
+        spoilt = []
         for chunk in self.chunks:
+            try:
+                self.spoil(world, node, chunk, rng)
+            except FileNotFoundError:  # a small one that only the log has so far, or it was deleted meanwhile
+                continue
             world.rotten.setdefault(chunk["id"], set()).add(node.name)
-            self.spoil(world, node, chunk, rng)
-        return {"chunks": [chunk["id"] for chunk in self.chunks]}
+            spoilt.append(chunk["id"])
+        return {"chunks": spoilt}
 
     def spoil(self, world, node, chunk, rng):
         raise NotImplementedError
