@@ -94,6 +94,7 @@ Recoverer::Options RecoveryOptions(const MasterOptions& o, ChunkCopier* copier) 
   Recoverer::Options out;
   out.preserve = [copier](ChunkId chunk, InodeId file, Mono deadline) { return copier->Preserve(chunk, file, deadline); };
   out.rounds.min_write_replicas = o.min_write_replicas;
+  out.rounds.refusal_patience = o.dead_after;
   return out;
 }
 

@@ -114,9 +114,10 @@ RecoveryPlan PlanRecovery(const RecoverySituation& s) {
     }
   } else {
     const bool enough = who.clean.size() >= s.min_replicas;
-    const bool wait = enough ? s.patient && !who.silent.empty() : !who.silent.empty() || s.more_may_report;
+    const std::vector<ServerId> missing = !enough && s.refusals_may_pass ? Join(who.silent, who.failed) : who.silent;
+    const bool wait = enough ? s.patient && !missing.empty() : !missing.empty() || s.more_may_report;
     if (wait && !PICKET_MUTANT(recovery_waits_for_members)) {
-      return Wait(std::move(plan), who.silent,
+      return Wait(std::move(plan), missing,
                   enough ? "about to answer" : "fewer clean members than a write needs have answered");
     }
     if (const std::vector<size_t> sealed = NewestSealed(s, who.clean); !sealed.empty()) {

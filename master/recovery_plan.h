@@ -36,6 +36,8 @@ struct RecoverySituation {
   std::optional<uint64_t> limit;
   // Enough have answered, and there is a moment for those that are about to.
   bool patient = false;
+  // Who refuses may have a reason that passes, and is waited for like who is silent. But it never becomes dead.
+  bool refusals_may_pass = false;
   bool accept_loss = false;  // by an operator's decision
 };
 

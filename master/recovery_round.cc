@@ -194,6 +194,7 @@ RecoverySituation RecoveryRounds::SituationOf(const RecoveryRound& round, Mono b
   for (const RecoverySeat& seat : round.seats) s.members.push_back(seat.answer);
   *patient_until = begun + options_.linger;
   s.patient = env_.Now() < *patient_until;
+  s.refusals_may_pass = env_.Now() < begun + options_.refusal_patience;
   return s;
 }
 

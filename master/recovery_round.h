@@ -66,6 +66,7 @@ class RecoveryRounds {
     Nanos order_timeout = 10s;
     Nanos fill_timeout = 30s;   // of a FINISH: it may move the whole chunk
     Nanos linger = 200ms;       // for those about to answer, once enough have
+    Nanos refusal_patience = 60s;  // for those who refuse, while too few have answered (D7)
     Nanos straggle = 60s;       // participants are finished that long after the commit
   };
   RecoveryRounds(Env& env, ChunkTable& chunks, ServerTable& servers, LocationMap& locations, MetaStore& store,

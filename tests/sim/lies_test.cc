@@ -67,6 +67,16 @@ TEST_F(Lies, AMemberWhoseOrderWasDamagedIsWaitedFor) {
   EXPECT_EQ(std::ranges::count_if(Chunk().replicas(), &proto::ReplicaLocation::counted), 2);
 }
 
+TEST_F(Lies, AMemberThatFailsOnceIsWaitedFor) {
+  OpenFile(kSize, 2);
+  bool failed = false;
+  AlterAnswers<proto::BeginRecoveryResponse>(proto::BEGIN_RECOVERY, [&](auto& answer, Message&) {
+    if (!std::exchange(failed, true)) answer.clear_promise();
+  });
+  Recover();
+  EXPECT_EQ(std::ranges::count_if(Chunk().replicas(), &proto::ReplicaLocation::counted), 2);
+}
+
 TEST_F(Lies, OnlyTheMasterRemembersWhatWasSealed) {
   ClosedFile(kSize);
   Append();

@@ -277,6 +277,14 @@ TEST(RecoveryPlan, WaitingNamesWhoIsWaitedForAndWhy) {
   EXPECT_THAT(PlanRecovery(SituationOf({kDead, Unclean(0)})).waiting_for, ElementsAre(ServerId(1)));
 }
 
+TEST(RecoveryPlan, TooFewWaitForWhoRefusesButNotForEver) {
+  RecoverySituation s = SituationOf({Clean(9), kRefuses, kDead});
+  s.refusals_may_pass = true;
+  EXPECT_EQ(PlanRecovery(s).waiting_for, std::vector{s.members[1].server});
+  s.refusals_may_pass = false;
+  EXPECT_EQ(PlanRecovery(s).step, Step::kFinish);
+}
+
 TEST(RecoveryPlan, EnoughWaitOnlyWhilePatient) {
   RecoverySituation s = SituationOf({Clean(9), Clean(9), kSilent});
   s.patient = true;
