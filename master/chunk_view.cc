@@ -26,6 +26,7 @@ std::vector<proto::ReplicaLocation> ChunkView::Replicas(const ChunkRow& chunk) c
     replicas.push_back(granted);
   }
   std::vector<proto::ReplicaLocation> out;
+  out.reserve(replicas.size());
   for (const Replica& replica : replicas) {
     const Server* server = servers_.Find(replica.server);
     proto::ReplicaLocation& location = out.emplace_back();
@@ -67,13 +68,16 @@ proto::ChunkLocation ChunkView::Describe(const ChunkRow& chunk, bool all_replica
     out.set_lease_left_ms(static_cast<uint32_t>((lease->end - env_.Now()) / 1ms));
   }
   std::vector<proto::ReplicaLocation> replicas = Replicas(chunk);
-  if (!all_replicas) std::erase_if(replicas, [](const auto& r) { return !r.readable(); });
-  std::ranges::sort(replicas, {}, [&](const proto::ReplicaLocation& r) {
+  for (auto& replica : replicas) {
+    if (all_replicas || replica.readable()) *out.add_replicas() = std::move(replica);
+  }
+  const auto rank = [&](const proto::ReplicaLocation& r) {
     const ServerId id(r.hop().server());
     return std::tuple(!r.readable(), servers_.LivenessOf(id), r.hop().server() != out.primary(),
                       servers_.DutyOf(id) != Duty::kInService, id);
-  });
-  for (auto& replica : replicas) *out.add_replicas() = std::move(replica);
+  };
+  std::sort(out.mutable_replicas()->pointer_begin(), out.mutable_replicas()->pointer_end(),
+            [&rank](const auto* a, const auto* b) { return rank(*a) < rank(*b); });
   return out;
 }
 

@@ -11,8 +11,8 @@ FileStatuses::FileStatuses(MetaStore& store, const Namespace& names, const Sessi
                            const OpenFiles& files, const Trash& trash)
     : store_(store), names_(names), sessions_(sessions), files_(files), trash_(trash) {
   store_.AddLedger([this](Batch* batch) {
-    for (const record::Row& row : batch->rows()) {
-      if (row.key().starts_with(keys::kInodes)) made_.Forget(row.key());
+    for (const Batch::Row& row : batch->rows()) {
+      if (row.key.starts_with(keys::kInodes)) made_.Forget(row.key);
     }
   });
   store_.OnFailure([this] { made_.Clear(); });
@@ -33,18 +33,18 @@ Status FileStatuses::Append(InodeId id, int number, std::string* message) {
 
 Result<bool> FileStatuses::AppendEntries(InodeId directory, std::string_view start_after, size_t limit, int number,
                                          std::string* message) {
-  auto rows = store_.Scan(keys::Dentry(directory, ""),
-                          start_after.empty() ? std::string() : keys::Dentry(directory, start_after), limit + 1);
-  if (!rows) return Fail(rows.error());
-  const bool more = rows->size() > limit;
-  if (more) rows->pop_back();
+  std::vector<InodeId> entries;
   record::Dentry dentry;
-  for (const MetaRow& row : *rows) {
-    if (!dentry.ParseFromString(row.value)) {
-      return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
-    }
-    PICKET_TRY(Append(InodeId(dentry.inode()), number, message));
-  }
+  bool parsed = true;
+  const std::string after = start_after.empty() ? std::string() : keys::Dentry(directory, start_after);
+  PICKET_TRY(store_.Scan(keys::Dentry(directory, ""), after, limit + 1, [&](std::string_view, std::string_view row) {
+    parsed &= dentry.ParseFromArray(row.data(), static_cast<int>(row.size()));
+    entries.emplace_back(dentry.inode());
+  }));
+  if (!parsed) return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
+  const bool more = entries.size() > limit;
+  if (more) entries.pop_back();
+  for (const InodeId entry : entries) PICKET_TRY(Append(entry, number, message));
   return more;
 }
 

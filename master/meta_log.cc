@@ -8,14 +8,15 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/rpc/message_bytes.h"
 #include "master/keys.h"
-#include "master/meta_store.h"
+#include "proto/records.pb.h"
 
 namespace picket {
 namespace {
 
-// The newest log entries, whose rows are compared with the tables.
-constexpr uint64_t kEntriesCompared = 1000;
+// The newest revisions, whose rows are compared with the tables.
+constexpr uint64_t kRevisionsCompared = 1000;
 
 // The newest entries tell what the tables must hold: of each key the last row that touched it.
 Status CompareRows(const MetaDatabase& database, const std::deque<record::LogEntry>& newest) {
@@ -40,9 +41,9 @@ Error BrokenLog(uint64_t revision, std::string_view how) {
       .WithNextStep("restore the metadata directory from a backup; do not start an older copy beside this one");
 }
 
-Result<LogTail> VerifyLog(const MetaDatabase& database) {
+Result<MetaLog> MetaLog::Verify(const MetaDatabase& database) {
   MetaDatabase::Cursor it = database.Read(/*once=*/true);
-  LogTail tail;
+  MetaLog log;
   it.Seek(keys::Log(std::numeric_limits<uint64_t>::max()));
   if (it.valid()) {
     it.Prev();
@@ -53,30 +54,57 @@ Result<LogTail> VerifyLog(const MetaDatabase& database) {
   if (!it.valid() || !it.key().starts_with(keys::kLog)) {
     it.SeekToFirst();
     if (it.valid()) return Fail(BrokenLog(0, "there is metadata, but no log"));
-    return tail;
+    return log;
   }
   const uint64_t last = keys::LastNumber(it.key());
-  const uint64_t first = last > MetaStore::kLogEntriesKept ? last - MetaStore::kLogEntriesKept + 1 : 1;
+  const uint64_t first = last > kRevisionsKept ? last - kRevisionsKept + 1 : 1;
   std::deque<record::LogEntry> newest;
   uint64_t expected = first;
-  for (it.Seek(keys::Log(first)); it.valid() && it.key().starts_with(keys::kLog); it.Next(), ++expected) {
-    if (keys::LastNumber(it.key()) != expected) return Fail(BrokenLog(expected, "the entry is missing"));
+  for (it.Seek(keys::Log(first)); it.valid() && it.key().starts_with(keys::kLog); it.Next()) {
     record::LogEntry entry;
-    if (!entry.ParseFromArray(it.value().data(), static_cast<int>(it.value().size())) || entry.revision() != expected) {
-      return Fail(BrokenLog(expected, "the entry does not parse"));
+    const bool parsed = entry.ParseFromArray(it.value().data(), static_cast<int>(it.value().size()));
+    if (!parsed || entry.revision() != keys::LastNumber(it.key()) || entry.earlier_batches() >= entry.revision()) {
+      return Fail(BrokenLog(keys::LastNumber(it.key()), "the entry does not parse"));
     }
-    const bool chained = expected == first ? first > 1 || entry.previous_crc() == 0 : entry.previous_crc() == tail.crc;
-    if (!PICKET_MUTANT(meta_log_chain) && !chained) {
+    const uint64_t begin = entry.revision() - entry.earlier_batches();
+    if (begin > expected) return Fail(BrokenLog(expected, "the entry is missing"));
+    const bool follows_pruned = log.entries_.empty() && begin > 1;
+    if (!follows_pruned && entry.previous_crc() != log.crc_ && !PICKET_MUTANT(meta_log_chain)) {
       return Fail(BrokenLog(expected, "it does not follow the entry before it"));
     }
-    tail = LogTail{expected, Crc32c(it.value())};
-    newest.push_back(std::move(entry));
-    if (newest.size() > kEntriesCompared) newest.pop_front();
+    log.entries_.push_back(entry.revision());
+    log.crc_ = Crc32c(it.value());
+    expected = entry.revision() + 1;
+    if (last - entry.revision() < kRevisionsCompared) newest.push_back(std::move(entry));
   }
   PICKET_TRY(it.status());
-  if (tail.revision != last) return Fail(BrokenLog(expected, "the entry is missing"));
+  if (log.revision() != last) return Fail(BrokenLog(expected, "the entry is missing"));
   PICKET_TRY(CompareRows(database, newest));
-  return tail;
+  return log;
+}
+
+void MetaLog::Append(const CommitGroup& group, uint32_t epoch, MetaDatabase::Write* write) {
+  PICKET_CHECK(group.first_revision == revision() + 1);
+  record::LogEntry head;
+  head.set_revision(group.last_revision);
+  head.set_earlier_batches(group.last_revision - group.first_revision);
+  head.set_previous_crc(crc_);
+  head.set_epoch(epoch);
+  std::string entry = head.SerializeAsString();
+  entry.reserve(entry.size() + group.bytes + group.rows.size() * kFieldHeadRoom);
+  record::Row row;  // its memory serves all
+  for (const auto& [key, value] : group.rows) {
+    value ? write->Put(key, *value) : write->Remove(key);
+    row.set_key(key);
+    row.set_remove(!value);
+    value ? row.set_value(*value) : row.clear_value();
+    AppendFieldHead(record::LogEntry::kRowsFieldNumber, row.ByteSizeLong(), &entry);
+    row.AppendToString(&entry);
+  }
+  write->Put(keys::Log(group.last_revision), entry);
+  crc_ = Crc32c(entry);
+  entries_.push_back(group.last_revision);
+  for (; revision() - entries_.front() >= kRevisionsKept; entries_.pop_front()) write->Remove(keys::Log(entries_.front()));
 }
 
 }  // namespace picket

@@ -1,124 +1,96 @@
 #include "master/meta_store.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/wire_format_lite.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <map>
 
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/env/one_shot.h"
 #include "common/obs/log.h"
 #include "master/keys.h"
 #include "master/meta_log.h"
 #include "master/row_cache.h"
+#include "master/young_keys.h"
 
 namespace picket {
 namespace {
 
-constexpr size_t kGroupBytes = 1 << 20;
+constexpr size_t kGroupBytes = 512 << 10;  // and as much again for the log
 constexpr size_t kUsualRows = 12;  // of a batch: moving them when there are more costs as much as making them
 constexpr size_t kRowsShare = 4;  // one part of the cache is for rows, the others for LevelDB's blocks
+constexpr size_t kYoungKeysShare = 128;
 
-// The newest staged change of a key that is not yet known to be in the database.
-struct Staged {
-  const record::Row* row = nullptr;  // of its pending batch
-  uint64_t revision = 0;
-};
-using Overlay = std::map<std::string, Staged, std::less<>>;
-
-struct PendingBatch {
-  uint64_t revision = 0;
-  std::vector<record::Row> rows;
-  std::vector<Overlay::iterator> staged;  // by row
-  std::string log_entry;
-};
-
-// One synced write of several batches.
-struct Group {
+// What the executor shares with the thread that writes a group.
+struct Writing {
   std::shared_ptr<MetaDatabase> database;
   MetaDatabase::Write write;
   Status status;
 };
 
-// `last`: the revision that the group ends with. Of a key that it changes often, only the end is written.
-void Apply(const PendingBatch& batch, uint64_t last, MetaDatabase::Write* write) {
-  for (size_t i = 0; i < batch.rows.size(); ++i) {
-    const record::Row& row = batch.rows[i];
-    const Staged& newest = batch.staged[i]->second;
-    if (newest.row != &row && newest.revision <= last) continue;
-    if (row.remove()) {
-      write->Remove(row.key());
-    } else {
-      write->Put(row.key(), row.value());
+// The rows of groups that are not durable yet, in the order of their keys; of equal keys the newest.
+class StagedCursor {
+ public:
+  StagedCursor(const std::deque<CommitGroup>& groups, std::string_view from) {
+    for (auto g = groups.rbegin(); g != groups.rend(); ++g) left_.emplace_back(g->rows.lower_bound(from), g->rows.end());
+    Next();
+  }
+  // Null at the end.
+  const CommitGroup::Rows::value_type* row() const { return row_; }
+  void Next() {
+    const auto* const passed = std::exchange(row_, nullptr);
+    for (auto& [at, end] : left_) {
+      if (passed != nullptr && at != end && at->first == passed->first) ++at;
+      if (at != end && (row_ == nullptr || at->first < row_->first)) row_ = &*at;
     }
   }
-  write->Put(keys::Log(batch.revision), batch.log_entry);
-  if (batch.revision <= MetaStore::kLogEntriesKept) return;
-  write->Remove(keys::Log(batch.revision - MetaStore::kLogEntriesKept));
-}
 
-// `entry` with these rows, which stay where they are.
-std::string Serialize(const record::LogEntry& entry, const std::vector<record::Row>& rows) {
-  constexpr size_t kRowHead = 1 + 5;  // tag and length
-  size_t size = entry.ByteSizeLong();
-  for (const record::Row& row : rows) size += kRowHead + row.ByteSizeLong();
-  std::string bytes;
-  bytes.reserve(size);
-  entry.AppendToString(&bytes);
-  google::protobuf::io::StringOutputStream stream(&bytes);
-  google::protobuf::io::CodedOutputStream out(&stream);
-  for (const record::Row& row : rows) {
-    google::protobuf::internal::WireFormatLite::WriteMessage(record::LogEntry::kRowsFieldNumber, row, &out);
-  }
-  out.Trim();
-  return bytes;
-}
+ private:
+  using Position = CommitGroup::Rows::const_iterator;
+  std::vector<std::pair<Position, Position>> left_;  // of each group, the newest first
+  const CommitGroup::Rows::value_type* row_ = nullptr;
+};
 
 // Rows that somebody reads soon after they were made.
-bool IsReadSoon(const record::Row& row) { return !row.remove() && row.key().starts_with(keys::kInodes); }
+bool IsReadSoon(std::string_view key) {
+  constexpr std::array kTables{keys::kInodes, keys::kDentries, keys::kFileChunks, keys::kChunks};
+  return std::ranges::any_of(kTables, [key](std::string_view table) { return key.starts_with(table); });
+}
 
 // What one opening of the database gives.
 struct Opened {
   std::shared_ptr<MetaDatabase> database;
-  LogTail tail;
+  MetaLog log;
 };
 
 Result<Opened> OpenDatabase(Env* env, const MetaStore::Options& options) {
   auto database = MetaDatabase::Open(env, {options.dir, options.cache_bytes - options.cache_bytes / kRowsShare});
   if (!database) return Fail(database.error());
-  auto tail = VerifyLog(**database);
-  if (!tail) return Fail(tail.error());
-  return Opened{std::move(*database), *tail};
+  auto log = MetaLog::Verify(**database);
+  if (!log) return Fail(log.error());
+  return Opened{std::move(*database), std::move(*log)};
 }
 
 }  // namespace
 
 void Batch::Put(std::string key, std::string value) {
   if (rows_.empty()) rows_.reserve(kUsualRows);
-  record::Row& row = rows_.emplace_back();
-  row.set_key(std::move(key));
-  row.set_value(std::move(value));
+  rows_.emplace_back(std::move(key), std::move(value));
 }
 
-void Batch::Remove(std::string key) {
-  record::Row& row = rows_.emplace_back();
-  row.set_key(std::move(key));
-  row.set_remove(true);
-}
+void Batch::Remove(std::string key) { rows_.emplace_back(std::move(key), std::nullopt); }
 
 struct MetaStore::Impl {
   Impl(Env& e, Options o) : env(e), options(std::move(o)), rows(options.cache_bytes / kRowsShare) {}
 
   Task<Status> OpenDatabase();
   Status LoadActivations();
+  Status WatchYoungKeys();
   Task<> CommitLoop();
-  void Committed(uint64_t up_to);
+  void Committed();
   void Failed(Error error);
 
   Env& env;
@@ -128,7 +100,7 @@ struct MetaStore::Impl {
   std::vector<record::Activation> activations;
   uint64_t staged = 0;    // revision of the newest staged batch
   uint64_t durable = 0;   // and of the newest durable one
-  uint32_t last_crc = 0;  // of the newest staged log entry
+  MetaLog log;
   std::optional<Error> failure;  // what waiters get
   std::string cause;
   bool out_of_room = false;      // then room is all that it takes to go on
@@ -137,9 +109,9 @@ struct MetaStore::Impl {
   std::vector<Fn> on_failure;
   std::vector<std::function<void(Batch*)>> ledgers;
   bool committing = false;
-  std::deque<PendingBatch> pending;  // bounded by the callers, each of which waits for its batch
-  Overlay overlay;
+  std::deque<CommitGroup> pending;  // bounded by the callers, each of which waits for its batch
   RowCache rows;  // as the newest staged batch leaves them
+  YoungKeys young{options.cache_bytes / kYoungKeysShare};
   std::multimap<uint64_t, OneShot<Status>*> waiting;  // each lives in its waiter's frame
 };
 
@@ -153,8 +125,8 @@ Task<Status> MetaStore::Impl::OpenDatabase() {
   co_await env.Offload(std::move(open));
   if (!*opened) co_return Fail(opened->error());
   database = std::move((*opened)->database);
-  staged = durable = (*opened)->tail.revision;
-  last_crc = (*opened)->tail.crc;
+  log = std::move((*opened)->log);
+  staged = durable = log.revision();
   co_return Status();
 }
 
@@ -169,6 +141,19 @@ Status MetaStore::Impl::LoadActivations() {
   }
   PICKET_TRY(it.status());
   if (activations.empty() != (durable == 0)) return Fail(BrokenLog(durable, "the activation rows are missing"));
+  return {};
+}
+
+// The ids of this epoch are above all before them. That is looked at, not taken for granted.
+Status MetaStore::Impl::WatchYoungKeys() {
+  const uint64_t first = uint64_t{epoch.number} << 32;
+  MetaDatabase::Cursor it = database->Read();
+  for (const std::string& frontier : {keys::Dentry(InodeId(first), ""), keys::FileChunks(InodeId(first)),
+                                      keys::Xattrs(InodeId(first)), keys::Chunk(ChunkId(first))}) {
+    it.Seek(frontier);
+    PICKET_TRY(it.status());
+    if (!it.valid() || it.key().front() != frontier.front()) young.Watch(frontier);
+  }
   return {};
 }
 
@@ -192,6 +177,7 @@ Task<Status> MetaStore::Open() {
   activation.set_first_revision(next_revision());
   activation.set_wall_ns(m.env.WallNanos());
   m.epoch = Epoch{activation.epoch(), activation.nonce()};
+  PICKET_CO_TRY(m.WatchYoungKeys());
   Batch batch;
   batch.Put(keys::Activation(activation.epoch()), activation);
   if (*adopted) batch.Remove(keys::Counter(keys::kAdoptedEpoch));
@@ -226,43 +212,55 @@ Status MetaStore::CheckReadable() const {
   return {};
 }
 
-Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
+Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
-  if (const auto* row = m.rows.Find(key)) return *row ? std::optional<std::string>(**row) : std::nullopt;
-  if (auto it = m.overlay.find(key); it != m.overlay.end()) {
-    return it->second.row->remove() ? std::nullopt : std::optional(it->second.row->value());
+  // Nobody stages the log's rows: the cache does not hear of a new one.
+  if (const auto* row = m.rows.Find(key); row != nullptr && !key.starts_with(keys::kLog)) return *row;
+  if (!m.young.MayExist(key)) return std::nullopt;
+  for (auto group = m.pending.rbegin(); group != m.pending.rend(); ++group) {
+    if (const auto row = group->rows.find(key); row != group->rows.end()) return RowCache::Value(row->second);
   }
-  auto row = m.database->Get(key);
-  // Nobody stages the log's rows: the cache would not hear of a new one.
-  if (row && !key.starts_with(keys::kLog)) m.rows.Put(key, *row);
-  return row;
+  const auto row = m.database->Get(key);
+  if (!row) return Fail(row.error());
+  return *m.rows.Put(key, *row);
+}
+
+Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
+  const auto row = View(key);
+  if (!row) return Fail(row.error());
+  return std::optional<std::string>(*row);
 }
 
 Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit) {
-  Impl& m = *impl_;
+  std::vector<MetaRow> rows;
+  PICKET_TRY(Scan(prefix, start_after, limit,
+                  [&rows](auto key, auto value) { rows.emplace_back(std::string(key), std::string(value)); }));
+  return rows;
+}
+
+Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit) {
   PICKET_TRY(CheckReadable());
-  std::vector<MetaRow> out;
-  MetaDatabase::Cursor it = m.database->Read();
-  it.Seek(std::max(prefix, start_after));
-  if (!start_after.empty() && it.valid() && it.key() == start_after) it.Next();
-  auto over = start_after < prefix ? m.overlay.lower_bound(prefix) : m.overlay.upper_bound(start_after);
-  while (out.size() < limit) {
-    const bool on_disk = it.valid() && it.key().starts_with(prefix);
-    const bool in_overlay = over != m.overlay.end() && over->first.starts_with(prefix);
-    if (!on_disk && !in_overlay) break;
-    // The overlay wins over an equal key of the database.
-    if (in_overlay && (!on_disk || over->first <= it.key())) {
-      if (on_disk && over->first == it.key()) it.Next();
-      if (!over->second.row->remove()) out.push_back(MetaRow{over->first, over->second.row->value()});
-      ++over;
+  const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
+  MetaDatabase::Cursor disk = impl_->database->Read();
+  disk.Seek(from);
+  for (StagedCursor staged(impl_->pending, from); limit > 0;) {
+    const auto on_disk = disk.valid() ? std::optional(disk.key()) : std::nullopt;
+    const auto* const row = staged.row();
+    if (row != nullptr && row->first.starts_with(prefix) && (!on_disk || row->first <= *on_disk)) {
+      if (row->first == on_disk) disk.Next();
+      staged.Next();
+      if (!row->second) continue;
+      visit(row->first, *row->second);
+      --limit;
+    } else if (on_disk && on_disk->starts_with(prefix)) {
+      visit(*on_disk, disk.value());
+      if (--limit > 0) disk.Next();  // a step passes over all that was deleted there lately
     } else {
-      out.push_back(MetaRow{std::string(it.key()), std::string(it.value())});
-      if (out.size() < limit) it.Next();  // a step passes over all that was deleted there lately
+      break;
     }
   }
-  PICKET_TRY(it.status());
-  return out;
+  return disk.status();
 }
 
 Status MetaStore::CheckWritable() const {
@@ -310,26 +308,21 @@ Result<uint64_t> MetaStore::Stage(Batch batch) {
   Impl& m = *impl_;
   PICKET_TRY(CheckStageable());
   for (const auto& ledger : m.ledgers) ledger(&batch);
-  PendingBatch& pending = m.pending.emplace_back();
-  pending.revision = ++m.staged;
-  pending.rows = std::move(batch).TakeRows();
-  pending.staged.reserve(pending.rows.size());
-  for (const record::Row& row : pending.rows) {
-    if (IsReadSoon(row)) {
-      m.rows.Put(row.key(), row.value());
-    } else {
-      m.rows.Update(row.key(), row.remove() ? nullptr : &row.value());
-    }
-    const auto staged = m.overlay.try_emplace(row.key()).first;
-    staged->second = Staged{&row, m.staged};
-    pending.staged.push_back(staged);
+  if (m.pending.empty() || m.pending.back().closed || m.pending.back().bytes >= kGroupBytes) {
+    m.pending.push_back({.first_revision = next_revision()});
   }
-  record::LogEntry entry;
-  entry.set_revision(m.staged);
-  entry.set_previous_crc(m.last_crc);
-  entry.set_epoch(m.epoch.number);
-  pending.log_entry = Serialize(entry, pending.rows);
-  m.last_crc = Crc32c(pending.log_entry);
+  CommitGroup& group = m.pending.back();
+  group.last_revision = ++m.staged;
+  for (auto& [key, value] : std::move(batch).TakeRows()) {
+    if (value) m.young.Note(key);
+    if (value && IsReadSoon(key)) {
+      m.rows.Put(key, *value);
+    } else {
+      m.rows.Update(key, value ? &*value : nullptr);
+    }
+    group.bytes += key.size() + (value ? value->size() : 0);
+    group.rows.insert_or_assign(std::move(key), std::move(value));
+  }
   if (!m.committing) {
     m.committing = true;
     m.env.Spawn(m.CommitLoop());
@@ -357,48 +350,32 @@ Task<Result<uint64_t>> MetaStore::Commit(Batch batch) {
 
 // Writes what is staged, a group at a time, until nothing is left. One runs at most.
 Task<> MetaStore::Impl::CommitLoop() {
-  auto group = std::make_shared<Group>();  // its memory serves every round
+  auto writing = std::make_shared<Writing>();  // its memory serves every round
   while (!pending.empty()) {
-    group->database = database;
-    group->write.Clear();
-    uint64_t last = 0;
-    size_t bytes = 0;
-    for (const PendingBatch& batch : pending) {
-      bytes += 2 * batch.log_entry.size();  // and its rows
-      if (last != 0 && bytes > kGroupBytes) break;
-      last = batch.revision;
-    }
-    for (const PendingBatch& batch : pending) {
-      if (batch.revision > last) break;
-      Apply(batch, last, &group->write);
-    }
-    Fn write = [group] {
-      group->status = group->database->Commit(group->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
+    pending.front().closed = true;
+    writing->database = database;
+    writing->write.Clear();
+    log.Append(pending.front(), epoch.number, &writing->write);
+    Fn write = [writing] {
+      writing->status = writing->database->Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
     };
     co_await env.Offload(std::move(write));
     if (env.Buggify("commit_lingers")) co_await env.Sleep(50ms);  // durable, and nobody knows it yet
-    if (!group->status) {
-      const Error error = group->status.error();
-      group.reset();
+    if (!writing->status) {
+      const Error error = writing->status.error();
+      writing.reset();
       Failed(error);
       break;
     }
-    Committed(last);
+    Committed();
   }
   committing = false;
 }
 
-void MetaStore::Impl::Committed(uint64_t up_to) {
-  durable = up_to;
-  while (!pending.empty() && pending.front().revision <= up_to) {
-    const PendingBatch& batch = pending.front();
-    for (size_t i = 0; i < batch.rows.size(); ++i) {
-      // A newer change of the key, in this batch or another, keeps it.
-      if (batch.staged[i]->second.row == &batch.rows[i]) overlay.erase(batch.staged[i]);
-    }
-    pending.pop_front();
-  }
-  while (!waiting.empty() && waiting.begin()->first <= up_to) {
+void MetaStore::Impl::Committed() {
+  durable = pending.front().last_revision;
+  pending.pop_front();
+  while (!waiting.empty() && waiting.begin()->first <= durable) {
     auto first = waiting.begin();
     OneShot<Status>* waiter = first->second;
     waiting.erase(first);
@@ -422,7 +399,6 @@ void MetaStore::Impl::Failed(Error error) {
                                  .WithNextStep("restart the master when its disk is well; then repeat the request");
   failure = std::move(lost);
   pending.clear();
-  overlay.clear();
   rows.Clear();
   staged = durable;
   for (Fn& fn : on_failure) fn();

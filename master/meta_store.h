@@ -7,8 +7,7 @@
 //    fail, and the store refuses further batches (kReadOnly) until the process starts again:
 //    memory never runs ahead of the disk (HDFS-17861). Where room was all that lacked, it goes on when there is some
 //    (OpenAgain): what was dropped has not happened then.
-// 4. Each batch also writes log/<revision> (records.proto LogEntry), chained by CRC: rot inside synced
-//    data is found at open. Entries behind kLogEntriesKept are pruned.
+// 4. Each write also has an entry of the log (meta_log.h): rot inside synced data is found at open.
 // 5. From metadata that are damaged nothing is answered at all (Condemn).
 // Runs on the master's executor; LevelDB writes and opens go through Env::Offload.
 #pragma once
@@ -34,15 +33,19 @@ class MetaDatabase;
 // Row changes that become durable together or not at all.
 class Batch {
  public:
+  struct Row {
+    std::string key;
+    std::optional<std::string> value;  // nothing: it is removed
+  };
   void Put(std::string key, std::string value);
   void Put(std::string key, const google::protobuf::MessageLite& value) { Put(std::move(key), value.SerializeAsString()); }
   void Remove(std::string key);
   bool empty() const { return rows_.empty(); }
-  const std::vector<record::Row>& rows() const { return rows_; }
-  std::vector<record::Row> TakeRows() && { return std::move(rows_); }
+  const std::vector<Row>& rows() const { return rows_; }
+  std::vector<Row> TakeRows() && { return std::move(rows_); }
 
  private:
-  std::vector<record::Row> rows_;
+  std::vector<Row> rows_;
 };
 
 struct MetaRow {
@@ -100,15 +103,19 @@ class MetaStore {
   Result<std::optional<std::string>> Get(std::string_view key);
   template <class Message>
   Result<std::optional<Message>> GetAs(std::string_view key) {
-    auto row = Get(key);
-    if (!row) return Fail(row.error());
-    if (!*row) return std::optional<Message>();
-    Message m;
-    if (!m.ParseFromString(**row)) return Fail(Code::kCorrupt, "a metadata row does not parse");
-    return std::optional<Message>(std::move(m));
+    Result<std::optional<Message>> message;
+    if (const auto row = View(key); !row) {
+      message = Fail(row.error());
+    } else if (*row && !message->emplace().ParseFromArray((*row)->data(), static_cast<int>((*row)->size()))) {
+      message = Fail(Code::kCorrupt, "a metadata row does not parse");
+    }
+    return message;
   }
   // Rows whose key begins with `prefix` and is > `start_after` (when not empty), in key order.
   Result<std::vector<MetaRow>> Scan(std::string_view prefix, std::string_view start_after, size_t limit);
+  // The same without copies. `visit` must not stage anything.
+  using Visitor = std::function<void(std::string_view key, std::string_view value)>;
+  Status Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit);
 
   // kCorrupt when damaged, kUnavailable while it is opened again.
   Status CheckReadable() const;
@@ -121,11 +128,11 @@ class MetaStore {
   // For answers that only read: everything they may have seen is durable on return.
   Task<Status> ReadBarrier() { return Durable(revision()); }
 
-  static constexpr size_t kLogEntriesKept = 10000;
-
  private:
   struct Impl;
   Status CheckStageable() const;
+  // Valid until the next call.
+  Result<std::optional<std::string_view>> View(std::string_view key);
   std::unique_ptr<Impl> impl_;
 };
 

@@ -164,23 +164,22 @@ Result<std::optional<Path>> Namespace::PathOf(InodeId id) const {
 Result<Entry> Namespace::MakeDirectory(Batch* batch, const Path& path, bool parents, const Ownership& as,
                                        size_t names_to_come) {
   PICKET_TRY(CheckChangeable(path));
-  auto root = Get(kRootInode);
-  if (!root) return Fail(root.error());
-  Entry at = std::move(*root);
+  InodeId deepest = kRootInode;  // of the directories that exist
   size_t depth = 0;
-  // Down to the deepest directory that exists.
   for (; depth < path.names().size(); ++depth) {
-    auto next = Lookup(at.id, path.names()[depth]);
+    auto next = store_.GetAs<record::Dentry>(keys::Dentry(deepest, path.names()[depth]));
     if (!next) return Fail(next.error());
     if (!*next) break;
-    if (!(*next)->is_directory()) {
+    if ((*next)->type() != kDirectoryInode) {
       if (depth + 1 == path.names().size()) {
         return Fail(Code::kAlreadyExists, fmt::format("{} exists and is a file", path.Quoted()));
       }
       return Fail(Code::kNotDirectory, fmt::format("a directory on the way to {} is a file", path.Quoted()));
     }
-    at = std::move(**next);
+    deepest = InodeId((*next)->inode());
   }
+  auto at = Get(deepest);
+  if (!at) return at;
   const size_t missing = path.names().size() - depth;
   if (missing == 0) {
     if (!parents) return Fail(Code::kAlreadyExists, fmt::format("the directory {} exists", path.Quoted()));
@@ -189,14 +188,14 @@ Result<Entry> Namespace::MakeDirectory(Batch* batch, const Path& path, bool pare
   if (missing > 1 && !parents) {
     return Fail(Error(NoSuch(path.Parent())).WithNextStep("make the missing directories too (mkdir -p)"));
   }
-  PICKET_TRY(quotas_.CheckRoom(at.id, {.names = missing + names_to_come}));
-  Touch(batch, &at);
+  PICKET_TRY(quotas_.CheckRoom(deepest, {.names = missing + names_to_come}));
+  Touch(batch, &*at);
   for (; depth < path.names().size(); ++depth) {
     Ownership ownership = as;
     // What is made on the way must let its owner go on.
     if (depth + 1 < path.names().size()) ownership.mode |= 0300;
     Entry made = NewInode(batch, kDirectoryInode, ownership);
-    Link(batch, at.id, path.names()[depth], &made);
+    Link(batch, at->id, path.names()[depth], &made);
     at = std::move(made);
   }
   return at;

@@ -131,11 +131,11 @@ void Quotas::Account(Batch* batch) {
 }
 
 Status Quotas::ReadChanged(Batch* batch, Changed* changed) const {
-  for (const record::Row& row : batch->rows()) {
-    if (!row.key().starts_with(keys::kInodes)) continue;
-    Change& change = (*changed)[InodeId(keys::LastNumber(row.key()))];
+  for (const Batch::Row& row : batch->rows()) {
+    if (!row.key.starts_with(keys::kInodes)) continue;
+    Change& change = (*changed)[InodeId(keys::LastNumber(row.key))];
     change.after.reset();
-    if (!row.remove()) PICKET_CHECK(change.after.emplace().ParseFromString(row.value()));
+    if (row.value) PICKET_CHECK(change.after.emplace().ParseFromString(*row.value));
   }
   for (auto& [id, change] : *changed) {
     auto before = store_.GetAs<record::Inode>(keys::Inode(id));

@@ -96,11 +96,11 @@ struct Filling {
     database.reset();
     Open();
     if (!status) return;
-    auto tail = VerifyLog(*database);
-    if (!tail) {
-      status = Fail(tail.error());
-    } else if (tail->revision != revision) {
-      status = Fail(Code::kCorrupt, fmt::format("the backup ends at revision {}, its manifest says {}", tail->revision, revision));
+    auto log = MetaLog::Verify(*database);
+    if (!log) {
+      status = Fail(log.error());
+    } else if (log->revision() != revision) {
+      status = Fail(Code::kCorrupt, fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
     }
   }
 

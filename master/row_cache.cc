@@ -32,7 +32,8 @@ const RowCache::Value* RowCache::Put(std::string_view key, Value value) {
 }
 
 void RowCache::Update(std::string_view key, const std::string* value) {
-  if (rows_.contains(key)) Put(key, value == nullptr ? Value() : Value(*value));
+  const Value now = value == nullptr ? Value() : Value(*value);
+  if (const auto found = rows_.find(key); found != rows_.end() && !Overwrite(*found, now)) Put(key, now);
 }
 
 void RowCache::Forget(std::string_view key) {

@@ -136,9 +136,9 @@ Result<bool> Snapshots::ShowsNow(std::string_view key) const {
 
 void Snapshots::Keep(Batch* batch) const {
   if (snapshots_.empty() || PICKET_MUTANT(snapshot_keeps)) return;
-  std::map<std::string, record::Row> changed;  // as the batch leaves them
-  for (const record::Row& row : batch->rows()) {
-    if (IsOfTree(row.key())) changed[row.key()] = row;
+  std::map<std::string, std::optional<std::string>> changed;  // as the batch leaves them
+  for (const Batch::Row& row : batch->rows()) {
+    if (IsOfTree(row.key)) changed[row.key] = row.value;
   }
   for (const auto& [key, after] : changed) {
     // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
@@ -149,10 +149,10 @@ void Snapshots::Keep(Batch* batch) const {
   }
 }
 
-Status Snapshots::KeepRow(Batch* batch, const std::string& key, const record::Row& after) const {
+Status Snapshots::KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const {
   auto before = store_.Get(key);
   if (!before) return Fail(before.error());
-  if (*before ? !after.remove() && after.value() == **before : after.remove()) return {};
+  if (*before == after) return {};
   // Whoever cannot tell keeps it.
   if (auto shown = ShowsNow(key); shown && !*shown) return {};
   record::Row image;

@@ -80,7 +80,7 @@ class Snapshots {
   Result<uint64_t> NewestImage(std::string_view key) const;
 
   void Keep(Batch* batch) const;
-  Status KeepRow(Batch* batch, const std::string& key, const record::Row& after) const;
+  Status KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const;
   Status KeepChunk(Batch* batch, ChunkId chunk) const;
 
   Env& env_;

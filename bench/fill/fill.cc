@@ -6,6 +6,7 @@
 #include "common/env/posix/posix_env.h"
 #include "common/env/sync.h"
 #include "master/chunk_table.h"
+#include "master/meta_log.h"
 #include "master/namespace.h"
 
 namespace picket::bench {
@@ -66,7 +67,7 @@ class Filler {
   Task<Status> AgeLog(std::string root) {
     auto path = Path::Parse(root);
     if (!path) co_return Fail(path.error());
-    for (size_t i = 0; i < MetaStore::kLogEntriesKept + kFilesPerBatch; ++i) {
+    for (size_t i = 0; i < MetaLog::kRevisionsKept + kFilesPerBatch; ++i) {
       auto entry = names_.Resolve(*path);
       if (!entry) co_return Fail(entry.error());
       Batch batch;

@@ -5,6 +5,7 @@
 #include "common/base/crc32c.h"
 #include "master/chunk_table.h"
 #include "master/master.h"
+#include "master/meta_log.h"
 #include "master/meta_store.h"
 #include "master/namespace.h"
 
@@ -53,7 +54,7 @@ Task<Status> MetadataMaker::Make(std::string dir, Shape shape) {
     if (file % kFilesPerSync == 0) PICKET_CO_TRY(co_await tables_->store.ReadBarrier());
   }
   // A start checks the newest entries of the log: as a rule they are of small changes, not of whole files.
-  for (size_t change = 0; change < MetaStore::kLogEntriesKept; ++change) {
+  for (size_t change = 0; change < MetaLog::kRevisionsKept; ++change) {
     auto root = tables_->names.Get(kRootInode);
     if (!root) co_return Fail(root.error());
     Batch batch;

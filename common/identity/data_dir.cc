@@ -15,7 +15,7 @@ constexpr char kLockFile[] = "LOCK";
 
 std::string Format(const DirIdentity& id) {
   std::string out = fmt::format(
-      "# Whose directory this is. Written once by `picket-{} init`; do not edit.\n"
+      "# Whose directory this is. Made by `picket-{} init`; do not edit.\n"
       "format = {}\nrole = {}\ncluster = {}\n",
       id.role, id.format, TomlQuote(id.role), TomlQuote(id.cluster));
   if (id.server) out += fmt::format("server = \"{}\"\n", ToString(id.server));
@@ -39,7 +39,7 @@ bool ReadString(const std::map<std::string, TomlValue>& values, const char* name
   return true;
 }
 
-// The format is judged before anything else is read: a newer one may hold what this release cannot know.
+// The format is judged before anything else: a newer one may hold what this release cannot know.
 Result<DirIdentity> Parse(const std::string& text, const std::string& path) {
   auto damaged = [&] {
     return Fail(Error(Code::kInvalidArgument, path + " is not the identity of a Picket directory")
@@ -49,13 +49,14 @@ Result<DirIdentity> Parse(const std::string& text, const std::string& path) {
   if (!values) return damaged();
   DirIdentity id;
   if (!ReadInteger(*values, "format", &id.format) || id.format == 0) return damaged();
-  if (id.format > kDataDirFormat) {
+  const bool has_role = ReadString(*values, "role", &id.role);
+  if (const uint32_t known = DataDirFormat(id.role); id.format > known) {
     return Fail(Error(Code::kUnsupported, fmt::format("{} has format {}, this release reads formats up to {}", path,
-                                                      id.format, kDataDirFormat))
+                                                      id.format, known))
                     .WithNextStep("run the newer release that wrote it"));
   }
   std::string server;
-  if (!ReadString(*values, "role", &id.role) || !ReadString(*values, "cluster", &id.cluster) ||
+  if (!has_role || !ReadString(*values, "cluster", &id.cluster) ||
       !ReadInteger(*values, "created_ns", &id.created_ns)) {
     return damaged();
   }
@@ -108,6 +109,7 @@ Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::strin
   if (fill) PICKET_CO_TRY(co_await fill());
   for (auto& [name, content] : files) PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir + "/" + name, content));
   DirIdentity id;
+  id.format = DataDirFormat(role);
   id.role = std::move(role);
   id.cluster = std::move(cluster);
   id.server = server;
@@ -150,6 +152,9 @@ Task<Result<DataDir>> DataDir::Open(Env* env, std::string dir, std::string role)
     co_return Fail(Error(Code::kInvalidArgument,
                          fmt::format("{} belongs to a {} of cluster {}, not to a {}", dir, id->role, id->cluster, role))
                        .WithNextStep(fmt::format("give the directory that {} made", init)));
+  }
+  if (std::exchange(id->format, DataDirFormat(role)) < DataDirFormat(role)) {
+    PICKET_CO_TRY(co_await WriteFileAtomic(&fs, identity_path, Format(*id)));
   }
   co_return DataDir(std::move(dir), std::move(*id), std::move(*lock));
 }

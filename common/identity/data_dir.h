@@ -15,10 +15,11 @@
 
 namespace picket {
 
-inline constexpr uint32_t kDataDirFormat = 1;
+// What this release writes. A master's 2: an entry of the log may be of several revisions.
+constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? 2 : 1; }
 
 struct DirIdentity {
-  uint32_t format = kDataDirFormat;
+  uint32_t format = 0;
   std::string role;     // "master", "chunkserver"
   std::string cluster;  // 16 hex digits
   ServerId server;      // 0 for a master
@@ -37,6 +38,7 @@ class DataDir {
  public:
   // kUnavailable: locked by another process. kNotFound: no such directory, or an empty one.
   // kInvalidArgument: foreign, or another role's. kUnsupported: a newer format. kIoError: unreadable.
+  // One of an older format has the present one from now on.
   static Task<Result<DataDir>> Open(Env* env, std::string dir, std::string role);
 
   const std::string& path() const { return path_; }

@@ -64,6 +64,16 @@ TEST_F(DatabaseEnvTest, ASyncedWriteLeavesTheLengthOfTheLogAlone) {
   EXPECT_GT(bfs::file_size(log), length + (2 << 20));
 }
 
+TEST_F(DatabaseEnvTest, LargeCommitsGetNoZerosAndSmallOnesGetThemAgain) {
+  auto db = Open(root_ / "db");
+  constexpr size_t kLarge = 100'000;
+  for (int i = 0; i < 15; ++i) Put(*db, i, std::string(kLarge, 'x'));
+  const bfs::path log = LogIn(root_ / "db");
+  EXPECT_LT(bfs::file_size(log), 16 * kLarge);
+  for (int i = 0; i < 50; ++i) Put(*db, i, "small");
+  EXPECT_GT(bfs::file_size(log), 15 * kLarge + (1 << 20));
+}
+
 // A power cut leaves the zeros; so does a copy of the files of a running database.
 TEST_F(DatabaseEnvTest, EverythingSyncedIsReadBeforeTheZeros) {
   auto db = Open(root_ / "db");

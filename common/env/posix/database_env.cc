@@ -13,6 +13,8 @@ namespace picket::posix {
 namespace {
 
 constexpr size_t kZerosAhead = 1 << 20;
+// Zeros double what the disk writes. Many changes that share a sync share its new length too, and do better without.
+constexpr size_t kSmallCommit = 8 << 10;
 constexpr size_t kBufferBytesMax = 256 << 10;
 
 class LogFile final : public leveldb::WritableFile {
@@ -30,7 +32,7 @@ class LogFile final : public leveldb::WritableFile {
     const auto written = WriteAt(size_, bytes);
     if (!written.ok()) return written;
     size_ += bytes.size();
-    if (size_ <= zeros_end_) return leveldb::Status::OK();
+    if (size_ <= zeros_end_ || usual_commit_ > kSmallCommit) return leveldb::Status::OK();
     // Best effort: without room for them the log grows with what is written, and says so when that does not fit.
     static constexpr std::array<char, 64 << 10> kZeros{};
     for (zeros_end_ = size_; zeros_end_ < size_ + kZerosAhead; zeros_end_ += kZeros.size()) {
@@ -42,6 +44,7 @@ class LogFile final : public leveldb::WritableFile {
   leveldb::Status Sync() override {
     const auto flushed = Flush();
     if (!flushed.ok()) return flushed;
+    usual_commit_ = (7 * usual_commit_ + size_ - std::exchange(synced_, size_)) / 8;
     return ::fdatasync(fd_.get()) == 0 ? leveldb::Status::OK() : Failed("sync");
   }
 
@@ -73,6 +76,8 @@ class LogFile final : public leveldb::WritableFile {
   std::string buffer_;       // appended and not yet written
   uint64_t size_ = 0;        // of what is written
   uint64_t zeros_end_ = 0;
+  uint64_t synced_ = 0;
+  uint64_t usual_commit_ = 0;  // bytes, a moving average
 };
 
 class ZerosAheadEnv final : public leveldb::EnvWrapper {

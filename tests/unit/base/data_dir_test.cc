@@ -49,7 +49,7 @@ TEST_F(DataDirTest, InitThenOpenSurvivesAPowerCut) {
   EXPECT_EQ(dir->identity().role, "chunkserver");
   EXPECT_EQ(dir->identity().cluster, kCluster);
   EXPECT_EQ(dir->identity().server, ServerId(0xab));
-  EXPECT_EQ(dir->identity().format, kDataDirFormat);
+  EXPECT_EQ(dir->identity().format, DataDirFormat("chunkserver"));
   EXPECT_NE(dir->identity().created_ns, 0);
   EXPECT_EQ(dir->Path("x"), "/d/x");
   EXPECT_EQ(Run(ReadFile(&node.fs(), "/d/cluster.secret")), "s");
@@ -117,6 +117,14 @@ TEST_F(DataDirTest, OpenRefusesANewerFormatWhateverElseItHolds) {
   auto dir = Open("/d");
   ASSERT_FALSE(dir);
   ExpectError(dir.error(), Code::kUnsupported, "has format 2, this release reads formats up to 1", "newer release");
+}
+
+TEST_F(DataDirTest, OpenMarksAnOlderFormatAsThePresentOne) {
+  ASSERT_TRUE(Run(node.fs().MakeDir("/d")));
+  Write("/d/picket.toml", std::string("format = 1\nrole = \"master\"\ncreated_ns = 7\ncluster = \"") + kCluster + "\"\n");
+  ASSERT_TRUE(Open("/d", "master"));
+  EXPECT_TRUE(node.disk().Contents("/d/picket.toml")->contains("format = 2\n"));
+  EXPECT_EQ(Open("/d", "master").value().identity().created_ns, 7);
 }
 
 TEST_F(DataDirTest, OpenRefusesADamagedIdentity) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "master/keys.h"
+#include "master/meta_log.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {
@@ -225,18 +226,62 @@ TEST(MetaStoreTest, KilledAtRandomTimesAndStartedAgain) {
   EXPECT_GT(acknowledged.size(), 100u);
 }
 
-TEST(MetaStoreTest, OnlyTheNewestLogEntriesAreKept) {
+TEST(MetaStoreTest, ReadsSeeTheNewestOfSeveralGroupsThatWait) {
+  StoreWorld w;
+  w.MustOpen();
+  Rng rng(1);
+  std::map<std::string, std::string> expected;
+  const auto any_key = [&rng] { return "k" + std::to_string(rng.Below(30)); };
+  for (int i = 0; i < 400; ++i) {
+    Batch batch;
+    const std::string put = any_key(), removed = any_key(), after = any_key();
+    batch.Put(put, expected[put] = std::to_string(i));
+    batch.Remove(removed);
+    expected.erase(removed);
+    if (rng.Chance(0.1)) batch.Put("z", std::string(512 << 10, 'x'));  // fills its group
+    const uint64_t revision = *w.store().Stage(std::move(batch));
+    if (i % 100 == 50) ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(revision - 20)));
+
+    ASSERT_EQ(*w.store().Get(after), expected.contains(after) ? std::optional(expected[after]) : std::nullopt);
+    const auto rows = *w.store().Scan("k", after, 10);
+    auto next = expected.upper_bound(after);
+    ASSERT_EQ(std::ssize(rows), std::min<ptrdiff_t>(10, std::distance(next, expected.end())));
+    for (const MetaRow& row : rows) ASSERT_EQ(decltype(expected)::value_type(row.key, row.value), *next++);
+  }
+}
+
+TEST(MetaStoreTest, RowsAtTheEndOfATableAreFoundWhoeverPutThem) {
+  StoreWorld w;
+  w.MustOpen();
+  const std::string key = keys::Xattrs(InodeId(uint64_t{9} << 32));  // of an epoch to come
+  EXPECT_EQ(*w.store().Get(key), std::nullopt);
+  ASSERT_TRUE(*w.Commit(One(key, "v")));
+  EXPECT_EQ(*w.store().Get(key), "v");
+  w.node.Crash(Node::Death::kProcess);
+  w.MustOpen();
+  EXPECT_EQ(*w.store().Get(key), "v");
+}
+
+TEST(MetaStoreTest, TheLogHasAnEntryForEachWriteWithOneOfTheNewestRevisions) {
+  constexpr uint64_t kBatches = MetaLog::kRevisionsKept * 3 / 10;
   StoreWorld w;
   w.MustOpen();
   uint64_t last = 0;
-  for (size_t i = 0; i < MetaStore::kLogEntriesKept + 50; ++i) last = *w.store().Stage(One("k", std::to_string(i)));
-  ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
-  auto log = w.store().Scan(keys::kLog, "", 1'000'000);
-  ASSERT_EQ(log->size(), MetaStore::kLogEntriesKept);
-  EXPECT_EQ(keys::LastNumber(log->front().key), last - MetaStore::kLogEntriesKept + 1);
+  for (int write = 0; write < 6; ++write) {
+    for (uint64_t i = 0; i < kBatches; ++i) last = *w.store().Stage(One("k", std::to_string(i)));
+    ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
+  }
+  EXPECT_EQ(Keys(w.store().Scan(keys::kLog, "", 100)),
+            (std::vector{keys::Log(last - 3 * kBatches), keys::Log(last - 2 * kBatches), keys::Log(last - kBatches),
+                         keys::Log(last)}));
   w.node.Crash(Node::Death::kPower);
   w.MustOpen();
   EXPECT_EQ(w.store().revision(), last + 1);
+
+  // What an earlier process wrote falls out too.
+  for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *w.store().Stage(One("k", ""));
+  ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
+  EXPECT_EQ(Keys(w.store().Scan(keys::kLog, "", 100)), std::vector{keys::Log(last)});
 }
 
 // Rot inside what was synced: LevelDB skips a damaged piece of its log without a word; the chain of the
@@ -281,9 +326,9 @@ TEST(MetaStoreTest, ARowThatTheLogHasAndTheTableLacksIsFound) {
   StoreWorld w;
   w.MustOpen();
   uint64_t last = 0;
-  while (last < MetaStore::kLogEntriesKept) last = *w.store().Stage(One("k", "v"));
+  while (last < MetaLog::kRevisionsKept) last = *w.store().Stage(One("k", "v"));
   // A row that the same write's pruning takes out again: the log says that it is there.
-  last = *w.store().Stage(One(keys::Log(last + 1 - MetaStore::kLogEntriesKept), "v"));
+  last = *w.store().Stage(One(keys::Log(last + 1 - MetaLog::kRevisionsKept), "v"));
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   w.node.Crash(Node::Death::kProcess);
   auto opened = w.Open();

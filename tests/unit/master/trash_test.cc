@@ -196,6 +196,7 @@ TEST_F(TrashTest, FortyThousandNamesGoByOneSmallBatchAndThenInBoundedSteps) {
     }
     ASSERT_TRUE(m.store.Stage(std::move(batch)));
   }
+  ASSERT_TRUE(*sim::RunTask(world, node, m.store.ReadBarrier()));
   auto deleted = Delete("/huge", true, true);
   ASSERT_TRUE(deleted);
   const auto entry = m.store.GetAs<record::LogEntry>(keys::Log(deleted->revision()));
