@@ -37,6 +37,8 @@ class Buffer {
     PICKET_CHECK(offset <= size_ && size <= size_ - offset);
     return Buffer(memory_, offset_ + offset, size);
   }
+  // The whole allocation, for who made it.
+  const std::shared_ptr<std::byte[]>& memory() const { return memory_; }
 
  private:
   std::shared_ptr<std::byte[]> memory_;

@@ -51,6 +51,9 @@ class Payload {
 struct Frame {
   std::string header;  // a serialised message, at most kMaxFrameHeader bytes
   Payload payload;     // at most kMaxFramePayload bytes; always a buffer when received
+  // Not 0: a number that rises from frame to frame, by which the sender will say that the peer has this one
+  // (FrameConn::Delivered). Production then sends a large buffer without copying it.
+  uint64_t receipt = 0;
   Frame() = default;
   Frame(std::string h, Payload p) : header(std::move(h)), payload(std::move(p)) {}
 };
@@ -65,6 +68,8 @@ class FrameConn {
   virtual ~FrameConn() = default;  // closes
   // Queues a frame; never blocks. False once the connection is broken. True does not mean delivered.
   virtual bool Send(Frame frame) = 0;
+  // The peer has shown that it has read the frame with that receipt, and so all before it.
+  virtual void Delivered(uint64_t /*receipt*/) {}
   // Bytes queued and not yet handed to the kernel: the back-pressure signal.
   virtual size_t QueuedBytes() const = 0;
   // Returns when QueuedBytes() <= limit or the connection is broken. One waiter at a time is enough

@@ -123,6 +123,8 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
   });
   self->pending_.emplace_hint(self->pending_.end(), id, Pending{call, timer, timeout});
   Frame frame(WithBody(header, body), std::move(payload));
+  // A peer that answers without reading would see what the memory holds later. These go only to whom the master names.
+  if (method == proto::WRITE_PACKET || method == proto::APPEND_RECORD) frame.receipt = id;
   if (!self->frames_->Send(std::move(frame))) self->Close("the connection broke");
 }
 
@@ -160,6 +162,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
       co_return;
     }
     self->timeouts_in_row_ = 0;
+    self->frames_->Delivered(header.id());
     if (header.has_error()) {
       self->Finish(header.id(), Fail(FromProto(header.error())));
     } else {

@@ -129,10 +129,12 @@ Task<> QueueGrows(EnvFixture* f) {
   co_await p.client->Drained(0);
   EXPECT_EQ(p.client->QueuedBytes(), 0u);
   const Buffer data = Pattern(kMaxFramePayload, 1);
-  EXPECT_TRUE(p.client->Send(Frame("h", data)));
-  EXPECT_GE(p.client->QueuedBytes(), data.size()) << "Send went to the kernel inside the call";
+  EXPECT_TRUE(p.client->Send(Frame("small", Payload())));
+  EXPECT_GT(p.client->QueuedBytes(), 0u) << "a small frame waits for others of its turn";
+  ExpectFrame(co_await p.server->Recv(), "small", "");
   constexpr int kCount = 64;  // more than any socket buffer takes
-  for (int i = 1; i < kCount; ++i) EXPECT_TRUE(p.client->Send(Frame("h", data)));
+  for (int i = 0; i < kCount; ++i) EXPECT_TRUE(p.client->Send(Frame("h", data)));
+  EXPECT_GE(p.client->QueuedBytes(), data.size());
   bool drained = false;
   struct Waiter {
     static Task<> Run(FrameConn* conn, bool* out) {

@@ -233,12 +233,12 @@ TEST(BufferPool, RecyclesUpToItsBound) {
     const Buffer a = pool->Allocate(1 << 20);
     first = a.data();
   }
-  EXPECT_EQ(pool->kept_bytes(), size_t{1} << 20);
+  EXPECT_EQ(pool->kept_bytes(), size_t{2} << 20) << "both halves of a huge page";
   {
     const Buffer b = pool->Allocate((1 << 20) - 5);
     EXPECT_EQ(b.data(), first);
     EXPECT_EQ(b.size(), (size_t{1} << 20) - 5);
-    EXPECT_EQ(pool->kept_bytes(), 0u);
+    EXPECT_EQ(pool->kept_bytes(), size_t{1} << 20);
   }
   {
     std::vector<Buffer> many;

@@ -62,7 +62,8 @@ Half MakePair(PosixEnv& env, posix::TcpConn::Side side) {
   EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
   EXPECT_EQ(::fcntl(fds[0], F_SETFL, O_NONBLOCK), 0);
   asio::ip::tcp::socket socket(env.io(), asio::ip::tcp::v4(), fds[0]);
-  return {std::make_unique<posix::TcpConn>(env, env.loop(), std::move(socket), side, "pair"), UniqueFd(fds[1])};
+  static posix::Splicer splicer;
+  return {std::make_unique<posix::TcpConn>(env, env.loop(), splicer, std::move(socket), side, "pair"), UniqueFd(fds[1])};
 }
 
 // A peer that writes in pieces of any size and reads in pieces of any size gets the same frames back.

@@ -27,10 +27,31 @@ class BufferPool : public std::enable_shared_from_this<BufferPool> {
 
   size_t kept_bytes() const;
 
+  // A buffer whose pages the kernel may read at any time (splicer.h). Unless the loan is returned, they are never
+  // written again: they go back to the system, which keeps them as they are for as long as it needs them.
+  class Loan {
+   public:
+    // It is large, and has pages of its own.
+    static bool Possible(const Buffer& buffer);
+    // REQUIRES: Possible(buffer).
+    explicit Loan(Buffer buffer) : buffer_(std::move(buffer)) {}
+    Loan(const Loan&) = delete;
+    ~Loan();
+    // The kernel needs them no more.
+    void Return() { buffer_ = Buffer(); }
+
+   private:
+    Buffer buffer_;
+  };
+
  private:
-  static constexpr size_t kSmallest = 16 << 10;
+  struct Deleter;
+  static constexpr size_t kSmallest = 4 << 10;
   static constexpr size_t kLargest = 1 << 20;
   static constexpr size_t kClasses = std::countr_zero(kLargest) - std::countr_zero(kSmallest) + 1;
+  // The first of the largest buffers, which are those that go round, lie in huge pages: one fault instead of 512, and
+  // one piece for the kernel to send. No more of them: the others take memory only as far as they are filled.
+  static constexpr size_t kHugePagesMax = 8;
 
   explicit BufferPool(size_t kept_bytes_max) : kept_bytes_max_(kept_bytes_max) {}
   std::byte* Take(size_t index);
@@ -39,6 +60,7 @@ class BufferPool : public std::enable_shared_from_this<BufferPool> {
   const size_t kept_bytes_max_;
   mutable std::mutex mutex_;
   size_t kept_bytes_ = 0;
+  size_t huge_pages_ = 0;
   std::array<std::vector<std::byte*>, kClasses> free_;
 };
 

@@ -46,14 +46,14 @@ FrameDecoder::FrameDecoder(Allocate allocate, bool expect_preface)
 std::array<FrameDecoder::Space, 2> FrameDecoder::Spaces() {
   // The rest of a small frame is on its way, and probably more of its kind.
   const bool burst = end_ == buffer_.size() && partial_ && partial_->header.size() + partial_->payload_size < kBufferSize;
+  if (PayloadLeft() > 0) TakePayload();
   const Buffer old = std::exchange(buffer_, burst ? allocate_(kBurstSize) : own_);
   std::memmove(buffer_.data(), old.data() + begin_, buffered());
   end_ -= begin_;
   begin_ = 0;
   const Space rest = buffer_.span().subspan(end_);
   if (!partial_) return {rest, Space()};
-  // Next() has emptied the buffer into the partial frame.
-  PICKET_CHECK(buffered() == 0);
+  PICKET_CHECK(buffered() == 0);  // all is in the partial frame
   Partial& p = *partial_;
   if (p.header_filled < p.header.size()) {
     return {std::as_writable_bytes(std::span(p.header)).subspan(p.header_filled), rest};
@@ -77,7 +77,8 @@ void FrameDecoder::Filled(size_t size) {
 
 size_t FrameDecoder::PayloadLeft() const {
   if (!partial_ || !partial_->header_checked) return 0;
-  return partial_->payload_size - partial_->payload_filled;
+  const size_t missing = partial_->payload_size - partial_->payload_filled;
+  return missing - std::min(missing, buffered());
 }
 
 Result<std::optional<Frame>> FrameDecoder::Next() {
@@ -94,13 +95,17 @@ Result<std::optional<Frame>> FrameDecoder::Next() {
                                   p.header.size() - p.header_filled);
   if (p.header_filled < p.header.size()) return std::nullopt;
   if (!p.header_checked) PICKET_TRY(CheckHeader());
-  if (p.payload_size > 0) {
-    p.payload_filled += TakeBuffered(p.payload.data() + p.payload_filled, p.payload_size - p.payload_filled);
-    if (p.payload_filled < p.payload_size) return std::nullopt;
-  }
+  if (PayloadLeft() > 0) return std::nullopt;
+  if (p.payload_size > 0) TakePayload();
   Frame frame(std::move(p.header), p.payload_size > 0 ? Payload(std::move(p.payload)) : Payload());
   partial_.reset();
   return frame;
+}
+
+void FrameDecoder::TakePayload() {
+  Partial& p = *partial_;
+  if (p.payload.empty()) p.payload = allocate_(p.payload_size);
+  p.payload_filled += TakeBuffered(p.payload.data() + p.payload_filled, p.payload_size - p.payload_filled);
 }
 
 size_t FrameDecoder::TakeBuffered(std::byte* to, size_t size_max) {
@@ -143,7 +148,6 @@ Status FrameDecoder::CheckHeader() {
   Partial& p = *partial_;
   if (Crc32c(p.header) != p.header_crc) return Fail(Code::kCorrupt, "a frame header does not match its checksum");
   p.header_checked = true;
-  if (p.payload_size > 0) p.payload = allocate_(p.payload_size);
   return {};
 }
 

@@ -64,11 +64,12 @@ class FrameDecoder {
     uint32_t header_crc;
     bool header_checked = false;
     size_t payload_size;
-    Buffer payload;  // allocated once the header has proved to be one
+    Buffer payload;  // allocated as late as can be: that of the frame before may be free by then, and in the cache
     size_t payload_filled = 0;
   };
 
   size_t buffered() const { return end_ - begin_; }
+  void TakePayload();
   size_t TakeBuffered(std::byte* to, size_t size_max);
   Status DecodePreface();
   Status DecodeHead();

@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kInlineMax = 1 << 20;
 // The kernel takes pages of the size of a write. Where the host of a virtual machine takes free memory back, larger
 // ones cost up to ten times as much as these (measured: 1.7 instead of 0.2 CPU seconds per GiB), elsewhere the same.
+// Pieces end at its multiples: a large page begins nowhere else.
 constexpr size_t kWritePiece = 128 << 10;
 constexpr size_t kProbeStep = 64 << 10;
 
@@ -138,7 +139,7 @@ Result<size_t> PosixFile::ReadFully(const Handle& handle, uint64_t offset, const
 Status PosixFile::WriteFully(const Handle& handle, uint64_t offset, const Buffer& data) {
   size_t done = 0;
   while (done < data.size()) {
-    const size_t piece = std::min(data.size() - done, kWritePiece);
+    const size_t piece = std::min(data.size() - done, kWritePiece - (offset + done) % kWritePiece);
     const ssize_t n = ::pwrite(handle.fd.get(), data.data() + done, piece, static_cast<off_t>(offset + done));
     if (n >= 0) {
       done += static_cast<size_t>(n);

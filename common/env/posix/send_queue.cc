@@ -22,6 +22,8 @@ uint64_t SendQueue::Push(Frame frame, bool loading) {
   item.header = std::move(frame.header);
   item.payload = std::move(frame.payload);
   item.loading = loading;
+  item.lent = frame.receipt != 0 && item.payload.file() == nullptr && BufferPool::Loan::Possible(item.payload.buffer());
+  if (item.lent) loans_.try_emplace(frame.receipt, item.payload.buffer());
   Push(std::move(item));
   return first_ticket_ + items_.size() - 1;
 }
@@ -53,17 +55,22 @@ SendQueue::Batch SendQueue::Next(std::span<iovec, kPiecesMax> pieces) const {
     if (batch.pieces + 3 > pieces.size()) break;
     add(item.head.data(), item.head_size);
     add(item.header.data(), item.header.size());
-    if (const FileSlice* file = item.payload.file()) {
-      if (item.loading) break;
-      batch.file_follows = batch.pieces > 0;
-      if (!batch.file_follows) {
-        batch.file = file;
-        batch.file_sent = skip;
-      }
-      break;
+    const FileSlice* file = item.payload.file();
+    if (file == nullptr && !item.lent) {
+      const Buffer payload = item.payload.buffer();
+      add(payload.data(), payload.size());
+      continue;
     }
-    const Buffer payload = item.payload.buffer();
-    add(payload.data(), payload.size());
+    if (item.loading) break;
+    if (batch.pieces > 0) {
+      batch.payload_follows = true;
+    } else if (item.lent) {
+      batch.lent = item.payload.buffer().span().subspan(skip);
+    } else {
+      batch.file = file;
+      batch.file_sent = skip;
+    }
+    break;
   }
   return batch;
 }
@@ -79,7 +86,12 @@ void SendQueue::Consume(size_t size) {
   }
 }
 
+void SendQueue::Delivered(uint64_t receipt) {
+  for (auto it = loans_.begin(); it != loans_.end() && it->first <= receipt; it = loans_.erase(it)) it->second.Return();
+}
+
 void SendQueue::Clear() {
+  loans_.clear();
   first_ticket_ += items_.size();
   items_.clear();
   sent_ = bytes_ = 0;

@@ -1,14 +1,16 @@
-// The frames a connection has yet to hand to the kernel, and how far it has come. No I/O.
+// The frames a connection has yet to hand to the kernel, how far it has come, and what the kernel has on loan. No I/O.
 #pragma once
 
 #include <sys/uio.h>
 
 #include <array>
 #include <deque>
+#include <map>
 #include <span>
 #include <string>
 
 #include "common/env/net.h"
+#include "common/env/posix/buffer_pool.h"
 #include "common/env/posix/frame_codec.h"
 
 namespace picket::posix {
@@ -17,13 +19,14 @@ class SendQueue {
  public:
   static constexpr size_t kPiecesMax = 256;
 
-  // What goes out next: pieces of memory for one sendmsg, else bytes of a file, else (both empty)
-  // nothing, because the queue is empty or waits for Loaded().
+  // What goes out next: pieces of memory for one sendmsg, else bytes of a file, else bytes that need no copy, else
+  // (all empty) nothing, because the queue is empty or waits for Loaded().
   struct Batch {
     size_t pieces = 0;        // of those given to Next()
-    bool file_follows = false;
+    bool payload_follows = false;  // by a call of its own
     const FileSlice* file = nullptr;  // valid until the queue changes
     size_t file_sent = 0;     // bytes of the slice that are out
+    std::span<const std::byte> lent;
   };
 
   void PushPreface();
@@ -35,6 +38,8 @@ class SendQueue {
   Batch Next(std::span<iovec, kPiecesMax> pieces) const;
   // The kernel took so many bytes of the batch.
   void Consume(size_t size);
+  // FrameConn::Delivered.
+  void Delivered(uint64_t receipt);
   void Clear();
 
   bool empty() const { return items_.empty(); }
@@ -48,11 +53,13 @@ class SendQueue {
     std::string header;
     Payload payload;
     bool loading = false;
+    bool lent = false;
     size_t size() const { return head_size + header.size() + payload.size(); }
   };
   void Push(Item item);
 
   std::deque<Item> items_;
+  std::map<uint64_t, BufferPool::Loan> loans_;  // by receipt
   uint64_t first_ticket_ = 0;
   size_t sent_ = 0;   // of the first item
   size_t bytes_ = 0;  // of all items, without sent_

@@ -20,19 +20,23 @@ using boost::system::error_code;
 
 // One connection's share of a turn, so that a fast reader on it does not starve the others.
 constexpr size_t kBytesPerTurn = 4 << 20;
-// So many do not wait for the end of the turn: the peer works on them while the next ones are made here.
+// So much does not wait for the end of the turn: the peer works on it while this side goes on.
 constexpr size_t kFramesPerSend = 32;
-// Of a large payload so much is awaited at once: each wake-up costs more than copying 64 KiB.
-constexpr size_t kReadStep = 512 << 10;
-constexpr Nanos kPayloadPatience = 50ms;  // for a step to come whole
+constexpr size_t kBytesPerSend = 128 << 10;
+// So much of a payload, or more, is awaited as a whole: each wake-up costs more than copying 64 KiB.
+constexpr size_t kLargeRest = 128 << 10;
+constexpr Nanos kPayloadPatience = 50ms;  // for it to come whole
+// What a reader or a writer has under way. The kernel sizes its window by the round trip, which on a short way is far
+// less: the sender then stands still while this side works on a packet.
+constexpr size_t kBulkWindow = 8 << 20;
 
 std::string ErrnoText(int error) { return std::generic_category().message(error); }
 
 }  // namespace
 
 struct TcpConn::State : std::enable_shared_from_this<State> {
-  State(Env& e, Loop& l, asio::ip::tcp::socket s, Side side, std::string p)
-      : env(e), loop(l), socket(std::move(s)), peer(std::move(p)),
+  State(Env& e, Loop& l, Splicer& z, asio::ip::tcp::socket s, Side side, std::string p)
+      : env(e), loop(l), splicer(z), socket(std::move(s)), peer(std::move(p)),
         decoder([&e](size_t size) { return e.Allocate(size); }, side == Side::kAccepting) {
     error_code ignored;
     socket.non_blocking(true, ignored);  // it is already; Asio wants to be told
@@ -68,6 +72,7 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
 
   Env& env;
   Loop& loop;
+  Splicer& splicer;
   asio::ip::tcp::socket socket;
   const std::string peer;
   std::optional<Error> error;
@@ -81,6 +86,7 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
   bool decodable = true;           // frames that have come are still handed out after a break
   OneShot<>* receiver = nullptr;   // the Receive that waits for bytes
   size_t at_least = 1;             // the socket is readable when it has so many
+  bool bulk = false;               // a large payload has come
 };
 
 // ---- Sending ---------------------------------------------------------------------------------------
@@ -99,7 +105,7 @@ bool TcpConn::State::Send(Frame frame) {
     }
   }
   queue.Push(std::move(frame), /*loading=*/false);
-  if (queue.frames() >= kFramesPerSend && !awaiting_writable) {
+  if ((queue.frames() >= kFramesPerSend || queue.bytes() >= kBytesPerSend) && !awaiting_writable) {
     Flush(Then::kWaitForRoom);
   } else {
     ScheduleFlush();
@@ -149,11 +155,12 @@ ssize_t TcpConn::State::SendBatch() {
     if (n == 0) Break(Code::kConnectionLost, "a file to send is shorter than its slice");
     return n;
   }
+  if (!batch.lent.empty()) return splicer.Send(socket.native_handle(), batch.lent);
   if (batch.pieces == 0) return 0;
   msghdr message{};
   message.msg_iov = pieces.data();
   message.msg_iovlen = batch.pieces;
-  return ::sendmsg(socket.native_handle(), &message, MSG_NOSIGNAL | (batch.file_follows ? MSG_MORE : 0));
+  return ::sendmsg(socket.native_handle(), &message, MSG_NOSIGNAL | (batch.payload_follows ? MSG_MORE : 0));
 }
 
 void TcpConn::State::AwaitWritable() {
@@ -223,7 +230,7 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
 }
 
 void TcpConn::State::StartRead() {
-  if (const size_t left = decoder.PayloadLeft(); left >= kReadStep / 4) return AwaitPayload(std::min(left, kReadStep));
+  if (const size_t left = decoder.PayloadLeft(); left >= kLargeRest) return AwaitPayload(left);
   AwaitAtLeast(1);
   const auto spaces = decoder.Spaces();
   const std::array<asio::mutable_buffer, 2> buffers{asio::buffer(spaces[0].data(), spaces[0].size()),
@@ -236,6 +243,8 @@ void TcpConn::State::StartRead() {
 // The peer has promised these bytes: a socket that has fewer of them is not worth a wake-up. But not for long: with
 // little room left for them the kernel may hold fewer, and the peer wait for more room.
 void TcpConn::State::AwaitPayload(size_t size) {
+  // The kernel makes room for what is awaited, and keeps it. SO_RCVBUF would also end its own tuning.
+  if (!std::exchange(bulk, true)) AwaitAtLeast(kBulkWindow);
   AwaitAtLeast(size);
   const TimerId patience = loop.At(Loop::Now() + kPayloadPatience, [self = shared_from_this()] {
     if (!self->error) self->AwaitAtLeast(1);
@@ -287,8 +296,8 @@ void TcpConn::State::Break(Code code, const std::string& why) {
 
 // ---- The handle ------------------------------------------------------------------------------------
 
-TcpConn::TcpConn(Env& env, Loop& loop, asio::ip::tcp::socket socket, Side side, std::string peer)
-    : state_(std::make_shared<State>(env, loop, std::move(socket), side, std::move(peer))) {
+TcpConn::TcpConn(Env& env, Loop& loop, Splicer& splicer, asio::ip::tcp::socket socket, Side side, std::string peer)
+    : state_(std::make_shared<State>(env, loop, splicer, std::move(socket), side, std::move(peer))) {
   if (side == Side::kAccepting) return;
   state_->queue.PushPreface();
   state_->ScheduleFlush();  // together with the first frame, when that comes in the same turn
@@ -297,6 +306,7 @@ TcpConn::TcpConn(Env& env, Loop& loop, asio::ip::tcp::socket socket, Side side, 
 TcpConn::~TcpConn() { state_->Close(); }
 
 bool TcpConn::Send(Frame frame) { return state_->Send(std::move(frame)); }
+void TcpConn::Delivered(uint64_t receipt) { state_->queue.Delivered(receipt); }
 size_t TcpConn::QueuedBytes() const { return state_->queue.bytes(); }
 Task<> TcpConn::Drained(size_t limit) { return State::AwaitDrained(state_, limit); }
 Task<Result<Frame>> TcpConn::Recv() { return State::Receive(state_); }

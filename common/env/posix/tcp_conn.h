@@ -1,6 +1,6 @@
-// Frames over a stream socket. All frames queued in one turn of the loop leave in one sendmsg; file
+// Frames over a stream socket. Small frames queued in one turn of the loop leave in one sendmsg; file
 // slices that the page cache holds leave by sendfile, others are read first, off the loop; a large
-// payload is received straight into its final buffer.
+// payload is received straight into its final buffer, and sent without a copy if it has a receipt.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
@@ -9,6 +9,7 @@
 
 #include "common/env/env.h"
 #include "common/env/posix/loop.h"
+#include "common/env/posix/splicer.h"
 
 namespace picket::posix {
 
@@ -17,10 +18,11 @@ class TcpConn final : public FrameConn {
   enum class Side { kConnecting, kAccepting };
 
   // `socket` is connected and non-blocking; `peer` names it in messages.
-  TcpConn(Env& env, Loop& loop, asio::ip::tcp::socket socket, Side side, std::string peer);
+  TcpConn(Env& env, Loop& loop, Splicer& splicer, asio::ip::tcp::socket socket, Side side, std::string peer);
   ~TcpConn() override;
 
   bool Send(Frame frame) override;
+  void Delivered(uint64_t receipt) override;
   size_t QueuedBytes() const override;
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;

@@ -125,7 +125,7 @@ std::unique_ptr<FrameConn> TcpNet::Wrap(tcp::socket socket, bool accepted) {
   const bool same_machine = remote.address().is_loopback() || remote.address() == local.address();
   SetTcpOptions(socket.native_handle());
   SettleCongestionControl(socket.native_handle(), congestion_control_, same_machine);
-  return std::make_unique<TcpConn>(env_, loop_, std::move(socket),
+  return std::make_unique<TcpConn>(env_, loop_, splicer_, std::move(socket),
                                    accepted ? TcpConn::Side::kAccepting : TcpConn::Side::kConnecting, ToText(remote));
 }
 

@@ -8,6 +8,7 @@
 
 #include "common/env/env.h"
 #include "common/env/posix/loop.h"
+#include "common/env/posix/splicer.h"
 
 namespace picket::posix {
 
@@ -35,6 +36,7 @@ class TcpNet final : public Net {
 
   Env& env_;
   Loop& loop_;
+  Splicer splicer_;
   const std::string congestion_control_;
   bool congestion_control_refused_ = false;  // said once
 };
