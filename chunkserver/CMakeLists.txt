@@ -7,5 +7,5 @@ picket_library(picket_chunkserver
 
 picket_executable(picket-chunkserver
   SOURCES main.cc
-  LINK picket_chunkserver picket_daemon)
+  LINK picket_chunkserver picket_daemon picket_allocator)
 install(TARGETS picket-chunkserver RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -22,11 +22,11 @@ Status LeaseHolder::Grant(ChunkId chunk, PrimaryLease lease, Mono counted_from, 
   return {};
 }
 
-std::optional<PrimaryLease> LeaseHolder::Held(ChunkId chunk, Version version) const {
+const PrimaryLease* LeaseHolder::Held(ChunkId chunk, Version version) const {
   auto it = leases_.find(chunk);
-  if (it == leases_.end() || it->second.version != version) return std::nullopt;
-  if (it->second.ends <= env_.Now() && !PICKET_MUTANT(lease_end)) return std::nullopt;
-  return it->second;
+  if (it == leases_.end() || it->second.version != version) return nullptr;
+  if (it->second.ends <= env_.Now() && !PICKET_MUTANT(lease_end)) return nullptr;
+  return &it->second;
 }
 
 void LeaseHolder::MarkMutated(ChunkId chunk, Version version) {

@@ -30,8 +30,8 @@ class LeaseHolder {
 
   // NOT_PRIMARY when nothing of the lease is left.
   Status Grant(ChunkId chunk, PrimaryLease lease, Mono counted_from, Nanos period);
-  // The lease for exactly this version, while it runs.
-  std::optional<PrimaryLease> Held(ChunkId chunk, Version version) const;
+  // The lease for exactly this version, while it runs; else null. Not to be kept over a wait.
+  const PrimaryLease* Held(ChunkId chunk, Version version) const;
   void MarkMutated(ChunkId chunk, Version version);
   // At this version or below.
   void Revoke(ChunkId chunk, Version version);

@@ -50,7 +50,12 @@ Task<Status> PutLog::Add(std::shared_ptr<ReplicaFile> replica, Buffer data, uint
   entry->sync = sync;
   waiting_.push_back(entry);
   auto turn = co_await turns_.Lock();
-  if (!entry->done) co_await WriteGroup();
+  if (entry->done) co_return entry->result;
+  // Those that came in the same packet of the network are a step behind.
+  OneShot<> others_first(env_);
+  others_first.Set();
+  co_await others_first.Wait();
+  co_await WriteGroup();
   co_return entry->result;
 }
 

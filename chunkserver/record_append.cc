@@ -135,15 +135,18 @@ Task<> RecordAppendService::Turn(ReplicaPtr replica, FifoLock::Ticket ticket) {
 
 void RecordAppendService::Gather(const Replica& replica, const RecordWindow& window, Waiting* waiting,
                                  std::vector<Append>* group) const {
+  if (waiting->empty()) return;
   group->reserve(std::min(kMaxGroup, 1 + waiting->size()));
   const Append& first = group->front();
   const uint64_t room = std::min<uint64_t>(Room(replica), kMaxFramePayload);
+  Packet alone = NextPacket(replica, first);  // each is judged in it, with its own tokens
   for (uint64_t size = first.frame_size(); !waiting->empty() && group->size() < kMaxGroup; waiting->pop_front()) {
     Append& next = waiting->front();
     size += next.frame_size();
     if (size > room || next.request.sync() != first.request.sync()) return;
     if (std::chrono::abs(next.deadline - first.deadline) > kDeadlineSpread) return;
-    Packet alone = NextPacket(replica, next);
+    *alone.request.mutable_token() = next.request.token();
+    alone.request.set_target_incarnation(next.request.target_incarnation());
     if (!Judge(replica, next, &alone) && !PICKET_MUTANT(record_group_fence)) return;
     const auto found = window.Find(next.id(), next.request.known_end());
     const bool is_new = found && !*found && std::ranges::find(*group, next.id(), &Append::id) == group->end();

@@ -7,10 +7,10 @@
 //    any other may be (F15 c).
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <unordered_map>
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
@@ -59,7 +59,7 @@ class RecordWindow {
 
   const size_t max_entries_;
   std::deque<Entry> newest_;  // in the order of offsets
-  std::unordered_map<RecordId, Place, Hash> places_;
+  boost::unordered_flat_map<RecordId, Place, Hash> places_;
   uint64_t end_ = 0;
   uint64_t evicted_through_ = 0;
 };

@@ -199,6 +199,11 @@ Task<Status> ReplicaFile::Reserve() {
   co_return Status();
 }
 
+Task<> ReplicaFile::WriteZerosAhead(File* data, uint64_t end) {
+  zeros_end_ = static_cast<uint32_t>(std::min(end + kZerosAhead, slot_.chunk_size));
+  (void)co_await data->WriteAt(end, Zeros(zeros_end_ - end));  // without them it is only slower
+}
+
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
   PICKET_CO_TRY(Usable());
   if (!reserved_ && length_ + bytes.size() > kSmall) PICKET_CO_TRY(co_await Reserve());
@@ -218,6 +223,8 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
   }
   const bool loose = std::exchange(loose_, true);  // until all of it is known to count
   PICKET_CO_TRY(co_await handles->data->WriteAt(start, bytes));
+  const bool syncs_often = small_syncs_ >= kSmallSyncsForZeros && end - slot_.durable_length < kSmallSync;
+  if (end > zeros_end_ && (syncs_often || env_.Buggify("zeros_ahead"))) co_await WriteZerosAhead(handles->data.get(), end);
   const uint64_t first = start / kBlockSize;
   const uint64_t whole = end / kBlockSize - first;
   if (whole > 0) {
@@ -234,7 +241,7 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
   PICKET_CO_TRY(Usable());  // a sync may have failed meanwhile
   std::copy(crcs.begin(), crcs.end(), handles->table.begin() + static_cast<ptrdiff_t>(first));
   length_ = end;
-  loose_ = loose;
+  loose_ = loose || zeros_end_ > end;
   if (writeback && start / kWritebackStep != end / kWritebackStep) {
     const uint64_t from = start / kWritebackStep * kWritebackStep;
     handles->data->StartWriteback(from, end / kWritebackStep * kWritebackStep - from);
@@ -257,13 +264,16 @@ Task<Status> ReplicaFile::SyncContent(uint64_t length) {
   co_return Status();
 }
 
+Task<Status> ReplicaFile::SyncSlots(File* meta) {
+  if (slot_unsynced_) PICKET_CO_TRY(co_await WriteAgain(meta, 0, 2 * kSlotSize));
+  if (Status done = co_await meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
+  slot_unsynced_ = slot_spare_ = false;
+  co_return Status();
+}
+
 Task<Status> ReplicaFile::PutSlot(std::shared_ptr<File> meta, Slot* next) {
   // The other slot is about to be overwritten: until the newest one is durable it is all there is.
-  if (slot_unsynced_) {
-    PICKET_CO_TRY(co_await WriteAgain(meta.get(), 0, 2 * kSlotSize));
-    if (Status done = co_await meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
-    slot_unsynced_ = false;
-  }
+  if (slot_unsynced_) PICKET_CO_TRY(co_await SyncSlots(meta.get()));
   next->sequence = slot_.sequence + (slot_spare_ ? 2 : 1);
   Buffer bytes = Buffer::Copy(EncodeSlot(*next));
   co_return co_await meta->WriteAt(next->sequence % 2 * kSlotSize, bytes);
@@ -392,10 +402,7 @@ Task<Status> ReplicaFile::Settle() {
   if (!slot_unsynced_) co_return Status();
   auto meta = co_await OpenMeta();
   if (!meta) co_return Fail(meta.error());
-  if (!PICKET_MUTANT(sync_settle)) {
-    PICKET_CO_TRY(co_await WriteAgain(meta->get(), 0, 2 * kSlotSize));
-    if (Status done = co_await (*meta)->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
-  }
+  if (!PICKET_MUTANT(sync_settle)) co_return co_await SyncSlots(meta->get());
   slot_unsynced_ = false;
   co_return Status();
 }

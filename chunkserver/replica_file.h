@@ -191,6 +191,10 @@ class ReplicaFile {
   static std::string RedoName(ChunkId chunk) { return ToString(chunk) + ".redo"; }
   static constexpr uint64_t kWritebackStep = 8 << 20;
   static constexpr uint64_t kSmall = 256 << 10;  // most files never get so far: no space is reserved, and none given back
+  // Zeros ahead double what the disk writes: they pay for a writer that keeps syncing a few bytes.
+  static constexpr uint64_t kSmallSync = 32 << 10;
+  static constexpr uint32_t kSmallSyncsForZeros = 8;
+  static constexpr uint64_t kZerosAhead = 256 << 10;
 
  private:
   struct Handles {
@@ -240,6 +244,10 @@ class ReplicaFile {
   Task<Status> PutSlot(std::shared_ptr<File> meta, Slot* next);
   // Space for the whole chunk.
   Task<Status> Reserve();
+  // Zeros behind `end`, where the next bytes will go: a sync of these then changes nothing but them (design §9).
+  Task<> WriteZerosAhead(File* data, uint64_t end);
+  // Both slots are durable as they are read. REQUIRES slot_lock_.
+  Task<Status> SyncSlots(File* meta);
   // Data, table and slot durable side by side, and `proven` the slot from then on. REQUIRES slot_lock_, and no block
   // that is not in place.
   Task<Status> SyncAtOnce(Slot tentative, Slot proven);
@@ -262,6 +270,8 @@ class ReplicaFile {
   std::shared_ptr<Slices> slices_;
   FifoLock slot_lock_;  // whoever writes a slot holds it; taken after the chunk's lock
   uint64_t table_synced_blocks_ = 0;
+  uint32_t zeros_end_ = 0;
+  uint32_t small_syncs_ = 0;   // in a row, each of less than kSmallSync bytes
   bool slot_unsynced_ = true;  // the newest slot may be in the page cache only
   bool slot_spare_ = false;    // it is, and may be lost: the durable one before it promises as much
   bool reserved_ = false;      // there is space for the whole chunk

@@ -1,7 +1,6 @@
 // ReplicaFile: bytes that are replaced. New blocks go to the redo file and are read from there; a sync, a
 // seal or a mark moves them into place: redo file durable, blocks in place and durable, slot.
 #include "chunkserver/replica_file.h"
-#include "chunkserver/write_again.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
@@ -76,11 +75,7 @@ Task<Status> ReplicaFile::PlaceOverwrites() {
     if (Status done = co_await redo_->Sync(); !done) co_return GiveUp("sync of the overwritten blocks", done.error());
   }
   // The blocks in the redo file count for this very slot.
-  if (slot_unsynced_) PICKET_CO_TRY(co_await WriteAgain(handles->meta.get(), 0, 2 * kSlotSize));
-  if (slot_unsynced_ || slot_spare_) {
-    if (Status done = co_await handles->meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
-    slot_unsynced_ = slot_spare_ = false;
-  }
+  if (slot_unsynced_ || slot_spare_) PICKET_CO_TRY(co_await SyncSlots(handles->meta.get()));
   const RedoLog::Entries entries = redo_->entries();
   for (const auto& [block, entry] : entries) {
     auto bytes = co_await redo_->Read(block);

@@ -46,7 +46,7 @@ Task<LockedReplica> ReplicaStore::Locked(ChunkId chunk) {
   locked.replica = Find(chunk);
   if (locked.replica) {
     locked.ticket = locked.replica->lock().Enqueue();
-    co_await locked.ticket.Wait();
+    if (!locked.ticket.held()) co_await locked.ticket.Wait();
     locked.marks = locked.replica->marks();
   }
   co_return std::move(locked);
@@ -84,7 +84,6 @@ void ReplicaStore::Touch(Replica* replica) {
     }
     if (!gone) r->file->Unload();
     Count(r);
-    r->lock_.reset();
     r->place_.reset();
     loaded_.pop_front();
   }

@@ -37,16 +37,13 @@ enum class Route : uint8_t { kChain, kStar };
 // Everything but `chunk` and `lock()` is read and changed with the lock held.
 class Replica {
  public:
-  Replica(Env& env, ChunkId id) : chunk(id), env_(env) {}
+  Replica(Env& env, ChunkId id) : chunk(id), lock_(env) {}
 
   const ChunkId chunk;
   // The chunk's critical section, FIFO: packets are judged and applied in the order of arrival.
-  FifoLock& lock() {
-    if (!lock_) lock_ = std::make_unique<FifoLock>(env_);
-    return *lock_;
-  }
+  FifoLock& lock() { return lock_; }
   // Somebody is in the critical section, or waits for it.
-  bool busy() const { return lock_ && lock_->waiting() > 0; }
+  bool busy() const { return lock_.waiting() > 0; }
   Marks marks() const {
     if (file) return file->marks();
     Marks none;
@@ -91,8 +88,7 @@ class Replica {
 
  private:
   friend class ReplicaStore;
-  Env& env_;
-  std::unique_ptr<FifoLock> lock_;
+  FifoLock lock_;
   std::optional<std::list<Replica*>::iterator> place_;  // among the loaded
   Inventory::Share share_;
 };

@@ -42,6 +42,7 @@ Task<Status> ReplicaFile::SyncNow() {
   PICKET_CO_TRY(co_await Changeable());
   const uint64_t length = length_;
   if (length == slot_.durable_length && !pending()) co_return Status();
+  small_syncs_ = length - slot_.durable_length < kSmallSync ? small_syncs_ + 1 : 0;
   const uint32_t tail_crc = TailCrc();
   Slot next = slot_;
   next.length = next.durable_length = length;
@@ -61,7 +62,7 @@ Task<Status> ReplicaFile::Seal(Generation generation, bool sync) {
   PICKET_CO_TRY(co_await Changeable());
   auto handles = open_;
   // Also when it has that length already: what was reserved of a chunk not filled goes back.
-  if (loose_) PICKET_CO_TRY(co_await handles->data->Truncate(length_));
+  if (loose_ && length_ < slot_.chunk_size) PICKET_CO_TRY(co_await handles->data->Truncate(length_));
   loose_ = reserved_ = false;
   const uint64_t blocks = BlocksIn(length_);
   if (length_ % kBlockSize != 0) PICKET_CO_TRY(co_await WriteTable(blocks - 1, 1));

@@ -38,6 +38,15 @@ Task<Status> Sync(Rig* rig, Witness* w) {
   co_return Status();
 }
 
+// So often that the last ones go into zeros.
+Task<Status> SyncFewBytesOften(Rig* rig, Witness* w) {
+  for (uint32_t i = 0; i < ReplicaFile::kSmallSyncsForZeros + 2; ++i) {
+    PICKET_CO_TRY(co_await Append(rig, w, 100 + i, 5));
+    PICKET_CO_TRY(co_await Sync(rig, w));
+  }
+  co_return Status();
+}
+
 Task<Status> Raise(Rig* rig, Witness* w) {
   auto file = rig->replica()->file;
   w->next_version = Version(w->version.value + 1);
@@ -82,8 +91,7 @@ Task<Status> Script(Rig* rig, Witness* w) {
   PICKET_CO_TRY(co_await Append(rig, w, 2, 65436));  // to the block's end
   PICKET_CO_TRY(co_await Append(rig, w, 3, 70000));
   PICKET_CO_TRY(co_await Sync(rig, w));
-  PICKET_CO_TRY(co_await Append(rig, w, 4, 5));
-  PICKET_CO_TRY(co_await Sync(rig, w));
+  PICKET_CO_TRY(co_await SyncFewBytesOften(rig, w));
   PICKET_CO_TRY(co_await Append(rig, w, 5, 200000));
   PICKET_CO_TRY(co_await Raise(rig, w));
   PICKET_CO_TRY(co_await Append(rig, w, 6, 3000));
@@ -238,6 +246,13 @@ class ReplicaFileTest : public testing::Test {
   Rig rig_;
   Witness w_;
 };
+
+TEST_F(ReplicaFileTest, SmallSyncsFindZerosAheadAndASealTakesThemAway) {
+  ASSERT_TRUE(*rig_.Run(SyncFewBytesOften(&rig_, &w_)));
+  EXPECT_GT(rig_.node.disk().Contents(DataPath())->size(), ReplicaFile::kZerosAhead);
+  ASSERT_TRUE(*rig_.Run(file()->Seal(kSession, true)));
+  EXPECT_TRUE(rig_.node.disk().Contents(DataPath()) == w_.content);
+}
 
 TEST_F(ReplicaFileTest, AFailedSyncGivesTheReplicaUp) {
   ASSERT_TRUE(Add(1, 1000));
