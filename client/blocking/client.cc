@@ -39,6 +39,12 @@ class BlockingClient final : public NameCalls {
     return std::make_unique<BlockingReader>(loop_, std::move(*file), std::string(path));
   }
 
+  Result<std::string> ReadFile(std::string_view path, uint64_t max_bytes) override {
+    auto bytes = Run<Buffer>(path, [&](FileSystem& files) { return files.ReadFile(std::string(path), max_bytes); });
+    if (!bytes) return PublicFailure(bytes.error());
+    return std::string(bytes->view());
+  }
+
   Result<std::unique_ptr<Writer>> Append(std::string_view path, const AppendOptions& options) override {
     auto file = Run<std::unique_ptr<FileWriter>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
@@ -149,17 +155,6 @@ class BlockingClient final : public NameCalls {
     proto::StatResponse response;
     if (!response.ParseFromString(*answer)) return DoesNotParse();
     return Public(response.status(), std::string(path));
-  }
-
-  Result<ListPage> List(std::string_view path, std::string_view start_after, uint32_t limit) override {
-    auto answer = Run<std::string>(
-        path, [path = std::string(path), after = std::string(start_after), limit](FileSystem& files) {
-          return files.ListBytes(path, after, limit);
-        });
-    if (!answer) return PublicFailure(answer.error());
-    auto page = ParseListPage(*answer, path);
-    if (!page) return DoesNotParse();
-    return std::move(*page);
   }
 
   Result<FileStatus> Mkdir(std::string_view path, bool parents, std::optional<uint32_t> mode,

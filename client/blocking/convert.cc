@@ -1,9 +1,5 @@
 #include "client/blocking/convert.h"
 
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/wire_format_lite.h>
-
 #include <algorithm>
 #include <cctype>
 
@@ -63,41 +59,6 @@ FileStatus Public(const proto::FileStatus& from, std::string path) {
   to.trashed_at_ns = from.trashed_at_ns();
   to.trash_expires_ns = from.trash_expires_ns();
   return to;
-}
-
-// Entry by entry into the same message, so that none takes memory but what the caller gets.
-std::optional<ListPage> ParseListPage(std::string_view response, std::string_view path) {
-  using google::protobuf::internal::WireFormatLite;
-  constexpr uint32_t kEntry =
-      WireFormatLite::MakeTag(proto::ListResponse::kEntriesFieldNumber, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
-  constexpr size_t kSmallEntryBytes = 40;
-  ListPage page;
-  page.entries.reserve(response.size() / kSmallEntryBytes);
-  proto::FileStatus entry;
-  std::string others;  // the fields beside the entries
-  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(response.data()),
-                                            static_cast<int>(response.size()));
-  while (const uint32_t tag = in.ReadTag()) {
-    if (tag != kEntry) {
-      google::protobuf::io::StringOutputStream stream(&others);
-      google::protobuf::io::CodedOutputStream out(&stream);
-      if (!WireFormatLite::SkipField(&in, tag, &out)) return std::nullopt;
-      continue;
-    }
-    int size = 0;
-    const void* bytes = nullptr;
-    int left = 0;
-    if (!in.ReadVarintSizeAsInt(&size)) return std::nullopt;
-    in.GetDirectBufferPointerInline(&bytes, &left);
-    if (size > left || !entry.ParseFromArray(bytes, size) || !in.Skip(size)) return std::nullopt;
-    page.entries.push_back(Public(entry, Join(path, entry.name())));
-  }
-  proto::ListResponse rest;
-  if (!in.ConsumedEntireMessage() || !rest.ParseFromString(others)) return std::nullopt;
-  page.more = rest.more();
-  page.is_file = rest.is_file();
-  if (page.is_file && !page.entries.empty()) page.entries.front().path = path;
-  return page;
 }
 
 ChunkInfo Public(const proto::ChunkLocation& from, std::string path) {

@@ -25,8 +25,6 @@ BalanceInfo Public(const proto::BalanceResponse& from);
 LeaseInfo Public(const proto::LeaseInfo& from);
 std::vector<QuarantineEntry> Public(const proto::QuarantineResponse& from);
 AdoptReport Public(const proto::AdoptResponse& from);
-// A serialised proto::ListResponse about `path`. Nothing: it is not one.
-std::optional<ListPage> ParseListPage(std::string_view response, std::string_view path);
 
 proto::Conditions ToProto(const Conditions& from);
 SessionOptions SessionOf(const Conditions& conditions, std::string writer_id, uint32_t soft_limit_ms,

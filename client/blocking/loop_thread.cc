@@ -61,7 +61,7 @@ void LoopThread::Serve() {
 }
 
 void LoopThread::WakeAnswered() {
-  for (posix::Wake* follower : answered_) follower->Set();
+  posix::Wake::Set(answered_);
   answered_.clear();
 }
 

@@ -55,6 +55,16 @@ class LoopThread {
       return make(files);
     });
   }
+  // One of these two for a piece of a stream; `last`: when the one before it was done. A quick caller runs the loop
+  // itself: what is under way waits in the sockets meanwhile, and each piece stays in one processor's cache. For a slow
+  // one the loop goes on, or its time would be held against the servers.
+  template <class T, class Make>
+  T RunPiece(std::optional<Mono>* last, Make make) {
+    const bool slow = *last && posix::Loop::Now() - **last > kQuickCaller;
+    T result = slow ? RunAhead<T>(std::move(make)) : Run<T>(std::move(make));
+    *last = posix::Loop::Now();
+    return result;
+  }
   // Any thread. Destroys `object` on the loop, some time.
   template <class T>
   void Dispose(std::unique_ptr<T> object) {
@@ -129,6 +139,7 @@ class LoopThread {
 
   // So long after such a call the loop's own thread keeps the lead.
   static constexpr Nanos kAheadFor = 10ms;
+  static constexpr Nanos kQuickCaller = 1ms;  // comes with the next piece within so long
 
   const uint32_t process_ = Process();
   PosixEnv env_;

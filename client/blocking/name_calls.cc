@@ -4,6 +4,7 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
+#include "client/blocking/listing.h"
 #include "client/blocking/settings.h"
 #include "common/base/utf8.h"
 
@@ -50,6 +51,16 @@ struct Many {
 };
 
 }  // namespace
+
+Result<ListPage> NameCalls::List(std::string_view path, std::string_view start_after, uint32_t limit) {
+  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
+  return ListOnePage(*loop_, std::string(path), std::string(start_after), limit);
+}
+
+Result<> NameCalls::ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) {
+  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
+  return ListAllPages(*loop_, std::string(path), visit);
+}
 
 std::vector<Result<FileStatus>> NameCalls::StatMany(const std::vector<std::string>& paths) {
   return Many::Run(*loop_, paths, &FileSystem::Stat);

@@ -16,6 +16,8 @@ class NameCalls : public Client {
  public:
   explicit NameCalls(std::shared_ptr<LoopThread> loop) : loop_(std::move(loop)) {}
 
+  Result<ListPage> List(std::string_view path, std::string_view start_after, uint32_t limit) final;
+  Result<> ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) final;
   std::vector<Result<FileStatus>> StatMany(const std::vector<std::string>& paths) final;
   std::vector<Result<FileStatus>> MkdirMany(const std::vector<std::string>& paths, bool parents,
                                             std::optional<uint32_t> mode) final;

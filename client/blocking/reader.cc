@@ -30,12 +30,7 @@ Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) 
 
 Result<> BlockingReader::Fetch() {
   if (!piece_.empty()) return {};
-  auto read = [file = file_.get()](FileSystem&) { return file->Read(); };
-  // A quick caller receives for itself: what was asked for ahead waits in the socket, and is verified and used while it
-  // is in one processor's cache. For a slow one the loop goes on, or its time would be held against the servers.
-  const bool slow = fetched_at_ && posix::Loop::Now() - *fetched_at_ > kQuickCaller;
-  auto bytes = slow ? loop_->RunAhead<picket::Result<Buffer>>(read) : loop_->Run<picket::Result<Buffer>>(read);
-  fetched_at_ = posix::Loop::Now();
+  auto bytes = loop_->RunPiece<picket::Result<Buffer>>(&fetched_at_, [this](FileSystem&) { return file_->Read(); });
   if (!bytes) return PublicFailure(bytes.error());
   piece_ = std::move(*bytes);
   return {};

@@ -22,7 +22,6 @@ class BlockingReader final : public Reader {
   const FileStatus& status() const override { return status_; }
 
  private:
-  static constexpr Nanos kQuickCaller = 1ms;  // asks for the next piece within so long
   // One request of ReadAt to the loop: bounds the memory of a large one.
   static constexpr size_t kReadAtPart = 8 << 20;
 

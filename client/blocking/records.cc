@@ -21,23 +21,9 @@ Result<uint64_t> BlockingRecordAppender::Append(std::string_view record, bool sy
 }
 
 std::vector<Result<uint64_t>> BlockingRecordAppender::AppendAll(const std::vector<std::string>& records, bool sync) {
-  std::vector<Buffer> buffers;
-  buffers.reserve(records.size());
-  // Side by side in packet buffers, which go round: memory of their own would be fresh pages at every call.
-  size_t left = 0;
-  for (const std::string& record : records) left += record.size();
-  Buffer room;
-  for (const std::string& record : records) {
-    if (record.size() > room.size()) room = loop_->Allocate(std::max(record.size(), std::min(left, kMaxFramePayload)));
-    buffers.push_back(room.Slice(0, record.size()));
-    record.copy(reinterpret_cast<char*>(room.data()), record.size());
-    room = room.Slice(record.size(), room.size() - record.size());
-    left -= record.size();
-  }
-  auto offsets = loop_->Run<std::vector<picket::Result<uint64_t>>>(
-      [appender = appender_.get(), buffers = std::move(buffers), sync](FileSystem&) mutable {
-        return appender->AppendAll(std::move(buffers), sync);
-      });
+  auto offsets = loop_->Run<std::vector<picket::Result<uint64_t>>>([&](FileSystem&) {
+    return appender_->AppendAll(records.size(), [&](size_t i) { return Copied(records[i]); }, sync);
+  });
   std::vector<Result<uint64_t>> out;
   out.reserve(offsets.size());
   for (auto& offset : offsets) {

@@ -45,7 +45,8 @@ Task<picket::Result<proto::FileStatus>> BlockingWriter::TakeClose(Buffer gathere
 
 Result<> BlockingWriter::Pass(Step step) {
   auto take = [this, gathered = TakeGathered(), step](FileSystem&) mutable { return Take(std::move(gathered), step); };
-  auto status = step == nullptr ? loop_->RunAhead<Status>(std::move(take)) : loop_->Run<Status>(std::move(take));
+  auto status =
+      step == nullptr ? loop_->RunPiece<Status>(&passed_at_, std::move(take)) : loop_->Run<Status>(std::move(take));
   if (!status) return Ends(status.error());
   return {};
 }

@@ -46,6 +46,7 @@ class BlockingWriter final : public Writer {
   const uint64_t begin_;   // where in the file
   Buffer gathered_;
   size_t gathered_size_ = 0;
+  std::optional<Mono> passed_at_;
   uint64_t written_ = 0;
   uint64_t acknowledged_ = 0;
   std::vector<std::string> warnings_;

@@ -84,7 +84,7 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
         report.Add(top);
         continue;
       }
-      auto listed = ForEachEntry(*client, top.path, [&report](FileStatus&& entry) { report.Add(entry); });
+      auto listed = client->ForEachEntry(top.path, [&report](FileStatus&& entry) { report.Add(entry); });
       if (!listed) context.Fail(top.path, listed.error());
     }
   }

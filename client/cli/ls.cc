@@ -43,7 +43,7 @@ class Lister {
  private:
   void ListDirectory(const std::string& path) {
     std::vector<FileStatus> entries;
-    auto listed = ForEachEntry(client_, path, [&](FileStatus&& entry) { entries.push_back(std::move(entry)); });
+    auto listed = client_.ForEachEntry(path, [&](FileStatus&& entry) { entries.push_back(std::move(entry)); });
     if (!listed) return context_.Fail(path, listed.error());
     context_.Succeed();
     Sort(&entries);

@@ -44,7 +44,7 @@ client::Result<> MatchBelow(Client& client, const std::string& base, const std::
     return {};
   }
   std::vector<FileStatus> matches;
-  auto listed = ForEachEntry(client, directory, [&](FileStatus&& entry) {
+  auto listed = client.ForEachEntry(directory, [&](FileStatus&& entry) {
     const bool itself = entry.type == client::FileType::kFile && entry.path == directory;
     if (!itself && MatchesPattern(components[at], BaseName(entry.path))) matches.push_back(std::move(entry));
   });
@@ -98,19 +98,6 @@ std::string ParentPath(std::string_view path) {
 bool IsWithin(std::string_view path, std::string_view ancestor) {
   if (ancestor == "/" || path == ancestor) return true;
   return path.starts_with(ancestor) && path[ancestor.size()] == '/';
-}
-
-client::Result<> ForEachEntry(Client& client, std::string_view directory,
-                              const std::function<void(FileStatus&&)>& visit) {
-  std::string after;
-  while (true) {
-    auto page = client.List(directory, after);
-    if (!page) return std::unexpected(page.error());
-    if (!page->entries.empty()) after = BaseName(page->entries.back().path);
-    const bool more = page->more && !page->entries.empty();
-    for (FileStatus& entry : page->entries) visit(std::move(entry));
-    if (!more) return {};
-  }
 }
 
 client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view argument) {

@@ -25,7 +25,7 @@ void AddRemoteTree(Context& context, client::Client& client, const client::FileS
     }
     plan->directories.push_back(item);
     const size_t first = waiting.size();
-    auto listed = ForEachEntry(client, status.path, [&](client::FileStatus&& entry) {
+    auto listed = client.ForEachEntry(status.path, [&](client::FileStatus&& entry) {
       std::string below = JoinPath(visit.target, BaseName(entry.path));
       waiting.push_back({std::move(entry), std::move(below)});
     });

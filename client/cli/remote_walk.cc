@@ -30,7 +30,7 @@ void ForEachNamed(Context& context, client::Client& client, const std::vector<st
       if (!recursive || entry.type != client::FileType::kDirectory) continue;
       const size_t first = waiting.size();
       auto listed =
-          ForEachEntry(client, entry.path, [&](client::FileStatus&& below) { waiting.push_back(std::move(below)); });
+          client.ForEachEntry(entry.path, [&](client::FileStatus&& below) { waiting.push_back(std::move(below)); });
       if (!listed) context.Fail(entry.path, listed.error());
       std::reverse(waiting.begin() + static_cast<ptrdiff_t>(first), waiting.end());
     }

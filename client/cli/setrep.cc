@@ -36,7 +36,7 @@ class Setter {
         continue;
       }
       const size_t first = waiting.size();
-      auto listed = ForEachEntry(client_, entry.path, [&](FileStatus&& below) { waiting.push_back(std::move(below)); });
+      auto listed = client_.ForEachEntry(entry.path, [&](FileStatus&& below) { waiting.push_back(std::move(below)); });
       if (!listed) context_.Fail(entry.path, listed.error());
       std::reverse(waiting.begin() + static_cast<ptrdiff_t>(first), waiting.end());
     }

@@ -27,7 +27,7 @@ class TrashCan {
 
   // Everything in it, or what was at or below one of the paths; the newest first. False: failed, and reported.
   bool Load(const std::vector<std::string>& paths) {
-    auto listed = ForEachEntry(client_, directory_, [&](FileStatus&& entry) {
+    auto listed = client_.ForEachEntry(directory_, [&](FileStatus&& entry) {
       const bool wanted = paths.empty() || std::ranges::any_of(paths, [&](const std::string& path) {
                             return IsWithin(entry.trashed_from, path) || entry.path == path;
                           });

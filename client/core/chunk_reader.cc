@@ -22,6 +22,16 @@ std::string Label(const ReplicaPlace& replica) {
   return ToString(replica.server) + " (" + replica.endpoint.ToString() + ")";
 }
 
+proto::GetFileRequest LocateRequest(FileView file, uint64_t first_index, uint32_t limit) {
+  proto::GetFileRequest request;
+  request.set_inode(file.inode.value);
+  request.set_as_of(file.as_of);
+  request.set_first_index(first_index);
+  request.set_limit(limit);
+  request.set_all_replicas(true);  // an error should say what became of those that do not count
+  return request;
+}
+
 }  // namespace
 
 ChunkReader::ChunkReader(Env& env, std::shared_ptr<MasterClient> master, Nanos master_patience)
@@ -29,22 +39,24 @@ ChunkReader::ChunkReader(Env& env, std::shared_ptr<MasterClient> master, Nanos m
 
 // ---- where it is -----------------------------------------------------------------------------------
 
-Task<Result<proto::GetFileResponse>> ChunkReader::Locate(std::string path, FileView file, uint64_t first_index,
-                                                         uint32_t limit) {
-  proto::GetFileRequest request;
-  if (path.empty()) {
-    request.set_inode(file.inode.value);
-    request.set_as_of(file.as_of);
-  } else {
-    request.set_path(std::move(path));
-  }
-  request.set_first_index(first_index);
-  request.set_limit(limit);
-  request.set_all_replicas(true);  // an error should say what became of those that do not count
-  auto found = co_await master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, env_.Now() + master_patience_);
-  if (found) {
-    for (auto& place : PlacesOf(*found)) cache_.Put(FileView(found->status()), std::move(place));
-  }
+void ChunkReader::Remember(const proto::GetFileResponse& file) {
+  for (auto& place : PlacesOf(file)) cache_.Put(FileView(file.status()), std::move(place));
+}
+
+Task<Result<proto::FileStatus>> ChunkReader::Open(std::string path) {
+  proto::GetFileRequest request = LocateRequest(InodeId(), 0, kLocatePage);
+  request.set_path(std::move(path));
+  const auto bytes = co_await master_->ReadBytes(proto::GET_FILE, request, env_.Now() + master_patience_);
+  if (!bytes) co_return Fail(bytes.error());
+  if (!opened_.ParseFromString(*bytes)) co_return Fail(master_->DoesNotParse());
+  Remember(opened_);
+  co_return std::move(*opened_.mutable_status());
+}
+
+Task<Result<proto::GetFileResponse>> ChunkReader::Locate(FileView file, uint64_t first_index, uint32_t limit) {
+  auto found = co_await master_->Read<proto::GetFileResponse>(proto::GET_FILE, LocateRequest(file, first_index, limit),
+                                                              env_.Now() + master_patience_);
+  if (found) Remember(*found);
   co_return found;
 }
 
@@ -53,12 +65,7 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   auto known = self->cache_.Find(file, index);
   *cached = known.has_value();
   if (known) co_return std::move(*known);
-  proto::GetFileRequest request;
-  request.set_inode(file.inode.value);
-  request.set_as_of(file.as_of);
-  request.set_first_index(index);
-  request.set_limit(kLocatePage);
-  request.set_all_replicas(true);
+  const proto::GetFileRequest request = LocateRequest(file, index, kLocatePage);
   auto answer = co_await self->master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, deadline);
   if (!answer) co_return Fail(std::move(answer).error());
   std::optional<ChunkPlace> found;
@@ -125,16 +132,17 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
 
 Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end) {
   Env& env = self->env_;
+  const Mono begun = env.Now();
   // One client keeps to one replica of a chunk, different clients to different ones. What is readable of
   // an open chunk is known best by its primary.
   const uint64_t spread = race->place.chunk.value ^ self->master_->client().value;
   const ServerId preferred = race->place.sealed ? ServerId() : race->place.primary;
-  auto order = self->health_.Order(race->place.replicas, preferred, spread, env.Now());
+  auto order = self->health_.Order(race->place.replicas, preferred, spread, begun);
   // Of those that have not disappointed, the slow ones last.
   const auto disappointed = std::ranges::find_if(order, [&](const ReplicaPlace& replica) {
-    return replica.last_choice || self->health_.Avoided(replica.server, env.Now());
+    return replica.last_choice || self->health_.Avoided(replica.server, begun);
   });
-  for (const ServerId slow : self->pace_.Slow(race->place.replicas, race->size, env.Now())) {
+  for (const ServerId slow : self->pace_.Slow(race->place.replicas, race->size, begun)) {
     const auto at = std::ranges::find(order.begin(), disappointed, slow, &ReplicaPlace::server);
     if (at != disappointed && !PICKET_MUTANT(client_read_slow_last)) std::rotate(at, at + 1, disappointed);
   }
@@ -144,7 +152,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   if (race->size == 0 && primary != order.end()) std::rotate(order.begin(), primary, primary + 1);
   self->pace_.Read();
   // Another one than the primary would only know less of how far an open chunk reaches.
-  auto soon = race->size == 0 ? std::nullopt : self->pace_.HedgeAfter(order, race->size, env.Now());
+  auto soon = race->size == 0 ? std::nullopt : self->pace_.HedgeAfter(order, race->size, begun);
   if (PICKET_MUTANT(client_read_hedge)) soon.reset();
   size_t asked = 0;
   size_t refused = 0;
@@ -187,13 +195,14 @@ Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race>
   --race->running;
   const bool answered = reply.has_value();
   auto bytes = self->Judge(*race, replica.server, std::move(reply));
+  const Mono now = self->env_.Now();
   if (bytes) {
-    self->pace_.Took(replica.server, race->size, self->env_.Now() - asked_at, self->env_.Now());
-    if (self->env_.Now() - asked_at < kHedgeAfter) self->health_.Served(replica.server);
+    self->pace_.Took(replica.server, race->size, now - asked_at, now);
+    if (now - asked_at < kHedgeAfter) self->health_.Served(replica.server);
     if (!race->won) race->won = std::move(*bytes);
   } else {
     Error error = std::move(bytes).error();
-    if (Disappointing(error.code)) self->health_.Disappointed(replica.server, self->env_.Now());
+    if (Disappointing(error.code)) self->health_.Disappointed(replica.server, now);
     if (answered && error.code == Code::kCorrupt) self->env_.Spawn(Complain(self, race, replica));
     race->refusals.push_back({replica, std::move(error)});
   }

@@ -46,8 +46,9 @@ class ChunkReader {
   static Task<Result<ChunkBytes>> Read(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
                                        uint64_t offset, uint64_t size, uint64_t least = 0);
 
-  // Asks the master; what it says is remembered. By path, or by inode when it is empty.
-  Task<Result<proto::GetFileResponse>> Locate(std::string path, FileView file, uint64_t first_index, uint32_t limit);
+  // These ask the master for a page of a file's chunks; where they are is remembered.
+  Task<Result<proto::FileStatus>> Open(std::string path);
+  Task<Result<proto::GetFileResponse>> Locate(FileView file, uint64_t first_index, uint32_t limit = kLocatePage);
 
  private:
   struct Refusal {
@@ -66,6 +67,7 @@ class ChunkReader {
     std::vector<Refusal> refusals;
   };
 
+  void Remember(const proto::GetFileResponse& file);
   static Task<Result<ChunkPlace>> Find(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index, Mono deadline,
                                        bool* cached);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);
@@ -78,6 +80,7 @@ class ChunkReader {
   Env& env_;
   const std::shared_ptr<MasterClient> master_;
   const Nanos master_patience_;
+  proto::GetFileResponse opened_;  // its memory serves every Open
   LocationCache cache_;
   ServerHealth health_;
   ReadPace pace_;

@@ -138,6 +138,8 @@ class FileSystem {
   // A new file under its write session, which is renewed until the writer ends.
   Task<Result<std::unique_ptr<FileWriter>>> Create(std::string path, CreateFileOptions options);
   Task<Result<std::unique_ptr<FileReader>>> Open(std::string path);
+  // All that is readable now. kInvalidArgument when that is more than `max_bytes`.
+  Task<Result<Buffer>> ReadFile(std::string path, uint64_t max_bytes);
   // Goes on at the end of a file. Somebody else's session is kLeaseConflict, unless it may be taken over
   // (see OpenRequest). The writer can't be abandoned: what was appended stays.
   Task<Result<std::unique_ptr<FileWriter>>> OpenForAppend(std::string path, AppendFileOptions options);

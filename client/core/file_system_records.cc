@@ -30,9 +30,9 @@ Task<Result<std::unique_ptr<RecordAppender>>> FileSystem::AppendRecords(std::str
 }
 
 Task<Result<std::unique_ptr<RecordReader>>> FileSystem::ReadRecords(std::string path) {
-  auto file = co_await chunks_->Locate(path, InodeId(), 0, 1);
+  auto file = co_await chunks_->Open(path);
   if (!file) co_return Fail(std::move(file).error());
-  if (file->status().type() != proto::REGULAR) co_return Fail(Code::kIsDirectory, path + " is a directory");
+  if (file->type() != proto::REGULAR) co_return Fail(Code::kIsDirectory, path + " is a directory");
   co_return std::make_unique<RecordReader>(env_, chunks_, *file);
 }
 

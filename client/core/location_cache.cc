@@ -12,6 +12,7 @@ ChunkPlace PlaceFromProto(const proto::ChunkLocation& from) {
   place.sealed = from.sealed();
   place.length = from.length();
   place.primary = ServerId(from.primary());
+  place.replicas.reserve(static_cast<size_t>(from.replicas_size()));
   for (const auto& replica : from.replicas()) {
     const auto& hop = replica.hop();
     ReplicaPlace where{ServerId(hop.server()), Endpoint(hop.host(), static_cast<uint16_t>(hop.port())),

@@ -40,6 +40,9 @@ class MasterClient {
   Task<Result<std::string>> ReadBytes(proto::Method method, const Request& request, Mono deadline) {
     return Send(method, Serialized(request), deadline);
   }
+  Error DoesNotParse() const {
+    return Error(Code::kCorrupt, "the answer of the master at " + endpoint().ToString() + " does not parse");
+  }
   // A change: the id that every request for it bears, as long as it is wanted.
   class Mutation {
    public:
@@ -97,9 +100,7 @@ class MasterClient {
   Result<Response> Parsed(Result<std::string> reply) const {
     if (!reply) return Fail(std::move(reply).error());
     Result<Response> response;
-    if (!response->ParseFromString(*reply)) {
-      return Fail(Code::kCorrupt, "the answer of the master at " + endpoint().ToString() + " does not parse");
-    }
+    if (!response->ParseFromString(*reply)) return Fail(DoesNotParse());
     return response;
   }
 

@@ -5,12 +5,12 @@
 
 namespace picket {
 
-OpenFile::OpenFile(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::GetFileResponse& file)
+OpenFile::OpenFile(Env& env, std::shared_ptr<ChunkReader> chunks, proto::FileStatus status)
     : env_(env),
       chunks_(std::move(chunks)),
-      status_(file.status()),
-      growing_(file.status().open()),
-      length_(file.status().length()),
+      status_(std::move(status)),
+      growing_(status_.open()),
+      length_(status_.length()),
       slot_free_(env) {}
 
 uint64_t OpenFile::PieceEnd(uint64_t offset, uint64_t end) const {
@@ -23,7 +23,7 @@ Task<Status> OpenFile::LookAgain(std::shared_ptr<OpenFile> self) {
   const FileView view(self->status_);
   uint64_t first = self->length_ / chunk_size;
   while (true) {
-    auto file = co_await self->chunks_->Locate("", view, first, ChunkReader::kLocatePage);
+    auto file = co_await self->chunks_->Locate(view, first);
     if (!file) co_return Fail(std::move(file).error());
     for (const auto& chunk : file->chunks()) {
       uint64_t readable = chunk.length();

@@ -18,8 +18,7 @@ class OpenFile {
  public:
   static constexpr uint64_t kPieceSize = 1 << 20;
 
-  // `file` is the master's answer for chunks [0, …).
-  OpenFile(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::GetFileResponse& file);
+  OpenFile(Env& env, std::shared_ptr<ChunkReader> chunks, proto::FileStatus status);
 
   static Task<Result<Buffer>> ReadAt(std::shared_ptr<OpenFile> self, uint64_t offset, size_t size);
   static Task<Result<Buffer>> ReadNext(std::shared_ptr<OpenFile> self);

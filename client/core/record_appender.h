@@ -33,8 +33,9 @@ class RecordAppender {
   // Returns the offset of the record's frame in the file, when the record is on every member of its chunk; with
   // `sync`, when it is durable there. 1 to max_record() bytes, which must not change meanwhile.
   Task<Result<uint64_t>> Append(Buffer record, bool sync);
-  // Several at once, each for itself: the answers in the order of the records.
-  Task<std::vector<Result<uint64_t>>> AppendAll(std::vector<Buffer> records, bool sync);
+  // `count` of them, kMaxInFlight at a time, each for itself: the answers in their order. `record` makes one when it
+  // is its turn.
+  Task<std::vector<Result<uint64_t>>> AppendAll(size_t count, std::function<Buffer(size_t)> record, bool sync);
   // What was answered before is seen by every reader from now on, whichever replicas are gone.
   Task<Status> Flush();
   // Waits for what is in flight and leaves the session. The last appender's leaving closes the file.

@@ -8,8 +8,8 @@
 
 namespace picket {
 
-RecordReader::RecordReader(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::GetFileResponse& file)
-    : env_(env), chunks_(std::move(chunks)), status_(file.status()) {}
+RecordReader::RecordReader(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::FileStatus& status)
+    : env_(env), chunks_(std::move(chunks)), status_(status) {}
 
 void RecordReader::Seek(uint64_t offset) {
   index_ = offset / status_.chunk_size();
@@ -27,7 +27,7 @@ Error RecordReader::Corrupt(std::string why) const {
 
 Task<Result<RecordReader::Step>> RecordReader::LookAgain() {
   const FileView view(status_);
-  auto file = co_await chunks_->Locate("", view, index_, 1);
+  auto file = co_await chunks_->Locate(view, index_, 1);
   if (!file) co_return Fail(std::move(file).error());
   if (file->chunks().empty()) co_return Step::kEnd;
   const proto::ChunkLocation& chunk = file->chunks(0);

@@ -18,8 +18,7 @@ namespace picket {
 
 class RecordReader {
  public:
-  // `file` is the master's answer for chunks [0, …).
-  RecordReader(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::GetFileResponse& file);
+  RecordReader(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::FileStatus& status);
   RecordReader(const RecordReader&) = delete;
 
   struct Record {

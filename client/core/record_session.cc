@@ -93,22 +93,20 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
   }
   PICKET_CO_TRY(self->Usable());
   if (self->closing_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the appender is closed");
-  if (++self->unanswered_ > RecordAppender::kMaxInFlight) {
-    OneShot<> turn(self->env_);
-    self->unsent_.push_back(&turn);
-    co_await turn.Wait();
-  }
+  ++self->unanswered_;
+  FifoLock::Ticket turn = self->sending_.Enqueue();
+  if (!turn.held()) co_await turn.Wait();
+  while (self->in_flight_ == RecordAppender::kMaxInFlight) co_await self->news_.Wait();
+  ++self->in_flight_;
+  turn.Release();
   Record record;
   record.crc = Crc32c(bytes.view());
   record.bytes = std::move(bytes);
   record.sequence = self->all_->NextSequence();
   record.sync = sync;
   auto offset = co_await Deliver(self, std::move(record));
+  --self->in_flight_;
   --self->unanswered_;
-  if (!self->unsent_.empty()) {
-    self->unsent_.front()->Set();
-    self->unsent_.pop_front();
-  }
   self->news_.NotifyAll();
   co_return offset;
 }

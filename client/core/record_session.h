@@ -11,7 +11,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -170,7 +169,8 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
 
   size_t appenders_ = 0;
   size_t unanswered_ = 0;
-  std::deque<OneShot<>*> unsent_;  // those of them beyond kMaxInFlight, in the order of their calls
+  size_t in_flight_ = 0;     // of them
+  FifoLock sending_{env_};   // the others wait here, in the order of their calls
   bool closing_ = false;
   std::optional<Error> error_;
 };

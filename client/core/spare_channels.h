@@ -1,12 +1,13 @@
 // Connections to primaries that one stream is done with, kept for the next: a small file costs no connection of its own.
 //
 // 1. At most kMaxSpare; the one that has waited longest goes.
-// 2. One serves one stream at a time, and no call on it is unanswered when it is kept.
+// 2. One serves one stream at a time, or several small puts, and no call on it is unanswered when it is kept.
 // 3. It leads to one boot of a server: what the last boot left half open is not tried.
 // Runs on one executor.
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
 
 #include "common/rpc/client.h"
@@ -23,6 +24,18 @@ class SpareChannels {
   // One that is not connected any more is dropped.
   void Keep(const proto::Hop& to, std::unique_ptr<Channel> channel);
 
+  // A connection on which puts are under way.
+  struct Shared {
+    proto::Hop to;
+    std::unique_ptr<Channel> channel;
+    bool failed = false;  // one of them has: nobody joins it, and it is not kept
+  };
+  static constexpr long kMaxSharers = 64;
+  // Null: there is none that has room.
+  std::shared_ptr<Shared> Join(const proto::Hop& to) const;
+  // Others may join it, as long as somebody holds it.
+  void Offer(const std::shared_ptr<Shared>& shared) { offered_[shared->to.server()] = shared; }
+
  private:
   struct Spare {
     uint64_t server = 0;
@@ -30,6 +43,7 @@ class SpareChannels {
     std::unique_ptr<Channel> channel;
   };
   std::deque<Spare> spares_;  // the oldest first
+  std::map<uint64_t, std::weak_ptr<Shared>> offered_;  // by server
 };
 
 }  // namespace picket

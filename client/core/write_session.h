@@ -58,7 +58,7 @@ struct WriteSessionOptions {
 
 class WriteSession : public std::enable_shared_from_this<WriteSession> {
  public:
-  static constexpr size_t kMaxQueued = 8;               // packets not yet acknowledged, the window included
+  static constexpr size_t kMaxQueued = ChunkStream::kWindow;  // packets not yet acknowledged
   static constexpr Nanos kPlacementPatience = 8s;       // for enough chunkservers to place a chunk on
 
   WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,

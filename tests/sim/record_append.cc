@@ -143,12 +143,10 @@ Task<> RecordAppend::AppendSome(RecordAppender* appender, size_t file, Nanos ope
   const bool sync = rng_.Chance(0.2);
   const uint64_t count = rng_.Chance(0.3) ? 1 : 1 + rng_.Below(24);
   const uint64_t first = records_.size();
-  std::vector<Buffer> bytes;
   for (uint64_t n = 0; n < count; ++n) {
     records_.push_back({.file = file, .size = DrawSize(), .synced = sync, .offset = {}, .seen = 0});
-    bytes.push_back(Bytes(first + n));
   }
-  auto offsets = co_await appender->AppendAll(std::move(bytes), sync);
+  auto offsets = co_await appender->AppendAll(count, [&](size_t n) { return Bytes(first + n); }, sync);
   for (uint64_t n = 0; n < count; ++n) {
     if (!offsets[n]) {
       Failed(file, "appending", offsets[n].error(), opened);

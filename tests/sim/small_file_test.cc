@@ -16,6 +16,18 @@ class SmallFile : public Scene {
     ASSERT_TRUE(closed) << closed.error().ToString();
     ExpectFile(5000, path);
   }
+  void WriteSeveralAtOnce() {
+    std::vector<std::unique_ptr<FileWriter>> writers;
+    std::vector<Task<Result<proto::FileStatus>>> closes;
+    for (size_t i = 0; i < kSeveral; ++i) {
+      Create({}, "/" + std::to_string(i));
+      Write(0, 5000);
+      closes.push_back(writers.emplace_back(std::move(writer_))->Close());
+    }
+    for (const auto& closed : Do(WhenAll(&me(), std::move(closes)))) ASSERT_TRUE(closed) << closed.error().ToString();
+    for (size_t i = 0; i < kSeveral; ++i) ExpectFile(5000, "/" + std::to_string(i));
+  }
+  static constexpr size_t kSeveral = 12;
 };
 
 TEST_F(SmallFile, TakesThreeCallsAndTwoBetweenServers) {
@@ -24,6 +36,26 @@ TEST_F(SmallFile, TakesThreeCallsAndTwoBetweenServers) {
   EXPECT_EQ(TakeCaptured(proto::COMMIT_SEAL).size(), 1u);
   EXPECT_EQ(TakeCaptured(proto::ADD_CHUNK).size() + TakeCaptured(proto::CLOSE).size(), 0u);
   ExpectEqualReplicas(5000);
+}
+
+TEST_F(SmallFile, SeveralAtOnceGoByTheSameFirstMember) {
+  std::set<std::string> first;
+  AlterRequests<proto::PutChunkRequest>(proto::PUT_CHUNK, [&](auto& put, Message& message) {
+    if (put.others_size() > 0) first.insert(message.to.name());
+  });
+  WriteSeveralAtOnce();
+  EXPECT_EQ(first.size(), 1u);
+  EXPECT_EQ(TakeCaptured(proto::PUT_CHUNK).size(), 3 * kSeveral);
+  EXPECT_EQ(TakeCaptured(proto::ADD_CHUNK).size(), 0u);
+}
+
+TEST_F(SmallFile, OneOfSeveralThatIsRefusedTakesNoOtherWithIt) {
+  bool refused = false;
+  AlterRequests<proto::PutChunkRequest>(proto::PUT_CHUNK, [&](auto& put, Message&) {
+    if (!std::exchange(refused, true)) put.set_block_crcs(0, 0);
+  });
+  WriteSeveralAtOnce();
+  EXPECT_EQ(TakeCaptured(proto::ADD_CHUNK).size(), 1u);
 }
 
 TEST_F(SmallFile, GoesTheOrdinaryWayWhenItCannotBePut) {

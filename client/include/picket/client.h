@@ -221,6 +221,9 @@ class Client {
 
   virtual Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) = 0;
   virtual Result<std::unique_ptr<Reader>> Open(std::string_view path) = 0;
+  // Open and a read of all that is readable now, in one call: the quickest way to a small file. kInvalidArgument when
+  // it has more than `max_bytes`.
+  virtual Result<std::string> ReadFile(std::string_view path, uint64_t max_bytes = 64 << 20) = 0;
   // A writer that goes on at the end of a file. kLeaseHeld: somebody else is writing it.
   virtual Result<std::unique_ptr<Writer>> Append(std::string_view path, const AppendOptions& options = {}) = 0;
   // A writer at any offset.
@@ -246,6 +249,9 @@ class Client {
   virtual Result<FileStatus> Stat(std::string_view path) = 0;
   // One page of a directory, in the order of names; start after `start_after`. limit 0: the server's.
   virtual Result<ListPage> List(std::string_view path, std::string_view start_after = {}, uint32_t limit = 0) = 0;
+  // Every entry of a directory (a file: itself), in the order of names. The master makes the next page while `visit`
+  // sees this one; that runs in the caller's thread and may use the client. What changes meanwhile may show or not.
+  virtual Result<> ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) = 0;
   // Without a mode: what the process's umask leaves of 0777.
   virtual Result<FileStatus> Mkdir(std::string_view path, bool parents, std::optional<uint32_t> mode = {},
                                    const Conditions& conditions = {}) = 0;

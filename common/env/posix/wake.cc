@@ -4,27 +4,51 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <array>
+#include <climits>
+
 namespace picket::posix {
 namespace {
 
-enum : uint32_t { kNothing, kAsleep, kSet };
+// Threads sleep in rows, each of which is a futex; a wake-up names seats by their bits. Woken up one by one, each would
+// take the processor from who has the others to wake. Of more threads than seats some share one, look, and sleep on.
+constexpr uint32_t kRows = 32;
+constexpr uint32_t kSeatsInRow = 32;
+std::array<std::atomic<uint32_t>, kRows> wakeups;  // of each row, so far
 
-void Futex(std::atomic<uint32_t>* word, int operation, uint32_t value) {
-  ::syscall(SYS_futex, word, operation | FUTEX_PRIVATE_FLAG, value, nullptr, nullptr, 0);
+uint32_t OwnSeat() {
+  static std::atomic<uint32_t> threads;
+  thread_local const uint32_t seat = threads++ % (kRows * kSeatsInRow);
+  return seat;
+}
+uint32_t RowOf(uint32_t seat) { return seat / kSeatsInRow; }
+uint32_t BitOf(uint32_t seat) { return 1u << seat % kSeatsInRow; }
+
+void Futex(uint32_t row, int operation, uint32_t value, uint32_t bits) {
+  ::syscall(SYS_futex, &wakeups[row], operation | FUTEX_PRIVATE_FLAG, value, nullptr, nullptr, bits);
 }
 
 }  // namespace
 
-void Wake::Set() noexcept {
-  std::atomic<uint32_t>* const word = &state_;
-  // Woken up for an address that is something else by now, a waiter looks and sleeps on.
-  if (word->exchange(kSet, std::memory_order_acq_rel) == kAsleep) Futex(word, FUTEX_WAKE, 1);
+Wake::Wake() noexcept : seat_(OwnSeat()) {}
+
+void Wake::Set(std::span<Wake* const> all) noexcept {
+  if (all.empty()) return;
+  std::array<uint32_t, kRows> bits{};
+  for (Wake* const one : all) {
+    bits[RowOf(one->seat_)] |= BitOf(one->seat_);
+    one->set_ = true;
+  }
+  for (uint32_t row = 0; row < kRows; ++row) {
+    if (bits[row] == 0) continue;
+    ++wakeups[row];
+    Futex(row, FUTEX_WAKE_BITSET, INT_MAX, bits[row]);
+  }
 }
 
 void Wake::Wait() noexcept {
-  uint32_t seen = kNothing;
-  state_.compare_exchange_strong(seen, kAsleep, std::memory_order_acquire);
-  while (state_.load(std::memory_order_acquire) != kSet) Futex(&state_, FUTEX_WAIT, kAsleep);
+  const uint32_t row = RowOf(seat_);
+  for (uint32_t seen = wakeups[row]; !set_; seen = wakeups[row]) Futex(row, FUTEX_WAIT_BITSET, seen, BitOf(seat_));
 }
 
 }  // namespace picket::posix

@@ -1,20 +1,23 @@
-// One thread waits until another says that it may go on; once. Cheaper than a promise: no memory, and a system call
-// only where somebody sleeps. May live on the waiting thread's stack.
+// One thread waits until another says that it may go on; once. Cheaper than a promise: no memory, and many are woken up
+// by one system call. Made by the thread that waits, and may live on its stack.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <span>
 
 namespace picket::posix {
 
 class Wake {
  public:
-  // Everything before it is seen after Wait. The object may be gone before this returns.
-  void Set() noexcept;
+  Wake() noexcept;
+  // Everything before it is seen after their Waits. Each may be gone before this returns.
+  static void Set(std::span<Wake* const> all) noexcept;
   void Wait() noexcept;
 
  private:
-  std::atomic<uint32_t> state_{0};
+  const uint32_t seat_;  // of its thread
+  std::atomic<bool> set_ = false;
 };
 
 }  // namespace picket::posix

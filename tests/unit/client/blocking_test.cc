@@ -138,6 +138,37 @@ TEST_F(BlockingTest, OfManyNamesEachSucceedsOrFailsInItsPlace) {
   EXPECT_TRUE(client->StatMany({}).empty());
 }
 
+TEST_F(BlockingTest, EveryEntryOfSeveralPagesIsVisitedOnceAndInOrder) {
+  auto client = Connect();
+  std::vector<std::string> paths, seen;
+  for (int i = 10'000; i < 12'500; ++i) paths.push_back("/pages/" + std::to_string(i));
+  client->MkdirMany(paths, /*parents=*/true);
+  ASSERT_TRUE(client->List("/pages")->more);
+  // The next page is under way when the caller leaves.
+  EXPECT_THROW((void)client->ForEachEntry("/pages", [](FileStatus&&) { throw 1; }), int);
+  ASSERT_TRUE(client->ForEachEntry("/pages", [&](FileStatus&& entry) {
+    if (seen.size() % 300 == 0) EXPECT_EQ(client->Stat(entry.path)->inode, entry.inode);
+    seen.push_back(entry.path);
+  }));
+  EXPECT_EQ(seen, paths);
+  EXPECT_EQ(client->ForEachEntry("/pages/none", [](FileStatus&&) { ADD_FAILURE(); }).error().code, "NOT_FOUND");
+}
+
+TEST_F(BlockingTest, AWholeFileInOneCall) {
+  auto client = Connect();
+  for (const size_t size : {0, 4096, (3 << 20) + 1}) {
+    const std::string path = "/whole-" + std::to_string(size), bytes = Bytes(size, 3);
+    Put(*client, path, bytes);
+    EXPECT_TRUE(client->ReadFile(path, size).value() == bytes);
+  }
+  EXPECT_EQ(client->ReadFile("/whole-4096", 4095).error().code, "INVALID_ARGUMENT");
+  EXPECT_EQ(client->ReadFile("/").error().code, "IS_DIRECTORY");
+  auto writer = client->Create("/whole-open", {}).value();
+  ASSERT_TRUE(writer->Write("flushed") && writer->Flush());
+  EXPECT_EQ(client->ReadFile("/whole-open").value(), "flushed");
+  EXPECT_TRUE(writer->Close());
+}
+
 TEST_F(BlockingTest, WritesAndReadsWithoutACopy) {
   auto client = Connect();
   const std::string bytes = Bytes((3 << 20) + 777, 5);

@@ -57,7 +57,7 @@ class Loop {
         lock.unlock();
         ++served;
         lead.Served();
-        answered->Set();
+        posix::Wake::Set({&answered, 1});
       }
     }
   }

@@ -58,6 +58,17 @@ class RecordsTest : public testing::Test {
   static inline LocalCluster* cluster_ = nullptr;
 };
 
+TEST_F(RecordsTest, TheRecordsOfACallKeepTheirOrderBesideThoseOfAnother) {
+  auto client = Connect();
+  auto appender = Open(*client, "/order");
+  ASSERT_TRUE(appender->Append("first"));
+  std::jthread other([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) ASSERT_TRUE(appender->Append("other"));
+  });
+  const auto offsets = appender->AppendAll(std::vector<std::string>(5000, "mine"));
+  EXPECT_TRUE(std::ranges::is_sorted(offsets, {}, [](const auto& offset) { return offset.value(); }));
+}
+
 TEST_F(RecordsTest, ManyAppendersFillSeveralChunksAndEachRecordIsThereOnce) {
   constexpr int kAppenders = 3, kBatches = 12, kBatch = 24;
   std::vector<std::map<uint64_t, std::string>> acknowledged(kAppenders);

@@ -84,7 +84,7 @@ TEST_F(WriteTest, TheWindowIsFour) {
   world.RunFor(900ms);
   EXPECT_EQ(Packets(0).size(), 4u);
   EXPECT_EQ(writer->bytes_acknowledged(), 0u);
-  EXPECT_EQ(writer->bytes_written(), 8 * kMiB) << "the queue is bounded";
+  EXPECT_EQ(writer->bytes_written(), 4 * kMiB) << "the queue is bounded";
   ASSERT_TRUE(Await(written));
   ASSERT_TRUE(**written);
   ASSERT_TRUE(Run(writer->Close()));
