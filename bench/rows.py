@@ -75,6 +75,7 @@ _DURABLE = "durable in the master's log"
 _COMMITTED = "as of the master's last commit"
 _SEEN = "applied on 3 replicas, visible to readers"
 _SYNCED = "on the disks of 3 replicas"
+_READ = "located by the master, read, verified"
 _GRANTED = "a new version on the disks of 3 replicas and in the master's log, then the lease"
 
 _MANY = "/bench/many{round}"
@@ -100,8 +101,9 @@ SMALL = [
     Small("remove_64_threads", "remove", 4_000, _DURABLE, 64),
     Small("file_write_4k_1", "write-small", 200, f"create, write, close: {_SYNCED}", path="/bench/few{round}"),
     Small("file_write_4k_8", "write-small", 1_000, f"create, write, close: {_SYNCED}", 8, _FILES, rate_min=2_500),
-    Small("file_read_4k_1", "read-small", 1_000, "open, read, verified", path=_FILES),
-    Small("file_read_4k_8", "read-small", 1_000, "open, read, verified", 8, _FILES, rate_min=25_000),
+    Small("file_read_4k_1", "read-small", 1_000, _READ, path=_FILES),
+    Small("file_read_4k_8", "read-small", 10_000, _READ, 8, _FILES, ("--files", "1000"), rate_min=25_000),
+    Small("file_open_read_4k_8", "open-read-small", 10_000, "the same by Open and Next", 8, _FILES, ("--files", "1000")),
     Small("append_4k_1", "append-record", 2_000, _SEEN, 1, _RECORDS, ("--no-sync",), rate_min=6_000),
     Small("append_4k_16", "append-record", 4_000, _SEEN, 16, _RECORDS, ("--no-sync",)),
     Small("append_4k_64", "append-many", 10_000, _SEEN, 1, _RECORDS, ("--no-sync",), many=True, rate_min=60_000),

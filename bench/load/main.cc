@@ -48,7 +48,7 @@ int Main(int argc, char** argv) {
   app.add_option("--replication", options.replication, "Replicas")->check(CLI::Range(1, 16));
   app.add_option("--clients", options.clients, "How many at once")->check(CLI::Range(1, 1024));
   app.add_option("--operations", options.operations, "How many, of all clients together");
-  app.add_option("--files", options.files, "With stat: there are so many, and any is looked up");
+  app.add_option("--files", options.files, "With stat and reads of small files: there are so many, and any is looked up");
   app.add_flag("--no-sync", no_sync, "Acknowledged is enough, durable is not asked for");
   CLI11_PARSE(app, argc, argv);
   options.sync = !no_sync;

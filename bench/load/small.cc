@@ -6,6 +6,7 @@
 #include <random>
 #include <thread>
 
+#include "bench/load/warm.h"
 #include "bench/load/workload.h"
 #include "picket/client.h"
 
@@ -42,6 +43,11 @@ Result<> Dropped(const std::vector<Result<T>>& results) {
 
 std::string Name(const WorkloadOptions& options, uint32_t number, const char* kind = "f") {
   return options.path + "/" + kind + std::to_string(number);
+}
+
+// Of those that exist.
+std::string AnyName(const WorkloadOptions& options, uint32_t number) {
+  return Name(options, options.files == 0 ? number : std::minstd_rand(number + 1)() % options.files);
 }
 
 std::vector<std::string> ManyNames(const WorkloadOptions& options, uint32_t first) {
@@ -102,10 +108,7 @@ Result<Step> MakeDirectory(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) { return Dropped(client.Mkdir(Name(options, number), /*parents=*/true)); }};
 }
 Result<Step> Stat(Client& client, const WorkloadOptions& options) {
-  return Step{[&](uint32_t number) {
-    const uint32_t which = options.files == 0 ? number : std::minstd_rand(number + 1)() % options.files;
-    return Dropped(client.Stat(Name(options, which)));
-  }};
+  return Step{[&](uint32_t number) { return Dropped(client.Stat(AnyName(options, number))); }};
 }
 Result<Step> MakeMany(Client& client, const WorkloadOptions& options) {
   return Step{.run = [&](uint32_t first) { return Dropped(client.MkdirMany(ManyNames(options, first), /*parents=*/true)); },
@@ -130,13 +133,10 @@ Outcome List(const WorkloadOptions& options) {
   if (!connected) return std::unexpected("connect: " + connected.error().ToString());
   const Meter meter(options.servers);
   uint64_t entries = 0;
-  for (std::string after; entries < options.operations;) {
-    const auto page = (*connected)->List(options.path, after);
-    if (!page) return std::unexpected(page.error().ToString());
-    if (page->entries.empty()) return std::unexpected(options.path + " is empty");
-    entries += page->entries.size();
-    const std::string& last = page->entries.back().path;
-    after = page->more ? last.substr(last.rfind('/') + 1) : "";
+  while (entries < options.operations) {
+    const auto listed = (*connected)->ForEachEntry(options.path, [&entries](client::FileStatus&&) { ++entries; });
+    if (!listed) return std::unexpected(listed.error().ToString());
+    if (entries == 0) return std::unexpected(options.path + " is empty");
   }
   Measured measured = meter.Stop();
   measured.operations = entries;
@@ -157,8 +157,12 @@ Result<Step> WriteSmall(Client& client, const WorkloadOptions& options) {
 }
 
 Result<Step> ReadSmall(Client& client, const WorkloadOptions& options) {
+  return Step{[&](uint32_t number) { return Dropped(client.ReadFile(AnyName(options, number))); }};
+}
+
+Result<Step> OpenAndReadSmall(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) -> Result<> {
-    auto reader = client.Open(Name(options, number));
+    auto reader = client.Open(AnyName(options, number));
     if (!reader) return std::unexpected(reader.error());
     return Dropped((*reader)->Next());
   }};
@@ -208,6 +212,14 @@ Workload Repeated(Prepare prepare) {
   return [prepare = std::move(prepare)](const WorkloadOptions& options) { return Repeat(options, prepare); };
 }
 
+// For a workload whose records fill the page cache.
+Workload Warmed(Workload workload) {
+  return [workload = std::move(workload)](const WorkloadOptions& options) {
+    WarmMemory(options.directory, uint64_t{options.operations} * kSmallBytes * options.replication);
+    return workload(options);
+  };
+}
+
 }  // namespace
 
 std::map<std::string, Workload> SmallWorkloads() {
@@ -220,8 +232,9 @@ std::map<std::string, Workload> SmallWorkloads() {
           {"list", List},
           {"write-small", Repeated(WriteSmall)},
           {"read-small", Repeated(ReadSmall)},
-          {"append-record", Repeated(AppendRecords<1>)},
-          {"append-many", Repeated(AppendRecords<kMany>)},
+          {"open-read-small", Repeated(OpenAndReadSmall)},
+          {"append-record", Warmed(Repeated(AppendRecords<1>))},
+          {"append-many", Warmed(Repeated(AppendRecords<kMany>))},
           {"overwrite", Repeated(Overwrite)},
           {"read-random", Repeated(ReadRandom)}};
 }
