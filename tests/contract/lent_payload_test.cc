@@ -13,7 +13,7 @@
 namespace picket::contract {
 namespace {
 
-constexpr size_t kSize = 256 << 10;
+constexpr size_t kSize = 512 << 10;
 
 class LentPayload : public testing::Test {
  protected:

@@ -11,7 +11,8 @@ namespace {
 constexpr size_t kPage = 4096;
 constexpr size_t kHugePage = 2 << 20;
 // From this size on memory is a mapping of its own, which the C library gives to nobody else when it is freed.
-constexpr size_t kMapped = 128 << 10;
+// Less is copied as quickly as it is lent.
+constexpr size_t kMapped = 512 << 10;
 
 std::byte* NewMemory(size_t size) {
   void* memory = size < kMapped ? std::aligned_alloc(kPage, size)

@@ -43,11 +43,14 @@ FrameDecoder::Partial::Partial(size_t header_size, uint32_t crc, size_t size)
 FrameDecoder::FrameDecoder(Allocate allocate, bool expect_preface)
     : allocate_(std::move(allocate)), expect_preface_(expect_preface) {}
 
+// The rest of a small frame is on its way, and probably more of its kind.
+bool FrameDecoder::InBurst() const {
+  return end_ == buffer_.size() && partial_ && partial_->header.size() + partial_->payload_size < kBufferSize;
+}
+
 std::array<FrameDecoder::Space, 2> FrameDecoder::Spaces() {
-  // The rest of a small frame is on its way, and probably more of its kind.
-  const bool burst = end_ == buffer_.size() && partial_ && partial_->header.size() + partial_->payload_size < kBufferSize;
   if (PayloadLeft() > 0) TakePayload();
-  const Buffer old = std::exchange(buffer_, burst ? allocate_(kBurstSize) : own_);
+  const Buffer old = std::exchange(buffer_, InBurst() ? allocate_(kBurstSize) : own_);
   std::memmove(buffer_.data(), old.data() + begin_, buffered());
   end_ -= begin_;
   begin_ = 0;

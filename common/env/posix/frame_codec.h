@@ -46,6 +46,8 @@ class FrameDecoder {
   void Filled(size_t size);
   // Of the payload that Spaces() begins with, so much has not come yet; 0 when it begins with something else.
   size_t PayloadLeft() const;
+  // Small frames have filled the small buffer, and the next Spaces() has room for many.
+  bool BurstBegins() const { return buffer_.size() == kBufferSize && InBurst(); }
 
   // A frame, nothing (more bytes are needed), or kCorrupt, after which the decoder is of no use.
   Result<std::optional<Frame>> Next();
@@ -69,6 +71,7 @@ class FrameDecoder {
   };
 
   size_t buffered() const { return end_ - begin_; }
+  bool InBurst() const;
   void TakePayload();
   size_t TakeBuffered(std::byte* to, size_t size_max);
   Status DecodePreface();

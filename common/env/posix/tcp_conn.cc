@@ -22,7 +22,7 @@ using boost::system::error_code;
 constexpr size_t kBytesPerTurn = 4 << 20;
 // So much does not wait for the end of the turn: the peer works on it while this side goes on.
 constexpr size_t kFramesPerSend = 32;
-constexpr size_t kBytesPerSend = 128 << 10;
+constexpr size_t kBytesPerSend = 512 << 10;
 // So much of a payload, or more, is awaited as a whole: each wake-up costs more than copying 64 KiB.
 constexpr size_t kLargeRest = 128 << 10;
 constexpr Nanos kPayloadPatience = 50ms;  // for it to come whole
@@ -61,6 +61,9 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
 
   // -- Receiving
   static Task<Result<Frame>> Receive(std::shared_ptr<State> self);
+  std::array<asio::mutable_buffer, 2> Spaces();
+  // False: nothing is there.
+  bool ReadNow();
   void StartRead();
   void AwaitPayload(size_t size);
   void AwaitAtLeast(size_t size);
@@ -221,6 +224,8 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
       }
     }
     if (self->error) co_return Fail(*self->error);
+    // What was sent together is handed out in one turn, and so shares packets and syncs further on.
+    if (self->decoder.BurstBegins() && self->ReadNow()) continue;
     OneShot<> arrived(self->env);
     const Registration registration{self.get()};
     self->receiver = &arrived;
@@ -229,13 +234,23 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
   }
 }
 
+std::array<asio::mutable_buffer, 2> TcpConn::State::Spaces() {
+  const auto [first, second] = decoder.Spaces();
+  return {asio::buffer(first.data(), first.size()), asio::buffer(second.data(), second.size())};
+}
+
+bool TcpConn::State::ReadNow() {
+  error_code ec;
+  const size_t size = socket.read_some(Spaces(), ec);
+  if (ec == asio::error::would_block) return false;
+  OnRead(ec, size);
+  return true;
+}
+
 void TcpConn::State::StartRead() {
   if (const size_t left = decoder.PayloadLeft(); left >= kLargeRest) return AwaitPayload(left);
   AwaitAtLeast(1);
-  const auto spaces = decoder.Spaces();
-  const std::array<asio::mutable_buffer, 2> buffers{asio::buffer(spaces[0].data(), spaces[0].size()),
-                                                    asio::buffer(spaces[1].data(), spaces[1].size())};
-  socket.async_read_some(buffers, [self = shared_from_this()](const error_code& ec, size_t size) {
+  socket.async_read_some(Spaces(), [self = shared_from_this()](const error_code& ec, size_t size) {
     if (!self->loop.dead()) self->OnRead(ec, size);
   });
 }
@@ -252,15 +267,8 @@ void TcpConn::State::AwaitPayload(size_t size) {
   socket.async_wait(asio::socket_base::wait_read, [self = shared_from_this(), patience](error_code ec) {
     if (self->loop.dead()) return;
     self->loop.Cancel(patience);
-    size_t n = 0;
-    if (!ec) {
-      const auto spaces = self->decoder.Spaces();
-      const std::array<asio::mutable_buffer, 2> buffers{asio::buffer(spaces[0].data(), spaces[0].size()),
-                                                        asio::buffer(spaces[1].data(), spaces[1].size())};
-      n = self->socket.read_some(buffers, ec);
-    }
-    if (ec == asio::error::would_block) return self->StartRead();
-    self->OnRead(ec, n);
+    if (ec) return self->OnRead(ec, 0);
+    if (!self->ReadNow()) self->StartRead();
   });
 }
 
