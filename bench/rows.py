@@ -46,7 +46,8 @@ _ACKED = "applied and verified on every replica at close, not synced"
 
 BULK = [
     Bulk("write_r3", "write", f"3 replicas, {_ACKED}", ("--no-sync",), cpu_ratio_max=7, speed_ratio_min=0.17),
-    Bulk("write_r1", "write", f"1 replica, {_ACKED}", ("--no-sync", "--replication", "1"), cpu_ratio_max=3, speed_ratio_min=0.37),
+    Bulk("write_r1", "write", f"1 replica, {_ACKED}", ("--no-sync", "--replication", "1"), bytes=2 * BULK_BYTES,
+         cpu_ratio_max=3, speed_ratio_min=0.37),
     # Three replicas share one disk here.
     Bulk("write_r3_durable", "write", "3 replicas, on every disk at close (the default)", baseline="disk", speed_ratio_min=0.85 / 3),
     Bulk("read_cached", "read", "every block verified by the reader", bytes=READ_BYTES, cpu_ratio_max=1.2, speed_ratio_min=0.72),
