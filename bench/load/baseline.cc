@@ -146,7 +146,7 @@ Outcome ColdRead(const WorkloadOptions& options) {
 Outcome WriteLocal(const WorkloadOptions& options, uint32_t copies, bool sync) {
   const std::vector<char> bytes(kFileCallBytes, 'x');
   std::vector<UniqueFd> files;  // without names: gone when closed
-  WarmMemory(options.directory, options.bytes * copies);
+  WarmMemory memory(options.directory, options.bytes * copies);
   const Meter meter({});
   for (uint64_t left = options.bytes * copies; left > 0;) {
     files.emplace_back(::open(options.directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
@@ -158,11 +158,13 @@ Outcome WriteLocal(const WorkloadOptions& options, uint32_t copies, bool sync) {
       const ssize_t n = ::write(file.get(), bytes.data(), std::min<uint64_t>(bytes.size(), file_bytes - done));
       if (n < 0) return Failure("write in " + options.directory);
       done += static_cast<uint64_t>(n);
+      memory.Release(static_cast<uint64_t>(n));
     }
     if (sync && ::fdatasync(file.get()) != 0) return Failure("sync in " + options.directory);
     left -= file_bytes;
   }
   Measured measured = meter.Stop();
+  measured.cpu_s -= memory.cpu_s();
   measured.bytes = options.bytes;
   return measured;
 }

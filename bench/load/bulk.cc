@@ -34,7 +34,7 @@ std::vector<char> RandomBytes(size_t size) {
   return bytes;
 }
 
-void WriteFile(Stream* stream, const WorkloadOptions& options, const std::vector<char>& bytes) {
+void WriteFile(Stream* stream, const WorkloadOptions& options, const std::vector<char>& bytes, WarmMemory* memory) {
   auto writer = stream->client->Create(
       stream->path,
       {.overwrite = true, .parents = true, .replication = options.replication, .sync_on_close = options.sync});
@@ -43,6 +43,7 @@ void WriteFile(Stream* stream, const WorkloadOptions& options, const std::vector
     const size_t size = std::min<uint64_t>(left, bytes.size());
     if (auto written = (*writer)->Write(bytes.data(), size); !written) return Fail(stream, "write", written.error());
     left -= size;
+    memory->Release(size * options.replication);
   }
   if (auto closed = (*writer)->Close(); !closed) Fail(stream, "close", closed.error());
 }
@@ -93,8 +94,13 @@ Outcome WriteFiles(const WorkloadOptions& options) {
   auto streams = Connect(options);
   if (!streams) return std::unexpected(streams.error());
   const std::vector<char> bytes = RandomBytes(kCallBytes);
-  WarmMemory(options.directory, options.bytes * options.replication);
-  return AllAtOnce(*streams, options, [&](Stream* stream) { WriteFile(stream, options, bytes); });
+  WarmMemory memory(options.directory, options.bytes * options.replication);
+  Outcome outcome = AllAtOnce(*streams, options, [&](Stream* stream) { WriteFile(stream, options, bytes, &memory); });
+  if (outcome) {
+    outcome->client_cpu_s -= memory.cpu_s();
+    outcome->cpu_s -= memory.cpu_s();
+  }
+  return outcome;
 }
 
 Outcome ReadFiles(const WorkloadOptions& options) {

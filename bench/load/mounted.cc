@@ -25,13 +25,16 @@ constexpr size_t kSmallBytes = 4 << 10;
 std::string Failure(const std::string& what) { return what + ": " + std::generic_category().message(errno); }
 
 // "" or what went wrong.
-std::string Write(const std::string& path, uint64_t size, const std::vector<char>& bytes, bool sync) {
+std::string Write(
+    const std::string& path, uint64_t size, const std::vector<char>& bytes, bool sync,
+    const std::function<void(uint64_t)>& written = [](uint64_t) {}) {
   UniqueFd file(::open(path.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644));
   if (!file) return Failure("make " + path);
   for (uint64_t left = size; left > 0;) {
     const ssize_t n = ::write(file.get(), bytes.data(), std::min<uint64_t>(left, bytes.size()));
     if (n < 0) return Failure("write " + path);
     left -= static_cast<uint64_t>(n);
+    written(static_cast<uint64_t>(n));
   }
   if (sync && ::fsync(file.get()) != 0) return Failure("sync " + path);
   return ::close(file.release()) == 0 ? "" : Failure("close " + path);
@@ -50,10 +53,12 @@ std::string Read(const std::string& path, std::vector<char>* into, uint64_t* tot
 
 Outcome WriteLarge(const WorkloadOptions& options) {
   const std::vector<char> bytes(kCallBytes, 'x');
-  WarmMemory(options.directory, options.bytes * options.replication);
+  WarmMemory memory(options.directory, options.bytes * options.replication);
   const Meter meter(options.servers);
-  const std::string failed = Write(options.path + "/large", options.bytes, bytes, options.sync);
+  const std::string failed = Write(options.path + "/large", options.bytes, bytes, options.sync,
+                                   [&](uint64_t size) { memory.Release(size * options.replication); });
   Measured measured = meter.Stop();
+  measured.cpu_s -= memory.cpu_s();
   if (!failed.empty()) return std::unexpected(failed);
   measured.bytes = options.bytes;
   return measured;

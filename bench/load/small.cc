@@ -215,7 +215,8 @@ Workload Repeated(Prepare prepare) {
 // For a workload whose records fill the page cache.
 Workload Warmed(Workload workload) {
   return [workload = std::move(workload)](const WorkloadOptions& options) {
-    WarmMemory(options.directory, uint64_t{options.operations} * kSmallBytes * options.replication);
+    const uint64_t bytes = uint64_t{options.operations} * kSmallBytes * options.replication;
+    WarmMemory(options.directory, bytes).Release(bytes);  // at once: it is over before a host takes anything back
     return workload(options);
   };
 }

@@ -4,12 +4,31 @@
 #pragma once
 
 #include <cstdint>
+#include <mutex>
 #include <string>
+
+#include "common/env/posix/fd.h"
 
 namespace picket::bench {
 
-// Fills so many bytes of the page cache, by a nameless file under `directory`, and frees them: they are the next ones
-// that the kernel gives out. Nothing where the file system has no such files.
-void WarmMemory(const std::string& directory, uint64_t bytes);
+// Holds so many bytes of memory in the page cache, and gives them back piece by piece while others fill theirs.
+class WarmMemory {
+ public:
+  // In a nameless file under `directory`; where the file system has none, it holds nothing.
+  WarmMemory(const std::string& directory, uint64_t bytes);
+  // The pages are the next ones that the kernel gives out. Any thread.
+  void Release(uint64_t bytes);
+  // CPU that Release took: no part of what is measured.
+  double cpu_s() const { return cpu_s_; }
+
+ private:
+  // Given back in advance: what is under way to the disk of a store.
+  static constexpr uint64_t kAhead = 64 << 20;
+
+  const posix::UniqueFd file_;
+  std::mutex mutex_;  // of what follows
+  uint64_t held_ = 0;
+  double cpu_s_ = 0;
+};
 
 }  // namespace picket::bench
