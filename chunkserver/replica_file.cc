@@ -334,6 +334,7 @@ Task<Status> ReplicaFile::Mark(Marking m, uint64_t length, uint32_t tail_crc) {
   ++next.lineage;
   const bool sync = m.state != ReplicaState::kRecovering || !PICKET_MUTANT(sync_begin);
   PICKET_CO_TRY(co_await WriteSlot(open_->meta, std::move(next), sync));
+  zeros_end_ = 0;  // a seal or this cut may have taken them
   if (cut) {
     loose_ = true;
     length_ = length;

@@ -21,11 +21,12 @@ void SpareChannels::Keep(const proto::Hop& to, std::unique_ptr<Channel> channel)
   spares_.push_back({to.server(), to.incarnation(), std::move(channel)});
 }
 
-std::shared_ptr<SpareChannels::Shared> SpareChannels::Join(const proto::Hop& to) const {
+std::shared_ptr<SpareChannels::Shared> SpareChannels::Join(const proto::Hop& to) {
   const auto it = offered_.find(to.server());
-  if (it == offered_.end() || it->second.use_count() >= kMaxSharers) return nullptr;
+  if (it == offered_.end()) return nullptr;
   auto shared = it->second.lock();
-  return shared && !shared->failed && shared->to.incarnation() == to.incarnation() ? shared : nullptr;
+  if (!shared || shared->failed || shared->to.incarnation() != to.incarnation()) return nullptr;
+  return ++shared->joined <= kMaxJoined ? shared : nullptr;
 }
 
 }  // namespace picket

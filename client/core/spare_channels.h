@@ -28,11 +28,13 @@ class SpareChannels {
   struct Shared {
     proto::Hop to;
     std::unique_ptr<Channel> channel;
+    size_t joined = 0;
     bool failed = false;  // one of them has: nobody joins it, and it is not kept
   };
-  static constexpr long kMaxSharers = 64;
+  // In all, not at a time: then another member takes its turn at passing them on.
+  static constexpr size_t kMaxJoined = 32;
   // Null: there is none that has room.
-  std::shared_ptr<Shared> Join(const proto::Hop& to) const;
+  std::shared_ptr<Shared> Join(const proto::Hop& to);
   // Others may join it, as long as somebody holds it.
   void Offer(const std::shared_ptr<Shared>& shared) { offered_[shared->to.server()] = shared; }
 

@@ -25,7 +25,7 @@ class LentPayload : public testing::Test {
     receiver_ = (co_await listener->Accept()).value();
   }
   // Returns where its bytes are.
-  const std::byte* Send(uint64_t receipt, size_t size = kSize) {
+  std::byte* Send(uint64_t receipt, size_t size = kSize) {
     const Buffer bytes = env_.Allocate(size);
     Rng rng(receipt);
     std::ranges::generate(bytes.span(), [&rng] { return static_cast<std::byte>(rng.Next()); });
@@ -55,6 +55,14 @@ TEST_F(LentPayload, MoreThanASocketTakesArrivesWhole) {
   RunTask(ReceiveAll());
 }
 
+TEST_F(LentPayload, IsNotCopied) {
+  if (::vmsplice(-1, nullptr, 0, 0) < 0 && errno != EBADF) GTEST_SKIP() << "this system forbids vmsplice";
+  std::byte* const memory = Send(1);
+  RunTask(sender_->Drained(0));
+  memory[kSize - 1] = static_cast<std::byte>(++sent_[0].back());
+  RunTask(ReceiveAll());
+}
+
 TEST_F(LentPayload, ItsMemoryGoesRoundWhenThePeerHasItAndNotBefore) {
   const std::byte* const memory = Send(2);
   RunTask(sender_->Drained(0));
@@ -73,21 +81,27 @@ TEST_F(LentPayload, APeerThatReadsAfterTheSenderGaveUpGetsWhatWasSent) {
   RunTask(ReceiveAll());
 }
 
-TEST_F(LentPayload, WithoutDescriptorsForAPipeItIsCopied) {
+std::pair<posix::UniqueFd, posix::UniqueFd> SocketPair() {
+  int ends[2] = {-1, -1};
+  EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+  return {posix::UniqueFd(ends[0]), posix::UniqueFd(ends[1])};
+}
+
+TEST(Splicer, WithoutDescriptorsForAPipeItCopies) {
+  const auto [from, to] = SocketPair();
   rlimit before;
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   const rlimit none{0, before.rlim_max};
-  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
-  Send(1);
-  RunTask(ReceiveAll());
-  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
+  const int limited = ::setrlimit(RLIMIT_NOFILE, &none);
+  const ssize_t sent = posix::Splicer().Send(from.get(), std::as_bytes(std::span("text")));
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  ASSERT_EQ(limited, 0);
+  EXPECT_EQ(sent, 5);
 }
 
 TEST(Splicer, APeerThatHasGoneRaisesNoSignalAndLeavesNoBytesToTheNext) {
   const auto before = ::signal(SIGPIPE, SIG_DFL);
-  int ends[2];
-  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
-  const posix::UniqueFd mute(ends[0]), other(ends[1]);
+  const auto [mute, other] = SocketPair();
   ASSERT_EQ(::shutdown(mute.get(), SHUT_WR), 0);
   posix::Splicer splicer;
   EXPECT_EQ(splicer.Send(mute.get(), std::as_bytes(std::span("lost"))), -1);

@@ -66,6 +66,21 @@ Half MakePair(PosixEnv& env, posix::TcpConn::Side side) {
   return {std::make_unique<posix::TcpConn>(env, env.loop(), splicer, std::move(socket), side, "pair"), UniqueFd(fds[1])};
 }
 
+Task<> ReceiveInOneTurn(Env* env, FrameConn* conn, int count) {
+  EXPECT_TRUE(co_await conn->Recv());
+  const auto interrupted = std::make_shared<bool>(false);
+  env->Post([interrupted] { *interrupted = true; });
+  for (int i = 1; i < count; ++i) EXPECT_TRUE(co_await conn->Recv());
+  EXPECT_FALSE(*interrupted);
+}
+TEST_F(TcpNetTest, ABurstOfSmallFramesIsHandedOutInOneTurn) {
+  Half half = MakePair(env(), posix::TcpConn::Side::kConnecting);
+  std::string burst;
+  for (int i = 0; i < 16; ++i) burst += Encode("header", std::string(4096, 'x'));
+  ASSERT_EQ(::send(half.other.get(), burst.data(), burst.size(), 0), std::ssize(burst));
+  RunTask(ReceiveInOneTurn(&env(), half.conn.get(), 16));
+}
+
 // A peer that writes in pieces of any size and reads in pieces of any size gets the same frames back.
 Task<> EchoOver(FrameConn* conn, int count) {
   for (int i = 0; i < count; ++i) {

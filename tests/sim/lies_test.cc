@@ -59,9 +59,10 @@ TEST_F(Lies, AMemberDeniesAcknowledgedBytesInARecovery) {
 // Else one bit on the wire leaves a single replica, and that one may have rotted.
 TEST_F(Lies, AMemberWhoseOrderWasDamagedIsWaitedFor) {
   OpenFile(kSize, 2);
-  bool damaged = false;
+  const Node& member = server(SetOf(Chunk()).others[0]);
+  const Mono mended = me().Now() + MasterOptions().dead_after + 5s;  // who refuses is given up by then
   AlterRequests<proto::BeginRecoveryRequest>(proto::BEGIN_RECOVERY, [&](auto&, Message& message) {
-    if (!std::exchange(damaged, true)) message.payload = Payload();  // its proof
+    if (&message.to == &member && me().Now() < mended) message.payload = Payload();  // its proof
   });
   Recover();
   EXPECT_EQ(std::ranges::count_if(Chunk().replicas(), &proto::ReplicaLocation::counted), 2);

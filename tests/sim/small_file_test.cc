@@ -1,4 +1,5 @@
 // Small files: put whole and closed with one commit; and whatever goes wrong on the way, written all the same.
+#include "proto/put.pb.h"
 #include "tests/sim/scene.h"
 
 namespace picket::sim {

@@ -258,7 +258,7 @@ void TcpConn::State::StartRead() {
 // The peer has promised these bytes: a socket that has fewer of them is not worth a wake-up. But not for long: with
 // little room left for them the kernel may hold fewer, and the peer wait for more room.
 void TcpConn::State::AwaitPayload(size_t size) {
-  // The kernel makes room for what is awaited, and keeps it. SO_RCVBUF would also end its own tuning.
+  // The kernel makes room for what is awaited, up to half of tcp_rmem, and keeps it. SO_RCVBUF would also end its own tuning.
   if (!std::exchange(bulk, true)) AwaitAtLeast(kBulkWindow);
   AwaitAtLeast(size);
   const TimerId patience = loop.At(Loop::Now() + kPayloadPatience, [self = shared_from_this()] {

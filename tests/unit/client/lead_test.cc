@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <latch>
 #include <thread>
 #include <vector>
 
@@ -111,6 +112,28 @@ TEST(LeadTest, WhileSomebodyFollowsItIsNotFree) {
   EXPECT_TRUE(lead.TryFree());
   lead.Stop();
   EXPECT_FALSE(lead.Await());
+}
+
+TEST(Wake, OfManyThreadsThoseGoOnThatAreNamed) {
+  constexpr size_t kThreads = 100, kFirst = 45;
+  std::vector<posix::Wake*> wakes(kThreads);
+  std::latch made(kThreads);
+  std::atomic<size_t> gone_on = 0;
+  std::vector<std::jthread> threads;
+  for (posix::Wake*& place : wakes) {
+    threads.emplace_back([&] {
+      posix::Wake wake;
+      place = &wake;
+      made.count_down();
+      wake.Wait();
+      ++gone_on;
+    });
+  }
+  made.wait();
+  posix::Wake::Set(std::span(wakes).first(kFirst));
+  for (size_t i = 0; i < kFirst; ++i) threads[i].join();
+  EXPECT_EQ(gone_on, kFirst);
+  posix::Wake::Set(std::span(wakes).subspan(kFirst));
 }
 
 }  // namespace
