@@ -33,6 +33,7 @@ class Snapshots final : public Workload {
     std::string path;
     Files files;
     std::map<std::string, Files> snapshots;
+    size_t unanswered = 0;  // requests for snapshots: the master may still be at them, and fence who writes here
   };
   using Request = proto::SnapshotRequest;
 
@@ -49,7 +50,7 @@ class Snapshots final : public Workload {
   Task<> Take(FileSystem* fs, Directory* directory);
   Task<> Drop(FileSystem* fs, Directory* directory);
   Task<> Look(FileSystem* fs, std::string path, Content content, bool must);
-  bool Good(const Status& status, const std::string& what);
+  bool Good(const Status& status, const std::string& what, bool may_be_fenced = false);
 
   const Surroundings in_;
   Rng rng_;
@@ -68,9 +69,10 @@ std::string Snapshots::Bytes(uint64_t size) {
   return bytes;
 }
 
-bool Snapshots::Good(const Status& status, const std::string& what) {
+bool Snapshots::Good(const Status& status, const std::string& what, bool may_be_fenced) {
   if (status) return true;
   ++unknown_;
+  if (may_be_fenced && IsFenced(status.error().code)) return false;
   // A writer whose bytes, not synced yet, went with the power of every member is told so.
   const bool lost = in_.harm->MayLose(3, /*synced=*/status.error().code != Code::kIntegrity);
   if (!FaultsExplain(status.error().code) && !lost) in_.world->Fail("snapshot-error", what + ": " + status.error().ToString());
@@ -119,7 +121,8 @@ Task<> Snapshots::Make(FileSystem* fs, Directory* directory) {
     auto closed = co_await (*writer)->Close();
     if (!closed) done = Fail(closed.error());
   }
-  if (Good(done, "make " + path)) directory->files[name] = std::make_shared<const std::string>(std::move(bytes));
+  if (!Good(done, "make " + path, directory->unanswered > 0)) co_return;
+  directory->files[name] = std::make_shared<const std::string>(std::move(bytes));
 }
 
 Task<Status> Snapshots::WriteAt(FileSystem* fs, std::string path, uint64_t offset, std::string bytes) {
@@ -178,7 +181,7 @@ Task<> Snapshots::Change(FileSystem* fs, Directory* directory) {
   } else {
     std::string content = *file.mapped();
     auto changed = co_await ChangeTo(fs, path, &content);
-    if (!Good(changed, "change " + path)) co_return;
+    if (!Good(changed, "change " + path, directory->unanswered > 0)) co_return;
     file.mapped() = std::make_shared<const std::string>(std::move(content));
     directory->files.insert(std::move(file));
   }
@@ -189,8 +192,10 @@ Task<> Snapshots::Take(FileSystem* fs, Directory* directory) {
   request.set_action(Request::CREATE);
   request.set_path(directory->path);
   request.set_name(fmt::format("s{}", names_++));
+  ++directory->unanswered;
   auto answer = co_await fs->Snapshot(request);
   if (!Good(answer ? Status() : Fail(answer.error()), "snapshot of " + directory->path)) co_return;
+  --directory->unanswered;
   directory->snapshots[request.name()] = directory->files;
   ++taken_;
 }
