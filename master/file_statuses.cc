@@ -1,7 +1,5 @@
 #include "master/file_statuses.h"
 
-#include <fmt/format.h>
-
 #include "common/rpc/message_bytes.h"
 #include "master/keys.h"
 
@@ -33,18 +31,11 @@ Status FileStatuses::Append(InodeId id, int number, std::string* message) {
 
 Result<bool> FileStatuses::AppendEntries(InodeId directory, std::string_view start_after, size_t limit, int number,
                                          std::string* message) {
-  std::vector<InodeId> entries;
-  record::Dentry dentry;
-  bool parsed = true;
-  const std::string after = start_after.empty() ? std::string() : keys::Dentry(directory, start_after);
-  PICKET_TRY(store_.Scan(keys::Dentry(directory, ""), after, limit + 1, [&](std::string_view, std::string_view row) {
-    parsed &= dentry.ParseFromArray(row.data(), static_cast<int>(row.size()));
-    entries.emplace_back(dentry.inode());
-  }));
-  if (!parsed) return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
-  const bool more = entries.size() > limit;
-  if (more) entries.pop_back();
-  for (const InodeId entry : entries) PICKET_TRY(Append(entry, number, message));
+  auto entries = pages_.Get(directory, start_after, limit + 1);
+  if (!entries) return Fail(entries.error());
+  const bool more = entries->size() > limit;
+  if (more) entries->pop_back();
+  for (const InodeId entry : *entries) PICKET_TRY(Append(entry, number, message));
   return more;
 }
 

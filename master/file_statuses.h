@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "master/directory_pages.h"
 #include "master/meta_store.h"
 #include "master/namespace.h"
 #include "master/open_files.h"
@@ -40,6 +41,7 @@ class FileStatuses {
   const SessionTable& sessions_;
   const OpenFiles& files_;
   const Trash& trash_;
+  DirectoryPages pages_{store_};
   RowCache made_{kCacheBytes};  // by the key of the inode
   std::string unkept_;
 };
