@@ -67,6 +67,8 @@ TEST_F(RecordsTest, TheRecordsOfACallKeepTheirOrderBesideThoseOfAnother) {
   });
   const auto offsets = appender->AppendAll(std::vector<std::string>(5000, "mine"));
   EXPECT_TRUE(std::ranges::is_sorted(offsets, {}, [](const auto& offset) { return offset.value(); }));
+  other = {};
+  EXPECT_TRUE(appender->Close());
 }
 
 TEST_F(RecordsTest, ManyAppendersFillSeveralChunksAndEachRecordIsThereOnce) {
