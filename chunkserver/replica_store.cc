@@ -45,8 +45,7 @@ Task<LockedReplica> ReplicaStore::Locked(ChunkId chunk) {
   locked.marks.chunk = chunk;
   locked.replica = Find(chunk);
   if (locked.replica) {
-    locked.ticket = locked.replica->lock().Enqueue();
-    if (!locked.ticket.held()) co_await locked.ticket.Wait();
+    locked.ticket = co_await locked.replica->lock().Lock();
     locked.marks = locked.replica->marks();
   }
   co_return std::move(locked);

@@ -94,8 +94,7 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
   PICKET_CO_TRY(self->Usable());
   if (self->closing_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the appender is closed");
   ++self->unanswered_;
-  FifoLock::Ticket turn = self->sending_.Enqueue();
-  if (!turn.held()) co_await turn.Wait();
+  FifoLock::Ticket turn = co_await self->sending_.Lock();
   while (self->in_flight_ == RecordAppender::kMaxInFlight) co_await self->news_.Wait();
   ++self->in_flight_;
   turn.Release();
