@@ -1,8 +1,8 @@
 #include "chunkserver/mutation.h"
 
 #include "chunkserver/blame.h"
-#include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -84,15 +84,8 @@ Status MutationService::Judge(const Replica& replica, Packet* packet) const {
 }
 
 Status MutationService::VerifyPieces(const Packet& packet) const {
-  uint64_t at = 0;
-  for (uint32_t expected : packet.request.piece_crcs()) {
-    const uint64_t begun = (packet.request.offset() + at) % kBlockSize;
-    const uint64_t size = std::min<uint64_t>(kBlockSize - begun, packet.bytes.size() - at);
-    if (Crc32c(packet.bytes.data() + at, size) != expected && !PICKET_MUTANT(verify_packet)) {
-      return Fail(CorruptAsReceived(packet.chunk(), packet.request.offset() + at));
-    }
-    at += size;
-  }
+  const auto bad = FirstBadPiece(packet.request.offset(), packet.bytes.view(), packet.request.piece_crcs());
+  if (bad && !PICKET_MUTANT(verify_packet)) return Fail(CorruptAsReceived(packet.chunk(), *bad));
   return {};
 }
 

@@ -6,8 +6,8 @@
 #include "chunkserver/agreed_seal.h"
 #include "chunkserver/blame.h"
 #include "chunkserver/mutation.h"
-#include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 
 namespace picket::cs {
 
@@ -59,12 +59,8 @@ Status PutService::Verify(const proto::PutChunkRequest& request, const Buffer& b
                                     std::to_string(request.chunk_size())),
                           self_.server));
   }
-  for (uint64_t at = 0; at < bytes.size(); at += kBlockSize) {
-    const uint32_t crc = Crc32c(bytes.data() + at, std::min(kBlockSize, bytes.size() - at));
-    if (crc != request.block_crcs(static_cast<int>(at / kBlockSize)) && !PICKET_MUTANT(verify_put)) {
-      return Fail(CorruptAsReceived(chunk, at));
-    }
-  }
+  const auto bad = FirstBadPiece(0, bytes.view(), request.block_crcs());
+  if (bad && !PICKET_MUTANT(verify_put)) return Fail(CorruptAsReceived(chunk, *bad));
   return {};
 }
 

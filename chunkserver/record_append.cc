@@ -3,6 +3,7 @@
 #include "chunkserver/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 
 namespace picket::cs {
 namespace {
@@ -15,12 +16,7 @@ constexpr Nanos kDeadlineSpread = 100ms;
 uint64_t Room(const Replica& replica) { return replica.file->slot().chunk_size - replica.file->length(); }
 
 void SetBytes(Buffer bytes, MutationService::Packet* packet) {
-  const uint64_t offset = packet->request.offset();
-  for (uint64_t at = 0; at < bytes.size();) {
-    const uint64_t size = std::min<uint64_t>(kBlockSize - (offset + at) % kBlockSize, bytes.size() - at);
-    packet->request.add_piece_crcs(Crc32c(bytes.data() + at, size));
-    at += size;
-  }
+  for (const uint32_t crc : PieceCrcs(packet->request.offset(), bytes.view())) packet->request.add_piece_crcs(crc);
   packet->bytes = std::move(bytes);
 }
 

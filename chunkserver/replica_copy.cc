@@ -4,6 +4,7 @@
 #include "chunkserver/mutation.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -38,14 +39,11 @@ Task<Result<Fetched>> Fetch(Channel* channel, ChunkId chunk, const proto::Reconc
     co_return Fail(
         SourceFailed(Error(Code::kShort, "the replica ends before " + std::to_string(at + size)), set->source()));
   }
-  for (uint64_t i = 0; i < size; i += kBlockSize) {
-    const uint32_t expected = set->block_crcs(static_cast<int>((at + i) / kBlockSize));
-    if (Crc32c(out.bytes.data() + i, std::min(kBlockSize, size - i)) != expected && !PICKET_MUTANT(verify_fill)) {
-      co_return Fail(SourceFailed(
-          Error(Code::kCorrupt, "the bytes at " + std::to_string(at + i) + " are not those of the order"),
-          set->source()));
-    }
-    out.crcs.push_back(expected);
+  const uint32_t* const ordered = set->block_crcs().data() + at / kBlockSize;
+  out.crcs.assign(ordered, ordered + BlocksIn(size));
+  if (const auto bad = FirstBadPiece(at, out.bytes.view(), out.crcs); bad && !PICKET_MUTANT(verify_fill)) {
+    co_return Fail(SourceFailed(
+        Error(Code::kCorrupt, "the bytes at " + std::to_string(*bad) + " are not those of the order"), set->source()));
   }
   co_return out;
 }

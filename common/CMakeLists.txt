@@ -5,7 +5,8 @@ add_dependencies(picket_pch picket_proto)
 
 # std only
 picket_library(picket_base
-  SOURCES base/check.cc base/crc32c.cc base/error.cc base/ids.cc base/mutation.cc base/record_frame.cc base/utf8.cc
+  SOURCES base/check.cc base/crc32c.cc base/error.cc base/ids.cc base/mutation.cc base/piece_crcs.cc
+          base/record_frame.cc base/utf8.cc
   LINK isal fmt::fmt protobuf::libprotobuf)
 
 # the seam

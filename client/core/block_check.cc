@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 
 namespace picket {
 
@@ -15,14 +15,10 @@ Result<Buffer> VerifiedBytes(const proto::ReadResponse& answer, const Buffer& pa
                                     std::to_string(answer.offset()) + " with " +
                                     std::to_string(answer.block_crcs_size()) + " block checksums");
   }
-  for (uint64_t block = 0; block < blocks; ++block) {
-    const uint64_t at = block * kBlockSize;
-    const Buffer bytes = payload.Slice(at, std::min(kBlockSize, payload.size() - at));
-    if (Crc32c(bytes.view()) != answer.block_crcs(static_cast<int>(block)) &&
-        !PICKET_MUTANT(client_verify_block)) {
-      return Fail(Code::kCorrupt,
-                  "block " + std::to_string(answer.offset() / kBlockSize + block) + " does not match its checksum");
-    }
+  const auto bad = FirstBadPiece(0, payload.view(), answer.block_crcs());
+  if (bad && !PICKET_MUTANT(client_verify_block)) {
+    return Fail(Code::kCorrupt,
+                "block " + std::to_string((answer.offset() + *bad) / kBlockSize) + " does not match its checksum");
   }
   const uint64_t readable_end = std::min(offset + size, std::max(offset, answer.readable_length()));
   if (readable_end == offset) return Buffer();

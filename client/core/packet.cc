@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 
 namespace picket {
 namespace {
@@ -16,14 +17,8 @@ uint64_t PieceSize(uint64_t offset, uint64_t left) { return std::min(kBlockSize 
 
 Packet MakePacket(uint64_t offset, Buffer data) {
   PICKET_CHECK(!data.empty() && data.size() <= kMaxPacketSize);
-  Packet packet{offset, std::move(data), {}};
-  packet.crcs.reserve(packet.data.size() / kBlockSize + 2);
-  for (uint64_t at = 0; at < packet.data.size();) {
-    const uint64_t size = PieceSize(offset + at, packet.data.size() - at);
-    packet.crcs.push_back(Crc32c(packet.data.data() + at, size));
-    at += size;
-  }
-  return packet;
+  std::vector<uint32_t> crcs = PieceCrcs(offset, data.view());
+  return {offset, std::move(data), std::move(crcs)};
 }
 
 Result<Packet> TailOf(const Packet& packet, uint64_t from) {

@@ -1,5 +1,5 @@
 picket_test(unit_base
-  SOURCES coding_test.cc crc32c_test.cc error_test.cc ids_test.cc record_frame_test.cc rng_test.cc
+  SOURCES coding_test.cc crc32c_test.cc error_test.cc ids_test.cc piece_crcs_test.cc record_frame_test.cc rng_test.cc
   LINK picket_base)
 picket_test(unit_obs
   SOURCES config_test.cc metrics_test.cc nearest_test.cc toml_test.cc units_test.cc
