@@ -11,19 +11,20 @@
 
 namespace picket {
 
+// Up to `limit` entries as they are now, with names > start_after, in byte order.
+Result<std::vector<InodeId>> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit);
+
 class DirectoryPages {
  public:
   explicit DirectoryPages(MetaStore& store);
 
-  // Up to `limit` entries as they are now, with names > start_after, in byte order.
+  // As ScanDirectory.
   Result<std::vector<InodeId>> Get(InodeId directory, std::string_view start_after, size_t limit);
 
   static constexpr size_t kCacheBytes = 4 << 20;
 
  private:
   std::string PageKey(InodeId directory, std::string_view start_after, size_t limit);
-  // Their ids, each by keys::EncodeU64.
-  Result<std::string> Scan(InodeId directory, std::string_view start_after, size_t limit);
 
   MetaStore& store_;
   // A directory has a stamp that no other has had, and its pages are under that: they are all forgotten with it.

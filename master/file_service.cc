@@ -43,7 +43,7 @@ FileService::FileService(Env& env, MetaStore& store, const Serving& serving, Ans
       purge_(purge),
       trash_(trash),
       goals_(goals),
-      statuses_(store, names, sessions, files, trash),
+      statuses_(store, sessions, files, trash),
       options_(std::move(options)) {}
 
 void FileService::Register(RpcServer* server) {

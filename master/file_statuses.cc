@@ -1,20 +1,15 @@
 #include "master/file_statuses.h"
 
+#include <algorithm>
+
 #include "common/rpc/message_bytes.h"
 #include "master/keys.h"
+#include "master/status_of_row.h"
 
 namespace picket {
 
-FileStatuses::FileStatuses(MetaStore& store, const Namespace& names, const SessionTable& sessions,
-                           const OpenFiles& files, const Trash& trash)
-    : store_(store), names_(names), sessions_(sessions), files_(files), trash_(trash) {
-  store_.AddLedger([this](Batch* batch) {
-    for (const Batch::Row& row : batch->rows()) {
-      if (row.key.starts_with(keys::kInodes)) made_.Forget(row.key);
-    }
-  });
-  store_.OnFailure([this] { made_.Clear(); });
-}
+FileStatuses::FileStatuses(MetaStore& store, const SessionTable& sessions, const OpenFiles& files, const Trash& trash)
+    : store_(store), sessions_(sessions), files_(files), trash_(trash) {}
 
 proto::FileStatus FileStatuses::Of(const Entry& entry) const {
   proto::FileStatus status = files_.StatusOf(entry);
@@ -23,31 +18,36 @@ proto::FileStatus FileStatuses::Of(const Entry& entry) const {
 }
 
 Status FileStatuses::Append(InodeId id, int number, std::string* message) {
-  auto status = Serialized(id);
-  if (!status) return Fail(status.error());
-  AppendField(number, *status, message);
-  return {};
+  const auto row = store_.View(keys::Inode(id));
+  if (!row) return Fail(row.error());
+  return AppendRow(id, *row, number, message);
 }
 
 Result<bool> FileStatuses::AppendEntries(InodeId directory, std::string_view start_after, size_t limit, int number,
                                          std::string* message) {
   auto entries = pages_.Get(directory, start_after, limit + 1);
   if (!entries) return Fail(entries.error());
-  const bool more = entries->size() > limit;
-  if (more) entries->pop_back();
-  for (const InodeId entry : *entries) PICKET_TRY(Append(entry, number, message));
-  return more;
+  std::vector<uint64_t> ids(std::min(entries->size(), limit));
+  std::ranges::transform(std::span(*entries).first(ids.size()), ids.begin(), &InodeId::value);
+  PICKET_TRY(store_.GetEach(keys::kInodes, ids,
+                            [&](uint64_t id, auto row) { return AppendRow(InodeId(id), row, number, message); }));
+  return entries->size() > limit;
 }
 
-Result<std::string_view> FileStatuses::Serialized(InodeId id) {
-  const std::string key = keys::Inode(id);
+Status FileStatuses::AppendRow(InodeId id, std::optional<std::string_view> row, int number, std::string* message) const {
+  if (!row) return Fail(Code::kCorrupt, "a name means inode " + ToString(id) + ", which does not exist");
+  StatusBytes memory;
   // Who holds a file, and whether, is not in its row.
-  const bool open = sessions_.IsOpen(id);
-  if (const auto* made = open ? nullptr : made_.Find(key)) return **made;
-  auto entry = names_.Get(id);
-  if (!entry) return Fail(entry.error());
-  unkept_ = Of(*entry).SerializeAsString();
-  return open ? std::string_view(unkept_) : **made_.Put(key, unkept_);
+  if (const auto status = sessions_.IsOpen(id) ? std::nullopt : StatusOfRow(id, *row, &memory)) {
+    AppendField(number, *status, message);
+    return {};
+  }
+  Entry entry{id};
+  if (!entry.inode.ParseFromArray(row->data(), static_cast<int>(row->size()))) {
+    return Fail(Code::kCorrupt, "inode " + ToString(id) + " does not parse");
+  }
+  AppendField(number, Of(entry).SerializeAsString(), message);
+  return {};
 }
 
 }  // namespace picket

@@ -1,8 +1,8 @@
-// Files and directories as clients see them. What nobody holds open is turned into the bytes of a message once, when it
-// is first asked for after a change: most entries of a listing are copies.
+// Files and directories as clients see them.
 // Runs on the master's executor.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,7 +10,6 @@
 #include "master/meta_store.h"
 #include "master/namespace.h"
 #include "master/open_files.h"
-#include "master/row_cache.h"
 #include "master/session_table.h"
 #include "master/trash.h"
 #include "proto/client_master.pb.h"
@@ -19,8 +18,7 @@ namespace picket {
 
 class FileStatuses {
  public:
-  FileStatuses(MetaStore& store, const Namespace& names, const SessionTable& sessions, const OpenFiles& files,
-               const Trash& trash);
+  FileStatuses(MetaStore& store, const SessionTable& sessions, const OpenFiles& files, const Trash& trash);
 
   proto::FileStatus Of(const Entry& entry) const;
   // The file or directory as it is now, added to a serialised message as its field `number`.
@@ -30,20 +28,14 @@ class FileStatuses {
   Result<bool> AppendEntries(InodeId directory, std::string_view start_after, size_t limit, int number,
                              std::string* message);
 
-  static constexpr size_t kCacheBytes = 32 << 20;
-
  private:
-  // Valid until the next call.
-  Result<std::string_view> Serialized(InodeId id);
+  Status AppendRow(InodeId id, std::optional<std::string_view> row, int number, std::string* message) const;
 
   MetaStore& store_;
-  const Namespace& names_;
   const SessionTable& sessions_;
   const OpenFiles& files_;
   const Trash& trash_;
   DirectoryPages pages_{store_};
-  RowCache made_{kCacheBytes};  // by the key of the inode
-  std::string unkept_;
 };
 
 }  // namespace picket

@@ -13,6 +13,7 @@
 #include "common/obs/log.h"
 #include "master/keys.h"
 #include "master/meta_log.h"
+#include "master/numbered_rows.h"
 #include "master/row_cache.h"
 #include "master/young_keys.h"
 
@@ -23,6 +24,9 @@ constexpr size_t kGroupBytes = 512 << 10;  // and as much again for the log
 constexpr size_t kUsualRows = 12;  // of a batch: moving them when there are more costs as much as making them
 constexpr size_t kRowsShare = 4;  // one part of the cache is for rows, the others for LevelDB's blocks
 constexpr size_t kYoungKeysShare = 128;
+// Of rows that are read together so many may push out others: a directory that is larger than the cache would else empty
+// it for nothing. One that is listed often gets in by and by.
+constexpr size_t kAdmittedTogether = 32;
 
 // What the executor shares with the thread that writes a group.
 struct Writing {
@@ -89,6 +93,8 @@ struct MetaStore::Impl {
   Task<Status> OpenDatabase();
   Status LoadActivations();
   Status WatchYoungKeys();
+  // Nothing: only the database can tell.
+  std::optional<RowCache::Value> InMemory(std::string_view key) const;
   Task<> CommitLoop();
   void Committed();
   void Failed(Error error);
@@ -111,6 +117,7 @@ struct MetaStore::Impl {
   bool committing = false;
   std::deque<CommitGroup> pending;  // bounded by the callers, each of which waits for its batch
   RowCache rows;  // as the newest staged batch leaves them
+  std::string read_together;  // its memory serves every GetEach
   YoungKeys young{options.cache_bytes / kYoungKeysShare};
   std::multimap<uint64_t, OneShot<Status>*> waiting;  // each lives in its waiter's frame
 };
@@ -212,15 +219,21 @@ Status MetaStore::CheckReadable() const {
   return {};
 }
 
+std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) const {
+  // Nobody stages the log's rows: the cache does not hear of a new one.
+  if (const auto* row = rows.Find(key); row != nullptr && !key.starts_with(keys::kLog)) return std::make_optional(*row);
+  if (!young.MayExist(key)) return std::make_optional<RowCache::Value>();
+  for (auto group = pending.rbegin(); group != pending.rend(); ++group) {
+    const auto row = group->rows.find(key);
+    if (row != group->rows.end()) return std::make_optional<RowCache::Value>(row->second);
+  }
+  return std::nullopt;
+}
+
 Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
-  // Nobody stages the log's rows: the cache does not hear of a new one.
-  if (const auto* row = m.rows.Find(key); row != nullptr && !key.starts_with(keys::kLog)) return *row;
-  if (!m.young.MayExist(key)) return std::nullopt;
-  for (auto group = m.pending.rbegin(); group != m.pending.rend(); ++group) {
-    if (const auto row = group->rows.find(key); row != group->rows.end()) return RowCache::Value(row->second);
-  }
+  if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.database->Get(key);
   if (!row) return Fail(row.error());
   return *m.rows.Put(key, *row);
@@ -230,6 +243,27 @@ Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
   const auto row = View(key);
   if (!row) return Fail(row.error());
   return std::optional<std::string>(*row);
+}
+
+Status MetaStore::GetEach(std::string_view table, std::span<const uint64_t> numbers, const RowVisitor& visit) {
+  Impl& m = *impl_;
+  PICKET_TRY(CheckReadable());
+  NumberedKey key(table);
+  std::vector<RowCache::Value> values(numbers.size());
+  std::vector<WantedRow> wanted;
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    if (const auto known = m.InMemory(key.Of(numbers[i]))) {
+      values[i] = *known;
+    } else {
+      wanted.push_back({numbers[i], &values[i]});
+    }
+  }
+  PICKET_TRY(ReadNumberedRows(*m.database, table, wanted, &m.read_together));
+  for (size_t i = 0; i < numbers.size(); ++i) PICKET_TRY(visit(numbers[i], values[i]));
+  for (size_t i = 0; i < wanted.size() && (i < kAdmittedTogether || !m.rows.full()); ++i) {
+    m.rows.Put(key.Of(wanted[i].number), *wanted[i].value);
+  }
+  return {};
 }
 
 Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit) {

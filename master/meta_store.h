@@ -16,6 +16,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -111,6 +112,12 @@ class MetaStore {
     }
     return message;
   }
+  // The same without a copy: valid until the next call.
+  Result<std::optional<std::string_view>> View(std::string_view key);
+  // Many rows of a table whose key is a number, visited in the order of `numbers`. `visit` may end it by an error, and
+  // must not use the store.
+  using RowVisitor = std::function<Status(uint64_t number, std::optional<std::string_view> row)>;
+  Status GetEach(std::string_view table, std::span<const uint64_t> numbers, const RowVisitor& visit);
   // Rows whose key begins with `prefix` and is > `start_after` (when not empty), in key order.
   Result<std::vector<MetaRow>> Scan(std::string_view prefix, std::string_view start_after, size_t limit);
   // The same without copies. `visit` must not stage anything.
@@ -131,8 +138,6 @@ class MetaStore {
  private:
   struct Impl;
   Status CheckStageable() const;
-  // Valid until the next call.
-  Result<std::optional<std::string_view>> View(std::string_view key);
   std::unique_ptr<Impl> impl_;
 };
 

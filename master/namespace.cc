@@ -7,6 +7,7 @@
 
 #include "common/base/check.h"
 #include "common/obs/log.h"
+#include "master/directory_pages.h"
 #include "master/keys.h"
 #include "master/locate.h"
 
@@ -120,17 +121,12 @@ Result<std::optional<Entry>> Namespace::Find(const Path& path) const {
 }
 
 Result<std::vector<Entry>> Namespace::List(InodeId directory, std::string_view start_after, size_t limit) const {
-  const std::string prefix = keys::Dentry(directory, "");
-  auto rows = store_.Scan(prefix, start_after.empty() ? std::string() : keys::Dentry(directory, start_after), limit);
-  if (!rows) return Fail(rows.error());
+  const auto ids = ScanDirectory(store_, directory, start_after, limit);
+  if (!ids) return Fail(ids.error());
   std::vector<Entry> entries;
-  entries.reserve(rows->size());
-  for (const MetaRow& row : *rows) {
-    record::Dentry dentry;
-    if (!dentry.ParseFromString(row.value)) {
-      return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
-    }
-    auto entry = Get(InodeId(dentry.inode()));
+  entries.reserve(ids->size());
+  for (const InodeId id : *ids) {
+    auto entry = Get(id);
     if (!entry) return Fail(entry.error());
     entries.push_back(std::move(*entry));
   }

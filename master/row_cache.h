@@ -19,7 +19,7 @@ class RowCache {
   RowCache(const RowCache&) = delete;
   ~RowCache() { Clear(); }
 
-  // Null: the cache cannot tell. What it returns is valid until the next call.
+  // Null: the cache cannot tell. What it returns is valid until the next change.
   const Value* Find(std::string_view key) const;
   const Value* Put(std::string_view key, Value value);
   // The row has changed: what is held of it follows. Null: it is gone.
@@ -28,6 +28,8 @@ class RowCache {
   void Clear();
 
   size_t bytes() const { return bytes_; }
+  // More rows are about to push out others.
+  bool full() const { return bytes_ > bytes_max_ - bytes_max_ / 64; }
 
  private:
   // The bytes of its key and its value follow it in the same piece of memory: to look at a row that is in no cache of
