@@ -35,12 +35,15 @@ class LoopThread {
     const Leading leading(this);
     env_.Spawn(Deliver<T>(make(files_), &answer, nullptr));
     env_.loop().RunReady();
-    // One turn at least: a caller that asks all the time for what is in memory, as how long it still has a lock, would
-    // keep the renewals from theirs.
+    // A turn now and then at least: a caller that asks all the time for what is in memory, as how long it still has a
+    // lock, would keep the renewals from theirs. Not each time: a reader would receive a piece for each one that waits,
+    // and get none while it is in the processor's cache.
+    if (answer.value && env_.Now() - turned_ < kQuickCaller) return std::move(*answer.value);
     do {
       WakeAnswered();
       env_.RunOnce(answer.value ? Nanos(0) : Nanos::max());
     } while (!answer.value);
+    turned_ = env_.Now();
     return std::move(*answer.value);
   }
   // The same for a call that leaves work behind, as a write that returns before its bytes are acknowledged: the loop
@@ -146,6 +149,7 @@ class LoopThread {
   FileSystem files_;
   Lead lead_;
   Mono ahead_until_;     // on the loop
+  Mono turned_;          // on the loop: when a caller last gave it a turn
   bool served_ = false;  // on the loop: a follower has had its answer since the own thread took the lead
   std::vector<posix::Wake*> answered_;  // on the loop: followers that have their answers, and sleep
   std::thread thread_;

@@ -95,7 +95,7 @@ bool ChunkReader::EndsThere(const Race& race, ServerId from, const proto::ReadRe
 // ---- reading ---------------------------------------------------------------------------------------
 
 Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
-                                           uint64_t offset, uint64_t size, uint64_t least) {
+                                           uint64_t offset, uint64_t size, uint64_t least, uint64_t lane) {
   Env& env = self->env_;
   // A master that restarts is waited for; chunkservers that are gone are not.
   Mono deadline = env.Now() + self->master_patience_;
@@ -115,6 +115,7 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     race->offset = offset;
     race->size = size;
     race->least = least;
+    race->lane = lane != 0 ? lane : race->place.chunk.value;
     if (!race->place.chunk) co_return ChunkBytes();
     co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
     if (race->won) co_return std::move(*race->won);
@@ -133,10 +134,11 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
 Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end) {
   Env& env = self->env_;
   const Mono begun = env.Now();
-  // One client keeps to one replica of a chunk, different clients to different ones. What is readable of
+  // One client keeps to one replica in a lane, different clients to different ones. What is readable of
   // an open chunk is known best by its primary.
-  const uint64_t spread = race->place.chunk.value ^ self->master_->client().value;
-  const ServerId preferred = race->place.sealed ? ServerId() : race->place.primary;
+  const uint64_t spread = race->lane ^ self->master_->client().value;
+  const ServerId preferred =
+      race->place.sealed ? self->pace_.Company(race->place.replicas, race->size, begun) : race->place.primary;
   auto order = self->health_.Order(race->place.replicas, preferred, spread, begun);
   // Of those that have not disappointed, the slow ones last.
   const auto disappointed = std::ranges::find_if(order, [&](const ReplicaPlace& replica) {
@@ -149,7 +151,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   // How far an open chunk reaches is the primary's word, however it disappointed before: the others hear of what
   // was acknowledged a little later.
   const auto primary = std::ranges::find(order, preferred, &ReplicaPlace::server);
-  if (race->size == 0 && primary != order.end()) std::rotate(order.begin(), primary, primary + 1);
+  if (race->size == 0 && !race->place.sealed && primary != order.end()) std::rotate(order.begin(), primary, primary + 1);
   self->pace_.Read();
   // Another one than the primary would only know less of how far an open chunk reaches.
   auto soon = race->size == 0 ? std::nullopt : self->pace_.HedgeAfter(order, race->size, begun);

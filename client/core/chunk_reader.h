@@ -42,9 +42,10 @@ class ChunkReader {
   // [offset, offset + size) of chunk `index`; size <= 1 MiB and within one MiB of the chunk. Fewer bytes where
   // the chunk ends and the file does not; who knows that is a sealed replica, or of an open chunk its primary
   // (another one may lag: kShort is a reason to ask the next). None when the file has no such chunk. `least`:
-  // so many are known to be there. With size 0: what is readable, no bytes.
+  // so many are known to be there. With size 0: what is readable, no bytes. `lane`: reads of one lane go to one server
+  // where their chunks have the same ones; 0: each chunk is a lane of its own.
   static Task<Result<ChunkBytes>> Read(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
-                                       uint64_t offset, uint64_t size, uint64_t least = 0);
+                                       uint64_t offset, uint64_t size, uint64_t least = 0, uint64_t lane = 0);
 
   // These ask the master for a page of a file's chunks; where they are is remembered.
   Task<Result<proto::FileStatus>> Open(std::string path);
@@ -61,6 +62,7 @@ class ChunkReader {
     uint64_t offset = 0;
     uint64_t size = 0;
     uint64_t least = 0;
+    uint64_t lane = 0;
     Signal news;
     size_t running = 0;
     std::optional<ChunkBytes> won;

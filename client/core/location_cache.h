@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
-#include <map>
 #include <optional>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -57,12 +57,18 @@ class LocationCache {
 
  private:
   using Key = std::pair<FileView, uint64_t>;
+  struct Hash {
+    size_t operator()(const Key& key) const noexcept {
+      constexpr uint64_t kOdd = 0x9e3779b97f4a7c15;
+      return (key.first.as_of * kOdd + key.first.inode.value) * kOdd + key.second;
+    }
+  };
   struct Entry {
     ChunkPlace place;
     std::list<Key>::iterator use;
   };
   const size_t capacity_;
-  std::map<Key, Entry> entries_;
+  std::unordered_map<Key, Entry, Hash> entries_;
   std::list<Key> by_use_;  // most recent last
 };
 

@@ -49,14 +49,15 @@ Task<Result<uint64_t>> OpenFile::Length(std::shared_ptr<OpenFile> self) {
   co_return self->length_;
 }
 
-Task<Result<Buffer>> OpenFile::ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size) {
+Task<Result<Buffer>> OpenFile::ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size,
+                                         uint64_t lane) {
   while (self->in_flight_ >= FileReader::kMaxInFlight) co_await self->slot_free_.Wait();
   ++self->in_flight_;
   const uint64_t chunk_size = self->status_.chunk_size();
   const bool in_open = self->open_end_ > offset && self->open_end_ / chunk_size == offset / chunk_size;
   const uint64_t least = in_open ? std::min(size, self->open_end_ - offset) : 0;
   auto bytes = co_await ChunkReader::Read(self->chunks_, FileView(self->status_), offset / chunk_size,
-                                          offset % chunk_size, size, least);
+                                          offset % chunk_size, size, least, lane);
   --self->in_flight_;
   self->slot_free_.NotifyAll();
   if (!bytes) co_return Fail(std::move(bytes).error());
@@ -97,13 +98,15 @@ Task<Result<Buffer>> OpenFile::ReadAt(std::shared_ptr<OpenFile> self, uint64_t o
 
 void OpenFile::Seek(uint64_t offset) {
   if (offset == position_) return;
-  position_ = ahead_end_ = offset;
+  run_begin_ = position_ = ahead_end_ = offset;
   ahead_.clear();
   ahead_pieces_ = 1;
 }
 
 Task<> OpenFile::Fetch(std::shared_ptr<OpenFile> self, std::shared_ptr<Ahead> piece, uint64_t offset) {
-  auto bytes = co_await ReadPiece(self, offset, piece->size);
+  // A run reads one chunk at a time: with a change of servers it gains nothing, and loses a connection that is up to speed.
+  const uint64_t lane = self->status_.inode() + self->run_begin_ / self->status_.chunk_size();
+  auto bytes = co_await ReadPiece(self, offset, piece->size, lane);
   piece->arrived.Set(std::move(bytes));
 }
 

@@ -38,7 +38,8 @@ class OpenFile {
   uint64_t PieceEnd(uint64_t offset, uint64_t end) const;
   // Learns how much is readable by now, while the file is being written.
   static Task<Status> LookAgain(std::shared_ptr<OpenFile> self);
-  static Task<Result<Buffer>> ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size);
+  static Task<Result<Buffer>> ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size,
+                                        uint64_t lane = 0);
   static Task<> Fetch(std::shared_ptr<OpenFile> self, std::shared_ptr<Ahead> piece, uint64_t offset);
   static void FillAhead(const std::shared_ptr<OpenFile>& self);
 
@@ -51,6 +52,7 @@ class OpenFile {
   size_t in_flight_ = 0;
   Signal slot_free_;
 
+  uint64_t run_begin_ = 0;      // reading has been sequential from there on
   uint64_t position_ = 0;       // of the next Read
   uint64_t ahead_end_ = 0;      // what is fetched or being fetched: [position_, ahead_end_)
   std::deque<std::shared_ptr<Ahead>> ahead_;

@@ -21,9 +21,9 @@ class ReadTest : public FakeCluster {
   size_t Reads(size_t server) const {
     return Asked<proto::ReadRequest>(chunkservers[server]->script, proto::READ).size();
   }
-  // The server that this client's reader of a sealed chunk asks first.
-  size_t FirstChoice(const std::string& path, size_t chunk) {
-    return (file(path).chunks[chunk].chunk() ^ files().id().value) % chunkservers.size();
+  // The server that this client asks first when it reads a closed file from its beginning.
+  size_t FirstChoice(const std::string& path) {
+    return (Open(path)->status().inode() ^ files().id().value) % chunkservers.size();
   }
 };
 
@@ -32,6 +32,36 @@ TEST_F(ReadTest, SequentialAcrossChunksAndPages) {
   const std::string bytes = Pattern(11 * kMiB + 4321);
   Store("/f", bytes, 2 * kMiB);
   EXPECT_EQ(Read("/f"), bytes);
+}
+
+TEST_F(ReadTest, ASequentialReaderKeepsToItsServer) {
+  Store("/f", Pattern(8 * kMiB));
+  Read("/f");
+  EXPECT_EQ(Reads(FirstChoice("/f")), 8u);
+}
+
+TEST_F(ReadTest, ReadersOfOtherPartsHaveOtherServers) {
+  Store("/f", Pattern(8 * kMiB));
+  for (uint64_t part = 0; part < 8; ++part) {
+    auto reader = Open("/f");
+    reader->Seek(part * kMiB);
+    ASSERT_TRUE(Run(ReadAll(reader.get())));
+  }
+  EXPECT_GT(std::min({Reads(0), Reads(1), Reads(2)}), 0u);
+}
+
+TEST(ReadPace, SmallReadsKeepCompanyWhileTheyAreQuick) {
+  const std::vector<ReplicaPlace> replicas{{ServerId(1)}, {ServerId(2)}, {ServerId(3)}};
+  const Mono now = Mono() + 1h;
+  ReadPace pace;
+  pace.Took(ServerId(2), 4096, 100us, now - 20us);
+  pace.Took(ServerId(1), 4096, 100us, now - 10us);
+  pace.Took(ServerId(3), 4096, 5ms, now);
+  pace.Took(ServerId(4), 4096, 100us, now);
+  EXPECT_EQ(pace.Company(replicas, 4096, now), ServerId(1));
+  EXPECT_EQ(pace.Company(replicas, 4096, now + ReadPace::kMoment), ServerId()) << "it may stand still by now";
+  pace.Took(ServerId(2), kMiB, 100us, now);
+  EXPECT_EQ(pace.Company(replicas, kMiB, now), ServerId());
 }
 
 TEST_F(ReadTest, EmptyFile) {
@@ -104,7 +134,7 @@ INSTANTIATE_TEST_SUITE_P(Ranges, ReadAtTest,
 TEST_F(ReadTest, ACorruptBlockIsReadElsewhereAndReported) {
   const std::string bytes = Pattern(kMiB);
   Store("/f", bytes);
-  const size_t bad = FirstChoice("/f", 0);
+  const size_t bad = FirstChoice("/f");
   replica("/f", 0, bad).rot = 100'000;
   EXPECT_EQ(Read("/f"), bytes);
   world.RunFor(1s);
@@ -120,7 +150,7 @@ TEST_F(ReadTest, ACorruptBlockIsReadElsewhereAndReported) {
 
 TEST_F(ReadTest, AServerThatFindsItselfCorruptIsNotAskedToLookAgain) {
   Store("/f", Pattern(kMiB));
-  const size_t bad = FirstChoice("/f", 0);
+  const size_t bad = FirstChoice("/f");
   chunkservers[bad]->script.always[proto::READ] = Twist::Refuse(Error(Code::kCorrupt, "block 3"));
   EXPECT_EQ(Read("/f"), Pattern(kMiB));
   EXPECT_THAT(Asked<proto::VerifyReplicaRequest>(chunkservers[bad]->script, proto::VERIFY_REPLICA), IsEmpty());
@@ -140,7 +170,7 @@ TEST_F(ReadTest, CorruptEverywhereIsCorrupt) {
 TEST_F(ReadTest, ADeadServerIsAvoidedForAWhile) {
   const std::string bytes = Pattern(6 * kMiB);
   Store("/f", bytes, 8 * kMiB);
-  const size_t dead = FirstChoice("/f", 0);
+  const size_t dead = FirstChoice("/f");
   server_nodes[dead]->Crash(sim::Node::Death::kPower);  // nobody says that it is gone
   const Nanos before = world.now();
   EXPECT_EQ(Read("/f"), bytes);
@@ -149,7 +179,7 @@ TEST_F(ReadTest, ADeadServerIsAvoidedForAWhile) {
 
 TEST_F(ReadTest, ASlowServerIsOvertaken) {
   Store("/f", Pattern(kMiB));
-  chunkservers[FirstChoice("/f", 0)]->script.always[proto::READ] = Twist::Delay(30s);
+  chunkservers[FirstChoice("/f")]->script.always[proto::READ] = Twist::Delay(30s);
   const Nanos before = world.now();
   EXPECT_EQ(Read("/f"), Pattern(kMiB));
   EXPECT_LT(world.now() - before, 2s);
