@@ -8,17 +8,22 @@ namespace picket::posix {
 void WorkerPool::Submit(Fn work) {
   if (Refuses()) return;
   bool grow = false;
+  std::condition_variable* called = nullptr;
   {
     const std::lock_guard lock(shared_->mutex);
     if (shared_->stopping) return;
     shared_->queue.push_back(std::move(work));
-    grow = shared_->queue.size() > shared_->idle && threads_.size() < threads_max_;
-    if (grow) {
+    if (!shared_->idle.empty()) {
+      called = &shared_->called[shared_->idle.back()];
+      shared_->idle.pop_back();
+    } else if (threads_.size() < threads_max_) {
+      grow = true;
       ++shared_->threads;
+      shared_->called.emplace_back();
       shared_->begun.push_back(kNothing);
     }
   }
-  shared_->ready.notify_one();
+  if (called != nullptr) called->notify_one();
   if (!grow) return;
   // Signals are the main thread's; a worker starts with all of them blocked.
   sigset_t all;
@@ -32,11 +37,12 @@ void WorkerPool::Submit(Fn work) {
 
 void WorkerPool::Shared::Work(size_t thread) {
   std::unique_lock lock(mutex);
-  for (;;) {
-    ++idle;
-    ready.wait(lock, [this] { return stopping || !queue.empty(); });
-    --idle;
-    if (stopping) break;
+  while (!stopping) {
+    if (queue.empty()) {
+      idle.push_back(thread);
+      called[thread].wait(lock, [&] { return stopping || std::ranges::find(idle, thread) == idle.end(); });
+      continue;
+    }
     Fn work = std::move(queue.front());
     queue.pop_front();
     begun[thread] = Loop::Now();
@@ -80,7 +86,7 @@ void WorkerPool::Stop(Nanos patience) {
     std::unique_lock lock(shared_->mutex);
     shared_->stopping = true;
     dropped.swap(shared_->queue);
-    shared_->ready.notify_all();
+    for (auto& called : shared_->called) called.notify_one();
     const auto none_left = [this] { return shared_->threads == 0; };
     if (threads_.empty()) {
       // There were none, or they were left behind.

@@ -66,11 +66,11 @@ class WorkerPool {
     Mono OldestCall() const { return begun.empty() ? kNothing : *std::ranges::min_element(begun); }
 
     std::mutex mutex;
-    std::condition_variable ready;
+    std::deque<std::condition_variable> called;  // by thread
     std::condition_variable ended;
     std::deque<Fn> queue;
     std::vector<Mono> begun;  // by thread: when its call did; kNothing: it has none
-    size_t idle = 0;
+    std::vector<size_t> idle;  // threads; the last is called first: its memory is in the processor's cache
     size_t threads = 0;  // that have not ended
     bool stopping = false;
 
