@@ -63,10 +63,30 @@ def re_replication(picket, load, parent):
                                   {"mb_per_s": moved / seconds / 1e6, "cpu_s_per_gib": cpu / moved * GIB})
 
 
+def lost_chunk(picket, load, parent):
+    """Reads a file of which all chunkservers have just been killed."""
+    with Cluster(picket, parent, chunkservers=3) as cluster:
+        load(cluster, "write", "--path", "/lost", "--bytes", "4096")
+        chunk = cluster.ask("chunk", "show", "/lost")["chunks"][0]["id"]
+        for process in cluster.processes:
+            if process["role"] == "chunkserver":
+                os.kill(process["pid"], 9)
+        begun, said = time.monotonic(), ""
+        try:
+            cluster.run("cat", "/lost")
+        except subprocess.CalledProcessError as refused:
+            said = refused.stderr.decode()
+        seconds = time.monotonic() - begun
+    if chunk not in said:
+        raise RuntimeError(f"a read of chunk {chunk}, which no server has, does not end with an error that names it: {said}")
+    return report.summarize_event("lost_chunk", "a read of a chunk that no server has ends with an error that names it",
+                                  {"error_after_s": seconds}, {"error_after_s": 10})
+
+
 class FilledMaster:
     """A master alone, with so many files that have a chunk each."""
 
-    def __init__(self, build, parent, files):
+    def __init__(self, build, parent, files, *fill_options):
         self._program = str(build / "master" / "picket-master")
         self._scratch = pathlib.Path(tempfile.mkdtemp(prefix="picket-bench-", dir=parent))
         self._process = None
@@ -74,7 +94,7 @@ class FilledMaster:
         self.directory = self._scratch / "master"
         try:
             for command in ([self._program, "init", "--dir", str(self.directory)],
-                            [str(build / "bench" / "picket-fill"), str(self.directory), str(files)]):
+                            [str(build / "bench" / "picket-fill"), str(self.directory), str(files), *fill_options]):
                 done = subprocess.run(command, capture_output=True, text=True)
                 if done.returncode != 0:
                     raise RuntimeError(f"{command[0]}: {done.stderr.strip()}")
@@ -109,6 +129,18 @@ class FilledMaster:
         wait_until(serves, "the master serves", START_SECONDS_MAX)
         return time.monotonic() - begun
 
+    def restart(self):
+        self.stop()
+        return self.start()
+
+    def settle(self):
+        """Until it has counted its chunks, checked and merged its tables: that would be charged to what is measured."""
+        def quiet():
+            before = cpu_seconds(self.pids[0])
+            time.sleep(0.2)
+            return cpu_seconds(self.pids[0]) - before < 0.01
+        wait_until(quiet, "the master is quiet", START_SECONDS_MAX)
+
     def stop(self):
         if self._process is None:
             return
@@ -120,8 +152,7 @@ class FilledMaster:
 def master_start(build, parent):
     with FilledMaster(build, parent, MILLION) as master:
         master.start()  # once for the page cache and LevelDB's log
-        master.stop()
-        start = master.start()
+        start = master.restart()
         cpu = cpu_seconds(master.pids[0])
         memory = resident_bytes(master.pids[0]) / 1e6
     return report.summarize_event("master_1m_files", "restarted with 1,000,000 files of a chunk each, until it serves",

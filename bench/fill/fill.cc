@@ -14,13 +14,14 @@ namespace {
 
 constexpr uint64_t kFilesPerBatch = 500;
 constexpr uint64_t kChunkBytes = 64 << 20;
+constexpr uint64_t kScramble = 0x9e3779b97f4a7c15;  // odd: no two numbers get the same name
 constexpr int kDepth = 64;  // batches on their way to the disk
 
 // With the store's own tables, so that the rows are those of a master.
 class Filler {
  public:
-  Filler(Env& env, std::string dir)
-      : store_(env, {.dir = std::move(dir) + "/meta"}), names_(env, store_), chunks_(store_) {}
+  Filler(Env& env, std::string dir, bool hashed)
+      : store_(env, {.dir = std::move(dir) + "/meta"}), names_(env, store_), chunks_(store_), hashed_(hashed) {}
 
   Task<Status> Run(std::string root, uint64_t files) {
     PICKET_CO_TRY(co_await store_.Open());
@@ -48,7 +49,7 @@ class Filler {
       file.inode.set_chunk_count(1);
       file.inode.set_length(1000);
       file.inode.set_stored_bytes(1000);
-      names_.Link(&batch, parent->id, "f" + std::to_string(i), &file);
+      names_.Link(&batch, parent->id, hashed_ ? ToHex(i * kScramble) : "f" + std::to_string(i), &file);
       record::Chunk chunk;
       chunk.set_inode(file.id.value);
       chunk.set_minted(chunks_.NextVersion(chunk).value);
@@ -63,7 +64,8 @@ class Filler {
     return staged ? Status() : Fail(staged.error());
   }
 
-  // A master reads the log of its last changes when it starts. They are small ones in life, so these are too.
+  // A master reads the log of its last changes when it starts. They are small ones in life, so these are too,
+  // and each is an entry of its own.
   Task<Status> AgeLog(std::string root) {
     auto path = Path::Parse(root);
     if (!path) co_return Fail(path.error());
@@ -72,16 +74,15 @@ class Filler {
       if (!entry) co_return Fail(entry.error());
       Batch batch;
       names_.Touch(&batch, &*entry);
-      auto staged = store_.Stage(std::move(batch));
-      if (!staged) co_return Fail(staged.error());
-      if (i % kFilesPerBatch == 0) PICKET_CO_TRY(co_await store_.ReadBarrier());
+      if (auto committed = co_await store_.Commit(std::move(batch)); !committed) co_return Fail(committed.error());
     }
-    co_return co_await store_.ReadBarrier();
+    co_return Status();
   }
 
   MetaStore store_;
   Namespace names_;
   ChunkTable chunks_;
+  const bool hashed_;
 };
 
 Task<> Finish(PosixEnv* env, Task<Status> run, Status* into) {
@@ -94,15 +95,17 @@ int Main(int argc, char** argv) {
   std::string dir;
   std::string root = "/filled";
   uint64_t files = 0;
+  bool hashed = false;
   app.add_option("DIR", dir, "The master's data directory")->required()->check(CLI::ExistingDirectory);
   app.add_option("FILES", files, "How many")->required()->check(CLI::Range(uint64_t{1}, uint64_t{100'000'000}));
   app.add_option("--path", root, "In which directory");
+  app.add_flag("--hashed", hashed, "Names whose order has nothing to do with that of their making; else f0, f1, ...");
   CLI11_PARSE(app, argc, argv);
 
   PosixEnv env(PosixOptions{.name = "picket-fill", .log_level = LogLevel::kError});
   Status done = Fail(Code::kUnavailable, "it was interrupted");
   {
-    Filler filler(env, dir);
+    Filler filler(env, dir, hashed);
     env.Spawn(Finish(&env, filler.Run(root, files), &done));
     env.Run();
   }
