@@ -8,12 +8,6 @@
 #include "common/base/piece_crcs.h"
 
 namespace picket {
-namespace {
-
-// The size of the piece that begins at `offset`: up to the end of its block, or `left` bytes.
-uint64_t PieceSize(uint64_t offset, uint64_t left) { return std::min(kBlockSize - offset % kBlockSize, left); }
-
-}  // namespace
 
 Packet MakePacket(uint64_t offset, Buffer data) {
   PICKET_CHECK(!data.empty() && data.size() <= kMaxPacketSize);
@@ -23,18 +17,12 @@ Packet MakePacket(uint64_t offset, Buffer data) {
 
 Result<Packet> TailOf(const Packet& packet, uint64_t from) {
   PICKET_CHECK(packet.offset <= from && from < packet.end());
-  uint64_t piece = packet.offset;
-  size_t index = 0;
-  while (true) {
-    const uint64_t size = PieceSize(piece, packet.end() - piece);
-    if (from < piece + size) break;
-    piece += size;
-    ++index;
-  }
+  const size_t index = from / kBlockSize - packet.offset / kBlockSize;
+  const uint64_t piece = PieceStart(packet.offset, index);
   Packet tail{from, packet.data.Slice(from - packet.offset, packet.end() - from), {}};
   tail.crcs.assign(packet.crcs.begin() + static_cast<ptrdiff_t>(index), packet.crcs.end());
   if (piece < from) {
-    const uint64_t size = PieceSize(piece, packet.end() - piece);
+    const uint64_t size = std::min(PieceStart(packet.offset, index + 1), packet.end()) - piece;
     const Buffer whole = packet.data.Slice(piece - packet.offset, size);
     if (Crc32c(whole.view()) != packet.crcs[index] && !PICKET_MUTANT(client_verify_tail)) {
       return Fail(Code::kCorrupt, "bytes waiting to be sent changed in this process's memory");
