@@ -137,8 +137,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   // One client keeps to one replica in a lane, different clients to different ones. What is readable of
   // an open chunk is known best by its primary.
   const uint64_t spread = race->lane ^ self->master_->client().value;
-  const ServerId preferred =
-      race->place.sealed ? self->pace_.Company(race->place.replicas, race->size, begun) : race->place.primary;
+  const ServerId preferred = race->place.sealed ? ServerId() : race->place.primary;
   auto order = self->health_.Order(race->place.replicas, preferred, spread, begun);
   // Of those that have not disappointed, the slow ones last.
   const auto disappointed = std::ranges::find_if(order, [&](const ReplicaPlace& replica) {
@@ -151,7 +150,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   // How far an open chunk reaches is the primary's word, however it disappointed before: the others hear of what
   // was acknowledged a little later.
   const auto primary = std::ranges::find(order, preferred, &ReplicaPlace::server);
-  if (race->size == 0 && !race->place.sealed && primary != order.end()) std::rotate(order.begin(), primary, primary + 1);
+  if (race->size == 0 && primary != order.end()) std::rotate(order.begin(), primary, primary + 1);
   self->pace_.Read();
   // Another one than the primary would only know less of how far an open chunk reaches.
   auto soon = race->size == 0 ? std::nullopt : self->pace_.HedgeAfter(order, race->size, begun);

@@ -42,19 +42,6 @@ std::vector<ServerId> ReadPace::Slow(const std::vector<ReplicaPlace>& replicas, 
   return slow;
 }
 
-ServerId ReadPace::Company(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const {
-  ServerId latest;
-  if (size > kSmallRead) return latest;
-  Mono since = now - kMoment;
-  for (const ReplicaPlace& replica : replicas) {
-    const Figure* figure = Find(replica.server, size, now);
-    if (figure == nullptr || figure->smoothed > kMoment || figure->newest < since) continue;
-    latest = replica.server;
-    since = figure->newest;
-  }
-  return latest;
-}
-
 std::optional<Nanos> ReadPace::HedgeAfter(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const {
   const auto quickest = Quickest(replicas, size, now);
   if (!quickest) return std::nullopt;

@@ -6,8 +6,6 @@
 // 2. Slow is who takes kMuchSlower times as long as the quickest of the same replicas, and kNoise longer.
 // 3. A second server is asked when the first is silent for several times as long as the quickest takes. At most one
 //    read in kReadsPerHedge has that, or a cluster that is slow altogether would get more to do.
-// 4. Small reads keep company: they go where one was answered a moment ago, while that takes no more than a moment, and
-//    share system calls and wake-ups on both sides. A disk that seeks, or a queue, takes longer: then they spread.
 // Pure: the caller brings the time. Bounded.
 #pragma once
 
@@ -31,7 +29,6 @@ class ReadPace {
   static constexpr Nanos kNoise = 10ms;
   static constexpr int kMuchSlower = 4;
   static constexpr Nanos kSoonestHedge = 20ms;
-  static constexpr Nanos kMoment = 1ms;
   static constexpr int kReadsPerHedge = 20;
   static constexpr int kMostHedges = 5;          // saved up
   static constexpr size_t kMaxServers = 1024;
@@ -41,8 +38,6 @@ class ReadPace {
   void Took(ServerId server, uint64_t size, Nanos time, Mono now);
   // Of these replicas, those that are slow for reads of that size.
   std::vector<ServerId> Slow(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
-  // Of these replicas, the one at which a read of that size has company, or nobody.
-  ServerId Company(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
 
   // For how long to wait for the first of these replicas before another one is asked. nullopt: nothing is known of them.
   std::optional<Nanos> HedgeAfter(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;

@@ -50,20 +50,6 @@ TEST_F(ReadTest, ReadersOfOtherPartsHaveOtherServers) {
   EXPECT_GT(std::min({Reads(0), Reads(1), Reads(2)}), 0u);
 }
 
-TEST(ReadPace, SmallReadsKeepCompanyWhileTheyAreQuick) {
-  const std::vector<ReplicaPlace> replicas{{ServerId(1)}, {ServerId(2)}, {ServerId(3)}};
-  const Mono now = Mono() + 1h;
-  ReadPace pace;
-  pace.Took(ServerId(2), 4096, 100us, now - 20us);
-  pace.Took(ServerId(1), 4096, 100us, now - 10us);
-  pace.Took(ServerId(3), 4096, 5ms, now);
-  pace.Took(ServerId(4), 4096, 100us, now);
-  EXPECT_EQ(pace.Company(replicas, 4096, now), ServerId(1));
-  EXPECT_EQ(pace.Company(replicas, 4096, now + ReadPace::kMoment), ServerId()) << "it may stand still by now";
-  pace.Took(ServerId(2), kMiB, 100us, now);
-  EXPECT_EQ(pace.Company(replicas, kMiB, now), ServerId());
-}
-
 TEST_F(ReadTest, EmptyFile) {
   Store("/f", "");
   EXPECT_EQ(Read("/f"), "");
