@@ -60,7 +60,7 @@ DirectoryPages::DirectoryPages(MetaStore& store) : store_(store) {
 Result<std::vector<InodeId>> DirectoryPages::Get(InodeId directory, std::string_view start_after, size_t limit) {
   PICKET_TRY(store_.CheckReadable());
   const std::string key = PageKey(directory, start_after, limit);
-  if (const RowCache::Value* page = pages_.Find(key)) return Unpack(**page);
+  if (const auto page = pages_.Find(key)) return Unpack(**page);
   auto entries = ScanDirectory(store_, directory, start_after, limit);
   if (entries) pages_.Put(key, Pack(*entries));
   return entries;
@@ -68,9 +68,9 @@ Result<std::vector<InodeId>> DirectoryPages::Get(InodeId directory, std::string_
 
 std::string DirectoryPages::PageKey(InodeId directory, std::string_view start_after, size_t limit) {
   const std::string prefix = keys::Dentry(directory, "");
-  const RowCache::Value* stamp = stamps_.Find(prefix);
-  if (stamp == nullptr) stamp = stamps_.Put(prefix, keys::EncodeU64(++last_stamp_));
-  return keys::EncodeU64(limit).append(**stamp).append(start_after);
+  const auto known = stamps_.Find(prefix);
+  const RowCache::Value stamp = known ? *known : stamps_.Put(prefix, keys::EncodeU64(++last_stamp_));
+  return keys::EncodeU64(limit).append(*stamp).append(start_after);
 }
 
 }  // namespace picket

@@ -22,7 +22,7 @@ namespace {
 
 constexpr size_t kGroupBytes = 512 << 10;  // and as much again for the log
 constexpr size_t kUsualRows = 12;  // of a batch: moving them when there are more costs as much as making them
-constexpr size_t kRowsShare = 4;  // one part of the cache is for rows, the others for LevelDB's blocks
+constexpr size_t kRowsShare = 2;  // one part of the cache is for rows, the other for LevelDB's blocks
 constexpr size_t kYoungKeysShare = 128;
 // Of rows that are read together so many may push out others: a directory that is larger than the cache would else empty
 // it for nothing. One that is listed often gets in by and by.
@@ -221,7 +221,7 @@ Status MetaStore::CheckReadable() const {
 
 std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) const {
   // Nobody stages the log's rows: the cache does not hear of a new one.
-  if (const auto* row = rows.Find(key); row != nullptr && !key.starts_with(keys::kLog)) return std::make_optional(*row);
+  if (const auto row = rows.Find(key); row && !key.starts_with(keys::kLog)) return row;
   if (!young.MayExist(key)) return std::make_optional<RowCache::Value>();
   for (auto group = pending.rbegin(); group != pending.rend(); ++group) {
     const auto row = group->rows.find(key);
@@ -236,7 +236,7 @@ Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.database->Get(key);
   if (!row) return Fail(row.error());
-  return *m.rows.Put(key, *row);
+  return m.rows.Put(key, *row);
 }
 
 Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {

@@ -1,75 +1,103 @@
 #include "master/row_cache.h"
 
+#include <algorithm>
+#include <bit>
 #include <new>
 
 namespace picket {
 namespace {
 
-// What the table and the allocator take for a row besides its memory.
-constexpr size_t kOverhead = 32;
+constexpr size_t kIndexBytesPerRow = 20;  // at most: just after it has grown
+constexpr size_t kBytesPerShard = 4 << 20;
+constexpr size_t kLargestSegment = 64 << 10;
+constexpr size_t kFewestSegments = 128;
 
 }  // namespace
 
-const RowCache::Value* RowCache::Find(std::string_view key) const {
-  const auto found = rows_.find(key);
-  return found == rows_.end() ? nullptr : &(*found)->value;
+RowCache::RowCache(size_t bytes_max) : bytes_max_(bytes_max), shards_(std::bit_ceil(bytes_max / kBytesPerShard)) {}
+
+std::optional<RowCache::Value> RowCache::Find(std::string_view key) const {
+  const Row* const row = LookUp(HashedKey(key));
+  if (row == nullptr) return std::nullopt;
+  return std::make_optional(row->value());
 }
 
-const RowCache::Value* RowCache::Put(std::string_view key, Value value) {
-  if (const auto found = rows_.find(key); found != rows_.end()) {
-    if (Overwrite(*found, value)) return &(*found)->value;
-    Erase(*found);
+RowCache::Value RowCache::Put(std::string_view key, Value value) {
+  const HashedKey hashed(key);
+  if (Row* const old = LookUp(hashed)) {
+    if (old->Overwrite(value)) return old->value();
+    Outdate(old);
   }
-  Row* const row = Make(key, value);
-  rows_.insert(row);
-  bytes_ += SizeOf(row);
-  row->older = newest_;
-  (newest_ != nullptr ? newest_->newer : oldest_) = row;
-  newest_ = row;
+  Row* const row = Append(key, value);
+  shards_[ShardOf(hashed)].insert(row);
+  bytes_ += kIndexBytesPerRow;
   // The newest row stays, however large.
-  while (bytes_ > bytes_max_ && oldest_ != newest_) Erase(oldest_);
-  return &row->value;
+  while (bytes_ > bytes_max_ && segments_.size() > 1) DropOldestSegment();
+  return row->value();
 }
 
 void RowCache::Update(std::string_view key, const std::string* value) {
   const Value now = value == nullptr ? Value() : Value(*value);
-  if (const auto found = rows_.find(key); found != rows_.end() && !Overwrite(*found, now)) Put(key, now);
+  if (Row* const row = LookUp(HashedKey(key)); row != nullptr && !row->Overwrite(now)) Put(key, now);
 }
 
 void RowCache::Forget(std::string_view key) {
-  if (const auto found = rows_.find(key); found != rows_.end()) Erase(*found);
+  if (Row* const row = LookUp(HashedKey(key))) Outdate(row);
 }
 
 void RowCache::Clear() {
-  while (oldest_ != nullptr) Erase(oldest_);
-}
-
-RowCache::Row* RowCache::Make(std::string_view key, Value value) {
-  const size_t size = sizeof(Row) + key.size() + (value ? value->size() : 0);
-  Row* const row = new (::operator new(size)) Row;
-  char* const bytes = reinterpret_cast<char*>(row + 1);
-  row->key = {bytes, key.copy(bytes, key.size())};
-  if (value) row->value.emplace(bytes + key.size(), value->copy(bytes + key.size(), value->size()));
-  return row;
-}
-
-size_t RowCache::SizeOf(const Row* row) {
-  return sizeof(Row) + row->key.size() + (row->value ? row->value->size() : 0) + kOverhead;
+  for (Index& index : shards_) index.clear();
+  segments_.clear();
+  bytes_ = outdated_bytes_ = 0;
 }
 
 // Most changes of a row leave its length.
-bool RowCache::Overwrite(Row* row, Value value) {
-  if (!row->value || !value || row->value->size() != value->size()) return row->value == value;
-  value->copy(const_cast<char*>(row->value->data()), value->size());
+bool RowCache::Row::Overwrite(Value now) {
+  if (!exists || !now || now->size() != value_size) return value() == now;
+  now->copy(reinterpret_cast<char*>(this + 1) + key_size, value_size);
   return true;
 }
 
-void RowCache::Erase(Row* row) {
-  rows_.erase(row);
-  bytes_ -= SizeOf(row);
-  (row->newer != nullptr ? row->newer->older : newest_) = row->older;
-  (row->older != nullptr ? row->older->newer : oldest_) = row->newer;
-  ::operator delete(row);
+RowCache::Row* RowCache::LookUp(const HashedKey& key) const {
+  const Index& index = shards_[ShardOf(key)];
+  const auto found = index.find(key);
+  return found == index.end() ? nullptr : *found;
+}
+
+RowCache::Row* RowCache::Append(std::string_view key, Value value) {
+  const std::string_view bytes = value.value_or("");
+  const Row head{static_cast<uint32_t>(key.size()), value.has_value(), /*outdated=*/false, static_cast<uint32_t>(bytes.size())};
+  if (segments_.empty() || segments_.back().used + head.size() > segments_.back().capacity) {
+    const size_t capacity = std::max(head.size(), std::min(kLargestSegment, bytes_max_ / kFewestSegments));
+    segments_.push_back({std::make_unique_for_overwrite<char[]>(capacity), capacity});
+    bytes_ += capacity;
+  }
+  Segment& segment = segments_.back();
+  char* const at = segment.memory.get() + segment.used;
+  segment.used += head.size();
+  key.copy(at + sizeof(Row), key.size());
+  bytes.copy(at + sizeof(Row) + key.size(), bytes.size());
+  return new (at) Row(head);
+}
+
+void RowCache::Outdate(Row* row) {
+  const HashedKey key(row->key());
+  shards_[ShardOf(key)].erase(key);
+  row->outdated = true;
+  bytes_ -= kIndexBytesPerRow;
+  outdated_bytes_ += row->size();
+}
+
+void RowCache::DropOldestSegment() {
+  const Segment& segment = segments_.front();
+  for (size_t at = 0; at < segment.used;) {
+    Row* const row = std::launder(reinterpret_cast<Row*>(segment.memory.get() + at));
+    if (!row->outdated) Outdate(row);
+    at += row->size();
+  }
+  outdated_bytes_ -= segment.used;
+  bytes_ -= segment.capacity;
+  segments_.pop_front();
 }
 
 }  // namespace picket
