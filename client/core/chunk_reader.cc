@@ -147,6 +147,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
     const auto at = std::ranges::find(order.begin(), disappointed, slow, &ReplicaPlace::server);
     if (at != disappointed && !PICKET_MUTANT(client_read_slow_last)) std::rotate(at, at + 1, disappointed);
   }
+  if (race->place.sealed) self->pace_.JoinConvoy({order.begin(), disappointed}, race->size, begun);
   // How far an open chunk reaches is the primary's word, however it disappointed before: the others hear of what
   // was acknowledged a little later.
   const auto primary = std::ranges::find(order, preferred, &ReplicaPlace::server);
