@@ -54,9 +54,9 @@ class Cluster:
         """What earlier work left in the page cache is on the disk: later syncs do not wait for it."""
         subprocess.run(["sync", "--file-system", self.directory], check=True)
 
-    def fetch_pages(self, path):
-        """Every replica of that file is in the page cache: each client picks its own."""
-        for chunk in self.ask("chunk", "show", path)["chunks"]:
+    def fetch_pages(self, *paths):
+        """Every replica of these files is in the page cache: each client picks its own."""
+        for chunk in (chunk for path in paths for chunk in self.ask("chunk", "show", path)["chunks"]):
             replicas = self.directory.rglob(f"replicas/{chunk['id']}.data")
             subprocess.run(["cat", "/dev/null", *replicas], stdout=subprocess.DEVNULL, check=True)
 

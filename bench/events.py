@@ -12,12 +12,14 @@ import urllib.request
 
 import report
 from cluster import Cluster
+from programs import BUILD, PICKET, load
 
 GIB = 1 << 30
 REPAIR_BYTES = 1 << 30
 REPAIR_SECONDS_MAX = 300
 START_SECONDS_MAX = 120
 MILLION = 1_000_000
+IDLE_SECONDS = 10
 # As short as the settings allow: what is measured is the copying, not the patience before it.
 IMPATIENT = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s", "master_repair_grace": "0s",
              "master_safemode_extension": "0s", "master_repair_bandwidth": "0B", "chunkserver_clone_bandwidth": "0B"}
@@ -28,8 +30,9 @@ def cpu_seconds(pid):
     return time.clock_gettime((~pid << 3) | 2)
 
 
-def resident_bytes(pid):
-    return int(re.search(r"VmRSS:\s+(\d+) kB", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
+def resident_bytes(pid, kind="VmRSS"):
+    """RssAnon: without pages of files, which are the page cache's."""
+    return int(re.search(rf"{kind}:\s+(\d+) kB", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) << 10
 
 
 def wait_until(condition, what, seconds):
@@ -40,9 +43,17 @@ def wait_until(condition, what, seconds):
         time.sleep(0.02)
 
 
-def re_replication(picket, load, parent):
+def idle(parent):
+    """A cluster that nobody uses."""
+    with Cluster(PICKET, parent, chunkservers=5) as cluster:
+        before, begun = sum(map(cpu_seconds, cluster.pids)), time.monotonic()
+        time.sleep(IDLE_SECONDS)
+        return report.summarize_idle((sum(map(cpu_seconds, cluster.pids)) - before) / (time.monotonic() - begun) * 100)
+
+
+def re_replication(parent):
     """Kills one of four chunkservers; the others bring its chunks back to three replicas."""
-    with Cluster(picket, parent, chunkservers=4, **IMPATIENT) as cluster:
+    with Cluster(PICKET, parent, chunkservers=4, **IMPATIENT) as cluster:
         load(cluster, "write", "--path", "/repaired", "--bytes", str(REPAIR_BYTES), "--no-sync")
         wait_until(lambda: cluster.ask("admin", "repair", "status")["state"] == "running", "repair runs", REPAIR_SECONDS_MAX)
         victim = next(process["pid"] for process in cluster.processes if process["role"] == "chunkserver")
@@ -63,9 +74,9 @@ def re_replication(picket, load, parent):
                                   {"mb_per_s": moved / seconds / 1e6, "cpu_s_per_gib": cpu / moved * GIB})
 
 
-def lost_chunk(picket, load, parent):
+def lost_chunk(parent):
     """Reads a file of which all chunkservers have just been killed."""
-    with Cluster(picket, parent, chunkservers=3) as cluster:
+    with Cluster(PICKET, parent, chunkservers=3) as cluster:
         load(cluster, "write", "--path", "/lost", "--bytes", "4096")
         chunk = cluster.ask("chunk", "show", "/lost")["chunks"][0]["id"]
         for process in cluster.processes:
@@ -86,15 +97,15 @@ def lost_chunk(picket, load, parent):
 class FilledMaster:
     """A master alone, with so many files that have a chunk each."""
 
-    def __init__(self, build, parent, files, *fill_options):
-        self._program = str(build / "master" / "picket-master")
+    def __init__(self, parent, files, *fill_options):
+        self._program = str(BUILD / "master" / "picket-master")
         self._scratch = pathlib.Path(tempfile.mkdtemp(prefix="picket-bench-", dir=parent))
         self._process = None
         self.files = files
         self.directory = self._scratch / "master"
         try:
             for command in ([self._program, "init", "--dir", str(self.directory)],
-                            [str(build / "bench" / "picket-fill"), str(self.directory), str(files), *fill_options]):
+                            [str(BUILD / "bench" / "picket-fill"), str(self.directory), str(files), *fill_options]):
                 done = subprocess.run(command, capture_output=True, text=True)
                 if done.returncode != 0:
                     raise RuntimeError(f"{command[0]}: {done.stderr.strip()}")
@@ -109,7 +120,7 @@ class FilledMaster:
         self.stop()
         shutil.rmtree(self._scratch, ignore_errors=True)
 
-    def start(self):
+    def start(self, *settings):
         """Returns how long it took until clients could connect: it listens when all is loaded."""
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
@@ -117,7 +128,7 @@ class FilledMaster:
         self.master = f"127.0.0.1:{port}"
         begun = time.monotonic()
         with open(self._scratch / "log", "ab") as log:
-            self._process = subprocess.Popen([self._program, "--dir", str(self.directory), "--listen", self.master],
+            self._process = subprocess.Popen([self._program, "--dir", str(self.directory), "--listen", self.master, *settings],
                                              stdout=log, stderr=log)
         self.pids = [self._process.pid]
 
@@ -149,8 +160,8 @@ class FilledMaster:
         self._process = None
 
 
-def master_start(build, parent):
-    with FilledMaster(build, parent, MILLION) as master:
+def master_start(parent):
+    with FilledMaster(parent, MILLION) as master:
         master.start()  # once for the page cache and LevelDB's log
         start = master.restart()
         cpu = cpu_seconds(master.pids[0])
@@ -159,21 +170,22 @@ def master_start(build, parent):
                                   {"start_s": start, "cpu_s": cpu, "memory_mb": memory}, {"start_s": 2})
 
 
-def memory_of_what_is_open(picket, load, parent):
+def memory_of_what_is_open(parent):
     """On servers that have just started: later they use their memory again."""
     def grown(workload, count):
-        with Cluster(picket, parent, chunkservers=3) as cluster:
+        with Cluster(PICKET, parent, chunkservers=3) as cluster:
             return load(cluster, workload, "--path", "/open", "--operations", str(count))["bytes"] / count / 1e3
     return report.summarize_event("memory", "by how much the servers grow, all together",
                                   {"idle_connection_kb": grown("hold-connections", 2000),
                                    "open_chunk_of_3_replicas_kb": grown("hold-chunks", 300)})
 
 
-def version_bump(load, cluster):
+def version_bump(parent):
     """What a chunkserver takes to raise a replica's version durably, from the order's arrival to its answer."""
-    before = _time_in(cluster, "ADVANCE_VERSION")
-    load(cluster, "grant", "--path", "/bench/grants", "--operations", "200")
-    seconds, count = (now - then for now, then in zip(_time_in(cluster, "ADVANCE_VERSION"), before))
+    with Cluster(PICKET, parent, chunkservers=3) as cluster:
+        before = _time_in(cluster, "ADVANCE_VERSION")
+        load(cluster, "grant", "--path", "/bench/grants", "--operations", "200")
+        seconds, count = (now - then for now, then in zip(_time_in(cluster, "ADVANCE_VERSION"), before))
     return report.summarize_event("version_bump", "on the replica's disk before it is answered, without the call",
                                   {"mean_us": seconds / count * 1e6}, {"mean_us": 250})
 
@@ -190,3 +202,8 @@ def _time_in(cluster, method):
                 if found:
                     sums[found[1]] += float(found[2])
     return sums["sum"], sums["count"]
+
+
+# By the name of its row; each runs on servers of its own, in a directory below the one that it is given.
+EVENTS = {"idle": idle, "re_replication": re_replication, "lost_chunk": lost_chunk, "master_1m_files": master_start,
+          "memory": memory_of_what_is_open, "version_bump": version_bump}

@@ -1,4 +1,4 @@
-"""What the runs of bench/run amount to: medians, ratios, targets; as a table, a document and a picture."""
+"""What the runs of bench/run amount to: medians, ratios, targets; as a table and a picture."""
 
 import html
 import statistics
@@ -97,7 +97,7 @@ def _target(target):
     return f"{sign} {bound:,}" if bound >= 1000 else f"{sign} {bound:.3g}"
 
 
-def _aligned(lines):
+def aligned(lines):
     widths = [max(map(len, column)) for column in zip(*lines)]
     return "\n".join("  ".join(cell.ljust(width) for cell, width in zip(line, widths)).rstrip() for line in lines)
 
@@ -111,7 +111,7 @@ def _small_table(results):
             result["name"], f"{result['operations_per_s']:,.0f}", f"{low:,.0f}..{high:,.0f}", f"{result['cpu_us_per_operation']:.0f} us",
             *(f"{result[q]:.0f} us" if q in result else "" for q in ("p50_us", "p99_us")),
             _target(target) if target else "", ("met" if target["met"] else "MISSED") if target else "", result["guarantee"]])
-    return _aligned(lines)
+    return aligned(lines)
 
 
 def _bulk_table(results):
@@ -125,7 +125,7 @@ def _bulk_table(results):
                 result["name"], f"{result[figure]:.{digits}f} {unit}", f"{low:.{digits}f}..{high:.{digits}f}",
                 f"{result['baseline']} {result[f'raw_{figure}']:.{digits}f}", f"{result[ratio]:.2f} x", _target(target) if target else "",
                 ("met" if target["met"] else "MISSED") if target else "", result["guarantee"] if figure == "cpu_s_per_gib" else ""])
-    return _aligned(lines)
+    return aligned(lines)
 
 
 _UNITS = {"s": "s", "mb": "MB", "kb": "KB", "us": "us", "mb_per_s": "MB/s", "cpu_s_per_gib": "CPU-s/GiB"}
@@ -145,14 +145,26 @@ def _event_table(results):
             lines.append([result["name"], *_worded(figure, result[figure]), _target(target) if target else "",
                           ("met" if target["met"] else "MISSED") if target else "",
                           result["guarantee"] if figure == result["figures"][0] else ""])
-    return _aligned(lines)
+    return aligned(lines)
 
 
-def table(results, machine):
+def summarize_baselines(runs):
+    return [{"name": baseline.name, "what": baseline.what, "cpu_s_per_gib": _median(own, _cpu), "mb_per_s": _median(own, _speed),
+             "mb_per_s_range": [min(map(_speed, own)), max(map(_speed, own))]}
+            for baseline in rows.BASELINES if (own := runs.get(baseline.name))]
+
+
+def _baseline_table(baselines):
+    return aligned([["THE MACHINE", "", "", "RANGE", ""], *(
+        [baseline["name"], f"{baseline['cpu_s_per_gib']:.2f} CPU-s/GiB", f"{baseline['mb_per_s']:.0f} MB/s",
+         "{:.0f}..{:.0f}".format(*baseline["mb_per_s_range"]), baseline["what"]] for baseline in baselines)])
+
+
+def table(baselines, results, machine):
     bulk = [result for result in results if "ratio" in result]
     small = [result for result in results if "operations_per_s" in result]
     events = [result for result in results if "figures" in result]
-    parts = ((_bulk_table, bulk), (_small_table, small), (_event_table, events))
+    parts = ((_baseline_table, baselines), (_bulk_table, bulk), (_small_table, small), (_event_table, events))
     text = "\n\n".join(make(part) for make, part in parts if part)
     for idle in (result for result in results if "cpu_percent" in result):
         text += (f"\n\nA master and five chunkservers that nobody uses take {idle['cpu_percent']:.2f} % of a core"
@@ -163,24 +175,17 @@ def table(results, machine):
     return f"\n{text}\n\n{busy}"
 
 
-def document(results, runs, machine, rounds):
-    baselines = [{"name": baseline.name, "cpu_s_per_gib": _median(runs[baseline.name], _cpu),
-                  "mb_per_s": _median(runs[baseline.name], _speed)}
-                 for baseline in rows.BASELINES if baseline.name in runs]
-    return {"rounds": rounds, "machine": machine, "baselines": baselines, "results": results}
-
-
 # ---- the picture -----------------------------------------------------------------------------------
 
 _LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "operations_per_s": "rate", "cpu_percent": "CPU", "p99_us": "p99",
-           "start_s": "time", "mean_us": "mean"}
+           "start_s": "start", "mean_us": "mean", "error_after_s": "time", "own_memory_mb": "memory"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 
 def _share(result, target):
     """How much of the target is reached; 1: just met."""
     if "at_most" in target:
-        return target["at_most"] / result[target["figure"]]
+        return target["at_most"] / max(result[target["figure"]], 1e-9)
     return result[target["figure"]] / target["at_least"]
 
 

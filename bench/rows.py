@@ -11,6 +11,7 @@ class Baseline:
 
     name: str
     workload: str
+    what: str
     arguments: tuple = ()
 
 
@@ -35,11 +36,11 @@ MANY_IN_FLIGHT = 64  # the library's
 IDLE_PERCENT_MAX = 1  # of a core
 
 BASELINES = [
-    Baseline("loopback", "raw-loopback", ("--bytes", str(2048 * MIB))),
-    Baseline("copies", "raw-copies", ("--bytes", str(BULK_BYTES))),
-    Baseline("sendfile", "raw-sendfile", ("--bytes", str(2048 * MIB))),
-    Baseline("disk", "raw-disk", ("--bytes", str(BULK_BYTES))),
-    Baseline("disk_read", "raw-cold-read", ("--bytes", str(BULK_BYTES))),
+    Baseline("loopback", "raw-loopback", "one stream over loopback", ("--bytes", str(2048 * MIB))),
+    Baseline("copies", "raw-copies", "three copies into the page cache", ("--bytes", str(BULK_BYTES))),
+    Baseline("sendfile", "raw-sendfile", "a cached file over loopback", ("--bytes", str(2048 * MIB))),
+    Baseline("disk", "raw-disk", "one durable copy", ("--bytes", str(BULK_BYTES))),
+    Baseline("disk_read", "raw-cold-read", "a file from the disk", ("--bytes", str(BULK_BYTES))),
 ]
 
 _ACKED = "applied and verified on every replica at close, not synced"

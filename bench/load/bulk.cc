@@ -48,15 +48,23 @@ void WriteFile(Stream* stream, const WorkloadOptions& options, const std::vector
   if (auto closed = (*writer)->Close(); !closed) Fail(stream, "close", closed.error());
 }
 
+client::Result<size_t> SizeOf(const client::Result<std::string_view>& bytes) {
+  if (!bytes) return std::unexpected(bytes.error());
+  return bytes->size();
+}
+
+// kCopied: into memory of the caller, as read(2) does; else it is lent the library's.
+template <bool kCopied>
 void ReadFile(Stream* stream) {
+  std::vector<char> own(kCopied ? kCallBytes : 0);
   auto reader = stream->client->Open(stream->path);
   if (!reader) return Fail(stream, "open", reader.error());
   stream->bytes = 0;
   while (true) {
-    const auto bytes = (*reader)->Next();
-    if (!bytes) return Fail(stream, "read", bytes.error());
-    if (bytes->empty()) break;
-    stream->bytes += bytes->size();
+    const auto size = kCopied ? (*reader)->Read(own.data(), own.size()) : SizeOf((*reader)->Next());
+    if (!size) return Fail(stream, "read", size.error());
+    if (*size == 0) break;
+    stream->bytes += *size;
   }
   const uint64_t length = (*reader)->status().length;
   if (stream->bytes == length) return;
@@ -103,14 +111,17 @@ Outcome WriteFiles(const WorkloadOptions& options) {
   return outcome;
 }
 
+template <bool kCopied>
 Outcome ReadFiles(const WorkloadOptions& options) {
   auto streams = Connect(options);
   if (!streams) return std::unexpected(streams.error());
-  return AllAtOnce(*streams, options, &ReadFile);
+  return AllAtOnce(*streams, options, &ReadFile<kCopied>);
 }
 
 }  // namespace
 
-std::map<std::string, Workload> BulkWorkloads() { return {{"write", WriteFiles}, {"read", ReadFiles}}; }
+std::map<std::string, Workload> BulkWorkloads() {
+  return {{"write", WriteFiles}, {"read", ReadFiles<false>}, {"read-copied", ReadFiles<true>}};
+}
 
 }  // namespace picket::bench

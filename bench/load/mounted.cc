@@ -1,12 +1,17 @@
 // The same work on files of a mounted file system, by the system's calls: for stores that are used that way. --path is
 // a directory of the mount. A file counts as written when close returns; with sync, fsync before it.
+#include <dirent.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstdio>
 #include <functional>
+#include <memory>
+#include <random>
 #include <system_error>
 #include <thread>
 
@@ -115,13 +120,67 @@ Outcome ReadSmall(const WorkloadOptions& options) {
   });
 }
 
+Workload OnNames(int (*call)(const std::string& path)) {
+  return [call](const WorkloadOptions& options) {
+    return Small(options, [call](const std::string& path) { return call(path) == 0 ? "" : Failure(path); });
+  };
+}
+int MakeDirectory(const std::string& path) { return ::mkdir(path.c_str(), 0755); }
+int Rename(const std::string& path) { return std::rename(path.c_str(), (path + "renamed").c_str()); }
+int Remove(const std::string& path) { return ::rmdir((path + "renamed").c_str()); }
+int Stat(const std::string& path) {
+  struct stat status;
+  return ::stat(path.c_str(), &status);
+}
+
+// An operation is an entry with its attributes.
+Outcome List(const WorkloadOptions& options) {
+  const Meter meter(options.servers);
+  const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir(options.path.c_str()), ::closedir);
+  if (!directory) return std::unexpected(Failure("list " + options.path));
+  uint64_t entries = 0;
+  for (struct stat status; const dirent* entry = ::readdir(directory.get()); ++entries) {
+    if (::fstatat(::dirfd(directory.get()), entry->d_name, &status, 0) != 0) return std::unexpected(Failure(entry->d_name));
+  }
+  Measured measured = meter.Stop();
+  measured.operations = entries;
+  return measured;
+}
+
+// Blocks of one file, by one caller: anywhere in it, or with O_APPEND at its end.
+Workload OnBlocks(int flags) {
+  return [flags](const WorkloadOptions& options) -> Outcome {
+    if (options.clients != 1) return std::unexpected("it has one client");
+    const std::string path = options.path + "/large";
+    const UniqueFd file(::open(path.c_str(), flags | O_CLOEXEC, 0644));
+    if (!file) return std::unexpected(Failure("open " + path));
+    std::vector<char> block(kSmallBytes, 'y');
+    std::mt19937_64 random(1);
+    return Small(options, [&](const std::string&) {
+      const auto at = static_cast<off_t>(random() % (options.bytes / kSmallBytes) * kSmallBytes);
+      if (flags == O_RDONLY) return ::pread(file.get(), block.data(), kSmallBytes, at) == kSmallBytes ? "" : Failure(path);
+      const bool written = ::pwrite(file.get(), block.data(), kSmallBytes, at) == kSmallBytes;
+      return written && (!options.sync || ::fdatasync(file.get()) == 0) ? "" : Failure(path);
+    });
+  };
+}
+
 }  // namespace
 
 std::map<std::string, Workload> MountedWorkloads() {
   return {{"mounted-write", WriteLarge},
           {"mounted-read", ReadLarge},
+          {"mounted-read-copied", ReadLarge},  // a mount has no other way
           {"mounted-write-small", WriteSmall},
-          {"mounted-read-small", ReadSmall}};
+          {"mounted-read-small", ReadSmall},
+          {"mounted-mkdir", OnNames(MakeDirectory)},
+          {"mounted-stat", OnNames(Stat)},
+          {"mounted-rename", OnNames(Rename)},
+          {"mounted-remove", OnNames(Remove)},
+          {"mounted-list", List},
+          {"mounted-read-random", OnBlocks(O_RDONLY)},
+          {"mounted-overwrite", OnBlocks(O_WRONLY)},
+          {"mounted-append-record", OnBlocks(O_WRONLY | O_CREAT | O_APPEND)}};
 }
 
 }  // namespace picket::bench

@@ -45,9 +45,10 @@ std::string Name(const WorkloadOptions& options, uint32_t number, const char* ki
   return options.path + "/" + kind + std::to_string(number);
 }
 
-// Of those that exist.
+// Of those that exist: each once, before any comes again, and none after its neighbour.
 std::string AnyName(const WorkloadOptions& options, uint32_t number) {
-  return Name(options, options.files == 0 ? number : std::minstd_rand(number + 1)() % options.files);
+  constexpr uint64_t kPrime = 2'654'435'761;
+  return Name(options, options.files == 0 ? number : static_cast<uint32_t>(number * kPrime % options.files));
 }
 
 std::vector<std::string> ManyNames(const WorkloadOptions& options, uint32_t first) {

@@ -1,0 +1,43 @@
+"""The programs that are measured, and the one that measures: where they are, their building, one run."""
+
+import json
+import os
+import pathlib
+import subprocess
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+BUILT = os.environ.get("PICKET_BUILD_DIR")  # they are there already
+BUILD = pathlib.Path(BUILT or ROOT / "build" / "release").resolve()
+PICKET = str(BUILD / "client" / "cli" / "picket")
+TARGETS = ("picket", "picket-master", "picket-chunkserver", "picket-load", "picket-fill")
+RUN_SECONDS_MAX = 300
+FAILURES = (RuntimeError, OSError, subprocess.SubprocessError)  # how measuring fails
+
+
+def say(text):
+    print(text, flush=True)
+
+
+def build():
+    if BUILT:
+        return
+    for command in (["deploy/install-deps"], ["cmake", "--preset", "release"],
+                    ["cmake", "--build", "--preset", "release", "--parallel", str(os.cpu_count()), "--target", *TARGETS]):
+        say(f"==> {' '.join(command)}")
+        done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        if done.returncode != 0:
+            say(done.stdout)
+            raise RuntimeError(f"{command[0]} failed with exit code {done.returncode}; the reason is above")
+
+
+def load(servers, workload, *arguments):
+    """One run of picket-load: what it says of it. `servers` have a master, a directory, and pids whose CPU counts."""
+    command = [BUILD / "bench" / "picket-load", workload, "--master", servers.master, "--directory", servers.directory,
+               *(word for pid in servers.pids for word in ("--server-pid", pid)), *arguments]
+    try:
+        done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX)
+    except subprocess.TimeoutExpired:
+        raise RuntimeError(f"{workload}: no end within {RUN_SECONDS_MAX} s") from None
+    if done.returncode != 0:
+        raise RuntimeError(done.stderr.strip())
+    return json.loads(done.stdout)
