@@ -14,12 +14,6 @@ constexpr Nanos kAgain = 30s;  // after what a full disk did not let happen
 constexpr size_t kAtOnce = 16;          // replicas that get their files together
 constexpr size_t kReadStep = 64 << 10;  // so much is lost with a sector that cannot be read
 
-Buffer Zeros(size_t size) {
-  Buffer b = Buffer::Allocate(size);
-  std::memset(b.data(), 0, size);
-  return b;
-}
-
 // The records that no later one calls durable, and tombstones, which are written over older ones: their writer may have
 // been killed before its sync, or that failed. If they cannot be made durable now, they are taken out.
 Task<Status> SettleLast(File* file, std::vector<PutScan::Found>* found) {
@@ -151,7 +145,7 @@ Task<Status> PutLog::MakeRoom(uint64_t size) {
   const SegmentPtr segment = current_;
   if (segment->end + size <= segment->filled) co_return Status();
   const uint64_t more = std::max(kFillAhead, segment->end + size - segment->filled);
-  Buffer zeros = Zeros(more);
+  Buffer zeros = Buffer::Zeros(more);
   PICKET_CO_TRY(co_await segment->file->WriteAt(segment->filled, zeros));
   segment->filled += more;
   co_return Status();

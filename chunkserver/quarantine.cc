@@ -27,7 +27,7 @@ Task<Status> Quarantine::SaveMeta(Slot slot) {
   std::vector<Task<Status>> syncs;
   syncs.push_back((*file)->Sync());
   syncs.push_back(DirSync::Run(names_));
-  for (const Status& done : co_await WhenAll(&env_, std::move(syncs))) PICKET_CO_TRY(done);
+  PICKET_CO_TRY(co_await AllSucceed(&env_, std::move(syncs)));
   co_return Status();
 }
 

@@ -82,7 +82,7 @@ Task<Status> Clients::OpenSome(Clients* self, uint64_t first, uint64_t count) {
 Task<Result<std::vector<double>>> Clients::OpenFiles(uint64_t count) {
   std::vector<Task<Status>> some;
   for (uint64_t first = 0; first < kAtOnce; ++first) some.push_back(OpenSome(this, first, count));
-  for (Status& done : co_await WhenAll(&env_, std::move(some))) PICKET_CO_TRY(done);
+  PICKET_CO_TRY(co_await AllSucceed(&env_, std::move(some)));
   co_return std::exchange(opened_us_, {});
 }
 

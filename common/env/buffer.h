@@ -22,6 +22,11 @@ class Buffer {
   static Buffer Allocate(size_t size) {
     return Buffer(std::make_shared_for_overwrite<std::byte[]>(size), 0, size);
   }
+  static Buffer Zeros(size_t size) {
+    Buffer b = Allocate(size);
+    if (size > 0) std::memset(b.data(), 0, size);
+    return b;
+  }
   static Buffer Copy(std::string_view bytes) {
     Buffer b = Allocate(bytes.size());
     if (!bytes.empty()) std::memcpy(b.data(), bytes.data(), bytes.size());

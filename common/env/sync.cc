@@ -84,4 +84,12 @@ Task<> InLanes(Env* env, size_t lanes, size_t count, std::function<Task<>(size_t
   co_await WhenAll(env, std::move(running));
 }
 
+Task<Status> AllSucceed(Env* env, std::vector<Task<Status>> tasks) {
+  if (tasks.size() == 1) co_return co_await std::move(tasks.front());
+  for (Status& done : co_await WhenAll(env, std::move(tasks))) {
+    if (!done) co_return std::move(done);
+  }
+  co_return Status();
+}
+
 }  // namespace picket

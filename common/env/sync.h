@@ -120,4 +120,7 @@ Task<std::vector<T>> WhenAll(Env* env, std::vector<Task<T>> tasks) {
   co_return out;
 }
 
+// WhenAll, and of their failures that of the first in `tasks`.
+Task<Status> AllSucceed(Env* env, std::vector<Task<Status>> tasks);
+
 }  // namespace picket

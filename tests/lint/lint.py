@@ -30,6 +30,7 @@ def lint(read, paths):
         yield from layers.check(source, exists)
         yield from bans.check(source)
         yield from shapes.check_lambda_coroutines(source)
+        yield from shapes.check_awaited_ranges(source)
         header = sources.get(path.removesuffix(".cc") + ".h") if path.endswith(".cc") else None
         yield from shapes.check_unordered(source, header)
 

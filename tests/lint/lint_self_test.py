@@ -137,6 +137,7 @@ BAD = [
     ("master/x.cc", "auto f = [this](int n) mutable -> Task<Result<int>> { co_return n; };", "lambda-coroutine"),
     ("master/x.cc", "Run([&] { if (a) { co_return; } });", "lambda-coroutine"),
     ("master/x.cc", "auto f = [this]() -> Task<> { struct A { int n; }; co_return; };", "lambda-coroutine"),
+    ("common/env/x.h", "for (int n : co_await All()) Use(n);", "awaited-range"),
     ("tests/x_test.cc", "auto f = [&]() -> Task<> { co_return; };", "lambda-coroutine"),
     ("client/cli/x.cc", "return [=]() -> Task<> { co_return; };", "lambda-coroutine"),
 ]

@@ -89,6 +89,14 @@ def _lambdas(code):
             yield match.start(), match.group(1).strip(), tail.end(), body_end
 
 
+def check_awaited_ranges(source):
+    """From a precompiled header, clang 19 destroys such a range before the loop."""
+    if not source.path.endswith(".h"):
+        return
+    for match in re.finditer(r"\bfor\s*\([^;{]*\s:\s[^;{)]*\bco_await\b", source.code):
+        yield source.finding(source.line_of(match.start()), "awaited-range", "in a header it may dangle; give it a name first")
+
+
 def check_lambda_coroutines(source):
     """A coroutine keeps its parameters, not the closure that it is called on: captures dangle."""
     found = list(_lambdas(source.code))
