@@ -1,9 +1,8 @@
-# The load that bench/run puts on a cluster; not installed, built on request.
+# The load that bench/run puts on a cluster; not installed.
 picket_executable(picket-load
   SOURCES load/main.cc load/baseline.cc load/bulk.cc load/database.cc load/grants.cc load/memory.cc load/meter.cc
     load/mounted.cc load/small.cc load/takeover.cc load/warm.cc
   LINK picket_client leveldb::leveldb CLI11::CLI11 nlohmann_json::nlohmann_json)
-set_target_properties(picket-load PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # Fills the metadata of a master that is not running, for figures with a million files.
 picket_executable(picket-fill
@@ -21,9 +20,13 @@ find_package(benchmark REQUIRED)
 picket_executable(picket-micro
   SOURCES micro/micro.cc
   LINK picket_chunkserver picket_master picket_env_posix benchmark::benchmark)
-set_target_properties(picket-micro PROPERTIES EXCLUDE_FROM_ALL ON)
 # Debian 12's valgrind does not read clang's debug information.
 target_link_options(picket-micro PRIVATE -s)
+# The stored counts are of this kind of build.
+if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
+  set_tests_properties(instructions PROPERTIES TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
+endif()
 
 # For bench/master-start.
 picket_executable(picket-many-files SOURCES metadata/many_files.cc LINK picket_master)

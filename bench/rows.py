@@ -113,7 +113,8 @@ SMALL = [
     Small("append_4k_sync_1", "append-record", 500, _SYNCED, 1, _RECORDS, rate_min=1_800),
     Small("append_4k_sync_16", "append-record", 2_000, _SYNCED, 16, _RECORDS),
     Small("append_4k_sync_64", "append-many", 10_000, _SYNCED, 1, _RECORDS, many=True, rate_min=25_000),
-    Small("overwrite_4k", "overwrite", 200, _SEEN, path="/bench/read", arguments=("--no-sync", "--bytes", str(BULK_BYTES))),
+    # So many that the redo file of each chunk is moved into place once.
+    Small("overwrite_4k", "overwrite", 5_000, _SEEN, path="/bench/read", arguments=("--no-sync", "--bytes", str(BULK_BYTES))),
     Small("read_random_4k", "read-random", 1_000, "verified", path="/bench/read", arguments=("--bytes", str(BULK_BYTES))),
     # An operation raises the version of three replicas: 10,000 of these a second are wanted.
     Small("grant_1", "grant", 50, _GRANTED, path="/bench/grants"),

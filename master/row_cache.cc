@@ -58,7 +58,7 @@ bool RowCache::Row::Overwrite(Value now) {
   return true;
 }
 
-RowCache::Row* RowCache::LookUp(const HashedKey& key) const {
+inline RowCache::Row* RowCache::LookUp(const HashedKey& key) const {
   const Index& index = shards_[ShardOf(key)];
   const auto found = index.find(key);
   return found == index.end() ? nullptr : *found;
