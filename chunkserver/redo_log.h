@@ -1,5 +1,6 @@
 // Overwritten blocks of a replica that are not yet in place: <chunk>.redo. An overwrite of bytes in place
-// would leave a torn block behind a crash; a record of the whole new block leaves the old one or the new.
+// would leave a torn block behind a crash; a record leaves the old one or the new. It has the whole new block, or, as a
+// patch, the pages that change of a block that is whole and durable: to place these again mends whatever was torn.
 //
 // 1. A record counts for one slot only (instance, sequence): the slot that is written when the blocks are
 //    in place, durably, makes every record void. Records that count are a prefix of the file.
@@ -7,6 +8,8 @@
 //    between finds the records and places them again.
 // 3. The file exists from the first overwrite of a loaded replica until it is sealed, deleted or recovered.
 //    A replica without overwrites has none.
+// 4. Records that are synced may be all there is of what was promised. A RedoMark says how far they go, so that their
+//    loss is not taken for the end of the file.
 //
 // Runs on the chunkserver's executor. The caller orders the calls (ReplicaFile's slot lock).
 #pragma once
@@ -25,13 +28,14 @@
 
 namespace picket::cs {
 
-// The head of a record; the block's bytes follow it. docs/FORMATS.md has the table.
+// The head of a record; its body follows it. docs/FORMATS.md has the table.
 struct RedoHead {
   InstanceId instance;
   uint64_t sequence = 0;  // of the slot it counts for
   uint32_t block = 0;
-  uint32_t size = 0;  // the block's extent at that time
-  uint32_t crc = 0;   // of the bytes
+  uint32_t size = 0;  // of the body
+  uint32_t crc = 0;   // of the body
+  bool patch = false; // else the body is the block, as far as it went at that time
 
   bool operator==(const RedoHead&) const = default;
 };
@@ -41,21 +45,41 @@ std::string EncodeRedoHead(const RedoHead& head);
 // Nothing when it is not one, or its checksum is wrong.
 std::optional<RedoHead> DecodeRedoHead(std::string_view bytes);
 
+// Kept in the meta file: so many bytes of records for that slot were synced.
+struct RedoMark {
+  InstanceId instance;
+  uint64_t sequence = 0;
+  uint64_t synced = 0;
+};
+inline constexpr size_t kRedoMarkSize = 36;
+std::string EncodeRedoMark(const RedoMark& mark);
+std::optional<RedoMark> DecodeRedoMark(std::string_view bytes);
+
 // A block's new content.
 struct RedoBlock {
   uint64_t block = 0;
   Buffer bytes;
   uint32_t crc = 0;
+  // What lies outside of these is as before, durably; empty: nothing is.
+  uint64_t changed_from = 0;
+  uint64_t changed_to = 0;
 };
 
 class RedoLog {
  public:
-  struct Entry {
-    uint64_t at = 0;  // of the bytes in the file
+  struct Piece {
+    uint64_t at = 0;      // in the file
+    uint32_t offset = 0;  // in the block
     uint32_t size = 0;
     uint32_t crc = 0;
   };
-  using Entries = std::map<uint64_t, Entry>;  // by block; the newest of each
+  struct Entry {
+    uint32_t size = 0;  // of the block
+    uint32_t crc = 0;   // of all of it
+    bool patched = false;       // else its one piece is all of it
+    std::vector<Piece> pieces;  // later ones lie over earlier ones
+  };
+  using Entries = std::map<uint64_t, Entry>;  // by block
 
   RedoLog(Env& env, std::string dir, std::string name) : env_(env), dir_(std::move(dir)), path_(dir_ + "/" + name) {}
   RedoLog(const RedoLog&) = delete;
@@ -63,6 +87,8 @@ class RedoLog {
   const Entries& entries() const { return entries_; }
   bool empty() const { return entries_.empty(); }
   uint64_t size() const { return end_; }
+  // It is time to move the blocks into place.
+  bool full() const { return end_ >= kMaxSize || records_ >= kMaxRecords; }
   // Every block was moved into place since the last Add.
   bool placed() const { return placed_; }
   void SetPlaced() { placed_ = true; }
@@ -74,8 +100,8 @@ class RedoLog {
 
   // All of the blocks or, after an error, none. On return they survive a crash of the process.
   Task<Status> Add(InstanceId instance, uint64_t sequence, std::vector<RedoBlock> blocks);
-  // The bytes of a block that has an entry, verified (kCorrupt).
-  Task<Result<Buffer>> Read(uint64_t block);
+  // Verified (kCorrupt).
+  Task<Result<Buffer>> Read(Piece piece);
   // Every record and the file's name are durable on return.
   Task<Status> Sync();
   // REQUIRES: the slot that makes the records void is durable.
@@ -83,9 +109,17 @@ class RedoLog {
   // The same, and the file goes.
   Task<> Remove();
 
-  static constexpr uint64_t kMaxSize = 16 << 20;  // beyond it the blocks are moved into place
+  static constexpr uint64_t kMaxSize = 16 << 20;
+  static constexpr size_t kMaxRecords = 1024;  // each is a seek when they are moved
+  static constexpr size_t kMaxPieces = 16;     // of a block: each is a read for whoever reads it
+  static constexpr uint64_t kPageSize = 4096;
 
  private:
+  Buffer Encode(InstanceId instance, uint64_t sequence, const RedoBlock& block) const;
+  // Of the record at the end, which is whole. False: it makes no sense.
+  bool Note(const RedoHead& head, std::string_view body);
+  void Forget();
+
   Env& env_;
   const std::string dir_;
   const std::string path_;
@@ -93,6 +127,9 @@ class RedoLog {
   bool name_durable_ = false;
   bool placed_ = false;
   uint64_t end_ = 0;
+  uint64_t synced_ = 0;
+  uint64_t zeros_end_ = 0;
+  size_t records_ = 0;
   Entries entries_;
 };
 

@@ -12,12 +12,6 @@ namespace {
 
 Task<Status> SyncFile(std::shared_ptr<File> file) { co_return co_await file->Sync(); }
 
-Buffer Zeros(size_t size) {
-  Buffer b = Buffer::Allocate(size);
-  std::memset(b.data(), 0, size);
-  return b;
-}
-
 // Whoever ordered it last. A revision is one of its epoch: after an operator has adopted older metadata, the epochs go
 // on above all that were seen, and the revisions do not.
 void NoteEpoch(Epoch epoch, Slot* slot) {
@@ -79,7 +73,7 @@ Task<Result<std::unique_ptr<ReplicaFile>>> ReplicaFile::Create(Env* env, std::sh
       meta_made = fresh;
       // Zeros are written, not left as holes: every later change overwrites.
       const uint64_t from = fresh ? 0 : kProgressOffset;
-      Buffer bytes = Zeros(kTableOffset + TableBytes(slot.chunk_size) - from);
+      Buffer bytes = Buffer::Zeros(kTableOffset + TableBytes(slot.chunk_size) - from);
       const std::string encoded = EncodeSlot(slot);
       if (fresh) std::memcpy(bytes.data(), encoded.data(), encoded.size());
       made = co_await (*meta)->WriteAt(from, bytes);
@@ -201,7 +195,7 @@ Task<Status> ReplicaFile::Reserve() {
 
 Task<> ReplicaFile::WriteZerosAhead(File* data, uint64_t end) {
   zeros_end_ = static_cast<uint32_t>(std::min(end + kZerosAhead, slot_.chunk_size));
-  (void)co_await data->WriteAt(end, Zeros(zeros_end_ - end));  // without them it is only slower
+  (void)co_await data->WriteAt(end, Buffer::Zeros(zeros_end_ - end));  // without them it is only slower
 }
 
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
@@ -257,9 +251,7 @@ Task<Status> ReplicaFile::SyncContent(uint64_t length) {
   syncs.push_back(SyncFile(handles->data));
   // The partial tail's CRC is in the slot: only whole blocks need the table.
   if (length / kBlockSize > table_synced_blocks_) syncs.push_back(SyncFile(handles->meta));
-  for (Status& done : co_await WhenAll(&env_, std::move(syncs))) {
-    if (!done) co_return GiveUp("sync", done.error());
-  }
+  if (Status done = co_await AllSucceed(&env_, std::move(syncs)); !done) co_return GiveUp("sync", done.error());
   table_synced_blocks_ = std::max(table_synced_blocks_, length / kBlockSize);
   co_return Status();
 }
@@ -276,7 +268,9 @@ Task<Status> ReplicaFile::PutSlot(std::shared_ptr<File> meta, Slot* next) {
   if (slot_unsynced_) PICKET_CO_TRY(co_await SyncSlots(meta.get()));
   next->sequence = slot_.sequence + (slot_spare_ ? 2 : 1);
   Buffer bytes = Buffer::Copy(EncodeSlot(*next));
-  co_return co_await meta->WriteAt(next->sequence % 2 * kSlotSize, bytes);
+  Status written = co_await meta->WriteAt(next->sequence % 2 * kSlotSize, bytes);
+  slot_in_doubt_ = !written;
+  co_return written;
 }
 
 Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync) {
@@ -303,7 +297,7 @@ Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool 
   co_return Status();
 }
 
-Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage) {
+Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Overwrites overwrites) {
   auto ticket = co_await slot_lock_.Lock();
   PICKET_CO_TRY(Usable());
   if (slot_.lineage != lineage) {
@@ -312,6 +306,7 @@ Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage) {
                        .WithNextStep("ask the master for a grant"));
   }
   if (slot_.durable_length >= length && !pending()) co_return Status();
+  if (slot_.durable_length >= length && overwrites == Overwrites::kAnywhere) co_return co_await SyncOverwrites();
   co_return co_await SyncNow();
 }
 
@@ -449,6 +444,8 @@ Task<> ReplicaFile::MarkCorrupt(std::string why) {
              ToString(slot_.chunk), why);
   auto ticket = co_await slot_lock_.Lock();
   if (given_up_ || slot_.state == ReplicaState::kCorrupt) co_return;
+  // Its other blocks are what an operator can save, and the slot makes their records void.
+  if (open_ && pending()) (void)co_await SyncContent(length_);
   Slot next = slot_;
   next.state = ReplicaState::kCorrupt;
   auto meta = co_await OpenMeta();

@@ -124,10 +124,12 @@ class ReplicaFile {
   // not match their checksum: the replica is marked so.
   Task<Status> Overwrite(uint64_t offset, Buffer bytes, std::vector<uint32_t> crcs);
 
-  // Makes everything applied when it runs durable, at least `length`. Callers that wait for each other
+  // Where replaced bytes are to be durable. The redo file takes one sync, their place three.
+  enum class Overwrites { kInPlace, kAnywhere };
+  // Makes what is applied durable, up to `length` at least. Callers that wait for each other
   // share one sync. The chunk's lock is not needed. `lineage`: of the slot when `length` was applied;
   // another one by now is kSuperseded: the caller's bytes belong to the past.
-  Task<Status> SyncUpTo(uint64_t length, uint64_t lineage);
+  Task<Status> SyncUpTo(uint64_t length, uint64_t lineage, Overwrites overwrites = Overwrites::kInPlace);
 
   // A promise (F5): everything applied is durable, then the new marks. Raises only.
   Task<Status> Raise(Marking marking);
@@ -229,13 +231,17 @@ class ReplicaFile {
   Task<Status> SyncContent(uint64_t length);
   // There are blocks whose content is in the redo file.
   bool pending() const { return redo_ && !redo_->empty(); }
-  // The redo file durable, then its blocks in place, not synced. REQUIRES slot_lock_.
+  // The redo file durable, and the slot that it counts for. REQUIRES slot_lock_.
+  Task<Status> SyncOverwrites();
+  // The same, then its blocks in place, not synced.
   Task<Status> PlaceOverwrites();
   // Puts the overwritten blocks over what was read at `offset` from the data file. REQUIRES slot_lock_.
   Task<Status> ReadOverwritten(uint64_t offset, Buffer into);
   Task<Result<RedoBlock>> Patched(uint64_t block, uint64_t at, Buffer bytes, uint32_t crc);
   // After a start: places what the redo file has, and says what the checksums at these two ends are by now.
   Task<Status> Replay(Progress* durable, Progress* target);
+  // kCorrupt when more was synced than the `found` bytes of records.
+  Task<Status> CheckRedoMark(uint64_t found);
   Task<> RemoveRedo();
   Task<Result<Buffer>> ReadLocked(uint64_t offset, size_t size);
   Task<Status> SyncNow();
@@ -274,6 +280,7 @@ class ReplicaFile {
   uint32_t small_syncs_ = 0;   // in a row, each of less than kSmallSync bytes
   bool slot_unsynced_ = true;  // the newest slot may be in the page cache only
   bool slot_spare_ = false;    // it is, and may be lost: the durable one before it promises as much
+  bool slot_in_doubt_ = false; // the last write of one failed: a start may find another than slot_
   bool reserved_ = false;      // there is space for the whole chunk
   bool loose_ = true;          // the data file may have more than length() bytes, or space for them
   bool given_up_ = false;

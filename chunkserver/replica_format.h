@@ -27,6 +27,7 @@ namespace picket::cs {
 inline constexpr uint32_t kReplicaFormat = 1;
 inline constexpr uint64_t kSlotSize = 4096;
 inline constexpr uint64_t kProgressOffset = 2 * kSlotSize;
+inline constexpr uint64_t kRedoMarkOffset = kProgressOffset + 512;  // in a sector of its own
 inline constexpr uint64_t kTableOffset = 3 * kSlotSize;
 inline constexpr uint64_t kMinChunkSize = 1 << 20;
 inline constexpr uint64_t kMaxChunkSize = 1 << 30;

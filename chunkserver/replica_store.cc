@@ -143,14 +143,15 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   retirement.wall_ns = env_.WallNanos();
   auto file = replica->file;
   const bool kept = retirement.why != Retired::kUnfinished;
-  if (kept && file->overwritten() && file->dirty()) {
-    // Both quarantined files together are the whole replica.
-    if (Status placed = co_await file->SyncUpTo(file->length(), file->slot().lineage); !placed) {
-      PICKET_LOG(env_, kWarning, "chunk {}: its last overwrites do not go to quarantine with it: {}",
-                 ToString(replica->chunk), placed.error().message);
-    }
-  }
+  // Both quarantined files together are the whole replica.
+  Status placed;
+  if (kept && file->overwritten() && file->dirty()) placed = co_await file->SyncUpTo(file->length(), file->slot().lineage);
   Slot slot = file->slot();
+  if (!placed) {
+    PICKET_LOG(env_, kWarning, "chunk {}: its last overwrites do not go to quarantine with it: {}", ToString(replica->chunk),
+               placed.error().message);
+    slot.state = ReplicaState::kCorrupt;  // some may have been synced
+  }
   slot.deleted_ns = retirement.wall_ns;
   slot.retired = retirement.why;
   Status saved;

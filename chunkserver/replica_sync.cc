@@ -20,9 +20,7 @@ Task<Status> ReplicaFile::SyncAtOnce(Slot tentative, Slot proven) {
   std::vector<Task<Status>> syncs;
   if (!PICKET_MUTANT(sync_slot)) syncs.push_back(handles->meta->Sync());
   if (bytes && !PICKET_MUTANT(sync_content)) syncs.push_back(handles->data->Sync());
-  for (Status& done : co_await WhenAll(&env_, std::move(syncs))) {
-    if (!done) co_return GiveUp("sync", done.error());
-  }
+  if (Status done = co_await AllSucceed(&env_, std::move(syncs)); !done) co_return GiveUp("sync", done.error());
   table_synced_blocks_ = std::max(table_synced_blocks_, proven.length / kBlockSize);
   proven.sequence = tentative.sequence;
   slot_ = std::move(proven);

@@ -57,7 +57,7 @@ Result<AddChunk::Spot> AddChunk::Check(const proto::AddChunkRequest& request) co
     return spot;
   }
   PICKET_TRY(names_.snapshots().CheckMayOpen(inode));
-  if (session->open_chunk) return refuse("chunk " + ToString(session->open_chunk) + " is not sealed");
+  if (!session->open_chunks.empty()) return refuse("chunk " + ToString(session->open_chunks[0]) + " is not sealed");
   if (session->shared() && request.index() > count) return refuse("it has " + std::to_string(count) + " chunks");
   return spot;
 }
@@ -286,7 +286,7 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
   Batch batch;
   chunks_.Put(&batch, attempt.writer.chunk, record);
   names_.PutInode(&batch, &*file);
-  sessions_.SetOpenChunk(&batch, file->id, attempt.writer.chunk);
+  sessions_.AddOpenChunk(&batch, file->id, attempt.writer.chunk);
   answers_.Remember(&batch, request.mutation(), proto::ADD_CHUNK, grant.SerializeAsString());
   auto staged = store_.Stage(std::move(batch));
   if (!staged) return Fail(staged.error());

@@ -197,7 +197,7 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
   if (dry_run) return {};
   PICKET_LOG(env_, kWarning, "chunk {}: by an operator's decision it goes on with the most that is left, {} bytes as "
              "reported", ToString(chunk), most);
-  recoverer_.AcceptLoss(InodeId((*record)->inode()));
+  recoverer_.AcceptLoss(InodeId((*record)->inode()), chunk);
   return {};
 }
 

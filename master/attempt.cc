@@ -29,7 +29,7 @@ Result<record::Chunk> Attempts::Admit(const ChunkWriter& writer) const {
   auto record = AdmitAny(writer);
   if (!record) return record;
   const std::string name = "chunk " + ToString(writer.chunk);
-  if (record->sealed() && sessions_.Find(writer.inode)->open_chunk != writer.chunk) {
+  if (record->sealed() && !sessions_.Find(writer.inode)->HasOpen(writer.chunk)) {
     return Fail(Error(Code::kConflict, name + " is sealed already")
                     .WithNextStep("ask for a grant that reopens it, or write a new chunk"));
   }
@@ -44,14 +44,24 @@ Result<record::Chunk> Attempts::AdmitReopen(const ChunkWriter& writer) const {
   auto record = AdmitAny(writer);
   if (!record) return record;
   if (!record->sealed()) return Admit(writer);
-  const ChunkId open = sessions_.Find(writer.inode)->open_chunk;
-  if (open && open != writer.chunk) {
-    return Fail(Error(Code::kConflict, "chunk " + ToString(writer.chunk) + " cannot be opened while chunk " +
-                                           ToString(open) + " of the same file is")
-                    .WithNextStep("seal that one first"));
-  }
-  if (!open) PICKET_TRY(chunks_.CheckMayReopen(writer.chunk, *record));
+  const auto session = sessions_.Find(writer.inode);
+  if (session->HasOpen(writer.chunk)) return record;
+  PICKET_TRY(CheckOneMore(*session, writer.chunk));
+  PICKET_TRY(chunks_.CheckMayReopen(writer.chunk, *record));
   return record;
+}
+
+// A chunk that was never sealed is open alone, and so is that of a shared session.
+Status Attempts::CheckOneMore(const SessionTable::Session& session, ChunkId chunk) const {
+  if (session.open_chunks.empty()) return {};
+  const ChunkId first = session.open_chunks.front();
+  const auto record = chunks_.Get(first);
+  if (!record) return Fail(record.error());
+  const bool reopened = *record && (*record)->length() > 0;
+  if (reopened && !session.shared() && session.open_chunks.size() < SessionTable::kMaxOpenChunks) return {};
+  return Fail(Error(Code::kConflict,
+                    "chunk " + ToString(chunk) + " cannot be opened while chunk " + ToString(first) + " of the same file is")
+                  .WithNextStep("seal that one first"));
 }
 
 Result<record::Chunk> Attempts::Check(const Attempt& attempt) const {
@@ -84,7 +94,7 @@ Attempt Attempts::Fence(Batch* batch, const ChunkWriter& writer, record::Chunk* 
   record->set_minted(attempt.to.value);
   record->set_generation(writer.generation.value);
   chunks_.Put(batch, writer.chunk, *record);
-  sessions_.SetOpenChunk(batch, writer.inode, writer.chunk);
+  sessions_.AddOpenChunk(batch, writer.inode, writer.chunk);
   return attempt;
 }
 
@@ -101,7 +111,7 @@ Task<Result<Attempt>> Attempts::Mint(Attempt attempt, record::Chunk record, bool
   Batch batch;
   if (reopen && record.sealed()) {
     record.set_generation(attempt.writer.generation.value);
-    sessions_.SetOpenChunk(&batch, attempt.writer.inode, attempt.writer.chunk);
+    sessions_.AddOpenChunk(&batch, attempt.writer.inode, attempt.writer.chunk);
   }
   chunks_.Put(&batch, attempt.writer.chunk, record);
   auto staged = store_.Stage(std::move(batch));

@@ -39,13 +39,13 @@ class Attempts {
       : env_(env), store_(store), chunks_(chunks), sessions_(sessions), orders_(orders), serving_(serving) {}
 
   // The chunk's record, if this writer may have it granted: its session is the file's, the chunk is the
-  // file's, not stopped, and open or on its way there (sealed, and the session's open_chunk). Else the refusal.
+  // file's, not stopped, and open or on its way there (sealed, and among the session's open_chunks). Else the refusal.
   Result<record::Chunk> Admit(const ChunkWriter& writer) const;
   // The same for a sealed chunk that the session may open again: no other chunk of it is open, and no snapshot shows
   // it (ChunkTable::CheckMayReopen).
   Result<record::Chunk> AdmitReopen(const ChunkWriter& writer) const;
   // Mints a number for a new attempt, which ends every earlier one. Durable on return. `reopen`: of a sealed
-  // chunk too, which becomes the session's open_chunk and bears its generation from the same batch on.
+  // chunk too, which is among the session's open_chunks and bears its generation from the same batch on.
   Task<Result<Attempt>> Begin(ChunkWriter writer, bool reopen = false);
   // Of a recovery, whose number is minted in the caller's batch, with the new generation: the attempt to go on
   // with when that batch is durable. `record` as the batch leaves it. REQUIRES: the session is in recovery.
@@ -56,6 +56,7 @@ class Attempts {
   Result<record::Chunk> Check(const Attempt& attempt) const;
 
  private:
+  Status CheckOneMore(const SessionTable::Session& session, ChunkId chunk) const;
   Result<record::Chunk> AdmitAny(const ChunkWriter& writer) const;
   Task<Result<Attempt>> Mint(Attempt attempt, record::Chunk record, bool reopen);
 

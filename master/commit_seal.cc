@@ -113,13 +113,13 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
   }
   proto::CommitSealResponse response;
   if (request.close()) {
-    if (!changes) PICKET_TRY(files_.CheckAllSealed(*file));
+    PICKET_TRY(files_.CheckAllSealed(*file, /*but=*/changes ? chunk : ChunkId()));
     // Ends the session, its open chunk with it; what fails here has changed nothing in memory.
     auto closed = files_.Close(batch, std::move(*file), request.mtime_ns());
     if (!closed) return Fail(closed.error());
     file = std::move(closed);
   } else if (changes) {
-    sessions_.SetOpenChunk(batch, file->id, ChunkId());
+    sessions_.RemoveOpenChunk(batch, file->id, chunk);
     names_.PutInode(batch, &*file);
   }
   *response.mutable_status() = files_.StatusOf(*file);

@@ -132,7 +132,7 @@ Task<Result<Departures::Progress>> Departures::Count(ServerId server) {
     const auto open = sessions_.List(last, kStep);
     for (const SessionTable::Session& session : open) {
       last = session.inode;
-      if (session.open_chunk) mover_.Move(session.open_chunk);
+      for (const ChunkId chunk : session.open_chunks) mover_.Move(chunk);
     }
     more = open.size() == kStep;
     if (more) co_await env_.Sleep(Nanos(0));
@@ -146,12 +146,11 @@ Result<bool> Departures::IsWrittenTo(ServerId server) const {
     const auto open = sessions_.List(last, kStep);
     for (const SessionTable::Session& session : open) {
       last = session.inode;
-      if (!session.open_chunk) continue;
-      auto record = view_.Record(session.open_chunk);
-      if (!record) return Fail(record.error());
-      if (!*record || (*record)->sealed()) continue;
-      for (const record::Member& member : (*record)->members()) {
-        if (member.server() == server.value) return true;
+      for (const ChunkId chunk : session.open_chunks) {
+        auto record = view_.Record(chunk);
+        if (!record) return Fail(record.error());
+        if (!*record || (*record)->sealed()) continue;
+        if (std::ranges::count((*record)->members(), server.value, &record::Member::server) > 0) return true;
       }
     }
     if (open.size() < kStep) return false;

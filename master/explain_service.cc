@@ -248,7 +248,7 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
         "committed");
   }
   const auto session = sessions_.Find(InodeId(record.inode()));
-  if (session && session->open_chunk == id) {
+  if (session && session->HasOpen(id)) {
     if (auto parsed = Path::Parse(path); parsed && !path.empty()) AddSession(*parsed, *session, &page);
   }
   AddReplicas(row, &page);

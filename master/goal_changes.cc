@@ -69,15 +69,14 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
       changed.push_back(chunk.id);
     }
     const auto session = sessions_.Find(id);
-    const ChunkId open = session ? session->open_chunk : ChunkId();
-    if (last && (!open || PICKET_MUTANT(goal_open_chunk))) {
+    if (last && (!session || session->open_chunks.empty() || PICKET_MUTANT(goal_open_chunk))) {
       batch.Remove(row.key);
       continue;
     }
-    if (last) {
-      auto record = chunks_.Get(open);
+    for (size_t i = 0; last && i < session->open_chunks.size(); ++i) {
+      auto record = chunks_.Get(session->open_chunks[i]);
       if (!record) co_return Fail(record.error());
-      next = *record ? (*record)->index() : 0;
+      next = std::min(next, *record ? (*record)->index() : 0);
     }
     if (next != keys::DecodeU64(row.value)) batch.Put(row.key, keys::EncodeU64(next));
   }

@@ -47,7 +47,8 @@ Result<proto::LeaseInfo> LeaseService::Describe(const SessionTable::Session& ses
   info.set_soft_left_ms(MillisOf(session.soft_limit - idle));
   info.set_hard_left_ms(MillisOf(session.hard_limit - idle));
   info.set_lock(session.lock);
-  info.set_open_chunk(session.open_chunk.value);
+  for (const ChunkId chunk : session.open_chunks) info.add_open_chunks(chunk.value);
+  if (!session.open_chunks.empty()) info.set_open_chunk(session.open_chunks.front().value);
   info.set_recovering(session.recovering);
   info.set_reason(session.reason);
   info.set_stalled_holder(session.stalled_holder.value);

@@ -29,7 +29,7 @@ Error Exists(const Path& path, const std::optional<SessionTable::Session>& sessi
 
 bool OpenFiles::InChange(InodeId inode) const {
   const auto session = sessions_.Find(inode);
-  return session && (session->open_chunk != ChunkId() || session->recovering);
+  return session && (!session->open_chunks.empty() || session->recovering);
 }
 
 proto::FileStatus OpenFiles::StatusOf(const Entry& entry) const {
@@ -142,12 +142,13 @@ Status OpenFiles::CheckAlone(InodeId inode) const {
                   .WithNextStep("release it: the last holder closes it"));
 }
 
-Status OpenFiles::CheckAllSealed(const Entry& entry) const {
-  const auto session = sessions_.Find(entry.id);
-  if (!session || !session->open_chunk || PICKET_MUTANT(close_checks_sealed)) return {};
-  auto open = chunks_.Get(session->open_chunk);
+Status OpenFiles::CheckAllSealed(const Entry& entry, ChunkId but) const {
+  auto session = sessions_.Find(entry.id);
+  if (session) std::erase(session->open_chunks, but);
+  if (!session || session->open_chunks.empty() || PICKET_MUTANT(close_checks_sealed)) return {};
+  auto open = chunks_.Get(session->open_chunks.front());
   if (!open) return Fail(open.error());
-  const std::string chunk = ToString(session->open_chunk);
+  const std::string chunk = ToString(session->open_chunks.front());
   if (!*open) return Fail(Code::kCorrupt, fmt::format("file {} has no record of its chunk {}", ToString(entry.id), chunk));
   // Marks are above the version that its record names: closed like that, no replica of it would count.
   if ((*open)->sealed()) {

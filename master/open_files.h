@@ -55,8 +55,8 @@ class OpenFiles {
 
   // kConflict when others hold the session too: one of them does not end it for all. REQUIRES: open.
   Status CheckAlone(InodeId inode) const;
-  // kConflict naming the chunk that is open, or that an attempt to open it again left between two sets.
-  Status CheckAllSealed(const Entry& entry) const;
+  // kConflict naming a chunk that is open, or that an attempt to open it again left between two sets.
+  Status CheckAllSealed(const Entry& entry, ChunkId but = ChunkId()) const;
 
   // Gives the file up. A file that does not exist any more is success; kInvalidArgument: the file was there
   // before the session.

@@ -13,7 +13,7 @@ std::optional<Granter::Ask> OpenMover::Plan(ChunkId chunk) const {
   const record::Chunk& record = **found;
   if (record.sealed() || record.integrity() || record.minted() != record.current()) return std::nullopt;
   const auto session = sessions_.Find(InodeId(record.inode()));
-  if (!session || session->recovering || session->open_chunk != chunk) return std::nullopt;
+  if (!session || session->recovering || !session->HasOpen(chunk)) return std::nullopt;
   size_t in_service = 0;
   std::string leaving;
   for (const record::Member& member : record.members()) {

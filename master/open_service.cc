@@ -128,7 +128,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
       break;
     }
     case Claim::Way::kTakeOver:
-      if (session->open_chunk != ChunkId()) {
+      if (!session->open_chunks.empty()) {
         step.recover = claim->reason;
         break;
       }
@@ -261,7 +261,7 @@ Result<OpenService::Step> OpenService::LookAtRelease(const proto::ReleaseRequest
                                                           session.generation.ToString(), ToString(inode)))
                     .WithNextStep("close the file instead"));
   }
-  if (session.open_chunk != ChunkId()) {
+  if (!session.open_chunks.empty()) {
     step.recover = fmt::format("closed by its last holder, client {}", ToString(holder));
     step.entry = std::move(*entry);
     return step;

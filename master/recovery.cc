@@ -54,6 +54,11 @@ Recoverer::Recoverer(Env& env, MetaStore& store, Namespace& names, SessionTable&
       options_(options),
       rounds_(env, chunks, servers, locations, store, orders, attempts, options.rounds) {}
 
+const RecoveryRound* Recoverer::Job::round() const {
+  const auto weight = [](const auto& r) { return std::tuple(!r->committed, !r->over, !r->waiting_for.empty()); };
+  return rounds.empty() ? nullptr : std::ranges::max(rounds, {}, weight).get();
+}
+
 std::shared_ptr<Recoverer::Job> Recoverer::Start(Ask ask, bool* mine) {
   const InodeId inode = ask.inode;
   auto found = jobs_.find(inode);
@@ -94,7 +99,7 @@ Task<Result<Generation>> Recoverer::Begin(Ask ask) {
 }
 
 Error Recoverer::Waiting(const Job& job) const {
-  std::string why = job.round ? job.round->waiting_for : std::string();
+  std::string why = job.round() ? job.round()->waiting_for : std::string();
   if (why.empty()) why = job.failure.empty() ? job.phase : job.phase + ", after: " + job.failure;
   const auto path = names_.PathOf(job.ask.inode);
   const bool named = path && *path;
@@ -132,14 +137,7 @@ Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
 }
 
 Task<Result<Entry>> Recoverer::Attend(std::shared_ptr<Job> job) {
-  struct Ender {  // late answers find nobody
-    Job* job;
-    ~Ender() {
-      if (job->round && !job->round->committed) job->round->over = true;
-    }
-  };
-  const Ender ender{job.get()};
-  job->round.reset();
+  job->rounds.clear();
   if (!sessions_.IsOpen(job->ask.inode)) {
     auto entry = names_.Get(job->ask.inode);
     PICKET_CO_TRY(co_await store_.ReadBarrier());
@@ -155,16 +153,12 @@ Task<Result<Entry>> Recoverer::Attend(std::shared_ptr<Job> job) {
     auto abandoned = co_await Abandon(job);
     co_return abandoned;
   }
-  if (!begun->attempt) {
-    auto closed = co_await Commit(job, std::nullopt);
-    co_return closed;
-  }
-  auto closed = co_await Agree(job, std::move(*begun));
-  co_return closed;
+  PICKET_CO_TRY(co_await AgreeOnAll(job, std::move(begun->targets)));
+  co_return job->closed;
 }
 
-Result<std::optional<Recoverer::Target>> Recoverer::FindTarget(const SessionTable::Session& session,
-                                                               const record::Inode& file) const {
+Result<std::vector<Recoverer::Target>> Recoverer::FindTargets(const SessionTable::Session& session,
+                                                              const record::Inode& file) const {
   std::optional<uint64_t> keep;
   if (file.has_truncate_to()) keep = file.truncate_to();
   const uint64_t size = file.chunk_size();
@@ -174,22 +168,22 @@ Result<std::optional<Recoverer::Target>> Recoverer::FindTarget(const SessionTabl
     if (keep && (chunk.index() + 1) * size > *keep) left = *keep - chunk.index() * size;
     return left && (!chunk.sealed() || chunk.length() > *left) ? left : std::nullopt;
   };
-  std::optional<ChunkRow> open;
-  if (session.open_chunk) {
-    auto record = chunks_.Get(session.open_chunk);
+  std::vector<Target> targets;
+  for (const ChunkId id : session.open_chunks) {
+    const auto record = chunks_.Get(id);
     if (!record) return Fail(record.error());
-    if (*record && (*record)->inode() == session.inode.value) open = ChunkRow{session.open_chunk, std::move(**record)};
+    if (!*record || (*record)->inode() != session.inode.value) continue;
+    const record::Chunk& open = **record;
+    if ((open.sealed() && open.minted() == open.current()) || (keep && open.index() * size >= *keep)) continue;
+    targets.push_back({ChunkRow{id, open}, limit(open)});
+    if (PICKET_MUTANT(recovery_every_chunk)) break;
   }
-  if (open && (!open->record.sealed() || open->record.minted() > open->record.current()) &&
-      !(keep && open->record.index() * size >= *keep)) {
-    return Target{*open, limit(open->record)};
-  }
-  if (keep && *keep % size != 0) {
+  if (targets.empty() && keep && *keep % size != 0) {
     auto boundary = chunks_.At(session.inode, *keep / size);
     if (!boundary) return Fail(boundary.error());
-    if (*boundary && limit((*boundary)->record)) return Target{**boundary, limit((*boundary)->record)};
+    if (*boundary && limit((*boundary)->record)) targets.push_back({**boundary, limit((*boundary)->record)});
   }
-  return std::optional<Target>();
+  return targets;
 }
 
 Task<Status> Recoverer::Preserve(std::shared_ptr<Job> job) {
@@ -198,11 +192,12 @@ Task<Status> Recoverer::Preserve(std::shared_ptr<Job> job) {
   auto entry = names_.Get(job->ask.inode);
   if (!session || !entry) co_return Status();
   if (job->ask.truncate_to && job->attempts == 0) entry->inode.set_truncate_to(*job->ask.truncate_to);
-  auto target = FindTarget(*session, entry->inode);
-  if (!target) co_return Fail(target.error());
-  if (!*target || !(*target)->chunk.record.sealed()) co_return Status();
+  const auto targets = FindTargets(*session, entry->inode);
+  if (!targets) co_return Fail(targets.error());
+  // A truncation has one. Chunks that a writer opened again were copied before that.
+  if (targets->size() != 1 || !targets->front().chunk.record.sealed()) co_return Status();
   job->phase = "copying what snapshots show";
-  co_return co_await options_.preserve((*target)->chunk.id, job->ask.inode, env_.Now() + kPreserveTime);
+  co_return co_await options_.preserve(targets->front().chunk.id, job->ask.inode, env_.Now() + kPreserveTime);
 }
 
 Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
@@ -215,89 +210,109 @@ Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
   auto entry = names_.Get(inode);
   if (!entry) co_return Fail(entry.error());
   if (job->ask.truncate_to && job->attempts == 0) entry->inode.set_truncate_to(*job->ask.truncate_to);
-  auto target = FindTarget(*session, entry->inode);
-  if (!target) co_return Fail(target.error());
-  const bool reopened = *target && (*target)->chunk.id == session->open_chunk;
-  if (*target && (*target)->chunk.record.sealed() && !reopened) {
-    PICKET_CO_TRY(chunks_.CheckOwn((*target)->chunk.id, (*target)->chunk.record));
+  auto targets = FindTargets(*session, entry->inode);
+  if (!targets) co_return Fail(targets.error());
+  for (const auto& [chunk, limit, attempt] : *targets) {
+    if (chunk.record.sealed() && !session->HasOpen(chunk.id)) PICKET_CO_TRY(chunks_.CheckOwn(chunk.id, chunk.record));
   }
-  const bool stopped = *target && (*target)->chunk.record.integrity() && !accepted_.contains(inode);
-  if (stopped && session->recovering) co_return Fail(IsStopped((*target)->chunk.id));
+  const auto stopped = [&](const Target& t) { return t.chunk.record.integrity() && !LossIsAccepted(inode, t.chunk.id); };
+  const bool all_stopped = !targets->empty() && std::ranges::all_of(*targets, stopped);
+  if (all_stopped && session->recovering) co_return Fail(IsStopped(targets->front().chunk.id));
   ++job->attempts;
   job->phase = "fencing";
   Batch batch;
-  Begun begun;
   const bool fresh = !session->recovering || !PICKET_MUTANT(recovery_fresh_generation);
   const Generation generation =
       fresh ? sessions_.BeginRecovery(&batch, inode, job->ask.reason).generation : session->generation;
   entry->inode.set_generation(generation.value);
-  if (*target && !stopped) {
-    begun.record = std::move((*target)->chunk.record);
-    begun.record.set_integrity(false);
-    begun.limit = (*target)->limit;
-    begun.attempt = attempts_.Fence(&batch, ChunkWriter{(*target)->chunk.id, inode, generation, kRecoveryHolder},
-                                    &begun.record);
+  for (Target& target : *targets) {
+    if (stopped(target)) continue;
+    target.chunk.record.set_integrity(false);
+    target.attempt = attempts_.Fence(&batch, {target.chunk.id, inode, generation, kRecoveryHolder}, &target.chunk.record);
   }
   names_.PutUnchanged(&batch, *entry);
   if (!job->generation && job->ask.fenced) job->ask.fenced(&batch, *entry);
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
 
-  ProtocolEvent event;
-  event.kind = ProtocolEvent::Kind::kRecoveryBegun;
-  event.generation = generation;
-  event.value = inode.value;
-  if (begun.attempt) {
-    event.chunk = begun.attempt->writer.chunk;
-    event.version = begun.attempt->to;
-    record::Chunk minted = begun.record;
-    minted.set_current(minted.minted());
-    TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, begun.attempt->writer.chunk, minted);
-  }
-  env_.Trace(event);
+  Begun begun{std::move(*entry), std::move(*targets)};
+  TraceBegun(begun);
   job->generation = generation;
   job->changed.NotifyAll();
-  begun.entry = std::move(*entry);
-  if (stopped) co_return Fail(IsStopped((*target)->chunk.id));
+  if (all_stopped) co_return Fail(IsStopped(begun.targets.front().chunk.id));
   co_return begun;
 }
 
-Task<Result<Entry>> Recoverer::Agree(std::shared_ptr<Job> job, Begun begun) {
-  job->round = rounds_.Open(*begun.attempt, begun.record, begun.limit, job->slow);
-  job->round->accept_loss = accepted_.contains(job->ask.inode);
-  job->phase = "asking";
-  auto plan = co_await rounds_.Gather(job->round);
-  if (!plan) co_return Fail(plan.error());
-  if (plan->step == RecoveryPlan::Step::kIntegrity) {
-    auto stopped = co_await Stop(*job->round, plan->why);
-    co_return Fail(stopped.error());
+void Recoverer::TraceBegun(const Begun& begun) {
+  ProtocolEvent event;
+  event.kind = ProtocolEvent::Kind::kRecoveryBegun;
+  event.generation = Generation(begun.entry.inode.generation());
+  event.value = begun.entry.id.value;
+  for (const Target& target : begun.targets) {
+    if (!target.attempt) continue;
+    event.chunk = target.chunk.id;
+    event.version = target.attempt->to;
+    record::Chunk minted = target.chunk.record;
+    minted.set_current(minted.minted());
+    TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, target.chunk.id, minted);
   }
+  env_.Trace(event);
+}
+
+Task<Status> Recoverer::AgreeOnAll(std::shared_ptr<Job> job, std::vector<Target> targets) {
+  if (targets.empty()) co_return co_await Commit(job, nullptr, {});
+  std::vector<Task<Status>> all;
+  for (Target& target : targets) all.push_back(Agree(job, std::move(target)));
+  co_return co_await AllSucceed(&env_, std::move(all));
+}
+
+Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
+  auto& [chunk, record] = target.chunk;
+  if (!target.attempt) co_return Fail(IsStopped(chunk));
+  struct Ender {  // late answers find nobody
+    std::shared_ptr<RecoveryRound> round;
+    ~Ender() { round->over = round->over || !round->committed; }
+  };
+  const Ender ender{rounds_.Open(*target.attempt, record, target.limit, job->slow)};
+  const std::shared_ptr<RecoveryRound>& round = ender.round;
+  round->accept_loss = LossIsAccepted(job->ask.inode, chunk);
+  job->rounds.push_back(round);
+  job->phase = "asking";
+  auto plan = co_await rounds_.Gather(round);
+  if (!plan) co_return Fail(plan.error());
+  if (plan->step == RecoveryPlan::Step::kIntegrity) co_return co_await Stop(*round, plan->why);
   if (plan->step == RecoveryPlan::Step::kFinish) {
     job->phase = "finishing";
-    if (begun.limit || job->round->accept_loss) {
-      begun.record.set_current(begun.attempt->to.value);
-      begun.record.set_length(plan->length);
-      TraceChunk(env_, ProtocolEvent::Kind::kChunkTruncated, begun.attempt->writer.chunk, begun.record);
+    if (target.limit || round->accept_loss) {
+      record.set_current(target.attempt->to.value);
+      record.set_length(plan->length);
+      TraceChunk(env_, ProtocolEvent::Kind::kChunkTruncated, chunk, record);
     }
-    auto finished = co_await rounds_.Finish(job->round, *plan);
-    if (!finished) {
+    if (Status finished = co_await rounds_.Finish(round, *plan); !finished) {
       if (finished.error().server != 0) job->slow.push_back(ServerId(finished.error().server));
-      co_return Fail(finished.error());
+      job->WantNewAttempt(env_.Now() + options_.retry);
+      co_return finished;
     }
   }
   job->phase = "committing";
   if (env_.Buggify("recovery_lingers")) co_await env_.Sleep(1s);
-  auto closed = co_await Commit(job, std::move(*plan));
-  co_return closed;
+  co_return co_await Commit(job, round, std::move(*plan));
 }
 
-void Recoverer::AcceptLoss(InodeId inode) {
-  accepted_.insert(inode);
+bool Recoverer::LossIsAccepted(InodeId inode, ChunkId chunk) const {
+  const auto found = accepted_.find(inode);
+  return found != accepted_.end() && found->second.contains(chunk);
+}
+
+void Recoverer::AcceptLoss(InodeId inode, ChunkId chunk) {
+  accepted_[inode].insert(chunk);
   bool mine = false;
   Ask ask;
   ask.inode = inode;
   ask.reason = "an operator accepted the loss";
-  Start(std::move(ask), &mine)->changed.NotifyAll();
+  const std::shared_ptr<Job> job = Start(std::move(ask), &mine);
+  job->WantNewAttempt(env_.Now());
+  job->changed.NotifyAll();
 }
 
 bool Recoverer::Describe(InodeId inode, proto::LeaseInfo* out) const {
@@ -308,14 +323,15 @@ bool Recoverer::Describe(InodeId inode, proto::LeaseInfo* out) const {
   out->set_reason(job.ask.reason);
   out->set_attempts(job.attempts);
   out->set_phase(job.phase);
-  if (job.round == nullptr) {
+  if (job.round() == nullptr || (job.round()->committed && job.phase == kStopped)) {
     out->set_waiting_for(job.failure);
     return true;
   }
-  const RecoveryRound& round = *job.round;
+  const RecoveryRound& round = *job.round();
+  out->set_open_chunk(round.attempt.writer.chunk.value);
   out->set_attempt(round.attempt.id.value);
   out->set_recovery_version(round.attempt.to.value);
-  if (job.phase == "asking" && !round.waiting_for.empty()) out->set_phase("waiting");
+  if (!round.over && !round.waiting_for.empty()) out->set_phase("waiting");
   out->set_waiting_for(round.over ? job.failure : round.waiting_for);
   for (const RecoverySeat& seat : round.seats) {
     proto::LeaseInfo::Answer* answer = out->add_answers();
@@ -346,7 +362,7 @@ Task<> Recoverer::Run() {
 
 bool Recoverer::HelpsReaders(ChunkId chunk) const {
   // Soon after a start, servers that have it may not have said so yet.
-  if (!chunk || env_.Now() < servers_.complete_by()) return false;
+  if (env_.Now() < servers_.complete_by()) return false;
   auto record = chunks_.Get(chunk);
   if (!record || !*record) return false;
   const ChunkRow row{chunk, std::move(**record)};
@@ -361,7 +377,8 @@ std::string Recoverer::ReasonToRecover(const SessionTable::Session& session) con
   if (silent >= session.hard_limit) return "nobody renewed the session up to its hard limit";
   if (silent < session.soft_limit) return "";
   if (session.lock) return "the lock was not renewed";
-  return HelpsReaders(session.open_chunk) ? "nobody can read its open chunk" : "";
+  const bool helps = std::ranges::any_of(session.open_chunks, [this](ChunkId chunk) { return HelpsReaders(chunk); });
+  return helps ? "nobody can read its open chunk" : "";
 }
 
 void Recoverer::Scan() {

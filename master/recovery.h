@@ -16,6 +16,8 @@
 //    the file stays open, and Describe tells what it waits for.
 // 6. A pending overwrite is abandoned: whoever asked for the new content was never told that it is there, and
 //    the old content stays. A lock ends with its lock-delay.
+// 7. Several open chunks are fenced in the one batch and agreed on side by side: none stays open to the old writer
+//    because another waits for a server. Each is committed by itself; the batch of the last one closes the file.
 // Runs on the master's executor.
 #pragma once
 
@@ -82,10 +84,10 @@ class Recoverer {
   // Returns when the old writer is fenced, durably: the job goes on by itself. The generation that fences it.
   Task<Result<Generation>> Begin(Ask ask);
 
-  // An operator's decision about a file whose chunk was stopped (INTEGRITY): its recovery, which begins or goes on,
+  // An operator's decision about one chunk that was stopped (INTEGRITY): its recovery, which begins or goes on,
   // ends at the most that is left, although it is not all that was acknowledged. Forgotten by a crash of the master: the
   // chunk is stopped again then.
-  void AcceptLoss(InodeId inode);
+  void AcceptLoss(InodeId inode, ChunkId chunk);
 
   // From the moment that it is asked for, which is before the session says so.
   bool Runs(InodeId inode) const { return jobs_.contains(inode); }
@@ -107,23 +109,28 @@ class Recoverer {
     std::string phase = "fencing";
     std::string failure;     // of the last attempt
     std::vector<ServerId> slow;  // sources that did not finish
-    std::shared_ptr<RecoveryRound> round;
-    bool waits() const { return !failure.empty() || (round != nullptr && !round->waiting_for.empty()); }
+    std::vector<std::shared_ptr<RecoveryRound>> rounds;  // of this attempt, one for each chunk
+    // The one that says most of why the file is not closed; null: there is none.
+    const RecoveryRound* round() const;
+    void WantNewAttempt(Mono at) {
+      for (const auto& r : rounds) r->give_way = at;
+    }
+    bool waits() const { return !failure.empty() || (round() != nullptr && !round()->waiting_for.empty()); }
 
+    Entry closed;            // as the closing batch leaves it
     std::optional<Result<Entry>> result;
     Status then;
     Signal changed;
   };
-  // What there is to agree on in a file: its open chunk, or the one that a truncation cuts.
+  // What there is to agree on in a file: an open chunk, or the one that a truncation cuts.
   struct Target {
     ChunkRow chunk;
     std::optional<uint64_t> limit;
+    std::optional<Attempt> attempt;  // once it is fenced; a stopped one is not
   };
   struct Begun {
     Entry entry;
-    std::optional<Attempt> attempt;
-    record::Chunk record;
-    std::optional<uint64_t> limit;
+    std::vector<Target> targets;
   };
 
   std::shared_ptr<Job> Start(Ask ask, bool* mine);
@@ -133,12 +140,17 @@ class Recoverer {
   Task<Result<Begun>> Fence(std::shared_ptr<Job> job);
   // What snapshots show of a sealed chunk that is to be cut is copied first.
   Task<Status> Preserve(std::shared_ptr<Job> job);
-  Result<std::optional<Target>> FindTarget(const SessionTable::Session& session, const record::Inode& file) const;
-  Task<Result<Entry>> Agree(std::shared_ptr<Job> job, Begun begun);
-  Task<Result<Entry>> Commit(std::shared_ptr<Job> job, std::optional<RecoveryPlan> plan);
+  Result<std::vector<Target>> FindTargets(const SessionTable::Session& session, const record::Inode& file) const;
+  bool LossIsAccepted(InodeId inode, ChunkId chunk) const;
+  void TraceBegun(const Begun& begun);
+  Task<Status> AgreeOnAll(std::shared_ptr<Job> job, std::vector<Target> targets);
+  Task<Status> Agree(std::shared_ptr<Job> job, Target target);
+  // Without a round there is only the file to close.
+  Task<Status> Commit(std::shared_ptr<Job> job, std::shared_ptr<RecoveryRound> round, RecoveryPlan plan);
   // The parts of the closing batch. `entry` as the batch leaves it so far.
   Status SealChunk(Batch* batch, Entry* entry, const RecoveryRound& round, const RecoveryPlan& plan);
   Status Truncate(Batch* batch, Entry* entry);
+  Status Close(Batch* batch, Entry* entry, Job* job, bool sealed_one);
   Task<Result<Entry>> Abandon(std::shared_ptr<Job> job);
   void NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan);
   Task<Status> Stop(const RecoveryRound& round, std::string why);
@@ -164,7 +176,7 @@ class Recoverer {
   const Options options_;
   RecoveryRounds rounds_;
   std::map<InodeId, std::shared_ptr<Job>> jobs_;
-  std::set<InodeId> accepted_;  // losses, until the file is closed
+  std::map<InodeId, std::set<ChunkId>> accepted_;  // losses, until the file is closed
 };
 
 }  // namespace picket

@@ -14,33 +14,30 @@ constexpr size_t kChunksPage = 1000;
 
 }  // namespace
 
-Task<Result<Entry>> Recoverer::Commit(std::shared_ptr<Job> job, std::optional<RecoveryPlan> plan) {
+Task<Status> Recoverer::Commit(std::shared_ptr<Job> job, std::shared_ptr<RecoveryRound> round, RecoveryPlan plan) {
   const InodeId inode = job->ask.inode;
   // From here to Stage without a wait (F8).
-  if (plan) {
-    auto record = attempts_.Check(job->round->attempt);
+  if (round) {
+    auto record = attempts_.Check(round->attempt);
     if (!record && !PICKET_MUTANT(recovery_commit_checks)) co_return Fail(record.error());
   } else {
     PICKET_CO_TRY(sessions_.CheckWriter(inode, job->generation, kRecoveryHolder));
   }
   auto entry = names_.Get(inode);
   if (!entry) co_return Fail(entry.error());
-  const auto session = sessions_.Find(inode);
+  const auto left = FindTargets(sessions_.Find(inode).value_or(SessionTable::Session()), entry->inode);
+  if (!left) co_return Fail(left.error());
   Batch batch;
-  if (plan) PICKET_CO_TRY(SealChunk(&batch, &*entry, *job->round, *plan));
-  PICKET_CO_TRY(Truncate(&batch, &*entry));
-  // From here on what is in memory changes with the batch: nothing fails.
-  sessions_.Drop(&batch, inode, true);
-  const bool written = plan || !session || (!session->lock && session->mode != proto::SHARED_LOCK);
-  Result<Entry> closed = std::move(*entry);
-  if (written) {
-    closed = files_.Close(&batch, std::move(*closed), 0);
-    if (!closed) co_return Fail(closed.error());
+  if (round) PICKET_CO_TRY(SealChunk(&batch, &*entry, *round, plan));
+  const bool closes = !round || left->size() <= 1 || PICKET_MUTANT(recovery_closes_last);
+  if (closes) {
+    PICKET_CO_TRY(Truncate(&batch, &*entry));
+    PICKET_CO_TRY(Close(&batch, &*entry, job.get(), round != nullptr));
   } else {
-    names_.PutUnchanged(&batch, *closed);
+    env_.Reached("recovery_of_several");
+    sessions_.RemoveOpenChunk(&batch, inode, round->attempt.writer.chunk);
+    names_.PutInode(&batch, &*entry);
   }
-  if (job->ask.then) job->then = job->ask.then(&batch, &*closed);
-  const std::shared_ptr<RecoveryRound> round = plan ? job->round : nullptr;
   if (round) round->committed = env_.Now();  // the participants see the batch from now on, not the attempt
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) {
@@ -48,9 +45,26 @@ Task<Result<Entry>> Recoverer::Commit(std::shared_ptr<Job> job, std::optional<Re
     co_return Fail(committed.error());
   }
 
-  if (round) NoteSealed(*round, *plan);
-  PICKET_LOG(env_, kInfo, "file {}: recovered and closed at {} bytes", ToString(inode), closed->inode.length());
-  co_return closed;
+  if (round) NoteSealed(*round, plan);
+  if (!closes) co_return Status();
+  PICKET_LOG(env_, kInfo, "file {}: recovered and closed at {} bytes", ToString(inode), entry->inode.length());
+  job->closed = std::move(*entry);
+  co_return Status();
+}
+
+Status Recoverer::Close(Batch* batch, Entry* entry, Job* job, bool sealed_one) {
+  const auto session = sessions_.Find(entry->id);
+  // From here on what is in memory changes with the batch: nothing fails.
+  sessions_.Drop(batch, entry->id, true);
+  if (sealed_one || !session || (!session->lock && session->mode != proto::SHARED_LOCK)) {
+    auto closed = files_.Close(batch, std::move(*entry), 0);
+    if (!closed) return Fail(closed.error());
+    *entry = std::move(*closed);
+  } else {
+    names_.PutUnchanged(batch, *entry);
+  }
+  if (job->ask.then) job->then = job->ask.then(batch, entry);
+  return {};
 }
 
 Status Recoverer::SealChunk(Batch* batch, Entry* entry, const RecoveryRound& round, const RecoveryPlan& plan) {

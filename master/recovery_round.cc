@@ -211,6 +211,7 @@ Task<Result<RecoveryPlan>> RecoveryRounds::Gather(std::shared_ptr<RecoveryRound>
     }
     round->waiting_for = WaitingFor(*round, plan);
     env_.Reached("recovery_waits");
+    if (round->give_way && env_.Now() >= *round->give_way) co_return Fail(Code::kUnavailable, round->waiting_for);
     const Nanos left = patient_until - env_.Now();
     co_await round->changed.WaitFor(left > Nanos(0) ? left : Nanos(1s));
   }

@@ -52,6 +52,7 @@ struct RecoveryRound {
   std::vector<RecoverySeat> seats;
   std::optional<RecoveryPlan> plan;  // being finished
   std::optional<Mono> committed;
+  std::optional<Mono> give_way;    // from then on it does not wait: another chunk of the file needs a new attempt
   bool over = false;               // nobody listens any more
   std::string waiting_for;
   Signal changed;
@@ -76,7 +77,7 @@ class RecoveryRounds {
   std::shared_ptr<RecoveryRound> Open(const Attempt& attempt, const record::Chunk& record,
                                       std::optional<uint64_t> limit, const std::vector<ServerId>& slow);
   // Asks, and waits as long as it takes, until there is something to do: kFinish, kDrop or kIntegrity. The
-  // refusal of Attempts::Check.
+  // refusal of Attempts::Check; kUnavailable: it gives way.
   Task<Result<RecoveryPlan>> Gather(std::shared_ptr<RecoveryRound> round);
   // Orders the plan's participants to finish. On return the source has, and the others too unless they take
   // long. kUnavailable: the source has not, and the attempt is void.

@@ -30,7 +30,7 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   s.hard_limit = Millis(r.hard_limit_ms());
   s.lock = r.lock();
   s.lock_delay = Millis(r.lock_delay_ms());
-  s.open_chunk = ChunkId(r.open_chunk());
+  for (const uint64_t chunk : r.open_chunks()) s.open_chunks.emplace_back(chunk);
   s.recovering = r.recovering();
   s.stalled_holder = ClientId(r.stalled_holder());
   s.reason = r.reason();
@@ -53,7 +53,7 @@ record::Session ToRecord(const SessionTable::Session& s) {
   r.set_hard_limit_ms(InMillis(s.hard_limit));
   r.set_lock(s.lock);
   r.set_lock_delay_ms(InMillis(s.lock_delay));
-  r.set_open_chunk(s.open_chunk.value);
+  for (const ChunkId chunk : s.open_chunks) r.add_open_chunks(chunk.value);
   r.set_recovering(s.recovering);
   r.set_stalled_holder(s.stalled_holder.value);
   r.set_reason(s.reason);
@@ -112,6 +112,8 @@ Mono SessionTable::Session::renewed() const {
   for (const Holder& holder : holders) newest = std::max(newest, holder.renewed);
   return newest;
 }
+
+bool SessionTable::Session::HasOpen(ChunkId chunk) const { return std::ranges::count(open_chunks, chunk) > 0; }
 
 bool SessionTable::Session::Holds(ClientId client) const {
   return std::ranges::find(holders, client, &Holder::client) != holders.end();
@@ -261,13 +263,18 @@ SessionTable::Session SessionTable::BeginRecovery(Batch* batch, InodeId inode, s
   return session;
 }
 
-void SessionTable::SetOpenChunk(Batch* batch, InodeId inode, ChunkId chunk) {
-  auto it = sessions_.find(inode);
-  PICKET_CHECK(it != sessions_.end());
-  if (it->second.open_chunk == chunk) return;
-  Session session = it->second;
-  session.open_chunk = chunk;
-  Put(batch, session);
+void SessionTable::AddOpenChunk(Batch* batch, InodeId inode, ChunkId chunk) {
+  auto session = Find(inode);
+  PICKET_CHECK(session.has_value());
+  if (session->HasOpen(chunk)) return;
+  session->open_chunks.push_back(chunk);
+  Put(batch, *session);
+}
+
+void SessionTable::RemoveOpenChunk(Batch* batch, InodeId inode, ChunkId chunk) {
+  auto session = Find(inode);
+  PICKET_CHECK(session.has_value());
+  if (std::erase(session->open_chunks, chunk) > 0) Put(batch, *session);
 }
 
 void SessionTable::Drop(Batch* batch, InodeId inode, bool delayed) {

@@ -9,7 +9,7 @@
 // 4. Sessions of one shared mode have several holders under one generation; every other pair excludes
 //    each other (D20).
 // 5. While the master recovers the file it is the holder itself, durably (HDFS-1149).
-// 6. At most one chunk of a session is unsealed or between two committed sets: `open_chunk`.
+// 6. Every chunk of the file that is unsealed or between two committed sets is among its `open_chunks`.
 // 7. What is in memory is what is staged; when the store fails, it is read anew (HDFS-17861).
 // Runs on the master's executor.
 #pragma once
@@ -58,7 +58,7 @@ class SessionTable {
     Nanos hard_limit{};
     bool lock = false;
     Nanos lock_delay{};
-    ChunkId open_chunk;
+    std::vector<ChunkId> open_chunks;  // in the order of their opening
     bool recovering = false;      // the one holder is kRecoveryHolder
     ClientId stalled_holder;      // before the recovery
     std::string reason;           // of the recovery
@@ -67,6 +67,7 @@ class SessionTable {
     ClientId holder() const { return holders.empty() ? ClientId() : holders[0].client; }
     Mono renewed() const;         // the newest of all holders
     bool Holds(ClientId client) const;
+    bool HasOpen(ChunkId chunk) const;
     bool shared() const { return mode != proto::EXCLUSIVE; }
     // Every holder is that logical writer. False for "".
     bool IsOf(std::string_view writer_id) const;
@@ -101,8 +102,9 @@ class SessionTable {
   bool Leave(Batch* batch, InodeId inode, ClientId holder, bool delayed = false);
   // The master takes the session over, under a new generation; again at each repeat. REQUIRES: open.
   Session BeginRecovery(Batch* batch, InodeId inode, std::string reason);
-  // The chunk that is open from now on; none: ChunkId(). REQUIRES: open.
-  void SetOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
+  // The chunk is open from now on, or no more. REQUIRES: the session is.
+  void AddOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
+  void RemoveOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
   // Ends the session, if any. Of a lock that was not released: `delayed` begins its lock-delay.
   void Drop(Batch* batch, InodeId inode, bool delayed = false);
 
@@ -117,6 +119,7 @@ class SessionTable {
   static constexpr uint32_t kMaxLimitMs = 24 * 3600 * 1000;
   static constexpr uint32_t kMaxLockDelayMs = 3600 * 1000;
   static constexpr size_t kMaxWriterIdBytes = 256;
+  static constexpr size_t kMaxOpenChunks = 64;
   static constexpr size_t kMaxHolders = 1024;  // of one shared session
 
   // The fence of every step that only the file's writer may take (AddChunk, Grant, CommitSeal, Close,

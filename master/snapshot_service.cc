@@ -128,7 +128,7 @@ Result<std::vector<InodeId>> SnapshotService::Busy(const Path& top) const {
     const std::vector<SessionTable::Session> page = sessions_.List(after, kSessionsPage);
     for (const SessionTable::Session& session : page) {
       std::vector<InodeId>& files = session.recovering ? recovering : open;
-      if ((!session.open_chunk && !session.recovering) || files.size() == kRecoveredAtOnce) continue;
+      if ((session.open_chunks.empty() && !session.recovering) || files.size() == kRecoveredAtOnce) continue;
       auto path = names_.PathOf(session.inode);
       if (!path) return Fail(path.error());
       if (*path && (*path)->IsWithin(top)) files.push_back(session.inode);

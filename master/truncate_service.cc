@@ -35,7 +35,7 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
   if (step.entry.is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", path.Quoted()));
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
-  if (claim->way == Claim::Way::kAwait || (session && session->open_chunk != ChunkId())) {
+  if (claim->way == Claim::Way::kAwait || (session && !session->open_chunks.empty())) {
     step.recover = claim->reason.empty() ? "asked for by client " + ToString(spec.holder) : claim->reason;
     return step;
   }

@@ -166,6 +166,7 @@ LeaseInfo Public(const proto::LeaseInfo& from) {
   to.hard_limit_ms = from.hard_limit_ms();
   to.soft_left_ms = from.soft_left_ms();
   to.hard_left_ms = from.hard_left_ms();
+  to.open_chunks.assign(from.open_chunks().begin(), from.open_chunks().end());
   to.open_chunk = from.open_chunk();
   to.recovering = from.recovering();
   to.attempt = from.attempt();

@@ -163,6 +163,8 @@ Json FactsOf(const client::LeaseInfo& lease) {
     holders.push_back(
         {{"client", holder.client}, {"writer_id", holder.writer_id}, {"renewed_ms_ago", holder.renewed_ms_ago}});
   }
+  Json open_chunks = Json::array();
+  for (const uint64_t chunk : lease.open_chunks) open_chunks.push_back(HexId(chunk));
   Json facts{
       {"path", lease.path},
       {"pending", lease.pending},
@@ -176,6 +178,7 @@ Json FactsOf(const client::LeaseInfo& lease) {
       {"soft_left_ms", lease.soft_left_ms},
       {"hard_left_ms", lease.hard_left_ms},
       {"open_chunk", lease.open_chunk == 0 ? Json() : Json(HexId(lease.open_chunk))},
+      {"open_chunks", std::move(open_chunks)},
       {"recovery", Json()},
   };
   if (!lease.recovering) return facts;

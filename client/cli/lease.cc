@@ -121,6 +121,9 @@ void Show(Context& context, Client& client, const std::string& path) {
             lease.hard_left_ms <= 0 ? "over, the master closes the file"
                                     : fmt::format("the master closes the file in {}", Seconds(lease.hard_left_ms)));
   if (lease.open_chunk != 0) out.Print("  open chunk {}\n", HexId(lease.open_chunk));
+  for (const uint64_t chunk : lease.open_chunks) {
+    if (chunk != lease.open_chunk) out.Print("  also open  {}\n", HexId(chunk));
+  }
   if (lease.recovering) {
     PrintRecovery(out, lease);
   } else {

@@ -1,7 +1,8 @@
-// The open chunk of a RandomWriteSession: begun, gone on with after a failure, sealed.
+// RandomWriteChunk: begun, gone on with after a failure, sealed.
+#include "client/core/random_write_chunk.h"
+
 #include <algorithm>
 
-#include "client/core/random_write_session.h"
 #include "client/core/refresh_token.h"
 #include "client/core/session_requests.h"
 #include "client/core/write_failure.h"
@@ -22,53 +23,42 @@ bool AnyKeptRunning(const proto::WriteGrant& before, const proto::WriteGrant& no
 
 }  // namespace
 
-// ---- beginning -------------------------------------------------------------------------------------
-
-Task<Status> RandomWriteSession::Reach(uint64_t index) {
-  if (stream_ && index_ == index) co_return Status();
-  PICKET_CO_TRY(co_await LeaveChunk(false));
-  index_ = index;
-  co_return co_await BeginChunk();
+Status RandomWriteFile::Usable() const {
+  if (error) return Fail(*error);
+  if (closed) return Fail(Code::kInvalidArgument, options.path + ": the writer is closed");
+  return {};
 }
 
-// The chunk that is there, opened again with all its bytes, or a new one in the hole. `mutation` is for the new one:
-// to a grant that was overtaken, the master has but one answer (standing_grant.h), so each attempt is a request of its
-// own.
-Task<Result<proto::WriteGrant>> RandomWriteSession::AskForChunk(const proto::MutationId* mutation,
-                                                                const std::optional<proto::ChunkLocation>* there,
-                                                                std::vector<ServerId> avoided, Mono deadline) {
+// ---- beginning -------------------------------------------------------------------------------------
+
+// `mutation` is for a new chunk: to a grant that was overtaken, the master has but one answer (standing_grant.h), so each
+// attempt at that is a request of its own.
+Task<Result<proto::WriteGrant>> RandomWriteChunk::AskForChunk(const proto::MutationId* mutation,
+                                                              const std::optional<proto::ChunkLocation>* there,
+                                                              std::vector<ServerId> avoided, Mono deadline) {
   if (*there) {
     proto::GrantRequest request = ReopenRequest(**there, "write at an offset");
-    Sign(&request);
-    co_return co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
+    file_.Sign(&request);
+    co_return co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
   }
   proto::AddChunkRequest request = NewChunkRequest(index_, avoided);
   *request.mutable_mutation() = *mutation;
-  Sign(&request);
-  co_return co_await master_->Read<proto::WriteGrant>(proto::ADD_CHUNK, request, deadline);
+  file_.Sign(&request);
+  co_return co_await file_.master->Read<proto::WriteGrant>(proto::ADD_CHUNK, request, deadline);
 }
 
-Task<Status> RandomWriteSession::BeginChunk() {
+Task<Status> RandomWriteChunk::Begin(std::optional<proto::ChunkLocation> there) {
   const Mono begun = env_.Now();
   std::optional<Mono> too_few;  // chunkservers, says the master since then
-  proto::GetFileRequest look;
-  look.set_inode(opened_.status.inode());
-  look.set_first_index(index_);
-  look.set_limit(1);
-  auto file = co_await master_->Read<proto::GetFileResponse>(proto::GET_FILE, look, begun + options_.patience);
-  if (!file) co_return Fail(std::move(file).error());
-  std::optional<proto::ChunkLocation> there;
-  if (file->chunks_size() > 0 && file->chunks(0).index() == index_) there = file->chunks(0);
-
   // One chunk, whatever it takes: an attempt that failed late may have made it.
-  const auto mutation = co_await master_->NewMutation();
+  const auto mutation = co_await file_.master->NewMutation();
   while (true) {
-    PICKET_CO_TRY(Usable());
-    const auto avoided = health_.AllAvoided(env_.Now());
-    auto grant = co_await AskForChunk(&mutation.id(), &there, avoided, begun + options_.patience);
-    PICKET_CO_TRY(Usable());
+    PICKET_CO_TRY(file_.Usable());
+    const auto avoided = file_.health.AllAvoided(env_.Now());
+    auto grant = co_await AskForChunk(&mutation.id(), &there, avoided, begun + file_.options.patience);
+    PICKET_CO_TRY(file_.Usable());
     if (grant) {
-      acked_ = sent_end_ = there ? there->length() : 0;
+      sealed_length_ = acked_ = sent_end_ = there ? there->length() : 0;
       patience_.Progressed();
       co_return co_await OpenStream(std::move(*grant), acked_);
     }
@@ -77,13 +67,13 @@ Task<Status> RandomWriteSession::BeginChunk() {
     if (error.code == Code::kNotEnoughReplicas) {
       // Better a server that failed lately than none.
       if (!avoided.empty()) {
-        health_.Forgive();
+        file_.health.Forgive();
         continue;
       }
       if (!too_few) too_few = env_.Now();
       if (env_.Now() >= *too_few + WriteSession::kPlacementPatience) co_return Fail(std::move(error));
     } else if (error.server != 0 && !IsFenced(error.code)) {
-      health_.Disappointed(ServerId(error.server), env_.Now());
+      file_.health.Disappointed(ServerId(error.server), env_.Now());
     } else if (!NeedsNewToken(error.code)) {
       co_return Fail(std::move(error));
     }
@@ -92,9 +82,9 @@ Task<Status> RandomWriteSession::BeginChunk() {
   }
 }
 
-Task<Status> RandomWriteSession::OpenStream(proto::WriteGrant grant, uint64_t acked) {
+Task<Status> RandomWriteChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) {
   const std::string chunk = ToHex(grant.token().chunk());
-  if (grant.chain_size() == 0 || (grant.chunk_size() != 0 && grant.chunk_size() != chunk_size_)) {
+  if (grant.chain_size() == 0 || (grant.chunk_size() != 0 && grant.chunk_size() != file_.chunk_size())) {
     co_return Fail(Code::kInternal,
                    "the master's grant of chunk " + chunk + " has no replicas or another chunk size");
   }
@@ -104,7 +94,7 @@ Task<Status> RandomWriteSession::OpenStream(proto::WriteGrant grant, uint64_t ac
                                          std::to_string(acked) + " were acknowledged and " +
                                          std::to_string(sent_end_) + " sent");
   }
-  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), options_.sync, news_, keeper_->channels());
+  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->channels());
   failed_.clear();
   acked_ = length;
   sync_serial_ = 0;
@@ -131,16 +121,16 @@ Task<Status> RandomWriteSession::OpenStream(proto::WriteGrant grant, uint64_t ac
 
 // ---- going on after a failure ----------------------------------------------------------------------
 
-Task<Status> RandomWriteSession::Refresh() {
+Task<Status> RandomWriteChunk::Refresh() {
   const auto stream = stream_;
   const Error cause = *stream->broken();
   const Mono end = patience_.Failed();
   // Expired again: the primary has not heard of the new key yet.
   if (patience_.failures() > 1) co_await patience_.BackOff(cause);
-  PICKET_CO_TRY(Usable());
+  PICKET_CO_TRY(file_.Usable());
   if (env_.Now() >= end) co_return Fail(cause);
-  auto token = co_await RefreshToken(master_, stream->grant().token(), end);
-  PICKET_CO_TRY(Usable());
+  auto token = co_await RefreshToken(file_.master, stream->grant().token(), end);
+  PICKET_CO_TRY(file_.Usable());
   if (!token) {
     if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
     stream->Break(std::move(token).error());
@@ -153,7 +143,7 @@ Task<Status> RandomWriteSession::Refresh() {
   co_return Status();
 }
 
-Task<Status> RandomWriteSession::Recover() {
+Task<Status> RandomWriteChunk::Recover() {
   if (stream_->expired()) co_return co_await Refresh();
   const auto old = stream_;
   const Error cause = *old->broken();
@@ -167,20 +157,20 @@ Task<Status> RandomWriteSession::Recover() {
   }
   if (failure.verdict == WriteVerdict::kBlame) {
     failed_.insert(failure.blamed);
-    health_.Disappointed(failure.blamed, env_.Now());
+    file_.health.Disappointed(failure.blamed, env_.Now());
   }
   const auto& token = old->grant().token();
   PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke with {} packets not acknowledged: {}",
-             options_.path, ToHex(token.chunk()), Version(token.version()).ToString(), ops_.size(), cause.ToString());
+             file_.options.path, ToHex(token.chunk()), Version(token.version()).ToString(), ops_.size(), cause.ToString());
   Error last = cause;
   for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
     if (patience_.failures() > 1) co_await patience_.BackOff(last);
-    PICKET_CO_TRY(Usable());
+    PICKET_CO_TRY(file_.Usable());
     if (env_.Now() >= end) break;
     proto::GrantRequest request = GoOnRequest(old->grant(), acked_, failed_, cause);
-    Sign(&request);
-    auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), end);
-    PICKET_CO_TRY(Usable());
+    file_.Sign(&request);
+    auto grant = co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), end);
+    PICKET_CO_TRY(file_.Usable());
     if (grant) {
       if (replaced_ && !AnyKeptRunning(old->grant(), *grant) && !PICKET_MUTANT(sync_vouched)) {
         doubt_ = Error(Code::kIoError, "chunk " + ToHex(token.chunk()) +
@@ -202,46 +192,35 @@ Task<Status> RandomWriteSession::Recover() {
 
 // ---- the end ---------------------------------------------------------------------------------------
 
-Task<Status> RandomWriteSession::LeaveChunk(bool close) {
-  const auto self = shared_from_this();
+Task<Status> RandomWriteChunk::Seal(bool close) {
   while (stream_) {
-    PICKET_CO_TRY(co_await Drive(self, [](const RandomWriteSession& s) { return s.Flushed(); }));
+    PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.Flushed(); }));
     PICKET_CO_TRY(co_await SealAndCommit(close));
   }
-  if (!close || closed_) co_return Status();
-  proto::CloseRequest request;
-  Sign(&request);
-  request.set_mtime_ns(options_.mtime_ns);
-  finishing_ = true;
-  auto closed = co_await master_->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
-                                                               env_.Now() + options_.patience);
-  finishing_ = false;
-  if (!closed) co_return Fail(std::move(closed).error());
-  closed_ = std::move(*closed->mutable_status());
   co_return Status();
 }
 
 // Leaves no stream behind, or a broken one.
-Task<Status> RandomWriteSession::SealAndCommit(bool close) {
+Task<Status> RandomWriteChunk::SealAndCommit(bool close) {
   const auto stream = stream_;
-  // A sync that is asked for later reaches no chunk but the open one.
-  const bool sync = options_.sync || !close;
+  // A sync that is asked for later reaches only chunks that are open.
+  const bool sync = file_.options.sync || !close;
   if (sync && doubt_) co_return Fail(*doubt_);
   auto sealed = co_await ChunkStream::Seal(stream, sync);
-  PICKET_CO_TRY(Usable());
+  PICKET_CO_TRY(file_.Usable());
   if (!sealed) {
     stream->Break(std::move(sealed).error());
     co_return Status();
   }
   proto::CommitSealRequest request = SealedRequest(stream->grant(), stream->end(), *sealed, sync);
-  Sign(&request);
+  file_.Sign(&request);
   request.set_close(close);
-  if (close) request.set_mtime_ns(options_.mtime_ns);
-  finishing_ = close;
-  auto committed = co_await master_->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request),
-                                                                       env_.Now() + options_.patience);
-  finishing_ = false;
-  PICKET_CO_TRY(Usable());
+  if (close) request.set_mtime_ns(file_.options.mtime_ns);
+  file_.finishing = close;
+  auto committed = co_await file_.master->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request),
+                                                                            env_.Now() + file_.options.patience);
+  file_.finishing = false;
+  PICKET_CO_TRY(file_.Usable());
   if (!committed) {
     if (!NeedsNewToken(committed.error().code)) co_return Fail(std::move(committed).error());
     stream->Break(std::move(committed).error());
@@ -251,7 +230,7 @@ Task<Status> RandomWriteSession::SealAndCommit(bool close) {
   stream->Leave();
   stream_.reset();
   dirty_ = sync_wanted_ = replaced_ = false;
-  if (close) closed_ = std::move(*committed->mutable_status());
+  if (close) file_.closed = std::move(*committed->mutable_status());
   co_return Status();
 }
 

@@ -1,215 +1,205 @@
 #include "client/core/random_write_session.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "client/core/session_loss.h"
 #include "client/core/write_failure.h"
+#include "common/base/mutation.h"
 
 namespace picket {
 
 RandomWriteSession::RandomWriteSession(Env& env, std::shared_ptr<MasterClient> master,
                                        std::shared_ptr<SessionKeeper> keeper, OpenedSession opened,
                                        WriteSessionOptions options)
-    : env_(env),
-      master_(std::move(master)),
-      keeper_(std::move(keeper)),
-      opened_(std::move(opened)),
-      options_(std::move(options)),
-      chunk_size_(opened_.status.chunk_size()),
-      news_(std::make_shared<Signal>(env)) {
-  if (opened_.live_servers < opened_.status.replication()) {
-    warnings_.push_back(std::to_string(opened_.live_servers) + " live servers for a goal of " +
-                        std::to_string(opened_.status.replication()) + " replicas");
+    : env_(env), file_{std::move(master), std::move(keeper), std::move(opened), std::move(options)} {
+  if (file_.opened.live_servers < file_.opened.status.replication()) {
+    warnings_.push_back(std::to_string(file_.opened.live_servers) + " live servers for a goal of " +
+                        std::to_string(file_.opened.status.replication()) + " replicas");
   }
 }
 
 void RandomWriteSession::Start() {
-  keeper_->Add(InodeId(opened_.status.inode()), Generation(opened_.generation),
-               std::chrono::milliseconds(opened_.soft_limit_ms),
-               [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
+  file_.keeper->Add(file_.inode(), file_.generation(), std::chrono::milliseconds(file_.opened.soft_limit_ms),
+                    [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
 }
 
 void RandomWriteSession::Detach() {
-  if (closed_) return;
+  if (file_.closed) return;
   // Of a writer that had failed too: nobody is left who could end the session.
-  if (!error_) error_ = Error(Code::kInvalidArgument, options_.path + ": the writer was given up");
-  keeper_->Remove(InodeId(opened_.status.inode()), Generation(opened_.generation));
-  if (stream_) stream_->Stop();
+  if (!file_.error) file_.error = Error(Code::kInvalidArgument, file_.options.path + ": the writer was given up");
+  file_.keeper->Remove(file_.inode(), file_.generation());
+  for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
 }
 
 // ---- endings ---------------------------------------------------------------------------------------
 
-Status RandomWriteSession::Usable() const {
-  if (error_) return Fail(*error_);
-  if (closed_) return Fail(Code::kInvalidArgument, options_.path + ": the writer is closed");
-  return {};
-}
-
 void RandomWriteSession::GiveUp(Error error) {
-  if (error_ || closed_) return;
-  if (LosesSession(error.code)) keeper_->Remove(InodeId(opened_.status.inode()), Generation(opened_.generation));
-  error.message = "writing " + options_.path + ": " + error.message;
-  error_ = std::move(error);
-  if (stream_) stream_->Stop();
-  news_->NotifyAll();
+  if (file_.error || file_.closed) return;
+  if (LosesSession(error.code)) file_.keeper->Remove(file_.inode(), file_.generation());
+  error.message = "writing " + file_.options.path + ": " + error.message;
+  file_.error = std::move(error);
+  for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
 }
 
-// What the caller is told: a failure ends the session, and a lost one is explained.
-Task<Status> RandomWriteSession::Ended(std::shared_ptr<RandomWriteSession> self, Status outcome) {
+Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step) {
+  const RandomWriteFile& file = self->file_;
+  const auto turn = co_await self->turn_.Lock();
+  PICKET_CO_TRY(file.Usable());
+  Status outcome = co_await std::move(step);
   if (outcome) co_return outcome;
   Error error = std::move(outcome).error();
-  if (!self->error_) {
-    if (LosesSession(error.code)) {
-      error = co_await ExplainLoss(&self->env_, self->master_, InodeId(self->opened_.status.inode()),
-                                   Generation(self->opened_.generation), std::move(error));
-    }
-    self->GiveUp(std::move(error));
+  if (!file.error && LosesSession(error.code)) {
+    error = co_await ExplainLoss(&self->env_, file.master, file.inode(), file.generation(), std::move(error));
   }
-  co_return Fail(*self->error_);
+  self->GiveUp(std::move(error));
+  co_return Fail(*file.error);
 }
 
 Task<> RandomWriteSession::Lost(std::weak_ptr<RandomWriteSession> weak) {
   auto self = weak.lock();
   // A session that the closing request has just ended is not known any more either.
-  if (!self || self->error_ || self->closed_ || self->finishing_) co_return;
+  if (!self || self->file_.error || self->file_.closed || self->file_.finishing) co_return;
   Error error(Code::kStaleGeneration, "the master ended this write session");
-  auto explained = co_await ExplainLoss(&self->env_, self->master_, InodeId(self->opened_.status.inode()),
-                                        Generation(self->opened_.generation), std::move(error));
-  if (!self->finishing_) self->GiveUp(std::move(explained));
+  auto explained = co_await ExplainLoss(&self->env_, self->file_.master, self->file_.inode(),
+                                        self->file_.generation(), std::move(error));
+  if (!self->file_.finishing) self->GiveUp(std::move(explained));
 }
 
-// ---- packets ---------------------------------------------------------------------------------------
+// ---- which chunks are open -------------------------------------------------------------------------
 
-// Takes in what the stream has learned.
-void RandomWriteSession::Absorb() {
-  if (!stream_) return;
-  while (sent_ > 0 && ops_.front().serial <= stream_->acked_serial()) {
-    replaced_ = replaced_ || ops_.front().overwrite;
-    ops_.pop_front();
-    --sent_;
-    patience_.Progressed();
+Task<Status> RandomWriteSession::Reach(uint64_t offset) {
+  const uint64_t index = offset / file_.chunk_size();
+  if (!chunks_.empty()) {
+    RandomWriteChunk& last = chunks_.back();
+    if (last.index() == index) co_return Status();
+    const bool stays = !last.grown() && offset != position_ && file_.keeper->random_chunks() <= kMaxOpenOfClient;
+    PICKET_CO_TRY(co_await (stays ? last.Flush() : last.Seal(false)));
+    if (!stays) chunks_.pop_back();
   }
-  if (stream_->acked() > acked_) {
-    acked_ = stream_->acked();
-    const auto& token = stream_->grant().token();
-    env_.Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
-                .server = stream_->primary(),
-                .chunk = ChunkId(token.chunk()),
-                .version = Version(token.version()),
-                .generation = Generation(token.generation()),
-                .length = acked_});
-  }
-  if (sync_serial_ != 0 && stream_->synced_serial() >= sync_serial_) {
-    sync_serial_ = 0;
-    dirty_ = sync_wanted_ = replaced_ = false;
-  }
+  const auto open = std::ranges::find(chunks_, index, &RandomWriteChunk::index);
+  if (open == chunks_.end()) co_return co_await Open(index);
+  chunks_.splice(chunks_.end(), chunks_, open);
+  co_return Status();
 }
 
-void RandomWriteSession::SendNext() {
-  Op& op = ops_[sent_];
-  if (op.overwrite) {
-    stream_->Overwrite(op.packet, false);
-  } else {
-    stream_->Send(op.packet, false);
-  }
-  op.serial = stream_->serial();
-  ++sent_;
-  dirty_ = true;
-  sent_end_ = std::max(sent_end_, op.packet.end());
+Task<Status> RandomWriteSession::Open(uint64_t index) {
+  if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
+  proto::GetFileRequest look;
+  look.set_inode(file_.inode().value);
+  look.set_first_index(index);
+  look.set_limit(1);
+  auto found = co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, look, env_.Now() + file_.options.patience);
+  if (!found) co_return Fail(std::move(found).error());
+  std::optional<proto::ChunkLocation> there;
+  if (found->chunks_size() > 0 && found->chunks(0).index() == index) there = found->chunks(0);
+  if (!there) PICKET_CO_TRY(co_await SealFirst(chunks_.size()));  // a new chunk is open alone
+
+  const size_t others = chunks_.size();
+  if (others > 0 && !std::exchange(watched_, true)) env_.Spawn(WatchAges(&env_, weak_from_this()));
+  RandomWriteChunk& chunk = chunks_.emplace_back(env_, file_, index);
+  Status begun = co_await chunk.Begin(there);
+  if (begun || begun.error().code != Code::kConflict || others == 0) co_return begun;
+  // A master of an older release allows one.
+  PICKET_CO_TRY(co_await SealFirst(others));
+  co_return co_await chunk.Begin(there);
 }
 
-Task<Status> RandomWriteSession::Drive(std::shared_ptr<RandomWriteSession> self, Condition done) {
-  while (true) {
-    self->Absorb();
-    if (self->error_) co_return Fail(*self->error_);
-    if (done(*self)) co_return Status();
-    if (self->stream_->expired() && self->stream_->in_flight() > 0) {
-      co_await self->news_->Wait();
-    } else if (self->stream_->broken()) {
-      PICKET_CO_TRY(co_await self->Recover());
-    } else if (!self->AllSent() && self->stream_->room()) {
-      self->SendNext();
-    } else if (self->sync_wanted_ && self->ops_.empty() && self->sync_serial_ == 0) {
-      self->stream_->SendSync();
-      self->sync_serial_ = self->stream_->serial();
-    } else if (self->tell_wanted_ && self->ops_.empty() && self->stream_->in_flight() == 0 && !self->Told()) {
-      self->stream_->Tell();
-    } else {
-      co_await self->news_->Wait();
-    }
-  }
-}
-
-// Bytes of the open chunk, from a position at or below its planned end.
-Task<Status> RandomWriteSession::Put(std::shared_ptr<RandomWriteSession> self, uint64_t at, Buffer data) {
-  while (!data.empty()) {
-    uint64_t size = std::min<uint64_t>(data.size(), PacketRoom(at, self->chunk_size_));
-    const bool overwrite = at < self->tail_;
-    if (overwrite) size = std::min(size, self->tail_ - at);
-    self->ops_.push_back({MakePacket(at, data.Slice(0, size)), overwrite});
-    at += size;
-    self->tail_ = std::max(self->tail_, at);
-    data = data.Slice(size, data.size() - size);
-    PICKET_CO_TRY(co_await Drive(self, [](const RandomWriteSession& s) { return s.AllSent(); }));
+Task<Status> RandomWriteSession::SealFirst(size_t count) {
+  while (count > 0) {
+    std::vector<Task<Status>> seals;
+    auto end = chunks_.begin();
+    for (; count > 0 && seals.size() < kSealedAtOnce; ++end, --count) seals.push_back(end->Seal(false));
+    PICKET_CO_TRY(co_await AllSucceed(&env_, std::move(seals)));
+    chunks_.erase(chunks_.begin(), end);
   }
   co_return Status();
+}
+
+Task<> RandomWriteSession::WatchAges(Env* env, std::weak_ptr<RandomWriteSession> weak) {
+  while (true) {
+    co_await env->Sleep(kStay / 4);
+    const auto self = weak.lock();
+    if (!self || !co_await InTurn(self, self->SealOld())) co_return;
+  }
+}
+
+// The last one stays, as that of any writer does.
+Task<Status> RandomWriteSession::SealOld() {
+  size_t old = 0;
+  for (auto next = chunks_.begin(); next != chunks_.end();) {
+    const auto chunk = next++;
+    if (next == chunks_.end() || env_.Now() - chunk->opened_at() < kStay) continue;
+    chunks_.splice(chunks_.begin(), chunks_, chunk);
+    ++old;
+  }
+  co_return co_await SealFirst(old);
 }
 
 // ---- the caller's side -----------------------------------------------------------------------------
 
 Task<Status> RandomWriteSession::WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data) {
-  PICKET_CO_TRY(self->Usable());
+  PICKET_CO_TRY(self->file_.Usable());
   // Refused before anything is begun: the writer stays good for other writes, and for its close.
   if (offset > kMaxFileBytes || data.size() > kMaxFileBytes - offset) {
     co_return Fail(Code::kInvalidArgument,
-                   self->options_.path + ": no file goes on beyond " + std::to_string(kMaxFileBytes) + " bytes");
+                   self->file_.options.path + ": no file goes on beyond " + std::to_string(kMaxFileBytes) + " bytes");
   }
+  co_return co_await InTurn(self, self->Write(offset, std::move(data)));
+}
+
+Task<Status> RandomWriteSession::Write(uint64_t offset, Buffer data) {
   while (!data.empty()) {
-    const uint64_t at = offset % self->chunk_size_;
-    const uint64_t size = std::min<uint64_t>(data.size(), self->chunk_size_ - at);
-    Status done = co_await self->Reach(offset / self->chunk_size_);
-    while (done && self->tail_ < at) {
-      const uint64_t room = std::min(at - self->tail_, PacketRoom(self->tail_, self->chunk_size_));
-      Buffer zeros = self->env_.Allocate(room);
-      std::memset(zeros.data(), 0, room);
-      done = co_await Put(self, self->tail_, std::move(zeros));
-    }
-    if (done) done = co_await Put(self, at, data.Slice(0, size));
-    if (!done) co_return co_await Ended(self, std::move(done));
-    self->written_ += size;
-    offset += size;
+    const uint64_t at = offset % file_.chunk_size();
+    const uint64_t size = std::min<uint64_t>(data.size(), file_.chunk_size() - at);
+    PICKET_CO_TRY(co_await Reach(offset));
+    PICKET_CO_TRY(co_await chunks_.back().WriteAt(at, data.Slice(0, size)));
+    written_ += size;
+    position_ = offset += size;
     data = data.Slice(size, data.size() - size);
   }
   co_return Status();
 }
 
-Task<Status> RandomWriteSession::Flush(std::shared_ptr<RandomWriteSession> self) {
-  PICKET_CO_TRY(self->Usable());
-  self->tell_wanted_ = true;
-  Status done = co_await Drive(self, [](const RandomWriteSession& s) { return s.Flushed() && s.Told(); });
-  self->tell_wanted_ = false;
-  co_return co_await Ended(self, std::move(done));
+Task<Status> RandomWriteSession::Flush(std::shared_ptr<RandomWriteSession> self) { return InTurn(self, self->FlushLast()); }
+
+Task<Status> RandomWriteSession::FlushLast() {
+  if (chunks_.empty()) co_return Status();
+  co_return co_await chunks_.back().Flush();
 }
 
-Task<Status> RandomWriteSession::Sync(std::shared_ptr<RandomWriteSession> self) {
-  PICKET_CO_TRY(self->Usable());
-  self->sync_wanted_ = self->dirty_;
-  self->tell_wanted_ = true;
-  Status done = co_await Drive(
-      self, [](const RandomWriteSession& s) { return s.Flushed() && !s.sync_wanted_ && s.Told(); });
-  self->tell_wanted_ = false;
-  if (done && self->doubt_) done = Fail(*self->doubt_);
-  co_return co_await Ended(self, std::move(done));
+Task<Status> RandomWriteSession::Sync(std::shared_ptr<RandomWriteSession> self) { return InTurn(self, self->SyncAll()); }
+
+Task<Status> RandomWriteSession::SyncAll() {
+  std::vector<Task<Status>> syncs;
+  for (RandomWriteChunk& chunk : chunks_) {
+    if (&chunk == &chunks_.back() || (chunk.dirty() && !PICKET_MUTANT(client_sync_every_chunk))) syncs.push_back(chunk.Sync());
+  }
+  co_return co_await AllSucceed(&env_, std::move(syncs));
 }
 
 Task<Result<proto::FileStatus>> RandomWriteSession::Close(std::shared_ptr<RandomWriteSession> self) {
-  if (self->closed_) co_return *self->closed_;
-  PICKET_CO_TRY(self->Usable());
-  Status done = co_await self->LeaveChunk(true);
-  PICKET_CO_TRY(co_await Ended(self, std::move(done)));
-  self->keeper_->Remove(InodeId(self->opened_.status.inode()), Generation(self->opened_.generation));
-  co_return *self->closed_;
+  const RandomWriteFile& file = self->file_;
+  if (file.closed) co_return *file.closed;
+  PICKET_CO_TRY(co_await InTurn(self, self->Finish()));
+  file.keeper->Remove(file.inode(), file.generation());
+  co_return *file.closed;
+}
+
+Task<Status> RandomWriteSession::Finish() {
+  if (!chunks_.empty()) {
+    PICKET_CO_TRY(co_await SealFirst(chunks_.size() - 1));
+    co_return co_await chunks_.back().Seal(/*close=*/true);
+  }
+  proto::CloseRequest request;
+  file_.Sign(&request);
+  request.set_mtime_ns(file_.options.mtime_ns);
+  file_.finishing = true;
+  auto closed = co_await file_.master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
+                                                                    env_.Now() + file_.options.patience);
+  file_.finishing = false;
+  if (!closed) co_return Fail(std::move(closed).error());
+  file_.closed = std::move(*closed->mutable_status());
+  co_return Status();
 }
 
 }  // namespace picket

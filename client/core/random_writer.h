@@ -2,7 +2,7 @@
 //
 // 1. Each 64 KiB block of a chunk is old or new on every replica, whatever happens in between; what one
 //    WriteAt covers is not one step.
-// 2. One chunk is open at a time: it is sealed, durably, before a write goes to another one.
+// 2. Before a write goes to another chunk, all before it are acknowledged, and what made a chunk longer is durable.
 //
 // One caller at a time. After the first failure every call returns that failure; a fencing refusal (STALE_*)
 // is final: somebody else has the file. What was written before stays. Destroying a writer that was not closed

@@ -28,6 +28,8 @@ class SessionKeeper : public std::enable_shared_from_this<SessionKeeper> {
   void Remove(InodeId inode, Generation generation);
 
   const std::shared_ptr<SpareChannels>& channels() const { return channels_; }
+  // How many chunks those that write at offsets have open, all together.
+  size_t& random_chunks() { return random_chunks_; }
 
  private:
   struct Session {
@@ -44,6 +46,7 @@ class SessionKeeper : public std::enable_shared_from_this<SessionKeeper> {
   std::map<InodeId, Session> sessions_;
   Signal changed_;
   bool running_ = false;
+  size_t random_chunks_ = 0;
 };
 
 }  // namespace picket

@@ -16,7 +16,7 @@
 namespace picket {
 
 // What this release writes. A master's 2: an entry of the log may be of several revisions.
-constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? 2 : 1; }
+constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? 3 : 2; }
 
 struct DirIdentity {
   uint32_t format = 0;

@@ -101,12 +101,27 @@ TEST_F(Restarts, ASlotThatIsOnTheDiskBeforeItsBytesCostsNoReplica) {
   EXPECT_TRUE(Await(synced));
 }
 
+TEST_F(Restarts, NoTwoBootsHaveOneIncarnation) {
+  world_.mutable_config().sector_survival = 0;
+  world_.mutable_config().writeback_chance = 0;
+  ClosedFile(1000);
+  std::set<uint64_t> seen;
+  for (int boot = 0; boot < 3; ++boot) {
+    Reboot(server(0), Node::Death::kPower);
+    world_.RunFor(5s);
+    const proto::ChunkLocation chunk = Chunk();
+    ASSERT_EQ(chunk.replicas_size(), 1);
+    EXPECT_TRUE(seen.insert(chunk.replicas(0).hop().incarnation()).second);
+  }
+}
+
 // The disk has lost all that was done to the redo file after the first overwrite.
 TEST_F(Restarts, AnOldOverwriteIsNotDoneAgain) {
   const ChunkId chunk = ClosedFile(1000);
   const auto writer = Do(fs_->OpenForWrite("/f", {})).value();
   ASSERT_TRUE(Do(writer->WriteAt(0, Buffer::Copy("old"))) && Do(writer->Flush()));
   const Buffer redo = Buffer::Copy(disk().Contents(FileOf(chunk, "redo")).value());
+  ASSERT_TRUE(Do(writer->WriteAt(1000, Buffer::Copy("longer: the sync writes a slot"))));
   ASSERT_TRUE(Do(writer->WriteAt(0, Buffer::Copy("new"))) && Do(writer->Sync()));
   ASSERT_TRUE(disk().Write(*disk().Find(FileOf(chunk, "redo")), 0, redo.span()));
   Kill();

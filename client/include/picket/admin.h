@@ -117,7 +117,8 @@ struct LeaseInfo {
   uint32_t hard_limit_ms = 0;
   int64_t soft_left_ms = 0;         // negative: another client may claim the file
   int64_t hard_left_ms = 0;
-  uint64_t open_chunk = 0;          // the chunk that is not sealed; 0: none
+  std::vector<uint64_t> open_chunks;  // those that are not sealed
+  uint64_t open_chunk = 0;          // of these the one that a recovery tells of, or the first; 0: none
   // Recovery, while one is under way.
   bool recovering = false;
   uint64_t attempt = 0;

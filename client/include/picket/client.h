@@ -150,7 +150,8 @@ class Writer {
 };
 
 // A file being written at any offset by this client, which holds its write lease until Close. A write beyond the
-// end leaves a hole that reads as zeros. After a crash each block of 64 KiB is old or new on every replica.
+// end leaves a hole that reads as zeros. After a crash each block of 64 KiB is old or new on every replica;
+// a power cut may take any of those that were replaced since the last Sync, in no order.
 // Not closed at destruction, one thread at a time, and after a kFenced error every later call fails the same
 // way, as for a Writer.
 class RandomWriter {

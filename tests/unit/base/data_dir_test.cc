@@ -113,17 +113,17 @@ TEST_F(DataDirTest, OpenRefusesAnotherRoles) {
 
 TEST_F(DataDirTest, OpenRefusesANewerFormatWhateverElseItHolds) {
   ASSERT_TRUE(Run(node.fs().MakeDir("/d")));
-  Write("/d/picket.toml", "format = 2\nrole = [\"changed\"]\n");
+  Write("/d/picket.toml", "format = 3\nrole = [\"changed\"]\n");
   auto dir = Open("/d");
   ASSERT_FALSE(dir);
-  ExpectError(dir.error(), Code::kUnsupported, "has format 2, this release reads formats up to 1", "newer release");
+  ExpectError(dir.error(), Code::kUnsupported, "has format 3, this release reads formats up to 2", "newer release");
 }
 
 TEST_F(DataDirTest, OpenMarksAnOlderFormatAsThePresentOne) {
   ASSERT_TRUE(Run(node.fs().MakeDir("/d")));
   Write("/d/picket.toml", std::string("format = 1\nrole = \"master\"\ncreated_ns = 7\ncluster = \"") + kCluster + "\"\n");
   ASSERT_TRUE(Open("/d", "master"));
-  EXPECT_TRUE(node.disk().Contents("/d/picket.toml")->contains("format = 2\n"));
+  EXPECT_TRUE(node.disk().Contents("/d/picket.toml")->contains("format = 3\n"));
   EXPECT_EQ(Open("/d", "master").value().identity().created_ns, 7);
 }
 

@@ -5,22 +5,28 @@
 
 namespace picket::cs::disk_test {
 
-// Syncs fail from the script's `operation`-th on the disk until it ends; then the process is killed, and a new one is
-// started. True: the script was through before.
-inline bool RestartAfterFailedSync(Rig* rig, uint64_t operation, Task<Status> script) {
+// The fault is on from the script's `operation`-th on the disk.
+inline Status RunWithFault(Rig* rig, bool* fault, uint64_t operation, Task<Status> script) {
   const uint64_t from = rig->node.disk().operations() + operation;
   std::optional<Status> ended;
   rig->node.Spawn([](Task<Status> task, std::optional<Status>* end) -> Task<> {
     *end = co_await std::move(task);
   }(std::move(script), &ended));
   while (!ended) {
-    rig->node.disk().faults.fail_syncs = rig->node.disk().operations() >= from;
+    *fault = rig->node.disk().operations() >= from;
     rig->world.Step();
   }
+  return *ended;
+}
+
+// Syncs fail from the script's `operation`-th on the disk until it ends; then the process is killed, and a new one is
+// started. True: the script was through before.
+inline bool RestartAfterFailedSync(Rig* rig, uint64_t operation, Task<Status> script) {
+  const Status ended = RunWithFault(rig, &rig->node.disk().faults.fail_syncs, operation, std::move(script));
   rig->Down(Node::Death::kProcess);
   rig->node.disk().faults.fail_syncs = false;
   rig->Boot();
-  return ended->has_value();
+  return ended.has_value();
 }
 
 // The process is killed; the next one loses power at that change of the disk, or else when it is up (true); a third one

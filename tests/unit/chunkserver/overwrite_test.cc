@@ -7,6 +7,7 @@ namespace picket::cs {
 namespace {
 
 using namespace disk_test;
+using enum ReplicaFile::Overwrites;
 
 // What was asked of the replica, as whole contents: [0] is durable, the last but one or the last is there.
 struct Story {
@@ -53,9 +54,9 @@ void Durable(Story* s) {
   s->overwritten_durably = s->overwritten;
 }
 
-Task<Status> Sync(Rig* rig, Story* s) {
+Task<Status> Sync(Rig* rig, Story* s, ReplicaFile::Overwrites where = kInPlace) {
   auto file = rig->replica()->file;
-  PICKET_CO_TRY(co_await file->SyncUpTo(file->length(), file->slot().lineage));
+  PICKET_CO_TRY(co_await file->SyncUpTo(file->length(), file->slot().lineage, where));
   Durable(s);
   co_return Status();
 }
@@ -103,6 +104,17 @@ Task<Status> Script(Rig* rig, Story* s) {
   PICKET_CO_TRY(co_await Sync(rig, s));
   PICKET_CO_TRY(co_await Overwrite(rig, s, 8, 131080, 5));
   PICKET_CO_TRY(co_await Overwrite(rig, s, 9, 131070, 9));           // the same block again
+  PICKET_CO_TRY(co_await Sync(rig, s, kAnywhere));
+  PICKET_CO_TRY(co_await Overwrite(rig, s, 15, 134000, 9000));       // a patch over a part of another
+  PICKET_CO_TRY(co_await Overwrite(rig, s, 16, 272000, 10));         // the partial tail
+  PICKET_CO_TRY(co_await Sync(rig, s, kAnywhere));
+  PICKET_CO_TRY(co_await Append(rig, s, 17, 60000));                 // makes it whole, but not durable
+  PICKET_CO_TRY(co_await Overwrite(rig, s, 18, 263000, 10));
+  PICKET_CO_TRY(co_await Sync(rig, s, kAnywhere));
+  PICKET_CO_TRY(co_await Append(rig, s, 19, 10));
+  PICKET_CO_TRY(co_await Sync(rig, s, kAnywhere));                   // leaves a spare slot
+  PICKET_CO_TRY(co_await Overwrite(rig, s, 20, 5000, 10));
+  PICKET_CO_TRY(co_await Sync(rig, s, kAnywhere));
   PICKET_CO_TRY(co_await Raise(rig, s));
   PICKET_CO_TRY(co_await Overwrite(rig, s, 10, 0, 150000));
   PICKET_CO_TRY(co_await Cut(rig, s, 140001));                       // inside an overwritten block
@@ -238,6 +250,23 @@ TEST(FailedSync, WhatTheNextProcessPromisesOfOverwritesIsOnTheDisk) {
   }
 }
 
+// The sync is good without its last write, and leaves a slot on the disk that says less than the one in memory.
+TEST(FailedWrite, OfASpareSlotTakesNoOverwriteWithIt) {
+  for (uint64_t operation = 0; operation < 8; ++operation) {
+    SCOPED_TRACE("writes fail from operation " + std::to_string(operation));
+    Rig rig(1);
+    Story s;
+    ASSERT_TRUE(*rig.Run(rig.store->Create(rig.store->FindOrAdd(kChunk), rig.NewSlot())));
+    ASSERT_TRUE(*rig.Run(Append(&rig, &s, 1, 200000)));
+    if (!RunWithFault(&rig, &rig.node.disk().faults.fail_writes, operation, Sync(&rig, &s))) continue;
+    rig.node.disk().faults.fail_writes = false;
+    ASSERT_TRUE(*rig.Run(Overwrite(&rig, &s, 2, 10, 100)) && *rig.Run(Sync(&rig, &s, kAnywhere)));
+    rig.Down(Node::Death::kPower);
+    rig.Boot();
+    Check(&rig, s, true);
+  }
+}
+
 // A start that itself loses power while it puts blocks into place finds them again.
 TEST_P(OverwriteDurabilityTest, PowerIsLostAtEveryChangeOfARecovery) {
   for (uint64_t at = 1;; ++at) {
@@ -305,6 +334,43 @@ TEST_F(OverwriteTest, IsReadAtOnceAndMovedIntoPlaceByASync) {
   EXPECT_FALSE(file()->dirty());
   EXPECT_TRUE(file()->overwritten()) << "until it is sealed";
   EXPECT_EQ(rig_.node.disk().Contents(RedoPath())->size(), 0u);
+}
+
+TEST_F(OverwriteTest, AWritersSyncCostsThePagesThatChanged) {
+  ASSERT_TRUE(Add(1, 200000) && *rig_.Run(Sync(&rig_, &s_)));
+  const std::string before = s_.now();
+  ASSERT_TRUE(Put(2, 70000, 100) && *rig_.Run(Sync(&rig_, &s_, kAnywhere)));
+  EXPECT_TRUE(rig_.node.disk().Contents(DataPath())->starts_with(before));
+  EXPECT_LT(rig_.node.disk().Contents(RedoPath())->size(), 2 * RedoLog::kPageSize);
+}
+
+TEST_F(OverwriteTest, PatchesLieOverEachOtherInTheirOrder) {
+  ASSERT_TRUE(Add(1, 140000) && *rig_.Run(Sync(&rig_, &s_)));
+  for (uint64_t i = 0; i < RedoLog::kMaxRecords + 100; ++i) {
+    ASSERT_TRUE(Put(i, i * 7919 % 130000, 1 + i * i % 9000) && *rig_.Run(Sync(&rig_, &s_, kAnywhere)));
+    ASSERT_TRUE(rig_.Content() == s_.now()) << i;
+  }
+  EXPECT_LT(rig_.node.disk().Contents(RedoPath())->size(), RedoLog::kMaxSize / 4);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, s_, true);
+}
+
+TEST_F(OverwriteTest, ASyncedRecordThatRotsIsNotTakenForTheEnd) {
+  ASSERT_TRUE(Add(1, 200000) && *rig_.Run(Sync(&rig_, &s_)));
+  ASSERT_TRUE(Put(2, 70000, 100) && *rig_.Run(Sync(&rig_, &s_, kAnywhere)));
+  ASSERT_TRUE(rig_.node.disk().FlipBit(RedoPath(), 100, 3));
+  rig_.Down(Node::Death::kProcess);
+  rig_.Boot();
+  EXPECT_EQ(rig_.replica()->marks().state, ReplicaState::kCorrupt);
+}
+
+TEST_F(OverwriteTest, RotInOneBlockLeavesWhatWasSyncedOfOthers) {
+  ASSERT_TRUE(Add(1, 200000) && *rig_.Run(Sync(&rig_, &s_)));
+  ASSERT_TRUE(Put(2, 10, 100) && *rig_.Run(Sync(&rig_, &s_, kAnywhere)));
+  ASSERT_TRUE(rig_.node.disk().FlipBit(DataPath(), 70000, 3));
+  ASSERT_EQ(Put(3, 66000, 100).error().code, Code::kCorrupt);
+  EXPECT_TRUE(rig_.node.disk().Contents(DataPath())->starts_with(s_.now().substr(0, kBlockSize)));
 }
 
 TEST_F(OverwriteTest, ASealLeavesNoRedoFileAndClearsTheFlag) {

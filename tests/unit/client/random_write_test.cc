@@ -48,6 +48,7 @@ TEST_F(RandomWriteTest, ReplacesBytesAcrossChunksAndLeavesTheOthersAlone) {
   Patch(&content, kMiB - 100'000, patch);
   ASSERT_TRUE(Put(writer.get(), kMiB - 100'000, patch));
   EXPECT_EQ(writer->bytes_written(), patch.size());
+  EXPECT_TRUE(file("/f").chunks[0].sealed()) << "who runs out of a chunk does not come back";
   auto status = Run(writer->Close());
   ASSERT_TRUE(status) << status.error().ToString();
   EXPECT_EQ(status->length(), content.size());
@@ -82,6 +83,18 @@ TEST_F(RandomWriteTest, ASupersededGrantIsAskedForWithANewRequest) {
   ASSERT_THAT(Grants(), SizeIs(2));
   EXPECT_NE(Grants()[0].mutation().sequence(), Grants()[1].mutation().sequence());
   EXPECT_EQ(Stored("/f"), "HELLO world");
+}
+
+TEST_F(RandomWriteTest, AMasterThatAllowsOneOpenChunkGetsTheOthersSealed) {
+  std::string content = Pattern(2 * kMiB);
+  Store("/f", content);
+  auto writer = OpenForWrite("/f");
+  ASSERT_TRUE(Put(writer.get(), 5, "one"));
+  master.twists[proto::GRANT] = {Twist::Refuse(Error(Code::kConflict, "another one is open"))};
+  ASSERT_TRUE(Put(writer.get(), kMiB + 5, "two"));
+  EXPECT_TRUE(file("/f").chunks[0].sealed());
+  ASSERT_TRUE(Run(writer->Close()));
+  EXPECT_EQ(Stored("/f"), content.replace(5, 3, "one").replace(kMiB + 5, 3, "two"));
 }
 
 TEST_F(RandomWriteTest, AGapInsideTheChunkIsFilledWithZeros) {

@@ -71,7 +71,7 @@ TEST_F(GoalChangesTest, AnOpenChunkIsLookedAtAgain) {
   sealed.set_sealed(true);
   Batch batch;
   half().chunks.Put(&batch, open, sealed);
-  half().sessions.SetOpenChunk(&batch, file, ChunkId());
+  half().sessions.RemoveOpenChunk(&batch, file, half().sessions.Find(file)->open_chunks.at(0));
   ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
   EXPECT_TRUE(world.RunUntil([this] { return Settled(); }, 10s));
   EXPECT_EQ(With(file, 5), 2u);

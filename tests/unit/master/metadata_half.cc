@@ -51,7 +51,7 @@ Task<Result<Entry>> FakeRecoverer::Attend(std::shared_ptr<Job> job) {
   if (!entry) co_return entry;
   Batch batch;
   record::Inode& file = entry->inode;
-  if (const auto open = half_.sessions.Find(inode)->open_chunk; open != ChunkId()) {
+  for (const auto session = half_.sessions.Find(inode); const ChunkId open : session->open_chunks) {
     record::Chunk record = **half_.chunks.Get(open);
     record.set_sealed(true);
     half_.chunks.Put(&batch, open, record);

@@ -309,7 +309,7 @@ class MetadataTest : public ::testing::Test {
       chunk.set_sealed(true);
       chunk.set_length(length);
     } else if (m.sessions.IsOpen(inode)) {
-      m.sessions.SetOpenChunk(&batch, inode, id);
+      m.sessions.AddOpenChunk(&batch, inode, id);
     }
     m.chunks.Put(&batch, id, chunk);
     m.names.PutInode(&batch, &*entry);

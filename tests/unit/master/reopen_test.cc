@@ -2,6 +2,7 @@
 // that dies leaves behind.
 #include <gmock/gmock.h>
 
+#include "master/session_table.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {
@@ -225,7 +226,7 @@ TEST_F(ReopenTest, TheFileIsNotClosedInBetween) {
   EXPECT_TRUE(Call<proto::CloseResponse>(proto::CLOSE, close));
 }
 
-TEST_F(ReopenTest, OneChunkOfAFileIsOpenAtATime) {
+TEST_F(ReopenTest, ANewChunkIsOpenAlone) {
   WriteAndSeal("one");
   auto next = AddChunk(file, 1);
   ASSERT_TRUE(next) << next.error().ToString();
@@ -236,6 +237,21 @@ TEST_F(ReopenTest, OneChunkOfAFileIsOpenAtATime) {
   ASSERT_TRUE(CommitSeal(Seal(file, *next)));
   ASSERT_TRUE(Reopen(3));
   EXPECT_EQ(AddChunk(file, 2).error().code, Code::kConflict);
+}
+
+TEST_F(ReopenTest, SoManyThatWereSealedAreOpenTogether) {
+  file = Create("/f");
+  std::vector<proto::WriteGrant> grants;
+  for (uint64_t i = 0; i <= SessionTable::kMaxOpenChunks; ++i) {
+    grants.push_back(AddChunk(file, i).value());
+    Write(grants.back(), "one");
+    ASSERT_TRUE(CommitSeal(Seal(file, grants.back())));
+  }
+  for (size_t i = 0; i < grants.size(); ++i) {
+    grant = grants[i];
+    const auto again = Reopen(3);
+    EXPECT_EQ(again ? Code::kOk : again.error().code, i < SessionTable::kMaxOpenChunks ? Code::kOk : Code::kConflict) << i;
+  }
 }
 
 TEST_F(ReopenTest4, TooFewThatCountTakeAJoiner) {
