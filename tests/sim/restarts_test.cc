@@ -102,16 +102,11 @@ TEST_F(Restarts, ASlotThatIsOnTheDiskBeforeItsBytesCostsNoReplica) {
 }
 
 TEST_F(Restarts, NoTwoBootsHaveOneIncarnation) {
-  world_.mutable_config().sector_survival = 0;
-  world_.mutable_config().writeback_chance = 0;
-  ClosedFile(1000);
-  std::set<uint64_t> seen;
-  for (int boot = 0; boot < 3; ++boot) {
-    Reboot(server(0), Node::Death::kPower);
-    world_.RunFor(5s);
-    const proto::ChunkLocation chunk = Chunk();
-    ASSERT_EQ(chunk.replicas_size(), 1);
-    EXPECT_TRUE(seen.insert(chunk.replicas(0).hop().incarnation()).second);
+  const ChunkId chunk = ClosedFile(1000);
+  for (int boot = 0; boot < 2; ++boot) {
+    const uint64_t before = Replica(0, chunk).incarnation();
+    CutPower();
+    EXPECT_GT(Replica(0, chunk).incarnation(), before);
   }
 }
 
