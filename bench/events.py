@@ -20,6 +20,8 @@ REPAIR_SECONDS_MAX = 300
 START_SECONDS_MAX = 120
 MILLION = 1_000_000
 IDLE_SECONDS = 10
+SMALL_CACHE_MIB = 32  # of a master: far less than the rows of a million files
+BESIDE_CACHE_MIB = 64  # two memtables, pages of directories, the program
 # As short as the settings allow: what is measured is the copying, not the patience before it.
 IMPATIENT = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s", "master_repair_grace": "0s",
              "master_safemode_extension": "0s", "master_repair_bandwidth": "0B", "chunkserver_clone_bandwidth": "0B"}
@@ -166,8 +168,14 @@ def master_start(parent):
         start = master.restart()
         cpu = cpu_seconds(master.pids[0])
         memory = resident_bytes(master.pids[0]) / 1e6
-    return report.summarize_event("master_1m_files", "restarted with 1,000,000 files of a chunk each, until it serves",
-                                  {"start_s": start, "cpu_s": cpu, "memory_mb": memory}, {"start_s": 2})
+        master.stop()
+        master.start("--cache", f"{SMALL_CACHE_MIB}MiB")
+        load(master, "list", "--path", "/filled")
+        own = resident_bytes(master.pids[0], "RssAnon") / 1e6
+    return report.summarize_event(
+        "master_1m_files", f"1,000,000 files of a chunk each, until it serves; own: with a cache of {SMALL_CACHE_MIB} MiB, all listed",
+        {"start_s": start, "cpu_s": cpu, "memory_mb": memory, "own_memory_mb": own},
+        {"start_s": 2, "own_memory_mb": ((SMALL_CACHE_MIB + BESIDE_CACHE_MIB) << 20) / 1e6})
 
 
 def memory_of_what_is_open(parent):

@@ -21,7 +21,7 @@ class DirectoryPages {
   // As ScanDirectory.
   Result<std::vector<InodeId>> Get(InodeId directory, std::string_view start_after, size_t limit);
 
-  static constexpr size_t kCacheBytes = 4 << 20;
+  static constexpr size_t kCacheBytes = 8 << 20;
 
  private:
   std::string PageKey(InodeId directory, std::string_view start_after, size_t limit);
