@@ -27,6 +27,9 @@ constexpr size_t kYoungKeysShare = 128;
 // Of rows that are read together so many may push out others: a directory that is larger than the cache would else empty
 // it for nothing. One that is listed often gets in by and by.
 constexpr size_t kAdmittedTogether = 32;
+// The same for rows that are read one by one. The others are kept in passing, as an operation reads a row several times.
+constexpr size_t kAdmittedOneIn = 7;
+constexpr size_t kPassingShare = 256;
 
 // What the executor shares with the thread that writes a group.
 struct Writing {
@@ -117,6 +120,8 @@ struct MetaStore::Impl {
   bool committing = false;
   std::deque<CommitGroup> pending;  // bounded by the callers, each of which waits for its batch
   RowCache rows;  // as the newest staged batch leaves them
+  RowCache passing{options.cache_bytes / kPassingShare};  // until they change
+  size_t misses = 0;
   std::string read_together;  // its memory serves every GetEach
   YoungKeys young{options.cache_bytes / kYoungKeysShare};
   std::multimap<uint64_t, OneShot<Status>*> waiting;  // each lives in its waiter's frame
@@ -221,8 +226,10 @@ Status MetaStore::CheckReadable() const {
 
 std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) const {
   // Nobody stages the log's rows: the cache does not hear of a new one.
-  if (const auto row = rows.Find(key); row && !key.starts_with(keys::kLog)) return row;
+  if (key.starts_with(keys::kLog)) return std::nullopt;
+  if (const auto row = rows.Find(key)) return row;
   if (!young.MayExist(key)) return std::make_optional<RowCache::Value>();
+  if (const auto row = passing.Find(key)) return row;
   for (auto group = pending.rbegin(); group != pending.rend(); ++group) {
     const auto row = group->rows.find(key);
     if (row != group->rows.end()) return std::make_optional<RowCache::Value>(row->second);
@@ -236,7 +243,8 @@ Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.database->Get(key);
   if (!row) return Fail(row.error());
-  return m.rows.Put(key, *row);
+  const bool admitted = !m.rows.full() || ++m.misses % kAdmittedOneIn == 0;
+  return (admitted ? m.rows : m.passing).Put(key, *row);
 }
 
 Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
@@ -327,6 +335,7 @@ Task<Status> MetaStore::OpenAgain() {
   // A backup's last page may still be on its way.
   if (m.database.use_count() > 1) co_return Fail(Code::kUnavailable, "the metadata is still being read");
   m.rows.Clear();
+  m.passing.Clear();
   auto old = std::make_shared<std::shared_ptr<MetaDatabase>>(std::exchange(m.database, nullptr));
   co_await m.env.Offload([] {});  // what LevelDB has begun ends
   Fn close = [old] { old->reset(); };
@@ -349,6 +358,7 @@ Result<uint64_t> MetaStore::Stage(Batch batch) {
   group.last_revision = ++m.staged;
   for (auto& [key, value] : std::move(batch).TakeRows()) {
     if (value) m.young.Note(key);
+    m.passing.Forget(key);
     if (value && IsReadSoon(key)) {
       m.rows.Put(key, *value);
     } else {

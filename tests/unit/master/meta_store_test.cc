@@ -35,6 +35,22 @@ TEST(MetaStoreTest, StagedRowsAreSeenAtOnceAndDurableLater) {
   EXPECT_FALSE(w.store().Get("x2")->has_value());
 }
 
+TEST(MetaStoreTest, RowsThatAFullCacheKeepsInPassingFollowChangesToo) {
+  struct Small {
+    explicit Small(Env& env) : store(env, {.dir = "meta", .cache_bytes = 64 << 10}) {}
+    MetaStore store;
+  };
+  test::StoreWorldOf<Small> w;
+  w.MustOpen();
+  for (int i = 0; i < 5000; ++i) {
+    const std::string key = "z" + std::to_string(i);
+    ASSERT_EQ(*w.store().Get(key), std::nullopt);
+    if (i < 4990) continue;
+    ASSERT_TRUE(*w.Commit(One(key, "there")));
+    ASSERT_EQ(*w.store().Get(key), "there");
+  }
+}
+
 TEST(MetaStoreTest, EachStartRaisesTheEpochAndGoesOnWithTheRevisions) {
   StoreWorld w;
   w.MustOpen();
