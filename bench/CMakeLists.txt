@@ -22,8 +22,9 @@ picket_executable(picket-micro
   LINK picket_chunkserver picket_master picket_env_posix benchmark::benchmark)
 # Debian 12's valgrind does not read clang's debug information.
 target_link_options(picket-micro PRIVATE -s)
-# The stored counts are of this kind of build.
-if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+# The stored counts are of the preset "release".
+if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_FLAGS_RELEASE MATCHES "^-O2 .*x86-64-v2$"
+    AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19" AND NOT PICKET_SANITIZE)
   add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
   set_tests_properties(instructions PROPERTIES TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
 endif()

@@ -83,6 +83,8 @@ class ReplicaFile {
   const Slot& slot() const { return slot_; }
   Marks marks() const;
   uint64_t length() const { return length_; }  // applied; not necessarily durable
+  // There are blocks whose content is in the redo file.
+  bool pending() const { return redo_ && !redo_->empty(); }
   bool dirty() const { return length_ != slot_.durable_length || pending(); }
   // Bytes were replaced since it was last sealed, or created. Survives a crash as the bytes do.
   bool overwritten() const { return slot_.overwritten || pending(); }
@@ -229,8 +231,6 @@ class ReplicaFile {
   Task<Status> WriteTable(uint64_t first, uint64_t count);
   // Data and CRC page up to `length`, overwritten blocks in place. REQUIRES slot_lock_.
   Task<Status> SyncContent(uint64_t length);
-  // There are blocks whose content is in the redo file.
-  bool pending() const { return redo_ && !redo_->empty(); }
   // The redo file durable, and the slot that it counts for. REQUIRES slot_lock_.
   Task<Status> SyncOverwrites();
   // The same, then its blocks in place, not synced.

@@ -150,7 +150,7 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   if (!placed) {
     PICKET_LOG(env_, kWarning, "chunk {}: its last overwrites do not go to quarantine with it: {}", ToString(replica->chunk),
                placed.error().message);
-    slot.state = ReplicaState::kCorrupt;  // some may have been synced
+    if (file->pending()) slot.state = ReplicaState::kCorrupt;  // some may have been synced
   }
   slot.deleted_ns = retirement.wall_ns;
   slot.retired = retirement.why;

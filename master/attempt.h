@@ -41,7 +41,7 @@ class Attempts {
   // The chunk's record, if this writer may have it granted: its session is the file's, the chunk is the
   // file's, not stopped, and open or on its way there (sealed, and among the session's open_chunks). Else the refusal.
   Result<record::Chunk> Admit(const ChunkWriter& writer) const;
-  // The same for a sealed chunk that the session may open again: no other chunk of it is open, and no snapshot shows
+  // The same for a sealed chunk that the session may open again: those that are open leave room, and no snapshot shows
   // it (ChunkTable::CheckMayReopen).
   Result<record::Chunk> AdmitReopen(const ChunkWriter& writer) const;
   // Mints a number for a new attempt, which ends every earlier one. Durable on return. `reopen`: of a sealed

@@ -128,6 +128,7 @@ Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
       self->env_.Reached("recovery_superseded");
       continue;
     }
+    if (job->accepted) pause = self->options_.retry;
     (void)co_await job->changed.WaitFor(pause);
     pause = std::min(2 * pause, self->options_.retry_most);
   }
@@ -215,6 +216,7 @@ Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
   for (const auto& [chunk, limit, attempt] : *targets) {
     if (chunk.record.sealed() && !session->HasOpen(chunk.id)) PICKET_CO_TRY(chunks_.CheckOwn(chunk.id, chunk.record));
   }
+  job->accepted = false;
   const auto stopped = [&](const Target& t) { return t.chunk.record.integrity() && !LossIsAccepted(inode, t.chunk.id); };
   const bool all_stopped = !targets->empty() && std::ranges::all_of(*targets, stopped);
   if (all_stopped && session->recovering) co_return Fail(IsStopped(targets->front().chunk.id));
@@ -277,6 +279,7 @@ Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
   const std::shared_ptr<RecoveryRound>& round = ender.round;
   round->accept_loss = LossIsAccepted(job->ask.inode, chunk);
   job->rounds.push_back(round);
+  if (job->accepted) round->give_way = env_.Now();
   job->phase = "asking";
   auto plan = co_await rounds_.Gather(round);
   if (!plan) co_return Fail(plan.error());
@@ -311,6 +314,7 @@ void Recoverer::AcceptLoss(InodeId inode, ChunkId chunk) {
   ask.inode = inode;
   ask.reason = "an operator accepted the loss";
   const std::shared_ptr<Job> job = Start(std::move(ask), &mine);
+  job->accepted = true;
   job->WantNewAttempt(env_.Now());
   job->changed.NotifyAll();
 }

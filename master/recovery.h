@@ -106,6 +106,7 @@ class Recoverer {
     const Ask ask;
     Generation generation;   // that fences the writer; 0: not fenced yet
     uint32_t attempts = 0;
+    bool accepted = false;   // a loss, since this attempt looked which chunks are stopped
     std::string phase = "fencing";
     std::string failure;     // of the last attempt
     std::vector<ServerId> slow;  // sources that did not finish

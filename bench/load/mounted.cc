@@ -156,6 +156,8 @@ Workload OnBlocks(int flags) {
     if (!file) return std::unexpected(Failure("open " + path));
     std::vector<char> block(kSmallBytes, 'y');
     std::mt19937_64 random(1);
+    const uint64_t bytes = uint64_t{options.operations} * kSmallBytes * options.replication;
+    if (flags & O_APPEND) WarmMemory(options.directory, bytes).Release(bytes);  // as for records
     return Small(options, [&](const std::string&) {
       const auto at = static_cast<off_t>(random() % (options.bytes / kSmallBytes) * kSmallBytes);
       if (flags == O_RDONLY) return ::pread(file.get(), block.data(), kSmallBytes, at) == kSmallBytes ? "" : Failure(path);

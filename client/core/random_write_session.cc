@@ -82,13 +82,17 @@ Task<Status> RandomWriteSession::Reach(uint64_t offset) {
   co_return Status();
 }
 
-Task<Status> RandomWriteSession::Open(uint64_t index) {
-  if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
+Task<Result<proto::GetFileResponse>> RandomWriteSession::Locate(uint64_t index, Nanos patience) {
   proto::GetFileRequest look;
   look.set_inode(file_.inode().value);
   look.set_first_index(index);
   look.set_limit(1);
-  auto found = co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, look, env_.Now() + file_.options.patience);
+  co_return co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, look, env_.Now() + patience);
+}
+
+Task<Status> RandomWriteSession::Open(uint64_t index) {
+  if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
+  auto found = co_await Locate(index, file_.options.patience);
   if (!found) co_return Fail(std::move(found).error());
   std::optional<proto::ChunkLocation> there;
   if (found->chunks_size() > 0 && found->chunks(0).index() == index) there = found->chunks(0);
@@ -119,7 +123,10 @@ Task<> RandomWriteSession::WatchAges(Env* env, std::weak_ptr<RandomWriteSession>
   while (true) {
     co_await env->Sleep(kStay / 4);
     const auto self = weak.lock();
-    if (!self || !co_await InTurn(self, self->SealOld())) co_return;
+    if (!self || !self->file_.Usable()) co_return;
+    if (self->chunks_.size() < 2) continue;
+    // A seal that finds no master would hold up, and then end, a writer that has not asked for it.
+    if (co_await self->Locate(0, kProbeTimeout)) (void)co_await InTurn(self, self->SealOld());
   }
 }
 

@@ -61,6 +61,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
 
   // The chunk of that byte is open, and the last of chunks_.
   Task<Status> Reach(uint64_t offset);
+  Task<Result<proto::GetFileResponse>> Locate(uint64_t index, Nanos patience);
   Task<Status> Open(uint64_t index);
   Task<Status> SealFirst(size_t count);
 

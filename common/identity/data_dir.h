@@ -15,7 +15,7 @@
 
 namespace picket {
 
-// What this release writes. A master's 2: an entry of the log may be of several revisions.
+// What this release writes; docs/FORMATS.md says what each number added.
 constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? 3 : 2; }
 
 struct DirIdentity {

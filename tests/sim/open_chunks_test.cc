@@ -86,6 +86,15 @@ TEST_F(OpenChunks, OldOnesAreSealedThoughTheWriterDoesNothing) {
   ExpectInAll("two");
 }
 
+TEST_F(OpenChunks, AWriterThatAsksForNothingOutlastsTheMastersAbsence) {
+  Make(3);
+  PutInAll("one");
+  cluster_.Apply({.kind = FaultKind::kKill, .node = master().name(), .lasts = 5min});
+  world_.RunFor(7min);
+  EXPECT_EQ(Unsealed(), 1u);
+  EXPECT_TRUE(Do(random_->Close()));
+}
+
 TEST_F(OpenChunks, TheOldestMakesRoom) {
   Make(RandomWriteSession::kMaxOpen + 1, 1, 6000);
   PutInAll("one");
