@@ -1,6 +1,7 @@
 #include "chunkserver/redo_log.h"
 
 #include "chunkserver/write_again.h"
+#include "chunkserver/zeros_ahead.h"
 #include "common/base/block.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
@@ -15,9 +16,6 @@ constexpr uint64_t kRedoMagic = 0x314f4452544b4350;  // "PCKTRDO1"
 constexpr uint64_t kPatchMagic = 0x31544150544b4350;  // "PCKTPAT1"
 constexpr uint64_t kMarkMagic = 0x314d4452544b4350;  // "PCKTRDM1"
 constexpr size_t kPatchHeadSize = 8;  // its offset in the block, the block's checksum
-// For who keeps syncing a few records: a sync then has no new length to write.
-constexpr uint64_t kSmallSync = 32 << 10;
-constexpr uint64_t kZerosAhead = 256 << 10;
 
 }  // namespace
 

@@ -32,6 +32,7 @@
 #include "chunkserver/fence.h"
 #include "chunkserver/redo_log.h"
 #include "chunkserver/replica_format.h"
+#include "chunkserver/zeros_ahead.h"
 #include "common/env/sync.h"
 
 namespace picket::cs {
@@ -195,10 +196,7 @@ class ReplicaFile {
   static std::string RedoName(ChunkId chunk) { return ToString(chunk) + ".redo"; }
   static constexpr uint64_t kWritebackStep = 8 << 20;
   static constexpr uint64_t kSmall = 256 << 10;  // most files never get so far: no space is reserved, and none given back
-  // Zeros ahead double what the disk writes: they pay for a writer that keeps syncing a few bytes.
-  static constexpr uint64_t kSmallSync = 32 << 10;
   static constexpr uint32_t kSmallSyncsForZeros = 8;
-  static constexpr uint64_t kZerosAhead = 256 << 10;
 
  private:
   struct Handles {

@@ -124,6 +124,16 @@ Task<Result<proto::SealResponse>> ChunkStream::Seal(std::shared_ptr<ChunkStream>
   }
 }
 
+void ChunkStream::TraceAcknowledged() const {
+  const proto::WriteToken& token = grant_.token();
+  env_.Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
+              .server = primary(),
+              .chunk = ChunkId(token.chunk()),
+              .version = Version(token.version()),
+              .generation = Generation(token.generation()),
+              .length = acked_});
+}
+
 void ChunkStream::Break(Error cause) {
   if (broken_ && !(expired() && cause.code != Code::kTokenExpired)) return;
   broken_ = std::move(cause);

@@ -58,6 +58,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   void Stop();
   // The same after a good end: the connection is left to the next stream, if it can be.
   void Leave();
+  // The writer relies on acked() from now on.
+  void TraceAcknowledged() const;
 
   const proto::WriteGrant& grant() const { return grant_; }
   ServerId primary() const { return ServerId(grant_.chain(0).server()); }

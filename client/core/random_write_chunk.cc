@@ -229,7 +229,6 @@ Task<Status> RandomWriteChunk::SealAndCommit(bool close) {
   patience_.Progressed();
   stream->Leave();
   stream_.reset();
-  dirty_ = sync_wanted_ = replaced_ = false;
   if (close) file_.closed = std::move(*committed->mutable_status());
   co_return Status();
 }

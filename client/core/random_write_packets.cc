@@ -16,13 +16,7 @@ void RandomWriteChunk::Absorb() {
   }
   if (stream_->acked() > acked_) {
     acked_ = stream_->acked();
-    const auto& token = stream_->grant().token();
-    env_.Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
-                .server = stream_->primary(),
-                .chunk = ChunkId(token.chunk()),
-                .version = Version(token.version()),
-                .generation = Generation(token.generation()),
-                .length = acked_});
+    stream_->TraceAcknowledged();
   }
   if (sync_serial_ != 0 && stream_->synced_serial() >= sync_serial_) {
     sync_serial_ = 0;

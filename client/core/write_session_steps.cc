@@ -74,13 +74,7 @@ void WriteSession::Absorb() {
   bool news = false;
   if (ChunkStart() + acked > acked_) {
     acked_ = ChunkStart() + acked;
-    const auto& token = stream_->grant().token();
-    env_.Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
-                .server = stream_->primary(),
-                .chunk = ChunkId(token.chunk()),
-                .version = Version(token.version()),
-                .generation = Generation(token.generation()),
-                .length = acked});
+    stream_->TraceAcknowledged();
     patience_.Progressed();
     news = true;
   }

@@ -249,7 +249,7 @@ class ReplicaFileTest : public testing::Test {
 
 TEST_F(ReplicaFileTest, SmallSyncsFindZerosAheadAndASealTakesThemAway) {
   ASSERT_TRUE(*rig_.Run(SyncFewBytesOften(&rig_, &w_)));
-  EXPECT_GT(rig_.node.disk().Contents(DataPath())->size(), ReplicaFile::kZerosAhead);
+  EXPECT_GT(rig_.node.disk().Contents(DataPath())->size(), kZerosAhead);
   ASSERT_TRUE(*rig_.Run(file()->Seal(kSession, true)));
   EXPECT_TRUE(rig_.node.disk().Contents(DataPath()) == w_.content);
 }
