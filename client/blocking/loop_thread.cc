@@ -3,9 +3,9 @@
 #include <pthread.h>
 
 #include <atomic>
-#include <csignal>
 
 #include "common/base/check.h"
+#include "common/env/posix/thread.h"
 
 namespace picket::client {
 namespace {
@@ -30,13 +30,7 @@ uint32_t LoopThread::Process() {
 }
 
 LoopThread::LoopThread(FileSystemOptions options) : env_(EnvironmentOptions()), files_(env_, std::move(options)) {
-  // Signals are for the application's own threads.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  thread_ = std::thread([this] { Serve(); });
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  thread_ = posix::StartThread([this] { Serve(); });
 }
 
 LoopThread::~LoopThread() {

@@ -14,7 +14,7 @@ namespace {
 
 constexpr size_t kZerosAhead = 1 << 20;
 // Zeros double what the disk writes. Many changes that share a sync share its new length too, and do better without.
-constexpr size_t kSmallCommit = 8 << 10;
+constexpr size_t kSmallCommit = 32 << 10;
 constexpr size_t kBufferBytesMax = 256 << 10;
 
 class LogFile final : public leveldb::WritableFile {

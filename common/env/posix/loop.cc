@@ -1,5 +1,7 @@
 #include "common/env/posix/loop.h"
 
+#include <sched.h>
+
 #include <boost/asio/post.hpp>
 
 #include <iterator>
@@ -54,7 +56,7 @@ bool Loop::RunOnce(Nanos at_most) {
   if (!ready_.empty() || at_most <= Nanos(0)) {
     io_.poll_one();
   } else if (at_most == Nanos::max()) {
-    io_.run_one();
+    Wait();
   } else {
     io_.run_one_for(at_most);
   }
@@ -62,10 +64,41 @@ bool Loop::RunOnce(Nanos at_most) {
   return !stopped_;
 }
 
+void Loop::Wait() {
+  if (const Mono begun = Now(); solitude_.Waits(begun) && Poll(begun)) return;
+  io_.run_one();
+}
+
+bool Loop::Poll(Mono begun) {
+  if (io_.poll_one() > 0) return true;  // it was no wait at all
+  bool found = false;
+  Mono now = begun;
+  for (; !found && now - begun < Solitude::kPollFor; now = Now()) {
+    ::sched_yield();  // the peer may be waiting for this very processor
+    found = io_.poll_one() > 0;
+  }
+  solitude_.Polled(found, begun, now);
+  return found;
+}
+
+Fn Loop::Offered() {
+  if (!offer_) return nullptr;
+  const Running here(this);
+  const bool nothing_else = idle() && solitude_.alone() && io_.poll_one() == 0 && !stopped_;
+  return std::exchange(offer_, nullptr)(nothing_else);
+}
+
+void Loop::CatchUp() {
+  const Running here(this);
+  io_.poll();
+  RunReady();
+}
+
 void Loop::Kill(const std::function<void()>& abandon) {
   const Running here(this);
   dead_ = true;
   timers_.Clear();
+  offer_ = nullptr;
   size_t destroyed = 0;
   do {
     abandon();

@@ -2,7 +2,8 @@
 // order, never inline. Once dead it destroys what it is given instead of running it, which is how
 // a teardown takes suspended coroutines apart without ever resuming one.
 //
-// A turn runs what is ready and what that makes ready, up to a bound; only then is the kernel asked again.
+// A turn runs what is ready and what that makes ready, up to a bound; only then is the kernel asked again. With
+// nothing to do it sleeps, after a moment of polling where that has paid of late (solitude.h).
 #pragma once
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/env/posix/solitude.h"
 #include "common/env/posix/timer_heap.h"
 #include "common/env/task.h"
 
@@ -47,16 +49,12 @@ class Loop {
 
   // Any thread. Runs `fn` on the loop, or destroys it when the loop is dead.
   void Post(Fn fn);
-  // Any thread. Run and RunOnce return soon, and at once from then on.
+  // Any thread. RunOnce returns soon, and at once from then on.
   void Stop() {
     stopped_ = true;
     io_.stop();
   }
 
-  void Run() {
-    while (RunOnce(Nanos::max())) {
-    }
-  }
   // One turn, waiting at most so long for something to do. False once stopped.
   bool RunOnce(Nanos at_most);
   // The part of a turn that does not ask the kernel. REQUIRES: Running.
@@ -64,14 +62,33 @@ class Loop {
   // Nothing is ready: the next turn would wait. REQUIRES: Running.
   bool idle() const { return ready_.empty(); }
   // From here on nothing runs. Destroys every timer and everything posted, and with each round what
-  // `abandon` gives up. REQUIRES: Run has returned.
+  // `abandon` gives up. REQUIRES: no thread runs the loop.
   void Kill(const std::function<void()>& abandon);
+
+  Solitude& solitude() { return solitude_; }
+
+  // ---- blocking calls that the loop's thread makes itself (relay.h)
+  // Asked once for a call that its pool holds back. `here`: it is wanted, to be made at once; else, and when the answer
+  // is nothing, a worker makes it.
+  using Decide = std::move_only_function<Fn(bool here)>;
+  void TakeOffers(bool takes) { takes_offers_ = takes; }
+  bool wants_offer() const { return takes_offers_ && !offer_ && solitude_.alone(); }
+  // REQUIRES: wants_offer().
+  void Offer(Decide decide) { offer_ = std::move(decide); }
+  // After each turn, and after CatchUp: the call to make now. None if anything else has turned up.
+  Fn Offered();
+  // After that call: notes all that has come meanwhile.
+  void CatchUp();
 
   static Mono Now() { return Mono(std::chrono::steady_clock::now().time_since_epoch()); }
   TimerId At(Mono when, Fn fn);
   void Cancel(TimerId id) noexcept { timers_.Cancel(id); }
 
  private:
+  // Until something has happened.
+  void Wait();
+  // False: nothing has, for a moment.
+  bool Poll(Mono begun);
   void TakeForeign();
   void Arm();
   void Fire();
@@ -84,6 +101,9 @@ class Loop {
   bool dead_ = false;
   std::atomic<bool> stopped_ = false;
   std::deque<Fn> ready_;
+  Solitude solitude_;
+  bool takes_offers_ = false;
+  Decide offer_;
 
   std::mutex mutex_;
   std::vector<Fn> foreign_;  // posted by other threads

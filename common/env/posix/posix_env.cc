@@ -8,6 +8,7 @@
 
 #include "common/base/check.h"
 #include "common/base/coding.h"
+#include "common/env/posix/relay.h"
 
 namespace picket {
 namespace {
@@ -37,7 +38,7 @@ PosixEnv::PosixEnv(PosixOptions options)
 PosixEnv::~PosixEnv() { TearDown(); }
 
 void PosixEnv::Run() {
-  loop_.Run();
+  posix::RunInRelay(loop_);
   TearDown();
 }
 

@@ -1,4 +1,4 @@
-// The production environment: one thread, Asio's reactor, the machine's files and network.
+// The production environment: one loop, Asio's reactor, the machine's files and network.
 //
 // A program's life:
 //   PosixEnv env(options);
@@ -41,9 +41,8 @@ class PosixEnv final : public Env {
   explicit PosixEnv(PosixOptions options);
   ~PosixEnv() override;
 
-  // Runs the loop in this thread until RequestStop, then tears down: waits for running disk work (of files, not longer
-  // than disk_patience),
-  // destroys what is suspended. Afterwards the environment is dead.
+  // Runs the loop until RequestStop, on this thread and another in turn (relay.h), then tears down: waits for running disk
+  // work (of files, not longer than disk_patience), destroys what is suspended. Afterwards the environment is dead.
   void Run();
   // Instead of Run, for a caller with a loop of its own: runs what is ready, waiting at most so long
   // for something to be. False once stopped; the caller then calls TearDown.

@@ -77,7 +77,7 @@ class PosixVolume final : public Volume {
 
   Task<Status> Sync() override {
     return workers_.Run<Status>(
-        [fd = fd_, dir = dir_] { return Checked(::syncfs(fd->get()), "sync the file system of", dir); });
+        [fd = fd_, dir = dir_] { return Checked(::syncfs(fd->get()), "sync the file system of", dir); }, Takes::kLong);
   }
 
  private:

@@ -8,6 +8,7 @@ namespace picket {
 SignalWatcher::SignalWatcher(PosixEnv& env, Fn on_stop)
     : env_(env), on_stop_(std::move(on_stop)), signals_(env.io(), SIGTERM, SIGINT) {
   ::signal(SIGPIPE, SIG_IGN);
+  ::signal(SIGXFSZ, SIG_IGN);  // a write beyond the limit fails, whichever thread makes it
   ::signal(SIGHUP, SIG_IGN);
   Watch();
 }

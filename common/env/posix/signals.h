@@ -1,4 +1,4 @@
-// What a server's process does with signals: SIGTERM and SIGINT ask it to stop, SIGHUP and SIGPIPE are
+// What a server's process does with signals: SIGTERM and SIGINT ask it to stop, SIGHUP, SIGPIPE and SIGXFSZ are
 // ignored. For the main of a program; a library leaves its host's signals alone.
 #pragma once
 

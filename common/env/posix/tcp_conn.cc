@@ -37,7 +37,7 @@ std::string ErrnoText(int error) { return std::generic_category().message(error)
 struct TcpConn::State : std::enable_shared_from_this<State> {
   State(Env& e, Loop& l, Splicer& z, asio::ip::tcp::socket s, Side side, std::string p)
       : env(e), loop(l), splicer(z), socket(std::move(s)), peer(std::move(p)),
-        decoder([&e](size_t size) { return e.Allocate(size); }, side == Side::kAccepting) {
+        accepted(side == Side::kAccepting),  decoder([&e](size_t size) { return e.Allocate(size); }, accepted) {
     error_code ignored;
     socket.non_blocking(true, ignored);  // it is already; Asio wants to be told
   }
@@ -78,6 +78,7 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
   Splicer& splicer;
   asio::ip::tcp::socket socket;
   const std::string peer;
+  const bool accepted;  // what comes are requests
   std::optional<Error> error;
 
   SendQueue queue;
@@ -89,6 +90,7 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
   bool decodable = true;           // frames that have come are still handed out after a break
   OneShot<>* receiver = nullptr;   // the Receive that waits for bytes
   size_t at_least = 1;             // the socket is readable when it has so many
+  size_t frames_of_read = 0;       // handed out since the last one
   bool bulk = false;               // a large payload has come
 };
 
@@ -98,6 +100,7 @@ bool TcpConn::State::Send(Frame frame) {
   PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
   if (error || loop.dead()) return false;
   if (frame.payload.size() == 0) frame.payload = Payload();
+  if (frame.payload.size() >= kLargeRest) loop.solitude().Streams();
   if (const FileSlice* slice = frame.payload.file()) {
     const auto* file = dynamic_cast<const PosixFile*>(slice->file.get());
     if (file == nullptr || !file->Cached(slice->offset, slice->size)) {
@@ -220,6 +223,7 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
         self->error.reset();  // says more than how the connection ended
         self->Break(next.error().code, next.error().message);
       } else if (next->has_value()) {
+        if (++self->frames_of_read == 2) self->loop.solitude().Crowded();
         co_return std::move(**next);
       }
     }
@@ -258,6 +262,7 @@ void TcpConn::State::StartRead() {
 // The peer has promised these bytes: a socket that has fewer of them is not worth a wake-up. But not for long: with
 // little room left for them the kernel may hold fewer, and the peer wait for more room.
 void TcpConn::State::AwaitPayload(size_t size) {
+  loop.solitude().Streams();
   // The kernel makes room for what is awaited, up to half of tcp_rmem, and keeps it. SO_RCVBUF would also end its own tuning.
   if (!std::exchange(bulk, true)) AwaitAtLeast(kBulkWindow);
   AwaitAtLeast(size);
@@ -282,6 +287,8 @@ void TcpConn::State::AwaitAtLeast(size_t size) {
 void TcpConn::State::OnRead(const error_code& ec, size_t size) {
   if (!ec) {
     decoder.Filled(size);
+    frames_of_read = 0;
+    if (accepted) loop.solitude().Asked();
   } else {
     Break(Code::kConnectionLost, ec == asio::error::eof ? "closed by the peer" : ec.message());
   }

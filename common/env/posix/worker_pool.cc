@@ -1,59 +1,104 @@
 #include "common/env/posix/worker_pool.h"
 
-#include <pthread.h>
-#include <signal.h>
+#include "common/env/posix/relay.h"
+#include "common/env/posix/thread.h"
 
 namespace picket::posix {
+namespace {
+
+// After a call for which the stand-in would have had to step in. Where such calls are common, hand-overs do not matter.
+constexpr int kWaryFor = 32;
+
+}  // namespace
 
 void WorkerPool::Submit(Fn work) {
   if (Refuses()) return;
-  bool grow = false;
-  std::condition_variable* called = nullptr;
-  {
+  Release();
+  Enqueue({std::move(work), Takes::kLong});
+}
+
+void WorkerPool::Place(Job job) {
+  Release();
+  const bool quick = job.takes == Takes::kUsual && shared_->wary == 0;
+  if (!quick || !loop_.wants_offer()) return Enqueue(std::move(job));
+  held_ = std::move(job);
+  loop_.Offer([this](bool here) { return Release(here); });
+}
+
+Fn WorkerPool::Release(bool here) {
+  if (!held_) return nullptr;
+  Job job = *std::exchange(held_, std::nullopt);
+  if (here) {
     const std::lock_guard lock(shared_->mutex);
-    if (shared_->stopping) return;
-    shared_->queue.push_back(std::move(work));
-    if (!shared_->idle.empty()) {
-      called = &shared_->called[shared_->idle.back()];
-      shared_->idle.pop_back();
-    } else if (threads_.size() < threads_max_) {
-      grow = true;
-      ++shared_->threads;
-      shared_->called.emplace_back();
-      shared_->begun.push_back(kNothing);
+    if (shared_->calls == 0 && shared_->queue.empty()) {
+      shared_->Begin(kGuest);
+      return [shared = shared_, job = std::move(job)]() mutable {
+        std::unique_lock guest(shared->mutex);
+        shared->Make(kGuest, std::move(job), guest);
+        shared->ended.notify_all();
+        // What came meanwhile may have found no room.
+        if (auto* called = shared->queue.empty() ? nullptr : shared->TakeIdle()) called->notify_one();
+      };
     }
   }
-  if (called != nullptr) called->notify_one();
-  if (!grow) return;
-  // Signals are the main thread's; a worker starts with all of them blocked.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  threads_.emplace_back([shared = shared_, thread = threads_.size()] { shared->Work(thread); });
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  pthread_setname_np(threads_.back().native_handle(), name_.substr(0, 15).c_str());
+  Enqueue(std::move(job));
+  return nullptr;
+}
+
+void WorkerPool::Enqueue(Job job) {
+  std::unique_lock lock(shared_->mutex);
+  if (shared_->stopping) return;
+  shared_->queue.push_back(std::move(job));
+  if (auto* called = shared_->TakeIdle()) {
+    lock.unlock();
+    called->notify_one();
+  } else if (threads_.size() < shared_->calls_max) {
+    ++shared_->threads;
+    shared_->called.emplace_back();
+    shared_->begun.push_back(kNothing);
+    lock.unlock();
+    threads_.push_back(StartThread([shared = shared_, thread = threads_.size() + 1] { shared->Work(thread); }, name_));
+  }
+}
+
+std::condition_variable* WorkerPool::Shared::TakeIdle() {
+  if (idle.empty()) return nullptr;
+  const size_t thread = idle.back();
+  idle.pop_back();
+  return &called[thread];
 }
 
 void WorkerPool::Shared::Work(size_t thread) {
   std::unique_lock lock(mutex);
   while (!stopping) {
-    if (queue.empty()) {
+    if (queue.empty() || calls == calls_max) {
       idle.push_back(thread);
       called[thread].wait(lock, [&] { return stopping || std::ranges::find(idle, thread) == idle.end(); });
       continue;
     }
-    Fn work = std::move(queue.front());
+    Job job = std::move(queue.front());
     queue.pop_front();
-    begun[thread] = Loop::Now();
-    lock.unlock();
-    work();
-    work = nullptr;
-    lock.lock();
-    begun[thread] = kNothing;
+    Begin(thread);
+    Make(thread, std::move(job), lock);
   }
   --threads;
   ended.notify_all();
+}
+
+void WorkerPool::Shared::Begin(size_t thread) {
+  ++calls;
+  begun[thread] = Loop::Now();
+}
+
+void WorkerPool::Shared::Make(size_t thread, Job job, std::unique_lock<std::mutex>& lock) {
+  const Takes takes = job.takes;
+  lock.unlock();
+  job.work();
+  job = {};
+  lock.lock();
+  --calls;
+  const Nanos took = Loop::Now() - std::exchange(begun[thread], kNothing);
+  if (takes == Takes::kUsual) wary = took >= kRelayLook ? kWaryFor : std::max(wary - 1, 0);
 }
 
 Nanos WorkerPool::OldestCall() const {
@@ -63,7 +108,8 @@ Nanos WorkerPool::OldestCall() const {
 }
 
 void WorkerPool::GiveUp(Error why) {
-  std::deque<Fn> dropped;
+  held_.reset();
+  std::deque<Job> dropped;
   {
     const std::lock_guard lock(shared_->mutex);
     dropped.swap(shared_->queue);
@@ -80,17 +126,16 @@ bool WorkerPool::Refuses() {
 }
 
 void WorkerPool::Stop(Nanos patience) {
-  std::deque<Fn> dropped;
+  held_.reset();
+  std::deque<Job> dropped;
   bool all_ended = true;
   {
     std::unique_lock lock(shared_->mutex);
-    shared_->stopping = true;
+    if (std::exchange(shared_->stopping, true)) return;
     dropped.swap(shared_->queue);
     for (auto& called : shared_->called) called.notify_one();
-    const auto none_left = [this] { return shared_->threads == 0; };
-    if (threads_.empty()) {
-      // There were none, or they were left behind.
-    } else if (patience == Nanos::max()) {
+    const auto none_left = [this] { return shared_->threads == 0 && shared_->calls == 0; };
+    if (patience == Nanos::max()) {
       shared_->ended.wait(lock, none_left);
     } else {
       all_ended = shared_->ended.wait_for(lock, patience, none_left);
