@@ -34,6 +34,19 @@ Status CompareRows(const MetaDatabase& database, const std::deque<record::LogEnt
   return {};
 }
 
+// A record::Row among the entry's, without a copy into such a message.
+void AppendRow(std::string_view key, const std::optional<std::string>& value, std::string* entry) {
+  static const std::string removed = [] {
+    record::Row row;
+    row.set_remove(true);
+    return row.SerializeAsString();
+  }();
+  AppendFieldHead(record::LogEntry::kRowsFieldNumber, FieldSize(key) + (value ? FieldSize(*value) : removed.size()), entry);
+  AppendField(record::Row::kKeyFieldNumber, key, entry);
+  if (value) return AppendField(record::Row::kValueFieldNumber, *value, entry);
+  entry->append(removed);
+}
+
 }  // namespace
 
 Error BrokenLog(uint64_t revision, std::string_view how) {
@@ -91,15 +104,10 @@ void MetaLog::Append(const CommitGroup& group, uint32_t epoch, MetaDatabase::Wri
   head.set_previous_crc(crc_);
   head.set_epoch(epoch);
   std::string entry = head.SerializeAsString();
-  entry.reserve(entry.size() + group.bytes + group.rows.size() * kFieldHeadRoom);
-  record::Row row;  // its memory serves all
+  entry.reserve(entry.size() + group.bytes + group.rows.size() * 2 * kFieldHeadRoom);
   for (const auto& [key, value] : group.rows) {
     value ? write->Put(key, *value) : write->Remove(key);
-    row.set_key(key);
-    row.set_remove(!value);
-    value ? row.set_value(*value) : row.clear_value();
-    AppendFieldHead(record::LogEntry::kRowsFieldNumber, row.ByteSizeLong(), &entry);
-    row.AppendToString(&entry);
+    AppendRow(key, value, &entry);
   }
   write->Put(keys::Log(group.last_revision), entry);
   crc_ = Crc32c(entry);

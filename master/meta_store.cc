@@ -30,6 +30,7 @@ constexpr size_t kAdmittedTogether = 32;
 // The same for rows that are read one by one. The others are kept in passing, as an operation reads a row several times.
 constexpr size_t kAdmittedOneIn = 7;
 constexpr size_t kPassingShare = 256;
+constexpr std::string_view kAnswersMark{"\0\0\0\0\0\0\0\0", 8};  // ends the key of a client's mark: sequence 0
 
 // What the executor shares with the thread that writes a group.
 struct Writing {
@@ -67,6 +68,11 @@ bool IsReadSoon(std::string_view key) {
   return std::ranges::any_of(kTables, [key](std::string_view table) { return key.starts_with(table); });
 }
 
+// Rows that no cache holds, and so none has to hear of: the log's, and answers, which only a repeated request reads.
+bool IsReadSeldom(std::string_view key) {
+  return key.starts_with(keys::kLog) || (key.starts_with(keys::kAnswers) && !key.ends_with(kAnswersMark));
+}
+
 // What one opening of the database gives.
 struct Opened {
   std::shared_ptr<MetaDatabase> database;
@@ -98,6 +104,8 @@ struct MetaStore::Impl {
   Status WatchYoungKeys();
   // Nothing: only the database can tell.
   std::optional<RowCache::Value> InMemory(std::string_view key) const;
+  // What is in memory follows a row that is staged.
+  void Note(std::string_view key, const std::optional<std::string>& value);
   Task<> CommitLoop();
   void Committed();
   void Failed(Error error);
@@ -122,6 +130,7 @@ struct MetaStore::Impl {
   RowCache rows;  // as the newest staged batch leaves them
   RowCache passing{options.cache_bytes / kPassingShare};  // until they change
   size_t misses = 0;
+  std::optional<std::string> read_seldom;  // the last such row
   std::string read_together;  // its memory serves every GetEach
   YoungKeys young{options.cache_bytes / kYoungKeysShare};
   std::multimap<uint64_t, OneShot<Status>*> waiting;  // each lives in its waiter's frame
@@ -225,8 +234,6 @@ Status MetaStore::CheckReadable() const {
 }
 
 std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) const {
-  // Nobody stages the log's rows: the cache does not hear of a new one.
-  if (key.starts_with(keys::kLog)) return std::nullopt;
   if (const auto row = rows.Find(key)) return row;
   if (!young.MayExist(key)) return std::make_optional<RowCache::Value>();
   if (const auto row = passing.Find(key)) return row;
@@ -243,6 +250,7 @@ Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.database->Get(key);
   if (!row) return Fail(row.error());
+  if (IsReadSeldom(key)) return RowCache::Value(m.read_seldom = *row);
   const bool admitted = !m.rows.full() || ++m.misses % kAdmittedOneIn == 0;
   return (admitted ? m.rows : m.passing).Put(key, *row);
 }
@@ -347,6 +355,16 @@ Task<Status> MetaStore::OpenAgain() {
   co_return Status();
 }
 
+void MetaStore::Impl::Note(std::string_view key, const std::optional<std::string>& value) {
+  if (value) young.Note(key);
+  passing.Forget(key);
+  if (value && IsReadSoon(key)) {
+    rows.Put(key, *value);
+  } else {
+    rows.Update(key, value ? &*value : nullptr);
+  }
+}
+
 Result<uint64_t> MetaStore::Stage(Batch batch) {
   Impl& m = *impl_;
   PICKET_TRY(CheckStageable());
@@ -357,13 +375,7 @@ Result<uint64_t> MetaStore::Stage(Batch batch) {
   CommitGroup& group = m.pending.back();
   group.last_revision = ++m.staged;
   for (auto& [key, value] : std::move(batch).TakeRows()) {
-    if (value) m.young.Note(key);
-    m.passing.Forget(key);
-    if (value && IsReadSoon(key)) {
-      m.rows.Put(key, *value);
-    } else {
-      m.rows.Update(key, value ? &*value : nullptr);
-    }
+    if (!IsReadSeldom(key)) m.Note(key, value);
     group.bytes += key.size() + (value ? value->size() : 0);
     group.rows.insert_or_assign(std::move(key), std::move(value));
   }

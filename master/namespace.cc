@@ -20,6 +20,18 @@ Error NoSuch(const Path& path) {
   return Error(Code::kNotFound, fmt::format("{} does not exist", path.Quoted()));
 }
 
+// Parsed where it is returned: to move a message costs half as much as to parse it.
+Result<Entry> ReadInode(MetaStore& store, InodeId id, uint64_t as_of) {
+  Result<Entry> entry(std::in_place, id);
+  entry->as_of = as_of;
+  if (const auto found = ParseAt(store, keys::Inode(id), as_of, &entry->inode); !found) {
+    entry = Fail(found.error());
+  } else if (!*found) {
+    entry = Fail(Code::kNotFound, fmt::format("inode {} does not exist", ToString(id)));
+  }
+  return entry;
+}
+
 Result<std::optional<Entry>> IfThere(Result<Entry> entry) {
   if (entry) return std::optional<Entry>(std::move(*entry));
   if (entry.error().code == Code::kNotFound || entry.error().code == Code::kNotDirectory) return std::optional<Entry>();
@@ -91,10 +103,7 @@ Task<Status> Namespace::Open() {
 
 Result<Entry> Namespace::Get(InodeId id, uint64_t as_of) const {
   PICKET_TRY(CheckKept(as_of));
-  auto inode = GetAs<record::Inode>(store_, keys::Inode(id), as_of);
-  if (!inode) return Fail(inode.error());
-  if (!*inode) return Fail(Code::kNotFound, fmt::format("inode {} does not exist", ToString(id)));
-  return Entry{id, std::move(**inode), as_of};
+  return ReadInode(store_, id, as_of);
 }
 
 Result<std::optional<Entry>> Namespace::Lookup(InodeId parent, std::string_view name) const {

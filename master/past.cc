@@ -27,6 +27,19 @@ Result<PastRow> GetAt(MetaStore& store, std::string_view key, uint64_t at) {
   return PastRow{std::move(*value), kNoEnd};
 }
 
+Result<bool> ParseAt(MetaStore& store, std::string_view key, uint64_t at, google::protobuf::MessageLite* into) {
+  const auto parse = [into](const auto& row) -> Result<bool> {
+    if (!row || into->ParseFromArray(row->data(), static_cast<int>(row->size()))) return row.has_value();
+    return Fail(Code::kCorrupt, "a metadata row does not parse");
+  };
+  if (at == kNow) {
+    const auto row = store.View(key);
+    return row ? parse(*row) : Fail(row.error());
+  }
+  const auto row = GetAt(store, key, at);
+  return row ? parse(row->value) : Fail(row.error());
+}
+
 Result<std::vector<MetaRow>> ScanAt(MetaStore& store, std::string_view prefix, std::string_view start_after,
                                     size_t limit, uint64_t at) {
   if (at == kNow) return store.Scan(prefix, start_after, limit);

@@ -27,14 +27,15 @@ struct PastRow {
 };
 Result<PastRow> GetAt(MetaStore& store, std::string_view key, uint64_t at);
 
+// False: there was no such row.
+Result<bool> ParseAt(MetaStore& store, std::string_view key, uint64_t at, google::protobuf::MessageLite* into);
+
 template <class Message>
 Result<std::optional<Message>> GetAs(MetaStore& store, std::string_view key, uint64_t at) {
-  auto row = GetAt(store, key, at);
-  if (!row) return Fail(row.error());
-  if (!row->value) return std::optional<Message>();
   Message message;
-  if (!message.ParseFromString(*row->value)) return Fail(Code::kCorrupt, "a metadata row does not parse");
-  return std::optional<Message>(std::move(message));
+  const auto found = ParseAt(store, key, at, &message);
+  if (!found) return Fail(found.error());
+  return *found ? std::optional<Message>(std::move(message)) : std::nullopt;
 }
 
 // As MetaStore::Scan.

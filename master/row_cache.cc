@@ -42,6 +42,7 @@ void RowCache::Update(std::string_view key, const std::string* value) {
 }
 
 void RowCache::Forget(std::string_view key) {
+  if (segments_.empty()) return;
   if (Row* const row = LookUp(HashedKey(key))) Outdate(row);
 }
 
