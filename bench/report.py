@@ -178,7 +178,7 @@ def table(baselines, results, machine):
 # ---- the picture -----------------------------------------------------------------------------------
 
 _LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "operations_per_s": "rate", "cpu_percent": "CPU", "p99_us": "p99",
-           "start_s": "start", "mean_us": "mean", "error_after_s": "time", "own_memory_mb": "memory"}
+           "start_s": "start", "alone_us": "time", "error_after_s": "time", "own_memory_mb": "memory"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 
