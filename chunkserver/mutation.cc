@@ -187,7 +187,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   packet.bytes = Buffer();  // serves the next packet while the answers are awaited
 
   if (r.sync() && !PICKET_MUTANT(sync_packet)) {
-    Status synced = co_await file->SyncUpTo(length, lineage, ReplicaFile::Overwrites::kAnywhere);
+    Status synced = co_await file->SyncUpTo(length, lineage, ReplicaFile::Where::kAnywhere);
     if (!synced) {
       changes_.Changed(packet.chunk());
       co_return Fail(BlameSelf(std::move(synced).error(), self_.server));

@@ -1,6 +1,8 @@
 #include "chunkserver/put_record.h"
 
 #include <algorithm>
+#include <array>
+#include <cstring>
 #include <optional>
 
 #include "common/base/check.h"
@@ -52,8 +54,9 @@ std::string EncodePut(const PutRecord& record, uint64_t log, uint64_t at) {
   PICKET_CHECK(record.size > 0 && record.size <= kMaxPutData && at % kPutAlign == 0);
   // Without its checksum and the zeros before it, which are most of it.
   std::string slot = EncodeSlot(record.slot);
-  slot.resize(kSlotSize - 4);
-  slot.resize(std::max(kSlotFields, slot.find_last_not_of('\0') + 1));
+  static constexpr std::array<char, kSlotSize - 4 - kSlotFields> kZeros{};
+  PICKET_CHECK(std::memcmp(slot.data() + kSlotFields, kZeros.data(), kZeros.size()) == 0);
+  slot.resize(kSlotFields);
   std::string out;
   out.reserve(kHeadSize + slot.size());
   PutFixed(&out, kPutMagic);

@@ -1,5 +1,8 @@
 #include "chunkserver/redo_log.h"
 
+#include <algorithm>
+#include <array>
+
 #include "chunkserver/write_again.h"
 #include "chunkserver/zeros_ahead.h"
 #include "common/base/block.h"
@@ -12,16 +15,19 @@
 namespace picket::cs {
 namespace {
 
-constexpr uint64_t kRedoMagic = 0x314f4452544b4350;  // "PCKTRDO1"
-constexpr uint64_t kPatchMagic = 0x31544150544b4350;  // "PCKTPAT1"
+using Kind = RedoHead::Kind;
+
+// By kind: "PCKTRDO1", "PCKTPAT1", "PCKTTAL1".
+constexpr std::array<uint64_t, 3> kMagics{0x314f4452544b4350, 0x31544150544b4350, 0x314c4154544b4350};
 constexpr uint64_t kMarkMagic = 0x314d4452544b4350;  // "PCKTRDM1"
-constexpr size_t kPatchHeadSize = 8;  // its offset in the block, the block's checksum
+constexpr size_t kPartHeadSize = 8;  // of a patch or a tail: its offset in the block, the block's checksum
+constexpr size_t kBodyMax = kPartHeadSize + kBlockSize;
 
 }  // namespace
 
 std::string EncodeRedoHead(const RedoHead& h) {
   std::string out;
-  PutFixed(&out, h.patch ? kPatchMagic : kRedoMagic);
+  PutFixed(&out, kMagics[static_cast<size_t>(h.kind)]);
   PutFixed(&out, h.instance.value);
   PutFixed(&out, h.sequence);
   PutFixed(&out, h.block);
@@ -34,8 +40,8 @@ std::string EncodeRedoHead(const RedoHead& h) {
 std::optional<RedoHead> DecodeRedoHead(std::string_view bytes) {
   if (bytes.size() < kRedoHeadSize) return std::nullopt;
   const char* at = bytes.data();
-  const auto magic = LoadFixed<uint64_t>(at);
-  if (magic != kRedoMagic && magic != kPatchMagic) return std::nullopt;
+  const auto magic = std::ranges::find(kMagics, LoadFixed<uint64_t>(at));
+  if (magic == kMagics.end()) return std::nullopt;
   if (Crc32c(bytes.substr(0, kRedoHeadSize - 4)) != LoadFixed<uint32_t>(at + kRedoHeadSize - 4)) return std::nullopt;
   RedoHead h;
   h.instance = InstanceId(LoadFixed<uint64_t>(at + 8));
@@ -43,7 +49,7 @@ std::optional<RedoHead> DecodeRedoHead(std::string_view bytes) {
   h.block = LoadFixed<uint32_t>(at + 24);
   h.size = LoadFixed<uint32_t>(at + 28);
   h.crc = LoadFixed<uint32_t>(at + 32);
-  h.patch = magic == kPatchMagic;
+  h.kind = static_cast<Kind>(magic - kMagics.begin());
   return h;
 }
 
@@ -74,14 +80,14 @@ Task<Result<bool>> RedoLog::Open(InstanceId instance, uint64_t sequence) {
   if (!file && file.error().code == Code::kNotFound) co_return false;
   if (!file) co_return Fail(file.error());
   file_ = std::move(*file);
-  Buffer record = Buffer::Allocate(kRedoHeadSize + kBlockSize);
+  Buffer record = Buffer::Allocate(kRedoHeadSize + kBodyMax);
   while (true) {
     auto n = co_await file_->ReadAt(end_, record);
     if (!n) co_return Fail(n.error());
     const auto head = DecodeRedoHead(record.view().substr(0, *n));
     const bool counts = head && head->instance == instance && head->sequence == sequence;
     if ((!counts && !PICKET_MUTANT(redo_sequence)) || !head) break;
-    if (head->size > kBlockSize || *n < kRedoHeadSize + head->size) break;
+    if (*n < kRedoHeadSize + head->size) break;
     const std::string_view body = record.view().substr(kRedoHeadSize, head->size);
     if (Crc32c(body) != head->crc || !Note(*head, body)) break;
   }
@@ -91,60 +97,93 @@ Task<Result<bool>> RedoLog::Open(InstanceId instance, uint64_t sequence) {
 
 bool RedoLog::Note(const RedoHead& head, std::string_view body) {
   const uint64_t at = end_ + kRedoHeadSize;
-  if (head.patch) {
-    if (body.size() <= kPatchHeadSize) return false;
-    const std::string_view bytes = body.substr(kPatchHeadSize);
-    const Piece piece{at + kPatchHeadSize, LoadFixed<uint32_t>(body.data()), static_cast<uint32_t>(bytes.size()), Crc32c(bytes)};
-    if (piece.offset + bytes.size() > kBlockSize) return false;
-    Entry& entry = entries_[head.block];
-    std::erase_if(entry.pieces, [&](const Piece& under) {
-      return under.offset >= piece.offset && under.offset + under.size <= piece.offset + piece.size;
-    });
-    entry.pieces.push_back(piece);
-    entry.size = kBlockSize;
-    entry.crc = LoadFixed<uint32_t>(body.data() + 4);
-    entry.patched = true;
-  } else {
+  if (head.kind == Kind::kTail ? !entries_.empty() : !tail_.empty()) return false;
+  if (head.kind == Kind::kBlock) {
+    if (body.size() > kBlockSize) return false;
     entries_[head.block] = {.size = head.size, .crc = head.crc, .pieces = {{at, 0, head.size, head.crc}}};
+  } else {
+    if (body.size() <= kPartHeadSize) return false;
+    const std::string_view bytes = body.substr(kPartHeadSize);
+    const Piece piece{at + kPartHeadSize, LoadFixed<uint32_t>(body.data()), static_cast<uint32_t>(bytes.size()), Crc32c(bytes)};
+    const auto block_crc = LoadFixed<uint32_t>(body.data() + 4);
+    if (piece.offset + bytes.size() > kBlockSize) return false;
+    if (head.kind == Kind::kTail) {
+      const TailPart part{head.block, piece, block_crc};
+      if (!tail_.empty() && part.begin() != tail_.back().end()) return false;
+      tail_.push_back(part);
+    } else {
+      Entry& entry = entries_[head.block];
+      std::erase_if(entry.pieces, [&](const Piece& under) {
+        return under.offset >= piece.offset && under.offset + under.size <= piece.offset + piece.size;
+      });
+      entry.pieces.push_back(piece);
+      entry.size = kBlockSize;
+      entry.crc = block_crc;
+      entry.patched = true;
+    }
   }
   end_ = at + body.size();
   ++records_;
   return true;
 }
 
-Buffer RedoLog::Encode(InstanceId instance, uint64_t sequence, const RedoBlock& block) const {
-  const uint64_t from = block.changed_from / kPageSize * kPageSize;
-  const uint64_t to = (block.changed_to + kPageSize - 1) / kPageSize * kPageSize;
-  const auto known = entries_.find(block.block);
-  const bool patch = from < to && to - from < kBlockSize && (known == entries_.end() || known->second.pieces.size() < kMaxPieces);
-  const std::string_view bytes = patch ? block.bytes.view().substr(from, to - from) : block.bytes.view();
-  const auto size = static_cast<uint32_t>(bytes.size() + (patch ? kPatchHeadSize : 0));
-  Buffer record = env_.Allocate(kRedoHeadSize + size);
+Buffer RedoLog::EncodePart(RedoHead head, uint64_t offset, uint32_t block_crc, std::string_view bytes) const {
+  head.size = static_cast<uint32_t>(kPartHeadSize + bytes.size());
+  Buffer record = env_.Allocate(kRedoHeadSize + head.size);
   auto* const body = record.data() + kRedoHeadSize;
-  std::memcpy(body + size - bytes.size(), bytes.data(), bytes.size());
-  if (patch) {
-    StoreFixed<uint32_t>(body, static_cast<uint32_t>(from));
-    StoreFixed<uint32_t>(body + 4, block.crc);
-  }
-  const RedoHead head{instance, sequence, static_cast<uint32_t>(block.block), size, patch ? Crc32c(body, size) : block.crc, patch};
+  StoreFixed<uint32_t>(body, static_cast<uint32_t>(offset));
+  StoreFixed<uint32_t>(body + 4, block_crc);
+  std::memcpy(body + kPartHeadSize, bytes.data(), bytes.size());
+  head.crc = Crc32c(body, head.size);
   std::memcpy(record.data(), EncodeRedoHead(head).data(), kRedoHeadSize);
   return record;
 }
 
+Buffer RedoLog::Encode(InstanceId instance, uint64_t sequence, const RedoBlock& block) const {
+  const uint64_t from = block.changed_from / kPageSize * kPageSize;
+  const uint64_t to = (block.changed_to + kPageSize - 1) / kPageSize * kPageSize;
+  const auto known = entries_.find(block.block);
+  RedoHead head{instance, sequence, static_cast<uint32_t>(block.block), static_cast<uint32_t>(block.bytes.size()), block.crc};
+  if (from < to && to - from < kBlockSize && (known == entries_.end() || known->second.pieces.size() < kMaxPieces)) {
+    head.kind = Kind::kPatch;
+    return EncodePart(head, from, block.crc, block.bytes.view().substr(from, to - from));
+  }
+  Buffer record = env_.Allocate(kRedoHeadSize + head.size);
+  std::memcpy(record.data(), EncodeRedoHead(head).data(), kRedoHeadSize);
+  std::memcpy(record.data() + kRedoHeadSize, block.bytes.data(), head.size);
+  return record;
+}
+
 Task<Status> RedoLog::Add(InstanceId instance, uint64_t sequence, std::vector<RedoBlock> blocks) {
-  uint64_t end = end_;
   std::vector<Buffer> records;
-  for (const RedoBlock& block : blocks) {
-    records.push_back(Encode(instance, sequence, block));
-    PICKET_CO_TRY(co_await file_->WriteAt(end, records.back()));
-    end += records.back().size();
+  for (const RedoBlock& block : blocks) records.push_back(Encode(instance, sequence, block));
+  return Write(std::move(records));
+}
+
+Task<Status> RedoLog::AddTail(InstanceId instance, uint64_t sequence, std::vector<RedoAppend> parts) {
+  std::vector<Buffer> records;
+  for (const RedoAppend& part : parts) {
+    const RedoHead head{instance, sequence, static_cast<uint32_t>(part.offset / kBlockSize), 0, 0, Kind::kTail};
+    records.push_back(EncodePart(head, part.offset % kBlockSize, part.crc, part.bytes.view()));
+  }
+  return Write(std::move(records));
+}
+
+Task<Status> RedoLog::Write(std::vector<Buffer> records) {
+  uint64_t end = end_;
+  for (const Buffer& record : records) {
+    PICKET_CO_TRY(co_await file_->WriteAt(end, record));
+    end += record.size();
   }
   if (synced_ > 0 && end - synced_ < kSmallSync && end > zeros_end_) {
     zeros_end_ = end + kZerosAhead;
     (void)co_await file_->WriteAt(end, Buffer::Zeros(kZerosAhead));  // without them it is only slower
   }
   placed_ = false;
-  for (const Buffer& record : records) Note(*DecodeRedoHead(record.view()), record.view().substr(kRedoHeadSize));
+  for (const Buffer& record : records) {
+    const bool noted = Note(*DecodeRedoHead(record.view()), record.view().substr(kRedoHeadSize));
+    PICKET_CHECK(noted);
+  }
   co_return Status();
 }
 
@@ -171,6 +210,7 @@ Task<Status> RedoLog::Sync() {
 
 void RedoLog::Forget() {
   entries_.clear();
+  tail_.clear();
   end_ = synced_ = zeros_end_ = records_ = 0;
 }
 

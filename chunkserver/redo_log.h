@@ -1,13 +1,14 @@
 // Overwritten blocks of a replica that are not yet in place: <chunk>.redo. An overwrite of bytes in place
 // would leave a torn block behind a crash; a record leaves the old one or the new. It has the whole new block, or, as a
 // patch, the pages that change of a block that is whole and durable: to place these again mends whatever was torn.
+// Or it has a tail: appended bytes that a writer has synced, and the data file has not (replica_tail.cc).
 //
 // 1. A record counts for one slot only (instance, sequence): the slot that is written when the blocks are
 //    in place, durably, makes every record void. Records that count are a prefix of the file.
 // 2. Blocks go in place only after Sync, and the file is emptied only after that slot is durable: a crash in
 //    between finds the records and places them again.
 // 3. The file exists from the first overwrite of a loaded replica until it is sealed, deleted or recovered.
-//    A replica without overwrites has none.
+//    A replica without overwrites has none, but while it has a tail.
 // 4. Records that are synced may be all there is of what was promised. A RedoMark says how far they go, so that their
 //    loss is not taken for the end of the file.
 //
@@ -22,6 +23,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/block.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
@@ -30,12 +32,17 @@ namespace picket::cs {
 
 // The head of a record; its body follows it. docs/FORMATS.md has the table.
 struct RedoHead {
+  enum class Kind : uint8_t {
+    kBlock,  // the body is the block, as far as it went at that time
+    kPatch,
+    kTail,
+  };
   InstanceId instance;
   uint64_t sequence = 0;  // of the slot it counts for
   uint32_t block = 0;
   uint32_t size = 0;  // of the body
   uint32_t crc = 0;   // of the body
-  bool patch = false; // else the body is the block, as far as it went at that time
+  Kind kind = Kind::kBlock;
 
   bool operator==(const RedoHead&) const = default;
 };
@@ -65,6 +72,13 @@ struct RedoBlock {
   uint64_t changed_to = 0;
 };
 
+// Appended bytes, within one block.
+struct RedoAppend {
+  uint64_t offset = 0;  // in the chunk
+  Buffer bytes;
+  uint32_t crc = 0;  // of the block up to their end
+};
+
 class RedoLog {
  public:
   struct Piece {
@@ -80,12 +94,20 @@ class RedoLog {
     std::vector<Piece> pieces;  // later ones lie over earlier ones
   };
   using Entries = std::map<uint64_t, Entry>;  // by block
+  struct TailPart {
+    uint64_t block = 0;
+    Piece piece;
+    uint32_t crc = 0;  // of the block up to its end
+    uint64_t begin() const { return block * kBlockSize + piece.offset; }
+    uint64_t end() const { return begin() + piece.size; }
+  };
+  using Tail = std::vector<TailPart>;  // each begins where the one before it ends
 
   RedoLog(Env& env, std::string dir, std::string name) : env_(env), dir_(std::move(dir)), path_(dir_ + "/" + name) {}
   RedoLog(const RedoLog&) = delete;
 
   const Entries& entries() const { return entries_; }
-  bool empty() const { return entries_.empty(); }
+  const Tail& tail() const { return tail_; }
   uint64_t size() const { return end_; }
   // It is time to move the blocks into place.
   bool full() const { return end_ >= kMaxSize || records_ >= kMaxRecords; }
@@ -100,6 +122,8 @@ class RedoLog {
 
   // All of the blocks or, after an error, none. On return they survive a crash of the process.
   Task<Status> Add(InstanceId instance, uint64_t sequence, std::vector<RedoBlock> blocks);
+  // The same. REQUIRES: there are no entries, and the parts go on from the tail.
+  Task<Status> AddTail(InstanceId instance, uint64_t sequence, std::vector<RedoAppend> parts);
   // Verified (kCorrupt).
   Task<Result<Buffer>> Read(Piece piece);
   // Every record and the file's name are durable on return.
@@ -116,6 +140,9 @@ class RedoLog {
 
  private:
   Buffer Encode(InstanceId instance, uint64_t sequence, const RedoBlock& block) const;
+  // `head` needs neither size nor checksum. `offset`: of the bytes in the block.
+  Buffer EncodePart(RedoHead head, uint64_t offset, uint32_t block_crc, std::string_view bytes) const;
+  Task<Status> Write(std::vector<Buffer> records);
   // Of the record at the end, which is whole. False: it makes no sense.
   bool Note(const RedoHead& head, std::string_view body);
   void Forget();
@@ -131,6 +158,7 @@ class RedoLog {
   uint64_t zeros_end_ = 0;
   size_t records_ = 0;
   Entries entries_;
+  Tail tail_;
 };
 
 }  // namespace picket::cs

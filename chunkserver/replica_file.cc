@@ -193,11 +193,6 @@ Task<Status> ReplicaFile::Reserve() {
   co_return Status();
 }
 
-Task<> ReplicaFile::WriteZerosAhead(File* data, uint64_t end) {
-  zeros_end_ = static_cast<uint32_t>(std::min(end + kZerosAhead, slot_.chunk_size));
-  (void)co_await data->WriteAt(end, Buffer::Zeros(zeros_end_ - end));  // without them it is only slower
-}
-
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
   PICKET_CO_TRY(Usable());
   if (!reserved_ && length_ + bytes.size() > kSmall) PICKET_CO_TRY(co_await Reserve());
@@ -217,8 +212,6 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
   }
   const bool loose = std::exchange(loose_, true);  // until all of it is known to count
   PICKET_CO_TRY(co_await handles->data->WriteAt(start, bytes));
-  const bool syncs_often = small_syncs_ >= kSmallSyncsForZeros && end - slot_.durable_length < kSmallSync;
-  if (end > zeros_end_ && (syncs_often || env_.Buggify("zeros_ahead"))) co_await WriteZerosAhead(handles->data.get(), end);
   const uint64_t first = start / kBlockSize;
   const uint64_t whole = end / kBlockSize - first;
   if (whole > 0) {
@@ -235,7 +228,7 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
   PICKET_CO_TRY(Usable());  // a sync may have failed meanwhile
   std::copy(crcs.begin(), crcs.end(), handles->table.begin() + static_cast<ptrdiff_t>(first));
   length_ = end;
-  loose_ = loose || zeros_end_ > end;
+  loose_ = loose;
   if (writeback && start / kWritebackStep != end / kWritebackStep) {
     const uint64_t from = start / kWritebackStep * kWritebackStep;
     handles->data->StartWriteback(from, end / kWritebackStep * kWritebackStep - from);
@@ -283,6 +276,8 @@ Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool 
   if (sync && !PICKET_MUTANT(sync_slot)) {
     if (Status done = co_await meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
   }
+  // Before the new slot shows: its caller has more to change with it.
+  if (sync && tail_logged()) co_await RemoveRedo();
   slot_unsynced_ = !sync;
   slot_spare_ = false;
   slot_ = std::move(next);
@@ -297,7 +292,7 @@ Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool 
   co_return Status();
 }
 
-Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Overwrites overwrites) {
+Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Where where) {
   auto ticket = co_await slot_lock_.Lock();
   PICKET_CO_TRY(Usable());
   if (slot_.lineage != lineage) {
@@ -306,7 +301,10 @@ Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Overwrites
                        .WithNextStep("ask the master for a grant"));
   }
   if (slot_.durable_length >= length && !pending()) co_return Status();
-  if (slot_.durable_length >= length && overwrites == Overwrites::kAnywhere) co_return co_await SyncOverwrites();
+  if (where == Where::kAnywhere) {
+    if (logged_length() >= length) co_return co_await SyncRedo();
+    if (LogsTail()) co_return co_await SyncTail();
+  }
   co_return co_await SyncNow();
 }
 
@@ -329,7 +327,6 @@ Task<Status> ReplicaFile::Mark(Marking m, uint64_t length, uint32_t tail_crc) {
   ++next.lineage;
   const bool sync = m.state != ReplicaState::kRecovering || !PICKET_MUTANT(sync_begin);
   PICKET_CO_TRY(co_await WriteSlot(open_->meta, std::move(next), sync));
-  zeros_end_ = 0;  // a seal or this cut may have taken them
   if (cut) {
     loose_ = true;
     length_ = length;
@@ -418,7 +415,7 @@ Task<Status> ReplicaFile::Entomb(Retirement r) {
   next.overwritten = false;
   ++next.lineage;
   if (in_log) co_return co_await EntombInLog(std::move(next));
-  const bool redo = redo_ || slot_.overwritten;
+  const bool redo = redo_ || slot_.state != ReplicaState::kSealed;  // a start may have left one that it could not use
   PICKET_CO_TRY(co_await WriteSlot(*meta, std::move(next), true));
   open_.reset();
   if (redo) co_await RemoveRedo();
@@ -445,7 +442,7 @@ Task<> ReplicaFile::MarkCorrupt(std::string why) {
   auto ticket = co_await slot_lock_.Lock();
   if (given_up_ || slot_.state == ReplicaState::kCorrupt) co_return;
   // Its other blocks are what an operator can save, and the slot makes their records void.
-  if (open_ && pending()) (void)co_await SyncContent(length_);
+  if (open_ && (pending() || tail_logged())) (void)co_await SyncContent(length_);
   Slot next = slot_;
   next.state = ReplicaState::kCorrupt;
   auto meta = co_await OpenMeta();

@@ -1,5 +1,6 @@
 // One replica on disk: <chunk>.data, pure bytes, and <chunk>.meta (replica_format.h); blocks that were
-// overwritten and are not yet in place: <chunk>.redo (redo_log.h). Every durable change of a replica is a
+// overwritten, or synced few by few, and are not yet in place: <chunk>.redo (redo_log.h).
+// Every durable change of a replica is a
 // method here.
 //
 // 1. The mark in the slot never goes back. A change of marks or state becomes visible in memory only
@@ -85,7 +86,11 @@ class ReplicaFile {
   Marks marks() const;
   uint64_t length() const { return length_; }  // applied; not necessarily durable
   // There are blocks whose content is in the redo file.
-  bool pending() const { return redo_ && !redo_->empty(); }
+  bool pending() const { return redo_ && !redo_->entries().empty(); }
+  // Bytes beyond the slot's durable length are in the redo file (replica_tail.cc).
+  bool tail_logged() const { return redo_ && !redo_->tail().empty(); }
+  // Where that tail ends, or else the durable length. So many bytes survive a power cut when no sync is under way.
+  uint64_t logged_length() const;
   bool dirty() const { return length_ != slot_.durable_length || pending(); }
   // Bytes were replaced since it was last sealed, or created. Survives a crash as the bytes do.
   bool overwritten() const { return slot_.overwritten || pending(); }
@@ -127,12 +132,12 @@ class ReplicaFile {
   // not match their checksum: the replica is marked so.
   Task<Status> Overwrite(uint64_t offset, Buffer bytes, std::vector<uint32_t> crcs);
 
-  // Where replaced bytes are to be durable. The redo file takes one sync, their place three.
-  enum class Overwrites { kInPlace, kAnywhere };
+  // Where bytes are to be durable. The redo file takes one sync; their place two, and three if they replace others.
+  enum class Where { kInPlace, kAnywhere };
   // Makes what is applied durable, up to `length` at least. Callers that wait for each other
   // share one sync. The chunk's lock is not needed. `lineage`: of the slot when `length` was applied;
   // another one by now is kSuperseded: the caller's bytes belong to the past.
-  Task<Status> SyncUpTo(uint64_t length, uint64_t lineage, Overwrites overwrites = Overwrites::kInPlace);
+  Task<Status> SyncUpTo(uint64_t length, uint64_t lineage, Where where = Where::kInPlace);
 
   // A promise (F5): everything applied is durable, then the new marks. Raises only.
   Task<Status> Raise(Marking marking);
@@ -196,7 +201,7 @@ class ReplicaFile {
   static std::string RedoName(ChunkId chunk) { return ToString(chunk) + ".redo"; }
   static constexpr uint64_t kWritebackStep = 8 << 20;
   static constexpr uint64_t kSmall = 256 << 10;  // most files never get so far: no space is reserved, and none given back
-  static constexpr uint32_t kSmallSyncsForZeros = 8;
+  static constexpr uint32_t kSmallSyncsForTail = 8;  // in a row: making the redo file costs as much as a few
 
  private:
   struct Handles {
@@ -229,8 +234,10 @@ class ReplicaFile {
   Task<Status> WriteTable(uint64_t first, uint64_t count);
   // Data and CRC page up to `length`, overwritten blocks in place. REQUIRES slot_lock_.
   Task<Status> SyncContent(uint64_t length);
+  // Makes the redo file, unless it is there.
+  Task<Status> OpenRedo();
   // The redo file durable, and the slot that it counts for. REQUIRES slot_lock_.
-  Task<Status> SyncOverwrites();
+  Task<Status> SyncRedo();
   // The same, then its blocks in place, not synced.
   Task<Status> PlaceOverwrites();
   // Puts the overwritten blocks over what was read at `offset` from the data file. REQUIRES slot_lock_.
@@ -248,8 +255,14 @@ class ReplicaFile {
   Task<Status> PutSlot(std::shared_ptr<File> meta, Slot* next);
   // Space for the whole chunk.
   Task<Status> Reserve();
-  // Zeros behind `end`, where the next bytes will go: a sync of these then changes nothing but them (design §9).
-  Task<> WriteZerosAhead(File* data, uint64_t end);
+  // Counts a writer's sync of appended bytes, and says whether it is to be one of the redo file. REQUIRES slot_lock_, as
+  // the next two.
+  bool LogsTail();
+  // All that is applied becomes durable so, or else in its place.
+  Task<Status> SyncTail();
+  Task<Status> LogTail();
+  // After a start: the tail is in the data file again, not synced. kCorrupt when it does not fit the slot.
+  Task<Status> PlaceTail();
   // Both slots are durable as they are read. REQUIRES slot_lock_.
   Task<Status> SyncSlots(File* meta);
   // Data, table and slot durable side by side, and `proven` the slot from then on. REQUIRES slot_lock_, and no block
@@ -260,7 +273,7 @@ class ReplicaFile {
   Task<Status> Mark(Marking marking, uint64_t length, uint32_t tail_crc);
   Task<> TidySealed(bool redo);
   Task<Result<uint64_t>> VerifiedEnd(Progress promised, Progress target);
-  // The end of an unsealed replica: the furthest of what its slot and the progress record say and the bytes bear out.
+  // The end of an unsealed replica: the furthest of what its slot, its logged tail and the progress record say and the bytes bear out.
   Task<Result<Progress>> FindEnd(Progress promised, Progress applied);
   Status Usable() const;
 
@@ -274,7 +287,6 @@ class ReplicaFile {
   std::shared_ptr<Slices> slices_;
   FifoLock slot_lock_;  // whoever writes a slot holds it; taken after the chunk's lock
   uint64_t table_synced_blocks_ = 0;
-  uint32_t zeros_end_ = 0;
   uint32_t small_syncs_ = 0;   // in a row, each of less than kSmallSync bytes
   bool slot_unsynced_ = true;  // the newest slot may be in the page cache only
   bool slot_spare_ = false;    // it is, and may be lost: the durable one before it promises as much

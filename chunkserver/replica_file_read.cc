@@ -81,13 +81,14 @@ Task<Status> ReplicaFile::Recover() {
   length_ = end->length;
   if (length_ % kBlockSize != 0) open_->table[length_ / kBlockSize] = end->tail_crc;
   if (!redo_) co_return Status();
-  if (pending()) PICKET_CO_TRY(co_await SyncUpTo(length_, slot_.lineage));
+  if (pending() || tail_logged()) PICKET_CO_TRY(co_await SyncUpTo(length_, slot_.lineage));
   co_return co_await DropRedo();
 }
 
 Task<Result<Progress>> ReplicaFile::FindEnd(Progress promised, Progress applied) {
   std::vector<Progress> targets;
   if (slot_.tentative && slot_.state != ReplicaState::kSealed) targets.push_back({0, slot_.length, slot_.digest});
+  if (tail_logged()) targets.push_back({0, logged_length(), redo_->tail().back().crc});
   targets.push_back(applied);
   Progress reached = promised;
   for (const Progress& target : targets) {
@@ -96,6 +97,10 @@ Task<Result<Progress>> ReplicaFile::FindEnd(Progress promised, Progress applied)
     // That is the target, what was reached before, or a block boundary.
     if (*end > reached.length) reached.tail_crc = *end == target.length ? target.tail_crc : 0;
     reached.length = *end;
+  }
+  if (reached.length < logged_length()) {
+    co_return Fail(Code::kCorrupt, "the bytes at " + std::to_string(reached.length) +
+                                       ", which were synced, do not match their checksum");
   }
   co_return reached;
 }

@@ -12,13 +12,10 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
   PICKET_CO_TRY(Usable());
   PICKET_CHECK(!bytes.empty() && offset + bytes.size() <= length_);
   PICKET_CHECK(crcs.size() == BlocksIn(offset + bytes.size()) - offset / kBlockSize);
+  if (tail_logged()) PICKET_CO_TRY(co_await SyncNow());
   // Records count for one slot.
   if (slot_in_doubt_) PICKET_CO_TRY(co_await (pending() ? SyncNow() : WriteSlot(open_->meta, slot_, true)));
-  if (!redo_) {
-    auto redo = std::make_unique<RedoLog>(env_, names_->dir(), RedoName(slot_.chunk));
-    PICKET_CO_TRY(co_await redo->Create());
-    redo_ = std::move(redo);
-  }
+  PICKET_CO_TRY(co_await OpenRedo());
   std::vector<RedoBlock> blocks;
   for (uint64_t at = 0; at < bytes.size();) {
     const uint64_t block = (offset + at) / kBlockSize;
@@ -75,12 +72,20 @@ Task<Status> ReplicaFile::ReadOverwritten(uint64_t offset, Buffer into) {
   co_return Status();
 }
 
-Task<Status> ReplicaFile::SyncOverwrites() {
+Task<Status> ReplicaFile::OpenRedo() {
+  if (redo_) co_return Status();
+  auto redo = std::make_unique<RedoLog>(env_, names_->dir(), RedoName(slot_.chunk));
+  PICKET_CO_TRY(co_await redo->Create());
+  redo_ = std::move(redo);
+  co_return Status();
+}
+
+Task<Status> ReplicaFile::SyncRedo() {
   auto handles = open_;
   if (!PICKET_MUTANT(redo_before_place)) {
-    if (Status done = co_await redo_->Sync(); !done) co_return GiveUp("sync of the overwritten blocks", done.error());
+    if (Status done = co_await redo_->Sync(); !done) co_return GiveUp("sync of the redo file", done.error());
   }
-  // The blocks in the redo file count for this very slot.
+  // The records in the redo file count for this very slot.
   if (slot_unsynced_ || slot_spare_) PICKET_CO_TRY(co_await SyncSlots(handles->meta.get()));
   // As a spare slot, it need not be durable, nor even be written.
   const Buffer mark = Buffer::Copy(EncodeRedoMark({slot_.instance, slot_.sequence, redo_->size()}));
@@ -91,7 +96,7 @@ Task<Status> ReplicaFile::SyncOverwrites() {
 Task<Status> ReplicaFile::PlaceOverwrites() {
   if (!pending() || redo_->placed()) co_return Status();
   auto handles = open_;
-  PICKET_CO_TRY(co_await SyncOverwrites());
+  PICKET_CO_TRY(co_await SyncRedo());
   const RedoLog::Entries& entries = redo_->entries();
   for (const auto& [block, entry] : entries) {
     for (const RedoLog::Piece& piece : entry.pieces) {
@@ -132,6 +137,7 @@ Task<Status> ReplicaFile::Replay(Progress* promised, Progress* target) {
     if (entry.size == kBlockSize) open_->table[block] = entry.crc;
   }
   redo_ = std::move(redo);
+  if (tail_logged() && !PICKET_MUTANT(tail_replay)) co_return co_await PlaceTail();
   if (!pending()) co_return Status();
   env_.Reached("redo_replayed");
   // A partial last block: as far as the record goes, its bytes are what counts.

@@ -6,6 +6,14 @@
 #include "common/obs/log.h"
 
 namespace picket::cs {
+namespace {
+
+// A failure gives the replica up, or changes nothing.
+Task<> SyncInPlace(std::shared_ptr<ReplicaFile> file) {
+  if (file->tail_logged()) (void)co_await file->SyncUpTo(file->length(), file->slot().lineage);
+}
+
+}  // namespace
 
 void TraceReplica(Env* env, ServerId server, ProtocolEvent::Kind kind, const Replica& replica, uint64_t length,
                   uint64_t value) {
@@ -77,6 +85,7 @@ void ReplicaStore::Touch(Replica* replica) {
     Replica* r = loaded_.front();
     const bool gone = !r->file || !r->file->loaded();
     if (r == replica || r->busy() || !(gone || r->file->CanUnload())) {
+      if (r != replica && !gone && r->file->tail_logged()) env_.Spawn(SyncInPlace(r->file));  // to go next time
       loaded_.splice(loaded_.end(), loaded_, loaded_.begin());
       ++passed_over;
       continue;
@@ -145,10 +154,11 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   const bool kept = retirement.why != Retired::kUnfinished;
   // Both quarantined files together are the whole replica.
   Status placed;
-  if (kept && file->overwritten() && file->dirty()) placed = co_await file->SyncUpTo(file->length(), file->slot().lineage);
+  const bool in_redo = file->tail_logged() || (file->overwritten() && file->dirty());
+  if (kept && in_redo) placed = co_await file->SyncUpTo(file->length(), file->slot().lineage);
   Slot slot = file->slot();
   if (!placed) {
-    PICKET_LOG(env_, kWarning, "chunk {}: its last overwrites do not go to quarantine with it: {}", ToString(replica->chunk),
+    PICKET_LOG(env_, kWarning, "chunk {}: its last writes may not go to quarantine with it: {}", ToString(replica->chunk),
                placed.error().message);
     if (file->pending()) slot.state = ReplicaState::kCorrupt;  // some may have been synced
   }

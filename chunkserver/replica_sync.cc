@@ -40,12 +40,13 @@ Task<Status> ReplicaFile::SyncNow() {
   PICKET_CO_TRY(co_await Changeable());
   const uint64_t length = length_;
   if (length == slot_.durable_length && !pending()) co_return Status();
-  small_syncs_ = length - slot_.durable_length < kSmallSync ? small_syncs_ + 1 : 0;
   const uint32_t tail_crc = TailCrc();
   Slot next = slot_;
   next.length = next.durable_length = length;
   next.tail_crc = tail_crc;
-  if (!pending() && slot_.state == ReplicaState::kOpen) {
+  // A slot makes the redo file void: it must not be there before the bytes are.
+  const bool in_redo = pending() || (tail_logged() && !PICKET_MUTANT(tail_before_slot));
+  if (!in_redo && slot_.state == ReplicaState::kOpen) {
     Slot tentative = slot_;
     tentative.length = length;
     tentative.digest = tail_crc;
@@ -72,6 +73,7 @@ Task<Status> ReplicaFile::Seal(Generation generation, bool sync) {
   next.overwritten = false;
   const bool redo = redo_ || slot_.overwritten;
   sync = sync || pending();  // readers of a sealed replica get the data file as it is
+  sync = sync || tail_logged();  // it is promised, and any slot makes it void
   if (!sync) co_return co_await WriteSlot(open_->meta, std::move(next), false);
   Slot proven = next;
   proven.durable_length = length_;

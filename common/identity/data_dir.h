@@ -16,7 +16,9 @@
 namespace picket {
 
 // What this release writes; docs/FORMATS.md says what each number added.
-constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? 3 : 2; }
+inline constexpr uint32_t kMasterFormat = 3;
+inline constexpr uint32_t kChunkserverFormat = 3;
+constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? kMasterFormat : kChunkserverFormat; }
 
 struct DirIdentity {
   uint32_t format = 0;

@@ -85,7 +85,8 @@ void DecodeRedo(std::string_view input) {
 }
 
 std::vector<std::string> Redos() {
-  return {cs::EncodeRedoHead({.instance = InstanceId(5), .sequence = 3, .block = 1, .size = 10, .crc = 7})};
+  return {cs::EncodeRedoHead({.instance = InstanceId(5), .sequence = 3, .block = 1, .size = 10, .crc = 7}),
+          cs::EncodeRedoHead({.instance = InstanceId(5), .sequence = 3, .size = 18, .kind = cs::RedoHead::Kind::kTail})};
 }
 
 constexpr uint64_t kPutLogNumber = 0x1234;

@@ -124,5 +124,43 @@ TEST(PowerCut, AtEveryChangeOfTheDisks) {
   }
 }
 
+// A writer that syncs every few bytes, then many, while its only chunkserver loses its power at the `at`th change of its disk.
+class SmallSyncs : public Scene {
+ public:
+  explicit SmallSyncs(uint64_t seed) : Scene(1, seed) {}
+  void Run(uint64_t at) {
+    world_.mutable_config().sector_survival = 0.5;
+    world_.mutable_config().writeback_chance = 0;
+    CreateFileOptions options;
+    options.replication = 1;
+    Create(options);
+    for (int i = 0; i < 12; ++i) ASSERT_TRUE(Sync(3000));
+    server(0).disk().faults.lose_power_at = at;
+    if (Sync(3000) && Sync(120'000)) server(0).Crash(Node::Death::kPower);
+    server(0).disk().faults.lose_power_at.reset();
+    writer_.reset();
+    world_.RunFor(10s);
+    Recover();
+    EXPECT_GE(ReadableBytes(), synced_);
+  }
+
+ private:
+  void TestBody() override {}
+  bool Sync(size_t size) {
+    Write(synced_, size);
+    if (!Do(writer_->Sync())) return false;
+    synced_ += size;
+    return true;
+  }
+  size_t synced_ = 0;
+};
+
+TEST(PowerCut, WhileSmallSyncsAreInTheRedoFile) {
+  for (uint64_t seed = 0; seed < 48 && !testing::Test::HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    SmallSyncs(seed).Run(1 + seed / 4);
+  }
+}
+
 }  // namespace
 }  // namespace picket::sim

@@ -33,18 +33,26 @@ Task<Status> Append(Rig* rig, Witness* w, uint64_t seed, size_t size) {
 
 Task<Status> Sync(Rig* rig, Witness* w) {
   auto file = rig->replica()->file;
-  PICKET_CO_TRY(co_await file->SyncUpTo(file->length(), file->slot().lineage));
+  PICKET_CO_TRY(co_await file->SyncUpTo(file->length(), file->slot().lineage, ReplicaFile::Where::kAnywhere));
   w->durable = w->applied;
   co_return Status();
 }
 
-// So often that the last ones go into zeros.
-Task<Status> SyncFewBytesOften(Rig* rig, Witness* w) {
-  for (uint32_t i = 0; i < ReplicaFile::kSmallSyncsForZeros + 2; ++i) {
-    PICKET_CO_TRY(co_await Append(rig, w, 100 + i, 5));
+// A tail of two blocks' parts in the redo file. REQUIRES: the last syncs were small.
+Task<Status> SyncTail(Rig* rig, Witness* w) {
+  for (const size_t size : {5, 40000, 40000}) {
+    PICKET_CO_TRY(co_await Append(rig, w, 200 + w->applied, size));
     PICKET_CO_TRY(co_await Sync(rig, w));
   }
   co_return Status();
+}
+
+Task<Status> SyncFewBytesOften(Rig* rig, Witness* w) {
+  for (uint32_t i = 0; i < ReplicaFile::kSmallSyncsForTail; ++i) {
+    PICKET_CO_TRY(co_await Append(rig, w, 100 + i, 5));
+    PICKET_CO_TRY(co_await Sync(rig, w));
+  }
+  co_return co_await SyncTail(rig, w);
 }
 
 Task<Status> Raise(Rig* rig, Witness* w) {
@@ -94,8 +102,10 @@ Task<Status> Script(Rig* rig, Witness* w) {
   PICKET_CO_TRY(co_await SyncFewBytesOften(rig, w));
   PICKET_CO_TRY(co_await Append(rig, w, 5, 200000));
   PICKET_CO_TRY(co_await Raise(rig, w));
+  PICKET_CO_TRY(co_await SyncTail(rig, w));
   PICKET_CO_TRY(co_await Append(rig, w, 6, 3000));
   PICKET_CO_TRY(co_await Reconcile(rig, w, w->content.substr(0, 140001)));  // cut inside a block
+  PICKET_CO_TRY(co_await SyncTail(rig, w));
   PICKET_CO_TRY(co_await Append(rig, w, 7, 131072));
   PICKET_CO_TRY(co_await Sync(rig, w));
   PICKET_CO_TRY(co_await Reconcile(rig, w, w->content.substr(0, 80000) + RandomBytes(8, 90000)));  // other bytes
@@ -243,16 +253,10 @@ class ReplicaFileTest : public testing::Test {
   Status Add(uint64_t seed, size_t size) { return *rig_.Run(Append(&rig_, &w_, seed, size)); }
   static std::string DataPath() { return "d/replicas/" + ReplicaFile::DataName(kChunk); }
   static std::string MetaPath() { return "d/replicas/" + ReplicaFile::MetaName(kChunk); }
+  static std::string RedoPath() { return "d/replicas/" + ReplicaFile::RedoName(kChunk); }
   Rig rig_;
   Witness w_;
 };
-
-TEST_F(ReplicaFileTest, SmallSyncsFindZerosAheadAndASealTakesThemAway) {
-  ASSERT_TRUE(*rig_.Run(SyncFewBytesOften(&rig_, &w_)));
-  EXPECT_GT(rig_.node.disk().Contents(DataPath())->size(), kZerosAhead);
-  ASSERT_TRUE(*rig_.Run(file()->Seal(kSession, true)));
-  EXPECT_TRUE(rig_.node.disk().Contents(DataPath()) == w_.content);
-}
 
 TEST_F(ReplicaFileTest, AFailedSyncGivesTheReplicaUp) {
   ASSERT_TRUE(Add(1, 1000));
@@ -437,6 +441,121 @@ TEST_F(ReplicaFileTest, SlicesHoldAReconciliationUp) {
   EXPECT_FALSE(*rig_.Run(file()->SlicesSent(rig_.node.Now() + 100ms)));
   rig_.node.At(rig_.node.Now() + 50ms, [&slice] { slice.reset(); });
   EXPECT_TRUE(*rig_.Run(file()->SlicesSent(rig_.node.Now() + 1s)));
+}
+
+// ---- a tail in the redo file ----
+
+class TailTest : public ReplicaFileTest {
+ protected:
+  void SetUp() override {
+    rig_.world.mutable_config().sector_survival = 0;
+    rig_.world.mutable_config().writeback_chance = 0;
+    w_.created = true;
+    ASSERT_TRUE(*rig_.Run(SyncFewBytesOften(&rig_, &w_)));
+    ASSERT_TRUE(file()->tail_logged());
+  }
+  void Restart(Node::Death death) {
+    rig_.Down(death);
+    rig_.Boot();
+  }
+};
+
+TEST_F(TailTest, OutlivesAPowerCutAndIsPutIntoPlace) {
+  ASSERT_LT(file()->slot().durable_length, 100u);
+  Restart(Node::Death::kPower);
+  Check(&rig_, w_, true);
+  EXPECT_EQ(file()->slot().durable_length, w_.durable);
+  EXPECT_FALSE(rig_.node.disk().Exists(RedoPath()));
+}
+
+TEST(Tail, PowerIsLostAtEveryChangeOfAStart) {
+  for (uint64_t seed = 0; seed < 120 && !testing::Test::HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Rig rig(seed);
+    Witness w{.created = true, .version = Version(3, 1), .next_version = Version(3, 1)};
+    ASSERT_TRUE(*rig.Run(rig.store->Create(rig.store->FindOrAdd(kChunk), rig.NewSlot())));
+    ASSERT_TRUE(*rig.Run(SyncFewBytesOften(&rig, &w)));
+    rig.Down(seed % 2 == 0 ? Node::Death::kPower : Node::Death::kProcess);
+    RestartAndLosePower(&rig, 1 + seed / 4);
+    Check(&rig, w, true);
+  }
+}
+
+TEST_F(TailTest, ASealKeepsItAlsoWithoutASync) {
+  ASSERT_TRUE(*rig_.Run(file()->Seal(kSession, /*sync=*/false)));
+  EXPECT_FALSE(rig_.node.disk().Exists(RedoPath()));
+  Restart(Node::Death::kPower);
+  w_.sealed = true;
+  Check(&rig_, w_, true);
+}
+
+TEST_F(TailTest, WhatReplacesItsBytesIsNotUndone) {
+  const uint64_t at = w_.durable - 10;
+  ASSERT_TRUE(*rig_.Run(file()->Overwrite(at, Buffer::Copy("new"), PieceCrcs(at, "new"))));
+  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
+  w_.other = w_.content.replace(at, 3, "new");
+  ASSERT_TRUE(Add(1, 10));
+  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
+  Restart(Node::Death::kPower);
+  Check(&rig_, w_, true);
+}
+
+TEST_F(TailTest, ItsPartsMayHaveAnySizeUpToABlock) {
+  for (const size_t size : {kBlockSize - w_.applied % kBlockSize, kBlockSize, kBlockSize - 1, size_t{1}, kBlockSize + 1}) {
+    ASSERT_TRUE(Add(size, size));
+    ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
+  }
+  ASSERT_LT(file()->slot().durable_length, 100u);
+  Restart(Node::Death::kPower);
+  Check(&rig_, w_, true);
+}
+
+TEST_F(TailTest, KeepsNoFilesOpenThatOthersNeed) {
+  for (uint64_t i = 1; i <= 3 * Rig::StoreOptions().max_loaded; ++i) {
+    Slot slot = rig_.NewSlot();
+    slot.instance = InstanceId(1 + i);
+    ASSERT_TRUE(*rig_.Run(rig_.store->Create(rig_.store->FindOrAdd(ChunkId(kChunk.value + i)), slot)));
+  }
+  EXPECT_FALSE(file()->loaded());
+  Restart(Node::Death::kPower);
+  Check(&rig_, w_, true);
+}
+
+TEST_F(TailTest, IsBounded) {
+  for (size_t i = 0; i < RedoLog::kMaxRecords; ++i) {
+    ASSERT_TRUE(Add(i, 10));
+    ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
+  }
+  EXPECT_GT(file()->slot().durable_length, w_.durable - 100);
+  Restart(Node::Death::kPower);
+  Check(&rig_, w_, true);
+}
+
+TEST_F(TailTest, RotInItIsCorruptNotShort) {
+  rig_.Down(Node::Death::kProcess);
+  ASSERT_TRUE(rig_.node.disk().FlipBit(RedoPath(), 1000, 3));
+  rig_.Boot();
+  EXPECT_EQ(rig_.replica()->marks().state, ReplicaState::kCorrupt);
+}
+
+TEST_F(TailTest, BytesThatRottedBeforeTheyWereLoggedGetNoGoodChecksum) {
+  ASSERT_TRUE(Add(1, 100));
+  ASSERT_TRUE(rig_.node.disk().FlipBit(DataPath(), w_.applied - 1, 3));
+  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
+  Restart(Node::Death::kPower);
+  EXPECT_EQ(rig_.replica()->marks().state, ReplicaState::kCorrupt);
+}
+
+TEST_F(TailTest, OnAFullDiskNothingIsPromisedThatIsNotKept) {
+  for (uint64_t i = 0; i < 4; ++i) {
+    ASSERT_TRUE(Add(i, 90000));
+    rig_.node.disk().faults.full = i > 1;
+    (void)rig_.Run(Sync(&rig_, &w_));
+    rig_.node.disk().faults.full = false;
+  }
+  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
+  Restart(Node::Death::kPower);
+  Check(&rig_, w_, true);
 }
 
 }  // namespace

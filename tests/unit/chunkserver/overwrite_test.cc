@@ -7,7 +7,7 @@ namespace picket::cs {
 namespace {
 
 using namespace disk_test;
-using enum ReplicaFile::Overwrites;
+using enum ReplicaFile::Where;
 
 // What was asked of the replica, as whole contents: [0] is durable, the last but one or the last is there.
 struct Story {
@@ -54,7 +54,7 @@ void Durable(Story* s) {
   s->overwritten_durably = s->overwritten;
 }
 
-Task<Status> Sync(Rig* rig, Story* s, ReplicaFile::Overwrites where = kInPlace) {
+Task<Status> Sync(Rig* rig, Story* s, ReplicaFile::Where where = kInPlace) {
   auto file = rig->replica()->file;
   PICKET_CO_TRY(co_await file->SyncUpTo(file->length(), file->slot().lineage, where));
   Durable(s);
