@@ -1,5 +1,7 @@
 #include "master/reclaimer.h"
 
+#include <algorithm>
+
 #include "common/obs/log.h"
 #include "master/keys.h"
 
@@ -26,6 +28,8 @@ Task<> Reclaimer::Run() {
       // Nothing ran between the look at the queue and here, so no addition is missed.
       co_await purge_.added().Wait();
       co_await env_.Sleep(kGatherFor);
+    } else if (caught_up_) {
+      co_await env_.Sleep(kGatherFor);  // else each deletion that came during the commit would get a step of its own
     }
   }
 }
@@ -60,6 +64,8 @@ Task<Result<bool>> Reclaimer::Step() {
     }
     parts.push_back(std::move(*part));
   }
+  caught_up_ = left > 0 && queued->size() < kMaxPartsPerStep &&
+               std::ranges::all_of(parts, [](const Part& part) { return part.children.empty(); });
   for (Part& part : parts) Take(&batch, std::move(part));
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());

@@ -50,6 +50,7 @@ class Reclaimer {
   std::string queue_after_;
   InodeId directory_;
   std::string child_after_;
+  bool caught_up_ = false;  // the last step took all that there was
 };
 
 }  // namespace picket

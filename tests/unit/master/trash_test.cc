@@ -210,6 +210,18 @@ TEST_F(TrashTest, FortyThousandNamesGoByOneSmallBatchAndThenInBoundedSteps) {
   EXPECT_EQ(m.names.inode_count(), 1u);
 }
 
+TEST_F(TrashTest, DeletionsThatFollowEachOtherAreReclaimedTogether) {
+  constexpr uint64_t kNames = 1000;
+  // The next deletion comes while a step is committed.
+  world.mutable_config().sync_latency_min = 5ms;
+  world.mutable_config().sync_latency_max = 6ms;
+  for (uint64_t i = 0; i < kNames; ++i) Mkdir("/d" + std::to_string(i));
+  const uint64_t before = half().store.revision();
+  for (uint64_t i = 0; i < kNames; ++i) ASSERT_TRUE(Delete("/d" + std::to_string(i), false, true));
+  WaitForReclaim();
+  EXPECT_LT(half().store.revision() - before - kNames, kNames / 10);
+}
+
 // Power is lost again and again while a tree is taken apart: it goes on, and nothing is left over.
 TEST_F(TrashTest, ReclaimGoesOnAfterCrashes) {
   const size_t files = MakeTree("/big", 8, 60);
