@@ -170,6 +170,8 @@ def table(baselines, results, machine):
         text += (f"\n\nA master and five chunkservers that nobody uses take {idle['cpu_percent']:.2f} % of a core"
                  f" (target < {rows.IDLE_PERCENT_MAX} %: {'MISSED' if idle['missed'] else 'met'}).")
     busy = f"All {machine['cpus']} CPUs were {machine['busy']:.0%} busy, load average {machine['load']:.1f}."
+    if machine["stolen"] > 0:
+        busy += f" The host kept them waiting for {machine['stolen']:.1%} of the time."
     if machine["load"] > 2 * machine["cpus"]:
         busy += " Others were using the machine: MB/s say little then, CPU-s/GiB more."
     return f"\n{text}\n\n{busy}"
