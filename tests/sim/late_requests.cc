@@ -20,6 +20,9 @@ Nanos Delay(Rng& rng) {
   return Nanos(rng.Range(kSoonest.count() * scale, kSoonest.count() * scale * 2));
 }
 
+// Of the requests to a master.
+bool IsOfClient(proto::Method method) { return method < proto::REGISTER_BEGIN; }
+
 }  // namespace
 
 LateRequests::LateRequests(World& world, Parties parties)
@@ -109,10 +112,11 @@ void LateRequests::OnEvent(Node& node, const ProtocolEvent& e) {
 }
 
 void LateRequests::ForgetClients(uint32_t master) {
+  ++activations_;
   const auto found = copies_.find(Place(master, ChunkId()));
   if (found == copies_.end()) return;
   std::erase_if(found->second, [this](const auto& kind) {
-    if (kind.first >= proto::REGISTER_BEGIN) return false;
+    if (!IsOfClient(kind.first)) return false;
     for (const Copy& c : kind.second) bytes_ -= c.bytes();
     return true;
   });
@@ -155,6 +159,15 @@ Task<> LateRequests::Send(LateRequests* self, uint32_t node, Copy copy) {
   std::optional<std::string> refuse;
   if (copy.facts) refuse = self->fence_.MustRefuse(*receiver.server, *copy.facts);
   Channel channel(self->sender_, receiver.at);
+  if (!receiver.server && IsOfClient(copy.method)) {
+    // A machine without power answers when it is back, with another master.
+    const uint64_t activations = self->activations_;
+    if (!co_await channel.Connect(kPatience) || activations != self->activations_) {
+      --self->under_way_;
+      ++self->refused_;
+      co_return;
+    }
+  }
   auto reply = co_await channel.Call(copy.method, std::move(copy.body), std::move(copy.payload), kPatience);
   channel.Disconnect();
   --self->under_way_;

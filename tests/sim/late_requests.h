@@ -81,6 +81,7 @@ class LateRequests {
   ShadowFence fence_;
   double chance_ = 0;
   std::map<Place, std::map<proto::Method, std::vector<Copy>>> copies_;
+  uint64_t activations_ = 0;  // of masters
   std::deque<Place> by_age_;
   size_t bytes_ = 0;
   size_t under_way_ = 0;
