@@ -1,7 +1,6 @@
 // One replica on disk: <chunk>.data, pure bytes, and <chunk>.meta (replica_format.h); blocks that were
-// overwritten, or synced few by few, and are not yet in place: <chunk>.redo (redo_log.h).
-// Every durable change of a replica is a
-// method here.
+// overwritten, or synced few by few, and are not yet in place: <chunk>.redo (redo_log.h). Every durable change of a
+// replica is a method here.
 //
 // 1. The mark in the slot never goes back. A change of marks or state becomes visible in memory only
 //    after the slot is durable.
@@ -273,7 +272,8 @@ class ReplicaFile {
   Task<Status> Mark(Marking marking, uint64_t length, uint32_t tail_crc);
   Task<> TidySealed(bool redo);
   Task<Result<uint64_t>> VerifiedEnd(Progress promised, Progress target);
-  // The end of an unsealed replica: the furthest of what its slot, its logged tail and the progress record say and the bytes bear out.
+  // The end of an unsealed replica: the furthest of what its slot, its logged tail and the progress record say and the
+  // bytes bear out.
   Task<Result<Progress>> FindEnd(Progress promised, Progress applied);
   Status Usable() const;
 
