@@ -4,7 +4,6 @@
 #include <array>
 
 #include "chunkserver/write_again.h"
-#include "chunkserver/zeros_ahead.h"
 #include "common/base/block.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
@@ -22,6 +21,10 @@ constexpr std::array<uint64_t, 3> kMagics{0x314f4452544b4350, 0x31544150544b4350
 constexpr uint64_t kMarkMagic = 0x314d4452544b4350;  // "PCKTRDM1"
 constexpr size_t kPartHeadSize = 8;  // of a patch or a tail: its offset in the block, the block's checksum
 constexpr size_t kBodyMax = kPartHeadSize + kBlockSize;
+// Zeros written ahead of the file's end leave a sync no new length to write. They double what the disk writes: they pay
+// for a writer that keeps syncing a few bytes.
+constexpr uint64_t kSmallSync = 32 << 10;
+constexpr uint64_t kZerosAhead = 256 << 10;
 
 }  // namespace
 

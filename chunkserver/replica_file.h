@@ -32,7 +32,6 @@
 #include "chunkserver/fence.h"
 #include "chunkserver/redo_log.h"
 #include "chunkserver/replica_format.h"
-#include "chunkserver/zeros_ahead.h"
 #include "common/env/sync.h"
 
 namespace picket::cs {
@@ -287,7 +286,7 @@ class ReplicaFile {
   std::shared_ptr<Slices> slices_;
   FifoLock slot_lock_;  // whoever writes a slot holds it; taken after the chunk's lock
   uint64_t table_synced_blocks_ = 0;
-  uint32_t small_syncs_ = 0;   // in a row, each of less than kSmallSync bytes
+  uint32_t small_syncs_ = 0;   // in a row, each small enough for a tail
   bool slot_unsynced_ = true;  // the newest slot may be in the page cache only
   bool slot_spare_ = false;    // it is, and may be lost: the durable one before it promises as much
   bool slot_in_doubt_ = false; // the last write of one failed: a start may find another than slot_

@@ -37,7 +37,7 @@ std::string ErrnoText(int error) { return std::generic_category().message(error)
 struct TcpConn::State : std::enable_shared_from_this<State> {
   State(Env& e, Loop& l, Splicer& z, asio::ip::tcp::socket s, Side side, std::string p)
       : env(e), loop(l), splicer(z), socket(std::move(s)), peer(std::move(p)),
-        accepted(side == Side::kAccepting),  decoder([&e](size_t size) { return e.Allocate(size); }, accepted) {
+        accepted(side == Side::kAccepting), decoder([&e](size_t size) { return e.Allocate(size); }, accepted) {
     error_code ignored;
     socket.non_blocking(true, ignored);  // it is already; Asio wants to be told
   }
