@@ -77,6 +77,7 @@ _DURABLE = "durable in the master's log"
 _COMMITTED = "as of the master's last commit"
 _SEEN = "applied on 3 replicas, visible to readers"
 _SYNCED = "on the disks of 3 replicas"
+_WRITTEN = f"{_SYNCED}, and closed in the master's log"
 _READ = "located by the master, read, verified"
 _GRANTED = "a new version on the disks of 3 replicas and in the master's log, then the lease"
 
@@ -102,8 +103,9 @@ SMALL = [
     Small("list", "list", 200_000, "the same directory again and again", rate_min=1_500_000),
     Small("rename_64_threads", "rename", 4_000, _DURABLE, 64),
     Small("remove_64_threads", "remove", 4_000, _DURABLE, 64),
-    Small("file_write_4k_1", "write-small", 200, f"create, write, close: {_SYNCED}", path="/bench/few{round}"),
-    Small("file_write_4k_8", "write-small", 1_000, f"create, write, close: {_SYNCED}", 8, _FILES, rate_min=2_500),
+    Small("file_write_4k_1", "write-whole", 200, _WRITTEN, path="/bench/few{round}"),
+    Small("file_write_4k_8", "write-whole", 1_000, _WRITTEN, 8, _FILES, rate_min=2_500),
+    Small("file_create_write_4k_8", "write-small", 1_000, "the same by Create, Write and Close", 8, "/bench/created{round}"),
     Small("file_read_4k_1", "read-small", 1_000, _READ, path=_FILES),
     Small("file_open_read_4k_8", "open-read-small", 1_000, "the same by Open and Next, each file once", 8, _FILES),
     Small("file_read_4k_8", "read-small", 10_000, _READ, 8, _FILES, ("--files", "1000"), rate_min=25_000),

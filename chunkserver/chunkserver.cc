@@ -135,9 +135,11 @@ void Chunkserver::Parts::Register() {
   server.HandleOrdered(proto::WRITE_PACKET, [this](RpcRequest request, Responder responder) {
     mutations.OnPacket(std::move(request), std::move(responder));
   });
-  server.HandleOrdered(proto::APPEND_RECORD, [this](RpcRequest request, Responder responder) {
-    records.OnAppend(std::move(request), std::move(responder));
-  });
+  for (const proto::Method method : {proto::APPEND_RECORD, proto::APPEND_RECORDS}) {
+    server.HandleOrdered(method, [this](RpcRequest request, Responder responder) {
+      records.OnAppend(std::move(request), std::move(responder));
+    });
+  }
   server.Handle<proto::LookupRecordRequest, proto::LookupRecordResponse>(
       proto::LOOKUP_RECORD,
       [this](auto request, Mono deadline) { return records.Lookup(std::move(request), deadline); });

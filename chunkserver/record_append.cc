@@ -8,10 +8,13 @@
 namespace picket::cs {
 namespace {
 
-constexpr size_t kMaxGroup = 256;  // records
+constexpr size_t kMaxGroup = 256;  // requests
+constexpr size_t kMaxRun = 64;     // records
 constexpr uint64_t kSmallFrame = kRecordHeaderSize + (64 << 10);
 // A packet has the time of its first record: the others get neither much less than they asked for, nor much more.
 constexpr Nanos kDeadlineSpread = 100ms;
+
+RecordId IdOf(const RecordHeader& header) { return {ClientId(header.client), header.sequence}; }
 
 uint64_t Room(const Replica& replica) { return replica.file->slot().chunk_size - replica.file->length(); }
 
@@ -24,13 +27,42 @@ void SetBytes(Buffer bytes, MutationService::Packet* packet) {
 
 Error RecordAppendService::Blame(Error e) const { return BlameSelf(std::move(e), self_.server); }
 
+Status RecordAppendService::ReadHeaders(Append* append) {
+  const proto::AppendRecordRequest& request = append->request;
+  auto& headers = append->headers;
+  if (!append->run) {
+    const auto length = static_cast<uint32_t>(append->payload.size());
+    headers.push_back({.length = length, .client = request.token().holder(), .sequence = request.sequence(), .crc = request.crc()});
+    return {};
+  }
+  const auto refuse = [&](Code code, std::string_view why) {
+    return Fail(code, fmt::format("chunk {}: record {} of a run {}", ToHex(request.token().chunk()), headers.size() + 1, why));
+  };
+  std::string_view rest = append->payload.view();
+  do {
+    if (rest.size() < kRecordHeaderSize) return refuse(Code::kInvalidArgument, "has no header");
+    const auto header = DecodeRecordHeader(rest);
+    if (!header) return refuse(Code::kCorrupt, "has a header that is damaged as received");
+    if (header->padding || header->frame_size() > rest.size()) return refuse(Code::kInvalidArgument, "is no whole record");
+    if (headers.size() == kMaxRun) return refuse(Code::kInvalidArgument, "is one too many");
+    const bool follows = header->client == request.token().holder() && (headers.empty() || header->sequence > headers.back().sequence);
+    if (!follows && !PICKET_MUTANT(run_identity)) return refuse(Code::kInvalidArgument, "is not a later one of the token's holder");
+    headers.push_back(*header);
+    rest.remove_prefix(header->frame_size());
+  } while (!rest.empty());
+  return {};
+}
+
 void RecordAppendService::OnAppend(RpcRequest request, Responder responder) {
   Append append;
   if (!append.request.ParseFromString(request.body)) {
     Error e(Code::kInvalidArgument, "the request does not parse as its method's message");
     return responder.Reply(Result<RpcReply>(Fail(Blame(std::move(e)))));
   }
-  append.record = request.payload.buffer();
+  append.payload = request.payload.buffer();
+  append.run = request.method == proto::APPEND_RECORDS;
+  // Names nobody, as VerifyRecords.
+  if (Status read = ReadHeaders(&append); !read) return responder.Reply(Result<RpcReply>(Fail(read.error())));
   append.deadline = request.deadline;
   const ChunkId chunk(append.request.token().chunk());
   ReplicaPtr replica = store_.Find(chunk);
@@ -48,7 +80,7 @@ void RecordAppendService::OnAppend(RpcRequest request, Responder responder) {
 RecordAppendService::Packet RecordAppendService::NextPacket(const Replica& replica, const Append& append) const {
   Packet packet;
   packet.own = true;
-  packet.small = append.frame_size() <= kSmallFrame;
+  packet.small = append.size() <= kSmallFrame;
   packet.deadline = append.deadline;
   *packet.request.mutable_token() = append.request.token();
   packet.request.set_target_incarnation(append.request.target_incarnation());
@@ -59,24 +91,26 @@ RecordAppendService::Packet RecordAppendService::NextPacket(const Replica& repli
   return packet;
 }
 
-Status RecordAppendService::VerifyRecord(const Append& append, uint64_t chunk_size) const {
+Status RecordAppendService::VerifyRecords(const Append& append, uint64_t chunk_size) const {
   const ChunkId chunk(append.request.token().chunk());
   if (append.request.token().mode() != proto::RECORD_APPEND) {
     return Fail(
         Error(Code::kInvalidArgument, "chunk " + ToString(chunk) + ": the token is not of a record-append session")
             .WithNextStep("open the file for record append"));
   }
-  if (append.record.empty() || append.record.size() > MaxRecord(chunk_size)) {
-    return Fail(Code::kInvalidArgument, "chunk " + ToString(chunk) + ": a record has 1 to " +
-                                            std::to_string(MaxRecord(chunk_size)) + " bytes in chunks of " +
-                                            std::to_string(chunk_size) + ", this one has " +
-                                            std::to_string(append.record.size()));
-  }
-  if (Crc32c(append.record.view()) != append.request.crc() && !PICKET_MUTANT(record_crc)) {
-    return Fail(Error(Code::kCorrupt, "chunk " + ToString(chunk) + ": record " +
-                                          std::to_string(append.request.sequence()) +
-                                          " does not match its checksum as received")
-                    .WithNextStep("check the sender's memory and network"));
+  std::string_view rest = append.payload.view();
+  for (const RecordHeader& header : append.headers) {
+    if (header.length == 0 || header.length > MaxRecord(chunk_size)) {
+      return Fail(Code::kInvalidArgument, fmt::format("chunk {}: a record has 1 to {} bytes in chunks of {}, this one has {}",
+                                                      ToString(chunk), MaxRecord(chunk_size), chunk_size, header.length));
+    }
+    if (append.run) rest.remove_prefix(kRecordHeaderSize);
+    if (Crc32c(rest.substr(0, header.length)) != header.crc && !PICKET_MUTANT(record_crc)) {
+      return Fail(Error(Code::kCorrupt, fmt::format("chunk {}: record {} does not match its checksum as received",
+                                                    ToString(chunk), header.sequence))
+                      .WithNextStep("check the sender's memory and network"));
+    }
+    rest.remove_prefix(header.length);
   }
   return {};
 }
@@ -84,7 +118,7 @@ Status RecordAppendService::VerifyRecord(const Append& append, uint64_t chunk_si
 Status RecordAppendService::Judge(const Replica& replica, const Append& append, Packet* packet) const {
   if (Status judged = mutations_.Judge(replica, packet); !judged) return Fail(Blame(std::move(judged).error()));
   // Names nobody when the bytes were damaged on the way: who did it cannot be told.
-  return VerifyRecord(append, replica.file->slot().chunk_size);
+  return VerifyRecords(append, replica.file->slot().chunk_size);
 }
 
 Task<Result<RecordAppendService::RecordsPtr>> RecordAppendService::RecordsOf(ReplicaPtr replica) {
@@ -107,8 +141,8 @@ Task<> RecordAppendService::Turn(ReplicaPtr replica, FifoLock::Ticket ticket) {
   Packet packet = NextPacket(*replica, group[0]);
   const Status judged = Judge(*replica, group[0], &packet);
   const Result<RecordsPtr> records = judged ? co_await RecordsOf(replica) : Fail(judged.error());
-  auto found = records ? (*records)->window.Find(group[0].id(), group[0].request.known_end()) : Fail(records.error());
-  const bool appends = found && !*found && !(*records)->torn && group[0].frame_size() <= Room(*replica);
+  const bool is_new = records && IsNew(group[0], (*records)->window, {});
+  const bool appends = is_new && !(*records)->torn && group[0].size() <= Room(*replica);
   if (appends) Gather(*replica, (*records)->window, &waiting, &group);
   if (waiting.empty()) {
     waiting_.erase(replica->chunk);
@@ -118,15 +152,32 @@ Task<> RecordAppendService::Turn(ReplicaPtr replica, FifoLock::Ticket ticket) {
   if (appends) co_return co_await Write(replica, std::move(ticket), std::move(packet), *records, std::move(group));
 
   Result<proto::AppendRecordResponse> answer;
-  if (!found) {
-    answer = Fail(records ? Blame(std::move(found).error()) : records.error());
-  } else if (*found) {
+  if (!records) {
+    answer = Fail(records.error());
+  } else if (is_new) {
+    answer = Fail(co_await FillUp(replica, std::move(ticket), std::move(packet), *records, group[0].size()));
+  } else if (group[0].run) {
+    answer->set_singly(true);
+  } else if (auto found = (*records)->window.Find(IdOf(group[0].headers[0]), group[0].request.known_end()); !found) {
+    answer = Fail(Blame(std::move(found).error()));
+  } else {
     env_.Reached("record_answered_again");
     answer = co_await AnswerAgain(replica, std::move(ticket), std::move(packet), **found);
-  } else {
-    answer = Fail(co_await FillUp(replica, std::move(ticket), std::move(packet), *records, group[0].frame_size()));
   }
   group[0].responder.Reply(answer);
+}
+
+bool RecordAppendService::IsNew(const Append& append, const RecordWindow& window, std::span<const Append> group) {
+  const auto unknown = [&](const RecordHeader& header) {
+    const auto found = window.Find(IdOf(header), append.request.known_end());
+    return found && !*found;
+  };
+  const auto overlaps = [&mine = append.headers](const Append& other) {
+    return other.headers.front().client == mine.front().client && other.headers.front().sequence <= mine.back().sequence &&
+           mine.front().sequence <= other.headers.back().sequence;
+  };
+  const auto looked_at = std::span(append.headers.data(), PICKET_MUTANT(run_dedup) ? 1 : append.headers.size());
+  return std::ranges::all_of(looked_at, unknown) && std::ranges::none_of(group, overlaps);
 }
 
 void RecordAppendService::Gather(const Replica& replica, const RecordWindow& window, Waiting* waiting,
@@ -136,41 +187,44 @@ void RecordAppendService::Gather(const Replica& replica, const RecordWindow& win
   const Append& first = group->front();
   const uint64_t room = std::min<uint64_t>(Room(replica), kMaxFramePayload);
   Packet alone = NextPacket(replica, first);  // each is judged in it, with its own tokens
-  for (uint64_t size = first.frame_size(); !waiting->empty() && group->size() < kMaxGroup; waiting->pop_front()) {
+  for (uint64_t size = first.size(); !waiting->empty() && group->size() < kMaxGroup; waiting->pop_front()) {
     Append& next = waiting->front();
-    size += next.frame_size();
+    size += next.size();
     if (size > room || next.request.sync() != first.request.sync()) return;
     if (std::chrono::abs(next.deadline - first.deadline) > kDeadlineSpread) return;
     *alone.request.mutable_token() = next.request.token();
     alone.request.set_target_incarnation(next.request.target_incarnation());
     if (!Judge(replica, next, &alone) && !PICKET_MUTANT(record_group_fence)) return;
-    const auto found = window.Find(next.id(), next.request.known_end());
-    const bool is_new = found && !*found && std::ranges::find(*group, next.id(), &Append::id) == group->end();
-    if (!is_new && !PICKET_MUTANT(record_group_dedup)) return;
+    if (!IsNew(next, window, *group) && !PICKET_MUTANT(record_group_dedup)) return;
     group->push_back(std::move(next));
   }
 }
 
+Buffer RecordAppendService::FramesOf(const std::vector<Append>& group) const {
+  if (group.size() == 1 && group[0].run) return group[0].payload;
+  uint64_t size = 0;
+  for (const Append& append : group) size += append.size();
+  Buffer frames = env_.Allocate(size);
+  std::byte* at = frames.data();
+  for (const Append& append : group) {
+    if (!append.run) std::memcpy(at, EncodeRecordHeader(append.headers[0]).data(), kRecordHeaderSize);
+    at += append.size();
+    std::memcpy(at - append.payload.size(), append.payload.data(), append.payload.size());
+  }
+  return frames;
+}
+
 Task<> RecordAppendService::Write(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, RecordsPtr records,
                                   std::vector<Append> group) {
-  uint64_t size = 0;
-  for (const Append& append : group) size += append.frame_size();
-  Buffer frames = env_.Allocate(size);
-  std::byte* frame = frames.data();
-  for (const Append& append : group) {
-    RecordHeader header;
-    header.length = static_cast<uint32_t>(append.record.size());
-    header.client = append.id().client.value;
-    header.sequence = append.id().sequence;
-    header.crc = append.request.crc();
-    std::memcpy(frame, EncodeRecordHeader(header).data(), kRecordHeaderSize);
-    std::memcpy(frame + kRecordHeaderSize, append.record.data(), append.record.size());
-    frame += append.frame_size();
-  }
-  SetBytes(std::move(frames), &packet);
-  packet.small = size / group.size() <= kSmallFrame;
+  SetBytes(FramesOf(group), &packet);
+  const uint64_t size = packet.bytes.size();
+  size_t count = 0;
+  for (const Append& append : group) count += append.headers.size();
+  packet.small = size / count <= kSmallFrame;
   packet.applied = [&records, &group](uint64_t) {
-    for (const Append& append : group) records->window.Note(append.id(), append.frame_size());
+    for (const Append& append : group) {
+      for (const RecordHeader& header : append.headers) records->window.Note(IdOf(header), header.frame_size());
+    }
   };
   Result<proto::AppendRecordResponse> answer;
   answer->set_offset(packet.request.offset());
@@ -179,7 +233,7 @@ Task<> RecordAppendService::Write(ReplicaPtr replica, FifoLock::Ticket ticket, P
   if (!written) answer = Fail(written.error());
   for (Append& append : group) {
     append.responder.Reply(answer);
-    if (answer) answer->set_offset(answer->offset() + append.frame_size());
+    if (answer) answer->set_offset(answer->offset() + append.size());
   }
 }
 

@@ -1,4 +1,4 @@
-// APPEND_RECORD and LOOKUP_RECORD: many writers, one primary that picks the offset, and each record once
+// APPEND_RECORD(S) and LOOKUP_RECORD: many writers, one primary that picks the offset, and each record once
 // (GFS §3.3, F15).
 //
 // 1. The fence and the search for an earlier attempt are one critical section with what follows: the record's
@@ -10,9 +10,11 @@
 // 4. "Not applied" is definite only of a sealed replica at exactly the asked version.
 // 5. Records that wait for the chunk's lock together are one packet, so one write and one sync on each member. Each is
 //    judged by itself, under its own token; one that needs more than appending has the next turn alone.
+// 6. A run of records is as one record if every one of them is new. Else nothing is appended, and each comes again alone.
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include <boost/container/small_vector.hpp>
 #include <deque>
 #include <map>
 #include <vector>
@@ -41,17 +43,24 @@ class RecordAppendService {
 
  private:
   using Packet = MutationService::Packet;
+  // A record, or a run of them.
   struct Append {
     proto::AppendRecordRequest request;
-    Buffer record;
+    Buffer payload;
+    bool run = false;  // the payload is frames; else it is the bytes of the one record
+    boost::container::small_vector<RecordHeader, 1> headers;  // by rising sequence
     Mono deadline;
     Responder responder;
-    RecordId id() const { return {ClientId(request.token().holder()), request.sequence()}; }
-    uint64_t frame_size() const { return kRecordHeaderSize + record.size(); }
+    uint64_t size() const { return payload.size() + (run ? 0 : kRecordHeaderSize); }  // of the frames
   };
   using Waiting = std::deque<Append>;  // bounded by what the RPC server has in flight
   using RecordsPtr = std::shared_ptr<RecordWindows::Records>;
 
+  // Fills `headers`.
+  static Status ReadHeaders(Append* append);
+  // Neither the window nor the group has any of its records.
+  static bool IsNew(const Append& append, const RecordWindow& window, std::span<const Append> group);
+  Buffer FramesOf(const std::vector<Append>& group) const;
   // Takes the first that waits for the replica, and those that can go with it, and answers them.
   Task<> Turn(ReplicaPtr replica, FifoLock::Ticket ticket);
   // The fence and the checksum; `packet` is its NextPacket. REQUIRES: the lock.
@@ -65,7 +74,7 @@ class RecordAppendService {
   Task<Error> FillUp(ReplicaPtr replica, FifoLock::Ticket ticket, Packet last, RecordsPtr records, uint64_t wanted);
   // An empty one, next in turn.
   Packet NextPacket(const Replica& replica, const Append& append) const;
-  Status VerifyRecord(const Append& append, uint64_t chunk_size) const;
+  Status VerifyRecords(const Append& append, uint64_t chunk_size) const;
   Error Blame(Error e) const;
 
   Env& env_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/quota.pb.h"
 #include "proto/snapshot.pb.h"
@@ -148,6 +149,16 @@ Status CheckAccess(const Namespace& names, const proto::MkdirRequest& request) {
   if (spot->target) return {};
   PICKET_TRY(judge.MayMake(*spot));
   return judge.MayBe(request.owner(), request.group());
+}
+
+Status CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request) {
+  const Judge judge(names, request.caller());
+  if (judge.superuser()) return {};
+  return AtTarget(judge, request.directory(), [&](const Entry& directory) -> Status {
+    PICKET_TRY(judge.Has(directory, kMayEnter, "enter"));
+    PICKET_TRY(judge.MayMake({directory, std::nullopt}));
+    return judge.MayBe(request.owner(), request.group());
+  });
 }
 
 Status CheckAccess(const Namespace& names, const proto::CreateRequest& request) {

@@ -34,6 +34,7 @@ class BalanceRequest;
 class DisksRequest;
 class FsckRequest;
 class MetadataBackupRequest;
+class MkdirManyRequest;
 class QuarantineRequest;
 class QuotaRequest;
 class SafeModeRequest;
@@ -51,6 +52,7 @@ bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t ri
 
 // To be asked in one go with what the request does. What is not there is no refusal of theirs.
 Status CheckAccess(const Namespace& names, const proto::MkdirRequest& request);
+Status CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request);
 Status CheckAccess(const Namespace& names, const proto::CreateRequest& request);
 Status CheckAccess(const Namespace& names, const proto::OpenRequest& request);
 Status CheckAccess(const Namespace& names, const proto::TruncateRequest& request);

@@ -7,6 +7,13 @@
 #include "master/departure_plan.h"
 
 namespace picket {
+namespace {
+
+std::unexpected<Error> AddAChunk(std::string why) {
+  return Fail(Error(Code::kSuperseded, std::move(why)).WithNextStep("add a chunk and write there"));
+}
+
+}  // namespace
 
 Result<CommitSeal::Before> CommitSeal::Check(const proto::CommitSealRequest& request) const {
   const ChunkWriter writer{ChunkId(request.chunk()), InodeId(request.inode()), Generation(request.generation()),
@@ -43,25 +50,26 @@ Result<CommitSeal::Before> CommitSeal::Check(const proto::CommitSealRequest& req
 Result<CommitSeal::Before> CommitSeal::CheckReserved(const proto::CommitSealRequest& request,
                                                      const ChunkWriter& writer) const {
   const std::string name = "chunk " + ToString(writer.chunk);
-  const auto refuse = [](std::string why) {
-    return Fail(Error(Code::kSuperseded, std::move(why)).WithNextStep("add a chunk and write there"));
-  };
   auto record = reserved_.Find(writer);
-  if (!record) return refuse(name + " is not reserved for this write session");
+  if (!record) return AddAChunk(name + " is not reserved for this write session");
   auto file = names_.Get(writer.inode);
   if (!file) return Fail(file.error());
   if (file->inode.chunk_count() != 0 && !PICKET_MUTANT(reserved_is_first)) {
-    return refuse(name + " was reserved as the first one, and the file has " +
-                  std::to_string(file->inode.chunk_count()) + " by now");
+    return AddAChunk(name + " was reserved as the first one, and the file has " +
+                     std::to_string(file->inode.chunk_count()) + " by now");
   }
   PICKET_TRY(names_.snapshots().CheckMayOpen(writer.inode));
   PICKET_TRY(names_.quotas().CheckGrowth(writer.inode));
-  for (const record::Member& member : record->members()) {
-    if (MayBeMember(servers_.DutyOf(ServerId(member.server())), true) || PICKET_MUTANT(reserved_in_service)) continue;
-    return refuse("chunkserver " + ToHex(member.server()) + " was taken out of service meanwhile");
-  }
-  PICKET_TRY(CheckMembersAndLength(request, *record));
+  PICKET_TRY(CheckPut(request, *record));
   return Before{std::move(*record), false, true};
+}
+
+Status CommitSeal::CheckPut(const proto::CommitSealRequest& request, const record::Chunk& reserved) const {
+  for (const record::Member& member : reserved.members()) {
+    if (MayBeMember(servers_.DutyOf(ServerId(member.server())), true) || PICKET_MUTANT(reserved_in_service)) continue;
+    return AddAChunk("chunkserver " + ToHex(member.server()) + " was taken out of service meanwhile");
+  }
+  return CheckMembersAndLength(request, reserved);
 }
 
 Status CommitSeal::CheckMembersAndLength(const proto::CommitSealRequest& request, const record::Chunk& record) const {
@@ -88,6 +96,18 @@ Status CommitSeal::CheckMembersAndLength(const proto::CommitSealRequest& request
   return {};
 }
 
+void CommitSeal::Seal(Batch* batch, const proto::CommitSealRequest& request, const record::Chunk& before,
+                      record::Inode* file) const {
+  record::Chunk sealed = before;
+  sealed.set_sealed(true);
+  sealed.set_length(request.length());
+  sealed.set_digest(request.digest());
+  sealed.clear_members();
+  file->set_chunk_count(std::max(file->chunk_count(), sealed.index() + 1));
+  chunks_.Put(batch, ChunkId(request.chunk()), sealed);
+  NoteSealedLength(file, before, request.length());
+}
+
 Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequest& request, const Before& before,
                                                      Batch* batch) {
   const ChunkId chunk(request.chunk());
@@ -102,14 +122,7 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
     chunks_.TurnToGarbage(batch, chunk, before.record);
     if (before.record.index() + 1 >= inode.chunk_count()) inode.set_chunk_count(*count);
   } else if (changes) {
-    record::Chunk sealed = before.record;
-    sealed.set_sealed(true);
-    sealed.set_length(request.length());
-    sealed.set_digest(request.digest());
-    sealed.clear_members();
-    inode.set_chunk_count(std::max(inode.chunk_count(), sealed.index() + 1));
-    chunks_.Put(batch, chunk, sealed);
-    NoteSealedLength(&inode, before.record, request.length());
+    Seal(batch, request, before.record, &inode);
   }
   proto::CommitSealResponse response;
   if (request.close()) {
@@ -140,20 +153,20 @@ Task<Result<proto::CommitSealResponse>> CommitSeal::Run(proto::CommitSealRequest
     co_return Fail(std::move(refusal));
   }
   auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::COMMIT_SEAL, std::move(*changed));
-  if (!answer || before->sealed) co_return answer;
+  if (answer && !before->sealed) Committed(request, std::move(before->record), before->made);
+  co_return answer;
+}
 
+void CommitSeal::Committed(const proto::CommitSealRequest& request, record::Chunk before, bool put) {
   const ChunkId chunk(request.chunk());
-  if (before->made) {
-    TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, before->record,
-               static_cast<uint64_t>(before->record.members_size()));
+  if (put) {
+    TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, before, static_cast<uint64_t>(before.members_size()));
   }
   leases_.Void(chunk);
-  if (!request.drop_empty()) {
-    NoteSealed(request, before->record);
-    before->record.set_length(request.length());
-    TraceChunk(env_, ProtocolEvent::Kind::kChunkSealed, chunk, before->record, request.digest());
-  }
-  co_return answer;
+  if (request.drop_empty()) return;
+  NoteSealed(request, before);
+  before.set_length(request.length());
+  TraceChunk(env_, ProtocolEvent::Kind::kChunkSealed, chunk, before, request.digest());
 }
 
 void CommitSeal::NoteSealed(const proto::CommitSealRequest& request, const record::Chunk& before) {
@@ -165,8 +178,8 @@ void CommitSeal::NoteSealed(const proto::CommitSealRequest& request, const recor
     Replica replica = locations_.Find(chunk, server->id).value_or(Replica());
     replica.server = server->id;
     replica.session = server->session;
-    replica.version = Version(request.version());
-    replica.generation = Generation(request.generation());
+    replica.version = Version(before.current());
+    replica.generation = Generation(before.generation());
     replica.state = proto::SEALED;
     replica.length = request.length();
     replica.digest = request.digest();

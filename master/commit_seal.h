@@ -48,6 +48,14 @@ class CommitSeal {
   // seal), kInvalidArgument (length), kQuotaExceeded (of a reserved chunk).
   Task<Result<proto::CommitSealResponse>> Run(proto::CommitSealRequest request);
 
+  // ---- its steps, for a chunk that gets its file with them (whole_files.h)
+  // Of a chunk that was put whole: every member has it, and may still be one.
+  Status CheckPut(const proto::CommitSealRequest& request, const record::Chunk& reserved) const;
+  // The sealed record into `batch`; the caller puts `file`.
+  void Seal(Batch* batch, const proto::CommitSealRequest& request, const record::Chunk& before, record::Inode* file) const;
+  // When that batch is durable.
+  void Committed(const proto::CommitSealRequest& request, record::Chunk before, bool put);
+
  private:
   struct Before {
     record::Chunk record;

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/rpc/error_proto.h"
+#include "common/rpc/message_bytes.h"
 #include "master/access.h"
 #include "master/file_limits.h"
 #include "master/locate.h"
@@ -17,6 +19,11 @@ Error DoesNotParse() { return Error(Code::kInvalidArgument, "the request does no
 Result<RpcReply> ToReply(Result<std::string> answer) {
   if (!answer) return Fail(answer.error());
   return RpcReply(std::move(*answer), Payload());
+}
+
+Status CheckFew(int names) {
+  if (names <= FileService::kMostNames) return {};
+  return Fail(Code::kInvalidArgument, fmt::format("{} names in one request; the limit is {}", names, FileService::kMostNames));
 }
 
 // Such a lock keeps nobody out any more: its holder has to hear of that.
@@ -48,6 +55,7 @@ FileService::FileService(Env& env, MetaStore& store, const Serving& serving, Ans
 
 void FileService::Register(RpcServer* server) {
   HandleChange(server, proto::MKDIR, &FileService::Mkdir);
+  HandleChange(server, proto::MKDIR_MANY, &FileService::MkdirMany);
   HandleChange(server, proto::CREATE, &FileService::Create);
   HandleChange(server, proto::RENAME, &FileService::Rename);
   HandleChange(server, proto::DELETE, &FileService::Delete);
@@ -55,6 +63,7 @@ void FileService::Register(RpcServer* server) {
   HandleChange(server, proto::CLOSE, &FileService::Close);
   HandleChange(server, proto::ABANDON, &FileService::Abandon);
   HandleRead(server, proto::STAT, &FileService::Stat);
+  HandleRead(server, proto::STAT_MANY, &FileService::StatMany);
   HandleRead(server, proto::LIST, &FileService::List);
   HandleRead(server, proto::RENEW, &FileService::Renew);
   server->Handle<proto::SummaryRequest, proto::SummaryResponse>(
@@ -122,7 +131,8 @@ void FileService::HandleRead(RpcServer* server, proto::Method method,
   server->HandleOrdered(method, [this, read](RpcRequest rpc, Responder responder) {
     Request request;
     if (!request.ParseFromString(rpc.body)) return responder.Reply(Result<RpcReply>(Fail(DoesNotParse())));
-    const Status allowed = CheckCaller(names_, request);
+    Status allowed;  // of many paths each is judged for itself
+    if constexpr (!std::same_as<Request, proto::StatManyRequest>) allowed = CheckCaller(names_, request);
     auto answer = allowed ? (this->*read)(request) : Result<std::string>(Fail(allowed.error()));
     unanswered_.Add(store_.revision(), [answer = std::move(answer),
                                         responder = std::move(responder)](const Status& durable) mutable {
@@ -159,7 +169,32 @@ Result<proto::MkdirResponse> FileService::Mkdir(const proto::MkdirRequest& reque
   return response;
 }
 
-Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& request, Batch* batch) {
+Result<proto::ManyNamesResponse> FileService::MkdirMany(const proto::MkdirManyRequest& request, Batch* batch) {
+  PICKET_TRY(CheckFew(request.names_size()));
+  auto above = Path::Parse(request.directory());
+  if (!above) return Fail(above.error());
+  const Namespace::Ownership as{request.owner(), request.group(), request.mode()};
+  PICKET_TRY(CheckOwnership(as));
+  auto directory = names_.Resolve(*above);
+  if (!directory) return Fail(directory.error());
+  if (!directory->is_directory()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", above->Quoted()));
+  std::vector<std::string_view> names;
+  for (const std::string& name : request.names()) {
+    const auto path = Path::Parse(request.directory() + (request.directory().ends_with('/') ? "" : "/") + name);
+    const bool plain = path && !path->is_root() && path->name() == name && CheckOutsideTrash(*path) && CheckChangeable(*path);
+    names.push_back(plain ? std::string_view(name) : std::string_view());
+  }
+  const auto made = names_.MakeDirectories(batch, std::move(*directory), names, as);
+  if (!made) return Fail(made.error());
+  proto::ManyNamesResponse response;
+  for (const std::optional<Entry>& entry : *made) {
+    proto::NameOutcome* outcome = response.add_outcomes();
+    if (entry) *outcome->mutable_status() = files_.StatusOf(*entry);
+  }
+  return response;
+}
+
+Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& request) const {
   auto path = Path::Parse(request.path());
   if (!path) return Fail(path.error());
   PICKET_TRY(CheckOutsideTrash(*path));
@@ -181,7 +216,13 @@ Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& re
   PICKET_TRY(sessions_.CheckSpec(spec.session));
   spec.conditions = request.conditions();
   spec.mtime_ns = request.mtime_ns();
-  auto created = files_.Create(batch, spec);
+  return spec;
+}
+
+Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& request, Batch* batch) {
+  const auto spec = SpecOf(request);
+  if (!spec) return Fail(spec.error());
+  auto created = files_.Create(batch, *spec);
   if (!created) return Fail(created.error());
   proto::CreateResponse response;
   *response.mutable_status() = files_.StatusOf(created->entry);
@@ -344,21 +385,45 @@ std::string FileService::Serialized(Response response, std::string fields) const
   return fields;
 }
 
-Result<std::string> FileService::Stat(const proto::StatRequest& request) {
-  auto path = Path::Parse(request.path());
+Status FileService::AppendStatus(std::string_view text, int number, std::string* message) {
+  auto path = Path::Parse(text);
   if (!path) return Fail(path.error());
-  proto::StatResponse response;
   if (!path->IsInSnapshot()) {
     auto id = Locate(store_, *path);
     if (!id) return Fail(id.error());
-    std::string status;
-    PICKET_TRY(statuses_.Append(*id, proto::StatResponse::kStatusFieldNumber, &status));
-    return Serialized(std::move(response), std::move(status));
+    return statuses_.Append(*id, number, message);
   }
   auto entry = names_.Look(*path);
   if (!entry) return Fail(entry.error());
-  *response.mutable_status() = statuses_.Of(*entry);
-  return Serialized(std::move(response));
+  AppendField(number, statuses_.Of(*entry).SerializeAsString(), message);
+  return {};
+}
+
+Result<std::string> FileService::Stat(const proto::StatRequest& request) {
+  std::string status;
+  PICKET_TRY(AppendStatus(request.path(), proto::StatResponse::kStatusFieldNumber, &status));
+  return Serialized(proto::StatResponse(), std::move(status));
+}
+
+Result<std::string> FileService::StatMany(const proto::StatManyRequest& request) {
+  PICKET_TRY(CheckFew(request.paths_size()));
+  proto::StatRequest one;
+  *one.mutable_caller() = request.caller();
+  std::string outcomes, outcome;
+  for (const std::string& path : request.paths()) {
+    one.set_path(path);
+    outcome.clear();
+    Status found = CheckAccess(names_, one);
+    if (found) found = AppendStatus(path, proto::NameOutcome::kStatusFieldNumber, &outcome);
+    if (!found && IsRetryable(found.error().code)) return Fail(std::move(found).error());
+    if (!found) {
+      proto::NameOutcome failed;
+      ToProto(found.error(), failed.mutable_error());
+      outcome = failed.SerializeAsString();
+    }
+    AppendField(proto::ManyNamesResponse::kOutcomesFieldNumber, outcome, &outcomes);
+  }
+  return Serialized(proto::ManyNamesResponse(), std::move(outcomes));
 }
 
 Result<std::string> FileService::List(const proto::ListRequest& request) {

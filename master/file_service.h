@@ -1,5 +1,5 @@
 // The calls about names and write sessions: MKDIR, CREATE, STAT, LIST, RENAME, DELETE, SET_ATTRIBUTES,
-// CLOSE, ABANDON, RENEW, SUMMARY (client_master.proto).
+// CLOSE, ABANDON, RENEW, SUMMARY (client_master.proto); STAT_MANY, MKDIR_MANY (many_names.proto).
 //
 // A change is admitted by its mutation id, done in one batch together with its answer, and answered
 // when the batch is durable. An answer that only reads, a refusal too, waits until what it saw is.
@@ -24,6 +24,7 @@
 #include "master/session_table.h"
 #include "master/trash.h"
 #include "proto/client_master.pb.h"
+#include "proto/many_names.pb.h"
 
 namespace picket {
 
@@ -42,6 +43,10 @@ class FileService {
   // Before server->Start.
   void Register(RpcServer* server);
 
+  // What the request asks for, if that makes sense.
+  Result<OpenFiles::CreateSpec> SpecOf(const proto::CreateRequest& request) const;
+
+  static constexpr int kMostNames = 64;  // of one request
   static constexpr size_t kListPage = 1000;
   static constexpr size_t kSummaryStep = 256;  // entries between two yields
 
@@ -64,6 +69,7 @@ class FileService {
   void AddReservation(ClientId holder, std::string* answer);
 
   Result<proto::MkdirResponse> Mkdir(const proto::MkdirRequest& request, Batch* batch);
+  Result<proto::ManyNamesResponse> MkdirMany(const proto::MkdirManyRequest& request, Batch* batch);
   Result<proto::CreateResponse> Create(const proto::CreateRequest& request, Batch* batch);
   Result<proto::RenameResponse> Rename(const proto::RenameRequest& request, Batch* batch);
   Result<proto::DeleteResponse> Delete(const proto::DeleteRequest& request, Batch* batch);
@@ -73,6 +79,9 @@ class FileService {
 
   // These return the response as it is sent.
   Result<std::string> Stat(const proto::StatRequest& request);
+  Result<std::string> StatMany(const proto::StatManyRequest& request);
+  // The status of what the path names, as that field of a message.
+  Status AppendStatus(std::string_view path, int number, std::string* message);
   Result<std::string> List(const proto::ListRequest& request);
   Result<std::string> Renew(const proto::RenewRequest& request);
   // With the revision of what was read. `fields` are more of them, serialised: bytes of a message may be joined.

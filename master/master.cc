@@ -77,6 +77,7 @@
 #include "master/token_service.h"
 #include "master/trash.h"
 #include "master/truncate_service.h"
+#include "master/whole_files.h"
 #include "master/xattr_service.h"
 
 namespace picket {
@@ -258,6 +259,7 @@ struct Master::Parts {
         goals(env, store, serving, names, sessions, chunks, locations.attention()),
         file_service(env, store, serving, answers, names, sessions, files, purge, trash, goals,
                      FileOptions(o, &env, &servers, &reserved)),
+        whole_files(store, serving, Changes(store, answers, serving), names, files, file_service, reserved, commit_seal),
         open_service(env, store, Changes(store, answers, serving), names, sessions, files, chunks,
                      OpenOptions(o, &env, &servers, &recoverer, &view, &keys)),
         truncate(env, store, Changes(store, answers, serving), names, sessions, files,
@@ -348,6 +350,7 @@ struct Master::Parts {
   GoalChanges goals;
   // Calls.
   FileService file_service;
+  WholeFiles whole_files;
   OpenService open_service;
   TruncateService truncate;
   Concat concat;
@@ -445,6 +448,7 @@ Task<Status> Master::Start() {
 void Master::RegisterHandlers() {
   Parts& p = *parts_;
   p.file_service.Register(&p.server);
+  p.whole_files.Register(&p.server);
   p.open_service.Register(&p.server);
   p.truncate.Register(&p.server);
   p.concat.Register(&p.server);

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "common/base/check.h"
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/directory_pages.h"
 #include "master/keys.h"
@@ -206,6 +207,31 @@ Result<Entry> Namespace::MakeDirectory(Batch* batch, const Path& path, bool pare
   return at;
 }
 
+Result<std::vector<std::optional<Entry>>> Namespace::MakeDirectories(Batch* batch, Entry directory,
+                                                                     std::span<const std::string_view> names,
+                                                                     const Ownership& as) {
+  std::vector<size_t> free;  // of the names
+  for (size_t i = 0; i < names.size(); ++i) {
+    const auto taken = store_.View(keys::Dentry(directory.id, names[i]));
+    if (!taken) return Fail(taken.error());
+    const bool twice = std::ranges::any_of(free, [&](size_t earlier) { return names[earlier] == names[i]; });
+    if (names[i].empty() || ((*taken || twice) && !PICKET_MUTANT(many_name_taken))) continue;
+    if (quotas_.CheckRoom(directory.id, {.names = free.size() + 1})) free.push_back(i);
+  }
+  std::vector<std::optional<Entry>> made(names.size());
+  if (free.empty()) return made;
+  // A condition tells neighbours apart by create_revision: all but the last get that of an empty batch.
+  uint64_t revision = store_.next_revision();
+  for (size_t i = 1; i < free.size(); ++i) PICKET_TRY(store_.Stage(Batch()));
+  Touch(batch, &directory);
+  for (const size_t i : free) {
+    made[i] = NewInode(batch, kDirectoryInode, as);
+    made[i]->inode.set_create_revision(revision++);
+    Link(batch, directory.id, names[i], &*made[i]);
+  }
+  return made;
+}
+
 Result<Namespace::Renamed> Namespace::Rename(Batch* batch, const Path& from, const Path& to, bool overwrite) {
   PICKET_TRY(CheckChangeable(to));
   if (from.is_root() || to.is_root()) {
@@ -257,10 +283,14 @@ void Namespace::PutInode(Batch* batch, Entry* entry) const {
 
 void Namespace::PutUnchanged(Batch* batch, const Entry& entry) const { batch->Put(keys::Inode(entry.id), entry.inode); }
 
-Entry Namespace::NewInode(Batch* batch, uint32_t type, const Ownership& as) {
+InodeId Namespace::NewId() {
   PICKET_CHECK(last_inode_ < std::numeric_limits<uint32_t>::max());  // the next start has a new epoch
+  return InodeId(uint64_t{store_.epoch().number} << 32 | ++last_inode_);
+}
+
+Entry Namespace::NewInode(Batch* batch, uint32_t type, const Ownership& as, InodeId id) {
   Entry entry;
-  entry.id = InodeId(uint64_t{store_.epoch().number} << 32 | ++last_inode_);
+  entry.id = id ? id : NewId();
   entry.inode.set_type(type);
   entry.inode.set_mode(as.mode);
   entry.inode.set_owner(as.owner);

@@ -90,6 +90,10 @@ class Namespace {
   // `names_to_come`: the caller adds so many in the same batch, for which a quota must have room too.
   Result<Entry> MakeDirectory(Batch* batch, const Path& path, bool parents, const Ownership& as,
                               size_t names_to_come = 0);
+  // New directories of these names in one that exists: for each, what was made. Nothing where the name is taken, also by
+  // an earlier one of them, is empty, or a quota has no room. REQUIRES: the others pass what a new path has to.
+  Result<std::vector<std::optional<Entry>>> MakeDirectories(Batch* batch, Entry directory,
+                                                            std::span<const std::string_view> names, const Ownership& as);
   struct Renamed {
     Entry entry;
     std::optional<Entry> replaced;  // nameless now: the caller puts it in the purge queue, in the same batch
@@ -104,7 +108,10 @@ class Namespace {
   // its mod_revision stays.
   void PutUnchanged(Batch* batch, const Entry& entry) const;
   // A new inode that is not linked yet: the caller links or puts it, and stages the batch.
-  Entry NewInode(Batch* batch, uint32_t type, const Ownership& as);
+  // `id`: one from NewId that no inode has.
+  Entry NewInode(Batch* batch, uint32_t type, const Ownership& as, InodeId id = {});
+  // Never handed out before.
+  InodeId NewId();
   void RemoveInode(Batch* batch, InodeId id);
   // Links an unlinked inode and writes both rows; does not touch the directory.
   void Link(Batch* batch, InodeId parent, std::string_view name, Entry* entry) const;

@@ -55,7 +55,7 @@ Result<std::vector<Entry>> OpenFiles::Leftovers(std::string_view writer_id, Inod
   return leftovers;
 }
 
-Status OpenFiles::FillLayout(const CreateSpec& spec, const std::optional<Entry>& parent, record::Inode* inode) const {
+Result<FileLayout> OpenFiles::LayoutOf(const CreateSpec& spec, const std::optional<Entry>& parent) const {
   DirectoryDefaults defaults{spec.replication, spec.chunk_size, {}};
   if (defaults.replication == 0 || defaults.chunk_size == 0) {
     std::optional<Entry> directory = parent;
@@ -70,16 +70,14 @@ Status OpenFiles::FillLayout(const CreateSpec& spec, const std::optional<Entry>&
     if (defaults.replication == 0) defaults.replication = said->replication;
     if (defaults.chunk_size == 0) defaults.chunk_size = said->chunk_size;
   }
-  inode->set_replication(defaults.replication != 0 ? defaults.replication : spec.default_replication);
-  inode->set_chunk_size(defaults.chunk_size != 0 ? defaults.chunk_size : spec.default_chunk_size);
-  return {};
+  return FileLayout{defaults.replication != 0 ? defaults.replication : spec.default_replication,
+                    defaults.chunk_size != 0 ? defaults.chunk_size : spec.default_chunk_size};
 }
 
-Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spec) {
+Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec) const {
   if (spec.path.is_root()) return Fail(Code::kIsDirectory, "/ is a directory");
   PICKET_TRY(CheckChangeable(spec.path));
-  const Path above = spec.path.Parent();
-  auto parent = names_.Find(above);
+  auto parent = names_.Find(spec.path.Parent());
   if (!parent) return Fail(parent.error());
   std::optional<Entry> present;
   std::vector<Entry> leftovers;
@@ -97,23 +95,29 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
                              present && InChange(present->id)));
   if (present && present->is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", spec.path.Quoted()));
   if (present && !spec.overwrite) return Fail(Exists(spec.path, sessions_.Find(present->id)));
-  record::Inode layout;
-  PICKET_TRY(FillLayout(spec, *parent, &layout));
-  if (*parent) {
-    if (!present) PICKET_TRY(names_.quotas().CheckRoom((*parent)->id, {.names = 1}));
-  } else {
+  const auto layout = LayoutOf(spec, *parent);
+  if (!layout) return Fail(layout.error());
+  if (*parent && !present) PICKET_TRY(names_.quotas().CheckRoom((*parent)->id, {.names = 1}));
+  return Site{std::move(*parent), std::move(present), std::move(leftovers), *layout};
+}
+
+Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spec) {
+  auto site = Survey(spec);
+  if (!site) return Fail(site.error());
+  const Path above = spec.path.Parent();
+  if (!site->directory) {
     Namespace::Ownership directories = spec.as;
     directories.mode = 0755;
     auto made = spec.parents ? names_.MakeDirectory(batch, above, true, directories, 1) : names_.Resolve(above);
     if (!made) return Fail(made.error());
-    *parent = std::move(*made);
+    site->directory = std::move(*made);
   }
-  Entry& directory = **parent;
+  Entry& directory = *site->directory;
   if (!directory.is_directory()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", above.Quoted()));
 
   // Nothing can fail from here on: the batch and what is in memory change together. What goes first: the
   // last row of a key counts.
-  for (Entry& leftover : leftovers) purge_.Add(batch, std::move(leftover));
+  for (Entry& leftover : site->leftovers) purge_.Add(batch, std::move(leftover));
   Created created;
   created.entry = names_.NewInode(batch, kFileInode, spec.as);
   SessionTable::Spec session = spec.session;
@@ -121,19 +125,24 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   created.session = sessions_.Open(batch, session);
   record::Inode& inode = created.entry.inode;
   inode.set_generation(created.session.generation.value);
-  inode.set_replication(layout.replication());
-  inode.set_chunk_size(layout.chunk_size());
+  inode.set_replication(site->layout.replication);
+  inode.set_chunk_size(site->layout.chunk_size);
   if (spec.mtime_ns != 0) inode.set_mtime_ns(spec.mtime_ns);
-  if (present) {
+  if (site->present) {
     inode.set_replaces(directory.id.value);
     inode.set_replaces_name(std::string(spec.path.name()));
     KeepConditions(spec.conditions, &inode);
     names_.PutInode(batch, &created.entry);
   } else {
-    names_.Touch(batch, &directory);
-    names_.Link(batch, directory.id, spec.path.name(), &created.entry);
+    SwapIn(batch, &directory, spec.path.name(), std::nullopt, &created.entry);
   }
   return created;
+}
+
+void OpenFiles::SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file) {
+  if (present) purge_.Add(batch, std::move(*present));
+  names_.Touch(batch, directory);
+  names_.Link(batch, directory->id, name, file);
 }
 
 Status OpenFiles::CheckAlone(InodeId inode) const {
@@ -198,13 +207,11 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns) {
     names_.PutInode(batch, &entry);
     return entry;
   }
-  if (present) purge_.Add(batch, std::move(*present));
   const std::string name = entry.inode.replaces_name();
   entry.inode.clear_replaces();
   entry.inode.clear_replaces_name();
   ForgetConditions(&entry.inode);
-  names_.Touch(batch, &*directory);
-  names_.Link(batch, directory->id, name, &entry);
+  SwapIn(batch, &*directory, name, std::move(present), &entry);
   return entry;
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "master/conditions.h"
+#include "master/file_layout.h"
 #include "master/namespace.h"
 #include "master/purge_queue.h"
 #include "master/session_table.h"
@@ -39,6 +40,15 @@ class OpenFiles {
     proto::Conditions conditions;
     SessionTable::Spec session;  // checked by the caller; `inode` is filled in
   };
+  // Where the file would be made.
+  struct Site {
+    std::optional<Entry> directory;  // what has the name of its parent, which may be a file
+    std::optional<Entry> present;    // what it would replace
+    std::vector<Entry> leftovers;    // of an old self of its writer
+    FileLayout layout;
+  };
+  // Refuses as Create does, as far as the parent is there. Changes nothing.
+  Result<Site> Survey(const CreateSpec& spec) const;
   struct Created {
     Entry entry;
     SessionTable::Session session;
@@ -52,6 +62,9 @@ class OpenFiles {
   // and that every chunk is sealed. kNotFound / kIsDirectory when the name to swap is gone for good;
   // kConflict when a condition does not hold any more.
   Result<Entry> Close(Batch* batch, Entry entry, int64_t mtime_ns);
+
+  // Gives `file`, which has no name, that of `present`, which goes to the purge queue; or a new one.
+  void SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file);
 
   // kConflict when others hold the session too: one of them does not end it for all. REQUIRES: open.
   Status CheckAlone(InodeId inode) const;
@@ -69,7 +82,7 @@ class OpenFiles {
 
  private:
   // The spec's replication and chunk size, or what the directories say: the first of `above` that is there.
-  Status FillLayout(const CreateSpec& spec, const std::optional<Entry>& parent, record::Inode* inode) const;
+  Result<FileLayout> LayoutOf(const CreateSpec& spec, const std::optional<Entry>& parent) const;
   // What an old self of that writer was making as `name` of `directory`; `present` is what has the name.
   Result<std::vector<Entry>> Leftovers(std::string_view writer_id, InodeId directory, std::string_view name,
                                        const std::optional<Entry>& present) const;

@@ -2,19 +2,23 @@
 // with CREATE's answer, and nothing of them is on the disk before the file is closed.
 //
 // 1. A reservation stands as long as the write session that it was made for: whoever takes the file over, and the next
-//    master, know of none. So what is put late can never get into a file.
+//    master, know of none. So what is put late can never get into a file. One for a whole file (whole_files.h) has no
+//    session: it stands for kWholeStands, and until it is taken.
 // 2. While it stands, the chunk's replicas are no orphans.
-// 3. There are hardly more than open sessions: each new one has kLookedAt others looked at.
+// 3. There are hardly more than those that stand: each new one has kLookedAt others looked at.
 // Runs on the master's executor.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "common/env/env.h"
 #include "master/attempt.h"
 #include "master/chunk_table.h"
+#include "master/file_layout.h"
 #include "master/lease_giver.h"
+#include "master/namespace.h"
 #include "master/server_table.h"
 #include "master/session_table.h"
 #include "proto/client_master.pb.h"
@@ -32,15 +36,27 @@ class ReservedChunks {
   // The record that the chunk begins with when it is committed, open and with its members. Nothing: no reservation of
   // this writer stands for it.
   std::optional<record::Chunk> Find(const ChunkWriter& writer) const;
+  // The same two for a file that does not exist yet, and gets its id here. What is taken, or asked for too late, is
+  // reserved no more.
+  std::optional<proto::WriteGrant> ReserveWhole(Namespace* names, ClientId holder, FileLayout layout);
+  std::optional<record::Chunk> TakeWhole(ChunkId chunk, ClientId holder);
   bool Stands(ChunkId chunk) const;
 
+  static constexpr Nanos kWholeStands = 60s;
+  static constexpr size_t kMostForWhole = 1 << 14;  // with so many of any kind there is none for a whole file
   static constexpr int kLookedAt = 2;
 
  private:
   struct Reserved {
     ChunkWriter writer;
     record::Chunk record;
+    std::optional<Mono> until;  // of a whole file
   };
+  // None when too few are fit.
+  std::vector<ServerId> Members(FileLayout layout) const;
+  proto::WriteGrant Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
+                         std::optional<Mono> until);
+  bool Stands(const Reserved& reserved) const;
   bool Stands(const ChunkWriter& writer) const;
   void ForgetSome();
 

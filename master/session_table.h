@@ -92,6 +92,8 @@ class SessionTable {
   // What a request asks for: kInvalidArgument without a holder, or with a limit, writer id or lock-delay that
   // makes no sense.
   Status CheckSpec(const Spec& spec) const;
+  // Never handed out before.
+  Generation NewGeneration(InodeId inode);
   // A session of a new generation, into `batch`; the caller stores the generation in the inode in the
   // same batch, and stages it. REQUIRES: none is open; CheckSpec.
   Session Open(Batch* batch, const Spec& spec);
@@ -142,7 +144,6 @@ class SessionTable {
     Nanos delay{};
     Mono begun;
   };
-  Generation NewGeneration(InodeId inode);
   proto::SessionLimits LimitsOf(const proto::SessionLimits& asked) const;
   void Put(Batch* batch, const Session& session);
   void Keep(const Session& session);

@@ -146,14 +146,22 @@ Outcome List(const WorkloadOptions& options) {
 
 // ---- small files -----------------------------------------------------------------------------------
 
+client::CreateOptions Replacing(const WorkloadOptions& options) {
+  return {.overwrite = true, .parents = true, .replication = options.replication, .sync_on_close = options.sync};
+}
+
 Result<Step> WriteSmall(Client& client, const WorkloadOptions& options) {
   return Step{[&, bytes = std::string(kSmallBytes, 'x')](uint32_t number) -> Result<> {
-    auto writer = client.Create(
-        Name(options, number),
-        {.overwrite = true, .parents = true, .replication = options.replication, .sync_on_close = options.sync});
+    auto writer = client.Create(Name(options, number), Replacing(options));
     if (!writer) return std::unexpected(writer.error());
     if (auto written = (*writer)->Write(bytes); !written) return written;
     return Dropped((*writer)->Close());
+  }};
+}
+
+Result<Step> WriteWhole(Client& client, const WorkloadOptions& options) {
+  return Step{[&, bytes = std::string(kSmallBytes, 'x')](uint32_t number) {
+    return Dropped(client.WriteFile(Name(options, number), bytes, Replacing(options)));
   }};
 }
 
@@ -233,6 +241,7 @@ std::map<std::string, Workload> SmallWorkloads() {
           {"remove", Repeated(Remove)},
           {"list", List},
           {"write-small", Repeated(WriteSmall)},
+          {"write-whole", Repeated(WriteWhole)},
           {"read-small", Repeated(ReadSmall)},
           {"open-read-small", Repeated(OpenAndReadSmall)},
           {"append-record", Warmed(Repeated(AppendRecords<1>))},

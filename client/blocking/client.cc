@@ -32,6 +32,12 @@ class BlockingClient final : public NameCalls {
     return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
   }
 
+  Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options) override {
+    return StatusFrom(path, [&, copy = loop_->Copy(bytes), create = ToCore(options)](FileSystem& files) {
+      return files.WriteFile(std::string(path), copy, create);
+    });
+  }
+
   Result<std::unique_ptr<Reader>> Open(std::string_view path) override {
     auto file =
         Run<std::unique_ptr<FileReader>>(path, [path = std::string(path)](FileSystem& files) { return files.Open(path); });

@@ -13,6 +13,7 @@
 
 #include "client/blocking/lead.h"
 #include "client/core/file_system.h"
+#include "client/core/pooled_copy.h"
 #include "common/env/posix/posix_env.h"
 #include "common/env/posix/wake.h"
 
@@ -86,6 +87,7 @@ class LoopThread {
   }
   // Any thread.
   Buffer Allocate(size_t size) { return env_.Allocate(size); }
+  Buffer Copy(std::string_view bytes) { return PooledCopy(env_, bytes); }
   const FileSystemOptions& options() const { return files_.options(); }
 
  private:

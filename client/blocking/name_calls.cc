@@ -17,38 +17,22 @@ picket::Status CheckText(std::string_view what, std::string_view text) {
   return Fail(Code::kInvalidArgument, "the " + std::string(what) + " is not valid UTF-8");
 }
 
-// One call for each of many paths.
-struct Many {
-  using Call = std::function<Task<picket::Result<proto::FileStatus>>(FileSystem&, const std::string& path)>;
+Task<Unit> Finished(Task<> task) {
+  co_await std::move(task);
+  co_return Unit();
+}
 
-  static std::vector<Result<FileStatus>> Run(LoopThread& loop, const std::vector<std::string>& paths, Call call) {
-    Many many{paths, std::move(call), std::vector<Result<FileStatus>>(paths.size())};
-    loop.Run<Unit>([&many](FileSystem& files) { return many.All(&files); });
-    return std::move(many.results);
-  }
-
-  Task<Unit> All(FileSystem* files) {
-    co_await InLanes(&files->env(), Client::kManyInFlight, paths.size(), std::bind_front(&Many::One, this, files));
-    co_return Unit();
-  }
-
-  Task<> One(FileSystem* files, size_t i) {
-    const picket::Status sendable = reachable ? CheckText("path", paths[i]) : reachable;
-    const auto status = sendable ? co_await call(*files, paths[i]) : Fail(sendable.error());
-    if (status) {
-      results[i] = Public(*status, paths[i]);
-      co_return;
-    }
-    results[i] = PublicFailure(status.error());
-    const Code code = status.error().code;
-    if (code == Code::kUnavailable || code == Code::kDeadlineExceeded) reachable = Fail(status.error());
-  }
-
-  const std::vector<std::string>& paths;
-  const Call call;
-  std::vector<Result<FileStatus>> results;
-  picket::Status reachable;
-};
+// `call` asks for all of them.
+template <class Call>
+std::vector<Result<FileStatus>> OfEach(LoopThread& loop, const std::vector<std::string>& paths, Call call) {
+  static_assert(Client::kManyInFlight == FileSystem::kManyInFlight);
+  std::vector<Result<FileStatus>> results(paths.size());
+  const auto take = [&](size_t i, const picket::Result<proto::FileStatus>& status) {
+    results[i] = status ? Result<FileStatus>(Public(*status, paths[i])) : PublicFailure(status.error());
+  };
+  loop.Run<Unit>([&](FileSystem& files) { return Finished(call(files, take)); });
+  return results;
+}
 
 }  // namespace
 
@@ -63,13 +47,13 @@ Result<> NameCalls::ForEachEntry(std::string_view path, const std::function<void
 }
 
 std::vector<Result<FileStatus>> NameCalls::StatMany(const std::vector<std::string>& paths) {
-  return Many::Run(*loop_, paths, &FileSystem::Stat);
+  return OfEach(*loop_, paths, [&](FileSystem& files, auto take) { return files.StatMany(paths, take); });
 }
 
 std::vector<Result<FileStatus>> NameCalls::MkdirMany(const std::vector<std::string>& paths, bool parents,
                                                      std::optional<uint32_t> mode) {
-  return Many::Run(*loop_, paths, [parents, mode = mode.value_or(Unmasked(0777))](FileSystem& files, const auto& path) {
-    return files.Mkdir(path, parents, mode, {});
+  return OfEach(*loop_, paths, [&, mode = mode.value_or(Unmasked(0777))](FileSystem& files, auto take) {
+    return files.MkdirMany(paths, parents, mode, take);
   });
 }
 

@@ -6,24 +6,16 @@ namespace picket::client {
 
 // ---- appending -------------------------------------------------------------------------------------
 
-Buffer BlockingRecordAppender::Copied(std::string_view record) {
-  if (record.empty()) return Buffer();
-  Buffer bytes = loop_->Allocate(record.size());
-  std::memcpy(bytes.data(), record.data(), record.size());
-  return bytes;
-}
-
 Result<uint64_t> BlockingRecordAppender::Append(std::string_view record, bool sync) {
-  auto offset = loop_->Run<picket::Result<uint64_t>>([appender = appender_.get(), bytes = Copied(record),
+  auto offset = loop_->Run<picket::Result<uint64_t>>([appender = appender_.get(), bytes = loop_->Copy(record),
                                                       sync](FileSystem&) { return appender->Append(bytes, sync); });
   if (!offset) return PublicFailure(offset.error());
   return *offset;
 }
 
 std::vector<Result<uint64_t>> BlockingRecordAppender::AppendAll(const std::vector<std::string>& records, bool sync) {
-  auto offsets = loop_->Run<std::vector<picket::Result<uint64_t>>>([&](FileSystem&) {
-    return appender_->AppendAll(records.size(), [&](size_t i) { return Copied(records[i]); }, sync);
-  });
+  auto offsets = loop_->Run<std::vector<picket::Result<uint64_t>>>(
+      [&](FileSystem&) { return appender_->AppendAll(records, sync); });
   std::vector<Result<uint64_t>> out;
   out.reserve(offsets.size());
   for (auto& offset : offsets) {

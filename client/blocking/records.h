@@ -29,8 +29,6 @@ class BlockingRecordAppender final : public RecordAppender {
   const std::vector<std::string>& warnings() const override { return warnings_; }
 
  private:
-  Buffer Copied(std::string_view record);
-
   const std::shared_ptr<LoopThread> loop_;
   std::unique_ptr<picket::RecordAppender> appender_;
   const uint64_t max_record_;

@@ -147,9 +147,9 @@ Task<Result<proto::SummaryResponse>> FileSystem::Summary(std::string path) {
 
 // ---- files -----------------------------------------------------------------------------------------
 
-Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(std::string path, CreateFileOptions options) {
+proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateFileOptions& options) const {
   proto::CreateRequest request;
-  request.set_path(path);
+  request.set_path(std::move(path));
   request.set_overwrite(options.overwrite);
   request.set_parents(options.parents);
   request.set_mode(options.mode);
@@ -163,10 +163,18 @@ Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(std::string path, C
   request.set_reserve(true);
   *request.mutable_limits() = options.session.limits;
   *request.mutable_conditions() = options.session.conditions;
+  return request;
+}
+
+Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(std::string path, CreateFileOptions options) {
+  return Create(CreateRequestOf(std::move(path), options), options.sync, ServerId());
+}
+
+Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(proto::CreateRequest request, bool sync, ServerId failed) {
+  WriteSessionOptions how{.path = request.path(), .sync = sync, .mtime_ns = request.mtime_ns(), .failed = failed};
   auto created = co_await master_->Mutate<proto::CreateResponse>(proto::CREATE, std::move(request), Deadline());
   if (!created) co_return Fail(std::move(created).error());
-  co_return Writer(OpenedSession::Of(std::move(*created)),
-                   {.path = std::move(path), .sync = options.sync, .mtime_ns = options.mtime_ns});
+  co_return Writer(OpenedSession::Of(std::move(*created)), std::move(how));
 }
 
 Task<Result<OpenedSession>> FileSystem::OpenExclusive(std::string path, AppendFileOptions options) {

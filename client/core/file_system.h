@@ -7,8 +7,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -119,6 +121,11 @@ class FileSystem {
   // A change takes conditions; one that does not hold is kConflict, with the present value as the mark.
   Task<Result<proto::FileStatus>> Mkdir(std::string path, bool parents, uint32_t mode,
                                         proto::Conditions conditions = {});
+  // These two of many paths, which live until the end. `take` is called once for each, in no promised order.
+  static constexpr size_t kManyInFlight = 64;
+  using TakeStatus = std::function<void(size_t index, const Result<proto::FileStatus>& status)>;
+  Task<> StatMany(std::span<const std::string> paths, TakeStatus take);
+  Task<> MkdirMany(std::span<const std::string> paths, bool parents, uint32_t mode, TakeStatus take);
   Task<Status> Rename(std::string from, std::string to, bool overwrite, proto::Conditions conditions = {});
   // Returns the path in the trash, "" with skip_trash.
   Task<Result<std::string>> Remove(std::string path, RemoveOptions options);
@@ -137,6 +144,8 @@ class FileSystem {
 
   // A new file under its write session, which is renewed until the writer ends.
   Task<Result<std::unique_ptr<FileWriter>>> Create(std::string path, CreateFileOptions options);
+  // Create, Write and Close, and Abandon after a failure; a small file is put whole where that can be.
+  Task<Result<proto::FileStatus>> WriteFile(std::string path, Buffer bytes, CreateFileOptions options);
   Task<Result<std::unique_ptr<FileReader>>> Open(std::string path);
   // All that is readable now. kInvalidArgument when that is more than `max_bytes`.
   Task<Result<Buffer>> ReadFile(std::string path, uint64_t max_bytes);
@@ -186,6 +195,13 @@ class FileSystem {
   Task<Result<proto::ExplainResponse>> Explain(std::string subject);
 
  private:
+  proto::CreateRequest CreateRequestOf(std::string path, const CreateFileOptions& options) const;
+  // `failed`: a server that the file's chunks had better avoid.
+  Task<Result<std::unique_ptr<FileWriter>>> Create(proto::CreateRequest request, bool sync, ServerId failed);
+  // Nothing: the file was not made, and never will be by this. `failed` is set when its bytes could not be put: to the
+  // server that is to blame, if any is.
+  Task<Result<std::optional<proto::FileStatus>>> PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,
+                                                          std::optional<ServerId>* failed);
   Task<Result<OpenedSession>> OpenExclusive(std::string path, AppendFileOptions options);
   Result<std::unique_ptr<FileWriter>> Writer(OpenedSession opened, WriteSessionOptions options);
   static constexpr Nanos kCheckTimeout = 10s;  // of one chunkserver

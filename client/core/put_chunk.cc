@@ -39,12 +39,24 @@ Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChanne
   auto reply = co_await way->channel->Call(proto::PUT_CHUNK, request.SerializeAsString(), content.data, kPutTimeout);
   if (!reply) {
     way->failed = true;
+    // It would have named another one in time.
+    if (reply.error().code == Code::kDeadlineExceeded && reply.error().server == 0) reply.error().server = way->to.server();
     co_return Fail(std::move(reply).error());
   }
   if (way.use_count() == 1 && !way->failed) spares->Keep(way->to, std::move(way->channel));
   proto::SealResponse sealed;
   if (!sealed.ParseFromString(reply->body)) co_return Fail(Code::kInternal, "the answer to a put does not parse");
   co_return sealed;
+}
+
+void TracePut(Env* env, const proto::WriteGrant& reserved, uint64_t length) {
+  const proto::WriteToken& token = reserved.token();
+  env->Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
+              .server = ServerId(reserved.chain(0).server()),
+              .chunk = ChunkId(token.chunk()),
+              .version = Version(token.version()),
+              .generation = Generation(token.generation()),
+              .length = length});
 }
 
 }  // namespace picket

@@ -18,5 +18,7 @@ inline constexpr Nanos kPutTimeout = 10s;
 // may have it: they are orphans then.
 Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChannels> spares, proto::WriteGrant reserved,
                                            Packet content, bool sync);
+// Tells the watchers of the protocol that it is committed.
+void TracePut(Env* env, const proto::WriteGrant& reserved, uint64_t length);
 
 }  // namespace picket

@@ -6,7 +6,6 @@ namespace picket {
 namespace {
 
 Task<Result<uint64_t>> Closed() { co_return Fail(Code::kInvalidArgument, "the appender is closed"); }
-Task<> Keep(Task<Result<uint64_t>> append, Result<uint64_t>* offset) { *offset = co_await std::move(append); }
 
 }  // namespace
 
@@ -21,14 +20,9 @@ Task<Result<uint64_t>> RecordAppender::Append(Buffer record, bool sync) {
   if (!open_) return Closed();
   return RecordSession::Append(session_, std::move(record), sync);
 }
-Task<std::vector<Result<uint64_t>>> RecordAppender::AppendAll(size_t count, std::function<Buffer(size_t)> record,
-                                                              bool sync) {
-  std::vector<Result<uint64_t>> offsets(count);
-  const auto one = [&, session = session_, open = open_](size_t i) {
-    return Keep(open ? RecordSession::Append(session, record(i), sync) : Closed(), &offsets[i]);
-  };
-  co_await InLanes(&session_->env(), kMaxInFlight, count, one);
-  co_return offsets;
+Task<std::vector<Result<uint64_t>>> RecordAppender::AppendAll(std::span<const std::string> records, bool sync) {
+  if (!open_) co_return std::vector(records.size(), co_await Closed());
+  co_return co_await RecordSession::AppendAll(session_, records, sync);
 }
 Task<Status> RecordAppender::Flush() {
   if (!open_) co_return Fail(Code::kInvalidArgument, "the appender is closed");

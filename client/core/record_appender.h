@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -33,9 +34,9 @@ class RecordAppender {
   // Returns the offset of the record's frame in the file, when the record is on every member of its chunk; with
   // `sync`, when it is durable there. 1 to max_record() bytes, which must not change meanwhile.
   Task<Result<uint64_t>> Append(Buffer record, bool sync);
-  // `count` of them, kMaxInFlight at a time, each for itself: the answers in their order. `record` makes one when it
-  // is its turn.
-  Task<std::vector<Result<uint64_t>>> AppendAll(size_t count, std::function<Buffer(size_t)> record, bool sync);
+  // kMaxInFlight at a time, each for itself: the answers in their order. They live until the end, and are copied when it
+  // is their turn.
+  Task<std::vector<Result<uint64_t>>> AppendAll(std::span<const std::string> records, bool sync);
   // What was answered before is seen by every reader from now on, whichever replicas are gone.
   Task<Status> Flush();
   // Waits for what is in flight and leaves the session. The last appender's leaving closes the file.

@@ -91,23 +91,31 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
                                                std::to_string(self->max_record()) + " bytes, this one has " +
                                                std::to_string(bytes.size()));
   }
-  PICKET_CO_TRY(self->Usable());
-  if (self->closing_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the appender is closed");
-  ++self->unanswered_;
-  FifoLock::Ticket turn = co_await self->sending_.Lock();
-  while (self->in_flight_ == RecordAppender::kMaxInFlight) co_await self->news_.Wait();
-  ++self->in_flight_;
-  turn.Release();
-  Record record;
-  record.crc = Crc32c(bytes.view());
-  record.bytes = std::move(bytes);
-  record.sequence = self->all_->NextSequence();
-  record.sync = sync;
-  auto offset = co_await Deliver(self, std::move(record));
-  --self->in_flight_;
-  --self->unanswered_;
-  self->news_.NotifyAll();
+  PICKET_CO_TRY(co_await self->Admit(1));
+  auto offset = co_await Deliver(self, self->NewRecord(std::move(bytes), sync));
+  self->Answered(1);
   co_return offset;
+}
+
+Task<Status> RecordSession::Admit(size_t records) {
+  PICKET_CO_TRY(Usable());
+  if (closing_) co_return Fail(Code::kInvalidArgument, options_.path + ": the appender is closed");
+  unanswered_ += records;
+  const FifoLock::Ticket turn = co_await sending_.Lock();
+  while (in_flight_ + records > RecordAppender::kMaxInFlight) co_await news_.Wait();
+  in_flight_ += records;
+  co_return Status();
+}
+
+void RecordSession::Answered(size_t records) {
+  in_flight_ -= records;
+  unanswered_ -= records;
+  news_.NotifyAll();
+}
+
+RecordSession::Record RecordSession::NewRecord(Buffer bytes, bool sync) {
+  const uint32_t crc = Crc32c(bytes.view());
+  return {.bytes = std::move(bytes), .crc = crc, .sequence = all_->NextSequence(), .sync = sync};
 }
 
 Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> self, Record record) {
@@ -134,29 +142,35 @@ Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> sel
     if (!record.home || record.home->chunk != place->chunk()) {
       record.home = {place->index, place->chunk(), place->known_end};
     }
-    auto answer = co_await self->Send(place, record);
+    proto::AppendRecordRequest request = RequestFor(*place, record);
+    request.set_sequence(record.sequence);
+    request.set_crc(record.crc);
+    auto answer = co_await self->Send(place, proto::APPEND_RECORD, std::move(request), record.bytes);
     if (answer) {
       place->known_end = std::max(place->known_end, answer->length());
       co_return self->Acknowledged(record, place, answer->offset());
     }
     Error error = std::move(answer).error();
-    if (error.code == Code::kInvalidArgument || error.code == Code::kDedupWindowExceeded) co_return Fail(error);
+    if (IsOwnFault(error.code)) co_return Fail(error);
     if (error.code == Code::kChunkFull) record.home.reset();  // definitely not there
     PICKET_CO_TRY(co_await Move(self, place, std::move(error)));
   }
 }
 
-Task<Result<proto::AppendRecordResponse>> RecordSession::Send(PlacePtr place, const Record& record) {
+proto::AppendRecordRequest RecordSession::RequestFor(const Place& place, const Record& record) {
   proto::AppendRecordRequest request;
-  *request.mutable_token() = place->grant.token();
-  request.set_sequence(record.sequence);
+  *request.mutable_token() = place.grant.token();
   request.set_known_end(record.home->known_end);
   request.set_sync(record.sync);
-  request.set_target_incarnation(place->grant.chain(0).incarnation());
-  request.set_crc(record.crc);
+  request.set_target_incarnation(place.grant.chain(0).incarnation());
+  return request;
+}
+
+Task<Result<proto::AppendRecordResponse>> RecordSession::Send(PlacePtr place, proto::Method method,
+                                                              proto::AppendRecordRequest request, Buffer payload) {
   auto channel = channels_.Get(place->endpoint());
-  auto reply = co_await channel->Call(proto::APPEND_RECORD, request.SerializeAsString(), Payload(record.bytes),
-                                      record.sync ? ChunkStream::kSyncTimeout : ChunkStream::kPacketTimeout);
+  auto reply = co_await channel->Call(method, request.SerializeAsString(), Payload(std::move(payload)),
+                                      request.sync() ? ChunkStream::kSyncTimeout : ChunkStream::kPacketTimeout);
   if (!reply) co_return Fail(std::move(reply).error());
   proto::AppendRecordResponse response;
   if (!response.ParseFromString(reply->body)) {

@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,8 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   void Leave();
 
   static Task<Result<uint64_t>> Append(std::shared_ptr<RecordSession> self, Buffer record, bool sync);
+  static Task<std::vector<Result<uint64_t>>> AppendAll(std::shared_ptr<RecordSession> self,
+                                                       std::span<const std::string> records, bool sync);
   // What was answered is known on every member to be acknowledged.
   static Task<Status> Flush(std::shared_ptr<RecordSession> self);
   // One appender less, in order; with the last one the session is released.
@@ -92,6 +95,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
     uint64_t index = 0;
     proto::WriteGrant grant;
     uint64_t known_end = 0;  // every byte below is acknowledged
+    bool takes_runs = true;  // as far as is known: its primary may be of an older release
     ChunkId chunk() const { return ChunkId(grant.token().chunk()); }
     ServerId primary() const { return ServerId(grant.chain(0).server()); }
     Endpoint endpoint() const { return {grant.chain(0).host(), static_cast<uint16_t>(grant.chain(0).port())}; }
@@ -112,8 +116,17 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   };
 
   // ---- one record (record_session.cc)
+  // Returns when so many more may be on their way; they are, until they are Answered.
+  Task<Status> Admit(size_t records);
+  void Answered(size_t records);
+  Record NewRecord(Buffer bytes, bool sync);
   static Task<Result<uint64_t>> Deliver(std::shared_ptr<RecordSession> self, Record record);
-  Task<Result<proto::AppendRecordResponse>> Send(PlacePtr place, const Record& record);
+  // Without what only this record has.
+  static proto::AppendRecordRequest RequestFor(const Place& place, const Record& record);
+  Task<Result<proto::AppendRecordResponse>> Send(PlacePtr place, proto::Method method, proto::AppendRecordRequest request,
+                                                 Buffer payload);
+  // It fails alone, and the place is as good as before.
+  static bool IsOwnFault(Code code) { return code == Code::kInvalidArgument || code == Code::kDedupWindowExceeded; }
   Task<Status> Tell(PlacePtr place);
   // The record's offset in its home chunk, which is sealed; none: it was not applied there and never will be.
   Task<Result<std::optional<uint64_t>>> Lookup(Record record);
@@ -124,6 +137,17 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // Who has the file now, where a refusal does not say it.
   Task<Error> Explained(Error error);
   static Task<> Lost(std::weak_ptr<RecordSession> weak);
+
+  // ---- several in one request (record_session_run.cc)
+  struct Run {
+    Buffer frames;
+    std::vector<Record> records;  // their bytes are in these
+  };
+  static Task<> AppendRun(std::shared_ptr<RecordSession> self, std::span<const std::string> records, bool sync,
+                          Result<uint64_t>* offsets);
+  std::vector<Result<uint64_t>> Acknowledged(const Run& run, const PlacePtr& by, uint64_t offset);
+  Run MakeRun(std::span<const std::string> records, bool sync);
+  static Task<Result<std::vector<Result<uint64_t>>>> DeliverRun(std::shared_ptr<RecordSession> self, Run run);
 
   // ---- the place (record_session_place.cc)
   // `cause`: what a record met at `place`; none: there is no place yet.

@@ -1,6 +1,5 @@
 #include "client/core/update.h"
 
-#include "client/core/packet.h"
 #include "common/base/mutation.h"
 #include "common/rpc/retry.h"
 
@@ -62,25 +61,6 @@ CreateFileOptions InPlaceOf(const FileContent& read, CreateFileOptions create) {
   return create;
 }
 
-Task<Result<proto::FileStatus>> Write(FileSystem* files, std::string path, std::string bytes,
-                                      CreateFileOptions options) {
-  auto created = co_await files->Create(path, options);
-  if (!created) co_return Fail(std::move(created).error());
-  FileWriter& writer = **created;
-  Status written;
-  for (size_t at = 0; written && at < bytes.size(); at += kMaxPacketSize) {
-    written = co_await writer.Write(Buffer::Copy(std::string_view(bytes).substr(at, kMaxPacketSize)));
-  }
-  if (written) {
-    auto closed = co_await writer.Close();
-    if (closed) co_return closed;
-    written = Fail(std::move(closed).error());
-  }
-  // What stays behind when this fails has no name of its own, and its session runs out.
-  (void)co_await writer.Abandon();
-  co_return Fail(std::move(written).error());
-}
-
 }  // namespace
 
 Task<Status> Updater::Lost(Error error) {
@@ -102,7 +82,7 @@ Task<Result<FileContent>> Updater::Read() {
 }
 
 Task<Result<std::optional<proto::FileStatus>>> Updater::Replace(FileContent read, std::string bytes) {
-  auto replaced = co_await Write(files_, path_, std::move(bytes), InPlaceOf(read, options_.create));
+  auto replaced = co_await files_->WriteFile(path_, Buffer::Copy(bytes), InPlaceOf(read, options_.create));
   if (replaced) co_return std::move(*replaced);
   PICKET_CO_TRY(co_await Lost(std::move(replaced).error()));
   co_return std::nullopt;

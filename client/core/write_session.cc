@@ -48,6 +48,7 @@ WriteSession::WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::
     warnings_.push_back(std::to_string(opened_.live_servers) + " live servers for a goal of " +
                         std::to_string(opened_.status.replication()) + " replicas");
   }
+  if (options_.failed) health_.Disappointed(options_.failed, env.Now());
   const auto& last = opened_.last_chunk;
   if (last && last->index() == index_ && last->length() > 0) reopen_ = last;
   written_ = ChunkStart() + (reopen_ ? reopen_->length() : 0);

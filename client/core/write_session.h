@@ -54,6 +54,7 @@ struct WriteSessionOptions {
   bool sync = true;         // seals are durable
   int64_t mtime_ns = 0;     // at close; 0: the master's now
   Nanos patience = 90s;     // without any progress
+  ServerId failed = {};     // has failed this file before its session began
 };
 
 class WriteSession : public std::enable_shared_from_this<WriteSession> {

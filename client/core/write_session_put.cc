@@ -38,13 +38,7 @@ Task<Status> WriteSession::Put() {
   }
   queue_.clear();
   acked_ = told_ = synced_ = written_;
-  const proto::WriteToken& token = reserved.token();
-  env_.Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
-              .server = ServerId(reserved.chain(0).server()),
-              .chunk = ChunkId(token.chunk()),
-              .version = Version(token.version()),
-              .generation = Generation(token.generation()),
-              .length = content.end()});
+  TracePut(&env_, reserved, content.end());
   Ended(std::move(*committed->mutable_status()));
   co_return Status();
 }

@@ -61,6 +61,7 @@ size_t RoomForAnswer(proto::Method method) {
     case proto::READ_REPLICA:
       return kMaxFramePayload;
     case proto::LIST:
+    case proto::STAT_MANY:
     case proto::GET_FILE:
     case proto::FSCK:
     case proto::CLUSTER_REPORT:
@@ -77,7 +78,9 @@ size_t RoomForAnswer(proto::Method method) {
 }
 
 // Many requests in a row belong together: a lost connection costs more than an answer.
-bool IsStream(proto::Method method) { return method == proto::WRITE_PACKET || method == proto::APPEND_RECORD; }
+bool IsStream(proto::Method method) {
+  return method == proto::WRITE_PACKET || method == proto::APPEND_RECORD || method == proto::APPEND_RECORDS;
+}
 
 Result<RpcReply> Unanswered() { return Fail(Code::kInternal, "the request was dropped unanswered"); }
 

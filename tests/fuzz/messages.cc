@@ -10,6 +10,7 @@
 #include "proto/disks.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
+#include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/metadata_scrub_record.pb.h"
 #include "proto/operations.pb.h"
@@ -21,6 +22,7 @@
 #include "proto/scrub.pb.h"
 #include "proto/scrub_record.pb.h"
 #include "proto/snapshot.pb.h"
+#include "proto/whole_file.pb.h"
 #include "proto/xattr.pb.h"
 
 namespace picket::fuzz {
@@ -55,6 +57,8 @@ constexpr uint64_t kEdges[] = {0,
 // "READ_REPLICA" → "ReadReplica"; methods whose message has another name.
 std::string MessageName(proto::Method method) {
   if (method == proto::OPEN_FILE) return "Open";
+  if (method == proto::RESERVE_FILE) return "Create";
+  if (method == proto::APPEND_RECORDS) return "AppendRecord";
   std::string name;
   bool upper = true;
   for (const char c : proto::Method_Name(method)) {
@@ -175,6 +179,8 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::QuotaRequest::descriptor()->file(),
       proto::XattrRequest::descriptor()->file(),
       proto::SnapshotRequest::descriptor()->file(),
+      proto::StatManyRequest::descriptor()->file(),
+      proto::CommitFileRequest::descriptor()->file(),
   };
   return all;
 }

@@ -60,6 +60,11 @@ struct Client {
     PICKET_CHECK(records.has_value());
     c->records = std::move(*records);
     (void)co_await c->records->Append(Buffer::Copy("a record"), true);
+    const std::vector<std::string> names{"/one", "/two"};
+    (void)co_await c->records->AppendAll(names, false);
+    co_await c->fs.MkdirMany(names, false, 0755, [](size_t, const auto&) {});
+    co_await c->fs.StatMany(names, [](size_t, const auto&) {});
+    (void)co_await c->fs.WriteFile("/whole", Buffer::Copy("a file"), CreateFileOptions());
     auto lock = co_await c->fs.Lock("/lock", LockOptions());
     PICKET_CHECK(lock.has_value());
     c->lock = std::move(*lock);
@@ -164,7 +169,7 @@ class Stage {
     std::vector<proto::Method> methods;
     for (const proto::Method method : Methods()) {
       const bool both = method == proto::HELLO || method == proto::CHECK_SEQUENCER;
-      if (both || (method < proto::CREATE_REPLICA) == at_master) methods.push_back(method);
+      if (both || (method < proto::CREATE_REPLICA || method > proto::HELLO) == at_master) methods.push_back(method);
     }
     const proto::Method method = methods[choices.Below(methods.size())];
     auto known = seen_.find(method);

@@ -25,10 +25,12 @@ picket_test(sim_cluster
     between_sets_test.cc checker_test.cc cluster_test.cc convergence_test.cc copies_test.cc damage_test.cc
     deletions_test.cc directories_test.cc durable_test.cc failure_modes_test.cc findings_test.cc flush_test.cc
     open_chunks_test.cc
-    keys_test.cc ledger_test.cc lies_test.cc linearizable_test.cc lost_history_test.cc metadata_test.cc names_test.cc
+    keys_test.cc ledger_test.cc lies_test.cc linearizable_test.cc lost_history_test.cc many_names_test.cc
+    metadata_test.cc names_test.cc
     operators_test.cc order_fence_test.cc packet_fence_test.cc readers_test.cc records_test.cc recovery_findings_test.cc
     repair_test.cc reports_test.cc reservations_test.cc restarts_test.cc scenario_test.cc scene.cc sessions_test.cc
     silence_test.cc small_file_power_test.cc small_file_test.cc snapshot_test.cc users_test.cc volatile_grantor_test.cc
+    whole_file_test.cc
   LINK picket_sim_cluster)
 
 # Seeds with faults, each in two processes whose hashes must agree: some always the same, some new with each commit. A

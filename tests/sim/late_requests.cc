@@ -21,7 +21,7 @@ Nanos Delay(Rng& rng) {
 }
 
 // Of the requests to a master.
-bool IsOfClient(proto::Method method) { return method < proto::REGISTER_BEGIN; }
+bool IsOfClient(proto::Method method) { return method < proto::REGISTER_BEGIN || method > proto::HELLO; }
 
 }  // namespace
 

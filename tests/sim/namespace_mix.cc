@@ -308,7 +308,12 @@ Task<> NamespaceMix::RunRace(FileSystem* fs, Tree* tree) {
     EndRace(tree, CodeOf(shared), Code::kOk);
     co_return;
   }
-  if (k % 3 == 0) {
+  if (k % 3 == 0 && rng_.Chance(0.5)) {
+    const std::vector<std::string> paths{fmt::format("/shared/beside-c{}-{}", tree->client, k), name};
+    Code got = Code::kInternal;
+    co_await fs->MkdirMany(paths, false, 0755, [&got](size_t i, const auto& made) { got = i == 1 ? CodeOf(made) : got; });
+    EndRace(tree, got, Code::kAlreadyExists);
+  } else if (k % 3 == 0) {
     auto r = co_await fs->Mkdir(name, false, 0755);
     EndRace(tree, CodeOf(r), Code::kAlreadyExists);
   } else if (k % 3 == 1) {

@@ -209,6 +209,7 @@ class RecordGroup : public FenceScene {
     uint64_t sequence;
     std::string bytes = "two";
     bool forged = false;
+    bool run = false;  // with one more, of the next sequence
   };
   void SetUp() override {
     Capture(proto::APPEND_RECORD);
@@ -232,7 +233,12 @@ class RecordGroup : public FenceScene {
       request.set_sequence(record.sequence);
       request.set_crc(Crc32c(record.bytes));
       if (record.forged) request.mutable_token()->set_holder(7);
-      calls.push_back(channel.Start(proto::APPEND_RECORD, request.SerializeAsString(), Buffer::Copy(record.bytes), 10s));
+      std::string payload = record.run ? "" : record.bytes;
+      for (uint64_t sequence = record.sequence; record.run && sequence < record.sequence + 2; ++sequence) {
+        payload += EncodeRecordHeader({false, 3, request.token().holder(), sequence, request.crc()}) + record.bytes;
+      }
+      calls.push_back(channel.Start(record.run ? proto::APPEND_RECORDS : proto::APPEND_RECORD, request.SerializeAsString(),
+                                    Buffer::Copy(payload), 10s));
     }
     world_.RunFor(1s);
     primary.Resume();
@@ -272,6 +278,12 @@ TEST_F(RecordGroup, EachRecordNeedsAGoodTokenOfItsOwn) {
 
 TEST_F(RecordGroup, ARetryBesideItsFirstAttemptOrLongAfterItIsNotAppended) {
   EXPECT_EQ(Together({{2}, {2}, {3}, {1, "one"}}), (std::vector{Offset(1), Offset(1), Offset(2), Offset(0)}));
+}
+
+TEST_F(RecordGroup, NorIsARetryBesideTheRunThatHasIt) {
+  EXPECT_EQ(Together({{2}, {.sequence = 3, .run = true}, {4}, {5}}), (std::vector{Offset(1), Offset(2), Offset(3), Offset(4)}));
+  Together({{7}, {.sequence = 6, .run = true}});
+  EXPECT_EQ(Together({{8}}), std::vector{Offset(6)});
 }
 
 TEST_F(RecordGroup, ASmallRecordDoesNotOvertakeALargeOneInTheChain) {

@@ -141,12 +141,14 @@ Task<> RecordAppend::Session(Env* env, FileSystem* fs, size_t file) {
 
 Task<> RecordAppend::AppendSome(RecordAppender* appender, size_t file, Nanos opened) {
   const bool sync = rng_.Chance(0.2);
-  const uint64_t count = rng_.Chance(0.3) ? 1 : 1 + rng_.Below(24);
+  const uint64_t count = rng_.Chance(0.3) ? 1 : 1 + rng_.Below(rng_.Chance(0.1) ? 100 : 24);
   const uint64_t first = records_.size();
+  std::vector<std::string> bytes;
   for (uint64_t n = 0; n < count; ++n) {
     records_.push_back({.file = file, .size = DrawSize(), .synced = sync, .offset = {}, .seen = 0});
+    bytes.emplace_back(Bytes(first + n).view());
   }
-  auto offsets = co_await appender->AppendAll(count, [&](size_t n) { return Bytes(first + n); }, sync);
+  auto offsets = co_await appender->AppendAll(bytes, sync);
   for (uint64_t n = 0; n < count; ++n) {
     if (!offsets[n]) {
       Failed(file, "appending", offsets[n].error(), opened);

@@ -286,5 +286,134 @@ TEST_F(RecordScene, ARecordThatSomebodyWroteIntoIsNotRead) {
   EXPECT_EQ(CodeOf(Do(reader->Next())), Code::kCorrupt);
 }
 
+// ---- runs: several records in one request ----------------------------------------------------------
+
+class RecordRun : public RecordScene {
+ protected:
+  RecordRun() : appender_(Open(fs_.get())) {
+    for (const auto method : {proto::APPEND_RECORD, proto::APPEND_RECORDS}) Capture(method);
+  }
+  void Fill(size_t count, size_t size) {
+    for (size_t i = 0; i < count; ++i) records_.push_back(std::to_string(i) + std::string(size, '.'));
+  }
+  void ExpectEachOnce(const std::vector<Result<uint64_t>>& offsets) {
+    ASSERT_TRUE(Do(appender_->Flush()));
+    ASSERT_EQ(offsets.size(), records_.size());
+    for (size_t i = 0; i < records_.size(); ++i) {
+      ASSERT_TRUE(offsets[i]) << offsets[i].error().ToString();
+      ASSERT_EQ(Find(records_[i]), Offsets{*offsets[i]}) << i;
+    }
+  }
+  // The request of a run that was appended, with these frames in the place of its own.
+  Result<proto::AppendRecordResponse> Send(const std::vector<std::pair<uint64_t, uint64_t>>& clients_and_sequences,
+                                           std::function<void(std::string&)> change = {}) {
+    Captured run = sent_.value();
+    run.payload.clear();
+    for (const auto& [client, sequence] : clients_and_sequences) {
+      run.payload += EncodeRecordHeader({.length = 4, .client = client, .sequence = sequence, .crc = Crc32c("mine")}) + "mine";
+    }
+    if (change) change(run.payload);
+    const auto reply = SendAgain(run);
+    if (!reply) return Fail(reply.error());
+    Result<proto::AppendRecordResponse> response;
+    EXPECT_TRUE(response->ParseFromString(reply->body));
+    return response;
+  }
+  uint64_t AppendTwo() {
+    Fill(2, 10);
+    ExpectEachOnce(Do(appender_->AppendAll(records_, false)));
+    sent_ = TakeCaptured(proto::APPEND_RECORDS).at(0);
+    return fs_->id().value;
+  }
+
+  std::unique_ptr<RecordAppender> appender_;
+  std::vector<std::string> records_;
+  std::optional<Captured> sent_;
+};
+
+TEST_F(RecordRun, SmallRecordsShareRequests) {
+  Fill(100, 100);
+  ExpectEachOnce(Do(appender_->AppendAll(records_, true)));
+  EXPECT_EQ(TakeCaptured(proto::APPEND_RECORDS).size(), 2u);
+  EXPECT_TRUE(TakeCaptured(proto::APPEND_RECORD).empty());
+}
+
+TEST_F(RecordRun, OneThatDoesNotFitGoesOnToTheNextChunk) {
+  Fill(90, 30'000);
+  const auto offsets = Do(appender_->AppendAll(records_, false));
+  ExpectEachOnce(offsets);
+  EXPECT_GT(*offsets.back(), kChunkSize);
+  EXPECT_TRUE(TakeCaptured(proto::APPEND_RECORD).empty());
+}
+
+TEST_F(RecordRun, APrimaryThatKnowsOfNoRunsIsAskedOnce) {
+  AlterRequests<proto::AppendRecordRequest>(proto::APPEND_RECORDS, [](auto&, Message& message) {
+    message.header.set_method(proto::METHOD_UNKNOWN);
+  });
+  Fill(200, 100);
+  ExpectEachOnce(Do(appender_->AppendAll(records_, false)));
+  EXPECT_EQ(TakeCaptured(proto::APPEND_RECORDS).size(), 1u);
+}
+
+TEST_F(RecordRun, ALostAnswerCostsNoSecondRecordAlsoWhenTheChunkIsSealedMeanwhile) {
+  Append(*appender_, "first");
+  Fill(5, 100);
+  LoseAnswers(proto::APPEND_RECORDS, "");
+  const auto appending = Spawn(appender_->AppendAll(records_, false));
+  world_.RunFor(1s);
+  const auto other_client = AnotherClient();
+  const auto other = Open(other_client.get());
+  for (int n = 0; n < 5; ++n) Append(*other, std::string(MaxRecord(kChunkSize), 'x'));
+  ExpectEachOnce(Await(appending));
+}
+
+TEST_F(RecordRun, OneThatComesAfterItsRecordsAppendsNothing) {
+  Fill(5, 100);
+  LoseRequests(proto::APPEND_RECORDS, "");
+  const auto offsets = Do(appender_->AppendAll(records_, false));
+  (void)SendAgain(TakeCaptured(proto::APPEND_RECORDS).at(0));
+  ExpectEachOnce(offsets);
+}
+
+TEST_F(RecordRun, NothingIsAppendedUnlessEveryRecordIsNew) {
+  const uint64_t me = AppendTwo();
+  EXPECT_FALSE(Send({{me, 11}, {me, 12}}).value().singly());
+  EXPECT_TRUE(Send({{me, 10}, {me, 11}}).value().singly());
+  ASSERT_TRUE(Do(appender_->Flush()));
+  EXPECT_EQ(Find("mine").size(), 2u);
+}
+
+TEST_F(RecordRun, ItsRecordsAreOfItsHolderAndNoneIsThereTwice) {
+  const uint64_t me = AppendTwo();
+  EXPECT_EQ(CodeOf(Send({{me, 10}, {me + 1, 11}})), Code::kInvalidArgument);
+  EXPECT_EQ(CodeOf(Send({{me, 12}, {me, 12}})), Code::kInvalidArgument);
+  std::vector<std::pair<uint64_t, uint64_t>> too_many;
+  while (too_many.size() <= RecordAppender::kMaxInFlight) too_many.emplace_back(me, 20 + too_many.size());
+  EXPECT_EQ(CodeOf(Send(too_many)), Code::kInvalidArgument);
+}
+
+TEST_F(RecordRun, DamagedOrBrokenFramesAreStoredNowhere) {
+  const uint64_t me = AppendTwo();
+  const auto with = [&](std::function<void(std::string&)> change) { return CodeOf(Send({{me, 10}, {me, 11}}, change)); };
+  EXPECT_EQ(with([](std::string& frames) { frames.back() ^= 1; }), Code::kCorrupt);
+  EXPECT_EQ(with([](std::string& frames) { frames[kRecordHeaderSize + 4 + 16] ^= 4; }), Code::kCorrupt);
+  EXPECT_EQ(with([](std::string& frames) { frames.pop_back(); }), Code::kInvalidArgument);
+  EXPECT_EQ(with([](std::string& frames) { frames += "x"; }), Code::kInvalidArgument);
+  EXPECT_EQ(with([](std::string& frames) { frames += MakePadding(100); }), Code::kInvalidArgument);
+  EXPECT_EQ(with([](std::string& frames) { frames.clear(); }), Code::kInvalidArgument);
+  EXPECT_EQ(with([&](std::string& frames) { frames += EncodeRecordHeader({.client = me, .sequence = 12}); }), Code::kInvalidArgument);
+  ASSERT_TRUE(Do(appender_->Flush()));
+  EXPECT_TRUE(Find("mine").empty());
+}
+
+TEST_F(RecordRun, AFencedAppenderAppendsNone) {
+  const uint64_t me = AppendTwo();
+  Recover("/r");
+  const Code refusal = CodeOf(Send({{me, 10}, {me, 11}}));
+  EXPECT_TRUE(IsFenced(refusal)) << CodeName(refusal);
+  for (const auto& offset : Do(appender_->AppendAll(records_, false))) EXPECT_FALSE(offset);
+  EXPECT_TRUE(Find("mine").empty());
+}
+
 }  // namespace
 }  // namespace picket::sim

@@ -70,7 +70,8 @@ std::optional<RequestFacts> FactsOf(proto::Method method, const std::string& bod
   switch (method) {
     case proto::WRITE_PACKET: return OfWriter<proto::WritePacketRequest>(method, body);
     case proto::SEAL: return OfWriter<proto::SealRequest>(method, body);
-    case proto::APPEND_RECORD: return OfWriter<proto::AppendRecordRequest>(method, body);
+    case proto::APPEND_RECORD:
+    case proto::APPEND_RECORDS: return OfWriter<proto::AppendRecordRequest>(method, body);
     case proto::PUT_CHUNK: return OfWriter<proto::PutChunkRequest>(method, body);
     case proto::CREATE_REPLICA: return OfNamingOrder<proto::CreateReplicaRequest>(method, body);
     case proto::GRANT_LEASE: return OfNamingOrder<proto::GrantLeaseRequest>(method, body);
@@ -87,6 +88,7 @@ std::optional<RequestFacts> FactsOf(proto::Method method, const std::string& bod
 bool ChangesSomething(proto::Method method) {
   switch (method) {
     case proto::MKDIR:
+    case proto::MKDIR_MANY:
     case proto::CREATE:
     case proto::RENAME:
     case proto::DELETE:
@@ -94,6 +96,7 @@ bool ChangesSomething(proto::Method method) {
     case proto::ADD_CHUNK:
     case proto::GRANT:
     case proto::COMMIT_SEAL:
+    case proto::COMMIT_FILE:
     case proto::CLOSE:
     case proto::ABANDON:
     case proto::RENEW:
@@ -118,6 +121,7 @@ bool ChangesSomething(proto::Method method) {
     case proto::WRITE_PACKET:
     case proto::SEAL:
     case proto::APPEND_RECORD:
+    case proto::APPEND_RECORDS:
     case proto::PUT_CHUNK:
       return true;
     default:

@@ -8,8 +8,8 @@ namespace picket::sim {
 namespace {
 
 bool IsMutation(proto::Method method) {
-  return method == proto::WRITE_PACKET || method == proto::APPEND_RECORD || method == proto::SEAL ||
-         method == proto::PUT_CHUNK;
+  return method == proto::WRITE_PACKET || method == proto::APPEND_RECORD || method == proto::APPEND_RECORDS ||
+         method == proto::SEAL || method == proto::PUT_CHUNK;
 }
 
 }  // namespace

@@ -47,6 +47,8 @@ class WriteRead final : public Workload {
   uint64_t DrawSize(const File& file);
   Task<> WriteFile(Env* env, FileSystem* fs, File* file);
   Task<Status> WriteAll(Env* env, FileWriter* writer, File* file);
+  Task<> WriteWhole(FileSystem* fs, File* file, CreateFileOptions options);
+  void Closed(File* file, const Result<proto::FileStatus>& status);
   // Fails the run when the bytes are wrong, or, with `must`, when they cannot be read.
   Task<> ReadFile(FileSystem* fs, File* file, bool must);
   void WriterFailed(File* file, const char* what, const Error& error);
@@ -113,6 +115,7 @@ Task<> WriteRead::WriteFile(Env* env, FileSystem* fs, File* file) {
   options.replication = file->replication;
   options.chunk_size = file->chunk_size;
   options.sync = file->sync;
+  if (rng_.Chance(0.25)) co_return co_await WriteWhole(fs, file, options);
   auto writer = co_await fs->Create(file->path, options);
   if (!writer) {
     WriterFailed(file, "create", writer.error());
@@ -129,11 +132,17 @@ Task<> WriteRead::WriteFile(Env* env, FileSystem* fs, File* file) {
     if (!gone) WriterFailed(file, "abandon", gone.error());
     co_return;
   }
-  auto status = co_await (*writer)->Close();
-  if (!status) {
-    WriterFailed(file, "close", status.error());
-    co_return;
-  }
+  Closed(file, co_await (*writer)->Close());
+}
+
+Task<> WriteRead::WriteWhole(FileSystem* fs, File* file, CreateFileOptions options) {
+  file->issued = file->written = DrawSize(*file);
+  bytes_ += file->written;
+  Closed(file, co_await fs->WriteFile(file->path, PatternBuffer(file->content, 0, file->written), options));
+}
+
+void WriteRead::Closed(File* file, const Result<proto::FileStatus>& status) {
+  if (!status) return WriterFailed(file, "close", status.error());
   file->open = false;
   ++closed_;
   if (status->length() != file->written) {

@@ -221,6 +221,11 @@ class Client {
   virtual ~Client() = default;
 
   virtual Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) = 0;
+  // Create, Write and Close in one call: the quickest way to a small file. Up to 1 MiB are
+  // stored first, and the file appears with them; where that cannot be (a server fails, a directory is to be made, there
+  // is a writer_id), it is open for a while as any other, and abandoned after a failure. When the master was not heard
+  // from, the file may have been made, as with any change.
+  virtual Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options = {}) = 0;
   virtual Result<std::unique_ptr<Reader>> Open(std::string_view path) = 0;
   // Open and a read of all that is readable now, in one call: the quickest way to a small file. kInvalidArgument when
   // it has more than `max_bytes`.
@@ -256,8 +261,9 @@ class Client {
   // Without a mode: what the process's umask leaves of 0777.
   virtual Result<FileStatus> Mkdir(std::string_view path, bool parents, std::optional<uint32_t> mode = {},
                                    const Conditions& conditions = {}) = 0;
-  // Stat and Mkdir of many paths, with kManyInFlight requests under way at a time: they share system calls and the
-  // master's syncs. Each succeeds or fails for itself, in no promised order; the results are in the order of the paths.
+  // Stat and Mkdir of many paths, kManyInFlight of them under way at a time. Neighbours share a request; to be made, they
+  // have to be of one directory for that. Each succeeds or fails for itself, in no promised order; the results are in
+  // the order of the paths.
   // When the master is unavailable, what was not sent yet fails with the same error, without another wait.
   static constexpr size_t kManyInFlight = 64;
   virtual std::vector<Result<FileStatus>> StatMany(const std::vector<std::string>& paths) = 0;

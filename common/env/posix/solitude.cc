@@ -16,7 +16,7 @@ constexpr uint32_t kRestMax = 256;
 // Who polls gives way to others, and waits out their whole time slice; who sleeps would have been let in at once.
 constexpr Nanos kSlice = 1ms;
 constexpr int kShyGrowth = 4;  // when it happens again soon: a single time may have been the host's doing
-constexpr uint32_t kWaryFor = 64;  // polls
+constexpr uint32_t kWaryFor = 8;  // polls: a busy neighbour comes again within so few, a busy host seldom
 constexpr Nanos kShyMax = 4s;
 
 }  // namespace

@@ -6,6 +6,7 @@
 // Pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "common/env/task.h"
@@ -14,10 +15,11 @@ namespace picket::posix {
 
 class Solitude {
  public:
-  // A small call to a peer on the same machine or rack that has to be woken up.
-  static constexpr Nanos kPollFor = 100us;
+  // A small call to a peer on the same machine or rack that has to be woken up, and asks others in turn. Less than a sync.
+  static constexpr Nanos kPollFor = 170us;
 
-  // Several frames have come at once.
+  // So many frames have come at once: two may be of one caller, who has the next request ready.
+  static constexpr size_t kCrowd = 3;
   void Crowded();
   // A peer asks for something.
   void Asked();

@@ -223,7 +223,7 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
         self->error.reset();  // says more than how the connection ended
         self->Break(next.error().code, next.error().message);
       } else if (next->has_value()) {
-        if (++self->frames_of_read == 2) self->loop.solitude().Crowded();
+        if (++self->frames_of_read == Solitude::kCrowd) self->loop.solitude().Crowded();
         co_return std::move(**next);
       }
     }

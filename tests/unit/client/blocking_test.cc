@@ -158,9 +158,10 @@ TEST_F(BlockingTest, AWholeFileInOneCall) {
   auto client = Connect();
   for (const size_t size : {0, 4096, (3 << 20) + 1}) {
     const std::string path = "/whole-" + std::to_string(size), bytes = Bytes(size, 3);
-    Put(*client, path, bytes);
+    EXPECT_EQ(client->WriteFile(path, bytes).value().length, size);
     EXPECT_TRUE(client->ReadFile(path, size).value() == bytes);
   }
+  EXPECT_EQ(client->WriteFile("/whole-4096", "again").error().code, "ALREADY_EXISTS");
   EXPECT_EQ(client->ReadFile("/whole-4096", 4095).error().code, "INVALID_ARGUMENT");
   EXPECT_EQ(client->ReadFile("/").error().code, "IS_DIRECTORY");
   auto writer = client->Create("/whole-open", {}).value();

@@ -1,0 +1,97 @@
+#include "master/whole_files.h"
+
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/access.h"
+
+namespace picket {
+namespace {
+
+Error GoTheOrdinaryWay(std::string why) {
+  return Error(Code::kSuperseded, std::move(why)).WithNextStep("create the file and write it");
+}
+
+}  // namespace
+
+void WholeFiles::Register(RpcServer* server) {
+  server->Handle<proto::CreateRequest, proto::ReserveFileResponse>(
+      proto::RESERVE_FILE, [this](auto request, Mono) { return Reserve(std::move(request)); });
+  server->Handle<proto::CommitFileRequest, proto::CommitFileResponse>(
+      proto::COMMIT_FILE, [this](auto request, Mono) { return Commit(std::move(request)); });
+}
+
+Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request) const {
+  PICKET_TRY(CheckAccess(names_, request));
+  auto spec = creates_.SpecOf(request);
+  if (!spec) return Fail(spec.error());
+  if (!request.writer_id().empty()) return Fail(GoTheOrdinaryWay("a logical writer needs a write session"));
+  auto site = files_.Survey(*spec);
+  if (!site) return Fail(site.error());
+  if (!site->directory || !site->directory->is_directory()) {
+    return Fail(GoTheOrdinaryWay(spec->path.Parent().Quoted() + " is no directory"));
+  }
+  PICKET_TRY(names_.quotas().CheckGrowth(site->directory->id));
+  return Plan{std::move(*spec), std::move(*site)};
+}
+
+Task<Result<proto::ReserveFileResponse>> WholeFiles::Reserve(proto::CreateRequest request) {
+  proto::ReserveFileResponse response;
+  if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) co_return response;
+  const auto plan = Judge(request);
+  if (!plan) co_return response;
+  auto grant = reserved_.ReserveWhole(&names_, ClientId(request.holder()), plan->site.layout);
+  if (grant) *response.mutable_reserved() = std::move(*grant);
+  co_return response;
+}
+
+Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileRequest& request, Batch* batch,
+                                                   record::Chunk* chunk) {
+  const ChunkId id(request.sealed().chunk());
+  auto taken = reserved_.TakeWhole(id, ClientId(request.create().holder()));
+  if (!taken) return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " is not reserved for this client"));
+  *chunk = std::move(*taken);
+  auto plan = Judge(request.create());
+  if (!plan) return Fail(plan.error());
+  const bool fits = plan->site.layout == FileLayout{chunk->replication(), chunk->chunk_size()};
+  if (!fits && !PICKET_MUTANT(whole_layout)) {
+    return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " was reserved with another goal or chunk size"));
+  }
+  PICKET_TRY(seals_.CheckPut(request.sealed(), *chunk));
+
+  // Nothing can fail from here on.
+  Entry file = names_.NewInode(batch, kFileInode, plan->spec.as, InodeId(chunk->inode()));
+  file.inode.set_generation(chunk->generation());
+  file.inode.set_replication(chunk->replication());
+  file.inode.set_chunk_size(chunk->chunk_size());
+  if (plan->spec.mtime_ns != 0) file.inode.set_mtime_ns(plan->spec.mtime_ns);
+  seals_.Seal(batch, request.sealed(), *chunk, &file.inode);
+  files_.SwapIn(batch, &*plan->site.directory, plan->spec.path.name(), std::move(plan->site.present), &file);
+  proto::CommitFileResponse response;
+  *response.mutable_status() = files_.StatusOf(file);
+  return response;
+}
+
+Task<Result<proto::CommitFileResponse>> WholeFiles::Commit(proto::CommitFileRequest request) {
+  request.mutable_create()->mutable_caller()->Swap(request.mutable_caller());
+  if (request.sealed().drop_empty()) co_return Fail(Code::kInvalidArgument, "an empty file has no chunk to commit");
+  auto admitted = co_await changes_.Admit<proto::CommitFileResponse>(request.mutation(), proto::COMMIT_FILE);
+  if (!admitted) {
+    reserved_.TakeWhole(ChunkId(request.sealed().chunk()), ClientId(request.create().holder()));
+    co_return Fail(admitted.error());
+  }
+  if (admitted->answer) co_return std::move(*admitted->answer);
+  // From here to Stage without a wait.
+  Batch batch;
+  record::Chunk chunk;
+  auto made = Make(request, &batch, &chunk);
+  if (!made) {
+    auto refusal = co_await changes_.Refuse(request.mutation(), made.error());
+    co_return Fail(std::move(refusal));
+  }
+  auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::COMMIT_FILE, std::move(*made));
+  if (answer) seals_.Committed(request.sealed(), std::move(chunk), /*put=*/true);
+  co_return answer;
+}
+
+}  // namespace picket
