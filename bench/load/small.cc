@@ -184,6 +184,8 @@ Result<Step> AppendRecords(Client& client, const WorkloadOptions& options) {
   auto opened = client.AppendRecords(options.path, {.create = true, .made = {.replication = options.replication}});
   if (!opened) return std::unexpected(opened.error());
   const std::shared_ptr<client::RecordAppender> appender = std::move(*opened);
+  // The first one ends the opening: it asks for a grant, and the primary reads what its chunk has.
+  if (auto first = appender->Append("first", options.sync); !first) return std::unexpected(first.error());
   return Step{[appender, sync = options.sync, records = std::vector(kAtOnce, std::string(kSmallBytes, 'x'))](uint32_t) {
                 return kAtOnce == 1 ? Dropped(appender->Append(records[0], sync))
                                     : Dropped(appender->AppendAll(records, sync));
