@@ -11,7 +11,7 @@ import signal
 import subprocess
 
 from frames import Peer, field, frame, request
-from harness import KIB, MIB, ClusterTest, background, eventually, main
+from harness import KIB, MIB, ClusterTest, background, eventually, freeze, main
 
 MKDIR, READ, HELLO = 1, 82, 100
 TURNS = 500
@@ -33,7 +33,7 @@ class Backpressure(ClusterTest):
 
     def pause(self, name):
         pid = self.processes[name]["pid"]
-        os.kill(pid, signal.SIGSTOP)
+        freeze(pid)
         self.addCleanup(os.kill, pid, signal.SIGCONT)
 
     def flood(self, name, data, answer_bytes):

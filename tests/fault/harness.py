@@ -8,6 +8,7 @@ of unittest, as in `cluster_test.py KillsDuringPut.test_primary`.
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -42,6 +43,16 @@ def eventually(condition, what, seconds=60):
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s: {what}")
         time.sleep(0.05)
+
+
+def freeze(pid):
+    """SIGSTOP, and returns when every thread stands still: the signal alone lets the others run on for a moment."""
+    def stands_still():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # of a thread that has just ended
+            threads = pathlib.Path(f"/proc/{pid}/task").iterdir()
+            return all((thread / "stat").read_text().rpartition(")")[2].split()[0] == "T" for thread in threads)
+    os.kill(pid, signal.SIGSTOP)
+    eventually(stands_still, f"process {pid} stands still")
 
 
 class Result:

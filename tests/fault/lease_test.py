@@ -5,7 +5,7 @@ import signal
 import subprocess
 import time
 
-from harness import EXIT_CONFLICT, EXIT_OK, ClusterTest, background, eventually, main
+from harness import EXIT_CONFLICT, EXIT_OK, ClusterTest, background, eventually, freeze, main
 
 EXIT_FENCED = 5
 LEASE_SECONDS = 300  # nobody has to wait for its end: with so long a lease a slow machine does not look like a wait
@@ -33,7 +33,7 @@ class Leases(ClusterTest):
 
     def test_a_stalled_writer(self):
         writer = self.writer("/f")
-        writer.send_signal(signal.SIGSTOP)
+        freeze(writer.pid)
         shown = self.cluster.ok("lease", "show", "/f", "--json").json
         self.assertTrue(shown["open"])
         lease = shown["lease"]
@@ -83,7 +83,7 @@ class Leases(ClusterTest):
 
     def test_its_old_self_is_fenced(self):
         writer = self.writer("/self", "--writer-id=importer")
-        writer.send_signal(signal.SIGSTOP)
+        freeze(writer.pid)
         self.cluster.ok("appendToFile", "--writer-id=importer", "/self", stdin=b" again")
         writer.send_signal(signal.SIGCONT)
         out, err = writer.communicate(b" late", timeout=60)
@@ -109,7 +109,7 @@ class Leases(ClusterTest):
         writer = self.writer("/waits")
         servers = {name: p["pid"] for name, p in self.cluster.processes().items() if name != "master"}
         for pid in servers.values():
-            os.kill(pid, signal.SIGSTOP)
+            freeze(pid)
             self.addCleanup(os.kill, pid, signal.SIGCONT)
         with background(self.cluster.start("lease", "recover", "--wait", "/waits")) as recovery:
             line = recovery.stdout.readline().decode()

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import time
 
-from harness import EXIT_CONFLICT, EXIT_OK, EXIT_USAGE, ClusterTest, background, eventually, main
+from harness import EXIT_CONFLICT, EXIT_OK, EXIT_USAGE, ClusterTest, background, eventually, freeze, main
 
 EXIT_PERMISSION, EXIT_FENCED, EXIT_UNAVAILABLE = 4, 5, 6
 
@@ -100,7 +100,7 @@ class Locks(ClusterTest):
 
     def test_a_holder_that_stood_still_is_stale_and_stops_its_command(self):
         holder, old = self.hold("/f", "--ttl=2s", "--lock-delay=1s")
-        holder.send_signal(signal.SIGSTOP)
+        freeze(holder.pid)
         _, new = self.hold("/f", "--wait=60s")
         self.assertEqual(self.check(old)[1]["verdict"], "stale")
         holder.send_signal(signal.SIGCONT)
@@ -138,7 +138,7 @@ class Locks(ClusterTest):
             """A machine that lets the command's guard wait is no fault of the guard: then it has another try."""
             holder, sequencer = self.hold("/g", "--ttl=3s", "--wait=60s",
                                           script="trap '' TERM; echo $PICKET_SEQUENCER; while :; do sleep 0.1; done")
-            os.kill(master, signal.SIGSTOP)
+            freeze(master)
             try:
                 begun = time.monotonic()
                 self.assertEqual(holder.wait(60), EXIT_FENCED)

@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_OK, MIB, ClusterTest, background, eventually, main
+from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_OK, MIB, ClusterTest, background, eventually, freeze, main
 
 
 class StaleReplica(ClusterTest):
@@ -37,7 +37,7 @@ class StaleReplica(ClusterTest):
         victim = next(r["server"] for r in chunk["replicas"] if r["server"] != chunk["primary"])
         name = self.cluster.server_name(victim)
         pid = self.cluster.pid(name)
-        os.kill(pid, signal.SIGSTOP)
+        freeze(pid)
         try:
             put.stdin.write(content[4 * MIB:])
             put.stdin.close()

@@ -5,7 +5,7 @@ import re
 import signal
 import subprocess
 
-from harness import EXIT_CONFLICT, EXIT_OK, ClusterTest, background, eventually, main
+from harness import EXIT_CONFLICT, EXIT_OK, ClusterTest, background, eventually, freeze, main
 
 EXIT_PERMISSION, EXIT_FENCED = 4, 5
 
@@ -92,7 +92,7 @@ class Refusals(RefusalTest):
                 path = f"/fenced-{name}"
                 self.cluster.ok(*(["records", "append"] if name == "records" else ["put", "-"]), path, stdin=b"zero\n")
                 old, generation, _ = self.begin(*command, path)
-                old.send_signal(signal.SIGSTOP)
+                freeze(old.pid)
                 self.cluster.ok("lease", "recover", "--wait", path)
                 _, newer, holder = self.begin(*command, path)
                 code, err = self.end(old)
@@ -106,7 +106,7 @@ class Refusals(RefusalTest):
             with self.subTest(name):
                 path = f"/over-{name}"
                 old, generation, _ = self.begin("appendToFile", "-", path)
-                old.send_signal(signal.SIGSTOP)
+                freeze(old.pid)
                 self.cluster.ok(*end, path)
                 code, err = self.end(old)
                 if name == "closed":

@@ -102,7 +102,8 @@ std::string Stage::NameOf(const Endpoint& server) const {
 Status Stage::SignalTo(const Endpoint& server, int signal) const {
   const auto found = Find(server);
   if (!found) return Fail(found.error());
-  if (found->run != dev::MemberStatus::Run::kRunning || kill(found->process.pid, signal) != 0) {
+  const auto send = [signal](pid_t pid) { return signal == SIGSTOP ? dev::Freeze(pid) : kill(pid, signal) == 0; };
+  if (found->run != dev::MemberStatus::Run::kRunning || !send(found->process.pid)) {
     return Fail(NotAsTold(found->member.name + " does not run"));
   }
   return {};

@@ -62,7 +62,7 @@ Status WriterProcess::Feed(std::string_view bytes) {
   return {};
 }
 
-void WriterProcess::Pause() { kill(pid_, SIGSTOP); }
+void WriterProcess::Pause() { dev::Freeze(pid_); }
 void WriterProcess::Resume() { kill(pid_, SIGCONT); }
 
 Result<WriterProcess::Ended> WriterProcess::Finish() {

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -170,6 +171,21 @@ bool IsRunning(const ProcessId& id) {
   if (id.pid <= 1 || id.boot_id != BootId()) return false;
   const auto stat = ReadProcStat(id.pid);
   return stat && stat->start_ticks == id.start_ticks && stat->state != 'Z' && stat->state != 'X';
+}
+
+bool Freeze(pid_t pid) {
+  if (kill(pid, SIGSTOP) != 0) return false;
+  const auto runs = [](const std::filesystem::directory_entry& thread) {
+    const auto stat = ReadProcStat(std::stoi(thread.path().filename()));
+    return stat && stat->state != 'T';
+  };
+  constexpr int kLooks = 10'000;  // a millisecond apart: a thread that waits for the disk stops after that
+  for (int look = 0; look < kLooks; ++look, poll(nullptr, 0, 1)) {
+    std::error_code gone;
+    const std::filesystem::directory_iterator threads(fmt::format("/proc/{}/task", pid), gone);
+    if (gone || std::ranges::none_of(threads, runs)) return !gone;
+  }
+  return false;
 }
 
 DevResult<ProcessId> StartProcess(const std::string& program, const std::vector<std::string>& args,

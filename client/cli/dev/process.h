@@ -28,6 +28,10 @@ DevResult<> WritePidFile(const std::string& path, const ProcessId& id);
 // This very process runs (a zombie does not).
 bool IsRunning(const ProcessId& id);
 
+// SIGSTOP, and returns when every thread stands still: the signal alone lets the others run on until one has taken it.
+// False: the process is gone, or does not stop.
+bool Freeze(pid_t pid);
+
 // kOurs: killed when the thread that started it ends, in whatever way; SIGKILL is no exception.
 enum class Life { kItsOwn, kOurs };
 

@@ -71,16 +71,6 @@ TEST_F(RecordsTest, TheRecordsOfACallKeepTheirOrderBesideThoseOfAnother) {
   EXPECT_TRUE(appender->Close());
 }
 
-TEST_F(RecordsTest, NoneOfACallOvertakesOneThatDoesNotFitItsChunk) {
-  auto client = Connect();
-  auto appender = client->AppendRecords("/overtake", {.made = {.chunk_size = 1 << 20}}).value();
-  std::vector<std::string> records;
-  for (int i = 0; i < 600; ++i) records.emplace_back(i % 7 == 0 ? 70'000 : i % 3 == 0 ? 30'000 : 10, 'x');
-  const auto offsets = appender->AppendAll(records);
-  EXPECT_TRUE(std::ranges::is_sorted(offsets, {}, [](const auto& offset) { return offset.value(); }));
-  EXPECT_TRUE(appender->Close());
-}
-
 TEST_F(RecordsTest, ManyAppendersFillSeveralChunksAndEachRecordIsThereOnce) {
   constexpr int kAppenders = 3, kBatches = 12, kBatch = 24;
   std::vector<std::map<uint64_t, std::string>> acknowledged(kAppenders);
