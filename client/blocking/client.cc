@@ -32,9 +32,10 @@ class BlockingClient final : public NameCalls {
     return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
   }
 
-  Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options) override {
+  Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options,
+                               std::vector<std::string>* warnings) override {
     return StatusFrom(path, [&, copy = loop_->Copy(bytes), create = ToCore(options)](FileSystem& files) {
-      return files.WriteFile(std::string(path), copy, create);
+      return files.WriteFile(std::string(path), copy, create, warnings);
     });
   }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <memory>
 #include <vector>
 
 #include "client/cli/interrupt.h"
@@ -15,6 +16,7 @@ using client::Result;
 using client::Writer;
 
 constexpr auto kSilence = std::chrono::milliseconds(100);
+constexpr size_t kHead = 1 << 20;  // a file that ends within it is written in one call
 constexpr auto kForever = std::chrono::milliseconds(-1);
 
 Error InterruptedError() {
@@ -48,6 +50,18 @@ Result<> Pump(const ByteSource& source, Writer& writer, Progress& progress, bool
     if (auto written = writer.Advance(*n); !written) return written;
     progress.AddDone(*n);
   }
+}
+
+// Fills `head`, unless the source ends first.
+Result<std::string_view> ReadHead(const ByteSource& source, std::span<char> head) {
+  size_t size = 0;
+  while (size < head.size()) {
+    const auto n = source.read(head.data() + size, head.size() - size);
+    if (!n) return std::unexpected(n.error());
+    if (*n == 0) break;
+    size += *n;
+  }
+  return std::string_view(head.data(), size);
 }
 
 // What to say after a failed write: where the file stands now.
@@ -85,14 +99,30 @@ Result<client::FileStatus> Upload(Context& context, client::Client& client, Prog
                                   const ByteSource& source, const std::string& path,
                                   const client::CreateOptions& options) {
   const Deferral deferral;
+  // What may keep silent is shown to readers as it comes.
+  const size_t room = source.wait_fd < 0 ? kHead : 0;
+  const auto memory = std::make_unique_for_overwrite<char[]>(room);
+  const auto head = ReadHead(source, {memory.get(), room});
+  if (!head) return std::unexpected(head.error());
   if (Interrupted()) return std::unexpected(InterruptedError());
+  if (head->size() < room) {
+    std::vector<std::string> warnings;
+    auto written = client.WriteFile(path, *head, options, &warnings);
+    for (const std::string& warning : warnings) context.Warn(path, warning);
+    if (written) progress.AddDone(head->size());
+    return written;
+  }
   auto created = client.Create(path, options);
   if (!created) return std::unexpected(created.error());
   Writer& writer = **created;
 
   Warnings warnings(context, path, writer);
   warnings.Pass();
-  Result<> pumped = Pump(source, writer, progress);
+  Result<> pumped = writer.Write(*head);
+  if (pumped) {
+    progress.AddDone(head->size());
+    pumped = Pump(source, writer, progress);
+  }
   Result<client::FileStatus> closed;
   if (!pumped) {
     closed = std::unexpected(pumped.error());

@@ -145,7 +145,8 @@ class FileSystem {
   // A new file under its write session, which is renewed until the writer ends.
   Task<Result<std::unique_ptr<FileWriter>>> Create(std::string path, CreateFileOptions options);
   // Create, Write and Close, and Abandon after a failure; a small file is put whole where that can be.
-  Task<Result<proto::FileStatus>> WriteFile(std::string path, Buffer bytes, CreateFileOptions options);
+  Task<Result<proto::FileStatus>> WriteFile(std::string path, Buffer bytes, CreateFileOptions options,
+                                            std::vector<std::string>* warnings = nullptr);
   Task<Result<std::unique_ptr<FileReader>>> Open(std::string path);
   // All that is readable now. kInvalidArgument when that is more than `max_bytes`.
   Task<Result<Buffer>> ReadFile(std::string path, uint64_t max_bytes);

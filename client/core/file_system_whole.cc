@@ -12,7 +12,7 @@
 namespace picket {
 namespace {
 
-Task<Result<proto::FileStatus>> WriteAndClose(std::unique_ptr<FileWriter> writer, Buffer bytes) {
+Task<Result<proto::FileStatus>> WriteAndClose(FileWriter* writer, Buffer bytes) {
   Status written = co_await writer->Write(std::move(bytes));
   if (written) {
     auto closed = co_await writer->Close();
@@ -26,7 +26,8 @@ Task<Result<proto::FileStatus>> WriteAndClose(std::unique_ptr<FileWriter> writer
 
 }  // namespace
 
-Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer bytes, CreateFileOptions options) {
+Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer bytes, CreateFileOptions options,
+                                                      std::vector<std::string>* warnings) {
   proto::CreateRequest request = CreateRequestOf(std::move(path), options);
   std::optional<ServerId> failed;
   if (!bytes.empty() && bytes.size() <= kMaxPacketSize && options.session.writer_id.empty()) {
@@ -37,7 +38,9 @@ Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer b
   request.set_reserve(!failed);
   auto writer = co_await Create(std::move(request), options.sync, failed.value_or(ServerId()));
   if (!writer) co_return Fail(std::move(writer).error());
-  co_return co_await WriteAndClose(std::move(*writer), std::move(bytes));
+  auto closed = co_await WriteAndClose(writer->get(), std::move(bytes));
+  if (warnings != nullptr) *warnings = (*writer)->warnings();
+  co_return closed;
 }
 
 Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,

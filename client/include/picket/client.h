@@ -224,8 +224,9 @@ class Client {
   // Create, Write and Close in one call: the quickest way to a small file. Up to 1 MiB are
   // stored first, and the file appears with them; where that cannot be (a server fails, a directory is to be made, there
   // is a writer_id), it is open for a while as any other, and abandoned after a failure. When the master was not heard
-  // from, the file may have been made, as with any change.
-  virtual Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options = {}) = 0;
+  // from, the file may have been made, as with any change. `warnings` gets those of a Writer.
+  virtual Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options = {},
+                                       std::vector<std::string>* warnings = nullptr) = 0;
   virtual Result<std::unique_ptr<Reader>> Open(std::string_view path) = 0;
   // Open and a read of all that is readable now, in one call: the quickest way to a small file. kInvalidArgument when
   // it has more than `max_bytes`.

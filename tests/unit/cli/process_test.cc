@@ -66,7 +66,7 @@ TEST_F(DevTest, AProcessOfOursEndsWithWhoStartedItHoweverThatEnds) {
     const auto id = StartProcess("/bin/sleep", {"600"}, dir_ + "/log", Life::kOurs);
     ASSERT_TRUE(id);
     pid = id->pid;
-    kill(pid, SIGSTOP);
+    EXPECT_TRUE(Freeze(pid));
   });
   starter.join();
   ASSERT_NE(pid, 0);
