@@ -11,6 +11,7 @@ import tempfile
 import time
 import urllib.request
 
+import host
 import report
 from cluster import Cluster
 from programs import BUILD, PICKET, load
@@ -21,7 +22,6 @@ REPAIR_SECONDS_MAX = 300
 START_SECONDS_MAX = 120
 MILLION = 1_000_000
 IDLE_SECONDS = 10
-BUMP_ROUNDS = 5
 SMALL_CACHE_MIB = 32  # of a master: far less than the rows of a million files
 BESIDE_CACHE_MIB = 64  # two memtables, pages of directories, the program
 # As short as the settings allow: what is measured is the copying, not the patience before it.
@@ -193,15 +193,17 @@ def memory_of_what_is_open(parent):
 def version_bump(parent):
     """What a chunkserver takes to raise a replica's version durably, from the order's arrival to its answer: with the disk
     to itself, as the target is meant, and while two others sync the same disk."""
-    def mean_us(cluster, replication):
+    def mean(cluster, replication):
         cluster.write_back()
         before = _time_in(cluster, "ADVANCE_VERSION")
-        load(cluster, "grant", "--path", "/bench/grants", "--operations", "200", "--replication", replication)
+        run = load(cluster, "grant", "--path", "/bench/grants", "--operations", "200", "--replication", replication)
         seconds, count = (now - then for now, then in zip(_time_in(cluster, "ADVANCE_VERSION"), before))
-        return seconds / count * 1e6
+        return run | {"us": seconds / count * 1e6}
     with Cluster(PICKET, parent, chunkservers=3) as cluster:
-        rounds = [(mean_us(cluster, 1), mean_us(cluster, 3)) for _ in range(BUMP_ROUNDS)]
-    alone, together = map(statistics.median, zip(*rounds))
+        rounds = []
+        while host.too_few_calm([alone for alone, _ in rounds]) and len(rounds) < host.FEWEST + host.REPEATS_MAX:
+            rounds.append((mean(cluster, 1), mean(cluster, 3)))
+    alone, together = (statistics.median(run["us"] for run in host.counted(runs)) for runs in zip(*rounds))
     return report.summarize_event("version_bump", "on the replica's disk before it is answered, without the call",
                                   {"alone_us": alone, "three_on_a_disk_us": together}, {"alone_us": 250})
 

@@ -5,6 +5,8 @@ import os
 import pathlib
 import subprocess
 
+import host
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILT = os.environ.get("PICKET_BUILD_DIR")  # they are there already
 BUILD = pathlib.Path(BUILT or ROOT / "build" / "release").resolve()
@@ -31,13 +33,15 @@ def build():
 
 
 def load(servers, workload, *arguments):
-    """One run of picket-load: what it says of it. `servers` have a master, a directory, and pids whose CPU counts."""
+    """One run of picket-load: what it says of it, and the share of the time that was `stolen`. `servers` have a master, a
+    directory, and pids whose CPU counts."""
     command = [BUILD / "bench" / "picket-load", workload, "--master", servers.master, "--directory", servers.directory,
                *(word for pid in servers.pids for word in ("--server-pid", pid)), *arguments]
+    before = host.ticks()
     try:
         done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX)
     except subprocess.TimeoutExpired:
         raise RuntimeError(f"{workload}: no end within {RUN_SECONDS_MAX} s") from None
     if done.returncode != 0:
         raise RuntimeError(done.stderr.strip())
-    return json.loads(done.stdout)
+    return json.loads(done.stdout) | {"stolen": host.shares_since(before)[1]}

@@ -3,6 +3,7 @@
 import html
 import statistics
 
+import host
 import rows
 
 GIB = 1 << 30
@@ -25,10 +26,15 @@ def _rate(run):
 
 
 def _summarize_small(row, runs):
-    own = runs[row.name]
+    every = runs[row.name]
+    own = host.counted(every)
     result = {
         "name": row.name,
         "guarantee": row.guarantee,
+        "runs": len(every),
+        "runs_counted": len(own),
+        "stolen_at_most": max(run["stolen"] for run in own),
+        "operations_per_s_of_all_runs": _median(every, _rate),
         "in_flight": rows.MANY_IN_FLIGHT if row.many else row.clients,
         "operations_per_s": _median(own, _rate),
         "operations_per_s_range": [min(map(_rate, own)), max(map(_rate, own))],
@@ -103,14 +109,16 @@ def aligned(lines):
 
 
 def _small_table(results):
-    lines = [["SMALL OPERATIONS", "PER SECOND", "RANGE", "CPU", "P50", "P99", "TARGET", "", "GUARANTEE"]]
+    lines = [["SMALL OPERATIONS", "PER SECOND", "RANGE", "CPU", "P50", "P99", "TARGET", "", "RUNS", "STOLEN", "OF ALL RUNS", "GUARANTEE"]]
     for result in results:
         low, high = result["operations_per_s_range"]
         target = next(iter(result["targets"]), None)
         lines.append([
             result["name"], f"{result['operations_per_s']:,.0f}", f"{low:,.0f}..{high:,.0f}", f"{result['cpu_us_per_operation']:.0f} us",
             *(f"{result[q]:.0f} us" if q in result else "" for q in ("p50_us", "p99_us")),
-            _target(target) if target else "", ("met" if target["met"] else "MISSED") if target else "", result["guarantee"]])
+            _target(target) if target else "", ("met" if target["met"] else "MISSED") if target else "",
+            f"{result['runs_counted']} of {result['runs']}", f"≤ {result['stolen_at_most']:.0%}",
+            f"{result['operations_per_s_of_all_runs']:,.0f}", result["guarantee"]])
     return aligned(lines)
 
 

@@ -69,6 +69,7 @@ class Small:
     path: str = "/bench/names{round}"
     arguments: tuple = ()
     many: bool = False
+    needs: tuple = ()  # the rows that make its names, when it is repeated alone
     rate_min: float | None = None  # operations per second
     p99_us_max: float | None = None
 
@@ -96,11 +97,11 @@ SMALL = [
     Small("remove_1", "remove", 1_000, _DURABLE),
     Small("mkdir_64", "mkdir-many", 20_000, _DURABLE, path=_MANY, many=True, rate_min=60_000),
     Small("stat_1", "stat", 2_000, _COMMITTED, path=_MANY),
-    Small("stat_64", "stat-many", 20_000, _COMMITTED, path=_MANY, many=True, rate_min=200_000),
+    Small("stat_64", "stat-many", 20_000, _COMMITTED, path=_MANY, many=True, needs=("mkdir_64",), rate_min=200_000),
     Small("stat_64_threads", "stat", 20_000, _COMMITTED, 64, _MANY),
     Small("mkdir_64_threads", "mkdir", 4_000, _DURABLE, 64),
     Small("list_first", "list", 4_000, "an operation is an entry with its attributes; nobody has looked at them yet"),
-    Small("list", "list", 200_000, "the same directory again and again", rate_min=1_500_000),
+    Small("list", "list", 200_000, "the same directory again and again", needs=("mkdir_64_threads", "list_first"), rate_min=1_500_000),
     Small("rename_64_threads", "rename", 4_000, _DURABLE, 64),
     Small("remove_64_threads", "remove", 4_000, _DURABLE, 64),
     Small("file_write_4k_1", "write-whole", 200, _WRITTEN, path="/bench/few{round}"),
@@ -108,7 +109,8 @@ SMALL = [
     Small("file_create_write_4k_8", "write-small", 1_000, "the same by Create, Write and Close", 8, "/bench/created{round}"),
     Small("file_read_4k_1", "read-small", 1_000, _READ, path=_FILES),
     Small("file_open_read_4k_8", "open-read-small", 1_000, "the same by Open and Next, each file once", 8, _FILES),
-    Small("file_read_4k_8", "read-small", 10_000, _READ, 8, _FILES, ("--files", "1000"), rate_min=25_000),
+    Small("file_read_4k_8", "read-small", 10_000, _READ, 8, _FILES, ("--files", "1000"),
+          needs=("file_write_4k_8", "file_open_read_4k_8"), rate_min=25_000),
     Small("append_4k_1", "append-record", 2_000, _SEEN, 1, _RECORDS, ("--no-sync",), rate_min=6_000),
     Small("append_4k_16", "append-record", 4_000, _SEEN, 16, _RECORDS, ("--no-sync",)),
     Small("append_4k_64", "append-many", 10_000, _SEEN, 1, _RECORDS, ("--no-sync",), many=True, rate_min=60_000),

@@ -29,7 +29,7 @@ class Run(unittest.TestCase):
                               env=os.environ | built, capture_output=True, text=True)
 
     def test_figures_and_chart_are_all_that_it_leaves(self):
-        done = self.bench("--only=lost_chunk", "--only=mkdir_1", "--rounds=1", "--json=figures", "--check")
+        done = self.bench("--only=lost_chunk", "--only=mkdir_1", "--rounds=1", "--patience=2", "--json=figures", "--check")
         self.assertEqual(sorted(os.listdir(self.dir)), ["chart", "figures"], done.stderr)
         results = json.loads((self.dir / "figures").read_text())["results"]
         self.assertEqual([result["name"] for result in results], ["mkdir_1", "lost_chunk"])
@@ -48,6 +48,18 @@ class Verdicts(unittest.TestCase):
             return report.summarize(rows.BULK[0], {"write_r3": [{"bytes": 1, "cpu_s": cpu, "seconds": seconds}],
                                                    "loopback": [{"bytes": 1, "cpu_s": 1, "seconds": 1}]})["missed"]
         self.assertEqual([missed(6.9, 5.8), missed(7.1, 5.8), missed(6.9, 6)], [False, True, True])
+
+    def test_runs_count_by_what_the_host_took_and_not_by_their_results(self):
+        row = next(row for row in rows.SMALL if row.name == "mkdir_1")
+
+        def summary(*runs):
+            result = report.summarize(row, {row.name: [{"operations": rate, "seconds": 1, "cpu_s": 1, "stolen": stolen}
+                                                       for rate, stolen in runs]})
+            return result["operations_per_s"], result["runs_counted"], result["operations_per_s_of_all_runs"], result["missed"]
+        self.assertEqual(summary(*[(2000, 0)] * 4, *[(4000, 0)] * 3), (2000, 7, 2000, True))
+        self.assertEqual(summary(*[(2000, 0.2)] * 6, *[(4000, 0.01)] * 5), (4000, 5, 2000, False))
+        self.assertEqual(summary(*[(4000, 0.2)] * 6, *[(2000, 0.01)] * 5), (2000, 5, 4000, True))
+        self.assertEqual(summary(*[(2000, 0.1)] * 6, (4000, 0)), (2000, 5, 2000, True))
 
     def test_a_cliff_is_more_than_twice_the_step_before(self):
         cliffs = runpy.run_path(str(BENCH / "scaling"))["cliffs"]
