@@ -204,8 +204,10 @@ def version_bump(parent):
         while host.too_few_calm([alone for alone, _ in rounds]) and len(rounds) < host.FEWEST + host.REPEATS_MAX:
             rounds.append((mean(cluster, 1), mean(cluster, 3)))
     alone, together = (statistics.median(run["us"] for run in host.counted(runs)) for runs in zip(*rounds))
-    return report.summarize_event("version_bump", "on the replica's disk before it is answered, without the call",
-                                  {"alone_us": alone, "three_on_a_disk_us": together}, {"alone_us": 250})
+    of_all = statistics.median(run["us"] for run, _ in rounds)
+    return report.summarize_event("version_bump", f"on the replica's disk before it is answered, without the call; {len(rounds)} runs",
+                                  {"alone_us": alone, "alone_of_all_runs_us": of_all, "three_on_a_disk_us": together},
+                                  {"alone_us": 250})
 
 
 def _time_in(cluster, method):

@@ -1,7 +1,8 @@
 """The host of a virtual machine, which may give its processors to others: how much it takes, and which runs count then.
 
 Targets of small operations are absolute, and meant for processors that are there. So runs are told apart by the time that
-was stolen during them, as the kernel counts it, and never by their results. On a machine of its own all runs count."""
+was stolen during them, as the kernel counts it, and not by their results. It counts in ticks of 10 ms: of two short runs
+the quicker is a little more likely to meet none. On a machine of its own all runs count."""
 
 import pathlib
 
@@ -31,6 +32,6 @@ def too_few_calm(runs, rounds=FEWEST):
     return sum(map(calm, runs)) < min(FEWEST, rounds)
 
 
-def counted(runs):
+def counted(runs, rounds=FEWEST):
     """The calm ones; where those are too few, the least disturbed."""
-    return sorted(runs, key=lambda run: run["stolen"])[:max(FEWEST, sum(map(calm, runs)))]
+    return sorted(runs, key=lambda run: run["stolen"])[:max(min(FEWEST, rounds), sum(map(calm, runs)))]

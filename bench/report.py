@@ -25,9 +25,9 @@ def _rate(run):
     return run["operations"] / run["seconds"]
 
 
-def _summarize_small(row, runs):
+def _summarize_small(row, runs, rounds):
     every = runs[row.name]
-    own = host.counted(every)
+    own = host.counted(every, rounds)
     result = {
         "name": row.name,
         "guarantee": row.guarantee,
@@ -67,10 +67,10 @@ def summarize_event(name, guarantee, figures, at_most=None):
             "missed": any(not target["met"] for target in targets)}
 
 
-def summarize(row, runs):
+def summarize(row, runs, rounds=host.FEWEST):
     """One entry of results[]."""
     if isinstance(row, rows.Small):
-        return _summarize_small(row, runs)
+        return _summarize_small(row, runs, rounds)
     own, raw = runs[row.name], runs[row.baseline]
     result = {
         "name": row.name,
@@ -117,7 +117,7 @@ def _small_table(results):
             result["name"], f"{result['operations_per_s']:,.0f}", f"{low:,.0f}..{high:,.0f}", f"{result['cpu_us_per_operation']:.0f} us",
             *(f"{result[q]:.0f} us" if q in result else "" for q in ("p50_us", "p99_us")),
             _target(target) if target else "", ("met" if target["met"] else "MISSED") if target else "",
-            f"{result['runs_counted']} of {result['runs']}", f"≤ {result['stolen_at_most']:.0%}",
+            f"{result['runs_counted']} of {result['runs']}", f"≤ {result['stolen_at_most']:.1%}",
             f"{result['operations_per_s_of_all_runs']:,.0f}", result["guarantee"]])
     return aligned(lines)
 

@@ -115,7 +115,7 @@ SMALL = [
     Small("append_4k_16", "append-record", 4_000, _SEEN, 16, _RECORDS, ("--no-sync",)),
     Small("append_4k_64", "append-many", 10_000, _SEEN, 1, _RECORDS, ("--no-sync",), many=True, rate_min=60_000),
     # So many that the redo file gets full once.
-    Small("append_4k_sync_1", "append-record", 1_200, _SYNCED, 1, _RECORDS, rate_min=1_800),
+    Small("append_4k_sync_1", "append-record", 1_200, _SYNCED, 1, "/bench/synced{round}", rate_min=1_800),
     Small("append_4k_sync_16", "append-record", 2_000, _SYNCED, 16, _RECORDS),
     Small("append_4k_sync_64", "append-many", 10_000, _SYNCED, 1, _RECORDS, many=True, rate_min=25_000),
     # So many that the redo file of each chunk is moved into place once.

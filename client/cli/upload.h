@@ -20,7 +20,8 @@ struct ByteSource {
 };
 
 // Creates `path`, writes all bytes, closes. On an error or an interruption a new file is given up again,
-// the old content of an overwrite stays. Warnings of the store go to the context.
+// the old content of an overwrite stays. A file below 1 MiB is one call, which an interruption waits for.
+// Warnings of the store go to the context.
 client::Result<client::FileStatus> Upload(Context& context, client::Client& client, Progress& progress,
                                           const ByteSource& source, const std::string& path,
                                           const client::CreateOptions& options);

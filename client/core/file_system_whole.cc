@@ -19,9 +19,12 @@ Task<Result<proto::FileStatus>> WriteAndClose(FileWriter* writer, Buffer bytes) 
     if (closed) co_return closed;
     written = Fail(std::move(closed).error());
   }
-  // What stays behind when this fails is closed when its session runs out.
-  (void)co_await writer->Abandon();
-  co_return Fail(std::move(written).error());
+  Error error = std::move(written).error();
+  const Status abandoned = co_await writer->Abandon();
+  if (!abandoned && IsRetryable(abandoned.error().code)) {
+    error.next_step = "it may stay open until its lease runs out" + (error.next_step.empty() ? "" : "; " + error.next_step);
+  }
+  co_return Fail(std::move(error));
 }
 
 }  // namespace

@@ -94,7 +94,7 @@ Status PlayPausedWriter(Play& play) {
   if (!first) return Fail(first.error());
   story.Tell("A", fmt::format("holds {} under generation {} (client {}) and has written \"A: balance 100\"", kPath,
                               TokenText(first->generation), first->holders.front().client));
-  (*a)->Pause();
+  PICKET_TRY((*a)->Pause());
   story.Tell("A", "stands still (SIGSTOP). It does not know.");
   PICKET_TRY((*a)->Feed(kLate));
   const auto read = ReadFile(stage, std::string(kPath));

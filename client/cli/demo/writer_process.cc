@@ -62,7 +62,11 @@ Status WriterProcess::Feed(std::string_view bytes) {
   return {};
 }
 
-void WriterProcess::Pause() { dev::Freeze(pid_); }
+Status WriterProcess::Pause() {
+  if (!dev::Freeze(pid_)) return Fail(NotAsTold("the writer does not run"));
+  return {};
+}
+
 void WriterProcess::Resume() { kill(pid_, SIGCONT); }
 
 Result<WriterProcess::Ended> WriterProcess::Finish() {

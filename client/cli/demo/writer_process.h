@@ -21,7 +21,7 @@ class WriterProcess {
 
   // Into the pipe: the writer takes it when it runs, and flushes when no more comes.
   Status Feed(std::string_view bytes);
-  void Pause();
+  Status Pause();
   void Resume();
 
   struct Ended {

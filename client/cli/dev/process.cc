@@ -177,13 +177,15 @@ bool Freeze(pid_t pid) {
   if (kill(pid, SIGSTOP) != 0) return false;
   const auto runs = [](const std::filesystem::directory_entry& thread) {
     const auto stat = ReadProcStat(std::stoi(thread.path().filename()));
-    return stat && stat->state != 'T';
+    return stat && !std::string_view("TtZX").contains(stat->state);
   };
   constexpr int kLooks = 10'000;  // a millisecond apart: a thread that waits for the disk stops after that
   for (int look = 0; look < kLooks; ++look, poll(nullptr, 0, 1)) {
     std::error_code gone;
     const std::filesystem::directory_iterator threads(fmt::format("/proc/{}/task", pid), gone);
-    if (gone || std::ranges::none_of(threads, runs)) return !gone;
+    if (!gone && std::ranges::any_of(threads, runs)) continue;
+    const auto stat = ReadProcStat(pid);
+    return stat && stat->state != 'Z' && stat->state != 'X';
   }
   return false;
 }

@@ -28,8 +28,8 @@ class RecordAppender {
   // their disks. Retries, also over the failure of servers, append it once. After a kFenced error every later
   // call fails the same way.
   virtual Result<uint64_t> Append(std::string_view record, bool sync = false) = 0;
-  // Several at once, each for itself: the answers in the order of the records. In the file they keep that order too,
-  // but where a chunk gets full or a server fails.
+  // Several at once, each for itself: the answers in the order of the records. In the file their order is not
+  // promised: it changes where some are sent again, as when a chunk gets full.
   virtual std::vector<Result<uint64_t>> AppendAll(const std::vector<std::string>& records, bool sync = false) = 0;
   // What was answered before is seen by every reader from now on, whichever replicas fail.
   virtual Result<> Flush() = 0;
