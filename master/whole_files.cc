@@ -46,11 +46,11 @@ Task<Result<proto::ReserveFileResponse>> WholeFiles::Reserve(proto::CreateReques
 }
 
 Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileRequest& request, Batch* batch,
-                                                   record::Chunk* chunk) {
+                                                   std::optional<record::Chunk>* taken) {
   const ChunkId id(request.sealed().chunk());
-  auto taken = reserved_.TakeWhole(id, ClientId(request.create().holder()));
-  if (!taken) return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " is not reserved for this client"));
-  *chunk = std::move(*taken);
+  *taken = reserved_.TakeWhole(id, ClientId(request.create().holder()));
+  const std::optional<record::Chunk>& chunk = *taken;
+  if (!chunk) return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " is not reserved for this client"));
   auto plan = Judge(request.create());
   if (!plan) return Fail(plan.error());
   const bool fits = plan->site.layout == FileLayout{chunk->replication(), chunk->chunk_size()};
@@ -75,22 +75,14 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
 Task<Result<proto::CommitFileResponse>> WholeFiles::Commit(proto::CommitFileRequest request) {
   request.mutable_create()->mutable_caller()->Swap(request.mutable_caller());
   if (request.sealed().drop_empty()) co_return Fail(Code::kInvalidArgument, "an empty file has no chunk to commit");
-  auto admitted = co_await changes_.Admit<proto::CommitFileResponse>(request.mutation(), proto::COMMIT_FILE);
-  if (!admitted) {
-    reserved_.TakeWhole(ChunkId(request.sealed().chunk()), ClientId(request.create().holder()));
-    co_return Fail(admitted.error());
-  }
-  if (admitted->answer) co_return std::move(*admitted->answer);
-  // From here to Stage without a wait.
-  Batch batch;
-  record::Chunk chunk;
-  auto made = Make(request, &batch, &chunk);
-  if (!made) {
-    auto refusal = co_await changes_.Refuse(request.mutation(), made.error());
-    co_return Fail(std::move(refusal));
-  }
-  auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::COMMIT_FILE, std::move(*made));
-  if (answer) seals_.Committed(request.sealed(), std::move(chunk), /*put=*/true);
+  const proto::CommitSealRequest sealed = request.sealed();
+  const ClientId holder(request.create().holder());
+  std::optional<record::Chunk> taken;  // not by a request that is answered again
+  const std::function<Result<proto::CommitFileResponse>(const proto::CommitFileRequest&, Batch*)> make =
+      [this, &taken](const proto::CommitFileRequest& r, Batch* batch) { return Make(r, batch, &taken); };
+  auto answer = co_await changes_.Run(std::move(request), proto::COMMIT_FILE, make);
+  if (!answer && !taken) reserved_.TakeWhole(ChunkId(sealed.chunk()), holder);  // refused before it was looked at
+  if (answer && taken) seals_.Committed(sealed, std::move(*taken), /*put=*/true);
   co_return answer;
 }
 

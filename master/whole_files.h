@@ -44,8 +44,9 @@ class WholeFiles {
     OpenFiles::Site site;
   };
   Result<Plan> Judge(const proto::CreateRequest& request) const;
-  // `chunk`: the record that it had while it was reserved.
-  Result<proto::CommitFileResponse> Make(const proto::CommitFileRequest& request, Batch* batch, record::Chunk* chunk);
+  // `taken`: the record that its chunk had while it was reserved.
+  Result<proto::CommitFileResponse> Make(const proto::CommitFileRequest& request, Batch* batch,
+                                         std::optional<record::Chunk>* taken);
 
   MetaStore& store_;
   const Serving& serving_;

@@ -1,7 +1,6 @@
 #include "client/blocking/random_writer.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
@@ -15,12 +14,11 @@ constexpr uint64_t kSmallPart = 64 << 10;
 }  // namespace
 
 Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t size) {
-  const auto* bytes = static_cast<const std::byte*>(data);
+  const auto* bytes = static_cast<const char*>(data);
   while (size > 0) {
     // Parts end where packets do.
     const size_t part = std::min<uint64_t>(size, kMaxPacketSize - offset % kMaxPacketSize);
-    Buffer copy = loop_->Allocate(part);
-    std::memcpy(copy.data(), bytes, part);
+    Buffer copy = loop_->Copy({bytes, part});
     auto write = [file = file_.get(), offset, copy](FileSystem&) { return file->WriteAt(offset, copy); };
     // The kernel has taken a small part when the call returns.
     auto done = part <= kSmallPart ? loop_->Run<Status>(write) : loop_->RunAhead<Status>(write);

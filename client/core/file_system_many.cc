@@ -46,7 +46,11 @@ class Many {
       count = Neighbours(first);
       while (in_flight_ + count > FileSystem::kManyInFlight) co_await room_.Wait();
       in_flight_ += count;
-      env_.Spawn(count == 1 || !reachable_ ? Singly(first, count) : Together(first, count));
+      if (count > 1 && reachable_) {
+        env_.Spawn(Together(first, count));
+      } else {
+        Singly(first, count);
+      }
     }
     while (in_flight_ > 0) co_await room_.Wait();
   }
@@ -64,7 +68,7 @@ class Many {
     if (answer && static_cast<size_t>(answer->outcomes_size()) != count) {
       answer = Fail(Code::kInternal, "the master has not answered for each name");
     }
-    if (!answer && PassesOver(answer.error().code)) co_return co_await Singly(first, count);
+    if (!answer && PassesOver(answer.error().code)) co_return Singly(first, count);
     for (size_t i = 0; i < count; ++i) {
       if (!answer) {
         Done(first + i, Fail(answer.error()));
@@ -78,9 +82,8 @@ class Many {
     }
   }
 
-  Task<> Singly(size_t first, size_t count) {
+  void Singly(size_t first, size_t count) {
     for (size_t i = first; i < first + count; ++i) env_.Spawn(Alone(i));
-    co_return;
   }
 
   Task<> Alone(size_t index) {

@@ -146,10 +146,7 @@ Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> sel
     request.set_sequence(record.sequence);
     request.set_crc(record.crc);
     auto answer = co_await self->Send(place, proto::APPEND_RECORD, std::move(request), record.bytes);
-    if (answer) {
-      place->known_end = std::max(place->known_end, answer->length());
-      co_return self->Acknowledged(record, place, answer->offset());
-    }
+    if (answer) co_return self->Acknowledged(record, place, answer->offset());
     Error error = std::move(answer).error();
     if (IsOwnFault(error.code)) co_return Fail(error);
     if (error.code == Code::kChunkFull) record.home.reset();  // definitely not there
@@ -177,6 +174,7 @@ Task<Result<proto::AppendRecordResponse>> RecordSession::Send(PlacePtr place, pr
     co_return Fail(Code::kCorrupt,
                    "the answer of the chunkserver at " + place->endpoint().ToString() + " does not parse");
   }
+  place->known_end = std::max(place->known_end, response.length());
   co_return response;
 }
 

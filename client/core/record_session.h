@@ -82,7 +82,6 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // One appender less, in order; with the last one the session is released.
   static Task<Status> Close(std::shared_ptr<RecordSession> self);
 
-  Env& env() const { return env_; }
   bool usable() const { return !error_ && !closing_; }
   Generation generation() const { return Generation(opened_.generation()); }
   uint64_t max_record() const { return MaxRecord(opened_.status().chunk_size()); }

@@ -103,10 +103,7 @@ Task<Result<std::vector<Result<uint64_t>>>> RecordSession::DeliverRun(std::share
     for (Record& record : run.records) record.home = {place->index, place->chunk(), place->known_end};
     proto::AppendRecordRequest request = RequestFor(*place, run.records.front());
     auto answer = co_await self->Send(place, proto::APPEND_RECORDS, std::move(request), run.frames);
-    if (answer && !answer->singly()) {
-      place->known_end = std::max(place->known_end, answer->length());
-      co_return self->Acknowledged(run, place, answer->offset());
-    }
+    if (answer && !answer->singly()) co_return self->Acknowledged(run, place, answer->offset());
     if (answer || IsOwnFault(answer.error().code)) break;
     if (answer.error().code == Code::kUnsupported) {
       place->takes_runs = false;

@@ -11,6 +11,14 @@
 
 namespace picket::sim {
 
+// A master that soon collects replicas without a chunk.
+inline MasterOptions EagerSweeps() {
+  MasterOptions options;
+  options.stale_interval = 1s;
+  options.orphan_grace = 10s;
+  return options;
+}
+
 class FenceScene : public Scene {
  protected:
   using Scene::Scene;

@@ -6,13 +6,6 @@
 namespace picket::sim {
 namespace {
 
-MasterOptions EagerSweeps() {
-  MasterOptions options;
-  options.stale_interval = 1s;
-  options.orphan_grace = 10s;
-  return options;
-}
-
 class Reservations : public FenceScene {
  protected:
   Reservations() : FenceScene(4, 11, EagerSweeps()) {}

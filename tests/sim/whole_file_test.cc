@@ -8,13 +8,6 @@ namespace {
 
 constexpr size_t kSize = 5000;
 
-MasterOptions EagerSweeps() {
-  MasterOptions options;
-  options.stale_interval = 1s;
-  options.orphan_grace = 10s;
-  return options;
-}
-
 class WholeFile : public FenceScene {
  protected:
   WholeFile() : FenceScene(4, 11, EagerSweeps()) {

@@ -34,6 +34,8 @@ std::string BootId() { return FirstLine("/proc/sys/kernel/random/boot_id"); }
 struct ProcStat {
   char state = '?';
   uint64_t start_ticks = 0;
+  bool ended() const { return state == 'Z' || state == 'X'; }
+  bool stopped() const { return state == 'T' || state == 't'; }
 };
 
 std::optional<ProcStat> ReadProcStat(pid_t pid) {
@@ -170,14 +172,14 @@ DevResult<> WritePidFile(const std::string& path, const ProcessId& id) {
 bool IsRunning(const ProcessId& id) {
   if (id.pid <= 1 || id.boot_id != BootId()) return false;
   const auto stat = ReadProcStat(id.pid);
-  return stat && stat->start_ticks == id.start_ticks && stat->state != 'Z' && stat->state != 'X';
+  return stat && stat->start_ticks == id.start_ticks && !stat->ended();
 }
 
 bool Freeze(pid_t pid) {
   if (kill(pid, SIGSTOP) != 0) return false;
   const auto runs = [](const std::filesystem::directory_entry& thread) {
     const auto stat = ReadProcStat(std::stoi(thread.path().filename()));
-    return stat && !std::string_view("TtZX").contains(stat->state);
+    return stat && !stat->stopped() && !stat->ended();
   };
   constexpr int kLooks = 10'000;  // a millisecond apart: a thread that waits for the disk stops after that
   for (int look = 0; look < kLooks; ++look, poll(nullptr, 0, 1)) {
@@ -185,7 +187,7 @@ bool Freeze(pid_t pid) {
     const std::filesystem::directory_iterator threads(fmt::format("/proc/{}/task", pid), gone);
     if (!gone && std::ranges::any_of(threads, runs)) continue;
     const auto stat = ReadProcStat(pid);
-    return stat && stat->state != 'Z' && stat->state != 'X';
+    return stat && !stat->ended();
   }
   return false;
 }
