@@ -184,10 +184,12 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     Trace(ProtocolEvent::Kind::kMutationApplied, packet, length, r.serial());
   }
   ticket.Release();
+  Appended last;
+  if (r.sync() && !r.overwrite() && packet.bytes.size() < ReplicaFile::kTailSyncMax) last = {r.offset(), packet.bytes};
   packet.bytes = Buffer();  // serves the next packet while the answers are awaited
 
   if (r.sync() && !PICKET_MUTANT(sync_packet)) {
-    Status synced = co_await file->SyncUpTo(length, lineage, ReplicaFile::Where::kAnywhere);
+    Status synced = co_await file->SyncUpTo(length, lineage, ReplicaFile::Where::kAnywhere, std::move(last));
     if (!synced) {
       changes_.Changed(packet.chunk());
       co_return Fail(BlameSelf(std::move(synced).error(), self_.server));

@@ -25,6 +25,16 @@ constexpr size_t kBodyMax = kPartHeadSize + kBlockSize;
 // for a writer that keeps syncing a few bytes.
 constexpr uint64_t kSmallSync = 32 << 10;
 constexpr uint64_t kZerosAhead = 256 << 10;
+// Zeros behind each record, until the next one is written over them. A void record's body may lie there: a client's bytes,
+// which could be made to look like a record.
+constexpr size_t kStopSize = sizeof kMagics[0];
+
+// Room for a record with that body, and its stop.
+Buffer NewRecord(Env& env, size_t body_size) {
+  Buffer record = env.Allocate(kRedoHeadSize + body_size + kStopSize);
+  std::memset(record.data() + kRedoHeadSize + body_size, 0, kStopSize);
+  return record;
+}
 
 }  // namespace
 
@@ -132,7 +142,7 @@ bool RedoLog::Note(const RedoHead& head, std::string_view body) {
 
 Buffer RedoLog::EncodePart(RedoHead head, uint64_t offset, uint32_t block_crc, std::string_view bytes) const {
   head.size = static_cast<uint32_t>(kPartHeadSize + bytes.size());
-  Buffer record = env_.Allocate(kRedoHeadSize + head.size);
+  Buffer record = NewRecord(env_, head.size);
   auto* const body = record.data() + kRedoHeadSize;
   StoreFixed<uint32_t>(body, static_cast<uint32_t>(offset));
   StoreFixed<uint32_t>(body + 4, block_crc);
@@ -151,7 +161,7 @@ Buffer RedoLog::Encode(InstanceId instance, uint64_t sequence, const RedoBlock& 
     head.kind = Kind::kPatch;
     return EncodePart(head, from, block.crc, block.bytes.view().substr(from, to - from));
   }
-  Buffer record = env_.Allocate(kRedoHeadSize + head.size);
+  Buffer record = NewRecord(env_, head.size);
   std::memcpy(record.data(), EncodeRedoHead(head).data(), kRedoHeadSize);
   std::memcpy(record.data() + kRedoHeadSize, block.bytes.data(), head.size);
   return record;
@@ -176,7 +186,7 @@ Task<Status> RedoLog::Write(std::vector<Buffer> records) {
   uint64_t end = end_;
   for (const Buffer& record : records) {
     PICKET_CO_TRY(co_await file_->WriteAt(end, record));
-    end += record.size();
+    end += record.size() - kStopSize;
   }
   if (synced_ > 0 && end - synced_ < kSmallSync && end > zeros_end_) {
     zeros_end_ = end + kZerosAhead;
@@ -184,7 +194,8 @@ Task<Status> RedoLog::Write(std::vector<Buffer> records) {
   }
   placed_ = false;
   for (const Buffer& record : records) {
-    const bool noted = Note(*DecodeRedoHead(record.view()), record.view().substr(kRedoHeadSize));
+    const RedoHead head = *DecodeRedoHead(record.view());
+    const bool noted = Note(head, record.view().substr(kRedoHeadSize, head.size));
     PICKET_CHECK(noted);
   }
   co_return Status();
@@ -220,6 +231,12 @@ void RedoLog::Forget() {
 Task<Status> RedoLog::Clear() {
   Forget();
   return file_->Truncate(0);
+}
+
+void RedoLog::Rewind() {
+  const uint64_t written = std::max(end_, zeros_end_);
+  Forget();
+  zeros_end_ = written;
 }
 
 Task<> RedoLog::Remove() {

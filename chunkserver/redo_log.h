@@ -5,6 +5,7 @@
 //
 // 1. A record counts for one slot only (instance, sequence): the slot that is written when the blocks are
 //    in place, durably, makes every record void. Records that count are a prefix of the file.
+//    What follows them may be void ones: a tail begins again at the start of its file.
 // 2. Blocks go in place only after Sync, and the file is emptied only after that slot is durable: a crash in
 //    between finds the records and places them again.
 // 3. The file exists from the first overwrite of a loaded replica until it is sealed, deleted or recovered.
@@ -110,7 +111,7 @@ class RedoLog {
   const Tail& tail() const { return tail_; }
   uint64_t size() const { return end_; }
   // It is time to move the blocks into place.
-  bool full() const { return end_ >= kMaxSize || records_ >= kMaxRecords; }
+  bool full() const { return end_ >= kMaxSize || records_ >= (tail_.empty() ? kMaxRecords : kMaxTailRecords); }
   // Every block was moved into place since the last Add.
   bool placed() const { return placed_; }
   void SetPlaced() { placed_ = true; }
@@ -130,11 +131,14 @@ class RedoLog {
   Task<Status> Sync();
   // REQUIRES: the slot that makes the records void is durable.
   Task<Status> Clear();
+  // The same, and the file keeps its length: records that are written over void ones are the quickest to sync.
+  void Rewind();
   // The same, and the file goes.
   Task<> Remove();
 
   static constexpr uint64_t kMaxSize = 16 << 20;
   static constexpr size_t kMaxRecords = 1024;  // each is a seek when they are moved
+  static constexpr size_t kMaxTailRecords = 256;  // their writer waits while they become durable in their place
   static constexpr size_t kMaxPieces = 16;     // of a block: each is a read for whoever reads it
   static constexpr uint64_t kPageSize = 4096;
 

@@ -266,7 +266,7 @@ Task<Status> ReplicaFile::PutSlot(std::shared_ptr<File> meta, Slot* next) {
   co_return written;
 }
 
-Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync) {
+Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync, Tail tail) {
   if (pending() && next.state != ReplicaState::kSealed && !PICKET_MUTANT(overwrite_flag)) next.overwritten = true;
   // A recovery remembers the seal that it found as long as the content is that of the seal (F11).
   const bool changed = pending() || next.length != slot_.length;
@@ -277,6 +277,7 @@ Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool 
     if (Status done = co_await meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
   }
   // Before the new slot shows: its caller has more to change with it.
+  if (tail == Tail::kBeginsAgain) redo_->Rewind();
   if (sync && tail_logged()) co_await RemoveRedo();
   slot_unsynced_ = !sync;
   slot_spare_ = false;
@@ -292,7 +293,7 @@ Task<Status> ReplicaFile::WriteSlot(std::shared_ptr<File> meta, Slot next, bool 
   co_return Status();
 }
 
-Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Where where) {
+Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Where where, Appended last) {
   auto ticket = co_await slot_lock_.Lock();
   PICKET_CO_TRY(Usable());
   if (slot_.lineage != lineage) {
@@ -303,7 +304,7 @@ Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Where wher
   if (slot_.durable_length >= length && !pending()) co_return Status();
   if (where == Where::kAnywhere) {
     if (logged_length() >= length) co_return co_await SyncRedo();
-    if (LogsTail()) co_return co_await SyncTail();
+    if (LogsTail()) co_return co_await SyncTail(std::move(last));
   }
   co_return co_await SyncNow();
 }

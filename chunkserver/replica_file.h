@@ -55,6 +55,12 @@ struct Retirement {
   Retired why = Retired::kUnknown;
 };
 
+// Bytes as they were appended.
+struct Appended {
+  uint64_t offset = 0;
+  Buffer bytes;
+};
+
 class PutLog;
 
 // Where the bytes of a replica are that has no durable files of its own (put_log.h).
@@ -134,8 +140,9 @@ class ReplicaFile {
   enum class Where { kInPlace, kAnywhere };
   // Makes what is applied durable, up to `length` at least. Callers that wait for each other
   // share one sync. The chunk's lock is not needed. `lineage`: of the slot when `length` was applied;
-  // another one by now is kSuperseded: the caller's bytes belong to the past.
-  Task<Status> SyncUpTo(uint64_t length, uint64_t lineage, Where where = Where::kInPlace);
+  // another one by now is kSuperseded: the caller's bytes belong to the past. `last`: the caller's, if it has them at
+  // hand; where they are all that is to do, they are not read again.
+  Task<Status> SyncUpTo(uint64_t length, uint64_t lineage, Where where = Where::kInPlace, Appended last = {});
 
   // A promise (F5): everything applied is durable, then the new marks. Raises only.
   Task<Status> Raise(Marking marking);
@@ -199,6 +206,7 @@ class ReplicaFile {
   static std::string RedoName(ChunkId chunk) { return ToString(chunk) + ".redo"; }
   static constexpr uint64_t kWritebackStep = 8 << 20;
   static constexpr uint64_t kSmall = 256 << 10;  // most files never get so far: no space is reserved, and none given back
+  static constexpr uint64_t kTailSyncMax = 96 << 10;  // with 130 KiB, writing them twice cost more than the second sync
   static constexpr uint32_t kSmallSyncsForTail = 8;  // in a row: making the redo file costs as much as a few
 
  private:
@@ -248,17 +256,21 @@ class ReplicaFile {
   Task<> RemoveRedo();
   Task<Result<Buffer>> ReadLocked(uint64_t offset, size_t size);
   Task<Status> SyncNow();
-  Task<Status> WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync);
+  // A durable slot makes a logged tail void, and its file goes, unless the caller has the next tail for it.
+  enum class Tail { kEnds, kBeginsAgain };
+  Task<Status> WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync, Tail tail = Tail::kEnds);
   // Its bytes only: gives it its sequence, and leaves the newest durable slot alone.
   Task<Status> PutSlot(std::shared_ptr<File> meta, Slot* next);
   // Space for the whole chunk.
   Task<Status> Reserve();
   // Counts a writer's sync of appended bytes, and says whether it is to be one of the redo file. REQUIRES slot_lock_, as
-  // the next two.
+  // the next three.
   bool LogsTail();
   // All that is applied becomes durable so, or else in its place.
-  Task<Status> SyncTail();
-  Task<Status> LogTail();
+  Task<Status> SyncTail(Appended last);
+  Task<Status> LogTail(Appended last);
+  // The logged tail becomes durable in its place, and leaves its file to the next one.
+  Task<Status> RenewTail();
   // After a start: the tail is in the data file again, not synced. kCorrupt when it does not fit the slot.
   Task<Status> PlaceTail();
   // Both slots are durable as they are read. REQUIRES slot_lock_.

@@ -4,16 +4,12 @@
 //
 // 1. The logged tail begins at the slot's durable length, and has no gap.
 // 2. It bears the checksums that its blocks had when the bytes were applied: a start verifies it as any other bytes.
-// 3. The redo file has a tail or overwritten blocks, never both, and goes with its tail.
+// 3. The redo file has a tail or overwritten blocks, never both, and goes with its tail. Only a tail that has filled it
+//    is followed by another in the same file, within one sync.
 #include "chunkserver/replica_file.h"
+#include "common/base/mutation.h"
 
 namespace picket::cs {
-namespace {
-
-// Bytes of one sync. With 130 KiB, writing them twice cost more than the second sync.
-constexpr uint64_t kTailSyncMax = 96 << 10;
-
-}  // namespace
 
 uint64_t ReplicaFile::logged_length() const { return tail_logged() ? redo_->tail().back().end() : slot_.durable_length; }
 
@@ -21,25 +17,35 @@ bool ReplicaFile::LogsTail() {
   small_syncs_ = length_ - logged_length() < kTailSyncMax ? small_syncs_ + 1 : 0;
   const bool pays = small_syncs_ > kSmallSyncsForTail || (small_syncs_ > 0 && env_.Buggify("log_tail"));
   // Records count for one slot.
-  if (!pays || slot_in_doubt_ || pending() || slot_.state != ReplicaState::kOpen) return false;
-  return !tail_logged() || !redo_->full();
+  return pays && !slot_in_doubt_ && !pending() && slot_.state == ReplicaState::kOpen;
 }
 
-Task<Status> ReplicaFile::SyncTail() {
-  if (co_await LogTail()) co_return co_await SyncRedo();
+Task<Status> ReplicaFile::SyncTail(Appended last) {
+  if (tail_logged() && (redo_->full() || env_.Buggify("redo_full"))) PICKET_CO_TRY(co_await RenewTail());
+  if (co_await LogTail(std::move(last))) co_return co_await SyncRedo();
   // For want of room, perhaps, which the other way does not need.
   small_syncs_ = 0;
   if (!tail_logged()) co_await RemoveRedo();
   co_return co_await SyncNow();
 }
 
-Task<Status> ReplicaFile::LogTail() {
+Task<Status> ReplicaFile::RenewTail() {
+  env_.Reached("tail_renewed");
+  Slot next = slot_;
+  next.length = next.durable_length = logged_length();
+  next.tail_crc = next.length % kBlockSize == 0 ? 0 : redo_->tail().back().crc;
+  if (!PICKET_MUTANT(tail_before_next)) PICKET_CO_TRY(co_await SyncContent(next.length));
+  co_return co_await WriteSlot(open_->meta, std::move(next), true, Tail::kBeginsAgain);
+}
+
+Task<Status> ReplicaFile::LogTail(Appended last) {
   // Before the first wait: more may be appended meanwhile, and the last block gets another checksum.
   const uint64_t begin = logged_length();
   const uint64_t end = length_;
   const uint32_t tail_crc = TailCrc();
   PICKET_CO_TRY(co_await OpenRedo());
-  auto bytes = co_await ReadLocked(begin, end - begin);
+  Result<Buffer> bytes = std::move(last.bytes);
+  if (last.offset != begin || bytes->size() != end - begin) bytes = co_await ReadLocked(begin, end - begin);
   if (!bytes) co_return Fail(bytes.error());
   std::vector<RedoAppend> parts;
   for (uint64_t at = begin; at < end; at += parts.back().bytes.size()) {

@@ -1,5 +1,6 @@
 // Power that is lost at the worst moment: of the master when its answer, or its order, has just arrived, and of all
 // chunkservers at each change of their disks in turn.
+#include "chunkserver/replica_file.h"
 #include "client/core/random_writer.h"
 #include "tests/sim/scene.h"
 
@@ -128,13 +129,14 @@ TEST(PowerCut, AtEveryChangeOfTheDisks) {
 class SmallSyncs : public Scene {
  public:
   explicit SmallSyncs(uint64_t seed) : Scene(1, seed) {}
-  void Run(uint64_t at) {
+  // `before`: so many syncs of `size` bytes.
+  void Run(size_t before, size_t size, uint64_t at) {
     world_.mutable_config().sector_survival = 0.5;
     world_.mutable_config().writeback_chance = 0;
     CreateFileOptions options;
     options.replication = 1;
     Create(options);
-    for (int i = 0; i < 12; ++i) ASSERT_TRUE(Sync(3000));
+    for (size_t i = 0; i < before; ++i) ASSERT_TRUE(Sync(size));
     server(0).disk().faults.lose_power_at = at;
     if (Sync(3000) && Sync(120'000)) server(0).Crash(Node::Death::kPower);
     server(0).disk().faults.lose_power_at.reset();
@@ -142,6 +144,8 @@ class SmallSyncs : public Scene {
     world_.RunFor(10s);
     Recover();
     EXPECT_GE(ReadableBytes(), synced_);
+    // The first two changes are those of the append.
+    if (before > cs::RedoLog::kMaxTailRecords && at > 2) EXPECT_TRUE(world_.marks().contains("tail_renewed"));
   }
 
  private:
@@ -158,7 +162,14 @@ class SmallSyncs : public Scene {
 TEST(PowerCut, WhileSmallSyncsAreInTheRedoFile) {
   for (uint64_t seed = 0; seed < 48 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    SmallSyncs(seed).Run(1 + seed / 4);
+    SmallSyncs(seed).Run(12, 3000, 1 + seed / 4);
+  }
+}
+
+TEST(PowerCut, WhileSmallSyncsBeginTheirRedoFileAgain) {
+  for (uint64_t seed = 0; seed < 10 && !testing::Test::HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    SmallSyncs(seed).Run(cs::ReplicaFile::kSmallSyncsForTail + cs::RedoLog::kMaxTailRecords, 100, 1 + seed);
   }
 }
 

@@ -1,68 +1,12 @@
 // A replica through crashes at every single step: marks never go back, what was promised is there, what
 // is there verifies.
-#include "tests/unit/chunkserver/disk_rig.h"
 #include "tests/unit/chunkserver/failing_syncs.h"
+#include "tests/unit/chunkserver/witness.h"
 
 namespace picket::cs {
 namespace {
 
 using namespace disk_test;
-
-// What the script was promised, and what an interrupted step may have done.
-struct Witness {
-  bool created = false;
-  bool sealed = false;
-  Version version, next_version;
-  uint64_t applied = 0;  // survives a crash of the process
-  uint64_t durable = 0;  // survives a power cut
-  std::string content;   // as far as written
-  std::string other;     // what the interrupted step would have made of it
-  bool finished = false;
-};
-
-Task<Status> Append(Rig* rig, Witness* w, uint64_t seed, size_t size) {
-  auto file = rig->replica()->file;
-  const std::string bytes = RandomBytes(seed, size);
-  w->other = w->content + bytes;
-  Buffer buffer = Buffer::Copy(bytes);
-  PICKET_CO_TRY(co_await file->Append(buffer, PieceCrcs(file->length(), bytes), true));
-  w->content = w->other;
-  w->applied = w->content.size();
-  co_return Status();
-}
-
-Task<Status> Sync(Rig* rig, Witness* w) {
-  auto file = rig->replica()->file;
-  PICKET_CO_TRY(co_await file->SyncUpTo(file->length(), file->slot().lineage, ReplicaFile::Where::kAnywhere));
-  w->durable = w->applied;
-  co_return Status();
-}
-
-// A tail of two blocks' parts in the redo file. REQUIRES: the last syncs were small.
-Task<Status> SyncTail(Rig* rig, Witness* w) {
-  for (const size_t size : {5, 40000, 40000}) {
-    PICKET_CO_TRY(co_await Append(rig, w, 200 + w->applied, size));
-    PICKET_CO_TRY(co_await Sync(rig, w));
-  }
-  co_return Status();
-}
-
-Task<Status> SyncFewBytesOften(Rig* rig, Witness* w) {
-  for (uint32_t i = 0; i < ReplicaFile::kSmallSyncsForTail; ++i) {
-    PICKET_CO_TRY(co_await Append(rig, w, 100 + i, 5));
-    PICKET_CO_TRY(co_await Sync(rig, w));
-  }
-  co_return co_await SyncTail(rig, w);
-}
-
-Task<Status> Raise(Rig* rig, Witness* w) {
-  auto file = rig->replica()->file;
-  w->next_version = Version(w->version.value + 1);
-  PICKET_CO_TRY(co_await file->Raise(At(rig, w->next_version)));
-  w->version = w->next_version;
-  w->durable = w->applied;
-  co_return Status();
-}
 
 // As the master's reconciliation does: equal content is kept, the rest is given up and filled anew.
 Task<Status> Reconcile(Rig* rig, Witness* w, std::string target) {
@@ -118,26 +62,6 @@ Task<Status> Script(Rig* rig, Witness* w) {
   co_return Status();
 }
 
-void Check(Rig* rig, const Witness& w, bool power) {
-  ReplicaPtr replica = rig->replica();
-  if (!w.created && !replica) return;
-  ASSERT_TRUE(replica);
-  const Marks marks = replica->marks();
-  ASSERT_NE(marks.state, ReplicaState::kCorrupt);
-  EXPECT_GE(marks.version, w.version) << "the mark went back";
-  EXPECT_LE(marks.version, w.next_version);
-  if (w.sealed) {
-    EXPECT_EQ(marks.state, ReplicaState::kSealed);
-  }
-  EXPECT_GE(marks.length, power ? w.durable : w.applied);
-  const std::string content = rig->Content();
-  ASSERT_EQ(content.size(), marks.length);
-  EXPECT_TRUE(content == w.content.substr(0, content.size()) || content == w.other.substr(0, content.size()))
-      << "at length " << content.size();
-  auto verified = rig->Run(replica->file->VerifyBlocks(0, BlocksIn(marks.length)));
-  EXPECT_TRUE(verified && *verified && **verified);
-}
-
 // An answer that is given from the slot as it is found holds from then on.
 void AnswerAgain(Rig* rig, const Witness& w) {
   if (!rig->replica()) return;
@@ -149,21 +73,6 @@ void AnswerAgain(Rig* rig, const Witness& w) {
   EXPECT_EQ(rig->replica()->marks().version, answered.version) << "the mark went back";
   EXPECT_EQ(rig->replica()->marks().state, answered.state);
   Check(rig, w, true);
-}
-
-// The survivor takes part in a grant, loses power, and still is what it promised to be.
-void Continue(Rig* rig) {
-  if (!rig->replica() || rig->replica()->marks().state != ReplicaState::kOpen) return;
-  auto file = rig->replica()->file;
-  const uint64_t length = file->length();
-  const std::string content = rig->Content();
-  ASSERT_TRUE(*rig->Run(file->Raise(At(rig, Version(9, 1)))));
-  rig->Down(Node::Death::kPower);
-  rig->Boot();
-  ASSERT_TRUE(rig->replica());
-  EXPECT_EQ(rig->replica()->marks().version, Version(9, 1));
-  EXPECT_EQ(rig->replica()->marks().length, length);
-  EXPECT_TRUE(rig->Content() == content);
 }
 
 class DurabilityTest : public testing::TestWithParam<uint64_t> {};
@@ -242,21 +151,6 @@ TEST(FailedSync, TheEpochMarkOutlivesATornStart) {
 INSTANTIATE_TEST_SUITE_P(Seeds, DurabilityTest, testing::Range<uint64_t>(1, 5));
 
 // ---- single cases ----
-
-class ReplicaFileTest : public testing::Test {
- protected:
-  ReplicaFileTest() : rig_(11) {
-    EXPECT_TRUE(*rig_.Run(rig_.store->Create(rig_.store->FindOrAdd(kChunk), rig_.NewSlot())));
-    w_.version = w_.next_version = Version(3, 1);
-  }
-  std::shared_ptr<ReplicaFile> file() { return rig_.replica()->file; }
-  Status Add(uint64_t seed, size_t size) { return *rig_.Run(Append(&rig_, &w_, seed, size)); }
-  static std::string DataPath() { return "d/replicas/" + ReplicaFile::DataName(kChunk); }
-  static std::string MetaPath() { return "d/replicas/" + ReplicaFile::MetaName(kChunk); }
-  static std::string RedoPath() { return "d/replicas/" + ReplicaFile::RedoName(kChunk); }
-  Rig rig_;
-  Witness w_;
-};
 
 TEST_F(ReplicaFileTest, AFailedSyncGivesTheReplicaUp) {
   ASSERT_TRUE(Add(1, 1000));
@@ -444,119 +338,6 @@ TEST_F(ReplicaFileTest, SlicesHoldAReconciliationUp) {
 }
 
 // ---- a tail in the redo file ----
-
-class TailTest : public ReplicaFileTest {
- protected:
-  void SetUp() override {
-    rig_.world.mutable_config().sector_survival = 0;
-    rig_.world.mutable_config().writeback_chance = 0;
-    w_.created = true;
-    ASSERT_TRUE(*rig_.Run(SyncFewBytesOften(&rig_, &w_)));
-    ASSERT_TRUE(file()->tail_logged());
-  }
-  void Restart(Node::Death death) {
-    rig_.Down(death);
-    rig_.Boot();
-  }
-};
-
-TEST_F(TailTest, OutlivesAPowerCutAndIsPutIntoPlace) {
-  ASSERT_LT(file()->slot().durable_length, 100u);
-  Restart(Node::Death::kPower);
-  Check(&rig_, w_, true);
-  EXPECT_EQ(file()->slot().durable_length, w_.durable);
-  EXPECT_FALSE(rig_.node.disk().Exists(RedoPath()));
-}
-
-TEST(Tail, PowerIsLostAtEveryChangeOfAStart) {
-  for (uint64_t seed = 0; seed < 120 && !testing::Test::HasFailure(); ++seed) {
-    SCOPED_TRACE(seed);
-    Rig rig(seed);
-    Witness w{.created = true, .version = Version(3, 1), .next_version = Version(3, 1)};
-    ASSERT_TRUE(*rig.Run(rig.store->Create(rig.store->FindOrAdd(kChunk), rig.NewSlot())));
-    ASSERT_TRUE(*rig.Run(SyncFewBytesOften(&rig, &w)));
-    rig.Down(seed % 2 == 0 ? Node::Death::kPower : Node::Death::kProcess);
-    RestartAndLosePower(&rig, 1 + seed / 4);
-    Check(&rig, w, true);
-  }
-}
-
-TEST_F(TailTest, ASealKeepsItAlsoWithoutASync) {
-  ASSERT_TRUE(*rig_.Run(file()->Seal(kSession, /*sync=*/false)));
-  EXPECT_FALSE(rig_.node.disk().Exists(RedoPath()));
-  Restart(Node::Death::kPower);
-  w_.sealed = true;
-  Check(&rig_, w_, true);
-}
-
-TEST_F(TailTest, WhatReplacesItsBytesIsNotUndone) {
-  const uint64_t at = w_.durable - 10;
-  ASSERT_TRUE(*rig_.Run(file()->Overwrite(at, Buffer::Copy("new"), PieceCrcs(at, "new"))));
-  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
-  w_.other = w_.content.replace(at, 3, "new");
-  ASSERT_TRUE(Add(1, 10));
-  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
-  Restart(Node::Death::kPower);
-  Check(&rig_, w_, true);
-}
-
-TEST_F(TailTest, ItsPartsMayHaveAnySizeUpToABlock) {
-  for (const size_t size : {kBlockSize - w_.applied % kBlockSize, kBlockSize, kBlockSize - 1, size_t{1}, kBlockSize + 1}) {
-    ASSERT_TRUE(Add(size, size));
-    ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
-  }
-  ASSERT_LT(file()->slot().durable_length, 100u);
-  Restart(Node::Death::kPower);
-  Check(&rig_, w_, true);
-}
-
-TEST_F(TailTest, KeepsNoFilesOpenThatOthersNeed) {
-  for (uint64_t i = 1; i <= 3 * Rig::StoreOptions().max_loaded; ++i) {
-    Slot slot = rig_.NewSlot();
-    slot.instance = InstanceId(1 + i);
-    ASSERT_TRUE(*rig_.Run(rig_.store->Create(rig_.store->FindOrAdd(ChunkId(kChunk.value + i)), slot)));
-  }
-  EXPECT_FALSE(file()->loaded());
-  Restart(Node::Death::kPower);
-  Check(&rig_, w_, true);
-}
-
-TEST_F(TailTest, IsBounded) {
-  for (size_t i = 0; i < RedoLog::kMaxRecords; ++i) {
-    ASSERT_TRUE(Add(i, 10));
-    ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
-  }
-  EXPECT_GT(file()->slot().durable_length, w_.durable - 100);
-  Restart(Node::Death::kPower);
-  Check(&rig_, w_, true);
-}
-
-TEST_F(TailTest, RotInItIsCorruptNotShort) {
-  rig_.Down(Node::Death::kProcess);
-  ASSERT_TRUE(rig_.node.disk().FlipBit(RedoPath(), 1000, 3));
-  rig_.Boot();
-  EXPECT_EQ(rig_.replica()->marks().state, ReplicaState::kCorrupt);
-}
-
-TEST_F(TailTest, BytesThatRottedBeforeTheyWereLoggedGetNoGoodChecksum) {
-  ASSERT_TRUE(Add(1, 100));
-  ASSERT_TRUE(rig_.node.disk().FlipBit(DataPath(), w_.applied - 1, 3));
-  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
-  Restart(Node::Death::kPower);
-  EXPECT_EQ(rig_.replica()->marks().state, ReplicaState::kCorrupt);
-}
-
-TEST_F(TailTest, OnAFullDiskNothingIsPromisedThatIsNotKept) {
-  for (uint64_t i = 0; i < 4; ++i) {
-    ASSERT_TRUE(Add(i, 90000));
-    rig_.node.disk().faults.full = i > 1;
-    (void)rig_.Run(Sync(&rig_, &w_));
-    rig_.node.disk().faults.full = false;
-  }
-  ASSERT_TRUE(*rig_.Run(Sync(&rig_, &w_)));
-  Restart(Node::Death::kPower);
-  Check(&rig_, w_, true);
-}
 
 }  // namespace
 }  // namespace picket::cs
