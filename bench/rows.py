@@ -89,6 +89,7 @@ _RECORDS = "/bench/records{round}"
 # In this order: later ones use the names and files of earlier ones.
 SMALL = [
     Small("raw_sync", "raw-sync", 500, "no store: 4 KiB written and synced, one after the other"),
+    Small("raw_calls_8", "raw-calls", 10_000, "no store: two calls over loopback, the second for 4 KiB", 8),
     Small("raw_leveldb_put", "raw-leveldb-put", 500, "no store: the rows of a file in LevelDB, synced"),
     Small("raw_leveldb_put_64", "raw-leveldb-put", 12_800, "the same, 64 files share a sync", 64),
     Small("raw_leveldb_get", "raw-leveldb-get", 20_000, "no store: a row of LevelDB"),

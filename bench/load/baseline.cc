@@ -3,11 +3,14 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <cerrno>
 #include <system_error>
 #include <thread>
@@ -23,7 +26,10 @@ using posix::UniqueFd;
 
 constexpr size_t kSocketCallBytes = 256 << 10;  // the best of those tried
 constexpr size_t kFileCallBytes = 128 << 10;
-constexpr size_t kSyncedBytes = 4 << 10;
+constexpr size_t kSmallBytes = 4 << 10;
+constexpr int kSilence_ms = 10'000;
+constexpr size_t kRequestBytes = 60;
+constexpr size_t kPlaceBytes = 400;  // a status and three replicas
 constexpr uint64_t kFileBytes = 64 << 20;  // a chunk's
 
 std::unexpected<std::string> Failure(const std::string& what) {
@@ -96,6 +102,53 @@ Outcome Loopback(const WorkloadOptions& options) {
   return OverLoopback(options.bytes, [&sent](int to, uint64_t left) {
     return ::send(to, sent.data(), std::min<uint64_t>(left, sent.size()), MSG_NOSIGNAL);
   });
+}
+
+// Answers each request on these sockets with so many bytes, until all have ended or are silent.
+void Answer(const std::vector<Pair>& pairs, size_t size) {
+  std::vector<pollfd> open;
+  for (const Pair& pair : pairs) open.push_back({.fd = pair.to.get(), .events = POLLIN});
+  std::vector<char> bytes(size);
+  const auto ended = [&bytes](const pollfd& one) {
+    return one.revents != 0 && (::recv(one.fd, bytes.data(), kRequestBytes, MSG_WAITALL) <= 0 ||
+                                ::send(one.fd, bytes.data(), bytes.size(), MSG_NOSIGNAL) < 0);
+  };
+  while (!open.empty() && ::poll(open.data(), open.size(), kSilence_ms) > 0) std::erase_if(open, ended);
+  for (const Pair& pair : pairs) ::shutdown(pair.to.get(), SHUT_RDWR);  // whoever still waits
+}
+
+// What the read of a small file asks of the kernel, with servers that do nothing: each caller calls one for a place, then
+// another for 4 KiB.
+Outcome Calls(const WorkloadOptions& options) {
+  constexpr std::array kAnswers{kPlaceBytes, kSmallBytes};
+  std::array<std::vector<Pair>, kAnswers.size()> pairs;  // by server and caller
+  for (auto& of_server : pairs) {
+    while (of_server.size() < options.clients) {
+      auto pair = ConnectedPair();
+      if (!pair) return std::unexpected(pair.error());
+      of_server.push_back(std::move(*pair));
+    }
+  }
+  std::atomic<uint64_t> done = 0;
+  const auto call = [&](uint32_t caller) {
+    const std::array sockets{std::move(pairs[0][caller].from), std::move(pairs[1][caller].from)};
+    std::array<char, kSmallBytes> bytes{};
+    const auto answered = [&](size_t server) {
+      return ::send(sockets[server].get(), bytes.data(), kRequestBytes, MSG_NOSIGNAL) > 0 &&
+             ::recv(sockets[server].get(), bytes.data(), kAnswers[server], MSG_WAITALL) > 0;
+    };
+    for (uint32_t i = caller; i < options.operations && answered(0) && answered(1); i += options.clients) ++done;
+  };
+  const Meter meter({});
+  {
+    std::vector<std::jthread> threads;
+    for (size_t i = 0; i < pairs.size(); ++i) threads.emplace_back(Answer, std::cref(pairs[i]), kAnswers[i]);
+    for (uint32_t i = 0; i < options.clients; ++i) threads.emplace_back(call, i);
+  }
+  Measured measured = meter.Stop();
+  if (done != options.operations) return std::unexpected("only " + std::to_string(done) + " calls over loopback were answered");
+  measured.operations = done;
+  return measured;
 }
 
 // A file without a name: gone when closed.
@@ -175,7 +228,7 @@ Outcome Disk(const WorkloadOptions& options) { return WriteLocal(options, 1, tru
 
 // One block after the other, each durable before the next: what a lone durable operation waits for at least.
 Outcome Syncs(const WorkloadOptions& options) {
-  const std::vector<char> bytes(kSyncedBytes, 'x');
+  const std::vector<char> bytes(kSmallBytes, 'x');
   const UniqueFd file(::open(options.directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
   if (!file) return Failure("make a file in " + options.directory);
   const Meter meter({});
@@ -193,7 +246,8 @@ Outcome Syncs(const WorkloadOptions& options) {
 
 std::map<std::string, Workload> BaselineWorkloads() {
   return {{"raw-loopback", Loopback}, {"raw-sendfile", SendFile},  {"raw-copies", Copies},
-          {"raw-disk", Disk},         {"raw-cold-read", ColdRead}, {"raw-sync", Syncs}};
+          {"raw-disk", Disk},         {"raw-cold-read", ColdRead}, {"raw-sync", Syncs},
+          {"raw-calls", Calls}};
 }
 
 }  // namespace picket::bench
