@@ -24,7 +24,7 @@ picket_executable(picket-micro
 target_link_options(picket-micro PRIVATE -s)
 # The stored counts are of the preset "release".
 if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_FLAGS_RELEASE MATCHES "^-O2 .*x86-64-v2$"
-    AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19" AND NOT PICKET_SANITIZE)
+    AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19" AND PICKET_PROFILE STREQUAL use AND NOT PICKET_SANITIZE)
   add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
   set_tests_properties(instructions PROPERTIES TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
 endif()

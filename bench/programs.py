@@ -21,10 +21,13 @@ def say(text):
 
 
 def build():
-    if BUILT:
-        return
-    for command in (["deploy/install-deps"], ["cmake", "--preset", "release"],
-                    ["cmake", "--build", "--preset", "release", "--parallel", str(os.cpu_count()), "--target", *TARGETS]):
+    if not BUILT:
+        build_preset("release")
+
+
+def build_preset(preset):
+    for command in (["deploy/install-deps"], ["cmake", "--preset", preset],
+                    ["cmake", "--build", "--preset", preset, "--parallel", str(os.cpu_count()), "--target", *TARGETS]):
         say(f"==> {' '.join(command)}")
         done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if done.returncode != 0:

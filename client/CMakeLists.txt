@@ -18,6 +18,9 @@ foreach(part picket_base picket_env picket_env_posix picket_proto picket_rpc pic
   target_sources(picket_client_archive PRIVATE $<TARGET_OBJECTS:${part}>)
 endforeach()
 set_target_properties(picket_client_archive PROPERTIES OUTPUT_NAME picket LINKER_LANGUAGE CXX)
+# Without the bitcode of deploy/optimize.cmake: its users have other linkers.
+add_custom_command(TARGET picket_client_archive POST_BUILD
+  COMMAND ${CMAKE_OBJCOPY} --remove-section=.llvm.lto $<TARGET_FILE:picket_client_archive>)
 
 include(CMakePackageConfigHelpers)
 set(PICKET_PACKAGE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/picket)
