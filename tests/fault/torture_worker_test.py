@@ -147,7 +147,7 @@ class EachWorkload(Workload):
         self.assertEqual(self.tampered(rename_an_entry), {"not-linearizable"})
 
         def undo_an_update(op, path, result):
-            if op == "read_counter" and result["count"] > 1:
+            if op == "read_counter" and result["count"] > 0:
                 result["count"] -= 1
                 result["updates"].pop()
         self.assertIn("lost-update", self.tampered(undo_an_update))
