@@ -1,5 +1,5 @@
 # The chunkserver: its library (everything but main, so that tests and the simulator link it) and its program.
-file(GLOB chunkserver_sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE chunkserver_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER chunkserver_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_chunkserver
   SOURCES ${chunkserver_sources}

@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "chunkserver/heartbeat.h"
-#include "chunkserver/replica_store.h"
-#include "chunkserver/server_state.h"
+#include "chunkserver/control/heartbeat.h"
+#include "chunkserver/disk/server_state.h"
+#include "chunkserver/store/replica_store.h"
 #include "common/obs/metrics.h"
 #include "common/rpc/server.h"
 

@@ -1,5 +1,5 @@
 # The protocol, on the seam: runs in the simulator and in production.
-file(GLOB client_core_sources CONFIGURE_DEPENDS core/*.cc)
+file(GLOB_RECURSE client_core_sources CONFIGURE_DEPENDS core/*.cc)
 picket_library(picket_client_core
   SOURCES ${client_core_sources}
   LINK picket_rpc picket_obs picket_sequencer)

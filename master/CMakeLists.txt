@@ -1,5 +1,5 @@
 # The master: its library (everything but main, so that tests and the simulator link it) and its program.
-file(GLOB master_sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE master_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER master_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_master
   SOURCES ${master_sources}

@@ -7,10 +7,10 @@
 
 #include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
-#include "master/backup_format.h"
 #include "master/master.h"
-#include "master/meta_database.h"
-#include "master/meta_log.h"
+#include "master/store/backup_format.h"
+#include "master/store/meta_database.h"
+#include "master/store/meta_log.h"
 
 namespace picket {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "common/env/posix/posix_env.h"
 #include "common/env/sync.h"
-#include "master/chunk_table.h"
-#include "master/meta_log.h"
-#include "master/namespace.h"
+#include "master/chunks/chunk_table.h"
+#include "master/namespace/namespace.h"
+#include "master/store/meta_log.h"
 
 namespace picket::bench {
 namespace {

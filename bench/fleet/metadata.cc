@@ -3,11 +3,11 @@
 #include "common/base/block.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
-#include "master/chunk_table.h"
+#include "master/chunks/chunk_table.h"
 #include "master/master.h"
-#include "master/meta_log.h"
-#include "master/meta_store.h"
-#include "master/namespace.h"
+#include "master/namespace/namespace.h"
+#include "master/store/meta_log.h"
+#include "master/store/meta_store.h"
 
 namespace picket::bench {
 namespace {

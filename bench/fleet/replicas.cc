@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "chunkserver/chunkserver.h"
-#include "chunkserver/replica_store.h"
+#include "chunkserver/store/replica_store.h"
 #include "common/env/posix/fd.h"
 #include "master/master.h"
 

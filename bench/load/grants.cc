@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "bench/load/workload.h"
-#include "client/core/master_client.h"
-#include "client/core/session_requests.h"
+#include "client/core/session/master_client.h"
+#include "client/core/session/session_requests.h"
 #include "common/env/posix/os_user.h"
 #include "common/env/posix/posix_env.h"
 #include "common/env/sync.h"

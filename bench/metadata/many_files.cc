@@ -10,8 +10,8 @@
 #include <fstream>
 #include <string>
 
-#include "master/backup_format.h"
-#include "master/keys.h"
+#include "master/store/backup_format.h"
+#include "master/store/keys.h"
 #include "proto/records.pb.h"
 
 namespace picket::bench {

@@ -9,14 +9,14 @@
 #include <map>
 #include <string>
 
-#include "chunkserver/fence.h"
-#include "chunkserver/replica_format.h"
+#include "chunkserver/disk/replica_format.h"
+#include "chunkserver/fence/fence.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/env/posix/frame_codec.h"
 #include "common/env/posix/posix_env.h"
 #include "common/rpc/server.h"
-#include "master/namespace.h"
+#include "master/namespace/namespace.h"
 #include "proto/rpc.pb.h"
 
 namespace picket::bench {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "bench/load/meter.h"
-#include "chunkserver/replica_store.h"
+#include "chunkserver/store/replica_store.h"
 #include "common/base/crc32c.h"
 #include "common/env/posix/posix_env.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/blocking/loop_thread.h"
-#include "client/core/lock_session.h"
+#include "client/core/session/lock_session.h"
 #include "picket/lock.h"
 
 namespace picket::client {

@@ -13,7 +13,7 @@
 
 #include "client/blocking/lead.h"
 #include "client/core/file_system.h"
-#include "client/core/pooled_copy.h"
+#include "client/core/session/pooled_copy.h"
 #include "common/env/posix/posix_env.h"
 #include "common/env/posix/wake.h"
 

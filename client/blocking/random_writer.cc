@@ -4,7 +4,7 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
-#include "client/core/packet.h"
+#include "client/core/session/packet.h"
 
 namespace picket::client {
 namespace {

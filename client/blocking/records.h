@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "client/blocking/loop_thread.h"
-#include "client/core/record_appender.h"
-#include "client/core/record_reader.h"
+#include "client/core/records/record_appender.h"
+#include "client/core/records/record_reader.h"
 #include "picket/records.h"
 
 namespace picket::client {

@@ -5,7 +5,7 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
-#include "client/core/packet.h"
+#include "client/core/session/packet.h"
 #include "common/base/check.h"
 
 namespace picket::client {

@@ -1,5 +1,5 @@
 # The command line client: one file per command, on the public library only.
-file(GLOB cli_sources CONFIGURE_DEPENDS *.cc demo/*.cc dev/*.cc)
+file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER cli_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_cli
   SOURCES ${cli_sources}

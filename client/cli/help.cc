@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
-#include "client/cli/arguments.h"
-#include "client/cli/commands.h"
-#include "client/cli/table.h"
+#include "client/cli/output/table.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
 
 namespace picket::cli {
 namespace {

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/commands.h"
-#include "client/cli/context.h"
-#include "client/cli/interrupt.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/context.h"
+#include "client/cli/shell/interrupt.h"
 
 namespace picket::cli {
 namespace {

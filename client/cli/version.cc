@@ -1,5 +1,5 @@
-#include "client/cli/arguments.h"
-#include "client/cli/commands.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
 
 namespace picket::cli {
 

@@ -1,14 +1,14 @@
 #include "client/core/file_system.h"
 
 #include "client/core/caller.h"
-#include "client/core/chunk_reader.h"
-#include "client/core/master_client.h"
-#include "client/core/open_file.h"
-#include "client/core/random_write_session.h"
-#include "client/core/record_reader.h"
-#include "client/core/record_session.h"
-#include "client/core/session_keeper.h"
-#include "client/core/write_session.h"
+#include "client/core/read/chunk_reader.h"
+#include "client/core/read/open_file.h"
+#include "client/core/records/record_reader.h"
+#include "client/core/records/record_session.h"
+#include "client/core/session/master_client.h"
+#include "client/core/session/session_keeper.h"
+#include "client/core/write/random_write_session.h"
+#include "client/core/write/write_session.h"
 
 namespace picket {
 namespace {

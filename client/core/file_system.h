@@ -14,10 +14,10 @@
 #include <string>
 #include <vector>
 
-#include "client/core/file_reader.h"
-#include "client/core/file_writer.h"
-#include "client/core/lock_session.h"
-#include "client/core/random_writer.h"
+#include "client/core/read/file_reader.h"
+#include "client/core/session/lock_session.h"
+#include "client/core/write/file_writer.h"
+#include "client/core/write/random_writer.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"

@@ -1,6 +1,6 @@
 // The part of a FileSystem that is about sessions, replicas and the cluster rather than names and bytes.
 #include "client/core/file_system.h"
-#include "client/core/master_client.h"
+#include "client/core/session/master_client.h"
 #include "proto/disks.pb.h"
 #include "proto/scrub.pb.h"
 

@@ -1,6 +1,6 @@
 // The part of a FileSystem that is about what directories limit, what names bear, and snapshots.
 #include "client/core/file_system.h"
-#include "client/core/master_client.h"
+#include "client/core/session/master_client.h"
 
 namespace picket {
 

@@ -1,6 +1,6 @@
 // The part of a FileSystem that asks how files are, and why.
 #include "client/core/file_system.h"
-#include "client/core/master_client.h"
+#include "client/core/session/master_client.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
 

@@ -1,6 +1,6 @@
 // The part of a FileSystem that is about locks and their sequencers.
 #include "client/core/file_system.h"
-#include "client/core/lock_session.h"
+#include "client/core/session/lock_session.h"
 #include "common/rpc/client.h"
 
 namespace picket {

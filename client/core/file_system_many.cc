@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/core/file_system.h"
-#include "client/core/master_client.h"
+#include "client/core/session/master_client.h"
 #include "common/base/utf8.h"
 #include "common/rpc/error_proto.h"
 #include "proto/many_names.pb.h"

@@ -1,7 +1,7 @@
 // The part of a FileSystem that is about records.
 #include "client/core/file_system.h"
-#include "client/core/record_reader.h"
-#include "client/core/record_session.h"
+#include "client/core/records/record_reader.h"
+#include "client/core/records/record_session.h"
 
 namespace picket {
 

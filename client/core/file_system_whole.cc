@@ -2,10 +2,10 @@
 #include <utility>
 
 #include "client/core/file_system.h"
-#include "client/core/master_client.h"
-#include "client/core/put_chunk.h"
-#include "client/core/session_keeper.h"
-#include "client/core/session_requests.h"
+#include "client/core/session/master_client.h"
+#include "client/core/session/session_keeper.h"
+#include "client/core/session/session_requests.h"
+#include "client/core/write/put_chunk.h"
 #include "common/obs/log.h"
 #include "proto/whole_file.pb.h"
 

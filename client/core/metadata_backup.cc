@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/core/caller.h"
-#include "client/core/master_client.h"
+#include "client/core/session/master_client.h"
 #include "common/obs/toml.h"
 #include "proto/metadata_backup.pb.h"
 

@@ -1,6 +1,6 @@
 // The simulator as an implementation of the environment.
 #include "tests/contract/env_fixture.h"
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 namespace picket::contract {
 namespace {

@@ -1,18 +1,18 @@
 // Files of a data directory, as a failing disk or a stranger leaves them.
 #include <cstring>
 
-#include "chunkserver/put_record.h"
-#include "chunkserver/redo_log.h"
-#include "chunkserver/replica_file.h"
-#include "chunkserver/replica_format.h"
-#include "chunkserver/replica_store.h"
-#include "chunkserver/server_state.h"
+#include "chunkserver/disk/replica_format.h"
+#include "chunkserver/disk/server_state.h"
+#include "chunkserver/replica/put_record.h"
+#include "chunkserver/replica/redo_log.h"
+#include "chunkserver/replica/replica_file.h"
+#include "chunkserver/store/replica_store.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "tests/fuzz/target.h"
-#include "tests/sim/node.h"
-#include "tests/sim/world.h"
+#include "tests/sim/world/node.h"
+#include "tests/sim/world/world.h"
 
 namespace picket::fuzz {
 namespace {

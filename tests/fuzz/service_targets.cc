@@ -7,14 +7,14 @@
 #include <cstdio>
 #include <map>
 
-#include "client/core/record_appender.h"
+#include "client/core/records/record_appender.h"
 #include "common/base/check.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/client.h"
 #include "tests/fuzz/messages.h"
-#include "tests/sim/cluster.h"
-#include "tests/sim/node.h"
-#include "tests/sim/world.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/world/node.h"
+#include "tests/sim/world/world.h"
 
 namespace picket::fuzz {
 namespace {

@@ -1,17 +1,17 @@
 // Text that people and programs write: paths, configuration, sizes, command lines.
 #include <fmt/format.h>
 
-#include "client/cli/arguments.h"
-#include "client/cli/commands.h"
-#include "client/cli/glob.h"
-#include "client/cli/remote_path.h"
-#include "client/cli/text.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/glob.h"
+#include "client/cli/shell/remote_path.h"
 #include "common/base/check.h"
 #include "common/base/utf8.h"
 #include "common/obs/config.h"
 #include "common/obs/toml.h"
 #include "common/obs/units.h"
-#include "master/path.h"
+#include "master/namespace/path.h"
 #include "tests/fuzz/target.h"
 
 namespace picket::fuzz {

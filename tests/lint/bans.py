@@ -54,8 +54,8 @@ _EXEMPT = {
     ("common/env/env.cc", "exception"),
     ("common/env/task.cc", "thread"),
     ("common/obs/toml.cc", "exception"),
-    ("master/table_sums.cc", "thread"),
-    ("master/table_sums.h", "thread"),
+    ("master/store/table_sums.cc", "thread"),
+    ("master/store/table_sums.h", "thread"),
 }
 
 

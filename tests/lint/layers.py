@@ -70,9 +70,39 @@ _WORLD_HEADERS = re.compile(
     re.X,
 )
 # LevelDB calls it from threads of its own.
-_WORLD_HEADERS_ALLOWED = {"master/table_sums.h"}
+_WORLD_HEADERS_ALLOWED = {"master/store/table_sums.h"}
 
-_LEVELDB_ALLOWED = re.compile(r"^(?:master/meta_database\.cc|master/table_sums\.(?:h|cc)|common/env/posix/.*|tests/.*|bench/.*)$")
+_LEVELDB_ALLOWED = re.compile(r"^(?:master/store/meta_database\.cc|master/store/table_sums\.(?:h|cc)|common/env/posix/.*|tests/.*|bench/.*)$")
+
+# The folders of each component, lowest first. A file may include its own folder and those before it; the files at the
+# component's root may include all of them.
+FOLDERS = {
+    "master/": ("store txn namespace servers chunks files leases write recovery gc replication service health "
+                "admin").split(),
+    "chunkserver/": "disk fence replica store data control maintenance".split(),
+    "client/core/": "session read write records".split(),
+    "client/cli/": "output shell transfer fs locks admin dev demo".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features".split(),
+}
+
+
+def check_folders(source, exists):
+    """Includes that run against the order of a component's folders."""
+    component = next((prefix for prefix in FOLDERS if source.path.startswith(prefix)), None)
+    if component is None:
+        return
+    order = [*FOLDERS[component], ""]
+
+    def folder_of(path):
+        return path.removeprefix(component).rpartition("/")[0].partition("/")[0]
+
+    own = folder_of(source.path)
+    if own not in order:
+        yield source.finding(1, "folder", f"{component}{own} has no place in the order: add it to layers.py")
+        return
+    for line, target in source.includes:
+        if target.startswith(component) and exists(target) and folder_of(target) in order[order.index(own) + 1:]:
+            yield source.finding(line, "folder", f"{component}{own} may not include {target}, which comes after it")
 
 
 def layer_of(path):
@@ -92,7 +122,7 @@ def check(source, exists):
     for line, target in source.includes:
         if target.startswith("leveldb/"):
             if not _LEVELDB_ALLOWED.match(source.path):
-                yield source.finding(line, "leveldb", f"{target} belongs behind master/meta_database.cc or the environment")
+                yield source.finding(line, "leveldb", f"{target} belongs behind master/store/meta_database.cc or the environment")
             continue
         if layer in SIMULATED and _WORLD_HEADERS.match(target) and source.path not in _WORLD_HEADERS_ALLOWED:
             yield source.finding(line, "world", f"<{target}> reaches around the seam; go through Env")

@@ -28,6 +28,7 @@ def lint(read, paths):
         if not path.endswith(_CODE):
             continue
         yield from layers.check(source, exists)
+        yield from layers.check_folders(source, exists)
         yield from bans.check(source)
         yield from shapes.check_lambda_coroutines(source)
         yield from shapes.check_awaited_ranges(source)

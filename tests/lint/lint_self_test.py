@@ -17,11 +17,11 @@ _FILES = {
     "common/identity/data_dir.h": "",
     "common/daemon/daemon.h": "",
     "master/master.h": "",
-    "chunkserver/fence.h": "",
-    "client/core/packet.h": "",
+    "chunkserver/fence/fence.h": "",
+    "client/core/session/packet.h": "",
     "client/blocking/convert.h": "",
-    "client/cli/text.h": "",
-    "tests/sim/world.h": "",
+    "client/cli/output/text.h": "",
+    "tests/sim/world/world.h": "",
 }
 
 
@@ -32,6 +32,10 @@ def rules(path, text, others=None):
 
 # (path, text, the one rule that must flag it)
 BAD = [
+    # folders
+    ("chunkserver/disk/x.cc", '#include "chunkserver/fence/fence.h"', "folder"),
+    ("master/store/x.cc", '#include "master/master.h"', "folder"),
+    ("master/misc/x.cc", "", "folder"),
     # layers
     ("common/base/x.h", '#include "common/env/env.h"', "layer"),
     ("common/base/x.h", '#include "proto/common.pb.h"', "layer"),
@@ -42,17 +46,17 @@ BAD = [
     ("common/rpc/x.cc", '#include "common/identity/data_dir.h"', "layer"),
     ("common/identity/x.cc", '#include "common/rpc/client.h"', "layer"),
     ("common/rpc/x.cc", '#include "master/master.h"', "layer"),
-    ("master/x.cc", '#include "chunkserver/fence.h"', "layer"),
-    ("master/x.cc", '#  include "client/core/packet.h"', "layer"),
+    ("master/x.cc", '#include "chunkserver/fence/fence.h"', "layer"),
+    ("master/x.cc", '#  include "client/core/session/packet.h"', "layer"),
     ("master/x.cc", '#include "common/env/posix/posix_env.h"', "layer"),
     ("master/x.cc", '#include "common/daemon/daemon.h"', "layer"),
-    ("master/x.cc", '#include "tests/sim/world.h"', "layer"),
-    ("master/main.cc", '#include "chunkserver/fence.h"', "layer"),
+    ("master/x.cc", '#include "tests/sim/world/world.h"', "layer"),
+    ("master/main.cc", '#include "chunkserver/fence/fence.h"', "layer"),
     ("chunkserver/x.cc", '#include "master/master.h"', "layer"),
-    ("client/core/x.cc", '#include "chunkserver/fence.h"', "layer"),
+    ("client/core/x.cc", '#include "chunkserver/fence/fence.h"', "layer"),
     ("client/core/x.cc", '#include "client/blocking/convert.h"', "layer"),
-    ("client/core/x.cc", '#include "client/cli/text.h"', "layer"),
-    ("client/blocking/x.cc", '#include "client/cli/text.h"', "layer"),
+    ("client/core/x.cc", '#include "client/cli/output/text.h"', "layer"),
+    ("client/blocking/x.cc", '#include "client/cli/output/text.h"', "layer"),
     ("client/cli/x.cc", '#include "master/master.h"', "layer"),
     ("client/include/picket/x.h", '#include "common/base/ids.h"', "layer"),
     ("examples/x.cc", '#include "common/base/ids.h"', "layer"),
@@ -61,7 +65,7 @@ BAD = [
     ("client/include/picket/x.h", "#include <google/protobuf/message.h>", "public-header"),
     ("client/include/picket/x.h", "#include <fmt/format.h>", "public-header"),
     ("master/x.cc", "#include <leveldb/db.h>", "leveldb"),
-    ("master/meta_store.cc", "#include <leveldb/db.h>", "leveldb"),
+    ("master/store/meta_store.cc", "#include <leveldb/db.h>", "leveldb"),
     ("chunkserver/x.cc", '#include "leveldb/env.h"', "leveldb"),
     ("client/cli/x.cc", "#include <leveldb/db.h>", "leveldb"),
     ("master/x.cc", "#include <unistd.h>", "world"),
@@ -110,7 +114,7 @@ BAD = [
     ("chunkserver/x.cc", "std::filesystem::remove(path);", "file"),
     ("chunkserver/x.cc", "boost::filesystem::remove(path);", "file"),
     ("chunkserver/x.cc", "FILE* f = fopen(path, mode);", "file"),
-    ("master/meta_database.cc", "auto* env = leveldb::Env::Default();", "file"),
+    ("master/store/meta_database.cc", "auto* env = leveldb::Env::Default();", "file"),
     ("chunkserver/x.cc", "int fd = ::open(path, 0);", "system"),
     ("chunkserver/x.cc", "if (::fsync(fd) != 0) return;", "system"),
     ("client/core/x.cc", "::rename(a, b);", "system"),
@@ -144,15 +148,16 @@ BAD = [
 
 # Look-alikes that nothing may flag.
 GOOD = [
+    ("chunkserver/data/x.cc", '#include "chunkserver/fence/fence.h"'),
     ("master/x.cc", '#include "common/rpc/client.h"\n#include "proto/rpc.pb.h"\n#include "master/master.h"\n'
                     "#include <algorithm>\n#include <coroutine>"),
     ("master/main.cc", '#include "common/daemon/daemon.h"\n#include "common/env/posix/posix_env.h"'),
-    ("master/meta_database.cc", "#include <leveldb/db.h>"),
+    ("master/store/meta_database.cc", "#include <leveldb/db.h>"),
     ("common/env/posix/x.cc", "#include <unistd.h>\nstd::mutex m; int fd = ::open(p, 0); throw 1;"),
     ("common/rpc/x.cc", '#include "common/obs/log.h"'),
     ("client/include/picket/x.h", '#include <string>\n#include "picket/status.h"'),
     ("client/blocking/x.cc", "#include <thread>\nstd::thread t(Run);"),
-    ("tests/unit/x_test.cc", '#include "master/master.h"\n#include "chunkserver/fence.h"\n#include <thread>'),
+    ("tests/unit/x_test.cc", '#include "master/master.h"\n#include "chunkserver/fence/fence.h"\n#include <thread>'),
     ("master/x.cc", "// #include <unistd.h>\n/* std::mutex */ const char* s = \"::open( throw\";"),
     ("master/x.cc", 'const char* s = R"(getenv(x) // )"; int n = 1\'000\'000;'),
     ("master/x.cc", "auto t = env.Now(); co_await env.Sleep(1s); RunTime(0); lifetime(&x);"),

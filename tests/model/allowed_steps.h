@@ -1,6 +1,6 @@
 // The steps that the protocol allows, each judged by what is known of one chunk. The model holds every step that
 // it can take to them, in every state; the simulator holds every protocol event of the real code to them
-// (tests/sim/protocol_checker). So neither takes a step that the other would not be allowed. Pure.
+// (tests/sim/checkers/protocol_checker). So neither takes a step that the other would not be allowed. Pure.
 //
 // Versions and generations are numbers that only rise; 0: none yet.
 #pragma once

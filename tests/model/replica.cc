@@ -80,7 +80,7 @@ bool ChunkModel::AdmitsOrder(const World& w, const Message& m) const {
   return !server.lost && (m.epoch >= server.epoch || config_.rules.epoch_fence == 0);
 }
 
-// The fence, but for the epoch: the functions of chunkserver/fence.cc of the same names.
+// The fence, but for the epoch: the functions of chunkserver/fence/fence.cc of the same names.
 bool ChunkModel::Admits(const World& w, const Message& m) const {
   const Rules& rules = config_.rules;
   const int i = m.server;

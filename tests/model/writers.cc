@@ -6,7 +6,7 @@
 
 namespace picket::model {
 
-// The replica's fence: the checks of chunkserver/fence.cc, in their order.
+// The replica's fence: the checks of chunkserver/fence/fence.cc, in their order.
 bool ChunkModel::AdmitsPacket(const World& w, const Message& m) const {
   const Rules& rules = config_.rules;
   const Replica& r = w.replicas[m.chunk][m.server];

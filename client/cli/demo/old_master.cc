@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "client/cli/demo/scenes.h"
-#include "client/cli/text.h"
+#include "client/cli/output/text.h"
 #include "common/identity/server_proof.h"
 #include "proto/chunkserver_master.pb.h"
 

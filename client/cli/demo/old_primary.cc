@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
 #include "client/cli/demo/scenes.h"
-#include "client/cli/text.h"
+#include "client/cli/output/text.h"
 
 namespace picket::cli::demo {
 namespace {

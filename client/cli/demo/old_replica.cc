@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "client/cli/demo/scenes.h"
-#include "client/cli/text.h"
+#include "client/cli/output/text.h"
 
 namespace picket::cli::demo {
 

@@ -2,7 +2,7 @@
 
 #include "client/cli/demo/scenes.h"
 #include "client/cli/demo/writer_process.h"
-#include "client/cli/text.h"
+#include "client/cli/output/text.h"
 
 namespace picket::cli::demo {
 namespace {

@@ -9,7 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
-#include "client/cli/interrupt.h"
+#include "client/cli/shell/interrupt.h"
 
 namespace picket::cli::demo {
 namespace {

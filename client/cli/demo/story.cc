@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/cli/table.h"
+#include "client/cli/output/table.h"
 
 namespace picket::cli::demo {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/context.h"
+#include "client/cli/shell/context.h"
 #include "common/base/error.h"
 
 namespace picket::cli::demo {

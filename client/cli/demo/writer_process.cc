@@ -11,7 +11,7 @@
 
 #include "client/cli/demo/stage.h"
 #include "client/cli/dev/process.h"
-#include "client/cli/interrupt.h"
+#include "client/cli/shell/interrupt.h"
 
 namespace picket::cli::demo {
 namespace {

@@ -15,10 +15,10 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/dev/layout.h"
 #include "client/cli/dev/process.h"
 #include "client/cli/dev/result.h"
 #include "client/cli/dev/state.h"
+#include "client/cli/shell/layout.h"
 
 namespace picket::cli::dev {
 

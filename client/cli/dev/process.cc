@@ -17,7 +17,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "client/cli/local_file.h"
+#include "client/cli/transfer/local_file.h"
 
 namespace picket::cli::dev {
 namespace {

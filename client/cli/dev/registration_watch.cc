@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "client/cli/interrupt.h"
+#include "client/cli/shell/interrupt.h"
 #include "picket/client.h"
 
 namespace picket::cli::dev {

@@ -4,7 +4,7 @@
 #include <expected>
 #include <string>
 
-#include "client/cli/exit_code.h"
+#include "client/cli/output/exit_code.h"
 
 namespace picket::cli::dev {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/dev/layout.h"
 #include "client/cli/dev/state.h"
+#include "client/cli/shell/layout.h"
 
 namespace picket::cli::dev {
 

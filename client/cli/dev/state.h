@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/dev/layout.h"
 #include "client/cli/dev/result.h"
+#include "client/cli/shell/layout.h"
 
 namespace picket::cli::dev {
 

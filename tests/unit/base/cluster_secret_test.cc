@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 namespace picket {
 namespace {

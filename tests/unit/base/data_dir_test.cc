@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 namespace picket {
 namespace {

@@ -1,7 +1,7 @@
 // A chunkserver that has no replica of the chunk and one that has: orders to copy it, and what came of them.
 #pragma once
 
-#include "chunkserver/clone_service.h"
+#include "chunkserver/control/clone_service.h"
 #include "tests/unit/chunkserver/cluster.h"
 
 namespace picket::cs::clone_test {

@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "chunkserver/chunkserver.h"
-#include "chunkserver/replica_format.h"
+#include "chunkserver/disk/replica_format.h"
 #include "common/base/crc32c.h"
 #include "common/identity/server_proof.h"
 #include "common/identity/token_signer.h"
 #include "common/rpc/client.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/data.pb.h"
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 #include "tests/unit/chunkserver/bytes.h"
 
 namespace picket::cs {

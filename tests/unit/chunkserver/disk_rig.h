@@ -3,9 +3,9 @@
 
 #include <gtest/gtest.h>
 
-#include "chunkserver/replica_store.h"
+#include "chunkserver/store/replica_store.h"
 #include "common/base/crc32c.h"
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 #include "tests/unit/chunkserver/bytes.h"
 
 namespace picket::cs::disk_test {

@@ -1,10 +1,8 @@
-picket_test(unit_client
-  SOURCES append_test.cc lock_test.cc master_test.cc pure_test.cc random_write_test.cc read_test.cc token_test.cc update_test.cc write_test.cc
-  LINK picket_client_core picket_sim)
-
-picket_test(unit_client_blocking
-  SOURCES blocking_test.cc lead_test.cc records_test.cc
-  LINK picket_client picket_master picket_chunkserver picket_env_posix)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
+file(GLOB blocking CONFIGURE_DEPENDS blocking/*.cc)
+list(REMOVE_ITEM sources ${blocking})
+picket_test(unit_client SOURCES ${sources} LINK picket_client_core picket_sim)
+picket_test(unit_client_blocking SOURCES ${blocking} LINK picket_client picket_master picket_chunkserver picket_env_posix)
 
 set(sanitizer_flags)
 if(PICKET_SANITIZE)

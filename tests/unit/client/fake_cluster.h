@@ -19,7 +19,7 @@
 #include "common/base/crc32c.h"
 #include "proto/client_master.pb.h"
 #include "proto/data.pb.h"
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 #include "tests/unit/client/fake_state.h"
 
 namespace picket {

@@ -2,16 +2,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/core/block_check.h"
-#include "client/core/location_cache.h"
-#include "client/core/mutation_ids.h"
-#include "client/core/packet.h"
-#include "client/core/server_health.h"
-#include "client/core/write_failure.h"
-#include "client/core/write_patience.h"
+#include "client/core/read/block_check.h"
+#include "client/core/session/location_cache.h"
+#include "client/core/session/mutation_ids.h"
+#include "client/core/session/packet.h"
+#include "client/core/session/server_health.h"
+#include "client/core/write/write_failure.h"
+#include "client/core/write/write_patience.h"
 #include "common/base/crc32c.h"
-#include "tests/sim/node.h"
-#include "tests/sim/world.h"
+#include "tests/sim/world/node.h"
+#include "tests/sim/world/world.h"
 
 namespace picket {
 namespace {

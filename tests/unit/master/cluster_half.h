@@ -13,8 +13,8 @@
 #include "common/rpc/client.h"
 #include "master/master.h"
 #include "proto/client_master.pb.h"
-#include "tests/sim/node.h"
-#include "tests/sim/world.h"
+#include "tests/sim/world/node.h"
+#include "tests/sim/world/world.h"
 #include "tests/unit/master/fake_chunkserver.h"
 
 namespace picket::test {

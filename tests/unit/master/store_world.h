@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
-#include "master/meta_store.h"
-#include "tests/sim/node.h"
-#include "tests/sim/world.h"
+#include "master/store/meta_store.h"
+#include "tests/sim/world/node.h"
+#include "tests/sim/world/world.h"
 
 namespace picket::test {
 

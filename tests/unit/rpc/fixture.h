@@ -11,7 +11,7 @@
 
 #include "common/rpc/client.h"
 #include "common/rpc/server.h"
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 namespace picket {
 

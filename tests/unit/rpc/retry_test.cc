@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 namespace picket {
 namespace {

@@ -1,0 +1,97 @@
+// CLONE_REPLICA and CANCEL_CLONE: copies of sealed replicas, frame by frame from another server (design §5, F14).
+//
+// 1. A copy bears the order's version and generation, never those that its source has by then. The source
+//    serves each frame at exactly that version; a moved mark refuses, and the copy ends.
+// 2. The chunk's lock is held for a step, not for the copy. Each step judges the order again: epoch, boot,
+//    marks, instance, attempt, and where the last step left the replica.
+// 3. Until it is sealed, durably and with the order's digest, a copy is CREATING and counts for nothing. When
+//    it ends otherwise it goes for good, and a tombstone with its attempt stays: no late order brings it back.
+// 4. A copy of another chunk's content (of_chunk) is for a chunk of which nothing is here; its source may be this server.
+// 5. One copy of a chunk at a time: a repeat of its order gets its answer, a newer attempt ends it first.
+// Runs on the chunkserver's executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "chunkserver/control/rate_limiter.h"
+#include "chunkserver/disk/server_state.h"
+#include "chunkserver/fence/order_gate.h"
+#include "chunkserver/store/change_log.h"
+#include "chunkserver/store/replica_store.h"
+#include "chunkserver/store/retirer.h"
+#include "common/rpc/client.h"
+#include "proto/chunkserver_master.pb.h"
+
+namespace picket::cs {
+
+class CloneService {
+ public:
+  // `bytes_per_second`: of all copies together; 0 = no limit.
+  CloneService(Env& env, OrderGate& gate, ServerState& state, ReplicaStore& store, ChannelPool& channels,
+               ChangeLog& changes, Retirer& retirer, uint64_t bytes_per_second)
+      : env_(env),
+        gate_(gate),
+        state_(state),
+        store_(store),
+        channels_(channels),
+        changes_(changes),
+        retirer_(retirer),
+        limit_(bytes_per_second) {}
+
+  // Answered when the copy is sealed and durable, or has gone. UNAVAILABLE with kMaxCopies under way; an error
+  // of the source names it.
+  Task<Result<proto::CloneReplicaResponse>> Clone(proto::CloneReplicaRequest request, Mono deadline);
+  // Answered when the copy has ended.
+  Task<Result<proto::CancelCloneResponse>> Cancel(proto::CancelCloneRequest request, Mono deadline);
+
+  static constexpr size_t kMaxCopies = 4;
+  static constexpr Nanos kFrameTimeout = 10s;  // for one frame of the source
+  static constexpr Nanos kRetryAfter = 1s;
+
+ private:
+  using Answer = Result<proto::CloneReplicaResponse>;
+  struct Copy;
+  using CopyPtr = std::shared_ptr<Copy>;
+  struct Frame {
+    Buffer bytes;
+    std::vector<uint32_t> crcs;
+  };
+
+  CopyPtr UnderWay(ChunkId chunk) const;
+  void Stop(const CopyPtr& copy, Error why);
+  // False at the deadline.
+  Task<bool> Ended(CopyPtr copy, Mono deadline);
+
+  Task<Answer> Run(CopyPtr copy);
+  // Makes the place for the copy, or finds that it is there already: then the copy has its response.
+  Task<Status> Begin(CopyPtr copy);
+  Task<Status> BeginLocked(CopyPtr copy, ReplicaPtr replica);
+  Task<Status> KeepSealed(ReplicaPtr replica);
+  Task<Status> Fill(CopyPtr copy);
+  Task<Status> Pace(CopyPtr copy, uint64_t bytes);
+  Task<Result<Frame>> Fetch(CopyPtr copy, uint64_t at, uint64_t size);
+  Task<Status> Put(CopyPtr copy, Frame frame);
+  Task<Status> Finish(CopyPtr copy);
+  Task<> Discard(CopyPtr copy);
+
+  // Nobody has stopped it, and there is time left.
+  Status Wanted(const Copy& copy) const;
+  // The same inside the chunk's critical section, with everything else that may have changed.
+  Status Judge(const Copy& copy, const Marks& marks);
+  Error SourceFailed(const Copy& copy, Error e) const;
+  std::unexpected<Error> Refusal(Error e) const;
+
+  Env& env_;
+  OrderGate& gate_;
+  ServerState& state_;
+  ReplicaStore& store_;
+  ChannelPool& channels_;
+  ChangeLog& changes_;
+  Retirer& retirer_;
+  RateLimiter limit_;
+  std::map<ChunkId, CopyPtr> copies_;
+};
+
+}  // namespace picket::cs

@@ -1,0 +1,82 @@
+// One registration with the master: mutual proof of the cluster's secret, then the epoch mark, durable
+// before the first report (F13), then the full report.
+// Runs on the chunkserver's executor.
+#pragma once
+
+#include <string>
+
+#include "chunkserver/disk/server_state.h"
+#include "chunkserver/fence/fence.h"
+#include "chunkserver/fence/token_verifier.h"
+#include "chunkserver/store/replica_store.h"
+#include "common/identity/server_proof.h"
+#include "common/rpc/client.h"
+#include "proto/chunkserver_master.pb.h"
+
+namespace picket::cs {
+
+struct MasterSession {
+  uint64_t number = 0;
+  Nanos heartbeat = 3s;
+};
+
+class Registrar {
+ public:
+  struct Options {
+    Endpoint advertise;
+    std::string rack;
+    uint64_t reserve_bytes = 0;  // not offered
+    uint64_t capacity_bytes = 0;  // at most this is offered to replicas; 0: no limit
+  };
+  Registrar(Env& env, const Self& self, const ClusterSecret& secret, ServerState& state, ReplicaStore& store,
+            Channel& master, TokenVerifier& verifier, Options options)
+      : env_(env),
+        self_(self),
+        secret_(secret),
+        state_(state),
+        store_(store),
+        master_(master),
+        verifier_(verifier),
+        options_(std::move(options)) {}
+
+  // Registers and reports. WRONG_CLUSTER, PERMISSION_DENIED (a secret differs), HISTORY_LOST, STALE_EPOCH,
+  // or what the network says.
+  Task<Result<MasterSession>> Register();
+  // Every replica, in pages. An order that was judged by an older mark and is still under way is waited for: no
+  // delete of an old master takes a replica away that the new one was told of (F13).
+  Task<Status> ReportAll(uint64_t session);
+  Task<proto::Space> Space();
+  // Asks the master, with the proof that a server of the cluster speaks.
+  template <class Response, class Request>
+  Task<Result<Response>> Tell(proto::Method method, Request request, Nanos timeout) {
+    std::string message = request.SerializeAsString();
+    Payload proof(Buffer::Copy(ServerProof(secret_, method, message)));
+    auto reply = co_await master_.Call(method, std::move(message), std::move(proof), timeout);
+    if (!reply) co_return Fail(std::move(reply).error());
+    Response response;
+    if (!response.ParseFromString(reply->body)) co_return Fail(Code::kCorrupt, "the master's response does not parse");
+    co_return std::move(response);
+  }
+
+  static constexpr uint32_t kProtocol = 1;
+  static constexpr size_t kPageReplicas = 2000;
+  static constexpr size_t kFirstPageReplicas = 100;  // the master may send it back, to take others' reports first
+  static constexpr Nanos kCallTimeout = 5s;
+  static constexpr int kPageAttempts = 3;
+  static constexpr Nanos kPageTimeout = 20s;  // pages of many servers wait for their turn at the master
+
+ private:
+  // Once or again.
+  Task<Status> Deliver(proto::ChunkReportRequest page);
+
+  Env& env_;
+  const Self& self_;
+  const ClusterSecret& secret_;
+  ServerState& state_;
+  ReplicaStore& store_;
+  Channel& master_;
+  TokenVerifier& verifier_;
+  const Options options_;
+};
+
+}  // namespace picket::cs

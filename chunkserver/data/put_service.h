@@ -1,0 +1,57 @@
+// PUT_CHUNK: a chunk that comes whole, in one step on every server (PROTOCOL.md, Small files).
+//
+// 1. The token is the master's order to make the replica, carried by the client; each server judges it itself, whoever
+//    brings it.
+// 2. A chunk is put once, where nothing is known of it. There is no second try: the writer goes the ordinary way.
+// 3. What was put counts for nothing until the master has committed it; if it never does, it is an orphan.
+// Runs on the chunkserver's executor.
+#pragma once
+
+#include "chunkserver/data/write_pace.h"
+#include "chunkserver/disk/server_state.h"
+#include "chunkserver/fence/fence.h"
+#include "chunkserver/fence/token_verifier.h"
+#include "chunkserver/store/change_log.h"
+#include "chunkserver/store/replica_store.h"
+#include "common/rpc/client.h"
+#include "common/rpc/server.h"
+#include "proto/data.pb.h"
+#include "proto/put.pb.h"
+
+namespace picket::cs {
+
+class PutService {
+ public:
+  PutService(Env& env, const Self& self, ServerState& state, ReplicaStore& store, ChannelPool& channels,
+             ChangeLog& changes, TokenVerifier& verifier, WritePace& pace)
+      : env_(env),
+        self_(self),
+        state_(state),
+        store_(store),
+        channels_(channels),
+        changes_(changes),
+        verifier_(verifier),
+        pace_(pace) {}
+
+  Task<Result<RpcReply>> Put(RpcRequest request);
+
+ private:
+  using Answer = Result<proto::SealResponse>;
+  // The size and the checksums are those of the bytes.
+  Status Verify(const proto::PutChunkRequest& request, const Buffer& bytes) const;
+  Task<Answer> Timed(Task<Answer> put, Mono* ended);
+  Task<Answer> PutOwn(proto::PutChunkRequest request, Buffer bytes);
+  Task<Answer> PutLocked(ReplicaPtr replica, proto::PutChunkRequest request, Buffer bytes);
+  Task<Answer> PutOther(proto::PutChunkRequest request, Buffer bytes, proto::Hop hop, Mono deadline);
+
+  Env& env_;
+  const Self& self_;
+  ServerState& state_;
+  ReplicaStore& store_;
+  ChannelPool& channels_;
+  ChangeLog& changes_;
+  TokenVerifier& verifier_;
+  WritePace& pace_;
+};
+
+}  // namespace picket::cs

@@ -1,0 +1,17 @@
+#include "chunkserver/maintenance/scrub_service.h"
+
+#include "chunkserver/fence/blame.h"
+
+namespace picket::cs {
+
+Task<Result<proto::ScrubReplicasResponse>> ScrubService::Scrub(proto::ScrubReplicasRequest r, Mono) {
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) {
+    co_return Fail(BlameSelf(std::move(admitted).error(), gate_.self().server));
+  }
+  if (r.now()) scrubber_.Now();
+  proto::ScrubReplicasResponse response;
+  *response.mutable_status() = scrubber_.Describe();
+  co_return response;
+}
+
+}  // namespace picket::cs

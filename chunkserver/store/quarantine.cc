@@ -1,0 +1,193 @@
+#include "chunkserver/store/quarantine.h"
+
+#include "common/obs/log.h"
+
+namespace picket::cs {
+
+Task<Result<Buffer>> ReadHead(Fs* fs, std::string path, size_t size) {
+  auto file = co_await fs->Open(path, OpenMode::kReadOnly);
+  if (!file) co_return Fail(file.error());
+  Buffer bytes = Buffer::Allocate(size);
+  auto n = co_await (*file)->ReadAt(0, bytes);
+  if (!n) co_return Fail(n.error());
+  co_return bytes.Slice(0, *n);
+}
+
+Task<Status> Quarantine::SaveMeta(Slot slot) {
+  auto content = co_await ReadFile(&env_.fs(), replicas_dir_ + "/" + ReplicaFile::MetaName(slot.chunk));
+  if (!content) co_return Fail(content.error());
+  std::string saved = EncodeSlot(slot);
+  saved.resize(2 * kSlotSize);
+  if (content->size() > saved.size()) saved += content->substr(saved.size());
+  // Nothing is lost with a torn one: the replica is still there, and its deletion begins anew.
+  auto file = co_await env_.fs().Open(Stem(slot) + ".meta", OpenMode::kCreate);
+  if (!file) co_return Fail(file.error());
+  Buffer bytes = Buffer::Copy(saved);
+  PICKET_CO_TRY(co_await (*file)->WriteAt(0, bytes));
+  std::vector<Task<Status>> syncs;
+  syncs.push_back((*file)->Sync());
+  syncs.push_back(DirSync::Run(names_));
+  PICKET_CO_TRY(co_await AllSucceed(&env_, std::move(syncs)));
+  co_return Status();
+}
+
+Task<Status> Quarantine::MoveData(Slot slot) {
+  const std::string path = replicas_dir_ + "/" + ReplicaFile::DataName(slot.chunk);
+  const bool kept = slot.retired != Retired::kUnfinished;
+  Status moved;
+  if (kept) {
+    moved = co_await env_.fs().Rename(path, Stem(slot) + ".data");
+  } else {
+    moved = co_await env_.fs().Unlink(path);
+  }
+  if (!moved && moved.error().code == Code::kNotFound) co_return Status();
+  if (!moved) co_return moved;
+  if (!kept) co_return co_await DirSync::Run(replica_names_);
+  Note(NameOf(slot), slot.deleted_ns, slot.length);
+  PICKET_CO_TRY(co_await DirSync::Run(names_));
+  PICKET_CO_TRY(co_await DirSync::Run(replica_names_));
+  // Of a sealed one that was done when it was sealed.
+  if (slot.state != ReplicaState::kSealed) co_await GiveBackReserved(Stem(slot) + ".data");
+  co_return Status();
+}
+
+Task<> Quarantine::GiveBackReserved(std::string path) {
+  auto file = co_await env_.fs().Open(path, OpenMode::kReadWrite);
+  if (!file) co_return;
+  auto size = co_await (*file)->Size();
+  if (!size) co_return;
+  auto freed = co_await (*file)->Truncate(*size);
+  if (!freed) PICKET_LOG(env_, kWarning, "{} keeps the space reserved for its chunk: {}", path, freed.error().message);
+}
+
+bool Quarantine::ParseName(std::string_view name, ChunkId* chunk) {
+  uint64_t instance = 0;
+  return name.size() == 33 && name[16] == '.' && FromHex(name.substr(0, 16), &chunk->value) &&
+         FromHex(name.substr(17), &instance) && ToHex(chunk->value) == name.substr(0, 16) &&
+         ToHex(instance) == name.substr(17);
+}
+
+Task<Result<uint64_t>> Quarantine::SizeOf(std::string path) {
+  auto file = co_await env_.fs().Open(path, OpenMode::kReadOnly);
+  if (!file) co_return Fail(file.error());
+  auto size = co_await (*file)->Size();
+  co_return size;
+}
+
+Task<Result<std::set<std::string>>> Quarantine::Names() {
+  auto files = co_await env_.fs().List(dir_);
+  if (!files) co_return Fail(files.error());
+  std::set<std::string> names;
+  for (std::string& file : *files) {
+    if (!file.ends_with(".meta") && !file.ends_with(".data")) continue;
+    file.resize(file.size() - 5);
+    if (ChunkId chunk; ParseName(file, &chunk)) names.insert(names.end(), std::move(file));
+  }
+  co_return names;
+}
+
+Task<Quarantined> Quarantine::Read(std::string name) {
+  Quarantined entry;
+  ParseName(name, &entry.chunk);
+  auto head = co_await ReadHead(&env_.fs(), dir_ + "/" + name + ".meta", 2 * kSlotSize);
+  if (head) {
+    auto slot = NewestSlot(head->view());
+    if (slot && *slot) entry.slot = std::move(**slot);
+  }
+  auto size = co_await SizeOf(dir_ + "/" + name + ".data");
+  if (size) entry.bytes = *size;
+  entry.name = std::move(name);
+  co_return entry;
+}
+
+Task<Result<std::vector<Quarantined>>> Quarantine::List() {
+  auto names = co_await Names();
+  if (!names) co_return Fail(names.error());
+  std::vector<Quarantined> out;
+  for (const std::string& name : *names) {
+    if (out.size() == kMaxListed) break;
+    out.push_back(co_await Read(name));
+  }
+  co_return out;
+}
+
+Task<Result<uint64_t>> Quarantine::Count() {
+  auto files = co_await env_.fs().List(dir_);
+  if (!files) co_return Fail(files.error());
+  co_return static_cast<uint64_t>(std::ranges::count_if(*files, [](const auto& f) { return f.ends_with(".meta"); }));
+}
+
+Task<Result<Quarantine::Meta>> Quarantine::ReadMeta(std::string name) {
+  auto content = co_await ReadFile(&env_.fs(), dir_ + "/" + name + ".meta");
+  if (!content) co_return Fail(content.error());
+  auto slot = NewestSlot(std::string_view(*content).substr(0, 2 * kSlotSize));
+  if (!slot) co_return Fail(slot.error());
+  if (!*slot) co_return Fail(Code::kCorrupt, "the meta file of " + name + " in quarantine is empty");
+  Meta meta;
+  meta.slot = std::move(**slot);
+  if (content->size() > 2 * kSlotSize) meta.rest = content->substr(2 * kSlotSize);
+  co_return meta;
+}
+
+Task<Status> Quarantine::TakeData(std::string name, ChunkId chunk) {
+  PICKET_CO_TRY(
+      co_await env_.fs().Rename(dir_ + "/" + name + ".data", replicas_dir_ + "/" + ReplicaFile::DataName(chunk)));
+  PICKET_CO_TRY(co_await env_.fs().SyncDir(replicas_dir_));
+  co_return co_await env_.fs().SyncDir(dir_);
+}
+
+Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
+  if (const auto noted = since_ns_.extract(name)) bytes_.erase({noted.mapped(), name});
+  auto size = co_await SizeOf(dir_ + "/" + name + ".data");
+  bool any = false;
+  for (const char* part : {".data", ".meta"}) {
+    Status gone = co_await env_.fs().Unlink(dir_ + "/" + name + part);
+    if (!gone && gone.error().code != Code::kNotFound) co_return Fail(gone.error());
+    any = any || gone;
+  }
+  if (!any) co_return Fail(Code::kNotFound, name + " is not in quarantine");
+  PICKET_CO_TRY(co_await env_.fs().SyncDir(dir_));
+  co_return size ? *size : 0;
+}
+
+void Quarantine::Note(std::string name, int64_t since_ns, uint64_t bytes) {
+  if (const auto noted = since_ns_.extract(name)) bytes_.erase({noted.mapped(), name});
+  since_ns_[name] = since_ns;
+  bytes_[{since_ns, std::move(name)}] = bytes + kTableOffset + kSlotSize;
+}
+
+Task<Status> Quarantine::Look() {
+  auto names = co_await Names();
+  if (!names) co_return Fail(names.error());
+  for (const std::string& name : *names) {
+    if (since_ns_.contains(name)) continue;
+    const Quarantined entry = co_await Read(name);
+    if (!since_ns_.contains(name)) Note(name, entry.slot ? entry.slot->deleted_ns : env_.WallNanos(), entry.bytes);
+  }
+  co_return Status();
+}
+
+std::vector<Leaver> Quarantine::Offer(uint64_t lacking_bytes, size_t limit) {
+  std::vector<Leaver> out;
+  uint64_t freed = 0;
+  for (auto it = bytes_.upper_bound(offered_); it != bytes_.end(); ++it) {
+    const auto& [since_ns, name] = it->first;
+    const bool early = since_ns > env_.WallNanos() - kept_for_.count();
+    if (early && lacking_bytes == 0) break;
+    if (out.size() == limit || (early && freed >= lacking_bytes)) return out;
+    out.push_back({name, ChunkId(), early});
+    ParseName(name, &out.back().chunk);
+    freed += it->second;
+    offered_ = it->first;
+  }
+  offered_ = Age();
+  return out;
+}
+
+Task<bool> Quarantine::Has(std::string name) {
+  if (since_ns_.contains(name)) co_return true;
+  if (co_await env_.fs().Exists(dir_ + "/" + name + ".meta")) co_return true;
+  co_return co_await env_.fs().Exists(dir_ + "/" + name + ".data");
+}
+
+}  // namespace picket::cs

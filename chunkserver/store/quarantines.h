@@ -1,0 +1,34 @@
+// The quarantines of all data directories, as one: an entry stays on the disk where its replica was.
+// Runs on the chunkserver's executor. Whoever removes or restores an entry holds its chunk's lock.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "chunkserver/store/disk.h"
+
+namespace picket::cs {
+
+class Quarantines {
+ public:
+  // As those of one (quarantine.h); a directory that has gone is left out.
+  Task<Result<std::vector<Quarantined>>> List();
+  Task<Result<uint64_t>> Count();
+  Task<Result<Quarantine::Meta>> ReadMeta(std::string name);
+  Task<Result<uint64_t>> Remove(std::string name);
+  Task<Status> Look();
+  // About `limit` of all disks together, each by the space that it had when it was last asked.
+  std::vector<Leaver> Offer(size_t limit);
+
+  // Where the entry is; kNotFound.
+  Task<Result<DiskPtr>> DiskOf(std::string name);
+
+ private:
+  friend class ReplicaStore;
+  Quarantines(const std::vector<DiskPtr>& disks, uint64_t reserve_bytes) : disks_(disks), reserve_bytes_(reserve_bytes) {}
+
+  const std::vector<DiskPtr>& disks_;  // the store's
+  const uint64_t reserve_bytes_;
+};
+
+}  // namespace picket::cs

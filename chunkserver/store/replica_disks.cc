@@ -1,0 +1,278 @@
+// ReplicaStore: its data directories: what a start finds in them, and how they come and go.
+#include "chunkserver/store/first_slot.h"
+#include "chunkserver/store/replica_store.h"
+#include "chunkserver/store/room.h"
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket::cs {
+namespace {
+
+// False also when that cannot be found out.
+Task<bool> IsEmptyFile(Fs* fs, std::string path) {
+  auto head = co_await ReadHead(fs, path, 1);
+  co_return head && head->empty();
+}
+
+}  // namespace
+
+// ---- reading a directory ---------------------------------------------------------------------------
+
+Task<Status> ReplicaStore::Open(ServerState* state) {
+  auto reading = std::make_shared<Reading>();
+  reading->disk = disks_.front();
+  reading->state = state;
+  reading->serving = false;
+  co_return co_await ReadDisk(reading);
+}
+
+Task<Status> ReplicaStore::ReadNames(ReadingPtr reading) {
+  const std::string& dir = reading->disk->replicas;
+  // Names that an earlier process made and did not live to sync: what is served must not vanish.
+  if (!PICKET_MUTANT(sync_start_dir)) PICKET_CO_TRY(co_await env_.fs().SyncDir(dir));
+  auto names = co_await env_.fs().List(dir);
+  if (!names) co_return Fail(names.error());
+  std::map<ChunkId, Found>& found = reading->found;
+  for (const std::string& name : *names) {
+    ChunkId chunk;
+    const bool meta = name.ends_with(".meta");
+    const bool data = name.ends_with(".data");
+    const bool redo = name.ends_with(".redo");
+    const std::string stem = name.substr(0, name.size() - std::min<size_t>(name.size(), 5));
+    if ((!meta && !data && !redo) || stem.size() != 16 || !FromHex(stem, &chunk.value) || ToString(chunk) != stem) {
+      co_await SetAside(reading->disk, name, "not a replica's name", reading->state->incarnation());
+      continue;
+    }
+    Found& f = found[chunk];
+    f.chunk = chunk;
+    (meta ? f.meta : data ? f.data : f.redo) = true;
+  }
+  co_return Status();
+}
+
+Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
+  PICKET_CO_TRY(co_await ReadNames(reading));
+  PICKET_CO_TRY(co_await Replay(reading));
+  std::vector<Task<bool>> workers;
+  for (size_t i = 0; i < std::min(kScanWorkers, reading->found.size()); ++i) workers.push_back(Worker(this, reading));
+  (void)co_await WhenAll(&env_, std::move(workers));
+  reading->disk->puts->Resume();
+  co_return Status();
+}
+
+Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
+  while (!reading->found.empty()) {
+    const Found found = reading->found.extract(reading->found.begin()).mapped();
+    co_await self->LoadOne(reading, found);
+  }
+  co_return true;
+}
+
+Task<> ReplicaStore::LoadOne(ReadingPtr reading, Found found) {
+  const Incarnation boot = reading->state->incarnation();
+  const DiskPtr disk = reading->disk;
+  const std::string data_name = ReplicaFile::DataName(found.chunk);
+  const std::string meta_name = ReplicaFile::MetaName(found.chunk);
+  Fs& fs = env_.fs();
+
+  std::string why;
+  std::optional<Slot> slot;
+  if (found.logged) {
+    slot = found.logged->slot();
+  } else if (found.meta) {
+    auto head = co_await ReadHead(&fs, disk->replicas + "/" + meta_name, 2 * kSlotSize);
+    if (!head) {
+      PICKET_LOG(env_, kError, "{}/{} cannot be read ({}): its replica is not served; check the disk", disk->replicas,
+                 meta_name, head.error().message);
+      co_return;
+    }
+    auto newest = NewestSlot(head->view());
+    if (!newest) {
+      // With a data file, it may be a creation that was interrupted, and is looked at as one.
+      if (!found.data || !FirstSlotIsTorn(newest.error(), head->view())) why = newest.error().message;
+    } else if (*newest) {
+      slot = std::move(**newest);
+      if (slot->cluster != options_.cluster)
+        why = "it belongs to cluster " + slot->cluster;
+      else if (slot->chunk != found.chunk)
+        why = "it is the replica of chunk " + ToString(slot->chunk);
+    }
+  }
+  if (why.empty() && !slot) {
+    bool empty = !found.redo;
+    if (empty && found.data) empty = co_await IsEmptyFile(&fs, disk->replicas + "/" + data_name);
+    if (empty) {
+      // Nobody was told of it, and there are no bytes.
+      PICKET_LOG(env_, kInfo, "chunk {}: its creation was interrupted, and is undone", ToString(found.chunk));
+      if (found.data) (void)co_await fs.Unlink(disk->replicas + "/" + data_name);
+      if (found.meta) (void)co_await fs.Unlink(disk->replicas + "/" + meta_name);
+      co_return;
+    }
+    why = "bytes without a valid meta file";
+  }
+  if (!why.empty()) {
+    if (found.data) co_await SetAside(disk, data_name, why, boot);
+    if (found.meta) co_await SetAside(disk, meta_name, why, boot);
+    if (found.redo) co_await SetAside(disk, ReplicaFile::RedoName(found.chunk), why, boot);
+    co_return;
+  }
+  reading->state->SeeRevision(slot->epoch, slot->revision);
+
+  FifoLock::Ticket ticket;
+  if (reading->serving || Find(found.chunk)) {
+    ticket = Add(found.chunk)->lock().Enqueue();
+    co_await ticket.Wait();
+  }
+  co_await Place(reading, found, std::move(*slot));
+  const ReplicaPtr replica = Find(found.chunk);
+  Count(replica.get());
+  if (reading->serving && replica->disk == disk) reading->came.push_back(found.chunk);
+}
+
+Task<> ReplicaStore::Place(ReadingPtr reading, Found found, Slot slot) {
+  const Incarnation boot = reading->state->incarnation();
+  const DiskPtr disk = reading->disk;
+  ReplicaPtr replica = Add(found.chunk);
+  if (replica->file) {
+    const Slot& other = replica->file->slot();
+    const bool served = reading->serving && other.state != ReplicaState::kTombstone;
+    const bool newer = slot.instance > other.instance || (slot.instance == other.instance && replica->disk->gone);
+    if ((served || !newer) && !PICKET_MUTANT(disk_newest)) {
+      env_.Reached("disk_brings_older");
+      co_return co_await Supersede(disk, std::move(slot), boot);
+    }
+    if (!replica->disk->gone) co_await Supersede(replica->disk, other, boot);
+  }
+  // It was away, in this very boot perhaps: what it may have missed, nobody knows here.
+  if (reading->serving && slot.state != ReplicaState::kSealed && !PICKET_MUTANT(disk_vouch)) {
+    slot.raised_in = Incarnation();
+  }
+  replica->file = found.logged ? found.logged : std::make_shared<ReplicaFile>(env_, disk->names, slot);
+  replica->disk = disk;
+  replica->known_acked = 0;
+  replica->Forget();
+  if (found.logged) co_return;
+  const bool unfinished = slot.state == ReplicaState::kOpen || slot.state == ReplicaState::kCreating ||
+                          slot.state == ReplicaState::kRecovering ||
+                          (slot.state == ReplicaState::kSealed && slot.durable_length < slot.length);
+  if (found.redo && !unfinished) {
+    if (Status dropped = co_await replica->file->DropRedo(); !dropped) {
+      PICKET_LOG(env_, kWarning, "chunk {}: its redo file stays until the next start: {}", ToString(found.chunk),
+                 dropped.error().message);
+    }
+  }
+  if (slot.state == ReplicaState::kTombstone) {
+    if (found.data) (void)co_await disk->quarantine.MoveData(slot);
+    co_return;
+  }
+  if (!found.data && slot.state != ReplicaState::kCorrupt) {
+    co_await replica->file->MarkCorrupt("its data file is missing");
+    co_return;
+  }
+  if (!unfinished) co_return;
+  Status recovered = co_await replica->file->Recover();
+  if (!recovered && recovered.error().code == Code::kNoSpace) {
+    // That says nothing against its bytes: a start with room finds them.
+    (void)replica->file->GiveUp("recovery", recovered.error());
+    co_return;
+  }
+  if (!recovered) {
+    PICKET_LOG(env_, kError, "chunk {}: {}; its replica is not served", ToString(found.chunk),
+               recovered.error().ToString());
+    co_await replica->file->MarkCorrupt(recovered.error().message);
+    co_return;
+  }
+  if (replica->file->loaded()) Touch(replica.get());
+}
+
+Task<> ReplicaStore::SetAside(DiskPtr disk, std::string name, std::string why, Incarnation boot) {
+  const std::string to = AsideDir(disk->dir) + "/" + name + "." + std::to_string(boot.value);
+  Status moved = co_await env_.fs().Rename(disk->replicas + "/" + name, to);
+  if (moved) {
+    PICKET_LOG(env_, kWarning, "{}/{} is not a replica of this server ({}): moved to {}", disk->replicas, name, why, to);
+  } else if (moved.error().code != Code::kNotFound) {
+    PICKET_LOG(env_, kError, "{}/{} is not a replica of this server ({}) and cannot be moved to {}: {}", disk->replicas,
+               name, why, to, moved.error().message);
+  }
+}
+
+Task<> ReplicaStore::Supersede(DiskPtr disk, Slot slot, Incarnation boot) {
+  const std::string meta = ReplicaFile::MetaName(slot.chunk);
+  // Else the next start would find it there, and perhaps not the newer one.
+  Status gone = co_await disk->puts->Forget(slot.chunk);
+  if (slot.state != ReplicaState::kTombstone) {
+    const std::string why = "another disk of this server has a newer one";
+    for (const std::string& name : {ReplicaFile::DataName(slot.chunk), meta, ReplicaFile::RedoName(slot.chunk)}) {
+      co_await SetAside(disk, name, why, boot);
+    }
+    co_return;
+  }
+  if (gone) gone = co_await disk->quarantine.MoveData(slot);
+  if (gone) gone = co_await env_.fs().Unlink(disk->replicas + "/" + meta);
+  if (gone) gone = co_await env_.fs().SyncDir(disk->replicas);
+  if (!gone) {
+    PICKET_LOG(env_, kWarning, "chunk {}: an old tombstone stays in {} until the next start: {}", ToString(slot.chunk),
+               disk->replicas, gone.error().message);
+  }
+}
+
+// ---- disks that come and go ------------------------------------------------------------------------
+
+Task<Result<std::vector<ChunkId>>> ReplicaStore::AddDisk(std::string dir, ServerState* state, bool serving) {
+  PICKET_CO_TRY(co_await Init(&env_, dir));
+  PICKET_CO_TRY(co_await env_.fs().SyncDir(dir));
+  auto reading = std::make_shared<Reading>();
+  reading->disk = std::make_shared<Disk>(env_, dir, options_.quarantined_for);
+  reading->state = state;
+  reading->serving = serving;
+  PICKET_CO_TRY(co_await ReadDisk(reading));
+  disks_.push_back(reading->disk);
+  co_return std::move(reading->came);
+}
+
+std::vector<ReplicaPtr> ReplicaStore::Leave(const DiskPtr& disk) {
+  disk->gone = true;
+  disk->puts->Close();
+  std::erase(disks_, disk);
+  std::vector<ReplicaPtr> left;
+  for (const auto& [chunk, replica] : replicas_) {
+    if (replica->file && replica->disk == disk) left.push_back(replica);
+  }
+  return left;
+}
+
+Task<> ReplicaStore::Lose(ReplicaPtr replica, Retirement retirement) {
+  retirement.wall_ns = env_.WallNanos();
+  co_await replica->file->Lose(retirement);
+  Count(replica.get());
+  replica->last_serial = 0;
+  replica->known_acked = 0;
+  replica->answered_at.reset();
+}
+
+Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
+  const std::vector<DiskPtr> disks = disks_;
+  std::vector<uint64_t> free;
+  uint64_t most = 0;
+  for (const DiskPtr& disk : disks) {
+    Result<SpaceInfo> space = disk->space;
+    const bool had_room = disk->space.free_bytes >= options_.reserve_bytes + chunk_size;
+    if (env_.Now() >= disk->space_asked_again || !had_room) {
+      space = co_await env_.fs().Space(disk->dir);
+      if (space) disk->space = *space;
+      if (space) disk->space_asked_again = env_.Now() + kSpaceKnownFor;
+    }
+    if (!space && disks.size() == 1) co_return Fail(space.error());
+    const uint64_t bytes = space ? space->free_bytes - std::min(space->free_bytes, disk->puts->owed_bytes()) : 0;
+    most = std::max(most, bytes);
+    free.push_back(bytes - std::min(bytes, options_.reserve_bytes));
+  }
+  const auto chosen = PickDisk(free, chunk_size, disks.size() > 1 ? env_.Random() : 0);
+  if (chosen) co_return disks[*chosen];
+  const std::string where = disks.size() == 1 ? disks.front()->dir + " has " : "no disk of this server has more than ";
+  co_return Fail(Error(Code::kNoSpace, where + std::to_string(most) + " bytes free, " +
+                                           std::to_string(options_.reserve_bytes) + " of them reserved")
+                     .WithNextStep("place the chunk on another server"));
+}
+
+}  // namespace picket::cs

@@ -1,0 +1,55 @@
+// ReplicaStore: a replica that comes whole.
+//
+// Whatever interrupts it leaves an open replica that nobody vouches for, of a chunk that the master has no record of: an
+// orphan, which is collected as any other.
+#include <utility>
+
+#include "chunkserver/store/replica_store.h"
+#include "common/base/crc32c.h"
+
+namespace picket::cs {
+
+Task<Status> ReplicaStore::Put(ReplicaPtr replica, WholeReplica whole) {
+  auto disk = co_await RoomFor(whole.data.size());
+  if (!disk) co_return Fail(disk.error());
+  if ((*disk)->puts->Takes(whole.data.size())) co_return co_await PutInLog(std::move(replica), std::move(whole), *disk);
+  const Generation generation = whole.slot.generation;
+  whole.slot.state = ReplicaState::kOpen;
+  PICKET_CO_TRY(co_await Create(replica, std::move(whole.slot), *disk));
+  auto file = replica->file;
+  Status put = co_await file->Append(std::move(whole.data), std::move(whole.crcs), false);
+  if (put) put = co_await file->Seal(generation, whole.sync);
+  if (put) co_return put;
+  // Nothing was promised: the names may go, that of the marks last.
+  replica->file.reset();
+  replica->disk.reset();
+  const std::string dir = (*disk)->replicas + "/";
+  for (const std::string& name : {ReplicaFile::DataName(replica->chunk), ReplicaFile::MetaName(replica->chunk)}) {
+    (void)co_await env_.fs().Unlink(dir + name);
+  }
+  co_return put;
+}
+
+Task<Status> ReplicaStore::PutInLog(ReplicaPtr replica, WholeReplica whole, DiskPtr disk) {
+  const uint64_t size = whole.data.size();
+  const uint32_t crc = whole.crcs.front();
+  Slot& slot = whole.slot;
+  slot.cluster = options_.cluster;
+  slot.chunk = replica->chunk;
+  slot.state = ReplicaState::kSealed;
+  slot.sealed_generation = slot.generation;
+  slot.lineage = 1;
+  slot.length = size;
+  slot.digest = Crc32c(&crc, sizeof crc);
+  if (whole.sync) {
+    slot.durable_length = size;
+    slot.tail_crc = size % kBlockSize == 0 ? 0 : crc;
+  }
+  auto file = std::make_shared<ReplicaFile>(env_, disk->names, std::move(slot));
+  PICKET_CO_TRY(co_await disk->puts->Add(file, std::move(whole.data), crc, whole.sync));
+  if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
+  Made(replica.get(), std::move(file), std::move(disk));
+  co_return Status();
+}
+
+}  // namespace picket::cs

@@ -1,0 +1,226 @@
+#include "chunkserver/store/replica_store.h"
+
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket::cs {
+namespace {
+
+// A failure gives the replica up, or changes nothing.
+Task<> SyncInPlace(std::shared_ptr<ReplicaFile> file) {
+  if (file->tail_logged()) (void)co_await file->SyncUpTo(file->length(), file->slot().lineage);
+}
+
+}  // namespace
+
+void TraceReplica(Env* env, ServerId server, ProtocolEvent::Kind kind, const Replica& replica, uint64_t length,
+                  uint64_t value) {
+  ProtocolEvent e{};
+  e.kind = kind;
+  e.server = server;
+  e.chunk = replica.chunk;
+  e.version = replica.file->slot().version;
+  e.generation = replica.file->slot().generation;
+  e.length = length;
+  e.value = value;
+  env->Trace(e);
+}
+
+ReplicaStore::ReplicaStore(Env& env, Options options)
+    : env_(env),
+      options_(std::move(options)),
+      disks_{std::make_shared<Disk>(env, options_.dir, options_.quarantined_for)},
+      quarantine_(disks_, options_.reserve_bytes) {}
+
+Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
+  for (const std::string& name : {ReplicasDir(dir), PutsDir(dir), QuarantineDir(dir), AsideDir(dir)}) {
+    PICKET_CO_TRY(co_await env->fs().MakeDir(name));
+  }
+  co_return Status();
+}
+
+// ---- lookup ----------------------------------------------------------------------------------------
+
+ReplicaPtr ReplicaStore::Find(ChunkId chunk) const {
+  auto it = replicas_.find(chunk);
+  return it == replicas_.end() ? nullptr : it->second;
+}
+
+Task<LockedReplica> ReplicaStore::Locked(ChunkId chunk) {
+  LockedReplica locked;
+  locked.marks.chunk = chunk;
+  locked.replica = Find(chunk);
+  if (locked.replica) {
+    locked.ticket = co_await locked.replica->lock().Lock();
+    locked.marks = locked.replica->marks();
+  }
+  co_return std::move(locked);
+}
+
+ReplicaPtr ReplicaStore::Add(ChunkId chunk) {
+  auto& place = replicas_[chunk];
+  if (!place) place = std::make_shared<Replica>(env_, chunk);
+  return place;
+}
+
+ReplicaPtr ReplicaStore::FindOrAdd(ChunkId chunk) { return Add(chunk); }
+
+void ReplicaStore::ForgetEmpty(const ReplicaPtr& replica) {
+  Count(replica.get());
+  // Somebody who waits for the lock keeps the place: there is one lock for a chunk.
+  if (replica->file || replica->lock().waiting() > 1) return;
+  if (replica->place_) loaded_.erase(*std::exchange(replica->place_, std::nullopt));
+  replicas_.erase(replica->chunk);
+}
+
+void ReplicaStore::Touch(Replica* replica) {
+  if (replica->place_) {
+    loaded_.splice(loaded_.end(), loaded_, *replica->place_);
+  } else {
+    replica->place_ = loaded_.insert(loaded_.end(), replica);
+  }
+  for (size_t passed_over = 0; loaded_.size() > options_.max_loaded && passed_over < kMaxPassedOver;) {
+    Replica* r = loaded_.front();
+    const bool gone = !r->file || !r->file->loaded();
+    if (r == replica || r->busy() || !(gone || r->file->CanUnload())) {
+      if (r != replica && !gone && r->file->tail_logged()) env_.Spawn(SyncInPlace(r->file));  // to go next time
+      loaded_.splice(loaded_.end(), loaded_, loaded_.begin());
+      ++passed_over;
+      continue;
+    }
+    if (!gone) r->file->Unload();
+    Count(r);
+    r->place_.reset();
+    loaded_.pop_front();
+  }
+}
+
+void ReplicaStore::Count(Replica* replica) const {
+  const auto& file = replica->file;
+  inventory_.Update(&replica->share_, file ? &file->slot() : nullptr, file ? file->length() : 0);
+}
+
+const Inventory& ReplicaStore::inventory() const {
+  for (Replica* replica : loaded_) Count(replica);
+  return inventory_;
+}
+
+Task<Status> ReplicaStore::Use(ReplicaPtr replica) {
+  if (!replica->file) co_return Fail(Code::kNotFound, "chunk " + ToString(replica->chunk) + ": no replica here");
+  PICKET_CO_TRY(co_await replica->file->Load());
+  Touch(replica.get());
+  co_return Status();
+}
+
+// ---- creation and deletion -------------------------------------------------------------------------
+
+Task<Status> ReplicaStore::Create(ReplicaPtr replica, Slot slot, DiskPtr disk) {
+  if (!disk) disk = disks_.front();
+  slot.cluster = options_.cluster;
+  slot.chunk = replica->chunk;
+  const std::shared_ptr<ReplicaFile> before = replica->file;
+  const DiskPtr elsewhere = before && replica->disk != disk ? replica->disk : nullptr;
+  std::optional<Slot> over;
+  if (before && !elsewhere) {
+    PICKET_CO_TRY(co_await before->Own());
+    over = before->slot();
+    PICKET_CO_TRY(co_await disk->quarantine.MoveData(*over));  // what its deletion could not move away
+  }
+  auto made = co_await ReplicaFile::Create(&env_, disk->names, std::move(slot), over ? &*over : nullptr);
+  if (!made) co_return Fail(made.error());
+  if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
+  Made(replica.get(), std::move(*made), disk);
+  // The new marks are durable: those of the tombstone may go.
+  if (elsewhere && !elsewhere->gone) co_await Supersede(elsewhere, before->slot(), Incarnation());
+  co_return Status();
+}
+
+void ReplicaStore::Made(Replica* replica, std::shared_ptr<ReplicaFile> file, DiskPtr disk) {
+  replica->file = std::move(file);
+  replica->disk = std::move(disk);
+  replica->last_serial = 0;
+  replica->answered_at.reset();
+  replica->known_acked = 0;
+  replica->readable_from = replica->file->slot().version;
+  replica->verified = true;
+  Touch(replica);
+}
+
+Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
+  retirement.wall_ns = env_.WallNanos();
+  auto file = replica->file;
+  const bool kept = retirement.why != Retired::kUnfinished;
+  // Both quarantined files together are the whole replica.
+  Status placed;
+  const bool in_redo = file->tail_logged() || (file->overwritten() && file->dirty());
+  if (kept && in_redo) placed = co_await file->SyncUpTo(file->length(), file->slot().lineage);
+  Slot slot = file->slot();
+  if (!placed) {
+    PICKET_LOG(env_, kWarning, "chunk {}: its last writes may not go to quarantine with it: {}", ToString(replica->chunk),
+               placed.error().message);
+    if (file->pending()) slot.state = ReplicaState::kCorrupt;  // some may have been synced
+  }
+  slot.deleted_ns = retirement.wall_ns;
+  slot.retired = retirement.why;
+  Status saved;
+  if (kept) saved = co_await file->Own();
+  if (kept && saved) saved = co_await replica->disk->quarantine.SaveMeta(slot);
+  if (!saved) {
+    // A replica that can't be read is deleted all the same; its data is kept.
+    PICKET_LOG(env_, kWarning, "chunk {}: its marks could not be copied to quarantine: {}", ToString(replica->chunk),
+               saved.error().message);
+  }
+  PICKET_CO_TRY(co_await replica->file->Entomb(retirement));
+  Count(replica.get());
+  replica->last_serial = 0;
+  replica->known_acked = 0;
+  if (file->logged()) co_return Status();  // it has no data file yet
+  slot.length = file->length();
+  if (Status moved = co_await replica->disk->quarantine.MoveData(slot); !moved) {
+    PICKET_LOG(env_, kWarning, "chunk {}: deleted, but its data stays until the next start: {}",
+               ToString(replica->chunk), moved.error().message);
+  }
+  co_return Status();
+}
+
+std::vector<ReplicaPtr> ReplicaStore::Tombstones(ChunkId* after, size_t limit) const {
+  std::vector<ReplicaPtr> out;
+  if (inventory_.totals().tombstones == 0) return out;
+  auto it = replicas_.upper_bound(*after);
+  for (size_t i = 0; i < limit && it != replicas_.end(); ++i, ++it) {
+    *after = it->first;
+    if (it->second->marks().state == ReplicaState::kTombstone) out.push_back(it->second);
+  }
+  if (it == replicas_.end()) *after = ChunkId();
+  return out;
+}
+
+// ---- reports ---------------------------------------------------------------------------------------
+
+std::vector<ReplicaPtr> ReplicaStore::List(ChunkId after, size_t limit) const {
+  std::vector<ReplicaPtr> out;
+  for (auto it = replicas_.upper_bound(after); it != replicas_.end() && out.size() < limit; ++it) {
+    const auto& file = it->second->file;
+    if (file && file->slot().state != ReplicaState::kTombstone) out.push_back(it->second);
+  }
+  return out;
+}
+
+proto::ReplicaReport ReplicaStore::Report(const Replica& replica, Incarnation own) const {
+  const Slot& slot = replica.file->slot();
+  proto::ReplicaReport r;
+  r.set_chunk(slot.chunk.value);
+  r.set_version(slot.version.value);
+  r.set_generation(slot.generation.value);
+  r.set_state(static_cast<proto::ReplicaState>(slot.state));
+  r.set_length(replica.file->length());
+  r.set_digest(slot.state == ReplicaState::kSealed ? slot.digest : 0);
+  r.set_instance(slot.instance.value);
+  r.set_sealed_generation(slot.sealed_generation.value);
+  r.set_clean(slot.raised_in == own);
+  return r;
+}
+
+}  // namespace picket::cs

@@ -1,0 +1,62 @@
+// `picket admin repair`: what the master does to bring chunks back to their goal.
+#include <fmt/format.h>
+
+#include "client/cli/output/facts.h"
+#include "client/cli/output/table.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/commands.h"
+
+namespace picket::cli {
+namespace {
+
+void Print(Output& out, const client::RepairInfo& repair) {
+  using enum Table::Align;
+  out.Print("Repair: {}\n", repair.state);
+  Table facts({{""}, {"", kRight}});
+  for (const client::RepairQueueInfo& queue : repair.queues) {
+    facts.Add({fmt::format("Waiting, {}", queue.priority), fmt::format("{}", queue.chunks)});
+  }
+  facts.Add({"Cannot be repaired now", fmt::format("{}", repair.blocked_count)});
+  facts.Add({"Being copied", fmt::format("{}", repair.clones.size())});
+  facts.Add({"Copied since the master's start", fmt::format("{}", repair.clones_done)});
+  facts.Add({"  bytes", HumanBytes(repair.bytes_copied)});
+  facts.Add({"  failed", fmt::format("{}", repair.clones_failed)});
+  facts.Add({"  given up", fmt::format("{}", repair.clones_cancelled)});
+  facts.Add({"Excess replicas removed", fmt::format("{}", repair.excess_removed)});
+  out.Write(facts.Render());
+  if (!repair.clones.empty()) {
+    Table clones({{"CHUNK"}, {"FROM"}, {"TO"}, {"BYTES", kRight}, {"FOR", kRight}, {"PRIORITY"}, {"PATH"}});
+    for (const client::CloneInfo& clone : repair.clones) {
+      clones.Add({HexId(clone.chunk), clone.source, clone.target, fmt::format("{}", clone.length),
+                  fmt::format("{:.1f} s", static_cast<double>(clone.running_ms) / 1000.0), clone.priority,
+                  out.Name(clone.path)});
+    }
+    out.Write(clones.Render());
+  }
+  if (!repair.blocked.empty()) {
+    Table blocked({{"CHUNK"}, {"CANNOT BE REPAIRED"}, {"PATH"}});
+    for (const client::BlockedRepair& chunk : repair.blocked) {
+      blocked.Add({HexId(chunk.chunk), out.Name(chunk.reason), out.Name(chunk.path)});
+    }
+    out.Write(blocked.Render());
+  }
+}
+
+}  // namespace
+
+int RunRepair(Context& context, const std::string& verb) {
+  if (verb != "status") return context.UsageError(fmt::format("repair: \"{}\" is not known: status", verb));
+  client::Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  const auto repair = client->Repair();
+  if (!repair) {
+    context.Fail("", repair.error());
+  } else if (context.options.json) {
+    context.out.PrintJson(FactsOf(*repair));
+  } else {
+    Print(context.out, *repair);
+  }
+  return context.Finish();
+}
+
+}  // namespace picket::cli

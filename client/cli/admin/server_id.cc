@@ -1,0 +1,25 @@
+#include "client/cli/admin/server_id.h"
+
+#include <utility>
+
+namespace picket::cli {
+
+client::Result<std::string> FindServerId(client::Client& client, const std::string& name) {
+  const auto cluster = client.Report();
+  if (!cluster) return std::unexpected(cluster.error());
+  const client::ServerInfo* found = nullptr;
+  for (const client::ServerInfo& server : cluster->servers) {
+    if (server.id == name) return server.id;
+    const bool here = server.address == name;
+    if (here && (found == nullptr || server.last_heartbeat_ms_ago < found->last_heartbeat_ms_ago)) found = &server;
+  }
+  if (found != nullptr) return found->id;
+  client::Error error;
+  error.kind = client::ErrorKind::kNotFound;
+  error.code = "NOT_FOUND";
+  error.message = "no chunkserver has that id or address";
+  error.next_step = "see them all with: picket admin report";
+  return std::unexpected(std::move(error));
+}
+
+}  // namespace picket::cli

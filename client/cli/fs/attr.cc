@@ -1,0 +1,161 @@
+// What directories say for the files below them.
+#include <fmt/format.h>
+
+#include <charconv>
+#include <chrono>
+#include <optional>
+
+#include "client/cli/output/table.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/remote_path.h"
+#include "common/obs/units.h"
+
+namespace picket::cli {
+namespace {
+
+using client::Client;
+using client::DirectoryDefaults;
+using client::FileStatus;
+
+constexpr std::string_view kInherit = "inherit";
+
+std::string TimeText(uint64_t ms) { return FormatDuration(std::chrono::milliseconds(ms)); }
+
+// A value and the directory that says it.
+struct Said {
+  Json value;
+  std::string text;
+  std::string from;
+};
+struct Effective {
+  Said replication{Json(), "the cluster's", ""};
+  Said chunk_size{Json(), "the cluster's", ""};
+  Said trash{Json(), "the cluster's", ""};
+};
+
+client::Result<Effective> Look(Client& client, std::string path) {
+  Effective out;
+  while (true) {
+    const auto status = client.Stat(path);
+    if (!status) return std::unexpected(status.error());
+    if (out.replication.from.empty() && status->replication != 0) {
+      out.replication = {status->replication, fmt::format("{}", status->replication), path};
+    }
+    if (out.chunk_size.from.empty() && status->chunk_size != 0) {
+      out.chunk_size = {status->chunk_size, FormatSize(status->chunk_size), path};
+    }
+    if (out.trash.from.empty() && status->trash_retention_ms) {
+      out.trash = {*status->trash_retention_ms, TimeText(*status->trash_retention_ms), path};
+    }
+    if (path == "/") return out;
+    path = ParentPath(path);
+  }
+}
+
+int Show(Context& context, Client& client, const std::vector<std::string>& paths) {
+  Json entries = Json::array();
+  Table table({{"PATH"}, {"REPLICATION"}, {"CHUNK SIZE"}, {"TRASH"}, {"SAID BY"}});
+  for (const std::string& argument : paths) {
+    const std::string path = ResolvePath(argument, client.user());
+    const auto found = Look(client, path);
+    if (!found) {
+      context.Fail(path, found.error());
+      continue;
+    }
+    context.Succeed();
+    const auto facts = [](const Said& said) {
+      return Json{{"value", said.value}, {"from", said.from.empty() ? Json() : Json(said.from)}};
+    };
+    entries.push_back({{"path", path},
+                       {"replication", facts(found->replication)},
+                       {"chunk_size", facts(found->chunk_size)},
+                       {"trash_retention_ms", facts(found->trash)}});
+    std::string from;
+    for (const Said* said : {&found->replication, &found->chunk_size, &found->trash}) {
+      if (!from.empty()) from += ", ";
+      from += said->from.empty() ? "-" : context.out.Name(said->from);
+    }
+    table.Add({context.out.Name(path), found->replication.text, found->chunk_size.text, found->trash.text, from});
+  }
+  if (context.options.json) {
+    context.out.PrintJson({{"entries", std::move(entries)}});
+  } else if (!entries.empty()) {
+    context.out.Write(table.Render());
+  }
+  return context.Finish();
+}
+
+struct Wishes {
+  std::string replication;
+  std::string chunk_size;
+  std::string trash;
+};
+
+// nullopt: a mistake, which has been reported.
+std::optional<DirectoryDefaults> Understand(Context& context, const Wishes& wishes) {
+  DirectoryDefaults out;
+  const auto mistake = [&](std::string_view option, const std::string& text, std::string_view wanted) {
+    context.Fail("", kExitUsage, fmt::format("{}: \"{}\" is neither {} nor {}", option, text, wanted, kInherit));
+    return std::nullopt;
+  };
+  if (const std::string& text = wishes.replication; !text.empty()) {
+    uint32_t value = 0;
+    const auto [end, bad] = std::from_chars(text.data(), text.data() + text.size(), value);
+    const bool number = bad == std::errc() && end == text.data() + text.size() && value > 0;
+    if (!number && text != kInherit) return mistake("--replication", text, "a number of replicas");
+    out.replication = number ? value : 0;
+  }
+  if (const std::string& text = wishes.chunk_size; !text.empty()) {
+    const auto bytes = ParseBytes(text);
+    if ((!bytes || *bytes == 0) && text != kInherit) return mistake("--chunk-size", text, "a size such as 64M");
+    out.chunk_size = bytes.value_or(0);
+  }
+  if (const std::string& text = wishes.trash; text == kInherit) {
+    out.inherit_trash_retention = true;
+  } else if (!text.empty()) {
+    const auto time = ParseDuration(text);
+    if (!time) return mistake("--trash", text, "a time such as 7d");
+    out.trash_retention_ms = static_cast<uint64_t>(*time / std::chrono::milliseconds(1));
+  }
+  return out;
+}
+
+}  // namespace
+
+int RunAttr(Context& context, const std::vector<std::string>& args) {
+  Wishes wishes;
+  std::vector<std::string> words;
+  Arguments arguments(context);
+  arguments.Text("--replication", wishes.replication, "N", "Replicas of new files; \"inherit\": as the directory above says")
+      .Text("--chunk-size", wishes.chunk_size, "SIZE", "Chunk size of new files, or \"inherit\"")
+      .Text("--trash", wishes.trash, "TIME", "How long the trash keeps what is deleted there, or \"inherit\"")
+      .Words(words, {"show", "set"}, Arguments::kAnyNumber, "show or set, then directories");
+  if (auto code = arguments.Parse(args)) return *code;
+  const std::string verb = words.front();
+  words.erase(words.begin());
+  if (words.empty()) return context.UsageError("a directory is missing");
+  const bool wished = !wishes.replication.empty() || !wishes.chunk_size.empty() || !wishes.trash.empty();
+  if (verb == "set" && !wished) return context.UsageError("set: nothing to set is named");
+  if (verb == "show" && wished) return context.UsageError("show: values are given to set");
+  const auto defaults = Understand(context, wishes);
+  if (!defaults) return context.Finish();
+  Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  if (verb == "show") return Show(context, *client, words);
+  std::vector<std::string> done;
+  for (const std::string& argument : words) {
+    const std::string path = ResolvePath(argument, client->user());
+    if (const auto set = client->SetDefaults(path, *defaults); !set) {
+      context.Fail(path, set.error());
+    } else {
+      context.Succeed();
+      done.push_back(path);
+    }
+  }
+  if (context.options.json) return Show(context, *client, done);
+  return context.Finish();
+}
+
+}  // namespace picket::cli

@@ -1,0 +1,38 @@
+#include <fmt/format.h>
+
+#include "client/cli/fs/mode.h"
+#include "client/cli/output/facts.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/remote_walk.h"
+#include "client/cli/shell/write_options.h"
+#include "common/env/posix/os_user.h"
+
+namespace picket::cli {
+
+int RunChmod(Context& context, const std::vector<std::string>& args) {
+  bool recursive = false;
+  std::vector<std::string> words;
+  client::Conditions conditions;
+  Arguments arguments(context);
+  arguments.Flag("-R,--recursive", recursive, "Directories with everything in them")
+      .Positionals("words", words, 2, Arguments::kAnyNumber, "A mode such as 750 or u+rwX,go-w, then files and directories");
+  AddConditions(arguments, conditions);
+  if (auto code = arguments.Parse(args)) return *code;
+  const auto change = ModeChange::Parse(words.front());
+  if (!change) return context.UsageError(fmt::format("\"{}\" is not a mode such as 750 or u+rwX,go-w", words.front()));
+  words.erase(words.begin());
+  if (!FitConditions(context, conditions, recursive ? SIZE_MAX : words.size())) return context.Finish();
+  client::Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  const uint32_t umask = OsUmask();
+  ForEachNamed(context, *client, words, recursive, [&](const client::FileStatus& entry) -> client::Result<Json> {
+    const uint32_t mode = change->Apply(entry.mode, entry.type == client::FileType::kDirectory, umask);
+    const auto set = client->SetMode(entry.path, mode, OfObject(conditions, entry));
+    if (!set) return std::unexpected(set.error());
+    return FactsOf(*set);
+  });
+  return context.Finish();
+}
+
+}  // namespace picket::cli

@@ -1,0 +1,78 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "client/cli/output/facts.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/remote_path.h"
+
+namespace picket::cli {
+namespace {
+
+// The first columns of `hdfs dfs -count -q`: names, what is left of them, bytes of all replicas, what is left.
+std::string QuotaColumns(const client::Quota* quota) {
+  const auto columns = [](std::optional<uint64_t> limit, uint64_t use) {
+    if (!limit) return fmt::format("{:>12} {:>15}", "none", "inf");
+    return fmt::format("{:>12} {:>15}", *limit, static_cast<int64_t>(*limit - use));
+  };
+  if (quota == nullptr) return columns({}, 0) + " " + columns({}, 0) + " ";
+  return columns(quota->max_names, quota->names) + " " + columns(quota->max_bytes, quota->bytes) + " ";
+}
+
+}  // namespace
+
+int RunCount(Context& context, const std::vector<std::string>& args) {
+  bool human = false;
+  bool quotas = false;
+  std::vector<std::string> paths;
+  Arguments arguments(context);
+  arguments.Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
+      .Flag("-q,--quota", quotas, "Before them the quotas of names and bytes, and what is left of each")
+      .Positionals("paths", paths, 1, Arguments::kAnyNumber, "Files and directories");
+  if (auto code = arguments.Parse(args)) return *code;
+  client::Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  Json entries = Json::array();
+  for (const std::string& argument : paths) {
+    const auto found = Expand(*client, argument);
+    if (!found) {
+      context.Fail(argument, found.error());
+      continue;
+    }
+    for (const client::FileStatus& entry : *found) {
+      const auto summary = client->Summarize(entry.path);
+      if (!summary) {
+        context.Fail(entry.path, summary.error());
+        continue;
+      }
+      std::vector<client::Quota> limits;
+      if (quotas && entry.type == client::FileType::kDirectory) {
+        auto found_limits = client->Quotas(entry.path);
+        if (!found_limits) {
+          context.Fail(entry.path, found_limits.error());
+          continue;
+        }
+        limits = std::move(*found_limits);
+      }
+      const auto own = std::ranges::find(limits, entry.path, &client::Quota::path);
+      const client::Quota* quota = own == limits.end() ? nullptr : &*own;
+      context.Succeed();
+      Json facts{{"path", entry.path}};
+      facts.update(FactsOf(*summary));
+      if (quotas) facts["quota"] = quota != nullptr ? FactsOf(*quota) : Json();
+      entries.push_back(std::move(facts));
+      if (context.options.json) continue;
+      if (quotas) context.out.Write(QuotaColumns(quota));
+      context.out.Print("{:>12} {:>12} {:>18} {}\n", summary->directories, summary->files,
+                        human ? HumanBytes(summary->bytes) : fmt::format("{}", summary->bytes),
+                        context.out.Name(entry.path));
+    }
+  }
+  if (context.options.json) context.out.PrintJson({{"entries", std::move(entries)}});
+  return context.Finish();
+}
+
+}  // namespace picket::cli

@@ -1,0 +1,115 @@
+#include <fmt/format.h>
+
+#include <charconv>
+#include <optional>
+
+#include "client/cli/output/facts.h"
+#include "client/cli/output/table.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/remote_path.h"
+
+namespace picket::cli {
+namespace {
+
+using client::Client;
+using client::Quota;
+
+constexpr std::string_view kNone = "none";
+
+std::string Number(std::optional<uint64_t> value, bool bytes) {
+  if (!value) return std::string(kNone);
+  return bytes ? HumanBytes(*value) : fmt::format("{}", *value);
+}
+
+void Show(Context& context, const std::vector<Quota>& quotas) {
+  if (context.options.json) {
+    Json entries = Json::array();
+    for (const Quota& quota : quotas) entries.push_back(FactsOf(quota));
+    return context.out.PrintJson({{"quotas", std::move(entries)}});
+  }
+  if (quotas.empty()) return context.out.Print("No quota.\n");
+  using enum Table::Align;
+  Table table({{"NAMES", kRight}, {"OF", kRight}, {"BYTES", kRight}, {"OF", kRight}, {"PATH"}});
+  for (const Quota& quota : quotas) {
+    table.Add({fmt::format("{}", quota.names), Number(quota.max_names, false), HumanBytes(quota.bytes),
+               Number(quota.max_bytes, true), context.out.Name(quota.path)});
+  }
+  context.out.Write(table.Render());
+}
+
+// False: a mistake, which has been reported.
+bool Understand(Context& context, const std::string& names, const std::string& bytes, client::QuotaChange* change) {
+  if (names == kNone) {
+    change->clear_names = true;
+  } else if (!names.empty()) {
+    uint64_t value = 0;
+    const auto [end, bad] = std::from_chars(names.data(), names.data() + names.size(), value);
+    if (bad != std::errc() || end != names.data() + names.size()) {
+      context.Fail("", kExitUsage, fmt::format("--names: \"{}\" is neither a number nor none", names));
+      return false;
+    }
+    change->max_names = value;
+  }
+  if (bytes == kNone) {
+    change->clear_bytes = true;
+  } else if (!bytes.empty()) {
+    change->max_bytes = ParseBytes(bytes);
+    if (!change->max_bytes) {
+      context.Fail("", kExitUsage, fmt::format("--bytes: \"{}\" is neither a size such as 10G nor none", bytes));
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+int RunQuota(Context& context, const std::vector<std::string>& args) {
+  std::string names;
+  std::string bytes;
+  std::vector<std::string> words;
+  Arguments arguments(context);
+  arguments.Text("--names", names, "N", "set: files and directories in it, itself included; \"none\": no limit")
+      .Text("--bytes", bytes, "SIZE",
+            "set: bytes of all replicas of what is in it, without what only snapshots hold; \"none\": no limit")
+      .Words(words, {"ls", "set", "clear"}, Arguments::kAnyNumber, "ls, set or clear, then directories");
+  if (auto code = arguments.Parse(args)) return *code;
+  const std::string verb = words.front();
+  words.erase(words.begin());
+  if (verb != "set" && !(names.empty() && bytes.empty())) return context.UsageError("limits are given to set");
+  if (verb != "ls" && words.empty()) return context.UsageError(fmt::format("{}: a directory is missing", verb));
+  client::QuotaChange change;
+  if (!Understand(context, names, bytes, &change)) return context.Finish();
+  if (verb == "clear") change.clear_names = change.clear_bytes = true;
+  Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  if (words.empty()) words.emplace_back("/");
+  std::vector<Quota> shown;
+  bool reached = false;
+  for (const std::string& argument : words) {
+    const std::string path = ResolvePath(argument, client->user());
+    if (verb == "ls") {
+      auto quotas = client->Quotas(path);
+      if (!quotas) {
+        context.Fail(path, quotas.error());
+        continue;
+      }
+      for (Quota& quota : *quotas) shown.push_back(std::move(quota));
+    } else {
+      auto quota = client->SetQuota(path, change);
+      if (!quota) {
+        context.Fail(path, quota.error());
+        continue;
+      }
+      shown.push_back(std::move(*quota));
+    }
+    context.Succeed();
+    reached = true;
+  }
+  if (context.options.json || reached) Show(context, shown);
+  return context.Finish();
+}
+
+}  // namespace picket::cli

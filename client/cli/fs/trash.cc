@@ -1,0 +1,174 @@
+// What was deleted: to look at, to bring back, or to go at once. And hdfs's expunge.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "client/cli/output/facts.h"
+#include "client/cli/output/table.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "client/cli/shell/remote_path.h"
+
+namespace picket::cli {
+namespace {
+
+using client::Client;
+using client::FileStatus;
+
+constexpr std::string_view kTrash = "/.Trash";
+constexpr const char* kTimeFormat = "%Y-%m-%d %H:%M";
+
+class TrashCan {
+ public:
+  TrashCan(Context& context, Client& client, const std::string& user)
+      : context_(context), client_(client), directory_(JoinPath(kTrash, user.empty() ? client.user() : user)) {}
+
+  // Everything in it, or what was at or below one of the paths; the newest first. False: failed, and reported.
+  bool Load(const std::vector<std::string>& paths) {
+    auto listed = client_.ForEachEntry(directory_, [&](FileStatus&& entry) {
+      const bool wanted = paths.empty() || std::ranges::any_of(paths, [&](const std::string& path) {
+                            return IsWithin(entry.trashed_from, path) || entry.path == path;
+                          });
+      if (wanted) entries_.push_back(std::move(entry));
+    });
+    // Nobody has deleted anything yet.
+    if (!listed && listed.error().kind == client::ErrorKind::kNotFound) return true;
+    if (!listed) context_.Fail(directory_, listed.error());
+    std::ranges::sort(entries_, std::ranges::greater(), &FileStatus::trashed_at_ns);
+    return listed.has_value();
+  }
+  const std::vector<FileStatus>& entries() const { return entries_; }
+
+  // `path` is where it was, or its name in the trash.
+  const FileStatus* Newest(const std::string& path) const {
+    const auto it = std::ranges::find_if(
+        entries_, [&](const FileStatus& entry) { return entry.trashed_from == path || entry.path == path; });
+    return it == entries_.end() ? nullptr : &*it;
+  }
+
+ private:
+  Context& context_;
+  Client& client_;
+  const std::string directory_;
+  std::vector<FileStatus> entries_;
+};
+
+std::vector<std::string> Resolved(const Client& client, const std::vector<std::string>& arguments) {
+  std::vector<std::string> paths;
+  for (const std::string& argument : arguments) paths.push_back(ResolvePath(argument, client.user()));
+  return paths;
+}
+
+void List(Context& context, const TrashCan& can) {
+  if (context.options.json) {
+    Json entries = Json::array();
+    for (const FileStatus& entry : can.entries()) entries.push_back(FactsOf(entry));
+    return context.out.PrintJson({{"entries", std::move(entries)}});
+  }
+  if (can.entries().empty()) return context.out.Print("The trash is empty.\n");
+  Table table({{"DELETED"}, {"KEPT UNTIL"}, {"BYTES", Table::Align::kRight}, {"PATH"}, {"IN THE TRASH"}});
+  for (const FileStatus& entry : can.entries()) {
+    table.Add({LocalTime(entry.trashed_at_ns, kTimeFormat), LocalTime(entry.trash_expires_ns, kTimeFormat),
+               entry.type == client::FileType::kDirectory ? "-" : fmt::format("{}", entry.length),
+               context.out.Name(entry.trashed_from), context.out.Name(entry.path)});
+  }
+  context.out.Write(table.Render());
+}
+
+void Restore(Context& context, Client& client, const TrashCan& can, const std::string& path, const std::string& to,
+             Json* restored) {
+  const FileStatus* entry = can.Newest(path);
+  if (entry == nullptr) {
+    return context.Fail(path, kExitNotFound, "NOT_FOUND: nothing of that name is in the trash; see: picket trash ls");
+  }
+  std::string target = to.empty() ? entry->trashed_from : to;
+  if (target.empty()) return context.Fail(path, kExitFailure, "it is not known where it was; say where to: --to PATH");
+  auto moved = client.Rename(entry->path, target);
+  // The directory it was in may be gone too.
+  if (!moved && moved.error().kind == client::ErrorKind::kNotFound) {
+    if (const auto made = client.Mkdir(ParentPath(target), true); !made) return context.Fail(path, made.error());
+    moved = client.Rename(entry->path, target);
+  }
+  if (!moved) return context.Fail(path, moved.error());
+  context.Succeed();
+  restored->push_back({{"path", target}, {"trash", entry->path}});
+  if (!context.options.json) context.out.Print("Restored {}\n", context.out.Name(target));
+}
+
+void Empty(Context& context, Client& client, const TrashCan& can) {
+  Json removed = Json::array();
+  for (const FileStatus& entry : can.entries()) {
+    const auto gone = client.Remove(entry.path, {.recursive = true, .skip_trash = true});
+    if (!gone && gone.error().kind != client::ErrorKind::kNotFound) {
+      context.Fail(entry.path, gone.error());
+      continue;
+    }
+    context.Succeed();
+    removed.push_back({{"path", entry.trashed_from}, {"trash", entry.path}});
+  }
+  if (context.options.json) return context.out.PrintJson({{"removed", std::move(removed)}});
+  context.out.Print("Removed for good: {}\n", removed.size());
+}
+
+}  // namespace
+
+int RunTrash(Context& context, const std::vector<std::string>& args) {
+  std::string user;
+  std::string to;
+  std::vector<std::string> words;
+  Arguments arguments(context);
+  arguments.Text("--user", user, "NAME", "Somebody else's trash, for superusers")
+      .Text("--to", to, "PATH", "restore: under another name")
+      .Words(words, {"ls", "restore", "empty"}, Arguments::kAnyNumber,
+             "ls, restore or empty, then paths as they were, or as they are in the trash");
+  if (auto code = arguments.Parse(args)) return *code;
+  const std::string verb = words.front();
+  words.erase(words.begin());
+  if (verb == "restore" && words.empty()) return context.UsageError("restore: a path is missing");
+  if (!to.empty() && (verb != "restore" || words.size() != 1)) {
+    return context.UsageError("--to is the new name of one path that is restored");
+  }
+  Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  const std::vector<std::string> paths = Resolved(*client, words);
+  TrashCan can(context, *client, user);
+  if (!can.Load(paths)) return context.Finish();
+  if (verb == "ls") {
+    List(context, can);
+  } else if (verb == "empty") {
+    Empty(context, *client, can);
+  } else {
+    Json restored = Json::array();
+    const std::string target = to.empty() ? "" : ResolvePath(to, client->user());
+    for (const std::string& path : paths) Restore(context, *client, can, path, target, &restored);
+    if (context.options.json) context.out.PrintJson({{"restored", std::move(restored)}});
+  }
+  return context.Finish();
+}
+
+int RunExpunge(Context& context, const std::vector<std::string>& args) {
+  bool immediate = false;
+  Arguments arguments(context);
+  arguments.Flag("--immediate", immediate, "Everything in your trash, now (also spelled -immediate)");
+  if (auto code = arguments.Parse(args)) return *code;
+  Client* client = context.Connect();
+  if (client == nullptr) return context.Finish();
+  TrashCan can(context, *client, "");
+  if (!can.Load({})) return context.Finish();
+  if (immediate) {
+    Empty(context, *client, can);
+    return context.Finish();
+  }
+  context.Succeed();
+  if (context.options.json) {
+    context.out.PrintJson({{"removed", Json::array()}});
+  } else {
+    context.out.Print("The master removes by itself what is over its time; {} are kept. To remove them now: -immediate\n",
+                      can.entries().size());
+  }
+  return context.Finish();
+}
+
+}  // namespace picket::cli

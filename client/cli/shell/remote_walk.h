@@ -1,0 +1,20 @@
+// A change to every name of trees in the store, for the commands with -R.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/cli/output/output.h"
+#include "client/cli/shell/context.h"
+#include "picket/client.h"
+
+namespace picket::cli {
+
+// Runs `visit` on what each argument names and, with `recursive`, on everything below; a directory before what is in
+// it. Failures are reported, and the walk goes on. What it returns, unless null, is printed with --json:
+// {"entries":[…]}.
+void ForEachNamed(Context& context, client::Client& client, const std::vector<std::string>& arguments, bool recursive,
+                  const std::function<client::Result<Json>(const client::FileStatus&)>& visit);
+
+}  // namespace picket::cli

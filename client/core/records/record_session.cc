@@ -1,0 +1,282 @@
+#include "client/core/records/record_session.h"
+
+#include <algorithm>
+
+#include "client/core/session/session_loss.h"
+#include "client/core/write/chunk_stream.h"
+#include "client/core/write/write_failure.h"
+#include "common/base/crc32c.h"
+#include "common/base/mutation.h"
+
+namespace picket {
+
+std::shared_ptr<RecordSession> RecordSessions::Of(proto::OpenResponse opened, RecordSessionOptions options) {
+  std::erase_if(open_, [](const auto& entry) { return entry.second.expired(); });
+  auto& known = open_[InodeId(opened.status().inode())];
+  auto session = known.lock();
+  if (session && session->usable() && session->generation() == Generation(opened.generation())) return session;
+  session = std::make_shared<RecordSession>(env_, master_, keeper_, shared_from_this(), std::move(opened),
+                                            std::move(options));
+  session->Start();
+  known = session;
+  return session;
+}
+
+bool RecordSessions::Current(const RecordSession& session) const {
+  const auto known = open_.find(InodeId(session.status().inode()));
+  return known == open_.end() || known->second.expired() || known->second.lock().get() == &session;
+}
+
+RecordSession::RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
+                             std::shared_ptr<RecordSessions> all, proto::OpenResponse opened,
+                             RecordSessionOptions options)
+    : env_(env),
+      master_(std::move(master)),
+      keeper_(std::move(keeper)),
+      all_(std::move(all)),
+      opened_(std::move(opened)),
+      options_(std::move(options)),
+      channels_(env),
+      news_(env),
+      moving_(env) {
+  if (opened_.live_servers() < opened_.status().replication()) {
+    warnings_.push_back(std::to_string(opened_.live_servers()) + " live servers for a goal of " +
+                        std::to_string(opened_.status().replication()) + " replicas");
+  }
+}
+
+void RecordSession::Start() {
+  keeper_->Add(InodeId(opened_.status().inode()), generation(), std::chrono::milliseconds(opened_.soft_limit_ms()),
+               [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
+}
+
+Task<> RecordSession::Lost(std::weak_ptr<RecordSession> weak) {
+  auto self = weak.lock();
+  if (!self || self->closing_) co_return;
+  Error error = Error(Code::kStaleGeneration, "the master ended this record-append session")
+                    .WithNextStep("open the file again; what was acknowledged is in it");
+  auto explained = co_await self->Explained(std::move(error));
+  if (!self->closing_) self->GiveUp(std::move(explained));
+}
+
+void RecordSession::Leave() {
+  if (--appenders_ > 0 || closing_) return;
+  GiveUp(Error(Code::kInvalidArgument, "the appender was given up"));
+  if (all_->Current(*this)) keeper_->Remove(InodeId(opened_.status().inode()), generation());
+}
+
+void RecordSession::GiveUp(Error error) {
+  if (error_) return;
+  if (LosesSession(error.code)) keeper_->Remove(InodeId(opened_.status().inode()), generation());
+  error.message = "appending to " + options_.path + ": " + error.message;
+  error_ = std::move(error);
+  news_.NotifyAll();
+}
+
+Task<Error> RecordSession::Explained(Error error) {
+  if (error_ || !LosesSession(error.code)) co_return error;
+  co_return co_await ExplainLoss(&env_, master_, InodeId(opened_.status().inode()), generation(), std::move(error));
+}
+
+Status RecordSession::Usable() const {
+  if (error_) return Fail(*error_);
+  return {};
+}
+
+// ---- one record ------------------------------------------------------------------------------------
+
+Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self, Buffer bytes, bool sync) {
+  if (bytes.empty() || bytes.size() > self->max_record()) {
+    co_return Fail(Code::kInvalidArgument, "a record of " + self->options_.path + " has 1 to " +
+                                               std::to_string(self->max_record()) + " bytes, this one has " +
+                                               std::to_string(bytes.size()));
+  }
+  PICKET_CO_TRY(co_await self->Admit(1));
+  auto offset = co_await Deliver(self, self->NewRecord(std::move(bytes), sync));
+  self->Answered(1);
+  co_return offset;
+}
+
+Task<Status> RecordSession::Admit(size_t records) {
+  PICKET_CO_TRY(Usable());
+  if (closing_) co_return Fail(Code::kInvalidArgument, options_.path + ": the appender is closed");
+  unanswered_ += records;
+  const FifoLock::Ticket turn = co_await sending_.Lock();
+  while (in_flight_ + records > RecordAppender::kMaxInFlight) co_await news_.Wait();
+  in_flight_ += records;
+  co_return Status();
+}
+
+void RecordSession::Answered(size_t records) {
+  in_flight_ -= records;
+  unanswered_ -= records;
+  news_.NotifyAll();
+}
+
+RecordSession::Record RecordSession::NewRecord(Buffer bytes, bool sync) {
+  const uint32_t crc = Crc32c(bytes.view());
+  return {.bytes = std::move(bytes), .crc = crc, .sequence = all_->NextSequence(), .sync = sync};
+}
+
+Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> self, Record record) {
+  while (true) {
+    PICKET_CO_TRY(self->Usable());
+    PlacePtr place = self->place_;
+    if (!place) {
+      PICKET_CO_TRY(co_await Move(self, nullptr, std::nullopt));
+      continue;
+    }
+    if (record.home && record.home->chunk != place->chunk() && !PICKET_MUTANT(client_record_home)) {
+      self->env_.Reached("record_looked_up");
+      auto found = co_await self->Lookup(record);
+      if (!found) {
+        if (found.error().code == Code::kDedupWindowExceeded) co_return Fail(std::move(found).error());
+        auto explained = co_await self->Explained(std::move(found).error());
+        self->GiveUp(std::move(explained));
+        co_return Fail(*self->error_);
+      }
+      if (*found) co_return self->Acknowledged(record, nullptr, **found);
+      record.home.reset();
+      continue;
+    }
+    if (!record.home || record.home->chunk != place->chunk()) {
+      record.home = {place->index, place->chunk(), place->known_end};
+    }
+    proto::AppendRecordRequest request = RequestFor(*place, record);
+    request.set_sequence(record.sequence);
+    request.set_crc(record.crc);
+    auto answer = co_await self->Send(place, proto::APPEND_RECORD, std::move(request), record.bytes);
+    if (answer) co_return self->Acknowledged(record, place, answer->offset());
+    Error error = std::move(answer).error();
+    if (IsOwnFault(error.code)) co_return Fail(error);
+    if (error.code == Code::kChunkFull) record.home.reset();  // definitely not there
+    PICKET_CO_TRY(co_await Move(self, place, std::move(error)));
+  }
+}
+
+proto::AppendRecordRequest RecordSession::RequestFor(const Place& place, const Record& record) {
+  proto::AppendRecordRequest request;
+  *request.mutable_token() = place.grant.token();
+  request.set_known_end(record.home->known_end);
+  request.set_sync(record.sync);
+  request.set_target_incarnation(place.grant.chain(0).incarnation());
+  return request;
+}
+
+Task<Result<proto::AppendRecordResponse>> RecordSession::Send(PlacePtr place, proto::Method method,
+                                                              proto::AppendRecordRequest request, Buffer payload) {
+  auto channel = channels_.Get(place->endpoint());
+  auto reply = co_await channel->Call(method, request.SerializeAsString(), Payload(std::move(payload)),
+                                      request.sync() ? ChunkStream::kSyncTimeout : ChunkStream::kPacketTimeout);
+  if (!reply) co_return Fail(std::move(reply).error());
+  proto::AppendRecordResponse response;
+  if (!response.ParseFromString(reply->body)) {
+    co_return Fail(Code::kCorrupt,
+                   "the answer of the chunkserver at " + place->endpoint().ToString() + " does not parse");
+  }
+  place->known_end = std::max(place->known_end, response.length());
+  co_return response;
+}
+
+Task<Status> RecordSession::Tell(PlacePtr place) {
+  proto::WritePacketRequest request;
+  *request.mutable_token() = place->grant.token();
+  request.set_target_incarnation(place->grant.chain(0).incarnation());
+  auto channel = channels_.Get(place->endpoint());
+  auto told = co_await channel->Call<proto::WritePacketResponse>(proto::WRITE_PACKET, request,
+                                                                 ChunkStream::kPacketTimeout);
+  if (!told) co_return Fail(std::move(told).error());
+  co_return Status();
+}
+
+Task<Status> RecordSession::Flush(std::shared_ptr<RecordSession> self) {
+  PICKET_CO_TRY(self->Usable());
+  if (self->closing_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the appender is closed");
+  // A chunk that is not the present one is sealed, or was never answered for.
+  const PlacePtr first = self->place_;
+  for (PlacePtr place = first; place && place->chunk() == first->chunk(); place = self->place_) {
+    if (place->grant.chain_size() == 1) break;
+    Status told = co_await self->Tell(place);
+    if (told) {
+      self->Progressed();
+      break;
+    }
+    PICKET_CO_TRY(co_await Move(self, place, std::move(told).error()));
+    PICKET_CO_TRY(self->Usable());
+  }
+  co_return Status();
+}
+
+uint64_t RecordSession::Acknowledged(const Record& record, const PlacePtr& by, uint64_t offset) {
+  ProtocolEvent e{};
+  e.kind = ProtocolEvent::Kind::kRecordAcknowledged;
+  e.chunk = record.home->chunk;
+  e.generation = generation();
+  if (by) {
+    e.server = by->primary();
+    e.version = Version(by->grant.token().version());
+  }
+  e.length = offset;
+  e.value = record.sequence;
+  env_.Trace(e);
+  Progressed();
+  return record.home->index * opened_.status().chunk_size() + offset;
+}
+
+Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
+  const Record::Home home = *record.home;
+  Error last(Code::kUnavailable, "no replica of chunk " + ToString(home.chunk) + " can say whether it has the record");
+  const Mono end = Patience();
+  while (!error_) {
+    auto file = co_await Look(home.index);
+    if (!file) co_return Fail(std::move(file).error());
+    for (const auto& location : file->chunks()) {
+      if (location.chunk() != home.chunk.value || !location.sealed()) continue;
+      for (const auto& replica : location.replicas()) {
+        if (!replica.counted()) continue;
+        proto::LookupRecordRequest request;
+        request.set_chunk(home.chunk.value);
+        request.set_version(location.version());
+        request.set_client(master_->client().value);
+        request.set_sequence(record.sequence);
+        request.set_known_end(home.known_end);
+        auto channel = channels_.Get(Endpoint(replica.hop().host(), static_cast<uint16_t>(replica.hop().port())));
+        auto answer =
+            co_await channel->Call<proto::LookupRecordResponse>(proto::LOOKUP_RECORD, request, kLookupTimeout);
+        if (!answer) {
+          last = std::move(answer).error();
+          if (last.code == Code::kDedupWindowExceeded) co_return Fail(std::move(last));
+          continue;
+        }
+        if (answer->applied()) co_return answer->offset();
+        if (answer->definite()) co_return std::nullopt;
+      }
+    }
+    if (env_.Now() >= end) break;
+    co_await patience_.BackOff(last);
+  }
+  PICKET_CO_TRY(Usable());
+  co_return Fail(std::move(last));
+}
+
+Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self) {
+  while (self->unanswered_ > 0) co_await self->news_.Wait();
+  if (--self->appenders_ > 0) co_return self->Usable();
+  // This client may have opened the file again under the same generation: then the session is the new one's.
+  if (self->error_ && !self->all_->Current(*self)) co_return Fail(*self->error_);
+  self->keeper_->Remove(InodeId(self->opened_.status().inode()), self->generation());
+  // After a failure too: whoever wants the file otherwise shall not wait for this lease.
+  if (self->error_ && LosesSession(self->error_->code)) co_return Fail(*self->error_);
+  self->closing_ = true;
+  proto::ReleaseRequest request;
+  self->Sign(&request);
+  auto released =
+      co_await self->master_->Mutate<proto::ReleaseResponse>(proto::RELEASE, std::move(request), self->Patience());
+  if (!released) {
+    auto explained = co_await self->Explained(std::move(released).error());
+    self->GiveUp(std::move(explained));
+  }
+  co_return self->Usable();
+}
+
+}  // namespace picket

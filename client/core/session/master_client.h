@@ -1,0 +1,117 @@
+// Calls to the master that outlast its restarts: each is repeated over reconnects, with growing delays,
+// until it has an answer or its deadline passes; a mutation always under the same MutationId.
+//
+// Until the master answered for the first time a call waits at most connect_timeout, and then fails with
+// kUnavailable, naming the address and what to check. Requests about paths say who asks. Runs on one executor.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/core/session/mutation_ids.h"
+#include "common/base/error.h"
+#include "common/env/env.h"
+#include "common/env/sync.h"
+#include "common/rpc/client.h"
+#include "common/rpc/message_bytes.h"
+#include "proto/client_master.pb.h"
+#include "proto/rpc.pb.h"
+
+namespace picket {
+
+class MasterClient {
+ public:
+  MasterClient(Env& env, Endpoint master, ClientId client, Nanos connect_timeout, const proto::Caller& caller = {});
+  MasterClient(const MasterClient&) = delete;
+
+  const Endpoint& endpoint() const { return channel_.endpoint(); }
+  ClientId client() const { return client_; }
+
+  // HELLO: is there a master?
+  Task<Status> FirstContact(Mono deadline);
+
+  // A request that may be executed any number of times.
+  template <class Response, class Request>
+  Task<Result<Response>> Read(proto::Method method, const Request& request, Mono deadline) {
+    return Typed<Response>(this, method, Serialized(request), deadline);
+  }
+  // The same for who parses the answer itself.
+  template <class Request>
+  Task<Result<std::string>> ReadBytes(proto::Method method, const Request& request, Mono deadline) {
+    return Send(method, Serialized(request), deadline);
+  }
+  Error DoesNotParse() const {
+    return Error(Code::kCorrupt, "the answer of the master at " + endpoint().ToString() + " does not parse");
+  }
+  // A change: the id that every request for it bears, as long as it is wanted.
+  class Mutation {
+   public:
+    Mutation(MasterClient* client, proto::MutationId id) : client_(client), id_(std::move(id)) {}
+    Mutation(Mutation&& o) noexcept : client_(std::exchange(o.client_, nullptr)), id_(std::move(o.id_)) {}
+    Mutation& operator=(Mutation&&) = delete;
+    ~Mutation() {
+      if (client_ != nullptr) client_->Done(id_.sequence());
+    }
+    const proto::MutationId& id() const { return id_; }
+
+   private:
+    MasterClient* client_;
+    proto::MutationId id_;
+  };
+  // Waits while too many are open.
+  Task<Mutation> NewMutation();
+
+  // A request with an effect.
+  template <class Response, class Request>
+  Task<Result<Response>> Mutate(proto::Method method, Request request, Mono deadline) {
+    while (ids_.full()) co_await done_.Wait();
+    const Mutation mutation(this, ids_.Next());
+    *request.mutable_mutation() = mutation.id();
+    auto reply = co_await Send(method, Serialized(request), deadline);
+    co_return Parsed<Response>(std::move(reply));
+  }
+
+  // How long one attempt waits for its answer before the connection is doubted.
+  static constexpr Nanos kAttemptTimeout = 15s;
+
+ private:
+  void Done(uint64_t sequence) {
+    const bool full = ids_.full();
+    ids_.Done(sequence);
+    if (full) done_.NotifyAll();
+  }
+  // With who asks, where that matters.
+  template <class Request>
+  std::string Serialized(const Request& request) const {
+    std::string bytes;
+    bytes.reserve(request.ByteSizeLong() + kFieldHeadRoom + caller_.size());
+    request.AppendToString(&bytes);
+    if constexpr (requires { request.caller(); }) AppendField(Request::kCallerFieldNumber, caller_, &bytes);
+    return bytes;
+  }
+  Task<Result<std::string>> Send(proto::Method method, std::string body, Mono deadline);
+
+  template <class Response>
+  static Task<Result<Response>> Typed(MasterClient* self, proto::Method method, std::string body, Mono deadline) {
+    auto reply = co_await self->Send(method, std::move(body), deadline);
+    co_return self->Parsed<Response>(std::move(reply));
+  }
+  template <class Response>
+  Result<Response> Parsed(Result<std::string> reply) const {
+    if (!reply) return Fail(std::move(reply).error());
+    Result<Response> response;
+    if (!response->ParseFromString(*reply)) return Fail(DoesNotParse());
+    return response;
+  }
+
+  Env& env_;
+  const ClientId client_;
+  const Nanos connect_timeout_;
+  const std::string caller_;  // serialised, for every request about a path
+  Channel channel_;
+  MutationIds ids_;
+  Signal done_;
+  bool reached_ = false;
+};
+
+}  // namespace picket

@@ -1,0 +1,236 @@
+// RandomWriteChunk: begun, gone on with after a failure, sealed.
+#include "client/core/write/random_write_chunk.h"
+
+#include <algorithm>
+
+#include "client/core/session/refresh_token.h"
+#include "client/core/session/session_requests.h"
+#include "client/core/write/write_failure.h"
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket {
+namespace {
+
+// A server of the old set that has not restarted since: it has all that was acknowledged, and the others have it of it.
+bool AnyKeptRunning(const proto::WriteGrant& before, const proto::WriteGrant& now) {
+  return std::ranges::any_of(now.chain(), [&](const proto::Hop& hop) {
+    return std::ranges::any_of(before.chain(), [&](const proto::Hop& old) {
+      return old.server() == hop.server() && old.incarnation() == hop.incarnation();
+    });
+  });
+}
+
+}  // namespace
+
+Status RandomWriteFile::Usable() const {
+  if (error) return Fail(*error);
+  if (closed) return Fail(Code::kInvalidArgument, options.path + ": the writer is closed");
+  return {};
+}
+
+// ---- beginning -------------------------------------------------------------------------------------
+
+// `mutation` is for a new chunk: to a grant that was overtaken, the master has but one answer (standing_grant.h), so each
+// attempt at that is a request of its own.
+Task<Result<proto::WriteGrant>> RandomWriteChunk::AskForChunk(const proto::MutationId* mutation,
+                                                              const std::optional<proto::ChunkLocation>* there,
+                                                              std::vector<ServerId> avoided, Mono deadline) {
+  if (*there) {
+    proto::GrantRequest request = ReopenRequest(**there, "write at an offset");
+    file_.Sign(&request);
+    co_return co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
+  }
+  proto::AddChunkRequest request = NewChunkRequest(index_, avoided);
+  *request.mutable_mutation() = *mutation;
+  file_.Sign(&request);
+  co_return co_await file_.master->Read<proto::WriteGrant>(proto::ADD_CHUNK, request, deadline);
+}
+
+Task<Status> RandomWriteChunk::Begin(std::optional<proto::ChunkLocation> there) {
+  const Mono begun = env_.Now();
+  std::optional<Mono> too_few;  // chunkservers, says the master since then
+  // One chunk, whatever it takes: an attempt that failed late may have made it.
+  const auto mutation = co_await file_.master->NewMutation();
+  while (true) {
+    PICKET_CO_TRY(file_.Usable());
+    const auto avoided = file_.health.AllAvoided(env_.Now());
+    auto grant = co_await AskForChunk(&mutation.id(), &there, avoided, begun + file_.options.patience);
+    PICKET_CO_TRY(file_.Usable());
+    if (grant) {
+      sealed_length_ = acked_ = sent_end_ = there ? there->length() : 0;
+      patience_.Progressed();
+      co_return co_await OpenStream(std::move(*grant), acked_);
+    }
+    Error error = std::move(grant).error();
+    const Mono end = patience_.Failed();
+    if (error.code == Code::kNotEnoughReplicas) {
+      // Better a server that failed lately than none.
+      if (!avoided.empty()) {
+        file_.health.Forgive();
+        continue;
+      }
+      if (!too_few) too_few = env_.Now();
+      if (env_.Now() >= *too_few + WriteSession::kPlacementPatience) co_return Fail(std::move(error));
+    } else if (error.server != 0 && !IsFenced(error.code)) {
+      file_.health.Disappointed(ServerId(error.server), env_.Now());
+    } else if (!NeedsNewToken(error.code)) {
+      co_return Fail(std::move(error));
+    }
+    if (env_.Now() >= end) co_return Fail(std::move(error));
+    co_await patience_.BackOff(error);
+  }
+}
+
+Task<Status> RandomWriteChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) {
+  const std::string chunk = ToHex(grant.token().chunk());
+  if (grant.chain_size() == 0 || (grant.chunk_size() != 0 && grant.chunk_size() != file_.chunk_size())) {
+    co_return Fail(Code::kInternal,
+                   "the master's grant of chunk " + chunk + " has no replicas or another chunk size");
+  }
+  const uint64_t length = grant.length();
+  if ((length < acked || length > sent_end_) && !PICKET_MUTANT(client_random_grant)) {
+    co_return Fail(Code::kIntegrity, "chunk " + chunk + " goes on from " + std::to_string(length) + " bytes, but " +
+                                         std::to_string(acked) + " were acknowledged and " +
+                                         std::to_string(sent_end_) + " sent");
+  }
+  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->channels());
+  failed_.clear();
+  acked_ = length;
+  sync_serial_ = 0;
+  // All of the set have what was appended below L; overwrites they may have or not.
+  sent_ = 0;
+  tail_ = length;
+  std::deque<Op> again;
+  for (Op& op : ops_) {
+    op.serial = 0;
+    if (!op.overwrite && op.packet.end() <= length) continue;
+    if (!op.overwrite && op.packet.offset < length) {
+      auto rest = TailOf(op.packet, length);
+      if (!rest) co_return Fail(std::move(rest).error());
+      op.packet = std::move(*rest);
+    }
+    tail_ = std::max(tail_, op.packet.end());
+    if (op.overwrite && PICKET_MUTANT(client_resend_overwrites)) continue;
+    again.push_back(std::move(op));
+  }
+  ops_ = std::move(again);
+  co_await ChunkStream::Connect(stream_);
+  co_return Status();
+}
+
+// ---- going on after a failure ----------------------------------------------------------------------
+
+Task<Status> RandomWriteChunk::Refresh() {
+  const auto stream = stream_;
+  const Error cause = *stream->broken();
+  const Mono end = patience_.Failed();
+  // Expired again: the primary has not heard of the new key yet.
+  if (patience_.failures() > 1) co_await patience_.BackOff(cause);
+  PICKET_CO_TRY(file_.Usable());
+  if (env_.Now() >= end) co_return Fail(cause);
+  auto token = co_await RefreshToken(file_.master, stream->grant().token(), end);
+  PICKET_CO_TRY(file_.Usable());
+  if (!token) {
+    if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
+    stream->Break(std::move(token).error());
+    co_return Status();
+  }
+  Absorb();
+  stream->Renew(std::move(*token));
+  sent_ = 0;
+  sync_serial_ = 0;
+  co_return Status();
+}
+
+Task<Status> RandomWriteChunk::Recover() {
+  if (stream_->expired()) co_return co_await Refresh();
+  const auto old = stream_;
+  const Error cause = *old->broken();
+  patience_.Broke(cause);
+  WriteFailure failure = JudgeWriteFailure(cause, old->primary(), patience_.failures() > 0);
+  if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
+  old->Stop();
+  if (failure.verdict == WriteVerdict::kProbe) {
+    const bool alive = co_await Answers(&env_, old->primary_endpoint());
+    if (!alive) failure = {WriteVerdict::kBlame, old->primary()};
+  }
+  if (failure.verdict == WriteVerdict::kBlame) {
+    failed_.insert(failure.blamed);
+    file_.health.Disappointed(failure.blamed, env_.Now());
+  }
+  const auto& token = old->grant().token();
+  PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke with {} packets not acknowledged: {}",
+             file_.options.path, ToHex(token.chunk()), Version(token.version()).ToString(), ops_.size(), cause.ToString());
+  Error last = cause;
+  for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
+    if (patience_.failures() > 1) co_await patience_.BackOff(last);
+    PICKET_CO_TRY(file_.Usable());
+    if (env_.Now() >= end) break;
+    proto::GrantRequest request = GoOnRequest(old->grant(), acked_, failed_, cause);
+    file_.Sign(&request);
+    auto grant = co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), end);
+    PICKET_CO_TRY(file_.Usable());
+    if (grant) {
+      if (replaced_ && !AnyKeptRunning(old->grant(), *grant) && !PICKET_MUTANT(sync_vouched)) {
+        doubt_ = Error(Code::kIoError, "chunk " + ToHex(token.chunk()) +
+                                           ": every server that had what was replaced since the last sync has restarted, "
+                                           "and may have lost it with its power")
+                     .WithNextStep("open the file again, and write it once more");
+      }
+      co_return co_await OpenStream(std::move(*grant), acked_);
+    }
+    last = std::move(grant).error();
+    if (last.code == Code::kNotEnoughReplicas) {
+      failed_.clear();  // who failed may be better than nobody
+    } else if (!NeedsNewToken(last.code)) {
+      co_return Fail(patience_.GivenUp(std::move(last)));
+    }
+  }
+  co_return Fail(patience_.GivenUp(std::move(last)));
+}
+
+// ---- the end ---------------------------------------------------------------------------------------
+
+Task<Status> RandomWriteChunk::Seal(bool close) {
+  while (stream_) {
+    PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.Flushed(); }));
+    PICKET_CO_TRY(co_await SealAndCommit(close));
+  }
+  co_return Status();
+}
+
+// Leaves no stream behind, or a broken one.
+Task<Status> RandomWriteChunk::SealAndCommit(bool close) {
+  const auto stream = stream_;
+  // A sync that is asked for later reaches only chunks that are open.
+  const bool sync = file_.options.sync || !close;
+  if (sync && doubt_) co_return Fail(*doubt_);
+  auto sealed = co_await ChunkStream::Seal(stream, sync);
+  PICKET_CO_TRY(file_.Usable());
+  if (!sealed) {
+    stream->Break(std::move(sealed).error());
+    co_return Status();
+  }
+  proto::CommitSealRequest request = SealedRequest(stream->grant(), stream->end(), *sealed, sync);
+  file_.Sign(&request);
+  request.set_close(close);
+  if (close) request.set_mtime_ns(file_.options.mtime_ns);
+  file_.finishing = close;
+  auto committed = co_await file_.master->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request),
+                                                                            env_.Now() + file_.options.patience);
+  file_.finishing = false;
+  PICKET_CO_TRY(file_.Usable());
+  if (!committed) {
+    if (!NeedsNewToken(committed.error().code)) co_return Fail(std::move(committed).error());
+    stream->Break(std::move(committed).error());
+    co_return Status();
+  }
+  patience_.Progressed();
+  stream->Leave();
+  stream_.reset();
+  if (close) file_.closed = std::move(*committed->mutable_status());
+  co_return Status();
+}
+
+}  // namespace picket

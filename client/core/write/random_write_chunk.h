@@ -1,0 +1,125 @@
+// An open chunk of a file that is written at any offset: its packets, sent in order, what is done when they fail, its seal.
+//
+// 1. A packet either replaces bytes below the chunk's planned end or goes on at it. It leaves ops_ only when
+//    acknowledged. When the set goes on from L (D6), what was appended below L is there, and all else that was
+//    not acknowledged is sent again in its order: the same bytes, so it may be applied twice.
+// 2. At most the stream's window of packets is held.
+// 3. A failure that is returned is final. Only D18 names a server as failed.
+// Runs on one executor, in the caller's task. One caller at a time.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "client/core/write/write_session.h"
+
+namespace picket {
+
+// What the chunks of a session share.
+struct RandomWriteFile {
+  const std::shared_ptr<MasterClient> master;
+  const std::shared_ptr<SessionKeeper> keeper;
+  const OpenedSession opened;
+  const WriteSessionOptions options;
+  ServerHealth health;
+  bool finishing = false;  // the closing request is on its way: its answer decides
+  std::optional<Error> error;
+  std::optional<proto::FileStatus> closed;
+
+  InodeId inode() const { return InodeId(opened.status.inode()); }
+  Generation generation() const { return Generation(opened.generation); }
+  uint64_t chunk_size() const { return opened.status.chunk_size(); }
+  Status Usable() const;
+  template <class Request>
+  void Sign(Request* request) const {
+    request->set_inode(inode().value);
+    request->set_generation(generation().value);
+    request->set_holder(master->client().value);
+  }
+};
+
+class RandomWriteChunk {
+ public:
+  RandomWriteChunk(Env& env, RandomWriteFile& file, uint64_t index) : env_(env), file_(file), index_(index) {
+    ++file_.keeper->random_chunks();
+  }
+  RandomWriteChunk(const RandomWriteChunk&) = delete;
+  ~RandomWriteChunk() { --file_.keeper->random_chunks(); }
+
+  // Opens the chunk that is `there` again with all its bytes, or a new one in the hole. kConflict: not beside those that are
+  // open; then it may be called again.
+  Task<Status> Begin(std::optional<proto::ChunkLocation> there);
+  // Returns when the bytes are on their way. A gap before them is filled with zeros.
+  Task<Status> WriteAt(uint64_t at, Buffer data);
+  Task<Status> Flush();
+  Task<Status> Sync();
+  // Flushes, seals and commits; with `close`, the file is closed in the same batch.
+  Task<Status> Seal(bool close);
+  // After the file's error is set: whoever waits here returns it.
+  void Stop();
+
+  uint64_t index() const { return index_; }
+  bool dirty() const { return dirty_; }
+  bool grown() const { return tail_ > sealed_length_; }
+  Mono opened_at() const { return opened_at_; }
+
+ private:
+  struct Op {
+    Packet packet;
+    bool overwrite = false;
+    uint64_t serial = 0;  // on the present stream; 0: not sent
+  };
+  using Condition = bool (*)(const RandomWriteChunk&);
+
+  // ---- packets (random_write_packets.cc)
+  // Moves packets and repairs the stream until `done`.
+  Task<Status> Drive(Condition done);
+  Task<Status> Put(uint64_t at, Buffer data);
+  void SendNext();
+  void Absorb();
+  bool AllSent() const { return sent_ == ops_.size(); }
+  bool Flushed() const { return ops_.empty() && !stream_->broken(); }
+  // Overwritten bytes are below what readers see anyway.
+  bool Told() const { return stream_->told() >= stream_->acked(); }
+
+  // ---- its life (random_write_chunk.cc)
+  Task<Result<proto::WriteGrant>> AskForChunk(const proto::MutationId* mutation,
+                                              const std::optional<proto::ChunkLocation>* there,
+                                              std::vector<ServerId> avoided, Mono deadline);
+  Task<Status> OpenStream(proto::WriteGrant grant, uint64_t acked);
+  Task<Status> Recover();
+  // The same version under a token that is signed anew.
+  Task<Status> Refresh();
+  Task<Status> SealAndCommit(bool close);
+
+  Env& env_;
+  RandomWriteFile& file_;
+  const uint64_t index_;
+  const std::shared_ptr<Signal> news_ = std::make_shared<Signal>(env_);
+  uint64_t sealed_length_ = 0;  // before it was opened
+  const Mono opened_at_ = env_.Now();
+
+  std::shared_ptr<ChunkStream> stream_;
+  std::deque<Op> ops_;          // not acknowledged, in the order of writing
+  size_t sent_ = 0;             // so many of them are on the wire
+  uint64_t tail_ = 0;           // where the chunk ends once all of ops_ is applied
+  uint64_t sent_end_ = 0;       // the furthest byte of this chunk that was ever there or sent
+  uint64_t acked_ = 0;          // of the chunk
+  bool dirty_ = false;          // something was written and not synced
+  // Bytes were replaced, acknowledged and not synced. At equal lengths nobody notices when power cuts took them from
+  // one member after the other: once all have restarted, no sync vouches for them.
+  bool replaced_ = false;
+  std::optional<Error> doubt_;
+  bool sync_wanted_ = false;
+  bool tell_wanted_ = false;    // by a flush under way
+  uint64_t sync_serial_ = 0;    // of the sync on the wire; 0: none
+
+  std::set<ServerId> failed_;   // named since the last successful grant
+  WritePatience patience_{env_, file_.options.patience};
+};
+
+}  // namespace picket

@@ -1,0 +1,106 @@
+// RandomWriteChunk: packets on their way, and the waits for them.
+#include <algorithm>
+#include <cstring>
+
+#include "client/core/write/random_write_chunk.h"
+
+namespace picket {
+
+// Takes in what the stream has learned.
+void RandomWriteChunk::Absorb() {
+  while (sent_ > 0 && ops_.front().serial <= stream_->acked_serial()) {
+    replaced_ = replaced_ || ops_.front().overwrite;
+    ops_.pop_front();
+    --sent_;
+    patience_.Progressed();
+  }
+  if (stream_->acked() > acked_) {
+    acked_ = stream_->acked();
+    stream_->TraceAcknowledged();
+  }
+  if (sync_serial_ != 0 && stream_->synced_serial() >= sync_serial_) {
+    sync_serial_ = 0;
+    dirty_ = sync_wanted_ = replaced_ = false;
+  }
+}
+
+void RandomWriteChunk::SendNext() {
+  Op& op = ops_[sent_];
+  if (op.overwrite) {
+    stream_->Overwrite(op.packet, false);
+  } else {
+    stream_->Send(op.packet, false);
+  }
+  op.serial = stream_->serial();
+  ++sent_;
+  dirty_ = true;
+  sent_end_ = std::max(sent_end_, op.packet.end());
+}
+
+Task<Status> RandomWriteChunk::Drive(Condition done) {
+  while (true) {
+    Absorb();
+    if (file_.error) co_return Fail(*file_.error);
+    if (done(*this)) co_return Status();
+    if (stream_->expired() && stream_->in_flight() > 0) {
+      co_await news_->Wait();
+    } else if (stream_->broken()) {
+      PICKET_CO_TRY(co_await Recover());
+    } else if (!AllSent() && stream_->room()) {
+      SendNext();
+    } else if (sync_wanted_ && AllSent() && stream_->room() && sync_serial_ == 0) {
+      stream_->SendSync();
+      sync_serial_ = stream_->serial();
+    } else if (tell_wanted_ && ops_.empty() && stream_->in_flight() == 0 && !Told()) {
+      stream_->Tell();
+    } else {
+      co_await news_->Wait();
+    }
+  }
+}
+
+// From a position at or below the planned end.
+Task<Status> RandomWriteChunk::Put(uint64_t at, Buffer data) {
+  while (!data.empty()) {
+    uint64_t size = std::min<uint64_t>(data.size(), PacketRoom(at, file_.chunk_size()));
+    const bool overwrite = at < tail_;
+    if (overwrite) size = std::min(size, tail_ - at);
+    ops_.push_back({MakePacket(at, data.Slice(0, size)), overwrite});
+    at += size;
+    tail_ = std::max(tail_, at);
+    data = data.Slice(size, data.size() - size);
+    PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.AllSent(); }));
+  }
+  co_return Status();
+}
+
+Task<Status> RandomWriteChunk::WriteAt(uint64_t at, Buffer data) {
+  while (tail_ < at) {
+    const uint64_t room = std::min(at - tail_, PacketRoom(tail_, file_.chunk_size()));
+    Buffer zeros = env_.Allocate(room);
+    std::memset(zeros.data(), 0, room);
+    PICKET_CO_TRY(co_await Put(tail_, std::move(zeros)));
+  }
+  co_return co_await Put(at, std::move(data));
+}
+
+Task<Status> RandomWriteChunk::Flush() {
+  tell_wanted_ = true;
+  Status done = co_await Drive([](const RandomWriteChunk& s) { return s.Flushed() && !s.sync_wanted_ && s.Told(); });
+  tell_wanted_ = false;
+  co_return done;
+}
+
+Task<Status> RandomWriteChunk::Sync() {
+  sync_wanted_ = dirty_;
+  PICKET_CO_TRY(co_await Flush());
+  if (doubt_) co_return Fail(*doubt_);
+  co_return Status();
+}
+
+void RandomWriteChunk::Stop() {
+  if (stream_) stream_->Stop();
+  news_->NotifyAll();
+}
+
+}  // namespace picket

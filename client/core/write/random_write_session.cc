@@ -1,0 +1,212 @@
+#include "client/core/write/random_write_session.h"
+
+#include <algorithm>
+
+#include "client/core/session/session_loss.h"
+#include "client/core/write/write_failure.h"
+#include "common/base/mutation.h"
+
+namespace picket {
+
+RandomWriteSession::RandomWriteSession(Env& env, std::shared_ptr<MasterClient> master,
+                                       std::shared_ptr<SessionKeeper> keeper, OpenedSession opened,
+                                       WriteSessionOptions options)
+    : env_(env), file_{std::move(master), std::move(keeper), std::move(opened), std::move(options)} {
+  if (file_.opened.live_servers < file_.opened.status.replication()) {
+    warnings_.push_back(std::to_string(file_.opened.live_servers) + " live servers for a goal of " +
+                        std::to_string(file_.opened.status.replication()) + " replicas");
+  }
+}
+
+void RandomWriteSession::Start() {
+  file_.keeper->Add(file_.inode(), file_.generation(), std::chrono::milliseconds(file_.opened.soft_limit_ms),
+                    [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
+}
+
+void RandomWriteSession::Detach() {
+  if (file_.closed) return;
+  // Of a writer that had failed too: nobody is left who could end the session.
+  if (!file_.error) file_.error = Error(Code::kInvalidArgument, file_.options.path + ": the writer was given up");
+  file_.keeper->Remove(file_.inode(), file_.generation());
+  for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
+}
+
+// ---- endings ---------------------------------------------------------------------------------------
+
+void RandomWriteSession::GiveUp(Error error) {
+  if (file_.error || file_.closed) return;
+  if (LosesSession(error.code)) file_.keeper->Remove(file_.inode(), file_.generation());
+  error.message = "writing " + file_.options.path + ": " + error.message;
+  file_.error = std::move(error);
+  for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
+}
+
+Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step) {
+  const RandomWriteFile& file = self->file_;
+  const auto turn = co_await self->turn_.Lock();
+  PICKET_CO_TRY(file.Usable());
+  Status outcome = co_await std::move(step);
+  if (outcome) co_return outcome;
+  Error error = std::move(outcome).error();
+  if (!file.error && LosesSession(error.code)) {
+    error = co_await ExplainLoss(&self->env_, file.master, file.inode(), file.generation(), std::move(error));
+  }
+  self->GiveUp(std::move(error));
+  co_return Fail(*file.error);
+}
+
+Task<> RandomWriteSession::Lost(std::weak_ptr<RandomWriteSession> weak) {
+  auto self = weak.lock();
+  // A session that the closing request has just ended is not known any more either.
+  if (!self || self->file_.error || self->file_.closed || self->file_.finishing) co_return;
+  Error error(Code::kStaleGeneration, "the master ended this write session");
+  auto explained = co_await ExplainLoss(&self->env_, self->file_.master, self->file_.inode(),
+                                        self->file_.generation(), std::move(error));
+  if (!self->file_.finishing) self->GiveUp(std::move(explained));
+}
+
+// ---- which chunks are open -------------------------------------------------------------------------
+
+Task<Status> RandomWriteSession::Reach(uint64_t offset) {
+  const uint64_t index = offset / file_.chunk_size();
+  if (!chunks_.empty()) {
+    RandomWriteChunk& last = chunks_.back();
+    if (last.index() == index) co_return Status();
+    const bool stays = !last.grown() && offset != position_ && file_.keeper->random_chunks() <= kMaxOpenOfClient;
+    PICKET_CO_TRY(co_await (stays ? last.Flush() : last.Seal(false)));
+    if (!stays) chunks_.pop_back();
+  }
+  const auto open = std::ranges::find(chunks_, index, &RandomWriteChunk::index);
+  if (open == chunks_.end()) co_return co_await Open(index);
+  chunks_.splice(chunks_.end(), chunks_, open);
+  co_return Status();
+}
+
+Task<Result<proto::GetFileResponse>> RandomWriteSession::Locate(uint64_t index, Nanos patience) {
+  proto::GetFileRequest look;
+  look.set_inode(file_.inode().value);
+  look.set_first_index(index);
+  look.set_limit(1);
+  co_return co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, look, env_.Now() + patience);
+}
+
+Task<Status> RandomWriteSession::Open(uint64_t index) {
+  if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
+  auto found = co_await Locate(index, file_.options.patience);
+  if (!found) co_return Fail(std::move(found).error());
+  std::optional<proto::ChunkLocation> there;
+  if (found->chunks_size() > 0 && found->chunks(0).index() == index) there = found->chunks(0);
+  if (!there) PICKET_CO_TRY(co_await SealFirst(chunks_.size()));  // a new chunk is open alone
+
+  const size_t others = chunks_.size();
+  if (others > 0 && !std::exchange(watched_, true)) env_.Spawn(WatchAges(&env_, weak_from_this()));
+  RandomWriteChunk& chunk = chunks_.emplace_back(env_, file_, index);
+  Status begun = co_await chunk.Begin(there);
+  if (begun || begun.error().code != Code::kConflict || others == 0) co_return begun;
+  // A master of an older release allows one.
+  PICKET_CO_TRY(co_await SealFirst(others));
+  co_return co_await chunk.Begin(there);
+}
+
+Task<Status> RandomWriteSession::SealFirst(size_t count) {
+  while (count > 0) {
+    std::vector<Task<Status>> seals;
+    auto end = chunks_.begin();
+    for (; count > 0 && seals.size() < kSealedAtOnce; ++end, --count) seals.push_back(end->Seal(false));
+    PICKET_CO_TRY(co_await AllSucceed(&env_, std::move(seals)));
+    chunks_.erase(chunks_.begin(), end);
+  }
+  co_return Status();
+}
+
+Task<> RandomWriteSession::WatchAges(Env* env, std::weak_ptr<RandomWriteSession> weak) {
+  while (true) {
+    co_await env->Sleep(kStay / 4);
+    const auto self = weak.lock();
+    if (!self || !self->file_.Usable()) co_return;
+    if (self->chunks_.size() < 2) continue;
+    // A seal that finds no master would hold up, and then end, a writer that has not asked for it.
+    if (co_await self->Locate(0, kProbeTimeout)) (void)co_await InTurn(self, self->SealOld());
+  }
+}
+
+// The last one stays, as that of any writer does.
+Task<Status> RandomWriteSession::SealOld() {
+  size_t old = 0;
+  for (auto next = chunks_.begin(); next != chunks_.end();) {
+    const auto chunk = next++;
+    if (next == chunks_.end() || env_.Now() - chunk->opened_at() < kStay) continue;
+    chunks_.splice(chunks_.begin(), chunks_, chunk);
+    ++old;
+  }
+  co_return co_await SealFirst(old);
+}
+
+// ---- the caller's side -----------------------------------------------------------------------------
+
+Task<Status> RandomWriteSession::WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data) {
+  PICKET_CO_TRY(self->file_.Usable());
+  // Refused before anything is begun: the writer stays good for other writes, and for its close.
+  if (offset > kMaxFileBytes || data.size() > kMaxFileBytes - offset) {
+    co_return Fail(Code::kInvalidArgument,
+                   self->file_.options.path + ": no file goes on beyond " + std::to_string(kMaxFileBytes) + " bytes");
+  }
+  co_return co_await InTurn(self, self->Write(offset, std::move(data)));
+}
+
+Task<Status> RandomWriteSession::Write(uint64_t offset, Buffer data) {
+  while (!data.empty()) {
+    const uint64_t at = offset % file_.chunk_size();
+    const uint64_t size = std::min<uint64_t>(data.size(), file_.chunk_size() - at);
+    PICKET_CO_TRY(co_await Reach(offset));
+    PICKET_CO_TRY(co_await chunks_.back().WriteAt(at, data.Slice(0, size)));
+    written_ += size;
+    position_ = offset += size;
+    data = data.Slice(size, data.size() - size);
+  }
+  co_return Status();
+}
+
+Task<Status> RandomWriteSession::Flush(std::shared_ptr<RandomWriteSession> self) { return InTurn(self, self->FlushLast()); }
+
+Task<Status> RandomWriteSession::FlushLast() {
+  if (chunks_.empty()) co_return Status();
+  co_return co_await chunks_.back().Flush();
+}
+
+Task<Status> RandomWriteSession::Sync(std::shared_ptr<RandomWriteSession> self) { return InTurn(self, self->SyncAll()); }
+
+Task<Status> RandomWriteSession::SyncAll() {
+  std::vector<Task<Status>> syncs;
+  for (RandomWriteChunk& chunk : chunks_) {
+    if (&chunk == &chunks_.back() || (chunk.dirty() && !PICKET_MUTANT(client_sync_every_chunk))) syncs.push_back(chunk.Sync());
+  }
+  co_return co_await AllSucceed(&env_, std::move(syncs));
+}
+
+Task<Result<proto::FileStatus>> RandomWriteSession::Close(std::shared_ptr<RandomWriteSession> self) {
+  const RandomWriteFile& file = self->file_;
+  if (file.closed) co_return *file.closed;
+  PICKET_CO_TRY(co_await InTurn(self, self->Finish()));
+  file.keeper->Remove(file.inode(), file.generation());
+  co_return *file.closed;
+}
+
+Task<Status> RandomWriteSession::Finish() {
+  if (!chunks_.empty()) {
+    PICKET_CO_TRY(co_await SealFirst(chunks_.size() - 1));
+    co_return co_await chunks_.back().Seal(/*close=*/true);
+  }
+  proto::CloseRequest request;
+  file_.Sign(&request);
+  request.set_mtime_ns(file_.options.mtime_ns);
+  file_.finishing = true;
+  auto closed = co_await file_.master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
+                                                                    env_.Now() + file_.options.patience);
+  file_.finishing = false;
+  if (!closed) co_return Fail(std::move(closed).error());
+  file_.closed = std::move(*closed->mutable_status());
+  co_return Status();
+}
+
+}  // namespace picket

@@ -1,0 +1,78 @@
+// The life of a file being written at any offset: which of its chunks are open, and how it ends. random_writer.h is its
+// public face.
+//
+// 1. Only the chunk that was written last has packets on their way.
+// 2. One that the writer leaves is sealed if it has grown: the file's length is never ahead of bytes that may still be
+//    lost. So is one that the writer has run out of, at its end. Others stay open for its return: to seal a chunk and to
+//    open it again costs as much as twenty small writes.
+// 3. They stay for kStay, as nobody repairs an open chunk, and are bounded, as each has a connection.
+// 4. A failure is final and the first one stands.
+// Runs on one executor, in the caller's task; renewals and the sealing of old chunks go on beside it. One caller at a time.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/core/write/random_write_chunk.h"
+
+namespace picket {
+
+class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSession> {
+ public:
+  static constexpr uint64_t kMaxFileBytes = uint64_t{1} << 60;  // the master gives no chunk beyond
+  static constexpr size_t kMaxOpen = 64;
+  static constexpr size_t kMaxOpenOfClient = 256;
+  static constexpr size_t kSealedAtOnce = 8;  // each moves a redo file into place, perhaps on the same disk
+  static constexpr Nanos kStay = 20s;
+
+  RandomWriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
+                     OpenedSession opened, WriteSessionOptions options);
+
+  // Begins renewals.
+  void Start();
+  // The writer has gone: everything stops, the session is left to its lease.
+  void Detach();
+
+  static Task<Status> WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data);
+  static Task<Status> Flush(std::shared_ptr<RandomWriteSession> self);
+  static Task<Status> Sync(std::shared_ptr<RandomWriteSession> self);
+  static Task<Result<proto::FileStatus>> Close(std::shared_ptr<RandomWriteSession> self);
+
+  uint64_t written() const { return written_; }
+  const proto::FileStatus& status() const { return file_.opened.status; }
+  const std::vector<std::string>& warnings() const { return warnings_; }
+
+ private:
+  // Runs `step` when nothing else does. Its failure ends the session, and a lost one is explained.
+  static Task<Status> InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step);
+  static Task<> Lost(std::weak_ptr<RandomWriteSession> weak);
+  static Task<> WatchAges(Env* env, std::weak_ptr<RandomWriteSession> weak);
+  void GiveUp(Error error);
+
+  // ---- steps
+  Task<Status> Write(uint64_t offset, Buffer data);
+  Task<Status> FlushLast();
+  Task<Status> SyncAll();
+  Task<Status> SealOld();
+  Task<Status> Finish();
+
+  // The chunk of that byte is open, and the last of chunks_.
+  Task<Status> Reach(uint64_t offset);
+  Task<Result<proto::GetFileResponse>> Locate(uint64_t index, Nanos patience);
+  Task<Status> Open(uint64_t index);
+  Task<Status> SealFirst(size_t count);
+
+  Env& env_;
+  RandomWriteFile file_;
+  std::vector<std::string> warnings_;
+  uint64_t written_ = 0;
+  uint64_t position_ = 0;               // behind the last write
+  std::list<RandomWriteChunk> chunks_;  // that are open, in the order of their last writes
+  FifoLock turn_{env_};
+  bool watched_ = false;
+};
+
+}  // namespace picket

@@ -1,0 +1,133 @@
+#include "master/admin/backup_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+
+#include "common/env/sync.h"
+#include "common/obs/log.h"
+#include "master/namespace/access.h"
+#include "master/store/backup_format.h"
+#include "master/store/keys.h"
+#include "master/store/meta_database.h"
+
+namespace picket {
+
+struct BackupService::Backup {
+  Backup(Env& env, std::shared_ptr<MetaDatabase> d) : database(std::move(d)), rows(database->Read(/*once=*/true)), turn(env) {}
+
+  const std::shared_ptr<MetaDatabase> database;
+  MetaDatabase::Cursor rows;  // destroyed before it
+  FifoLock turn;
+  Mono asked{};
+  bool begun = false;
+  bool ended = false;
+  BackupManifest manifest;
+  BackupPages pages;
+  std::string ahead;          // of the file, not sent yet
+  proto::MetadataBackupResponse last;
+  uint64_t last_offset = 0;
+  Status status;              // of the last read
+
+  uint64_t next_offset() const { return last_offset + last.piece().size(); }
+
+  // Both block.
+  void Begin() {
+    begun = true;
+    rows.Seek(keys::Log(std::numeric_limits<uint64_t>::max()));
+    rows.valid() ? rows.Prev() : rows.SeekToLast();
+    if (rows.valid() && rows.key().starts_with(keys::kLog)) manifest.revision = keys::LastNumber(rows.key());
+    const std::string inodes = keys::Counter("inodes");
+    rows.Seek(inodes);
+    if (rows.valid() && rows.key() == inodes) manifest.inodes = keys::DecodeU64(rows.value());
+    rows.SeekToFirst();
+  }
+  void ReadPiece() {
+    if (!begun) Begin();
+    for (; rows.valid() && pages.size() < kPiece; rows.Next()) pages.Add(rows.key(), rows.value());
+    status = rows.status();
+    if (pages.size() > 0) ahead += pages.Take();
+    ended = !rows.valid();
+  }
+};
+
+BackupService::BackupService(Env& env, MetaStore& store, const Namespace& names, const ClusterSecret& secret)
+    : env_(env), store_(store), names_(names), secret_(secret) {
+  // The store may want to open its database again, which nobody may hold then.
+  store_.OnFailure([this] { backups_.clear(); });
+}
+BackupService::~BackupService() = default;
+
+void BackupService::Register(RpcServer* server) {
+  server->Handle<proto::MetadataBackupRequest, proto::MetadataBackupResponse>(
+      proto::METADATA_BACKUP, [this](auto request, Mono) { return Serve(std::move(request)); });
+}
+
+void BackupService::ForgetIdle() {
+  std::erase_if(backups_, [this](const auto& entry) { return env_.Now() - entry.second->asked >= kIdle; });
+}
+
+Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::MetadataBackupRequest& request) {
+  ForgetIdle();
+  if (const auto found = backups_.find(request.backup()); found != backups_.end()) return found->second;
+  if (request.offset() != 0) {
+    return Fail(Error(Code::kNotFound, "the master does not know this backup any more: it was started again, or nobody "
+                                       "asked for the next piece in time")
+                    .WithNextStep("begin the backup again"));
+  }
+  if (backups_.size() >= kMaxBackups) {
+    return Fail(Code::kUnavailable, fmt::format("{} other backups of the metadata are under way", backups_.size()));
+  }
+  PICKET_TRY(store_.CheckReadable());
+  // It would hold the database, which is opened again as soon as there is room.
+  if (store_.out_of_room()) return Fail(Code::kUnavailable, "the master's disk is full; back up when it has room");
+  auto backup = std::make_shared<Backup>(env_, store_.database());
+  backup->manifest.cluster = secret_.cluster;
+  backup->manifest.backup = request.backup();
+  backup->manifest.epoch = store_.epoch();
+  backup->manifest.made_ns = env_.WallNanos();
+  backups_[request.backup()] = backup;
+  return backup;
+}
+
+Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::MetadataBackupRequest request) {
+  PICKET_CO_TRY(CheckAccess(names_, request));
+  auto found = Find(request);
+  if (!found) co_return Fail(found.error());
+  const std::shared_ptr<Backup> backup = std::move(*found);
+  backup->asked = env_.Now();
+  const FifoLock::Ticket turn = co_await backup->turn.Lock();
+  if (backup->begun && request.offset() == backup->last_offset) co_return backup->last;
+  if (request.offset() != backup->next_offset()) {
+    co_return Fail(Code::kInvalidArgument, fmt::format("the next piece of this backup begins at {}, not at {}",
+                                                       backup->next_offset(), request.offset()));
+  }
+  if (!backup->ended && backup->ahead.size() < kPiece) {
+    const Mono begun = env_.Now();
+    Fn read = [backup] { backup->ReadPiece(); };
+    co_await env_.Offload(std::move(read));
+    PICKET_CO_TRY(backup->status);
+    // Commits wait for the same thread: most of its time is theirs.
+    co_await env_.Sleep(std::min(kPauses * (env_.Now() - begun), kLongestPause));
+  }
+  proto::MetadataBackupResponse next;
+  next.set_piece(backup->ahead.substr(0, kMaxPiece));
+  backup->ahead.erase(0, kMaxPiece);
+  next.set_cluster(backup->manifest.cluster);
+  next.set_epoch(backup->manifest.epoch.number);
+  next.set_revision(backup->manifest.revision);
+  if (backup->ended && backup->ahead.empty()) {
+    backup->manifest.rows = backup->pages.rows();
+    backup->manifest.bytes = backup->pages.bytes();
+    backup->manifest.crc = backup->pages.crc();
+    next.set_manifest(FormatManifest(backup->manifest, secret_));
+    PICKET_LOG(env_, kInfo, "a backup of the metadata as of revision {} is taken: {} rows, {} bytes",
+               backup->manifest.revision, backup->manifest.rows, backup->manifest.bytes);
+  }
+  backup->last_offset = request.offset();
+  backup->last = std::move(next);
+  co_return backup->last;
+}
+
+}  // namespace picket

@@ -1,0 +1,53 @@
+// METADATA_BACKUP: a copy of all metadata as they are at one moment, while the master goes on.
+//
+// 1. A backup is read from one cursor, so it is whole: what is written meanwhile is not in it, and all that is in it was
+//    durable.
+// 2. Nobody waits for it for longer than a small piece takes to read, and the cache stays as it is.
+// 3. The last piece may be asked for again: an answer that was lost ends no backup. One that nobody goes on with is
+//    forgotten after kIdle, since LevelDB keeps the old tables for it.
+// 4. Superusers only: it holds every name there is. Keys in it are sealed under the cluster's secret, which is not in it.
+// Runs on the master's executor; rows are read through Env::Offload.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "common/env/env.h"
+#include "common/identity/cluster_secret.h"
+#include "common/rpc/server.h"
+#include "master/namespace/namespace.h"
+#include "master/store/meta_store.h"
+#include "proto/metadata_backup.pb.h"
+
+namespace picket {
+
+class BackupService {
+ public:
+  BackupService(Env& env, MetaStore& store, const Namespace& names, const ClusterSecret& secret);
+  ~BackupService();
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+  Task<Result<proto::MetadataBackupResponse>> Serve(proto::MetadataBackupRequest request);
+  size_t under_way() const { return backups_.size(); }
+
+  static constexpr size_t kPiece = 256 << 10;     // bytes read at a time, about: …
+  static constexpr size_t kMaxPiece = 1 << 20;    // … a row may be larger
+  static constexpr int kPauses = 3;               // after each, as long as it took, that many times
+  static constexpr Nanos kLongestPause = 100ms;
+  static constexpr size_t kMaxBackups = 2;     // at a time
+  static constexpr Nanos kIdle = 2min;
+
+ private:
+  struct Backup;
+  Result<std::shared_ptr<Backup>> Find(const proto::MetadataBackupRequest& request);
+  void ForgetIdle();
+
+  Env& env_;
+  MetaStore& store_;
+  const Namespace& names_;
+  const ClusterSecret& secret_;
+  std::map<uint64_t, std::shared_ptr<Backup>> backups_;
+};
+
+}  // namespace picket

@@ -1,0 +1,127 @@
+#include "master/admin/disk_service.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+
+namespace picket {
+
+void DiskService::Register(RpcServer* server) {
+  server->Handle<proto::DisksRequest, proto::DisksResponse>(
+      proto::MANAGE_DISKS, [this](auto request, Mono) { return Serve(std::move(request)); });
+}
+
+Task<Result<proto::ManageDisksResponse>> DiskService::Send(ServerId server, proto::ManageDisksRequest order,
+                                                           Nanos timeout) {
+  const Server* row = servers_.Find(server);
+  if (row == nullptr) {
+    co_return Fail(
+        Error(Code::kNotFound, "chunkserver " + ToString(server) + " has not registered with this master")
+            .WithNextStep("see them all with 'picket admin report'"));
+  }
+  co_return co_await orders_.Send<proto::ManageDisksResponse>(proto::MANAGE_DISKS, server, row->incarnation,
+                                                              orders_.NewAttempt(), std::move(order), timeout);
+}
+
+Task<Result<proto::DisksResponse>> DiskService::Serve(proto::DisksRequest request) {
+  PICKET_CO_TRY(CheckAccess(names_, request));
+  const ServerId server(request.server());
+  const bool remove = request.action() == proto::ManageDisksRequest::REMOVE;
+  if (request.action() == proto::ManageDisksRequest::CONTENT) {
+    co_return Fail(Code::kInvalidArgument, "disks are listed, added or removed");
+  }
+  if (remove && !request.force()) PICKET_CO_TRY(co_await CheckRemoval(server, request.path()));
+  proto::ManageDisksRequest order;
+  order.set_action(request.action());
+  order.set_path(request.path());
+  auto answer = co_await Send(server, std::move(order), kTimeout);
+  if (!answer) co_return Fail(answer.error());
+  proto::DisksResponse response;
+  *response.mutable_disks() = std::move(*answer->mutable_disks());
+  co_return response;
+}
+
+// ---- removal ---------------------------------------------------------------------------------------
+
+Task<Status> DiskService::CheckRemoval(ServerId server, std::string path) {
+  uint64_t needed = 0;
+  std::string first;
+  proto::ManageDisksRequest order;
+  order.set_action(proto::ManageDisksRequest::CONTENT);
+  order.set_path(path);
+  while (true) {
+    auto page = co_await Send(server, order, kTimeout);
+    if (!page) co_return Fail(page.error());
+    for (const uint64_t chunk : page->chunks()) {
+      auto found = IsNeeded(server, ChunkId(chunk), needed == 0 ? &first : nullptr);
+      if (!found) co_return Fail(found.error());
+      if (*found) ++needed;
+    }
+    if (!page->more()) break;
+    order.set_after(page->next());
+  }
+  if (needed == 0 || PICKET_MUTANT(disk_last_copy)) co_return Status();
+  co_return Fail(Error(Code::kConflict, path + " has the only good replica of " + std::to_string(needed) +
+                                            " chunks, one of them of " + first)
+                     .WithNextStep("wait until they are copied ('picket admin repair status'), or force it"));
+}
+
+Result<bool> DiskService::IsNeeded(ServerId server, ChunkId chunk, std::string* path) const {
+  auto record = chunks_.Get(chunk);
+  if (!record) return Fail(record.error());
+  if (!*record || (*record)->inode() == 0) return false;
+  const InodeId inode((*record)->inode());
+  const proto::ChunkLocation seen = view_.Describe(ChunkRow{chunk, std::move(**record)}, true);
+  bool here = false;
+  for (const auto& replica : seen.replicas()) {
+    if (replica.counted() && replica.hop().server() != server.value) return false;
+    here = here || replica.counted();
+  }
+  if (here && path != nullptr) {
+    auto name = names_.PathOf(inode);
+    if (!name) return Fail(name.error());
+    *path = *name ? (*name)->ToString() : "a file without a name";
+  }
+  return here;
+}
+
+// ---- the watch -------------------------------------------------------------------------------------
+
+Task<> DiskService::Run() {
+  while (true) {
+    co_await env_.Sleep(kWatchEvery);
+    std::vector<Task<bool>> asks;
+    for (const auto& [id, server] : servers_.all()) {
+      if (servers_.LivenessOf(server) == Liveness::kLive) asks.push_back(Watch(this, id));
+    }
+    (void)co_await WhenAll(&env_, std::move(asks));
+  }
+}
+
+Task<bool> DiskService::Watch(DiskService* self, ServerId server) {
+  proto::ManageDisksRequest order;
+  order.set_brief(true);
+  auto answer = co_await self->Send(server, std::move(order), kWatchTimeout);
+  if (!answer) co_return false;
+  std::string failed;
+  for (const auto& disk : answer->disks()) {
+    if (disk.state() == "failed") failed += (failed.empty() ? "" : ", ") + disk.path();
+  }
+  self->failed_.erase(server);
+  if (!failed.empty()) self->failed_[server] = std::move(failed);
+  co_return true;
+}
+
+std::string DiskService::Describe() const {
+  std::string out;
+  size_t named = 0;
+  for (const auto& [server, disks] : failed_) {
+    if (named++ == kMaxNamed) return out + "; and more";
+    out += (out.empty() ? "" : "; ") + ("chunkserver " + ToString(server)) + " has lost " + disks +
+           ", see 'picket disk ls " + ToString(server) + "'";
+  }
+  return out;
+}
+
+}  // namespace picket

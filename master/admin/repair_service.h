@@ -1,0 +1,46 @@
+// REPAIR_STATUS: what waits for a copy, what is being copied, what cannot be and why. Pure reading.
+// Runs on the master's executor.
+#pragma once
+
+#include "common/env/env.h"
+#include "common/rpc/server.h"
+#include "master/replication/repair_view.h"
+#include "master/replication/repairer.h"
+#include "master/store/meta_store.h"
+#include "proto/client_master.pb.h"
+#include "proto/repair.pb.h"
+
+namespace picket {
+
+class RepairService {
+ public:
+  RepairService(Env& env, MetaStore& store, const RepairView& view, const ServerTable& servers,
+                const Repairer& repairer, const CloneOrders& clones, const ExcessRemover& excess)
+      : env_(env),
+        store_(store),
+        view_(view),
+        servers_(servers),
+        repairer_(repairer),
+        clones_(clones),
+        excess_(excess) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  static constexpr size_t kMaxBlocked = 100;  // that are named
+
+ private:
+  Task<Result<proto::RepairStatusResponse>> Make();
+  std::string PathOf(ChunkId chunk) const;
+  void SetHop(ServerId id, Incarnation incarnation, proto::Hop* hop) const;
+
+  Env& env_;
+  MetaStore& store_;
+  const RepairView& view_;
+  const ServerTable& servers_;
+  const Repairer& repairer_;
+  const CloneOrders& clones_;
+  const ExcessRemover& excess_;
+};
+
+}  // namespace picket

@@ -1,0 +1,193 @@
+#include "master/admin/server_admin.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/namespace/access.h"
+#include "master/servers/named_server.h"
+
+namespace picket {
+
+using Request = proto::ServerAdminRequest;
+
+namespace {
+constexpr Nanos kCountPatience = 5s;  // with a new count of the chunks
+constexpr Nanos kCountPoll = 100ms;
+constexpr Nanos kCountAge = 10min;    // at most, where a count takes longer than that patience
+}  // namespace
+
+void ServerAdmin::Register(RpcServer* server) {
+  server->Handle<Request, proto::ServerAdminResponse>(
+      proto::SERVER_ADMIN, [this](auto request, Mono) { return Serve(std::move(request)); });
+}
+
+Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
+  PICKET_CO_TRY(CheckAccess(view_.names(), request));
+  if (request.action() == Request::FORGET) PICKET_CO_TRY(co_await CheckNothingIsMissing());
+  if (request.action() != Request::SHOW) {
+    auto answer = co_await changes_.Run<Request, proto::ServerAdminResponse>(
+        std::move(request), proto::SERVER_ADMIN, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+    if (answer) departures_.Wake();
+    co_return answer;
+  }
+  proto::ServerAdminResponse response;
+  if (request.server().empty()) {
+    for (const auto& [id, duty] : duties_.all()) *response.add_servers() = Describe(id);
+  } else {
+    auto server = Named(request.server());
+    if (!server) co_return Fail(server.error());
+    *response.add_servers() = Describe(*server);
+  }
+  response.set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return response;
+}
+
+Result<ServerId> ServerAdmin::Named(const std::string& name) const {
+  if (const ServerId server = FindKnown(servers_, known_, name)) return server;
+  for (const auto& [id, duty] : duties_.all()) {
+    if (name == ToString(id)) return id;
+  }
+  return Fail(Error(Code::kNotFound, "there is no chunkserver \"" + name + "\" in this cluster")
+                  .WithNextStep("name one by its id or its address, as in: picket admin report"));
+}
+
+Status ServerAdmin::CheckOthers(ServerId server, const std::string& name) const {
+  const auto others = static_cast<size_t>(std::ranges::count_if(servers_.all(), [&](const auto& s) {
+    return s.first != server && servers_.DutyOf(s.first) == Duty::kInService &&
+           servers_.LivenessOf(s.second) == Liveness::kLive;
+  }));
+  if (others >= options_.min_in_service || PICKET_MUTANT(last_servers)) return {};
+  const std::string why = fmt::format("chunkserver {} stays in service: without it {} would be left, and a write needs {}",
+                                      name, others, options_.min_in_service);
+  return Fail(Error(Code::kConflict, why)
+                  .WithNextStep("start another chunkserver first, or take one in again: picket server recommission NAME"));
+}
+
+Task<Status> ServerAdmin::CheckNothingIsMissing() {
+  const Mono asked = env_.Now();
+  auto counts = co_await census_.Ask(kCountPatience);
+  // The last one is as old as the last question.
+  while (counts && counts->ended + ChunkCensus::kFresh < asked && env_.Now() < asked + kCountPatience) {
+    co_await env_.Sleep(kCountPoll);
+    counts = co_await census_.Ask(kCountPatience);
+  }
+  if (!counts || counts->ended + kCountAge < asked) {
+    co_return Fail(Error(Code::kUnavailable, "the chunks are being counted").WithNextStep("try again later"));
+  }
+  const uint64_t missing = counts->chunks[proto::Health::MISSING];
+  if (missing == 0 || PICKET_MUTANT(forget_missing)) co_return Status();
+  co_return Fail(Error(Code::kConflict, fmt::format("{} chunks are missing, and servers that are away may have them", missing))
+                     .WithNextStep("see which, and where they may be: picket fsck /"));
+}
+
+Result<proto::ServerAdminResponse> ServerAdmin::Forget(ServerId id, Batch* batch) {
+  const std::string name = ToString(id);
+  if (servers_.DutyOf(id) != Duty::kLetGo && !PICKET_MUTANT(forget_let_go)) {
+    return Fail(Error(Code::kConflict, "chunkserver " + name + " may be needed: it was not decommissioned")
+                    .WithNextStep("also of one that is dead for good: picket server decommission --wait " + name));
+  }
+  const Server* server = servers_.Find(id);
+  const bool gone = server == nullptr ? servers_.AbsentAreDead() : IsGone(servers_, *server);
+  if (!gone && !PICKET_MUTANT(forget_gone)) {
+    return Fail(Error(Code::kConflict, "chunkserver " + name + " is here, or was a moment ago")
+                    .WithNextStep("stop it, and ask again when it is dead"));
+  }
+  proto::ServerAdminResponse response;
+  proto::ServerAdminResponse::State& state = *response.add_servers() = Describe(id);
+  state.set_duty("forgotten");
+  state.set_progress("if it comes back, it is in service like any other");
+  PICKET_TRY(duties_.Set(batch, id, proto::ServerDuty::IN_SERVICE));
+  known_.Forget(batch, id);
+  servers_.Forget(id);
+  PICKET_LOG(env_, kInfo, "chunkserver {} is forgotten, says an operator", name);
+  return response;
+}
+
+Result<proto::ServerAdminResponse> ServerAdmin::Change(const Request& request, Batch* batch) {
+  auto server = Named(request.server());
+  if (!server) return Fail(server.error());
+  const proto::ServerDuty::Kind now = duties_.Of(*server).kind();
+  auto kind = proto::ServerDuty::IN_SERVICE;
+  int64_t until_ns = 0;
+  switch (request.action()) {
+    case Request::RECOMMISSION: break;
+    case Request::FORGET: return Forget(*server, batch);
+    case Request::DECOMMISSION: kind = proto::ServerDuty::DECOMMISSIONING; break;
+    case Request::MAINTAIN:
+      if (request.maintenance_ms() == 0 || request.maintenance_ms() > kMaxMaintenanceMs) {
+        return Fail(Code::kInvalidArgument, "maintenance lasts from 1 ms to 30 days");
+      }
+      kind = proto::ServerDuty::MAINTENANCE;
+      until_ns = env_.WallNanos() + static_cast<int64_t>(request.maintenance_ms()) * 1'000'000;
+      break;
+    default: return Fail(Code::kInvalidArgument, "a chunkserver is shown, decommissioned, maintained, recommissioned or forgotten");
+  }
+  // Asked again it goes on from where it is.
+  const bool same = kind == now && kind != proto::ServerDuty::MAINTENANCE;
+  const bool done = kind == proto::ServerDuty::DECOMMISSIONING && now == proto::ServerDuty::DECOMMISSIONED;
+  if (!same && !done) {
+    if (kind != proto::ServerDuty::IN_SERVICE) PICKET_TRY(CheckOthers(*server, request.server()));
+    PICKET_TRY(duties_.Set(batch, *server, kind, until_ns));
+    PICKET_LOG(env_, kInfo, "chunkserver {} is {} from now on, says an operator", ToString(*server),
+               DutyName(servers_.DutyOf(*server)));
+  }
+  proto::ServerAdminResponse response;
+  *response.add_servers() = Describe(*server);
+  return response;
+}
+
+std::string ServerAdmin::ProgressOf(Duty duty, const Departures::Progress* progress) const {
+  if (duty == Duty::kInService) return "in service";
+  if (duty == Duty::kLetGo) return "nothing needs it: it may be stopped";
+  if (progress == nullptr) return "what needs it is being counted";
+  if (progress->chunks == 0) return duty == Duty::kMaintenance ? "it may be stopped until then" : "nothing needs it";
+  std::string text = fmt::format("{} chunks with {} bytes need it still", progress->chunks, progress->bytes);
+  if (progress->open > 0) text += fmt::format(", {} of them are being written", progress->open);
+  const std::string repair = repairer_.State();
+  if (repair != "running") text += fmt::format("; nothing is copied now: {}", repair);
+  return text;
+}
+
+proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
+  proto::ServerAdminResponse::State out;
+  out.mutable_hop()->set_server(id.value);
+  out.set_state("not registered");
+  if (const auto known = known_.all().find(id); known != known_.all().end()) {
+    *out.mutable_hop() = known->second.hop();
+    out.set_rack(known->second.rack());
+  }
+  if (const Server* server = servers_.Find(id)) {
+    out.mutable_hop()->set_host(server->endpoint.host);
+    out.mutable_hop()->set_port(server->endpoint.port);
+    out.mutable_hop()->set_incarnation(server->incarnation.value);
+    out.set_rack(server->rack);
+    out.set_state(std::string(LivenessName(servers_.LivenessOf(*server))));
+  }
+  const Duty duty = servers_.DutyOf(id);
+  const proto::ServerDuty row = duties_.Of(id);
+  const Departures::Progress* progress = departures_.ProgressOf(id);
+  out.set_duty(std::string(DutyName(duty)));
+  out.set_since_ns(row.since_ns());
+  out.set_until_ns(row.until_ns());
+  out.set_may_stop(duty == Duty::kLetGo || (duty == Duty::kMaintenance && progress != nullptr && progress->chunks == 0));
+  out.set_progress(ProgressOf(duty, progress));
+  if (progress == nullptr || duty == Duty::kLetGo) return out;
+  out.set_held_count(progress->chunks);
+  out.set_held_bytes(progress->bytes);
+  out.set_open_count(progress->open);
+  for (const Departures::Held& held : progress->held) {
+    auto* item = out.add_held();
+    item->set_chunk(held.chunk.value);
+    auto record = view_.Record(held.chunk);
+    if (record && *record) item->set_path(view_.PathOf(**record));
+    item->set_reason(held.reason);
+  }
+  return out;
+}
+
+}  // namespace picket

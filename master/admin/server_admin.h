@@ -1,0 +1,72 @@
+// SERVER_ADMIN: an operator takes chunkservers out of service and back, sees what holds them, and has those forgotten
+// that are gone.
+// Runs on the master's executor.
+#pragma once
+
+#include <string>
+
+#include "common/rpc/server.h"
+#include "master/health/chunk_census.h"
+#include "master/replication/departures.h"
+#include "master/replication/repair_view.h"
+#include "master/replication/repairer.h"
+#include "master/servers/known_servers.h"
+#include "master/servers/server_duties.h"
+#include "master/txn/change.h"
+#include "proto/operations.pb.h"
+
+namespace picket {
+
+class ServerAdmin {
+ public:
+  struct Options {
+    size_t min_in_service = 2;  // live ones, without which nothing could be written
+  };
+  ServerAdmin(Env& env, Changes changes, MetaStore& store, ServerTable& servers, KnownServers& known,
+              ServerDuties& duties, Departures& departures, const RepairView& view, const Repairer& repairer,
+              ChunkCensus& census, Options options)
+      : env_(env),
+        changes_(changes),
+        store_(store),
+        servers_(servers),
+        known_(known),
+        duties_(duties),
+        departures_(departures),
+        view_(view),
+        repairer_(repairer),
+        census_(census),
+        options_(options) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  static constexpr uint64_t kMaxMaintenanceMs = uint64_t{30} * 24 * 3600 * 1000;
+
+ private:
+  Task<Result<proto::ServerAdminResponse>> Serve(proto::ServerAdminRequest request);
+  Result<proto::ServerAdminResponse> Change(const proto::ServerAdminRequest& request, Batch* batch);
+  // kConflict: chunks are missing, which one that is away may have. kUnavailable: they are being counted.
+  Task<Status> CheckNothingIsMissing();
+  // kConflict unless it was decommissioned and is gone.
+  Result<proto::ServerAdminResponse> Forget(ServerId server, Batch* batch);
+  // By its id or its address: kNotFound with the next step.
+  Result<ServerId> Named(const std::string& name) const;
+  // kConflict: too few would be left to write to.
+  Status CheckOthers(ServerId server, const std::string& name) const;
+  proto::ServerAdminResponse::State Describe(ServerId server) const;
+  std::string ProgressOf(Duty duty, const Departures::Progress* progress) const;
+
+  Env& env_;
+  const Changes changes_;
+  MetaStore& store_;
+  ServerTable& servers_;
+  KnownServers& known_;
+  ServerDuties& duties_;
+  Departures& departures_;
+  const RepairView& view_;
+  const Repairer& repairer_;
+  ChunkCensus& census_;
+  const Options options_;
+};
+
+}  // namespace picket

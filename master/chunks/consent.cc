@@ -1,0 +1,16 @@
+#include "master/chunks/consent.h"
+
+#include "common/base/mutation.h"
+
+namespace picket {
+
+bool MayForgetTombstone(const record::Chunk* record, bool being_made) {
+  return (record == nullptr && !being_made) || PICKET_MUTANT(tombstone_confirmed);
+}
+
+bool MayLeaveQuarantine(const record::Chunk* record, size_t good_replicas) {
+  if (record == nullptr || record->inode() == 0) return true;
+  return good_replicas >= record->replication() || PICKET_MUTANT(quarantine_last_hope);
+}
+
+}  // namespace picket

@@ -1,0 +1,248 @@
+#include "master/chunks/safe_mode.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/chunks/replica_judge.h"
+#include "master/store/keys.h"
+
+namespace picket {
+
+using Mode = proto::SafeModeResponse;
+
+uint64_t EnoughChunks(uint64_t chunks, double threshold) {
+  // What a threshold in decimals leaves over in binary is no chunk.
+  constexpr double kNoise = 1e-6;
+  const double enough = std::ceil(static_cast<double>(chunks) * threshold - kNoise);
+  return std::min(chunks, static_cast<uint64_t>(std::max(enough, 0.0)));
+}
+
+SafeMode::SafeMode(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
+                   KnownServers& known, Serving& serving, Options options)
+    : env_(env),
+      store_(store),
+      chunks_(chunks),
+      servers_(servers),
+      locations_(locations),
+      known_(known),
+      serving_(serving),
+      options_(options),
+      changed_(env) {
+  // What was staged and is dropped has not happened.
+  store_.OnFailure([this] {
+    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "safe mode: {}", loaded.error().ToString());
+  });
+}
+
+Status SafeMode::Load() {
+  auto row = store_.Get(keys::Counter(keys::kManualSafeMode));
+  if (!row) return Fail(row.error());
+  SetManual(row->has_value());
+  if (manual_) env_.Reached("safe_mode_manual_loaded");
+  return {};
+}
+
+// ---- what is asked ---------------------------------------------------------------------------------
+
+Mode::Mode SafeMode::mode() const { return manual_ ? Mode::MANUAL : starting_ ? Mode::STARTING : Mode::OFF; }
+
+bool SafeMode::MayDelete() const { return mode() == Mode::OFF || PICKET_MUTANT(quiet_deletes); }
+
+bool SafeMode::MayRepair() const { return mode() == Mode::OFF; }
+
+Status SafeMode::CheckDelete() const {
+  if (MayDelete()) return {};
+  env_.Reached("safe_mode_refused_delete");
+  return Fail(Error(Code::kSafeMode, fmt::format("no replica is deleted in {}", Describe()))
+                  .WithNextStep("wait with 'picket admin safemode wait', or see what is missing with 'picket admin "
+                                "safemode get'"));
+}
+
+Status SafeMode::MayChange() const {
+  if (!manual_ || PICKET_MUTANT(quiet_changes)) return {};
+  return Fail(Error(Code::kSafeMode, "an operator keeps the cluster in safe mode: nothing is changed")
+                  .WithNextStep("an operator ends it with 'picket admin safemode leave'"));
+}
+
+Status SafeMode::MayChange(proto::Method method) const {
+  switch (method) {
+    // The ends of a session, by which acknowledged bytes get their length.
+    case proto::COMMIT_SEAL:
+    case proto::RELEASE:
+    // What an operator does in it; what a purge may take is asked for by itself.
+    case proto::SAFE_MODE:
+    case proto::QUARANTINE:
+      return {};
+    default:
+      return MayChange();
+  }
+}
+
+Nanos SafeMode::extension_left() const {
+  if (!starting_ || !enough_since_) return Nanos(0);
+  return std::max(Nanos(0), *enough_since_ + options_.extension - env_.Now());
+}
+
+std::string SafeMode::Describe() const {
+  std::string text = manual_ ? "safe mode: entered by an operator" : "safe mode: starting";
+  if (!starting_) return manual_ ? text : "off";
+  if (manual_) text += ", with the start not over";
+  if (!count_) return text + "; the chunks are being counted";
+  text += fmt::format("; {} of {} chunks are reported, {} are needed", count_->reported, count_->chunks,
+                      EnoughChunks(count_->chunks, options_.threshold));
+  if (awaited_ > 0) return text + fmt::format("; {} chunkservers are still reporting", awaited_);
+  if (enough_since_) text += fmt::format(", it ends in {:.1f} s", std::chrono::duration<double>(extension_left()).count());
+  return text;
+}
+
+// ---- what an operator does -------------------------------------------------------------------------
+
+void SafeMode::SetManual(bool manual) {
+  manual_ = manual;
+  serving_.SetQuiet(manual && !PICKET_MUTANT(quiet_background));
+  changed_.NotifyAll();
+}
+
+void SafeMode::Enter(Batch* batch) {
+  batch->Put(keys::Counter(keys::kManualSafeMode), keys::EncodeU64(1));
+  SetManual(true);
+}
+
+Status SafeMode::Leave(Batch* batch) {
+  const bool missing = starting_ && !manual_ && (!count_ || count_->missing_count() > 0);
+  if (missing && !PICKET_MUTANT(leave_missing)) {
+    std::string what = "the chunks are not counted yet";
+    if (count_) {
+      what = fmt::format("{} chunks that must exist have no reported replica:", count_->missing_count());
+      constexpr size_t kNamed = 5;
+      for (size_t i = 0; i < std::min(kNamed, count_->missing.size()); ++i) what += " " + ToString(count_->missing[i]);
+      if (count_->missing_count() > kNamed) what += " …";
+    }
+    return Fail(Error(Code::kConflict, "safe mode is not left: " + what)
+                    .WithNextStep("bring back the servers that have them, see 'picket admin safemode get'; or give "
+                                  "them up for now: picket admin safemode force-exit"));
+  }
+  if (!manual_) {
+    EndStart("an operator left it, and nothing is missing");
+    return {};
+  }
+  batch->Remove(keys::Counter(keys::kManualSafeMode));
+  SetManual(false);
+  return {};
+}
+
+void SafeMode::ForceExit(Batch* batch) {
+  if (manual_) batch->Remove(keys::Counter(keys::kManualSafeMode));
+  if (starting_) EndStart("forced by an operator");
+  SetManual(false);
+}
+
+// ---- counting --------------------------------------------------------------------------------------
+
+size_t SafeMode::ReportedReplicas(const ChunkRow& chunk) const {
+  return static_cast<size_t>(std::ranges::count_if(locations_.Of(chunk.id), [&](const Replica& replica) {
+    const Server* server = servers_.Find(replica.server);
+    if (server == nullptr || servers_.LivenessOf(*server) == Liveness::kDead) return false;
+    if (replica.session != server->session && !PICKET_MUTANT(reported_now)) return false;
+    return IsReadable(JudgeReplica(&chunk.record, store_.activations(), FactsOf(replica, server->incarnation)));
+  }));
+}
+
+Task<Result<SafeModeCount>> SafeMode::Count() const {
+  SafeModeCount count;
+  ChunkId after;
+  for (;;) {
+    auto rows = chunks_.Scan(after, kStep);
+    if (!rows) co_return Fail(rows.error());
+    for (const ChunkRow& row : *rows) {
+      const bool must_exist = row.record.inode() != 0 && (row.record.sealed() || PICKET_MUTANT(count_unsealed));
+      if (!must_exist) continue;
+      ++count.chunks;
+      const size_t replicas = ReportedReplicas(row);
+      if (replicas > 0) ++count.reported;
+      if (replicas >= row.record.replication()) ++count.at_goal;
+      if (replicas == 0 && count.missing.size() < SafeModeCount::kMaxMissing) count.missing.push_back(row.id);
+    }
+    if (rows->size() < kStep) co_return count;
+    after = rows->back().id;
+    co_await env_.Sleep(Nanos(0));
+  }
+}
+
+bool SafeMode::EveryServerReported() const {
+  return std::ranges::all_of(servers_.all(), [](const auto& entry) { return entry.second.reported; });
+}
+
+bool SafeMode::AwaitsReports() {
+  uint64_t pages = 0;
+  awaited_ = 0;
+  for (const auto& [id, server] : servers_.all()) {
+    pages += 1 + server.next_page;  // a first registration is progress too
+    if (!server.reported && servers_.LivenessOf(server) == Liveness::kLive) ++awaited_;
+  }
+  if (pages > pages_) progressed_ = env_.Now();
+  pages_ = std::max(pages_, pages);
+  if (env_.Now() - progressed_ >= kReportPatience) awaited_ = 0;
+  return awaited_ > 0;
+}
+
+void SafeMode::Judge(const SafeModeCount& count) {
+  if (count.chunks == 0) return EndStart("there is no chunk");
+  if (count.at_goal == count.chunks && EveryServerReported()) {
+    env_.Reached("safe_mode_complete");
+    known_.ForgetAway();
+    return EndStart("every chunk has its goal of reported replicas");
+  }
+  if (count.reported < EnoughChunks(count.chunks, options_.threshold) && !PICKET_MUTANT(start_threshold)) {
+    if (enough_since_) env_.Reached("safe_mode_lost_ground");
+    enough_since_.reset();
+    return;
+  }
+  if (!enough_since_) enough_since_ = env_.Now();
+  if (extension_left() > Nanos(0) && !PICKET_MUTANT(start_extension)) return;
+  if (AwaitsReports()) return;
+  env_.Reached("safe_mode_extended");
+  EndStart("enough chunks are reported, for long enough");
+}
+
+void SafeMode::EndStart(std::string_view why) {
+  PICKET_LOG(env_, kInfo, "the start is over: {}; chunks may be repaired and deleted{}", why,
+             manual_ ? " when the operator leaves safe mode" : "");
+  starting_ = false;
+  enough_since_.reset();
+  changed_.NotifyAll();
+}
+
+Task<> SafeMode::Run() {
+  while (starting_ && !store_.failed()) {
+    const Mono begun = env_.Now();
+    auto count = co_await Count();
+    // An operator may have ended it meanwhile.
+    if (!starting_) co_return;
+    const uint64_t before = count_ ? count_->at_goal : 0;
+    if (count) {
+      count_ = std::move(*count);
+      Judge(*count_);
+    } else {
+      PICKET_LOG(env_, kWarning, "counting the chunks for safe mode: {}", count.error().ToString());
+    }
+    if (!starting_) co_return;
+    const Nanos took = env_.Now() - begun;
+    if (AwaitsReports()) {
+      // A count decides nothing meanwhile, and takes the time that the reports need.
+      const Mono next = env_.Now() + std::max(kInterval, took * kIdlePauses);
+      while (env_.Now() < next && AwaitsReports()) co_await env_.Sleep(kInterval);
+      continue;
+    }
+    const bool idle = count_ && count_->at_goal == before;
+    Nanos pause = std::max(kInterval, took * (idle ? kIdlePauses : kPauses));
+    if (enough_since_) pause = std::min(pause, std::max(kInterval, extension_left()));
+    co_await env_.Sleep(pause);
+  }
+}
+
+}  // namespace picket

@@ -1,0 +1,41 @@
+// Files and directories as clients see them.
+// Runs on the master's executor.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "master/files/open_files.h"
+#include "master/files/session_table.h"
+#include "master/files/trash.h"
+#include "master/namespace/directory_pages.h"
+#include "master/namespace/namespace.h"
+#include "master/store/meta_store.h"
+#include "proto/client_master.pb.h"
+
+namespace picket {
+
+class FileStatuses {
+ public:
+  FileStatuses(MetaStore& store, const SessionTable& sessions, const OpenFiles& files, const Trash& trash);
+
+  proto::FileStatus Of(const Entry& entry) const;
+  // The file or directory as it is now, added to a serialised message as its field `number`.
+  Status Append(InodeId id, int number, std::string* message);
+  // Up to `limit` entries of a directory as it is now, with names > start_after, in byte order; each is added to a
+  // serialised message, as its repeated field `number`. Returns whether there are more.
+  Result<bool> AppendEntries(InodeId directory, std::string_view start_after, size_t limit, int number,
+                             std::string* message);
+
+ private:
+  Status AppendRow(InodeId id, std::optional<std::string_view> row, int number, std::string* message) const;
+
+  MetaStore& store_;
+  const SessionTable& sessions_;
+  const OpenFiles& files_;
+  const Trash& trash_;
+  DirectoryPages pages_{store_};
+};
+
+}  // namespace picket

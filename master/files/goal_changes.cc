@@ -1,0 +1,90 @@
+#include "master/files/goal_changes.h"
+
+#include <vector>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kPauseAfterError = 10s;
+constexpr Nanos kPause = 1s;  // while files are open, or an operator wants quiet
+constexpr size_t kMaxFilesPerStep = 64;
+
+}  // namespace
+
+void GoalChanges::Add(Batch* batch, InodeId file) {
+  batch->Put(keys::GoalChange(file), keys::EncodeU64(0));
+  added_.NotifyAll();
+}
+
+Task<> GoalChanges::Run() {
+  while (!store_.failed() && serving_.Check()) {
+    if (serving_.quiet()) {
+      co_await env_.Sleep(kPause);
+      continue;
+    }
+    auto step = co_await Take();
+    if (!step) {
+      PICKET_LOG(env_, kWarning, "giving chunks their new goal: {}", step.error().ToString());
+      co_await env_.Sleep(kPauseAfterError);
+    } else if (*step == Step::kWaits) {
+      co_await added_.WaitFor(kPause);
+    } else if (*step == Step::kNothing) {
+      // Nothing ran between the look at the table and here, so no addition is missed.
+      co_await added_.Wait();
+    }
+  }
+}
+
+Task<Result<GoalChanges::Step>> GoalChanges::Take() {
+  PICKET_CO_TRY(store_.CheckWritable());
+  auto rows = store_.Scan(keys::kGoalChanges, "", kMaxFilesPerStep);
+  if (!rows) co_return Fail(rows.error());
+  if (rows->empty()) co_return Step::kNothing;
+  Batch batch;
+  std::vector<ChunkId> changed;
+  size_t left = kMaxChunksPerStep;
+  for (const MetaRow& row : *rows) {
+    if (left == 0) break;
+    const InodeId id(keys::LastNumber(row.key));
+    auto file = names_.Get(id);
+    if (!file) {
+      if (file.error().code != Code::kNotFound) co_return Fail(file.error());
+      batch.Remove(row.key);
+      continue;
+    }
+    auto chunks = chunks_.OfFile(id, keys::DecodeU64(row.value), left);
+    if (!chunks) co_return Fail(chunks.error());
+    const bool last = chunks->size() < left;
+    left -= chunks->size();
+    uint64_t next = keys::DecodeU64(row.value);
+    for (ChunkRow& chunk : *chunks) {
+      next = chunk.record.index() + 1;
+      if (chunk.record.replication() == file->inode.replication()) continue;
+      chunk.record.set_replication(file->inode.replication());
+      chunks_.Put(&batch, chunk.id, chunk.record);
+      changed.push_back(chunk.id);
+    }
+    const auto session = sessions_.Find(id);
+    if (last && (!session || session->open_chunks.empty() || PICKET_MUTANT(goal_open_chunk))) {
+      batch.Remove(row.key);
+      continue;
+    }
+    for (size_t i = 0; last && i < session->open_chunks.size(); ++i) {
+      auto record = chunks_.Get(session->open_chunks[i]);
+      if (!record) co_return Fail(record.error());
+      next = std::min(next, *record ? (*record)->index() : 0);
+    }
+    if (next != keys::DecodeU64(row.value)) batch.Put(row.key, keys::EncodeU64(next));
+  }
+  if (batch.empty()) co_return Step::kWaits;
+  auto committed = co_await store_.Commit(std::move(batch));
+  if (!committed) co_return Fail(committed.error());
+  for (ChunkId chunk : changed) attention_.Add(chunk);
+  co_return Step::kWorked;
+}
+
+}  // namespace picket

@@ -1,0 +1,97 @@
+// The life of a file that is being written: create, close, abandon (design §3).
+//
+// 1. A new name is visible at once, marked open. Over an existing file the new inode stays nameless
+//    (inode.replaces, replaces_name) until Close swaps it in: the old content is readable until then, and
+//    goes to the purge queue in the very batch of the swap. Of two such writers the last close wins, unless
+//    the conditions it was created under do not hold any more (conditions.h).
+// 2. A logical writer that comes back gives up what its old self was making under the same name, in the
+//    batch of the new Create: the old self finds its file gone.
+// 3. Only the session that made a file may abandon it.
+// Runs on the master's executor; every change goes into the caller's batch (namespace.h, 3).
+#pragma once
+
+#include <vector>
+
+#include "master/files/file_layout.h"
+#include "master/files/purge_queue.h"
+#include "master/files/session_table.h"
+#include "master/namespace/conditions.h"
+#include "master/namespace/namespace.h"
+
+namespace picket {
+
+class ChunkTable;
+
+class OpenFiles {
+ public:
+  OpenFiles(Env& env, Namespace& names, SessionTable& sessions, PurgeQueue& purge, ChunkTable& chunks)
+      : env_(env), names_(names), sessions_(sessions), purge_(purge), chunks_(chunks) {}
+
+  struct CreateSpec {
+    Path path;
+    bool overwrite = false;
+    bool parents = false;
+    Namespace::Ownership as;
+    uint32_t replication = 0;   // checked by the caller; 0 = as its directory says, …
+    uint64_t chunk_size = 0;
+    uint32_t default_replication = 0;  // … or, where none does, this
+    uint64_t default_chunk_size = 0;
+    int64_t mtime_ns = 0;       // 0 = now
+    proto::Conditions conditions;
+    SessionTable::Spec session;  // checked by the caller; `inode` is filled in
+  };
+  // Where the file would be made.
+  struct Site {
+    std::optional<Entry> directory;  // what has the name of its parent, which may be a file
+    std::optional<Entry> present;    // what it would replace
+    std::vector<Entry> leftovers;    // of an old self of its writer
+    FileLayout layout;
+  };
+  // Refuses as Create does, as far as the parent is there. Changes nothing.
+  Result<Site> Survey(const CreateSpec& spec) const;
+  struct Created {
+    Entry entry;
+    SessionTable::Session session;
+  };
+  // kConflict: a condition. kAlreadyExists tells whether the file is open, with holder and generation (mark);
+  // kIsDirectory. kQuotaExceeded.
+  Result<Created> Create(Batch* batch, const CreateSpec& spec);
+
+  // Closes the session and, for a pending overwrite, swaps it in. `entry` is the inode as this batch
+  // leaves it (chunk_count and length included); mtime_ns 0 = now. The caller has checked the writer
+  // and that every chunk is sealed. kNotFound / kIsDirectory when the name to swap is gone for good;
+  // kConflict when a condition does not hold any more.
+  Result<Entry> Close(Batch* batch, Entry entry, int64_t mtime_ns);
+
+  // Gives `file`, which has no name, that of `present`, which goes to the purge queue; or a new one.
+  void SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file);
+
+  // kConflict when others hold the session too: one of them does not end it for all. REQUIRES: open.
+  Status CheckAlone(InodeId inode) const;
+  // kConflict naming a chunk that is open, or that an attempt to open it again left between two sets.
+  Status CheckAllSealed(const Entry& entry, ChunkId but = ChunkId()) const;
+
+  // Gives the file up. A file that does not exist any more is success; kInvalidArgument: the file was there
+  // before the session.
+  Status Abandon(Batch* batch, InodeId inode, Generation generation, ClientId holder);
+
+  // A chunk of it is open, or it is being recovered: its content changes without a number of its own.
+  bool InChange(InodeId inode) const;
+  // As clients see it.
+  proto::FileStatus StatusOf(const Entry& entry) const;
+
+ private:
+  // The spec's replication and chunk size, or what the directories say: the first of `above` that is there.
+  Result<FileLayout> LayoutOf(const CreateSpec& spec, const std::optional<Entry>& parent) const;
+  // What an old self of that writer was making as `name` of `directory`; `present` is what has the name.
+  Result<std::vector<Entry>> Leftovers(std::string_view writer_id, InodeId directory, std::string_view name,
+                                       const std::optional<Entry>& present) const;
+
+  Env& env_;
+  Namespace& names_;
+  SessionTable& sessions_;
+  PurgeQueue& purge_;
+  ChunkTable& chunks_;
+};
+
+}  // namespace picket

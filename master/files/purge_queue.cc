@@ -1,0 +1,20 @@
+#include "master/files/purge_queue.h"
+
+#include "master/files/trash.h"
+#include "master/store/keys.h"
+
+namespace picket {
+
+void PurgeQueue::Add(Batch* batch, Entry entry) {
+  if (entry.inode.parent() != 0) names_.Unlink(batch, &entry);
+  sessions_.Drop(batch, entry.id);
+  if (entry.inode.trashed()) batch->Remove(Trash::RowOf(entry));
+  Trash::Forget(&entry.inode);
+  entry.inode.clear_replaces();
+  entry.inode.clear_replaces_name();
+  names_.PutInode(batch, &entry);
+  batch->Put(keys::Purge(entry.id), std::string());
+  added_.NotifyAll();
+}
+
+}  // namespace picket

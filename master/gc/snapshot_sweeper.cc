@@ -1,0 +1,87 @@
+#include "master/gc/snapshot_sweeper.h"
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kPauseAfterError = 10s;
+constexpr Nanos kQuietPause = 1s;
+
+}  // namespace
+
+Task<> SnapshotSweeper::Run() {
+  while (!store_.failed() && serving_.Check()) {
+    if (serving_.quiet()) {
+      co_await env_.Sleep(kQuietPause);
+      continue;
+    }
+    auto swept = co_await Sweep();
+    if (!swept) {
+      PICKET_LOG(env_, kWarning, "giving back what removed snapshots kept: {}", swept.error().ToString());
+      co_await env_.Sleep(kPauseAfterError);
+    } else if (!*swept) {
+      // Nothing ran between the look at the mark and here, so no removal is missed.
+      co_await snapshots_.removed().Wait();
+    }
+  }
+}
+
+Task<Result<bool>> SnapshotSweeper::Sweep() {
+  const std::string mark = keys::Counter(keys::kSnapshotSweep);
+  auto asked = store_.Get(mark);
+  if (!asked) co_return Fail(asked.error());
+  if (!*asked) co_return false;
+  std::string after;
+  uint64_t before = 0;
+  for (bool more = true; more;) {
+    PICKET_CO_TRY(serving_.Check());
+    auto stepped = co_await Step(&after, &before);
+    if (!stepped) co_return Fail(stepped.error());
+    more = *stepped;
+    co_await env_.Sleep(Nanos(0));
+  }
+  auto now = store_.Get(mark);
+  if (!now) co_return Fail(now.error());
+  if (*now != *asked) co_return true;  // another one has been removed since: once more
+  Batch batch;
+  batch.Remove(mark);
+  auto committed = co_await store_.Commit(std::move(batch));
+  if (!committed) co_return Fail(committed.error());
+  co_return true;
+}
+
+Task<Result<bool>> SnapshotSweeper::Step(std::string* after, uint64_t* before) {
+  PICKET_CO_TRY(store_.CheckWritable());
+  // From here to Stage without a wait.
+  auto images = store_.Scan(keys::kImages, *after, kStep);
+  if (!images) co_return Fail(images.error());
+  Batch batch;
+  for (const MetaRow& row : *images) {
+    const std::string_view key = keys::ImageOf(row.key);
+    // It is what snapshots from the image before it on show.
+    const uint64_t from = !after->empty() && keys::ImageOf(*after) == key ? *before : 0;
+    *before = keys::LastNumber(row.key);
+    *after = row.key;
+    auto shown = snapshots_.Shows(key, from, *before);
+    if (!shown) co_return Fail(shown.error());
+    if (*shown && !PICKET_MUTANT(snapshot_sweep_needed)) continue;
+    batch.Remove(row.key);
+    record::Row image;
+    if (!image.ParseFromString(row.value)) co_return Fail(Code::kCorrupt, "the image of a metadata row does not parse");
+    if (!key.starts_with(keys::kFileChunks) || image.remove()) continue;
+    const ChunkId id(keys::DecodeU64(image.value()));
+    auto chunk = chunks_.Get(id);
+    if (!chunk) co_return Fail(chunk.error());
+    if (*chunk && (*chunk)->inode() == kKeptInode.value) chunks_.TurnToGarbage(&batch, id, std::move(**chunk));
+  }
+  if (!batch.empty()) {
+    auto committed = co_await store_.Commit(std::move(batch));
+    if (!committed) co_return Fail(committed.error());
+  }
+  co_return images->size() == kStep;
+}
+
+}  // namespace picket

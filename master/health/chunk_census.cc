@@ -1,0 +1,56 @@
+#include "master/health/chunk_census.h"
+
+#include <algorithm>
+
+#include "common/obs/log.h"
+
+namespace picket {
+
+Task<std::optional<ChunkCensus::Counts>> ChunkCensus::Ask(Nanos patience) {
+  if (!running_ && env_.Now() >= next_) {
+    running_ = true;
+    env_.Spawn(Run(this));
+  }
+  const Mono end = env_.Now() + patience;
+  while (!last_ && running_ && env_.Now() < end) (void)co_await ended_.WaitFor(end - env_.Now());
+  co_return last_;
+}
+
+Task<> ChunkCensus::Run(ChunkCensus* self) {
+  const Mono begun = self->env_.Now();
+  if (Status walked = co_await self->Walk(); !walked) {
+    PICKET_LOG(self->env_, kWarning, "the chunks cannot be counted: {}", walked.error().ToString());
+  }
+  self->running_ = false;
+  self->next_ = self->env_.Now() + std::max(kFresh, kRests * (self->env_.Now() - begun));
+  self->ended_.NotifyAll();
+}
+
+Task<Status> ChunkCensus::Walk() {
+  Counts counts;
+  for (ChunkId after;;) {
+    const Mono begun = env_.Now();
+    auto rows = chunks_.Scan(after, kStep);
+    if (!rows) co_return Fail(rows.error());
+    const ServersNow servers = health_.Servers();
+    for (const ChunkRow& row : *rows) {
+      if (row.record.inode() == 0) {
+        ++counts.garbage;
+        continue;
+      }
+      const ChunkFinding finding = health_.Judge(row, servers);
+      ++counts.chunks[static_cast<size_t>(finding.state)];
+      if (finding.readable > row.record.replication()) ++counts.above_goal;
+      if (finding.in_one_rack) ++counts.in_one_rack;
+      counts.ahead += finding.ahead;
+    }
+    if (rows->size() < kStep) break;
+    after = rows->back().id;
+    co_await env_.Sleep(kRests * (env_.Now() - begun));
+  }
+  counts.ended = env_.Now();
+  last_ = counts;
+  co_return Status();
+}
+
+}  // namespace picket

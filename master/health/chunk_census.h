@@ -1,0 +1,51 @@
+// How many chunks are how, for the figures: a walk over all records in bounded steps, begun when somebody asks and the
+// last count is old. It takes a fifth of the executor's time at most, and rests for as long again as four times it
+// took. Runs on the master's executor.
+#pragma once
+
+#include <array>
+#include <optional>
+
+#include "common/env/env.h"
+#include "common/env/sync.h"
+#include "master/chunks/chunk_table.h"
+#include "master/health/health_view.h"
+
+namespace picket {
+
+class ChunkCensus {
+ public:
+  struct Counts {
+    std::array<uint64_t, kHealthStates> chunks{};  // by proto::Health::State
+    uint64_t above_goal = 0;
+    uint64_t in_one_rack = 0;
+    uint64_t garbage = 0;
+    uint64_t ahead = 0;  // replicas of another history
+    Mono ended;
+  };
+
+  ChunkCensus(Env& env, const ChunkTable& chunks, const HealthView& health)
+      : env_(env), chunks_(chunks), health_(health), ended_(env) {}
+
+  // The last whole count; the very first one is waited for, as long as `patience`. Nothing: it takes longer, or the
+  // disk fails.
+  Task<std::optional<Counts>> Ask(Nanos patience);
+
+  static constexpr size_t kStep = 256;  // chunks looked at between two turns
+  static constexpr Nanos kFresh = 5s;   // a count is given out that long, at least
+  static constexpr int kRests = 4;      // times as long as a step, or a walk, took
+
+ private:
+  static Task<> Run(ChunkCensus* self);
+  Task<Status> Walk();
+
+  Env& env_;
+  const ChunkTable& chunks_;
+  const HealthView& health_;
+  std::optional<Counts> last_;
+  Mono next_;  // no walk begins before
+  bool running_ = false;
+  Signal ended_;
+};
+
+}  // namespace picket

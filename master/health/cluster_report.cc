@@ -1,0 +1,139 @@
+#include "master/health/cluster_report.h"
+
+#include "master/servers/named_server.h"
+#include "proto/repair.pb.h"
+namespace picket {
+
+proto::ServerReport ReportOf(const Server& server, Liveness liveness, Duty duty, Mono now) {
+  proto::ServerReport out;
+  out.mutable_hop()->set_server(server.id.value);
+  out.mutable_hop()->set_host(server.endpoint.host);
+  out.mutable_hop()->set_port(server.endpoint.port);
+  out.mutable_hop()->set_incarnation(server.incarnation.value);
+  out.set_rack(server.rack);
+  out.set_state(std::string(LivenessName(liveness)));
+  out.set_duty(std::string(DutyName(duty)));
+  out.set_total_bytes(server.space.total_bytes());
+  out.set_free_bytes(server.space.free_bytes());
+  out.set_replica_count(server.space.replica_count());
+  out.set_replica_bytes(server.space.replica_bytes());
+  out.set_last_heartbeat_ms_ago((now - server.heard) / 1ms);
+  out.set_software(server.software);
+  out.set_epoch_mark(server.epoch_mark);
+  return out;
+}
+
+void ClusterReport::Register(RpcServer* server) {
+  server->Handle<proto::ClusterReportRequest, proto::ClusterReportResponse>(
+      proto::CLUSTER_REPORT, [this](auto, Mono) { return Make(); });
+}
+
+Task<Result<std::optional<uint64_t>>> ClusterReport::CountAhead(Mono until) {
+  uint64_t ahead = 0;
+  ChunkId after;
+  for (;;) {
+    const std::vector<ChunkId> step = locations_.Next(after, kStep);
+    for (ChunkId chunk : step) {
+      auto record = chunks_.Get(chunk);
+      if (!record) co_return Fail(record.error());
+      for (const Replica& replica : locations_.Of(chunk)) {
+        if (view_.Judge(*record ? &**record : nullptr, replica) == Worth::kAhead) ++ahead;
+      }
+    }
+    if (step.size() < kStep) co_return std::optional(ahead);
+    if (env_.Now() >= until) co_return std::optional<uint64_t>();
+    after = step.back();
+    co_await env_.Sleep(Nanos(0));
+  }
+}
+
+std::string ClusterReport::State(const std::optional<Counts>& counts) const {
+  if (const auto writable = store_.CheckWritable(); !writable) return "read-only: " + writable.error().message;
+  std::string state = serving_.Describe();
+  if (!counts) state += "; the chunks are being counted";
+  if (counts && counts->ahead > 0) {
+    state += "; AHEAD_OF_MASTER: " + std::to_string(counts->ahead) +
+             " replicas are of a history that this master does not know, see 'picket admin adopt --dry-run'";
+  }
+  if (safe_mode_.mode() != proto::SafeModeResponse::OFF) {
+    state += "; " + safe_mode_.Describe() + ", see 'picket admin safemode get'";
+  }
+  for (const auto& note : notes_) {
+    const std::string text = note();
+    if (!text.empty()) state += "; " + text;
+  }
+  return state;
+}
+
+Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono until) {
+  Counts counts;
+  ChunkId after;
+  for (;;) {
+    auto rows = chunks_.Scan(after, kStep);
+    if (!rows) co_return Fail(rows.error());
+    for (const ChunkRow& row : *rows) {
+      if (row.record.inode() == 0) {
+        ++counts.garbage;
+        continue;
+      }
+      ++counts.chunks;
+      const size_t good = view_.CountGood(row);
+      if (good < row.record.replication()) ++counts.under_goal;
+      if (good == 0) ++counts.missing;
+    }
+    if (rows->size() < kStep) break;
+    if (env_.Now() >= until) co_return std::optional<Counts>();
+    after = rows->back().id;
+    co_await env_.Sleep(Nanos(0));
+  }
+  auto ahead = co_await CountAhead(until);
+  if (!ahead) co_return Fail(ahead.error());
+  if (!*ahead) co_return std::optional<Counts>();
+  counts.ahead = **ahead;
+  co_return std::optional(counts);
+}
+
+Task<std::optional<ClusterReport::Counts>> ClusterReport::LastCensus() {
+  using proto::Health;
+  const auto census = co_await census_.Ask(kPatience);
+  if (!census) co_return std::nullopt;
+  Counts counts;
+  for (const uint64_t chunks : census->chunks) counts.chunks += chunks;
+  for (const auto state : {Health::STUCK, Health::MISSING, Health::LOST}) counts.missing += census->chunks[state];
+  counts.under_goal = counts.missing + census->chunks[Health::UNDER_GOAL];
+  counts.garbage = census->garbage;
+  counts.ahead = census->ahead;
+  co_return counts;
+}
+
+Task<Result<proto::ClusterReportResponse>> ClusterReport::Make() {
+  auto counted = co_await Count(env_.Now() + kPatience);
+  if (!counted) co_return Fail(counted.error());
+  std::optional<Counts> counts = *counted;
+  if (!counts) counts = co_await LastCensus();
+  proto::ClusterReportResponse report;
+  if (counts) {
+    report.set_chunk_count(counts->chunks);
+    report.set_chunks_under_goal(counts->under_goal);
+    report.set_chunks_missing(counts->missing);
+    report.set_garbage_chunks(counts->garbage);
+  }
+  report.set_inode_count(names_.inode_count());
+  report.set_open_files(sessions_.open_count());
+  report.set_cluster(cluster_);
+  report.set_address(address_);
+  report.mutable_epoch()->set_number(store_.epoch().number);
+  report.mutable_epoch()->set_nonce(store_.epoch().nonce);
+  report.set_software(PICKET_VERSION);
+  report.set_uptime_ms((env_.Now() - started_) / 1ms);
+  report.set_state(State(counts));
+  for (const auto& [id, server] : servers_.all()) {
+    if (IsGone(servers_, server)) continue;
+    *report.add_servers() = ReportOf(server, servers_.LivenessOf(server), servers_.DutyOf(id), env_.Now());
+  }
+  report.set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return report;
+}
+
+}  // namespace picket

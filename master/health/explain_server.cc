@@ -1,0 +1,120 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "master/health/explain_service.h"
+#include "master/health/explanation.h"
+#include "master/servers/named_server.h"
+
+namespace picket {
+
+ServerId ExplainService::FindServer(const std::string& name) const { return FindKnown(servers_, known_, name); }
+
+namespace {
+
+void ExplainDuty(ServerId id, Duty duty, proto::ExplainResponse* page) {
+  const std::string name = ToString(id);
+  AddFact(page, "duty", std::string(DutyName(duty)));
+  if (duty == Duty::kLetGo) {
+    page->add_reasons("it was decommissioned: nothing needs it, and it gets no replicas");
+  } else if (duty == Duty::kLeaving) {
+    page->add_reasons("it is being decommissioned: what it has is copied elsewhere, and it gets no new replicas");
+    AddStep(page, "picket server show " + name, "tells what needs it still");
+  } else {
+    page->add_reasons("it is in maintenance: it gets no new replicas, and while it is away nothing is copied for it");
+    AddStep(page, "picket server show " + name, "tells until when, and whether it may be stopped");
+  }
+  AddStep(page, "picket server recommission " + name, "takes it in again");
+}
+
+}  // namespace
+
+Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, Mono deadline) {
+  // What would be missed without it.
+  uint64_t replicas = 0, only_here = 0, for_goal = 0;
+  ChunkId after;
+  bool all = true;
+  for (;;) {
+    const std::vector<ChunkId> step = locations_.NextOf(id, after, kStep);
+    for (const ChunkId chunk : step) {
+      const std::optional<Replica> mine = locations_.Find(chunk, id);
+      auto record = chunks_.Get(chunk);
+      if (!record) co_return Fail(record.error());
+      ++replicas;
+      if (!*record || (*record)->inode() == 0 || !IsReadable(view_.Judge(&**record, *mine))) continue;
+      const ChunkRow row{chunk, std::move(**record)};
+      const size_t good = view_.CountGood(row);
+      const size_t others = good - (servers_.LivenessOf(id) == Liveness::kDead ? 0 : std::min<size_t>(good, 1));
+      if (others == 0) ++only_here;
+      if (others < row.record.replication()) ++for_goal;
+    }
+    if (step.size() < kStep) break;
+    after = step.back();
+    if (env_.Now() >= deadline - 1s) {
+      all = false;
+      break;
+    }
+    co_await env_.Sleep(Nanos(0));
+  }
+  Page page;
+  page.set_kind("chunkserver");
+  page.set_name(ToString(id));
+  const std::string at_least = all ? "" : "at least ";
+  const Server* server = servers_.Find(id);
+  const Duty duty = servers_.DutyOf(id);
+  if (duty != Duty::kInService) ExplainDuty(id, duty, &page);
+  if (duty == Duty::kLetGo && (server == nullptr || IsGone(servers_, *server))) {
+    page.set_state("gone");
+    co_return page;
+  }
+  if (server == nullptr) {
+    const auto known = known_.all().find(id);
+    page.set_state("not registered");
+    page.add_reasons("it was a server of this cluster, and has not registered since this master started");
+    if (known != known_.all().end()) {
+      AddFact(&page, "address",
+              fmt::format("{}:{}, when it was here", known->second.hop().host(), known->second.hop().port()));
+    }
+    AddStep(&page, "picket-chunkserver --config FILE", "on its machine: with its return its replicas count again");
+    co_return page;
+  }
+  const Liveness liveness = servers_.LivenessOf(*server);
+  const int64_t silent_s = (env_.Now() - server->heard) / 1s;
+  page.set_state(liveness == Liveness::kLive && !server->reported ? "live, telling its replicas"
+                                                                  : std::string(LivenessName(liveness)));
+  AddFact(&page, "address", server->endpoint.ToString());
+  AddFact(&page, "rack", server->rack);
+  AddFact(&page, "heard", fmt::format("{} s ago, boot {}", silent_s, server->incarnation.value));
+  AddFact(&page, "space",
+          fmt::format("{} of {} bytes are free", server->space.free_bytes(), server->space.total_bytes()));
+  AddFact(&page, "replicas", fmt::format("{}{}", at_least, replicas));
+  if (liveness != Liveness::kLive) {
+    page.add_reasons(
+        fmt::format("it has been silent for {} s: {}", silent_s,
+                    liveness == Liveness::kSuspect ? "it gets no new replicas" : "its replicas count as lost"));
+    AddStep(&page, "picket-chunkserver --config FILE",
+            "on its machine, if it does not run: its replicas count again, and copies of them end");
+  }
+  if (liveness == Liveness::kLive && duty == Duty::kInService && servers_.RoomOf(*server) == 0) {
+    page.add_reasons("its disks are full, or took no replica lately: it gets no new ones, and serves what it has");
+    AddStep(&page, "picket disk ls " + ToString(id), "tells of each of its disks");
+    AddStep(&page, "picket balance", "moves replicas to servers that have more room");
+  }
+  if (liveness == Liveness::kLive && servers_.IsSlow(*server)) {
+    page.add_reasons(fmt::format("it was much slower than its peers {} s ago: new chunks avoid it for {} minutes",
+                                 (env_.Now() - *server->slow) / 1s, ServerTable::kSlowTime / 1min));
+    AddStep(&page, "picket server maintenance --for=4h " + ToString(id), "has open files leave it too");
+  }
+  const bool dead = liveness == Liveness::kDead;
+  if (only_here > 0) {
+    page.add_reasons(fmt::format("the content of {}{} chunks is here and nowhere else", at_least, only_here));
+  }
+  if (for_goal > 0) {
+    page.add_reasons(
+        fmt::format("without it {}{} chunks {} below their goal", at_least, for_goal, dead ? "are" : "would be"));
+  }
+  if (for_goal > 0 && dead) AddStep(&page, "picket admin repair status", "tells what is being copied");
+  co_return page;
+}
+
+}  // namespace picket

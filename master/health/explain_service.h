@@ -1,0 +1,77 @@
+// EXPLAIN: one page that says why a file, a chunk or a chunkserver is in its state, and what would change it. Pure
+// reading. Runs on the master's executor.
+#pragma once
+
+#include <string>
+
+#include "common/env/env.h"
+#include "common/rpc/server.h"
+#include "master/chunks/chunk_table.h"
+#include "master/chunks/safe_mode.h"
+#include "master/files/session_table.h"
+#include "master/health/health_view.h"
+#include "master/namespace/namespace.h"
+#include "master/recovery/recovery.h"
+#include "proto/explain.pb.h"
+
+namespace picket {
+
+class ExplainService {
+ public:
+  ExplainService(Env& env, MetaStore& store, const Namespace& names, const SessionTable& sessions,
+                 const ChunkTable& chunks, const ServerTable& servers, const LocationMap& locations,
+                 const LeaseTable& leases, const KnownServers& known, const Recoverer& recoverer, const ChunkView& view,
+                 const HealthView& health, const SafeMode& safe_mode)
+      : env_(env),
+        store_(store),
+        names_(names),
+        sessions_(sessions),
+        chunks_(chunks),
+        servers_(servers),
+        locations_(locations),
+        leases_(leases),
+        known_(known),
+        recoverer_(recoverer),
+        view_(view),
+        health_(health),
+        safe_mode_(safe_mode) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  static constexpr size_t kStep = 256;       // chunks looked at between two turns
+  static constexpr size_t kMaxReasons = 20;  // chunks of a file that are named
+
+ private:
+  using Page = proto::ExplainResponse;
+  Task<Result<Page>> Serve(proto::ExplainRequest request, Mono deadline);
+  Task<Result<Page>> Explain(std::string subject, Mono deadline);
+  Task<Result<Page>> ExplainPath(Path path, Mono deadline);
+  Task<Result<Page>> ExplainFile(Path path, Entry entry, Mono deadline);
+  // `path`: of its file, or where a snapshot shows it.
+  Result<Page> ExplainChunk(ChunkId id, const record::Chunk& record, const std::string& path) const;
+  Task<Result<Page>> ExplainServer(ServerId id, Mono deadline);
+  // Who writes the file, and what its lease recovery waits for.
+  void AddSession(const Path& path, const SessionTable::Session& session, Page* page) const;
+  void AddReplicas(const ChunkRow& chunk, Page* page) const;
+  void AddSteps(const ChunkRow& chunk, const ChunkFinding& finding, const std::string& path, Page* page) const;
+  // By id or address; none: 0.
+  ServerId FindServer(const std::string& name) const;
+  std::string PathOf(const record::Chunk& record) const;
+
+  Env& env_;
+  MetaStore& store_;
+  const Namespace& names_;
+  const SessionTable& sessions_;
+  const ChunkTable& chunks_;
+  const ServerTable& servers_;
+  const LocationMap& locations_;
+  const LeaseTable& leases_;
+  const KnownServers& known_;
+  const Recoverer& recoverer_;
+  const ChunkView& view_;
+  const HealthView& health_;
+  const SafeMode& safe_mode_;
+};
+
+}  // namespace picket

@@ -1,0 +1,362 @@
+#include "master/health/fsck_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+
+namespace picket {
+namespace {
+
+using proto::Health;
+
+constexpr Nanos kAnswerMargin = 500ms;  // before its caller gives up
+
+void Worsen(proto::FsckFile* file, Health::State state) { file->set_state(std::max(file->state(), state)); }
+
+void Count(google::protobuf::RepeatedField<uint64_t>* by_state, Health::State state) {
+  by_state->Set(state, by_state->Get(state) + 1);
+}
+
+proto::FsckFile FileOf(const Path& path, const Entry& entry) {
+  proto::FsckFile file;
+  file.set_path(path.ToString());
+  file.set_inode(entry.id.value);
+  file.set_length(entry.inode.length());
+  file.set_replication(entry.inode.replication());
+  file.set_chunk_size(entry.inode.chunk_size());
+  file.set_chunk_count(entry.inode.chunk_count());
+  return file;
+}
+
+std::set<ServerId> GoneIn(const proto::FsckRequest& request) {
+  std::set<ServerId> gone;
+  for (const uint64_t server : request.gone()) gone.insert(ServerId(server));
+  return gone;
+}
+
+}  // namespace
+
+struct FsckService::Page {
+  Page(const proto::FsckRequest& r, ServersNow s, Mono u) : request(r), servers(std::move(s)), until(u) {
+    response.mutable_totals()->mutable_files()->Resize(kHealthStates, 0);
+    response.mutable_totals()->mutable_chunks()->Resize(kHealthStates, 0);
+  }
+  bool IsFull(Mono now) const {
+    const size_t most = request.max_bytes() == 0 ? kMaxAnswerBytes : std::min<size_t>(request.max_bytes(), kMaxAnswerBytes);
+    return bytes >= most || now >= until;
+  }
+  bool Names(const proto::FsckFile& file) const {
+    if (request.all_files() || request.all_chunks() || file.state() >= Health::UNDER_GOAL) return true;
+    return request.open_files() && file.state() == Health::BEING_WRITTEN;
+  }
+  // All of the file was looked at.
+  void Finish(proto::FsckFile file) {
+    Count(response.mutable_totals()->mutable_files(), file.state());
+    Done(file.path());
+    if (Names(file)) Add(std::move(file));
+  }
+  void FinishAll(KeptFile* file) {
+    for (auto& [path, shown] : *file) Finish(std::move(shown));
+    file->clear();
+  }
+  // Its beginning was: what is to be named of it is.
+  void Break(proto::FsckFile file) {
+    if (Names(file) || file.chunks_size() > 0) Add(std::move(file));
+  }
+  void Add(proto::FsckFile file) {
+    bytes += file.ByteSizeLong();
+    *response.add_files() = std::move(file);
+  }
+  // What the next answer would go on behind.
+  void Done(const std::string& path) {
+    last.Clear();
+    last.mutable_file()->set_path(path);
+  }
+  void StopWithin(const proto::FsckFile& file, uint64_t next_index) {
+    *last.mutable_file() = file;
+    last.mutable_file()->clear_chunks();
+    last.set_next_index(next_index);
+  }
+  void StopAmongKept(const std::string& after, KeptFile file) {
+    last.Clear();
+    last.set_kept_after(after);
+    for (auto& [path, shown] : file) {
+      proto::FsckFile* so_far = last.add_kept();
+      *so_far = shown;
+      so_far->clear_chunks();
+      Break(std::move(shown));
+    }
+  }
+  // With a cursor, unless nothing is left.
+  proto::FsckResponse Take() {
+    response.set_cursor(last.SerializeAsString());
+    return std::move(response);
+  }
+
+  const proto::FsckRequest& request;
+  ServersNow servers;  // renewed after each wait
+  const Mono until;
+  proto::FsckResponse response;
+  proto::FsckCursor last;
+  size_t bytes = 0;
+};
+
+void FsckService::Register(RpcServer* server) {
+  server->Handle<proto::FsckRequest, proto::FsckResponse>(
+      proto::FSCK, [this](auto request, Mono deadline) { return Serve(std::move(request), deadline); });
+}
+
+Task<Result<proto::FsckResponse>> FsckService::Serve(proto::FsckRequest request, Mono deadline) {
+  if (request.has_give_up()) {
+    auto answer = co_await changes_.Run<proto::FsckRequest, proto::FsckResponse>(
+        std::move(request), proto::FSCK, [this](const auto& r, Batch* batch) { return GiveUp(r, batch); });
+    co_return answer;
+  }
+  if (request.find_size() > 0) co_return co_await Find(std::move(request), deadline);
+  auto response = co_await Look(std::move(request), deadline);
+  if (response) {
+    response->set_revision(store_.revision());
+    if (safe_mode_.starting()) {
+      response->set_warning(
+          fmt::format("the master may not have heard of all replicas yet: {}", safe_mode_.Describe()));
+    }
+  }
+  // A refusal too may have seen what is not durable yet.
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return response;
+}
+
+void FsckService::JudgeSession(const Entry& entry, Page* page, proto::FsckFile* file) const {
+  if (entry.as_of != kNow) return;
+  const auto session = sessions_.Find(entry.id);
+  if (!session) return;
+  Worsen(file, Health::BEING_WRITTEN);
+  page->response.mutable_totals()->set_open_files(page->response.totals().open_files() + 1);
+  proto::LeaseInfo lease;
+  if (!recoverer_.Describe(entry.id, &lease)) return;
+  if (lease.waiting_for().empty()) return file->set_reason(fmt::format("lease recovery: {}", lease.phase()));
+  Worsen(file, Health::STUCK);
+  file->set_reason(fmt::format("lease recovery waits for {}", lease.waiting_for()));
+}
+
+Result<std::vector<ChunkRow>> FsckService::LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of,
+                                                        uint64_t index) const {
+  auto rows = chunks_.OfFile(InodeId(file->inode()), index, kStep, as_of);
+  if (!rows) return rows;
+  for (const ChunkRow& row : *rows) LookAtChunk(page, file, row);
+  return rows;
+}
+
+void FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row) const {
+  proto::FsckTotals& totals = *page->response.mutable_totals();
+  const ChunkFinding finding = health_.Judge(row, page->servers);
+  Worsen(file, finding.state);
+  Count(totals.mutable_chunks(), finding.state);
+  totals.set_replicas(totals.replicas() + finding.readable);
+  totals.set_goals(totals.goals() + row.record.replication());
+  if (finding.readable > row.record.replication()) totals.set_chunks_above_goal(totals.chunks_above_goal() + 1);
+  if (finding.in_one_rack) totals.set_chunks_in_one_rack(totals.chunks_in_one_rack() + 1);
+  if (finding.state < Health::UNDER_GOAL && !page->request.all_chunks()) return;
+  proto::FsckChunk* chunk = file->add_chunks();
+  *chunk->mutable_location() = view_.Describe(row, true);
+  chunk->set_state(finding.state);
+  chunk->set_reason(health_.Reason(row, finding));
+  page->bytes += chunk->ByteSizeLong();
+}
+
+Task<Result<bool>> FsckService::LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index) {
+  for (;;) {
+    auto rows = LookAtChunks(page, &file, as_of, index);
+    if (!rows) co_return Fail(rows.error());
+    if (rows->size() < kStep) break;
+    index = rows->back().record.index() + 1;
+    if (page->IsFull(env_.Now())) {
+      page->StopWithin(file, index);
+      page->Break(std::move(file));
+      co_return false;
+    }
+    co_await env_.Sleep(Nanos(0));
+    page->servers = health_.Servers(std::move(page->servers.gone));
+  }
+  proto::FsckTotals& totals = *page->response.mutable_totals();
+  totals.set_bytes(totals.bytes() + file.length());
+  page->Finish(std::move(file));
+  co_return true;
+}
+
+Status FsckService::LookAtSomeKept(Page* page, const Path& top, const std::vector<SnapshotFinder::Kept>& some,
+                                   KeptFile* file) const {
+  const SnapshotFinder finder(env_, store_, names_);
+  proto::FsckTotals& totals = *page->response.mutable_totals();
+  for (const SnapshotFinder::Kept& kept : some) {
+    auto record = chunks_.Get(kept.chunk);
+    if (!record) return Fail(record.error());
+    if (!*record || (*record)->inode() != kKeptInode.value) continue;
+    auto place = finder.PlaceOf(kept, top);
+    if (!place) return Fail(place.error());
+    if (!*place) continue;  // it is of another tree, or its snapshot has been removed
+    if (!file->empty() && file->begin()->second.inode() != kept.file.value) page->FinishAll(file);
+    const auto [shown, is_new] = file->try_emplace((*place)->path.ToString());
+    if (is_new) shown->second = FileOf((*place)->path, (*place)->entry);
+    (*record)->set_inode(kept.file.value);
+    (*record)->set_index(kept.index);
+    LookAtChunk(page, &shown->second, {kept.chunk, **record});
+    totals.set_bytes(totals.bytes() + (*record)->length());
+  }
+  return {};
+}
+
+Task<Status> FsckService::LookAtKept(Page* page, Path top, proto::FsckCursor cursor) {
+  const SnapshotFinder finder(env_, store_, names_);
+  auto any = finder.AnyWithin(top);
+  if (!any) co_return Fail(any.error());
+  if (!*any) co_return Status();
+  KeptFile file;
+  for (proto::FsckFile& shown : *cursor.mutable_kept()) {
+    shown.set_continued(true);
+    file[shown.path()] = std::move(shown);
+  }
+  for (std::string after = cursor.kept_after();;) {
+    auto some = finder.Next(&after);
+    if (!some) co_return Fail(some.error());
+    PICKET_CO_TRY(LookAtSomeKept(page, top, *some, &file));
+    if (after.empty()) break;
+    if (page->IsFull(env_.Now())) {
+      page->StopAmongKept(after, std::move(file));
+      co_return Status();
+    }
+    co_await env_.Sleep(Nanos(0));
+    page->servers = health_.Servers(std::move(page->servers.gone));
+  }
+  page->FinishAll(&file);
+  page->last.Clear();
+  co_return Status();
+}
+
+Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, Mono deadline) {
+  auto top = Path::Parse(request.path());
+  if (!top) co_return Fail(top.error());
+  proto::FsckCursor cursor;
+  const auto is_valid = [](const proto::FsckFile& file) { return Health::State_IsValid(file.state()); };
+  if (!cursor.ParseFromString(request.cursor()) || !is_valid(cursor.file()) ||
+      !std::ranges::all_of(cursor.kept(), is_valid)) {
+    co_return Fail(Code::kInvalidArgument, "that is no cursor of fsck");
+  }
+  Page page(request, health_.Servers(GoneIn(request)), std::min(env_.Now() + kMaxTime, deadline - kAnswerMargin));
+  if (!cursor.kept_after().empty()) {
+    PICKET_CO_TRY(co_await LookAtKept(&page, *top, std::move(cursor)));
+    co_return page.Take();
+  }
+  TreeWalk walk(names_);
+  if (request.cursor().empty()) {
+    PICKET_CO_TRY(walk.Begin(*top));
+  } else {
+    auto last = Path::Parse(cursor.file().path());
+    if (!last || !last->IsWithin(*top)) co_return Fail(Code::kInvalidArgument, "the cursor is of another tree");
+    PICKET_CO_TRY(walk.BeginAfter(*top, *last));
+    auto entry = names_.LookFor(*last);
+    if (!entry) co_return Fail(entry.error());
+    if (cursor.next_index() > 0 && *entry && (*entry)->id.value == cursor.file().inode()) {
+      proto::FsckFile file = FileOf(*last, **entry);
+      file.set_continued(true);
+      file.set_state(cursor.file().state());
+      file.set_reason(cursor.file().reason());
+      auto whole = co_await LookAtFile(&page, std::move(file), (*entry)->as_of, cursor.next_index());
+      if (!whole) co_return Fail(whole.error());
+      if (!*whole) co_return page.Take();
+    }
+  }
+  for (size_t looked = 1;; ++looked) {
+    auto item = walk.Next();
+    if (!item) co_return Fail(item.error());
+    if (!*item) break;
+    const Entry& entry = (*item)->entry;
+    if (Trash::Contains((*item)->path) && !Trash::Contains(*top)) {
+      if (entry.is_directory()) walk.Skip();
+      continue;
+    }
+    if (entry.is_directory()) {
+      page.response.mutable_totals()->set_directories(page.response.totals().directories() + 1);
+      page.Done((*item)->path.ToString());
+    } else {
+      proto::FsckFile file = FileOf((*item)->path, entry);
+      JudgeSession(entry, &page, &file);
+      auto whole = co_await LookAtFile(&page, std::move(file), entry.as_of, 0);
+      if (!whole) co_return Fail(whole.error());
+      if (!*whole) co_return page.Take();
+    }
+    if (page.IsFull(env_.Now())) co_return page.Take();
+    if (looked % kStep == 0) {
+      co_await env_.Sleep(Nanos(0));
+      page.servers = health_.Servers(std::move(page.servers.gone));
+    }
+  }
+  page.last.Clear();
+  // What is in a snapshot was just walked.
+  if (!top->IsInSnapshot()) PICKET_CO_TRY(co_await LookAtKept(&page, *top, proto::FsckCursor()));
+  co_return page.Take();
+}
+
+Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, Mono deadline) {
+  if (request.find_size() > kMaxFound) {
+    co_return Fail(Code::kInvalidArgument, fmt::format("at most {} chunks are looked for at once", kMaxFound));
+  }
+  std::set<ChunkId> wanted;
+  for (const uint64_t chunk : request.find()) wanted.insert(ChunkId(chunk));
+  const QuarantineSearch::Found found = co_await search_.Find(std::move(wanted), deadline - kAnswerMargin);
+  proto::FsckResponse response;
+  for (const QuarantineSearch::Entry& entry : found.entries) {
+    if (response.set_aside_size() == kMaxFound) break;
+    auto* out = response.add_set_aside();
+    out->set_chunk(entry.chunk.value);
+    out->set_server(entry.server.value);
+    out->set_name(entry.name);
+  }
+  response.set_not_searched(static_cast<uint32_t>(found.not_searched));
+  response.set_revision(store_.revision());
+  co_return response;
+}
+
+Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& request, Batch* batch) {
+  if (!PICKET_MUTANT(give_up_safe_mode)) PICKET_TRY(safe_mode_.CheckDelete());
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  if (Trash::Contains(*path)) return Fail(Code::kInvalidArgument, fmt::format("{} is in the trash", path->Quoted()));
+  PICKET_TRY(CheckAccess(names_, request));
+  auto entry = names_.Resolve(*path);
+  if (!entry) return Fail(entry.error());
+  const auto& asked = request.give_up();
+  if (entry->id.value != asked.inode()) {
+    return Fail(Code::kConflict, fmt::format("{} is another file by now", path->Quoted()));
+  }
+  if (sessions_.IsOpen(entry->id)) {
+    return Fail(Error(Code::kLeaseConflict, fmt::format("{} is being written", path->Quoted()))
+                    .WithNextStep("see who has it with 'picket lease show'"));
+  }
+  const ChunkId id(asked.chunk());
+  auto record = chunks_.Get(id);
+  if (!record) return Fail(record.error());
+  if (!*record || (*record)->inode() != asked.inode()) {
+    return Fail(Code::kConflict, fmt::format("chunk {} is none of {}", ToString(id), path->Quoted()));
+  }
+  const ChunkRow row{id, std::move(**record)};
+  const ChunkFinding finding = health_.Judge(row, health_.Servers(GoneIn(request)));
+  if (finding.state != Health::LOST && !PICKET_MUTANT(give_up_lost)) {
+    return Fail(Error(Code::kConflict, fmt::format("chunk {} of {} is {}, not lost: {}", ToString(id), path->Quoted(),
+                                                   HealthName(finding.state), health_.Reason(row, finding)))
+                    .WithNextStep("a server that will not come back is named with --gone"));
+  }
+  const std::string user = asked.user().empty() ? "nobody" : asked.user();
+  PICKET_TRY(CheckName(user));
+  auto trashed = trash_.Move(batch, std::move(*entry), user);
+  if (!trashed) return Fail(trashed.error());
+  proto::FsckResponse response;
+  response.set_trash_path(trashed->ToString());
+  return response;
+}
+
+}  // namespace picket

@@ -1,0 +1,92 @@
+// FSCK: how the files of a tree are, page by page; and the one repair that loses something (fsck.proto).
+//
+// 1. An answer is bounded in bytes and in time; what is left goes on behind its cursor. Between two steps others run.
+//    What is in the trash is looked at only when it is asked for. After a tree come the chunks that only snapshots of
+//    it show, by their paths there: what the files of now hold as well is looked at once.
+// 2. What is said of a chunk is one look at the tables; what is said of a tree is no snapshot.
+// 3. A file is given up only while a chunk of it is LOST, judged in the batch that moves it to the trash: neither in
+//    safe mode, nor while a server is away that may have the chunk, unless an operator has named that server as gone.
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/env/env.h"
+#include "common/rpc/server.h"
+#include "master/chunks/chunk_table.h"
+#include "master/chunks/safe_mode.h"
+#include "master/files/session_table.h"
+#include "master/files/trash.h"
+#include "master/health/health_view.h"
+#include "master/health/quarantine_search.h"
+#include "master/health/snapshot_finder.h"
+#include "master/namespace/namespace.h"
+#include "master/namespace/tree_walk.h"
+#include "master/recovery/recovery.h"
+#include "master/txn/change.h"
+#include "proto/fsck.pb.h"
+
+namespace picket {
+
+class FsckService {
+ public:
+  FsckService(Env& env, Changes changes, MetaStore& store, Namespace& names, SessionTable& sessions, ChunkTable& chunks,
+              Trash& trash, const Recoverer& recoverer, const ChunkView& view, const HealthView& health,
+              QuarantineSearch& search, const SafeMode& safe_mode)
+      : env_(env),
+        changes_(changes),
+        store_(store),
+        names_(names),
+        sessions_(sessions),
+        chunks_(chunks),
+        trash_(trash),
+        recoverer_(recoverer),
+        view_(view),
+        health_(health),
+        search_(search),
+        safe_mode_(safe_mode) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  static constexpr size_t kStep = 256;                // chunks or entries looked at between two turns
+  static constexpr size_t kMaxAnswerBytes = 1 << 20;  // and one step more
+  static constexpr Nanos kMaxTime = 2s;               // of one answer
+  static constexpr int kMaxFound = 10'000;            // chunks that one request looks for in quarantine
+
+ private:
+  struct Page;  // one answer in the making
+  Task<Result<proto::FsckResponse>> Serve(proto::FsckRequest request, Mono deadline);
+  Task<Result<proto::FsckResponse>> Look(proto::FsckRequest request, Mono deadline);
+  // Goes on with the chunks of a file (in a snapshot: as_of) from `index` on; false: the answer is full before its end.
+  Task<Result<bool>> LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index);
+  Result<std::vector<ChunkRow>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of,
+                                             uint64_t index) const;
+  void LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row) const;
+  // A file whose old content only snapshots show, by its paths there.
+  using KeptFile = std::map<std::string, proto::FsckFile>;
+  // Goes on behind the cursor until the answer is full, or that was all.
+  Task<Status> LookAtKept(Page* page, Path top, proto::FsckCursor cursor);
+  Status LookAtSomeKept(Page* page, const Path& top, const std::vector<SnapshotFinder::Kept>& some,
+                        KeptFile* file) const;
+  void JudgeSession(const Entry& entry, Page* page, proto::FsckFile* file) const;
+  Task<Result<proto::FsckResponse>> Find(proto::FsckRequest request, Mono deadline);
+  Result<proto::FsckResponse> GiveUp(const proto::FsckRequest& request, Batch* batch);
+
+  Env& env_;
+  Changes changes_;
+  MetaStore& store_;
+  Namespace& names_;
+  SessionTable& sessions_;
+  ChunkTable& chunks_;
+  Trash& trash_;
+  const Recoverer& recoverer_;
+  const ChunkView& view_;
+  const HealthView& health_;
+  QuarantineSearch& search_;
+  const SafeMode& safe_mode_;
+};
+
+}  // namespace picket

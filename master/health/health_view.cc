@@ -1,0 +1,170 @@
+#include "master/health/health_view.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace picket {
+
+ServersNow HealthView::Servers(std::set<ServerId> gone) const {
+  ServersNow now;
+  now.all = repair_.Servers();
+  now.gone = std::move(gone);
+  std::set<std::string> racks;
+  for (const auto& [id, server] : now.all) {
+    if (server.is_there()) racks.insert(server.rack);
+    if (!server.reported && !now.gone.contains(id)) now.unheard.push_back(id);
+  }
+  for (const auto& [id, server] : known_.all()) {
+    if (!now.all.contains(id) && !now.gone.contains(id)) now.unheard.push_back(id);
+  }
+  now.several_racks = racks.size() > 1;
+  return now;
+}
+
+bool HealthView::IsAway(ServerId server) const { return servers_.LivenessOf(server) == Liveness::kDead; }
+
+ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers) const {
+  ChunkFinding finding;
+  ChunkStanding standing;
+  standing.sealed = chunk.record.sealed();
+  standing.stopped = chunk.record.integrity();
+  standing.goal = chunk.record.replication();
+  const proto::ChunkLocation described = view_.Describe(chunk, true);
+  for (const proto::ReplicaLocation& replica : described.replicas()) {
+    const ServerId server(replica.hop().server());
+    if (replica.readable()) {
+      ++standing.readable;
+    } else if (!IsAway(server)) {
+      if (replica.worth() == WorthName(Worth::kUnclean)) ++standing.unclean;
+      if (replica.worth() == WorthName(Worth::kAhead)) ++finding.ahead;
+    } else if (!servers.gone.contains(server)) {
+      // What a dead server had counts again when it comes back; what was stale before stays so.
+      const std::optional<Replica> known = locations_.Find(chunk.id, server);
+      const Worth worth = !known ? Worth::kUnclean : view_.Judge(&chunk.record, *known);
+      if (IsReadable(worth) || worth == Worth::kUnclean) finding.may_have.push_back(server);
+    }
+  }
+  if (standing.readable == 0) {
+    for (const ServerId server : servers.unheard) {
+      if (std::ranges::find(finding.may_have, server) == finding.may_have.end()) finding.may_have.push_back(server);
+    }
+  }
+  standing.may_return = !finding.may_have.empty() || finding.ahead > 0;
+  finding.readable = standing.readable;
+  finding.state = JudgeHealth(standing);
+  if (servers.several_racks && finding.state == proto::Health::HEALTHY) {
+    const std::vector<RepairReplica> replicas = repair_.Replicas(chunk.id, chunk.record);
+    const RepairPlan plan = JudgeRepair(RepairCase{chunk.record, replicas, servers.all, RepairRules()});
+    finding.in_one_rack = plan.step == RepairPlan::Step::kClone && plan.priority == RepairPriority::kSpread;
+  }
+  return finding;
+}
+
+std::string HealthView::NameOf(ServerId id) const {
+  if (const Server* server = servers_.Find(id)) {
+    const Liveness liveness = servers_.LivenessOf(*server);
+    const std::string_view state =
+        liveness == Liveness::kLive && !server->reported ? "reporting" : LivenessName(liveness);
+    return fmt::format("{} at {} ({})", ToString(id), server->endpoint.ToString(), state);
+  }
+  const auto known = known_.all().find(id);
+  if (known == known_.all().end()) return ToString(id) + " (never seen)";
+  return fmt::format("{} at {}:{} (not registered)", ToString(id), known->second.hop().host(),
+                     known->second.hop().port());
+}
+
+std::string HealthView::NamesOf(const std::vector<ServerId>& servers) const {
+  std::vector<std::string> names;
+  for (const ServerId server : servers) {
+    if (names.size() < kNamed) names.push_back(NameOf(server));
+  }
+  std::string text = fmt::format("{}", fmt::join(names, ", "));
+  return servers.size() > kNamed ? fmt::format("{} and {} more", text, servers.size() - kNamed) : text;
+}
+
+std::string HealthView::Leftovers(const ChunkRow& chunk) const {
+  size_t counts[kWorths] = {};
+  size_t away = 0;
+  for (const Replica& replica : locations_.Of(chunk.id)) {
+    if (IsAway(replica.server)) {
+      ++away;
+    } else {
+      ++counts[static_cast<size_t>(view_.Judge(&chunk.record, replica))];
+    }
+  }
+  std::vector<std::string> parts;
+  for (size_t i = 0; i < kWorths; ++i) {
+    if (counts[i] > 0) parts.push_back(fmt::format("{} {}", counts[i], WorthName(static_cast<Worth>(i))));
+  }
+  if (away > 0) parts.push_back(fmt::format("{} of dead servers", away));
+  return parts.empty() ? "no server has told of a replica" : fmt::format("known replicas: {}", fmt::join(parts, ", "));
+}
+
+std::string HealthView::RepairOf(const ChunkRow& chunk) const {
+  if (!chunk.record.sealed() || chunk.record.integrity()) return "";
+  if (const Clone* clone = clones_.Find(chunk.id)) {
+    return fmt::format("being copied to {}", NameOf(clone->facts.target));
+  }
+  const RepairServers servers = repair_.Servers();
+  const std::vector<RepairReplica> replicas = repair_.Replicas(chunk.id, chunk.record);
+  const RepairPlan plan = PlanRepair(RepairCase{chunk.record, replicas, servers, RepairRules()});
+  switch (plan.step) {
+    case RepairPlan::Step::kNothing:
+      if (chunk.record.minted() != chunk.record.current()) return "its writer is about to write it again";
+      return "";
+    case RepairPlan::Step::kRemove:
+      return fmt::format("a replica too many, of {}, will go", NameOf(plan.victim));
+    case RepairPlan::Step::kBlocked:
+      return fmt::format("cannot be copied: {}", plan.reason);
+    case RepairPlan::Step::kWait:
+      return fmt::format("waits for a copy: {}", plan.reason);
+    case RepairPlan::Step::kClone:
+      break;
+  }
+  const std::string state = repairer_.State();
+  if (state != "running") return fmt::format("waits for a copy, and repair does not run: {}", state);
+  std::string text = fmt::format("waits for a copy ({})", RepairPriorityName(plan.priority));
+  const RepairQueue& queue = repairer_.queue();
+  if (const auto before = queue.Before(chunk.id, kCounted)) {
+    text += fmt::format(", after {}{} others", *before == kCounted ? "at least " : "", *before);
+  }
+  if (queue.Contains(chunk.id) && queue.failures(chunk.id) > 0) {
+    text += fmt::format("; {} copies have failed", queue.failures(chunk.id));
+  }
+  return text;
+}
+
+std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  switch (finding.state) {
+    case proto::Health::UNDER_GOAL: {
+      const std::string repair = RepairOf(chunk);
+      const std::string what = fmt::format("{} of {} replicas", finding.readable, chunk.record.replication());
+      if (!repair.empty()) return fmt::format("{}; {}", what, repair);
+      if (!chunk.record.sealed()) return what + "; it gets the others when it is sealed";
+      return what + "; the others may come back soon";
+    }
+    case proto::Health::STUCK:
+      return "the servers of its replicas have restarted: it is read again when its writer goes on, or when lease "
+             "recovery has closed the file";
+    case proto::Health::MISSING:
+      if (finding.ahead > 0) {
+        return fmt::format(
+            "nobody can read it; {} replicas are ahead of the master: see 'picket admin adopt --dry-run'",
+            finding.ahead);
+      }
+      return finding.may_have.empty()
+                 ? fmt::format("nobody can read it, and lease recovery has not decided what it holds; {}",
+                               Leftovers(chunk))
+                 : fmt::format("nobody can read it; who may have it: {}", NamesOf(finding.may_have));
+    case proto::Health::LOST:
+      return fmt::format("nobody has its content, and no server is away that may; {}", Leftovers(chunk));
+    case proto::Health::CONTRADICTORY:
+      return "its replicas contradict what was acknowledged: nothing of it is changed any more";
+    default:
+      return finding.in_one_rack ? "all its replicas are in one rack" : "";
+  }
+}
+
+}  // namespace picket

@@ -1,0 +1,77 @@
+// A chunk's health, gathered from the tables for its pure judge, with the reason and what is done about it. One look
+// at the tables without a wait: what it says of a chunk is consistent.
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "master/chunks/chunk_view.h"
+#include "master/health/health.h"
+#include "master/replication/clone_orders.h"
+#include "master/replication/repair_view.h"
+#include "master/replication/repairer.h"
+#include "master/servers/known_servers.h"
+
+namespace picket {
+
+// The servers, as they are for some chunks looked at in one go.
+struct ServersNow {
+  RepairServers all;
+  // They may have replicas that nobody has told this master of: known and not registered, or not reported in full.
+  std::vector<ServerId> unheard;
+  std::set<ServerId> gone;  // an operator does not expect them back
+  bool several_racks = false;
+};
+
+struct ChunkFinding {
+  proto::Health::State state = proto::Health::HEALTHY;
+  size_t readable = 0;
+  bool in_one_rack = false;        // at its goal, and other racks are there
+  std::vector<ServerId> may_have;  // of a chunk that nobody can read: whose return may help
+  size_t ahead = 0;                // replicas of a history that this master does not know: adopted, they may count
+};
+
+class HealthView {
+ public:
+  HealthView(const ChunkView& view, const ServerTable& servers, const LocationMap& locations, const KnownServers& known,
+             const RepairView& repair, const Repairer& repairer, const CloneOrders& clones)
+      : view_(view),
+        servers_(servers),
+        locations_(locations),
+        known_(known),
+        repair_(repair),
+        repairer_(repairer),
+        clones_(clones) {}
+
+  ServersNow Servers(std::set<ServerId> gone = {}) const;
+  ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
+  // Why it is so, in one line; "" when it is well.
+  std::string Reason(const ChunkRow& chunk, const ChunkFinding& finding) const;
+  // What repair does, or would do, for a sealed chunk, and what hinders it; "" when there is nothing to do.
+  std::string RepairOf(const ChunkRow& chunk) const;
+  // "0123… at HOST:PORT (dead)"
+  std::string NameOf(ServerId server) const;
+  // "3 of …"; at most kNamed of them by name.
+  std::string NamesOf(const std::vector<ServerId>& servers) const;
+
+  static constexpr size_t kNamed = 3;
+  static constexpr size_t kCounted = 100;  // chunks that are copied earlier
+
+ private:
+  bool IsAway(ServerId server) const;
+  // What the replicas that do not count are worth: "1 stale, 1 being deleted".
+  std::string Leftovers(const ChunkRow& chunk) const;
+
+  const ChunkView& view_;
+  const ServerTable& servers_;
+  const LocationMap& locations_;
+  const KnownServers& known_;
+  const RepairView& repair_;
+  const Repairer& repairer_;
+  const CloneOrders& clones_;
+};
+
+}  // namespace picket

@@ -1,0 +1,88 @@
+#include "master/health/snapshot_finder.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+// Of what the snapshot shows of the file, if it does.
+std::optional<Path> PathIn(const Namespace& names, InodeId file, uint64_t as_of, const record::Snapshot& snapshot) {
+  std::vector<std::string> below;
+  for (InodeId at = file; at.value != snapshot.directory();) {
+    // What the snapshot does not show has another place by now, or none: whoever asks looks whether the path is right.
+    auto entry = names.Get(at, as_of);
+    if (!entry || entry->inode.parent() == 0 || below.size() == kMaxPathDepth) return std::nullopt;
+    below.push_back(entry->inode.name());
+    at = InodeId(entry->inode.parent());
+  }
+  auto directory = names.PathOf(InodeId(snapshot.directory()));
+  if (!directory || !*directory) return std::nullopt;
+  Path path = (*directory)->Child(kSnapshotsName).Child(snapshot.name());
+  for (auto name = below.rbegin(); name != below.rend(); ++name) path = path.Child(*name);
+  return path;
+}
+
+}  // namespace
+
+Result<bool> SnapshotFinder::AnyWithin(const Path& top) const {
+  for (const auto& [as_of, snapshot] : names_.snapshots().all()) {
+    auto directory = names_.PathOf(InodeId(snapshot.directory()));
+    if (!directory) return Fail(directory.error());
+    if (*directory && (*directory)->IsWithin(top)) return true;
+  }
+  return false;
+}
+
+Result<std::optional<SnapshotFinder::Place>> SnapshotFinder::PlaceOf(const Kept& kept, const Path& top) const {
+  const auto& all = names_.snapshots().all();
+  for (auto it = all.lower_bound(kept.from); it != all.end() && it->first < kept.until; ++it) {
+    auto path = PathIn(names_, kept.file, it->first, it->second);
+    if (!path || !path->IsWithin(top)) continue;
+    auto found = names_.Look(*path);
+    if (found && found->id == kept.file) return Place{std::move(*path), std::move(*found)};
+    if (!found && found.error().code != Code::kNotFound) return Fail(found.error());
+  }
+  return std::optional<Place>();
+}
+
+Result<std::vector<SnapshotFinder::Kept>> SnapshotFinder::Next(std::string* after) const {
+  auto images = store_.Scan(std::string(keys::kImages).append(keys::kFileChunks), *after, kStep);
+  if (!images) return Fail(images.error());
+  std::vector<Kept> found;
+  for (const MetaRow& row : *images) {
+    const std::string_view key = keys::ImageOf(row.key);
+    // It is what snapshots from the image before it on show.
+    const uint64_t from = !after->empty() && keys::ImageOf(*after) == key ? keys::LastNumber(*after) : 0;
+    *after = row.key;
+    record::Row image;
+    if (!image.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the image of a row does not parse");
+    if (image.remove()) continue;
+    found.push_back({ChunkId(keys::DecodeU64(image.value())), InodeId(keys::NumberBeforeLast(key)),
+                     keys::LastNumber(key), from, keys::LastNumber(row.key)});
+  }
+  if (images->size() < kStep) after->clear();
+  return found;
+}
+
+Task<Result<std::string>> SnapshotFinder::Find(ChunkId chunk, Mono deadline) const {
+  std::string after;
+  do {
+    auto some = Next(&after);
+    if (!some) co_return Fail(some.error());
+    const auto kept = std::ranges::find(*some, chunk, &Kept::chunk);
+    if (kept != some->end()) {
+      auto place = PlaceOf(*kept, Path());
+      if (!place) co_return Fail(place.error());
+      co_return *place ? (*place)->path.ToString() : std::string();
+    }
+    co_await env_.Sleep(Nanos(0));
+  } while (!after.empty() && env_.Now() < deadline);
+  co_return std::string();
+}
+
+}  // namespace picket

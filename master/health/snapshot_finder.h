@@ -1,0 +1,54 @@
+// What has no file any more, because only snapshots show it (snapshots.h): those chunks, and where each is to be read,
+// a path below ".snapshot". Pure reading, for operators: it looks through the images of files' chunks, in steps. Runs
+// on the master's executor.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/error.h"
+#include "common/base/ids.h"
+#include "common/env/env.h"
+#include "master/namespace/namespace.h"
+
+namespace picket {
+
+class SnapshotFinder {
+ public:
+  SnapshotFinder(Env& env, MetaStore& store, const Namespace& names) : env_(env), store_(store), names_(names) {}
+
+  // In the oldest snapshot that shows it; "": in none, or it was not found by the deadline.
+  Task<Result<std::string>> Find(ChunkId chunk, Mono deadline) const;
+
+  // A place in a file, as snapshots of revisions from `from` to below `until` show it, if there are any.
+  struct Kept {
+    ChunkId chunk;  // it may have become another's by now: whoever asks looks at its record
+    InodeId file;
+    uint64_t index = 0;
+    uint64_t from = 0;
+    uint64_t until = 0;
+  };
+  // In the order of files and places, at most kStep of them behind `after`, which moves on; it is empty at the
+  // beginning, and once that was all.
+  Result<std::vector<Kept>> Next(std::string* after) const;
+
+  // Whether there is a snapshot that is read within `top`.
+  Result<bool> AnyWithin(const Path& top) const;
+
+  struct Place {
+    Path path;
+    Entry entry;
+  };
+  // Of its file, in the oldest such snapshot that shows it within `top`.
+  Result<std::optional<Place>> PlaceOf(const Kept& kept, const Path& top) const;
+
+  static constexpr size_t kStep = 256;  // images looked at between two turns
+
+ private:
+  Env& env_;
+  MetaStore& store_;
+  const Namespace& names_;
+};
+
+}  // namespace picket

@@ -1,0 +1,115 @@
+// Grants the primary lease of an open chunk: a new version on the members that answer, made equal where
+// they differ, committed, then the lease (design §2). The decisions are grant_plan's; this asks, waits,
+// sends and commits.
+//
+//   Begin (mint) → promises → [old lease over] → {commit | reconcile (mint) → commit} → lease → answer
+//        ▲                                                      │ a member failed │
+//        └──────────────────── a new number ────────────────────┴─────────────────┘
+//
+// 1. Only the attempt whose number is the newest does anything (attempt.h, F8).
+// 2. `current` and `members` move in one durable batch, and only then is the lease given (F1).
+// 3. A sealed chunk that its session opens again (`reopen`) is granted to the replicas that count; the record
+//    stays sealed, and its bytes readable, until the batch of 2. An attempt that dies leaves marks between
+//    the two sets: the next one, or a recovery, starts from those.
+// 4. Servers that an operator has taken out of service are left out of the next set as soon as others can stand in
+//    (departure_plan.h), and none of them joins one.
+// 5. The old primary has answered this attempt, was revoked, has restarted, or its lease is over, before
+//    another set is committed (F19).
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/env/env.h"
+#include "master/chunks/chunk_table.h"
+#include "master/chunks/location_map.h"
+#include "master/leases/attempt.h"
+#include "master/leases/grant_plan.h"
+#include "master/leases/lease_giver.h"
+#include "master/leases/promises.h"
+#include "master/leases/reconciler.h"
+#include "master/servers/lease_table.h"
+#include "master/servers/server_table.h"
+#include "proto/client_master.pb.h"
+
+namespace picket {
+
+class Granter {
+ public:
+  struct Options {
+    uint32_t min_write_replicas = 2;
+    Nanos patience = 15s;  // for members, while too few have answered
+    Nanos linger = 5s;     // for the others, once enough have
+    Promises::Options promises;
+  };
+  Granter(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
+          LeaseTable& leases, Orders& orders, Attempts& attempts, LeaseGiver& giver, Options options);
+
+  struct Ask {
+    ChunkWriter writer;
+    uint64_t acked_length = 0;
+    std::vector<ServerId> failed;  // named by the writer
+    size_t wanted = 0;             // replicas, as far as servers can join; what a write needs in any case
+    std::string reason;            // for the log
+    Mono deadline;                 // of the caller
+    bool reopen = false;           // a sealed chunk too
+    // Adds the answer's row to the committing batch; may run more than once, the last one holds.
+    std::function<void(Batch*, const proto::WriteGrant&)> remember;
+  };
+  // kSuperseded, kWaitingFor (with retry_after_ms), kNotEnoughReplicas, kIntegrity, and the refusals of
+  // Attempts::Admit. On success `current`, `members` and the answer are durable and the primary has its lease.
+  Task<Result<proto::WriteGrant>> Grant(Ask ask);
+
+ private:
+  // One grant in progress.
+  struct Work {
+    Ask ask;
+    Failures failures;  // of all rounds so far
+
+    std::vector<ServerId> LeftOut() const;  // they, and those named by the writer
+  };
+  // What one round came to: a grant, or none and a reason to go on with another one.
+  using Outcome = std::optional<proto::WriteGrant>;
+
+  Task<Result<Outcome>> RunRound(std::shared_ptr<Work> work);
+  // Before a sealed chunk is opened again: soon after the start, its replicas may not all be reported.
+  Task<> AwaitReports(std::shared_ptr<Work> work);
+  // Of the participants, those that are not asked first: they failed, or their servers are not in service.
+  std::vector<ServerId> LeftOut(const Work& work, const std::vector<record::Member>& participants,
+                                const record::Chunk& record) const;
+  // Who is asked: the members; of a sealed chunk the replicas that count or are between two sets.
+  std::vector<record::Member> Participants(ChunkId chunk, const record::Chunk& record) const;
+  // Who must not be given a joiner: who is left out, and of a sealed chunk whoever has a good replica or has not
+  // reported yet. A joiner begins anew, and would put that replica aside.
+  std::vector<ServerId> NoJoiners(const Work& work, const record::Chunk& record) const;
+  Task<Result<GrantPlan>> AwaitPlan(std::shared_ptr<Work> work, std::shared_ptr<Round> round);
+  // True: go on with this round's answers. False: it took long, ask anew.
+  Task<Result<bool>> AwaitOldLease(std::shared_ptr<Work> work, std::shared_ptr<Round> round);
+  Task<bool> Revoke(ChunkId chunk, Version version, ServerId server, Incarnation incarnation);
+  Task<Result<proto::WriteGrant>> Commit(std::shared_ptr<Work> work, Formed formed);
+  Task<Status> Stop(Attempt attempt, GrantPlan plan);
+  Error WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
+                   Nanos retry_after) const;
+  Error NotEnough(const Work& work, const Round& round, const GrantPlan& plan) const;
+
+  static constexpr int kMaxRounds = 6;
+
+  Env& env_;
+  MetaStore& store_;
+  ChunkTable& chunks_;
+  ServerTable& servers_;
+  LocationMap& locations_;
+  LeaseTable& leases_;
+  Orders& orders_;
+  Attempts& attempts_;
+  LeaseGiver& giver_;
+  const Options options_;
+  Promises promises_;
+  Reconciler reconciler_;
+};
+
+}  // namespace picket

@@ -1,0 +1,94 @@
+// Who may do what with a name: the judge of every request about a path. Pure, but that it reads the tree.
+//
+// 1. Of a mode one class of three bits counts: the owner's for the owner, else the group's for its members, else the
+//    last. Superusers, the one that runs the master and the members of its supergroup, may do everything.
+// 2. The way to a path needs `x` on each directory.
+// 3. What is needed at its end:
+//      read a file, list a directory, its extended attributes, its lock shared                 r
+//      write, append, truncate, lock, recover a lease, set a goal, defaults or attributes      w
+//      make a name, rename, delete, or replace a file by a new one                             w on the directory
+//        and in one with the sticky bit only the owner's own, or the directory's               (not to make)
+//      set mode or group                                        the owner, of a group that he is in
+//      take or remove a snapshot                                the owner
+//        of a file that is not at its path any more (to remove)  the directory's owner
+//      set the owner, limit a directory, back up the metadata   superusers
+//    Deleting or moving a directory asks nothing of what is in it. In a snapshot the modes count that it shows.
+// 4. What is made belongs to whoever asks.
+// 5. Operators' calls (safe mode, quarantine, adoption, disks, servers' duties, balance, scrubbing) answer questions for
+//    everybody; whatever else they do is for superusers.
+// The caller is who the request says (client_master.proto Caller): this keeps users from mistakes, not from malice,
+// until there are TLS and users.
+// A refusal is kPermissionDenied and names path, user, the missing right, and the owner.
+#pragma once
+
+#include <cstdint>
+
+#include "common/base/error.h"
+#include "master/namespace/namespace.h"
+#include "proto/client_master.pb.h"
+
+namespace picket {
+namespace proto {
+class AdoptRequest;
+class BalanceRequest;
+class DisksRequest;
+class FsckRequest;
+class MetadataBackupRequest;
+class MkdirManyRequest;
+class QuarantineRequest;
+class QuotaRequest;
+class SafeModeRequest;
+class ScrubRequest;
+class ServerAdminRequest;
+class SnapshotRequest;
+class XattrRequest;
+}  // namespace proto
+
+enum Right : uint32_t { kMayEnter = 1, kMayWrite = 2, kMayRead = 4 };
+
+bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& caller);
+// Of the mode alone.
+bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights);
+
+// To be asked in one go with what the request does. What is not there is no refusal of theirs.
+Status CheckAccess(const Namespace& names, const proto::MkdirRequest& request);
+Status CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request);
+Status CheckAccess(const Namespace& names, const proto::CreateRequest& request);
+Status CheckAccess(const Namespace& names, const proto::OpenRequest& request);
+Status CheckAccess(const Namespace& names, const proto::TruncateRequest& request);
+Status CheckAccess(const Namespace& names, const proto::ConcatRequest& request);
+Status CheckAccess(const Namespace& names, const proto::StatRequest& request);
+Status CheckAccess(const Namespace& names, const proto::ListRequest& request);
+Status CheckAccess(const Namespace& names, const proto::RenameRequest& request);
+Status CheckAccess(const Namespace& names, const proto::DeleteRequest& request);
+Status CheckAccess(const Namespace& names, const proto::SetAttributesRequest& request);
+Status CheckAccess(const Namespace& names, const proto::GetFileRequest& request);
+Status CheckAccess(const Namespace& names, const proto::SummaryRequest& request);
+Status CheckAccess(const Namespace& names, const proto::RecoverLeaseRequest& request);
+Status CheckAccess(const Namespace& names, const proto::ListLeasesRequest& request);
+Status CheckAccess(const Namespace& names, const proto::ShowLeaseRequest& request);
+Status CheckAccess(const Namespace& names, const proto::QuotaRequest& request);
+Status CheckAccess(const Namespace& names, const proto::XattrRequest& request);
+Status CheckAccess(const Namespace& names, const proto::MetadataBackupRequest& request);
+Status CheckAccess(const Namespace& names, const proto::SnapshotRequest& request);
+// Giving a file up is deleting it.
+Status CheckAccess(const Namespace& names, const proto::FsckRequest& request);
+// Operators' calls.
+Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request);
+Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& request);
+Status CheckAccess(const Namespace& names, const proto::AdoptRequest& request);
+Status CheckAccess(const Namespace& names, const proto::DisksRequest& request);
+Status CheckAccess(const Namespace& names, const proto::ServerAdminRequest& request);
+Status CheckAccess(const Namespace& names, const proto::BalanceRequest& request);
+Status CheckAccess(const Namespace& names, const proto::ScrubRequest& request);
+// A directory that a walk has come to.
+Status CheckListing(const Namespace& names, const proto::Caller& caller, const Entry& directory);
+
+// For those who handle requests of every kind. What bears no caller is about a session, and judged by its credentials.
+template <class Request>
+Status CheckCaller(const Namespace& names, const Request& request) {
+  if constexpr (requires { request.caller(); }) return CheckAccess(names, request);
+  return {};
+}
+
+}  // namespace picket

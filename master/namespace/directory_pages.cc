@@ -1,0 +1,76 @@
+#include "master/namespace/directory_pages.h"
+
+#include <fmt/format.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
+
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+using google::protobuf::internal::WireFormatLite;
+
+// Each id as its distance from the one before: a byte where names were made in their order, three or four elsewhere.
+std::string Pack(const std::vector<InodeId>& ids) {
+  std::string page;
+  for (uint64_t before = 0; const InodeId id : ids) {
+    uint8_t varint[10];
+    const auto distance = static_cast<int64_t>(id.value - std::exchange(before, id.value));
+    page.append(varint, WireFormatLite::WriteSInt64NoTagToArray(distance, varint));
+  }
+  return page;
+}
+
+std::vector<InodeId> Unpack(std::string_view page) {
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(page.data()), static_cast<int>(page.size()));
+  std::vector<InodeId> ids;
+  ids.reserve(page.size());
+  for (uint64_t id = 0, distance = 0; in.ReadVarint64(&distance);) {
+    ids.emplace_back(id += static_cast<uint64_t>(WireFormatLite::ZigZagDecode64(distance)));
+  }
+  return ids;
+}
+
+}  // namespace
+
+Result<std::vector<InodeId>> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit) {
+  std::vector<InodeId> ids;
+  record::Dentry dentry;
+  bool parsed = true;
+  const std::string after = keys::Dentry(directory, start_after);
+  PICKET_TRY(store.Scan(keys::Dentry(directory, ""), after, limit, [&](std::string_view, std::string_view row) {
+    parsed &= dentry.ParseFromArray(row.data(), static_cast<int>(row.size()));
+    ids.emplace_back(dentry.inode());
+  }));
+  if (!parsed) return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
+  return ids;
+}
+
+DirectoryPages::DirectoryPages(MetaStore& store) : store_(store) {
+  store_.AddLedger([this](Batch* batch) {
+    for (const Batch::Row& row : batch->rows()) {
+      const std::string_view key = row.key;
+      if (key.starts_with(keys::kDentries)) stamps_.Forget(key.substr(0, key.size() - keys::DentryName(key).size()));
+    }
+  });
+  store_.OnFailure([this] { stamps_.Clear(); });
+}
+
+Result<std::vector<InodeId>> DirectoryPages::Get(InodeId directory, std::string_view start_after, size_t limit) {
+  PICKET_TRY(store_.CheckReadable());
+  const std::string key = PageKey(directory, start_after, limit);
+  if (const auto page = pages_.Find(key)) return Unpack(**page);
+  auto entries = ScanDirectory(store_, directory, start_after, limit);
+  if (entries) pages_.Put(key, Pack(*entries));
+  return entries;
+}
+
+std::string DirectoryPages::PageKey(InodeId directory, std::string_view start_after, size_t limit) {
+  const std::string prefix = keys::Dentry(directory, "");
+  const auto known = stamps_.Find(prefix);
+  const RowCache::Value stamp = known ? *known : stamps_.Put(prefix, keys::EncodeU64(++last_stamp_));
+  return keys::EncodeU64(limit).append(*stamp).append(start_after);
+}
+
+}  // namespace picket

@@ -1,0 +1,334 @@
+#include "master/namespace/namespace.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+
+#include "common/base/check.h"
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/namespace/directory_pages.h"
+#include "master/namespace/locate.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr std::string_view kInodeCounter = "inodes";
+
+Error NoSuch(const Path& path) {
+  return Error(Code::kNotFound, fmt::format("{} does not exist", path.Quoted()));
+}
+
+// Parsed where it is returned: to move a message costs half as much as to parse it.
+Result<Entry> ReadInode(MetaStore& store, InodeId id, uint64_t as_of) {
+  Result<Entry> entry(std::in_place, id);
+  entry->as_of = as_of;
+  if (const auto found = ParseAt(store, keys::Inode(id), as_of, &entry->inode); !found) {
+    entry = Fail(found.error());
+  } else if (!*found) {
+    entry = Fail(Code::kNotFound, fmt::format("inode {} does not exist", ToString(id)));
+  }
+  return entry;
+}
+
+Result<std::optional<Entry>> IfThere(Result<Entry> entry) {
+  if (entry) return std::optional<Entry>(std::move(*entry));
+  if (entry.error().code == Code::kNotFound || entry.error().code == Code::kNotDirectory) return std::optional<Entry>();
+  return Fail(entry.error());
+}
+
+}  // namespace
+
+proto::FileStatus ToFileStatus(const Entry& entry, bool open, ClientId holder) {
+  const record::Inode& inode = entry.inode;
+  proto::FileStatus s;
+  s.set_inode(entry.id.value);
+  s.set_type(entry.is_directory() ? proto::DIRECTORY : proto::REGULAR);
+  s.set_name(inode.replaces() != 0 ? inode.replaces_name() : inode.name());
+  s.set_mode(inode.mode());
+  s.set_owner(inode.owner());
+  s.set_group(inode.group());
+  s.set_mtime_ns(inode.mtime_ns());
+  s.set_length(inode.length());
+  s.set_replication(inode.replication());
+  s.set_chunk_size(inode.chunk_size());
+  s.set_open(open);
+  s.set_generation(inode.generation());
+  s.set_chunk_count(inode.chunk_count());
+  s.set_create_revision(inode.create_revision());
+  s.set_mod_revision(inode.mod_revision());
+  s.set_stored_bytes(inode.stored_bytes());
+  s.set_as_of(entry.as_of);
+  if (inode.has_trash_retention_ms()) s.set_trash_retention_ms(inode.trash_retention_ms());
+  if (open && holder != ClientId()) s.set_holder(ToString(holder));
+  return s;
+}
+
+Namespace::Namespace(Env& env, MetaStore& store, Superusers superusers)
+    : env_(env), store_(store), superusers_(std::move(superusers)), quotas_(env, store, *this), snapshots_(env, store) {
+  store_.OnFailure([this] {
+    if (auto loaded = LoadCount(); !loaded) PICKET_LOG(env_, kError, "inodes: {}", loaded.error().ToString());
+  });
+}
+
+Status Namespace::LoadCount() {
+  auto count = store_.Get(keys::Counter(kInodeCounter));
+  if (!count) return Fail(count.error());
+  inode_count_ = *count ? keys::DecodeU64(**count) : 0;
+  return {};
+}
+
+Task<Status> Namespace::Open() {
+  PICKET_CO_TRY(LoadCount());
+  PICKET_CO_TRY(quotas_.Load());
+  PICKET_CO_TRY(snapshots_.Load());
+  auto root = Get(kRootInode);
+  if (root) co_return Status();
+  if (root.error().code != Code::kNotFound) co_return Fail(root.error());
+  if (inode_count_ != 0) co_return Fail(Code::kCorrupt, "the metadata has inodes, but no root directory");
+  Entry made;
+  made.id = kRootInode;
+  made.inode.set_type(kDirectoryInode);
+  made.inode.set_mode(0755);
+  made.inode.set_mtime_ns(env_.WallNanos());
+  made.inode.set_create_revision(store_.next_revision());
+  Batch batch;
+  PutInode(&batch, &made);
+  batch.Put(keys::Counter(kInodeCounter), keys::EncodeU64(++inode_count_));
+  auto committed = co_await store_.Commit(std::move(batch));
+  if (!committed) co_return Fail(committed.error());
+  co_return Status();
+}
+
+Result<Entry> Namespace::Get(InodeId id, uint64_t as_of) const {
+  PICKET_TRY(CheckKept(as_of));
+  return ReadInode(store_, id, as_of);
+}
+
+Result<std::optional<Entry>> Namespace::Lookup(InodeId parent, std::string_view name) const {
+  auto dentry = store_.GetAs<record::Dentry>(keys::Dentry(parent, name));
+  if (!dentry) return Fail(dentry.error());
+  if (!*dentry) return std::optional<Entry>();
+  auto entry = Get(InodeId((*dentry)->inode()));
+  if (!entry) {
+    if (entry.error().code != Code::kNotFound) return Fail(entry.error());
+    return Fail(Code::kCorrupt, fmt::format("the name {} in directory {} means inode {}, which does not exist",
+                                            Quoted(name), ToString(parent), ToHex((*dentry)->inode())));
+  }
+  return std::optional<Entry>(std::move(*entry));
+}
+
+Result<Entry> Namespace::Resolve(const Path& path) const {
+  auto id = Locate(store_, path);
+  if (!id) return Fail(id.error());
+  return Get(*id);
+}
+
+Result<std::optional<Entry>> Namespace::Find(const Path& path) const {
+  return IfThere(Resolve(path));
+}
+
+Result<std::vector<Entry>> Namespace::List(InodeId directory, std::string_view start_after, size_t limit) const {
+  const auto ids = ScanDirectory(store_, directory, start_after, limit);
+  if (!ids) return Fail(ids.error());
+  std::vector<Entry> entries;
+  entries.reserve(ids->size());
+  for (const InodeId id : *ids) {
+    auto entry = Get(id);
+    if (!entry) return Fail(entry.error());
+    entries.push_back(std::move(*entry));
+  }
+  return entries;
+}
+
+Result<bool> Namespace::IsEmpty(InodeId directory) const {
+  auto rows = store_.Scan(keys::Dentry(directory, ""), "", 1);
+  if (!rows) return Fail(rows.error());
+  return rows->empty();
+}
+
+Result<std::optional<Entry>> Namespace::LookFor(const Path& path) const { return IfThere(Look(path)); }
+
+Result<std::optional<Path>> Namespace::PathOf(InodeId id) const {
+  std::vector<std::string> names;
+  while (id != kRootInode) {
+    auto entry = Get(id);
+    if (!entry) {
+      if (entry.error().code == Code::kNotFound) return std::optional<Path>();
+      return Fail(entry.error());
+    }
+    if (entry->inode.parent() == 0) return std::optional<Path>();
+    names.push_back(entry->inode.name());
+    id = InodeId(entry->inode.parent());
+  }
+  std::ranges::reverse(names);
+  return std::optional<Path>(Path::Join(std::move(names)));
+}
+
+Result<Entry> Namespace::MakeDirectory(Batch* batch, const Path& path, bool parents, const Ownership& as,
+                                       size_t names_to_come) {
+  PICKET_TRY(CheckChangeable(path));
+  InodeId deepest = kRootInode;  // of the directories that exist
+  size_t depth = 0;
+  for (; depth < path.names().size(); ++depth) {
+    auto next = store_.GetAs<record::Dentry>(keys::Dentry(deepest, path.names()[depth]));
+    if (!next) return Fail(next.error());
+    if (!*next) break;
+    if ((*next)->type() != kDirectoryInode) {
+      if (depth + 1 == path.names().size()) {
+        return Fail(Code::kAlreadyExists, fmt::format("{} exists and is a file", path.Quoted()));
+      }
+      return Fail(Code::kNotDirectory, fmt::format("a directory on the way to {} is a file", path.Quoted()));
+    }
+    deepest = InodeId((*next)->inode());
+  }
+  auto at = Get(deepest);
+  if (!at) return at;
+  const size_t missing = path.names().size() - depth;
+  if (missing == 0) {
+    if (!parents) return Fail(Code::kAlreadyExists, fmt::format("the directory {} exists", path.Quoted()));
+    return at;
+  }
+  if (missing > 1 && !parents) {
+    return Fail(Error(NoSuch(path.Parent())).WithNextStep("make the missing directories too (mkdir -p)"));
+  }
+  PICKET_TRY(quotas_.CheckRoom(deepest, {.names = missing + names_to_come}));
+  Touch(batch, &*at);
+  for (; depth < path.names().size(); ++depth) {
+    Ownership ownership = as;
+    // What is made on the way must let its owner go on.
+    if (depth + 1 < path.names().size()) ownership.mode |= 0300;
+    Entry made = NewInode(batch, kDirectoryInode, ownership);
+    Link(batch, at->id, path.names()[depth], &made);
+    at = std::move(made);
+  }
+  return at;
+}
+
+Result<std::vector<std::optional<Entry>>> Namespace::MakeDirectories(Batch* batch, Entry directory,
+                                                                     std::span<const std::string_view> names,
+                                                                     const Ownership& as) {
+  std::vector<size_t> free;  // of the names
+  for (size_t i = 0; i < names.size(); ++i) {
+    const auto taken = store_.View(keys::Dentry(directory.id, names[i]));
+    if (!taken) return Fail(taken.error());
+    const bool twice = std::ranges::any_of(free, [&](size_t earlier) { return names[earlier] == names[i]; });
+    if (names[i].empty() || ((*taken || twice) && !PICKET_MUTANT(many_name_taken))) continue;
+    if (quotas_.CheckRoom(directory.id, {.names = free.size() + 1})) free.push_back(i);
+  }
+  std::vector<std::optional<Entry>> made(names.size());
+  if (free.empty()) return made;
+  // A condition tells neighbours apart by create_revision: all but the last get that of an empty batch.
+  uint64_t revision = store_.next_revision();
+  for (size_t i = 1; i < free.size(); ++i) PICKET_TRY(store_.Stage(Batch()));
+  Touch(batch, &directory);
+  for (const size_t i : free) {
+    made[i] = NewInode(batch, kDirectoryInode, as);
+    made[i]->inode.set_create_revision(revision++);
+    Link(batch, directory.id, names[i], &*made[i]);
+  }
+  return made;
+}
+
+Result<Namespace::Renamed> Namespace::Rename(Batch* batch, const Path& from, const Path& to, bool overwrite) {
+  PICKET_TRY(CheckChangeable(to));
+  if (from.is_root() || to.is_root()) {
+    return Fail(Code::kInvalidArgument, "the root directory is neither renamed nor replaced");
+  }
+  auto source = Resolve(from);
+  if (!source) return Fail(source.error());
+  if (to == from) return Fail(Code::kInvalidArgument, fmt::format("{} cannot be renamed to itself", from.Quoted()));
+  if (to.IsWithin(from)) {
+    if (source->is_file()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", from.Quoted()));
+    return Fail(Code::kInvalidArgument, fmt::format("the directory {} cannot be moved into its own subdirectory {}",
+                                                    from.Quoted(), to.Quoted()));
+  }
+  auto directory = Resolve(to.Parent());
+  if (!directory) return Fail(directory.error());
+  if (!directory->is_directory()) {
+    return Fail(Code::kNotDirectory, fmt::format("{} is a file", to.Parent().Quoted()));
+  }
+  auto present = Lookup(directory->id, to.name());
+  if (!present) return Fail(present.error());
+  Renamed renamed;
+  if (*present) {
+    if ((*present)->is_directory()) {
+      return Fail(Code::kAlreadyExists, fmt::format("{} exists and is a directory", to.Quoted()));
+    }
+    if (!overwrite) return Fail(Code::kAlreadyExists, fmt::format("the file {} exists", to.Quoted()));
+    if (source->is_directory()) {
+      return Fail(Code::kNotDirectory, fmt::format("the file {} cannot be replaced by a directory", to.Quoted()));
+    }
+    renamed.replaced = std::move(*present);
+  }
+  PICKET_TRY(quotas_.CheckMove(source->id, source->inode, directory->id));
+  auto left = Get(InodeId(source->inode.parent()));
+  if (!left) return Fail(left.error());
+  Touch(batch, &*left);
+  Touch(batch, &*directory);
+  // Before the new entry: the last row of a key counts.
+  if (renamed.replaced) Unlink(batch, &*renamed.replaced);
+  Unlink(batch, &*source);
+  Link(batch, directory->id, to.name(), &*source);
+  renamed.entry = std::move(*source);
+  return renamed;
+}
+
+void Namespace::PutInode(Batch* batch, Entry* entry) const {
+  entry->inode.set_mod_revision(store_.next_revision());
+  batch->Put(keys::Inode(entry->id), entry->inode);
+}
+
+void Namespace::PutUnchanged(Batch* batch, const Entry& entry) const { batch->Put(keys::Inode(entry.id), entry.inode); }
+
+InodeId Namespace::NewId() {
+  PICKET_CHECK(last_inode_ < std::numeric_limits<uint32_t>::max());  // the next start has a new epoch
+  return InodeId(uint64_t{store_.epoch().number} << 32 | ++last_inode_);
+}
+
+Entry Namespace::NewInode(Batch* batch, uint32_t type, const Ownership& as, InodeId id) {
+  Entry entry;
+  entry.id = id ? id : NewId();
+  entry.inode.set_type(type);
+  entry.inode.set_mode(as.mode);
+  entry.inode.set_owner(as.owner);
+  entry.inode.set_group(as.group);
+  entry.inode.set_mtime_ns(env_.WallNanos());
+  entry.inode.set_create_revision(store_.next_revision());
+  entry.inode.set_mod_revision(store_.next_revision());
+  batch->Put(keys::Counter(kInodeCounter), keys::EncodeU64(++inode_count_));
+  return entry;
+}
+
+void Namespace::RemoveInode(Batch* batch, InodeId id) {
+  PICKET_CHECK(inode_count_ > 0);
+  batch->Remove(keys::Inode(id));
+  batch->Put(keys::Counter(kInodeCounter), keys::EncodeU64(--inode_count_));
+}
+
+void Namespace::Link(Batch* batch, InodeId parent, std::string_view name, Entry* entry) const {
+  PICKET_CHECK(entry->inode.parent() == 0);
+  entry->inode.set_parent(parent.value);
+  entry->inode.set_name(std::string(name));
+  record::Dentry dentry;
+  dentry.set_inode(entry->id.value);
+  dentry.set_type(entry->inode.type());
+  batch->Put(keys::Dentry(parent, name), dentry);
+  PutInode(batch, entry);
+}
+
+void Namespace::Unlink(Batch* batch, Entry* entry) const {
+  PICKET_CHECK(entry->inode.parent() != 0);
+  batch->Remove(keys::Dentry(InodeId(entry->inode.parent()), entry->inode.name()));
+  entry->inode.clear_parent();
+  entry->inode.clear_name();
+}
+
+void Namespace::Touch(Batch* batch, Entry* directory) const {
+  directory->inode.set_mtime_ns(env_.WallNanos());
+  PutInode(batch, directory);
+}
+
+}  // namespace picket

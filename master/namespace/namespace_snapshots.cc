@@ -1,0 +1,104 @@
+// The part of a Namespace that is about snapshots: entries as they were, and the names that they are reached by.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "master/namespace/namespace.h"
+#include "master/store/keys.h"
+
+namespace picket {
+
+// A walk may have waited since it came into the snapshot.
+Status Namespace::CheckKept(uint64_t as_of) const {
+  if (as_of == kNow || snapshots_.all().contains(as_of)) return {};
+  return Fail(Code::kNotFound, "the snapshot has been removed");
+}
+
+Result<std::optional<Entry>> Namespace::Lookup(const Entry& directory, std::string_view name) const {
+  if (directory.snapshots) {
+    const uint64_t as_of = snapshots_.Find(directory.id, name);
+    if (as_of == kNow) return std::optional<Entry>();
+    auto then = Get(directory.id, as_of);
+    if (!then) return Fail(then.error());
+    then->inode.set_name(std::string(name));
+    return std::optional<Entry>(std::move(*then));
+  }
+  if (name == kSnapshotsName && directory.as_of == kNow) {
+    Entry entry = directory;
+    entry.snapshots = true;
+    entry.inode.set_name(std::string(name));
+    return std::optional<Entry>(std::move(entry));
+  }
+  if (directory.as_of == kNow) return Lookup(directory.id, name);
+  PICKET_TRY(CheckKept(directory.as_of));
+  const record::Snapshot& snapshot = snapshots_.all().at(directory.as_of);
+  const bool shown = directory.id.value != snapshot.directory() || snapshot.only().empty() || snapshot.only() == name;
+  if (!shown) return std::optional<Entry>();
+  auto dentry = GetAs<record::Dentry>(store_, keys::Dentry(directory.id, name), directory.as_of);
+  if (!dentry) return Fail(dentry.error());
+  if (!*dentry) return std::optional<Entry>();
+  auto entry = Get(InodeId((*dentry)->inode()), directory.as_of);
+  if (!entry) return Fail(entry.error());
+  return std::optional<Entry>(std::move(*entry));
+}
+
+Result<std::vector<Entry>> Namespace::List(const Entry& directory, std::string_view start_after, size_t limit) const {
+  if (directory.as_of == kNow && !directory.snapshots) return List(directory.id, start_after, limit);
+  PICKET_TRY(CheckKept(directory.as_of));
+  std::vector<std::string> names;
+  if (directory.snapshots) {
+    for (const auto& [as_of, snapshot] : snapshots_.all()) {
+      if (snapshot.directory() == directory.id.value && snapshot.name() > start_after) names.push_back(snapshot.name());
+    }
+    std::ranges::sort(names);
+    if (names.size() > limit) names.resize(limit);
+  } else if (const record::Snapshot& snapshot = snapshots_.all().at(directory.as_of);
+             directory.id.value == snapshot.directory() && !snapshot.only().empty()) {
+    if (snapshot.only() > start_after) names.push_back(snapshot.only());
+  } else {
+    const std::string after = start_after.empty() ? std::string() : keys::Dentry(directory.id, start_after);
+    auto rows = ScanAt(store_, keys::Dentry(directory.id, ""), after, limit, directory.as_of);
+    if (!rows) return Fail(rows.error());
+    for (const MetaRow& row : *rows) names.emplace_back(keys::DentryName(row.key));
+  }
+  std::vector<Entry> entries;
+  for (const std::string& name : names) {
+    auto entry = Lookup(directory, name);
+    if (!entry) return Fail(entry.error());
+    if (*entry) entries.push_back(std::move(**entry));
+  }
+  return entries;
+}
+
+Result<Entry> Namespace::Look(const Path& path) const {
+  if (!path.IsInSnapshot()) return Resolve(path);
+  auto at = Get(kRootInode);
+  if (!at) return at;
+  for (const std::string& name : path.names()) {
+    if (!at->is_directory()) {
+      return Fail(Code::kNotDirectory, fmt::format("a directory on the way to {} is a file", path.Quoted()));
+    }
+    auto next = Lookup(*at, name);
+    if (!next) return Fail(next.error());
+    if (!*next) return Fail(Code::kNotFound, fmt::format("{} does not exist", path.Quoted()));
+    at = std::move(**next);
+  }
+  return at;
+}
+
+Status Namespace::CheckNoSnapshots(const Path& path, const Entry& entry) const {
+  if (!entry.is_directory() || PICKET_MUTANT(delete_snapshots)) return {};
+  for (const auto& [as_of, snapshot] : snapshots_.all()) {
+    auto directory = PathOf(InodeId(snapshot.directory()));
+    if (!directory) return Fail(directory.error());
+    if (!*directory || !(*directory)->IsWithin(path)) continue;
+    const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
+    return Fail(Error(Code::kConflict, fmt::format("{} cannot be deleted: there is a snapshot {} of {}", path.Quoted(),
+                                                   picket::Quoted(snapshot.name()), subject.Quoted()))
+                    .WithNextStep("remove the snapshots first (picket snapshot ls, picket snapshot rm)"));
+  }
+  return {};
+}
+
+}  // namespace picket

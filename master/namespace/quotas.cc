@@ -1,0 +1,317 @@
+#include "master/namespace/quotas.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "common/obs/units.h"
+#include "master/namespace/namespace.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kListStep = 1000;
+
+Quotas::Use ChargeOf(const record::Inode& inode) {
+  return {1, inode.type() == kFileInode ? inode.stored_bytes() * inode.replication() : 0};
+}
+
+// Where an inode counts on: its directory, or what it is charged to.
+uint64_t UpOf(const record::Inode& inode) { return inode.charged() != 0 ? inode.charged() : inode.parent(); }
+
+// Exact modulo 2^64, so that the order of what comes and goes is all one.
+void Add(Quotas::Use* sum, const Quotas::Use& more) {
+  sum->names += more.names;
+  sum->bytes += more.bytes;
+}
+void Subtract(Quotas::Use* sum, const Quotas::Use& less) {
+  sum->names -= less.names;
+  sum->bytes -= less.bytes;
+}
+
+}  // namespace
+
+Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names) : env_(env), store_(store), names_(names) {
+  store_.AddLedger([this](Batch* batch) { Account(batch); });
+  store_.OnFailure([this] {
+    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
+  });
+}
+
+Status Quotas::Load() {
+  std::map<InodeId, record::Quota> quotas;
+  auto rows = store_.Scan(keys::kQuotas, "", 2 * kMaxQuotas);
+  if (!rows) return Fail(rows.error());
+  for (const MetaRow& row : *rows) {
+    if (!quotas[InodeId(keys::LastNumber(row.key))].ParseFromString(row.value)) {
+      return Fail(Code::kCorrupt, fmt::format("the quota of directory {} does not parse", ToHex(keys::LastNumber(row.key))));
+    }
+  }
+  quotas_ = std::move(quotas);
+  return {};
+}
+
+// ---- what counts to what ---------------------------------------------------------------------------
+
+Result<uint64_t> Quotas::Up(InodeId id, const Changed* changed) const {
+  if (changed != nullptr && changed->contains(id)) {
+    if (const auto& after = changed->at(id).after) return UpOf(*after);
+  } else {
+    auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
+    if (!inode) return Fail(inode.error());
+    if (*inode) return UpOf(**inode);
+  }
+  const auto gone = quotas_.find(id);
+  return gone == quotas_.end() ? 0 : gone->second.above();
+}
+
+Result<uint64_t> Quotas::Nearest(uint64_t id) const {
+  while (id != 0 && !quotas_.contains(InodeId(id))) {
+    auto up = Up(InodeId(id), nullptr);
+    if (!up) return up;
+    id = *up;
+  }
+  return id;
+}
+
+Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed) const {
+  std::vector<InodeId> chain;
+  while (id != 0) {
+    if (quotas_.contains(InodeId(id))) chain.push_back(InodeId(id));
+    auto up = Up(InodeId(id), changed);
+    if (!up) return Fail(up.error());
+    id = *up;
+  }
+  return chain;
+}
+
+Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit) const {
+  Use sum;
+  size_t looked = 0;
+  std::vector<InodeId> waiting{directory};
+  while (!waiting.empty()) {
+    const InodeId at = waiting.back();
+    waiting.pop_back();
+    std::string after;
+    for (bool more = true; more;) {
+      auto page = names_.List(at, after, kListStep);
+      if (!page) return Fail(page.error());
+      more = page->size() == kListStep;
+      for (const Entry& entry : *page) {
+        if (++looked > limit) return std::optional<Use>();
+        if (entry.inode.charged() != 0) continue;  // in the trash: it counts elsewhere
+        if (const auto own = quotas_.find(entry.id); own != quotas_.end()) {
+          Add(&sum, {own->second.names(), own->second.bytes()});
+          continue;
+        }
+        Add(&sum, ChargeOf(entry.inode));
+        if (entry.is_directory()) waiting.push_back(entry.id);
+      }
+      if (more) after = page->back().inode.name();
+    }
+  }
+  return std::optional<Use>(sum);
+}
+
+// ---- the use ---------------------------------------------------------------------------------------
+
+void Quotas::Account(Batch* batch) {
+  if (quotas_.empty() || PICKET_MUTANT(quota_account)) return;
+  Changed changed;
+  // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
+  if (auto counted = Count(batch, &changed); !counted) {
+    PICKET_LOG(env_, kError, "the use of quotas is wrong from now on, a change could not be counted: {}",
+               counted.error().ToString());
+  }
+}
+
+Status Quotas::ReadChanged(Batch* batch, Changed* changed) const {
+  for (const Batch::Row& row : batch->rows()) {
+    if (!row.key.starts_with(keys::kInodes)) continue;
+    Change& change = (*changed)[InodeId(keys::LastNumber(row.key))];
+    change.after.reset();
+    if (row.value) PICKET_CHECK(change.after.emplace().ParseFromString(*row.value));
+  }
+  for (auto& [id, change] : *changed) {
+    auto before = store_.GetAs<record::Inode>(keys::Inode(id));
+    if (!before) return Fail(before.error());
+    change.before = std::move(*before);
+    if (!change.after || id == kRootInode) continue;
+    record::Inode& after = *change.after;
+    uint64_t charged = 0;
+    if ((after.parent() == 0 || after.trashed()) && !PICKET_MUTANT(quota_charged)) {
+      auto nearest = change.before ? change.before->charged() != 0 ? Result<uint64_t>(change.before->charged())
+                                                                   : Nearest(change.before->parent())
+                                   : Nearest(after.replaces());
+      if (!nearest) return Fail(nearest.error());
+      charged = *nearest;
+    }
+    if (charged == after.charged()) continue;
+    after.set_charged(charged);
+    batch->Put(keys::Inode(id), after);
+  }
+  return {};
+}
+
+Status Quotas::Count(Batch* batch, Changed* changed) {
+  PICKET_TRY(ReadChanged(batch, changed));
+  std::map<InodeId, Use> deltas;
+  for (auto& [id, change] : *changed) {
+    const auto own = quotas_.find(id);
+    if (own != quotas_.end() && change.before && !change.after) {
+      // What is still charged to it goes on counting to the next one up.
+      auto above = Nearest(UpOf(*change.before));
+      if (!above) return Fail(above.error());
+      own->second.set_gone(true);
+      own->second.set_above(*above);
+    }
+  }
+  for (const auto& [id, change] : *changed) {
+    std::vector<InodeId> left;
+    std::vector<InodeId> entered;
+    if (change.before) {
+      auto chain = Above(UpOf(*change.before));
+      if (!chain) return Fail(chain.error());
+      left = std::move(*chain);
+    }
+    if (change.after) {
+      auto chain = Above(UpOf(*change.after), changed);
+      if (!chain) return Fail(chain.error());
+      entered = std::move(*chain);
+    }
+    const auto own = quotas_.find(id);
+    Use moved;
+    // What is in a directory comes along. No batch that moves one between quotas changes anything in it.
+    if (change.before && change.after && change.before->type() == kDirectoryInode && left != entered) {
+      if (own != quotas_.end()) {
+        moved = {own->second.names(), own->second.bytes()};
+        Subtract(&moved, ChargeOf(*change.before));
+      } else {
+        auto below = Below(id, SIZE_MAX);
+        if (!below) return Fail(below.error());
+        moved = **below;
+      }
+    }
+    const Use before = change.before ? ChargeOf(*change.before) : Use();
+    const Use after = change.after ? ChargeOf(*change.after) : Use();
+    for (InodeId quota : left) {
+      Subtract(&deltas[quota], before);
+      Subtract(&deltas[quota], moved);
+    }
+    for (InodeId quota : entered) {
+      Add(&deltas[quota], after);
+      Add(&deltas[quota], moved);
+    }
+    if (own != quotas_.end()) {
+      Subtract(&deltas[id], before);
+      Add(&deltas[id], after);
+    }
+  }
+  for (const auto& [id, delta] : deltas) {
+    record::Quota& quota = quotas_.at(id);
+    if (delta.names == 0 && delta.bytes == 0 && !quota.gone()) continue;
+    quota.set_names(quota.names() + delta.names);
+    quota.set_bytes(quota.bytes() + delta.bytes);
+    if (quota.gone() && quota.names() == 0) {
+      batch->Remove(keys::Quota(id));
+      quotas_.erase(id);
+    } else {
+      batch->Put(keys::Quota(id), quota);
+    }
+  }
+  return {};
+}
+
+void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Use below,
+                 std::optional<uint64_t> max_names, std::optional<uint64_t> max_bytes) {
+  const auto [it, made] = quotas_.try_emplace(directory);
+  record::Quota& quota = it->second;
+  if (made) {
+    Add(&below, ChargeOf(inode));
+    quota.set_names(below.names);
+    quota.set_bytes(below.bytes);
+  }
+  quota.clear_max_names();
+  quota.clear_max_bytes();
+  if (max_names) quota.set_max_names(*max_names);
+  if (max_bytes) quota.set_max_bytes(*max_bytes);
+  batch->Put(keys::Quota(directory), quota);
+}
+
+// ---- the limits ------------------------------------------------------------------------------------
+
+Error Quotas::Exceeded(InodeId directory, const record::Quota& quota, bool names) const {
+  auto path = names_.PathOf(directory);
+  const std::string name = path && *path ? (*path)->ToString() : "inode " + ToString(directory);
+  const std::string use =
+      names ? fmt::format("{} of {} names are in use", quota.names(), quota.max_names())
+            : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(quota.bytes()),
+                          FormatSizeRounded(quota.max_bytes()));
+  return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}", Quoted(name), use))
+      .WithNextStep(fmt::format("delete something there for good (rm -skipTrash, picket trash empty: the trash counts), or "
+                                "have the quota raised: picket quota set {}",
+                                Quoted(name)));
+}
+
+Status Quotas::CheckRoom(InodeId directory, Use more, InodeId from) const {
+  if (quotas_.empty()) return {};
+  auto quotas = Above(directory.value);
+  if (!quotas) return Fail(quotas.error());
+  auto left = Above(from.value);
+  if (!left) return Fail(left.error());
+  for (InodeId id : *quotas) {
+    if (std::ranges::find(*left, id) != left->end()) continue;
+    const record::Quota& quota = quotas_.at(id);
+    if (more.names > 0 && quota.has_max_names() && quota.names() + more.names > quota.max_names() &&
+        !PICKET_MUTANT(quota_names)) {
+      return Fail(Exceeded(id, quota, true));
+    }
+    if (more.bytes > 0 && quota.has_max_bytes() && quota.bytes() + more.bytes > quota.max_bytes() &&
+        !PICKET_MUTANT(quota_bytes)) {
+      return Fail(Exceeded(id, quota, false));
+    }
+  }
+  return {};
+}
+
+Status Quotas::CheckMove(InodeId moved, const record::Inode& inode, InodeId to) const {
+  if (quotas_.empty()) return {};
+  auto left = Above(UpOf(inode));
+  if (!left) return Fail(left.error());
+  auto entered = Above(to.value);
+  if (!entered) return Fail(entered.error());
+  if (*left == *entered) return {};
+  Use use = ChargeOf(inode);
+  if (const auto own = quotas_.find(moved); own != quotas_.end()) {
+    use = {own->second.names(), own->second.bytes()};
+  } else if (inode.type() == kDirectoryInode) {
+    auto below = Below(moved, kCountedAtOnce);
+    if (!below) return Fail(below.error());
+    if (!*below) {
+      return Fail(Error(Code::kInvalidArgument, fmt::format("the directory {} goes from one quota to another and has more "
+                                                            "than {} names, too many to be counted meanwhile",
+                                                            Quoted(inode.name()), kCountedAtOnce))
+                      .WithNextStep("have it counted first ('picket quota set' without a limit), then move it"));
+    }
+    Add(&use, **below);
+  }
+  return CheckRoom(to, use, InodeId(UpOf(inode)));
+}
+
+Status Quotas::CheckGrowth(InodeId file) const {
+  if (quotas_.empty() || PICKET_MUTANT(quota_growth)) return {};
+  auto quotas = Above(file.value);
+  if (!quotas) return Fail(quotas.error());
+  for (InodeId id : *quotas) {
+    const record::Quota& quota = quotas_.at(id);
+    if (quota.has_max_bytes() && quota.bytes() >= quota.max_bytes()) return Fail(Exceeded(id, quota, false));
+  }
+  return {};
+}
+
+}  // namespace picket

@@ -1,0 +1,217 @@
+#include "master/namespace/snapshots.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/namespace/namespace.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kImagesPage = 256;
+
+bool IsOfTree(std::string_view key) {
+  return key.starts_with(keys::kDentries) || key.starts_with(keys::kInodes) || key.starts_with(keys::kFileChunks) ||
+         key.starts_with(keys::kXattrs);
+}
+
+}  // namespace
+
+Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), removed_(env) {
+  store_.AddLedger([this](Batch* batch) { Keep(batch); });
+  store_.OnFailure([this] {
+    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "snapshots: {}", loaded.error().ToString());
+  });
+}
+
+Status Snapshots::Load() {
+  std::map<uint64_t, record::Snapshot> snapshots;
+  auto rows = store_.Scan(keys::kSnapshots, "", 2 * kMaxSnapshots);
+  if (!rows) return Fail(rows.error());
+  for (const MetaRow& row : *rows) {
+    if (!snapshots[keys::LastNumber(row.key)].ParseFromString(row.value)) {
+      return Fail(Code::kCorrupt, "the record of a snapshot does not parse");
+    }
+  }
+  snapshots_ = std::move(snapshots);
+  return {};
+}
+
+uint64_t Snapshots::Find(InodeId directory, std::string_view name) const {
+  const auto it = std::ranges::find_if(snapshots_, [&](const auto& entry) {
+    return entry.second.directory() == directory.value && entry.second.name() == name;
+  });
+  return it == snapshots_.end() ? kNow : it->first;
+}
+
+void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
+  const uint64_t as_of = store_.next_revision();
+  batch->Put(keys::Snapshot(as_of), snapshot);
+  snapshots_[as_of] = std::move(snapshot);
+}
+
+void Snapshots::Remove(Batch* batch, uint64_t as_of) {
+  snapshots_.erase(as_of);
+  batch->Remove(keys::Snapshot(as_of));
+  batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
+  removed_.NotifyAll();
+}
+
+// ---- what snapshots show ---------------------------------------------------------------------------
+
+bool Snapshots::Way::Meets(const record::Snapshot& snapshot) const {
+  return std::ranges::any_of(steps, [&](const auto& step) {
+    const auto& [directory, child] = step;
+    if (directory.value != snapshot.directory()) return false;
+    return snapshot.only().empty() || child.empty() || child == snapshot.only();
+  });
+}
+
+Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const {
+  Way way;
+  InodeId id(LoadBigEndian64(key.data() + keys::kInodes.size()));
+  way.steps.emplace_back(id, key.starts_with(keys::kDentries) ? keys::DentryName(key) : std::string_view());
+  // What no snapshot shows then is read as it became later: directories that changed places since can seem to be in each
+  // other. What one shows is reached before such a ring.
+  std::set<InodeId> passed;
+  while (id != kRootInode && passed.insert(id).second) {
+    auto row = GetAt(store_, keys::Inode(id), at);
+    if (!row) return Fail(row.error());
+    way.until = std::min(way.until, row->until);
+    record::Inode inode;
+    if (!row->value || !inode.ParseFromString(*row->value) || inode.parent() == 0) break;
+    const InodeId parent(inode.parent());
+    // An inode that no snapshot shows may have changed since without an image: its directory's word counts.
+    auto named = GetAt(store_, keys::Dentry(parent, inode.name()), at);
+    if (!named) return Fail(named.error());
+    way.until = std::min(way.until, named->until);
+    record::Dentry dentry;
+    if (!named->value || !dentry.ParseFromString(*named->value) || dentry.inode() != id.value) break;
+    way.steps.emplace_back(parent, inode.name());
+    id = parent;
+  }
+  return way;
+}
+
+Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t until) const {
+  for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
+    auto way = WayUp(key, it->first);
+    if (!way) return Fail(way.error());
+    for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
+      if (way->Meets(it->second)) return true;
+    }
+  }
+  return false;
+}
+
+Result<uint64_t> Snapshots::NewestImage(std::string_view key) const {
+  uint64_t newest = 0;
+  for (std::string after;;) {
+    auto images = store_.Scan(keys::Images(key), after, kImagesPage);
+    if (!images) return Fail(images.error());
+    if (!images->empty()) newest = keys::LastNumber(images->back().key);
+    if (images->size() < kImagesPage) return newest;
+    after = images->back().key;
+  }
+}
+
+Result<bool> Snapshots::ShowsNow(std::string_view key) const {
+  if (snapshots_.empty()) return false;
+  // The usual case under a snapshot: the row has changed since the newest one.
+  auto since = store_.Scan(keys::Images(key), keys::Image(key, snapshots_.rbegin()->first), 1);
+  if (!since) return Fail(since.error());
+  if (!since->empty()) return false;
+  auto newest = NewestImage(key);
+  if (!newest) return Fail(newest.error());
+  return Shows(key, *newest, kNoEnd);
+}
+
+// ---- what changes ----------------------------------------------------------------------------------
+
+void Snapshots::Keep(Batch* batch) const {
+  if (snapshots_.empty() || PICKET_MUTANT(snapshot_keeps)) return;
+  std::map<std::string, std::optional<std::string>> changed;  // as the batch leaves them
+  for (const Batch::Row& row : batch->rows()) {
+    if (IsOfTree(row.key)) changed[row.key] = row.value;
+  }
+  for (const auto& [key, after] : changed) {
+    // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
+    if (auto kept = KeepRow(batch, key, after); !kept) {
+      PICKET_LOG(env_, kError, "a snapshot may be wrong from now on, a change was not kept from it: {}",
+                 kept.error().ToString());
+    }
+  }
+}
+
+Status Snapshots::KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const {
+  auto before = store_.Get(key);
+  if (!before) return Fail(before.error());
+  if (*before == after) return {};
+  // Whoever cannot tell keeps it.
+  if (auto shown = ShowsNow(key); shown && !*shown) return {};
+  record::Row image;
+  image.set_remove(!*before);
+  if (*before) image.set_value(**before);
+  batch->Put(keys::Image(key, store_.next_revision()), image);
+  if (!*before || !key.starts_with(keys::kFileChunks)) return {};
+  return KeepChunk(batch, ChunkId(keys::DecodeU64(**before)));
+}
+
+Status Snapshots::KeepChunk(Batch* batch, ChunkId chunk) const {
+  if (PICKET_MUTANT(snapshot_keeps_chunks)) return {};
+  auto record = store_.GetAs<record::Chunk>(keys::Chunk(chunk));
+  if (!record) return Fail(record.error());
+  if (!*record || !(*record)->sealed()) {
+    return Fail(Code::kCorrupt, fmt::format("chunk {} is in a snapshot and not sealed", ToString(chunk)));
+  }
+  // After what the batch says of it: the last row of a key counts.
+  (*record)->set_inode(kKeptInode.value);
+  (*record)->set_index(chunk.value);
+  batch->Put(keys::Chunk(chunk), **record);
+  batch->Put(keys::FileChunk(kKeptInode, chunk.value), keys::EncodeU64(chunk.value));
+  batch->Remove(keys::Garbage(chunk));
+  return {};
+}
+
+Status Snapshots::CheckOwn(ChunkId chunk, const record::Chunk& record) const {
+  auto shown = ShowsNow(keys::FileChunk(InodeId(record.inode()), record.index()));
+  if (!shown) return Fail(shown.error());
+  if (!*shown || PICKET_MUTANT(snapshot_owns)) return {};
+  return Fail(Error(Code::kSuperseded, fmt::format("chunk {}: a snapshot has been taken of it", ToString(chunk)))
+                  .WithNextStep("ask again"));
+}
+
+void Snapshots::ShowCopy(Batch* batch, const record::Chunk& record, ChunkId copy) const {
+  record::Row image;
+  image.set_value(keys::EncodeU64(copy.value));
+  batch->Put(keys::Image(keys::FileChunk(InodeId(record.inode()), record.index()), store_.next_revision()), image);
+}
+
+// ---- while one is being taken ----------------------------------------------------------------------
+
+std::shared_ptr<void> Snapshots::Hold(const record::Snapshot& wanted) {
+  std::erase_if(held_, [](const auto& held) { return held.second.expired(); });
+  auto hold = std::make_shared<int>();
+  held_.emplace_back(wanted, hold);
+  return hold;
+}
+
+Status Snapshots::CheckMayOpen(InodeId file) const {
+  if (held_.empty() || PICKET_MUTANT(snapshot_holds)) return {};
+  auto way = WayUp(keys::Inode(file), kNow);
+  if (!way) return Fail(way.error());
+  const bool held = std::ranges::any_of(
+      held_, [&](const auto& hold) { return !hold.second.expired() && way->Meets(hold.first); });
+  if (!held) return {};
+  Error error(Code::kWaitingFor, fmt::format("a snapshot of file {} is being taken", ToString(file)));
+  error.retry_after_ms = 100;
+  return Fail(std::move(error).WithNextStep("ask again"));
+}
+
+}  // namespace picket

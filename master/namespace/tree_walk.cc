@@ -1,0 +1,69 @@
+#include "master/namespace/tree_walk.h"
+
+#include <utility>
+
+namespace picket {
+
+Status TreeWalk::Begin(const Path& top) {
+  auto entry = names_.Look(top);
+  if (!entry) return Fail(entry.error());
+  top_ = Item{top, std::move(*entry)};
+  return {};
+}
+
+Status TreeWalk::BeginAfter(const Path& top, const Path& last) {
+  auto entry = names_.LookFor(top);
+  if (!entry) return Fail(entry.error());
+  Path at = top;
+  for (size_t depth = top.names().size(); *entry && (*entry)->is_directory(); ++depth) {
+    Level level{at, **entry, {}, {}, 0, false};
+    if (depth == last.names().size()) {
+      levels_.push_back(std::move(level));  // its entries come next
+      break;
+    }
+    const std::string& name = last.names()[depth];
+    level.last = name;
+    entry = names_.Lookup(level.directory, name);
+    levels_.push_back(std::move(level));
+    if (!entry) return Fail(entry.error());
+    at = at.Child(name);
+  }
+  return {};
+}
+
+TreeWalk::Item TreeWalk::Enter(Item item) {
+  if (item.entry.is_directory()) levels_.push_back(Level{item.path, item.entry, {}, {}, 0, false});
+  return item;
+}
+
+Result<std::optional<TreeWalk::Item>> TreeWalk::Next() {
+  if (top_) return Enter(*std::exchange(top_, std::nullopt));
+  while (!levels_.empty()) {
+    Level& level = levels_.back();
+    if (level.next == level.page.size()) {
+      if (level.end) {
+        levels_.pop_back();
+        continue;
+      }
+      auto page = names_.List(level.directory, level.last, kPage);
+      if (!page) return Fail(page.error());
+      level.end = page->size() < kPage;
+      if (!page->empty()) level.last = page->back().inode.name();
+      level.page = std::move(*page);
+      level.next = 0;
+      continue;
+    }
+    const Entry& listed = level.page[level.next++];
+    // The caller may have waited since the page was read.
+    auto entry = listed.as_of == kNow ? names_.Get(listed.id) : Result<Entry>(listed);
+    if (!entry && entry.error().code == Code::kNotFound) continue;
+    if (!entry) return Fail(entry.error());
+    const bool moved = entry->inode.parent() != level.directory.id.value || entry->inode.name() != listed.inode.name();
+    if (moved && listed.as_of == kNow) continue;
+    Path path = level.path.Child(entry->inode.name());
+    return Enter(Item{std::move(path), std::move(*entry)});
+  }
+  return std::optional<Item>();
+}
+
+}  // namespace picket

@@ -1,0 +1,51 @@
+// The entries of a tree, a directory before what is in it, names in byte order. A walk can go on after any path it
+// has given out, in another call or by another master; what is moved meanwhile may be met twice, or not. Snapshots are
+// walked like any tree, and met only by who begins in them.
+// Bounded: a page of one directory per level. Runs on the master's executor.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "master/namespace/namespace.h"
+
+namespace picket {
+
+class TreeWalk {
+ public:
+  struct Item {
+    Path path;
+    Entry entry;
+  };
+
+  explicit TreeWalk(const Namespace& names) : names_(names) {}
+
+  // From the top on, which is the first item. kNotFound, kNotDirectory.
+  Status Begin(const Path& top);
+  // With what comes after `last`, which need not exist any more. REQUIRES: it is within `top`.
+  Status BeginAfter(const Path& top, const Path& last);
+  // As it is now; nothing: that was all.
+  Result<std::optional<Item>> Next();
+  // Leaves out what is in the directory that Next has just given out.
+  void Skip() { levels_.pop_back(); }
+
+  static constexpr size_t kPage = 64;
+
+ private:
+  struct Level {
+    Path path;
+    Entry directory;
+    std::string last;  // the name that what was read ends with
+    std::vector<Entry> page;
+    size_t next = 0;
+    bool end = false;  // nothing comes after the page
+  };
+  Item Enter(Item item);
+
+  const Namespace& names_;
+  std::optional<Item> top_;
+  std::vector<Level> levels_;
+};
+
+}  // namespace picket

@@ -1,0 +1,66 @@
+// Orders to copy a sealed replica to another server, a bounded number at a time (design §5, F14).
+//
+// 1. At most one per chunk; at most `max` at a time. How many a server takes part in is the plan's matter.
+// 2. Each has a deadline, from the bytes to copy and the rate that a copy must make; the server is told to end what
+//    is late or not wanted any more, and the late answer finds nobody: answers are matched by attempt.
+// 3. An order names version, length and digest of the record. The copy bears that version, whatever its source has
+//    by then.
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "common/env/env.h"
+#include "master/replication/repair_plan.h"
+#include "master/servers/orders.h"
+#include "master/servers/server_table.h"
+
+namespace picket {
+
+struct Clone {
+  ChunkId chunk;
+  AttemptId attempt;
+  CloneFacts facts;
+  bool in_place = false;
+  Mono begun;
+};
+
+class CloneOrders {
+ public:
+  struct Options {
+    size_t max = 32;                       // in the cluster; 0: nothing is copied
+    uint64_t bytes_per_second = 64 << 20;  // of one copy; 0: no limit
+  };
+  using Ended = std::function<void(const Clone& clone, Result<proto::CloneReplicaResponse> answer)>;
+
+  CloneOrders(Env& env, ServerTable& servers, Orders& orders, Options options)
+      : env_(env), servers_(servers), orders_(orders), options_(options) {}
+
+  // Is called once for every order that was not cancelled, when it has ended. Before the first Start.
+  void OnEnd(Ended ended) { ended_ = std::move(ended); }
+
+  bool full() const { return under_way_.size() >= options_.max; }
+  // False: one of the servers has gone, or a copy of the chunk is under way.
+  bool Start(ChunkId chunk, const record::Chunk& record, const RepairPlan& plan);
+  // Forgets it, and has its target end it.
+  void Cancel(ChunkId chunk);
+  const std::map<ChunkId, Clone>& under_way() const { return under_way_; }
+  const Clone* Find(ChunkId chunk) const;
+  // Sets copies_out and copies_in of every server.
+  void CountInto(RepairServers* servers) const;
+
+ private:
+  static Task<> Run(CloneOrders* self, Clone clone, proto::CloneReplicaRequest request, Nanos timeout);
+  static Task<> End(CloneOrders* self, Clone clone);
+
+  Env& env_;
+  ServerTable& servers_;
+  Orders& orders_;
+  const Options options_;
+  Ended ended_;
+  std::map<ChunkId, Clone> under_way_;
+};
+
+}  // namespace picket

@@ -1,0 +1,44 @@
+#include "master/replication/departure_plan.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+
+namespace picket {
+namespace {
+
+bool IsMember(const record::Chunk& record, ServerId server) {
+  return std::ranges::find(record.members(), server.value, &record::Member::server) != record.members().end();
+}
+
+}  // namespace
+
+std::string NeededFor(const RepairCase& chunk, ServerId server) {
+  const record::Chunk& record = chunk.record;
+  const RepairServer& self = chunk.servers.at(server);
+  const auto replica = std::ranges::find(chunk.replicas, server, &RepairReplica::server);
+  const bool listed = replica != chunk.replicas.end();
+  if (listed && replica->worth == Worth::kAhead) {
+    return "its replica is of a history that this master does not know: see 'picket admin adopt --dry-run'";
+  }
+  if (record.inode() == 0) return "";
+  constexpr const char* kStopped = "the chunk is stopped: its replicas contradict what was acknowledged";
+  if (!record.sealed()) {
+    if (!IsMember(record, server) || PICKET_MUTANT(let_go_open)) return "";
+    return record.integrity() ? kStopped : "it is being written";
+  }
+  const bool has = listed && IsReadable(replica->worth);
+  const bool may_have = !self.is_there() && !PICKET_MUTANT(let_go_reported);
+  if (!has && !may_have) return "";
+  if (record.integrity()) return kStopped;
+  if (record.minted() != record.current()) return "it is being opened again";
+  const Elsewhere elsewhere = CountElsewhere(chunk, server);
+  const bool returns = self.duty == Duty::kMaintenance;
+  const size_t goal = record.replication();
+  const size_t needed = returns ? std::min<size_t>(chunk.rules.min_write_replicas, goal) : goal;
+  const size_t there = elsewhere.in_service + (returns ? 0 : elsewhere.maintained);
+  if (there >= needed || PICKET_MUTANT(let_go_goal)) return "";
+  return std::to_string(there) + " of " + std::to_string(needed) + " replicas are elsewhere";
+}
+
+}  // namespace picket

@@ -1,0 +1,71 @@
+// Takes away replicas that a chunk has beyond its goal: its server came back after others were copied, or its goal
+// was lowered (design §5).
+//
+// 1. A chunk must have had too many for `settle`: servers come and go.
+// 2. Right before the order leaves the plan is made again, from what is true then: the goal is met without the
+//    victim by replicas whose live servers reported them in their present session, no attempt is under way, and no
+//    other replica of the chunk is being deleted.
+// 3. Never while the master may not delete: in safe mode, or when its history is lost.
+// Which one goes is the plan's matter (repair_plan.h).
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "common/env/env.h"
+#include "master/chunks/location_map.h"
+#include "master/gc/delete_orders.h"
+#include "master/replication/repair_view.h"
+#include "master/txn/serving.h"
+
+namespace picket {
+
+class ExcessRemover {
+ public:
+  struct Options {
+    Nanos tick = 1s;
+    Nanos settle = 60s;
+    RepairRules rules;
+    std::function<bool()> may_delete;  // not in safe mode; unset: always
+  };
+  ExcessRemover(Env& env, MetaStore& store, const Serving& serving, const RepairView& view,
+                const LocationMap& locations, DeleteOrders& deletes, Options options)
+      : env_(env),
+        store_(store),
+        serving_(serving),
+        view_(view),
+        locations_(locations),
+        deletes_(deletes),
+        options_(std::move(options)) {}
+
+  // A look at the chunk found one too many; or found none.
+  void Note(ChunkId chunk);
+  void Forget(ChunkId chunk) { since_.erase(chunk); }
+  // Runs as long as the master may delete.
+  Task<> Run();
+
+  uint64_t removed() const { return removed_; }
+
+  static constexpr size_t kMaxNoted = 100'000;  // the pass finds the others again
+  static constexpr size_t kStep = 256;
+
+ private:
+  bool MayDelete() const;
+  // The victim that is due, as the tables show it now.
+  std::optional<Victim> Choose(ChunkId chunk) const;
+  Task<> Remove(ChunkId chunk);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  const RepairView& view_;
+  const LocationMap& locations_;
+  DeleteOrders& deletes_;
+  const Options options_;
+  std::map<ChunkId, Mono> since_;
+  uint64_t removed_ = 0;
+};
+
+}  // namespace picket

@@ -1,0 +1,51 @@
+// Has chunks that are being written go on without servers that are to go, or to be away: the master asks for a grant
+// itself, as the writer would. The new set is made of what is in service, filled up with joiners; the writer's old
+// token is refused, it asks for the grant and goes on from there. So also a writer that is idle holds nobody up.
+//
+// 1. Nothing is begun while an attempt on the chunk is under way, or a recovery of its file.
+// 2. Bounded in number; a chunk that failed is left alone for a while, because each attempt fences its writer.
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "common/env/env.h"
+#include "master/chunks/chunk_table.h"
+#include "master/files/session_table.h"
+#include "master/leases/grant.h"
+#include "master/leases/standing_grant.h"
+#include "master/servers/server_table.h"
+
+namespace picket {
+
+class OpenMover {
+ public:
+  OpenMover(Env& env, ChunkTable& chunks, const SessionTable& sessions, const ServerTable& servers,
+            StandingGrants& standing, Granter& granter)
+      : env_(env), chunks_(chunks), sessions_(sessions), servers_(servers), standing_(standing), granter_(granter) {}
+
+  // Begins to move that unsealed chunk, in the background, if it may be done now.
+  void Move(ChunkId chunk);
+
+  static constexpr size_t kMaxInFlight = 8;
+  static constexpr size_t kMaxRemembered = 10'000;
+  static constexpr Nanos kRetryAfter = 15s;
+  static constexpr Nanos kTime = 60s;  // for one grant
+
+ private:
+  // What to ask for, if it may be asked for now.
+  std::optional<Granter::Ask> Plan(ChunkId chunk) const;
+  static Task<> Run(OpenMover* self, ChunkId chunk);
+
+  Env& env_;
+  ChunkTable& chunks_;
+  const SessionTable& sessions_;
+  const ServerTable& servers_;
+  StandingGrants& standing_;
+  Granter& granter_;
+  std::set<ChunkId> in_flight_;
+  std::map<ChunkId, Mono> not_before_;
+};
+
+}  // namespace picket

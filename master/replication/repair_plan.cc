@@ -1,0 +1,295 @@
+#include "master/replication/repair_plan.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <tuple>
+
+#include "common/base/mutation.h"
+#include "common/base/rng.h"
+
+namespace picket {
+namespace {
+
+struct Standing {
+  std::vector<ServerId> there;          // and in service
+  std::vector<ServerId> sources;        // they, and those of servers that leave or are in maintenance
+  std::vector<ServerId> may_come_back;
+  size_t maintained = 0;                // on servers in maintenance, or maybe on one that was not seen yet
+  std::map<std::string, size_t> racks;  // of those that are there: how many in each
+};
+
+Standing StandingOf(const RepairCase& chunk) {
+  Standing out;
+  bool leaves = false;
+  for (const RepairReplica& replica : chunk.replicas) {
+    if (!IsGood(replica.worth)) continue;
+    const auto server = chunk.servers.find(replica.server);
+    if (server == chunk.servers.end()) continue;
+    const bool there = (server->second.is_there() && replica.reported) || PICKET_MUTANT(repair_from_memory);
+    if (there) out.sources.push_back(replica.server);
+    if (server->second.duty == Duty::kMaintenance) ++out.maintained;
+    if (server->second.duty == Duty::kLeaving) leaves = true;
+    if (!server->second.in_service() && !PICKET_MUTANT(goal_in_service)) continue;
+    if (there) {
+      out.there.push_back(replica.server);
+      ++out.racks[server->second.rack];
+    } else if (!server->second.missed) {
+      out.may_come_back.push_back(replica.server);
+    }
+  }
+  if (out.there.size() >= chunk.record.replication()) return out;  // as nearly all: no walk over thousands of servers
+  // A server that leaves waits until the goal is met elsewhere for certain (departure_plan.h): no guess serves it.
+  if (leaves && !PICKET_MUTANT(repair_for_leaving)) return out;
+  out.maintained += static_cast<size_t>(std::ranges::count_if(
+      chunk.servers, [](const auto& s) { return s.second.unseen && s.second.duty == Duty::kMaintenance; }));
+  return out;
+}
+
+// So many are needed beside those of servers that may be away for a while.
+size_t NeededInService(const RepairCase& chunk, const Standing& standing) {
+  const size_t goal = chunk.record.replication();
+  const size_t min = std::min<size_t>(chunk.rules.min_write_replicas, goal);
+  return std::max(min, goal - std::min(goal, standing.maintained));
+}
+
+bool LiesInOneRack(const RepairCase& chunk, const Standing& standing) {
+  if (chunk.record.replication() < 2 || standing.racks.size() != 1) return false;
+  return std::ranges::any_of(chunk.servers, [&](const auto& s) {
+    return s.second.is_there() && s.second.in_service() && s.second.rack != standing.racks.begin()->first;
+  });
+}
+
+// By what is left, wherever it is.
+RepairPriority PriorityOf(const RepairCase& chunk, size_t there) {
+  if (there >= chunk.record.replication()) return RepairPriority::kBelowGoal;
+  if (there <= 1) return RepairPriority::kLastCopy;
+  const uint32_t min = std::min(chunk.rules.min_write_replicas, chunk.record.replication());
+  return there < min ? RepairPriority::kBelowMin : RepairPriority::kBelowGoal;
+}
+
+std::string Names(const std::vector<ServerId>& servers) {
+  std::string out;
+  for (ServerId server : servers) out += (out.empty() ? "" : ", ") + ToString(server);
+  return out;
+}
+
+// The most crowded rack first, in it the fullest server.
+ServerId PickVictim(const RepairCase& chunk, const Standing& standing) {
+  const auto rank = [&](ServerId id) {
+    const RepairServer& server = chunk.servers.at(id);
+    const size_t in_rack = standing.racks.at(server.rack);
+    const uint64_t used = server.total_bytes - std::min(server.free_bytes, server.total_bytes);
+    const uint64_t per_mille = used / std::max<uint64_t>(server.total_bytes / 1000, 1);
+    return std::tuple(PICKET_MUTANT(excess_rack) ? 0 : -static_cast<int64_t>(in_rack), -static_cast<int64_t>(per_mille),
+                      id);
+  };
+  return *std::ranges::min_element(standing.there, {}, rank);
+}
+
+const RepairReplica* WhoLeaves(const RepairCase& chunk) {
+  const auto found = std::ranges::find(chunk.replicas, Worth::kLeaving, &RepairReplica::worth);
+  return found == chunk.replicas.end() ? nullptr : &*found;
+}
+
+RepairPlan Judge(const RepairCase& chunk, const Standing& standing) {
+  RepairPlan plan;
+  if (!IsAtRest(chunk.record)) return plan;
+  const size_t goal = chunk.record.replication();
+  const size_t there = standing.there.size();
+  if (there + standing.may_come_back.size() < NeededInService(chunk, standing) || PICKET_MUTANT(repair_below_goal)) {
+    const size_t sources = standing.sources.size();
+    plan.priority = PriorityOf(chunk, sources);
+    plan.step = sources > 0 ? RepairPlan::Step::kClone : RepairPlan::Step::kBlocked;
+    if (sources > 0) return plan;
+    plan.reason = standing.may_come_back.empty()
+                      ? "no replica that counts is left: see 'picket explain' of the chunk"
+                      : "the servers of what is left are away, or have not reported: " + Names(standing.may_come_back);
+    return plan;
+  }
+  if (there >= goal && LiesInOneRack(chunk, standing)) {
+    plan.priority = RepairPriority::kSpread;
+    plan.step = RepairPlan::Step::kClone;
+    return plan;
+  }
+  // One at a time: whoever is being deleted counts as gone, and may turn out not to be (F13). If its order got lost, it
+  // is the one to be ordered again.
+  const RepairReplica* leaves = WhoLeaves(chunk);
+  if (leaves != nullptr && !PICKET_MUTANT(excess_one_by_one)) {
+    const auto server = chunk.servers.find(leaves->server);
+    if (there < goal || !leaves->reported || server == chunk.servers.end() || !server->second.is_there()) return plan;
+    plan.step = RepairPlan::Step::kRemove;
+    plan.victim = leaves->server;
+    return plan;
+  }
+  if (there > goal || (there > 1 && PICKET_MUTANT(excess_goal))) {
+    plan.step = RepairPlan::Step::kRemove;
+    plan.victim = PickVictim(chunk, standing);
+  }
+  return plan;
+}
+
+std::optional<ServerId> PickSource(const RepairCase& chunk, const Standing& standing) {
+  std::vector<ServerId> left = standing.sources;
+  std::erase_if(left, [&](ServerId id) {
+    return chunk.servers.at(id).copies_out >= chunk.rules.max_copies_per_server && !PICKET_MUTANT(repair_per_source);
+  });
+  if (left.empty()) return std::nullopt;
+  return *std::ranges::min_element(left, {}, [&](ServerId id) {
+    return std::tuple(id == chunk.rules.avoid, chunk.servers.at(id).copies_out,
+                      Rng(chunk.rules.tie ^ id.value).Next(), id);
+  });
+}
+
+// A clone order replaces what is of a lower version, and at the record's what is corrupt, was left of a copy, or has
+// no seal: its server was not there when the others sealed, or lost it with its power.
+bool IsReplaceable(const RepairReplica& replica, const record::Chunk& record) {
+  if (replica.worth != Worth::kStale) return false;
+  return replica.version.value < record.current() ||
+         (replica.version.value == record.current() && replica.state != proto::SEALED);
+}
+
+bool IsBusy(const RepairCase& chunk, const RepairServer& server) {
+  return server.copies_in >= chunk.rules.max_copies_per_server && !PICKET_MUTANT(repair_per_target);
+}
+
+// Of the servers that `may` be the target the best; `busy`: of those that are, but have enough to do.
+template <class May>
+std::optional<ServerId> PickAmong(const RepairCase& chunk, const Standing& standing, May may, bool* busy) {
+  PlacementRequest request;
+  request.count = 1;
+  request.chunk_bytes = chunk.record.length();
+  request.tie = chunk.rules.tie;
+  for (const auto& [rack, replicas] : standing.racks) request.racks.insert(request.racks.end(), replicas, rack);
+  std::vector<PlacementCandidate> free, others;
+  for (const auto& [id, s] : chunk.servers) {
+    if (!may(id, s)) continue;
+    // What is under way takes room too.
+    const PlacementCandidate candidate{id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes,
+                                       s.recent_creations + static_cast<uint32_t>(s.copies_in)};
+    (IsBusy(chunk, s) ? others : free).push_back(candidate);
+  }
+  for (const bool avoid : {true, false}) {
+    if (avoid) request.exclude.push_back(chunk.rules.avoid);
+    if (!avoid) request.exclude.clear();
+    const auto placed = Place(request, free);
+    if (!placed.empty()) return placed[0];
+  }
+  *busy = *busy || !Place(request, others).empty();
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool IsAtRest(const record::Chunk& record) {
+  if (record.inode() == 0 || record.integrity()) return false;
+  if (!record.sealed() && !PICKET_MUTANT(repair_sealed_only)) return false;
+  return record.minted() == record.current() || PICKET_MUTANT(repair_at_rest);
+}
+
+Elsewhere CountElsewhere(const RepairCase& chunk, ServerId server) {
+  Elsewhere out;
+  for (const ServerId there : StandingOf(chunk).there) out.in_service += there == server ? 0 : 1;
+  for (const RepairReplica& replica : chunk.replicas) {
+    const auto at = chunk.servers.find(replica.server);
+    const bool maintained = at != chunk.servers.end() && at->second.duty == Duty::kMaintenance;
+    if (replica.server != server && IsGood(replica.worth) && maintained) ++out.maintained;
+  }
+  return out;
+}
+
+std::optional<ServerId> VictimWith(const RepairCase& chunk, ServerId target) {
+  Standing standing = StandingOf(chunk);
+  const RepairPlan now = Judge(chunk, standing);
+  if (!IsAtRest(chunk.record) || now.step != RepairPlan::Step::kNothing || WhoLeaves(chunk) != nullptr) {
+    return std::nullopt;
+  }
+  if (standing.there.size() != chunk.record.replication()) return std::nullopt;
+  standing.there.push_back(target);
+  ++standing.racks[chunk.servers.at(target).rack];
+  return PickVictim(chunk, standing);
+}
+
+RepairPlan JudgeRepair(const RepairCase& chunk) { return Judge(chunk, StandingOf(chunk)); }
+
+RepairPlan PlanRepair(const RepairCase& chunk) {
+  const Standing standing = StandingOf(chunk);
+  RepairPlan plan = Judge(chunk, standing);
+  if (plan.step != RepairPlan::Step::kClone) return plan;
+  const auto source = PickSource(chunk, standing);
+  const bool spread = plan.priority == RepairPriority::kSpread;
+  const auto holds = [&](ServerId id) {
+    return std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) { return r.server == id; }) &&
+           !PICKET_MUTANT(repair_new_holder);
+  };
+  bool busy = false;
+  auto target = PickAmong(chunk, standing, [&](ServerId id, const RepairServer& server) {
+    return !holds(id) && (!spread || !standing.racks.contains(server.rack));
+  }, &busy);
+  if (!target && !busy && !spread) {
+    target = PickAmong(chunk, standing, [&](ServerId id, const RepairServer&) {
+      return std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) {
+        return r.server == id && (IsReplaceable(r, chunk.record) || PICKET_MUTANT(repair_replaceable));
+      });
+    }, &busy);
+    plan.in_place = target.has_value();
+  }
+  if (target && source) {
+    plan.source = *source;
+    plan.target = *target;
+    return plan;
+  }
+  if (target || busy) {
+    plan.step = RepairPlan::Step::kWait;
+    plan.reason = source ? "every fit server receives as many copies as it may" : "its sources send as many copies as they may";
+    return plan;
+  }
+  if (spread) return RepairPlan();  // nothing is in danger but a whole rack
+  plan.step = RepairPlan::Step::kBlocked;
+  std::vector<PlacementCandidate> all;
+  for (const auto& [id, s] : chunk.servers) {
+    all.push_back(PlacementCandidate{id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes, 0});
+  }
+  const std::string full = DescribeUnfit(chunk.record.length(), all);
+  plan.reason = std::to_string(standing.there.size()) + " of " + std::to_string(chunk.record.replication()) +
+                " replicas, and no other server is fit for one" + (full.empty() ? "" : "; no room: " + full);
+  return plan;
+}
+
+CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool source_up, bool target_up,
+                      std::string* why) {
+  if (!IsAtRest(chunk.record) || !IsCopyOf(chunk.record, clone.version, clone.length, clone.digest)) {
+    *why = "the chunk has changed";
+    return CloneWorth::kNotWanted;
+  }
+  Standing standing = StandingOf(chunk);
+  if (std::erase(standing.there, clone.target) > 0) return CloneWorth::kWanted;  // its answer is on the way
+  const bool spread = clone.priority == RepairPriority::kSpread && LiesInOneRack(chunk, standing);
+  const bool balance = clone.priority == RepairPriority::kBalance;
+  const size_t enough = balance ? chunk.record.replication() + size_t{1} : NeededInService(chunk, standing);
+  if (standing.there.size() >= enough && !spread && !PICKET_MUTANT(clone_goal_met)) {
+    *why = "enough replicas are there again";
+    return CloneWorth::kNotWanted;
+  }
+  const auto target = chunk.servers.find(clone.target);
+  if (!target_up || target == chunk.servers.end() || !target->second.in_service()) {
+    *why = "its target " + ToString(clone.target) + " is lost";
+    return CloneWorth::kReplan;
+  }
+  const bool has = std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) {
+    return r.server == clone.source && IsGood(r.worth);
+  });
+  if (!source_up || !has) {
+    *why = "its source " + ToString(clone.source) + " is lost";
+    return CloneWorth::kReplan;
+  }
+  return CloneWorth::kWanted;
+}
+
+bool IsCopyOf(const record::Chunk& record, Version version, uint64_t length, uint32_t digest) {
+  if (PICKET_MUTANT(clone_version)) return true;
+  return record.inode() != 0 && record.sealed() && record.current() == version.value && record.length() == length &&
+         record.digest() == digest;
+}
+
+}  // namespace picket

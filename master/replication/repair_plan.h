@@ -1,0 +1,129 @@
+// What a sealed chunk needs so that its goal is met again. Pure: its record, what the master knows of its
+// replicas and the servers in, one step out (design §5, F14, D15).
+//
+// 1. Only of a sealed chunk that belongs to a file, was not stopped, and has no attempt under way.
+// 2. A replica is *there* when it counts (replica_judge) and its live server has reported it, and all others, in
+//    its present session. Only such a one is a source, and only such ones make others excess.
+// 3. A replica *may come back* when it counts and its server is suspect, dead for less than the grace, or has not
+//    reported in full. Nothing is copied while those are enough, nothing is deleted on their word.
+// 4. A copy goes to a server without a replica of the chunk, in the rack that has the fewest; only when no such
+//    server is fit, in place of a replica that counts for nothing. A replica that counts is never overwritten.
+// 5. Excess goes one by one, from the most crowded rack, there from the fullest server, and never below the goal.
+// 6. What lies on a server that leaves counts for nothing but as a source. What lies on one in maintenance counts
+//    towards the goal, wherever the server is, but not towards the replicas that a write needs: those are made up for.
+// 7. With two racks or more a chunk must not lie in one alone: it gets a copy in another (HDFS-3256: with one
+//    rack there is nothing to do).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/ids.h"
+#include "master/chunks/replica_judge.h"
+#include "master/replication/repair_queue.h"
+#include "master/servers/placement.h"
+#include "master/servers/server_table.h"
+#include "proto/records.pb.h"
+
+namespace picket {
+
+struct RepairReplica {
+  ServerId server;
+  Worth worth = Worth::kStale;
+  Version version;
+  proto::ReplicaState state = proto::REPLICA_STATE_UNKNOWN;
+  bool reported = false;  // its server named it, by its instance, in its present session
+};
+
+struct RepairServer {
+  std::string rack;
+  Liveness liveness = Liveness::kDead;
+  Duty duty = Duty::kInService;
+  bool unseen = false;    // it has not registered with this master: nobody knows what it has
+  bool reported = false;  // all its replicas, in its present session
+  bool missed = false;    // dead for longer than the grace
+  uint64_t total_bytes = 0;
+  uint64_t free_bytes = 0;
+  uint64_t replica_bytes = 0;
+  uint32_t recent_creations = 0;
+  size_t copies_out = 0;  // under way from it
+  size_t copies_in = 0;
+  bool is_there() const { return liveness == Liveness::kLive && reported; }
+  bool in_service() const { return duty == Duty::kInService; }
+};
+using RepairServers = std::map<ServerId, RepairServer>;
+
+struct RepairRules {
+  uint32_t min_write_replicas = 2;
+  size_t max_copies_per_server = 4;  // from it, and to it
+  ServerId avoid;                    // failed lately: only when nobody else will do
+  uint64_t tie = 0;                  // random: spreads the choice among equals
+};
+
+// The chunk as the tables show it now. `replicas` in the order of servers.
+struct RepairCase {
+  const record::Chunk& record;
+  const std::vector<RepairReplica>& replicas;
+  const RepairServers& servers;
+  const RepairRules& rules;
+};
+
+struct RepairPlan {
+  enum class Step {
+    kNothing,
+    kClone,   // from `source` to `target`
+    kRemove,  // `victim`
+    kWait,    // until a server has a copy less to do
+    kBlocked,
+  };
+  Step step = Step::kNothing;
+  RepairPriority priority = RepairPriority::kBelowGoal;  // of kClone, kWait and kBlocked
+  ServerId source;
+  ServerId target;
+  bool in_place = false;  // the target's own replica, which counts for nothing, goes to quarantine for it
+  ServerId victim;
+  uint64_t bytes_per_second = 0;  // of kClone, at most; 0: as always
+  std::string reason;     // of kWait and kBlocked
+};
+
+// The step, without choosing source and target: kClone means that some are to be chosen.
+RepairPlan JudgeRepair(const RepairCase& chunk);
+RepairPlan PlanRepair(const RepairCase& chunk);
+
+// The replicas that count and are not on that server.
+struct Elsewhere {
+  size_t in_service = 0;  // there
+  size_t maintained = 0;  // on servers in maintenance, wherever those are
+};
+Elsewhere CountElsewhere(const RepairCase& chunk, ServerId server);
+// Nobody may change the chunk's replicas but an attempt, and none is under way.
+bool IsAtRest(const record::Chunk& record);
+// Whose replica would go if the chunk had one more, on `target`; none when something lacks, or one goes already.
+std::optional<ServerId> VictimWith(const RepairCase& chunk, ServerId target);
+
+// A copy that is under way.
+struct CloneFacts {
+  ServerId source;
+  Incarnation source_incarnation;
+  ServerId target;
+  Incarnation target_incarnation;
+  Version version;
+  uint64_t length = 0;
+  uint32_t digest = 0;
+  RepairPriority priority = RepairPriority::kBelowGoal;
+};
+enum class CloneWorth {
+  kWanted,
+  kNotWanted,  // the chunk has changed, or its goal is met without it
+  kReplan,     // its source or target is lost
+};
+// `source_up`, `target_up`: that boot of the server is registered and not dead. `why` is set unless kWanted.
+CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool source_up, bool target_up,
+                      std::string* why);
+// The record is still that of the content that was copied: only then does the copy count (F14).
+bool IsCopyOf(const record::Chunk& record, Version version, uint64_t length, uint32_t digest);
+
+}  // namespace picket

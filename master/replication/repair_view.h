@@ -1,0 +1,46 @@
+// What repair looks at, gathered from the tables: the cases for its pure plan. Nothing of it is kept across a wait.
+// Runs on the master's executor.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "common/env/env.h"
+#include "master/chunks/chunk_table.h"
+#include "master/chunks/location_map.h"
+#include "master/namespace/namespace.h"
+#include "master/replication/repair_plan.h"
+#include "master/servers/server_table.h"
+#include "master/store/meta_store.h"
+
+namespace picket {
+
+class RepairView {
+ public:
+  RepairView(MetaStore& store, ChunkTable& chunks, const Namespace& names, const ServerTable& servers,
+             const LocationMap& locations, Nanos grace)
+      : store_(store), chunks_(chunks), names_(names), servers_(servers), locations_(locations), grace_(grace) {}
+
+  Result<std::optional<record::Chunk>> Record(ChunkId chunk) const { return chunks_.Get(chunk); }
+  // The records above `after`, at most `limit`.
+  Result<std::vector<ChunkRow>> Records(ChunkId after, size_t limit) const { return chunks_.Scan(after, limit); }
+  const Namespace& names() const { return names_; }
+  // Every server that is registered or not in service, without what it copies.
+  RepairServers Servers() const;
+  std::vector<RepairReplica> Replicas(ChunkId chunk, const record::Chunk& record) const { return Replicas(chunk, &record); }
+  // Null: there is no record of the chunk.
+  std::vector<RepairReplica> Replicas(ChunkId chunk, const record::Chunk* record) const;
+  // Empty: it has no name (any more).
+  std::string PathOf(const record::Chunk& record) const;
+  bool IsInTrash(const record::Chunk& record) const;
+
+ private:
+  MetaStore& store_;
+  ChunkTable& chunks_;
+  const Namespace& names_;
+  const ServerTable& servers_;
+  const LocationMap& locations_;
+  const Nanos grace_;
+};
+
+}  // namespace picket

@@ -1,0 +1,279 @@
+#include "master/replication/repairer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket {
+
+Repairer::Repairer(Env& env, MetaStore& store, const Serving& serving, RepairView& view, LocationMap& locations,
+                   ServerTable& servers, CloneOrders& clones, ExcessRemover& excess, Options options)
+    : env_(env),
+      store_(store),
+      serving_(serving),
+      view_(view),
+      locations_(locations),
+      servers_(servers),
+      clones_(clones),
+      excess_(excess),
+      options_(std::move(options)),
+      started_(env.Now()),
+      wake_(env) {
+  clones_.OnEnd([this](const Clone& clone, Result<proto::CloneReplicaResponse> answer) {
+    OnEnd(clone, std::move(answer));
+  });
+}
+
+bool Repairer::MayRepair() const {
+  if (!serving_.Check() || store_.failed()) return false;
+  if (options_.may_repair && !options_.may_repair()) return false;
+  return env_.Now() >= started_ + options_.first_after;
+}
+
+std::string Repairer::State() const {
+  if (!serving_.Check()) return "history lost";
+  if (store_.failed()) return "stopped: the metadata store has failed";
+  if (options_.may_repair && !options_.may_repair()) return "safe mode";
+  if (!MayRepair()) return "starting: servers have time to register";
+  return "running";
+}
+
+Task<> Repairer::Run() {
+  for (;;) {
+    co_await wake_.WaitFor(options_.tick);
+    if (!MayRepair()) {
+      while (!clones_.under_way().empty()) GiveUp(clones_.under_way().begin()->first, State());
+      if (store_.failed() || !serving_.Check()) co_return;
+      continue;
+    }
+    auto ok = co_await Tick();
+    if (!ok) PICKET_LOG(env_, kWarning, "repair is tried again later: {}", ok.error().ToString());
+  }
+}
+
+Task<Status> Repairer::Tick() {
+  WatchServers(view_.Servers());
+  CheckClones();
+  PICKET_CO_TRY(co_await LookAtHints());
+  PICKET_CO_TRY(co_await WalkOn());
+  PICKET_CO_TRY(co_await PassOn());
+  if (!MayRepair()) co_return Status();
+  queue_.Wake(env_.Now(), kMaxTriedPerTick);
+  PICKET_CO_TRY(StartCopies());
+  co_return Status();
+}
+
+void Repairer::WatchServers(const RepairServers& now) {
+  for (const auto& [id, server] : now) {
+    if (server.unseen) continue;
+    const bool first_seen = !known_.contains(id);
+    Known& known = known_[id];
+    const uint64_t session = servers_.Find(id)->session;
+    const bool missed = server.missed && server.duty != Duty::kMaintenance;
+    const bool lost = missed && !known.missed;
+    const bool reported = server.reported && (!known.reported || known.session != session);
+    if (lost && server.duty != Duty::kLetGo) {
+      PICKET_LOG(env_, kWarning, "chunkserver {} is given up: its chunks are copied elsewhere", ToString(id));
+    }
+    // What a server holds that nobody had seen before, the pass looks at.
+    if (lost || (reported && !first_seen) || server.duty != known.duty) {
+      std::erase_if(walks_, [&](const Walk& walk) { return walk.server == id; });
+      walks_.push_back(Walk{id, ChunkId()});
+    }
+    if (reported) queue_.WakeBlocked(env_.Now(), kMaxTriedPerTick);
+    known = Known{session, server.reported, missed, server.duty};
+  }
+}
+
+void Repairer::CheckClones() {
+  const RepairServers servers = view_.Servers();
+  std::vector<Clone> under_way;
+  for (const auto& [chunk, clone] : clones_.under_way()) under_way.push_back(clone);
+  for (const Clone& clone : under_way) {
+    auto found = view_.Record(clone.chunk);
+    if (!found) continue;  // said by the next look at it
+    const record::Chunk record = *found ? **found : record::Chunk();
+    const auto replicas = view_.Replicas(clone.chunk, record);
+    const CloneFacts& facts = clone.facts;
+    std::string why;
+    switch (JudgeClone(RepairCase{record, replicas, servers, options_.rules}, facts,
+                       servers_.IsUp(facts.source, facts.source_incarnation),
+                       servers_.IsUp(facts.target, facts.target_incarnation), &why)) {
+      case CloneWorth::kWanted:
+        break;
+      case CloneWorth::kNotWanted:
+        env_.Reached("clone_cancelled");
+        GiveUp(clone.chunk, why);
+        queue_.Remove(clone.chunk);
+        LookAt(clone.chunk, record, servers);
+        break;
+      case CloneWorth::kReplan:
+        env_.Reached("repair_replanned");
+        GiveUp(clone.chunk, why);
+        queue_.Wake(env_.Now(), kMaxTriedPerTick);
+        break;
+    }
+  }
+}
+
+void Repairer::GiveUp(ChunkId chunk, const std::string& why) {
+  PICKET_LOG(env_, kInfo, "the copy of chunk {} is given up: {}", ToString(chunk), why);
+  ++counts_.cancelled;
+  clones_.Cancel(chunk);
+  queue_.Retry(chunk, env_.Now(), ServerId());
+}
+
+Task<Status> Repairer::LookAtHints() {
+  for (size_t looked = 0; looked < kMaxWalkPerTick; looked += kStep) {
+    const auto hints = locations_.attention().Take(kStep);
+    const RepairServers servers = view_.Servers();
+    for (const auto& [chunk, blocks_client] : hints) PICKET_CO_TRY(Look(chunk, servers, blocks_client));
+    if (hints.size() < kStep) break;
+    co_await env_.Sleep(Nanos(0));
+  }
+  co_return Status();
+}
+
+Task<Status> Repairer::WalkOn() {
+  for (size_t looked = 0; looked < kMaxWalkPerTick && !walks_.empty(); looked += kStep) {
+    Walk& walk = walks_.front();
+    const std::vector<ChunkId> chunks = locations_.NextOf(walk.server, walk.after, kStep);
+    if (chunks.size() < kStep) {
+      walks_.pop_front();
+    } else {
+      walk.after = chunks.back();
+    }
+    const RepairServers servers = view_.Servers();
+    for (ChunkId chunk : chunks) PICKET_CO_TRY(Look(chunk, servers));
+    if (!chunks.empty()) co_await env_.Sleep(Nanos(0));
+  }
+  co_return Status();
+}
+
+Task<Status> Repairer::PassOn() {
+  if (env_.Now() < next_pass_) co_return Status();
+  for (size_t looked = 0; looked < kMaxPassPerTick; looked += kStep) {
+    auto rows = view_.Records(pass_after_, kStep);
+    if (!rows) co_return Fail(rows.error());
+    const RepairServers servers = view_.Servers();
+    for (const ChunkRow& row : *rows) LookAt(row.id, row.record, servers);
+    if (rows->size() < kStep) {
+      pass_after_ = ChunkId();
+      next_pass_ = env_.Now() + options_.pass_pause;
+      break;
+    }
+    pass_after_ = rows->back().id;
+    co_await env_.Sleep(Nanos(0));
+  }
+  co_return Status();
+}
+
+Status Repairer::Look(ChunkId chunk, const RepairServers& servers, bool blocks_client) {
+  auto record = view_.Record(chunk);
+  if (!record) return Fail(record.error());
+  LookAt(chunk, *record ? **record : record::Chunk(), servers, blocks_client);
+  return {};
+}
+
+void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairServers& servers, bool blocks_client) {
+  if (clones_.Find(chunk) != nullptr) return;
+  const auto replicas = view_.Replicas(chunk, record);
+  RepairPlan plan = JudgeRepair(RepairCase{record, replicas, servers, options_.rules});
+  using Step = RepairPlan::Step;
+  if (plan.step != Step::kRemove) excess_.Forget(chunk);
+  if (plan.step == Step::kNothing || plan.step == Step::kRemove) {
+    if (plan.step == Step::kRemove) excess_.Note(chunk);
+    return queue_.Remove(chunk);
+  }
+  queue_.Put(chunk, RepairUrgency{blocks_client, plan.priority, view_.IsInTrash(record)}, env_.Now());
+  if (plan.step == Step::kBlocked && queue_.Contains(chunk)) {
+    queue_.Block(chunk, std::move(plan.reason), env_.Now() + kBlockedRetry);
+  }
+}
+
+Status Repairer::StartCopies() {
+  RepairServers servers = view_.Servers();
+  for (ChunkId chunk : queue_.Ready(kMaxTriedPerTick)) {
+    if (clones_.full() && !PICKET_MUTANT(repair_cluster_limit)) break;
+    auto found = view_.Record(chunk);
+    if (!found) return Fail(found.error());
+    const record::Chunk record = *found ? **found : record::Chunk();
+    const auto replicas = view_.Replicas(chunk, record);
+    clones_.CountInto(&servers);
+    RepairRules rules = options_.rules;
+    rules.avoid = queue_.avoid(chunk);
+    rules.tie = env_.Random();
+    RepairPlan plan = PlanRepair(RepairCase{record, replicas, servers, rules});
+    switch (plan.step) {
+      case RepairPlan::Step::kClone:
+        if (!clones_.Start(chunk, record, plan)) break;
+        if (plan.in_place) env_.Reached("repair_in_place");
+        queue_.Started(chunk);
+        break;
+      case RepairPlan::Step::kWait:
+        break;
+      case RepairPlan::Step::kBlocked:
+        queue_.Block(chunk, std::move(plan.reason), env_.Now() + kBlockedRetry);
+        break;
+      case RepairPlan::Step::kNothing:
+      case RepairPlan::Step::kRemove:
+        LookAt(chunk, record, servers);
+        queue_.Remove(chunk);
+        break;
+    }
+  }
+  return {};
+}
+
+Status Repairer::Complete(const Clone& clone, const proto::CloneReplicaResponse& answer) {
+  auto record = view_.Record(clone.chunk);
+  if (!record) return Fail(record.error());
+  const CloneFacts& facts = clone.facts;
+  if (!*record || !IsCopyOf(**record, facts.version, facts.length, facts.digest)) {
+    env_.Reached("clone_superseded");
+    return Fail(Code::kSuperseded, "the chunk has changed since");
+  }
+  const proto::ReplicaReport& report = answer.replica();
+  if (report.state() != proto::SEALED || report.version() != facts.version.value || report.length() != facts.length ||
+      report.digest() != facts.digest) {
+    Error error(Code::kInternal, "chunkserver " + ToString(facts.target) + " answers with another replica than was ordered");
+    error.server = facts.target.value;
+    return Fail(std::move(error));
+  }
+  const Server* target = servers_.Find(facts.target);
+  if (target == nullptr || target->incarnation.value != answer.incarnation()) {
+    return Fail(Code::kUnavailable, "its target has restarted: its report tells what it has");
+  }
+  locations_.Update(clone.chunk, FromReport(target->id, target->session, report));
+  return {};
+}
+
+void Repairer::OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> answer) {
+  Status ended;
+  if (answer) {
+    ended = Complete(clone, *answer);
+  } else {
+    ended = Fail(answer.error());
+  }
+  if (ended) {
+    ++counts_.done;
+    counts_.bytes += clone.facts.length;
+    queue_.Remove(clone.chunk);
+  } else {
+    env_.Reached("clone_failed");
+    ++counts_.failed;
+    const ServerId failed(ended.error().server != 0 ? ended.error().server : clone.facts.target.value);
+    if (failed == clone.facts.target) servers_.NoteRefusal(failed, ended.error().code);
+    PICKET_LOG(env_, kWarning, "chunk {} was not copied from {} to {}: {}", ToString(clone.chunk),
+               ToString(clone.facts.source), ToString(clone.facts.target), ended.error().ToString());
+    const uint32_t failures = queue_.Contains(clone.chunk) ? queue_.failures(clone.chunk) : 0;
+    queue_.Retry(clone.chunk, env_.Now() + std::min(kMaxBackoff, kFirstBackoff * (1u << std::min(failures, 6u))), failed);
+  }
+  // It may lack another one; and who waited for these servers may go on.
+  locations_.attention().Add(clone.chunk);
+  wake_.NotifyAll();
+}
+
+}  // namespace picket

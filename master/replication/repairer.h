@@ -1,0 +1,115 @@
+// Brings every sealed chunk back to its goal (design §5, GFS §4.3): finds what lacks replicas, has the most urgent
+// copied first, gives up what is not wanted any more, and plans anew when a source or target is lost.
+//
+// 1. A chunk is looked at when something is noticed of it (attention.h), when a server of it has been dead for the
+//    grace or has reported in a new session, and by a pass over all records in bounded steps, which misses nothing.
+// 2. Nothing is copied while the master may not repair (safe mode, history lost), nor before servers had the time
+//    to register in which a silent one would have been given up.
+// 3. What was true is looked at again right before an order leaves, at every tick while it is under way, and when
+//    its answer comes: a copy counts only if the record is still the one that was copied (F14).
+// 4. Copies are bounded in the cluster, from and to each server, and in time; failures are tried again later and
+//    later, elsewhere if there is an elsewhere.
+// Excess replicas are the excess remover's.
+// Runs on the master's executor.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "common/env/env.h"
+#include "common/env/sync.h"
+#include "master/chunks/location_map.h"
+#include "master/replication/clone_orders.h"
+#include "master/replication/excess_remover.h"
+#include "master/replication/repair_queue.h"
+#include "master/replication/repair_view.h"
+#include "master/txn/serving.h"
+
+namespace picket {
+
+class Repairer {
+ public:
+  struct Options {
+    Nanos tick = 1s;
+    Nanos pass_pause = 10s;          // between two passes over all records
+    Nanos first_after = 90s;         // since the start: a server not seen by then counts as missed
+    RepairRules rules;
+    std::function<bool()> may_repair;  // not in safe mode; unset: always
+  };
+  struct Counts {
+    uint64_t done = 0;
+    uint64_t failed = 0;
+    uint64_t cancelled = 0;
+    uint64_t bytes = 0;
+  };
+
+  Repairer(Env& env, MetaStore& store, const Serving& serving, RepairView& view, LocationMap& locations,
+           ServerTable& servers, CloneOrders& clones, ExcessRemover& excess, Options options);
+
+  // Runs as long as the master may copy.
+  Task<> Run();
+
+  const RepairQueue& queue() const { return queue_; }
+  const Counts& counts() const { return counts_; }
+  // "running", or what keeps it from it.
+  std::string State() const;
+
+  static constexpr size_t kStep = 256;            // chunks looked at between two turns of the executor
+  static constexpr size_t kMaxPassPerTick = 4096;
+  static constexpr size_t kMaxWalkPerTick = 65'536;
+  static constexpr size_t kMaxTriedPerTick = 256;
+  static constexpr Nanos kBlockedRetry = 10s;
+  static constexpr Nanos kFirstBackoff = 1s;
+  static constexpr Nanos kMaxBackoff = 60s;
+
+ private:
+  // As a server was at the last tick.
+  struct Known {
+    uint64_t session = 0;
+    bool reported = false;
+    bool missed = false;
+    Duty duty = Duty::kInService;
+  };
+  struct Walk {
+    ServerId server;
+    ChunkId after;
+  };
+
+  bool MayRepair() const;
+  Task<Status> Tick();
+  // Begins walks over the chunks of servers that went, that came back with a new report, or whose duty changed.
+  void WatchServers(const RepairServers& now);
+  void CheckClones();
+  Task<Status> LookAtHints();
+  Task<Status> WalkOn();
+  Task<Status> PassOn();
+  Status Look(ChunkId chunk, const RepairServers& servers, bool blocks_client = false);
+  void LookAt(ChunkId chunk, const record::Chunk& record, const RepairServers& servers, bool blocks_client = false);
+  Status StartCopies();
+  void OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> answer);
+  // kSuperseded: it does not count. From here no wait.
+  Status Complete(const Clone& clone, const proto::CloneReplicaResponse& answer);
+  void GiveUp(ChunkId chunk, const std::string& why);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  RepairView& view_;
+  LocationMap& locations_;
+  ServerTable& servers_;
+  CloneOrders& clones_;
+  ExcessRemover& excess_;
+  const Options options_;
+  const Mono started_;
+  RepairQueue queue_;
+  Counts counts_;
+  std::map<ServerId, Known> known_;  // at most ServerTable::kMaxServers
+  std::deque<Walk> walks_;           // one per server at most
+  ChunkId pass_after_;
+  Mono next_pass_;
+  Signal wake_;  // a copy has ended
+};
+
+}  // namespace picket

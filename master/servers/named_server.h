@@ -1,0 +1,19 @@
+// Chunkservers as operators see them: by name, and without those that are gone.
+#pragma once
+
+#include <string>
+
+#include "master/servers/known_servers.h"
+#include "master/servers/server_table.h"
+
+namespace picket {
+
+// By its id or its address; of several that were at one address, the one that was heard last. Null: none.
+const Server* FindNamed(const ServerTable& servers, const std::string& name);
+// The same of all that ever registered: one that is here goes before one that was at the same address once, and one that
+// was let go comes last. Null id: none.
+ServerId FindKnown(const ServerTable& servers, const KnownServers& known, const std::string& name);
+// Let go by an operator, and dead since: nobody waits for it, and no list of servers has it.
+bool IsGone(const ServerTable& servers, const Server& server);
+
+}  // namespace picket

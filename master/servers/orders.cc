@@ -1,0 +1,50 @@
+#include "master/servers/orders.h"
+
+#include <algorithm>
+
+namespace picket {
+
+AttemptId Orders::NewAttempt() { return AttemptId(uint64_t{store_.epoch().number} << 32 | ++last_attempt_); }
+
+Result<std::shared_ptr<Channel>> Orders::Prepare(ServerId server, Incarnation incarnation, AttemptId attempt,
+                                                 proto::OrderHeader* header) {
+  const Server* row = servers_.Find(server);
+  if (row == nullptr || row->incarnation != incarnation) {
+    Error error(Code::kUnavailable, "chunkserver " + ToString(server) +
+                                        (row == nullptr ? " has not registered" : " has restarted in the meantime"));
+    error.server = server.value;
+    return Fail(std::move(error));
+  }
+  header->set_cluster(secret_.cluster);
+  header->mutable_epoch()->set_number(store_.epoch().number);
+  header->mutable_epoch()->set_nonce(store_.epoch().nonce);
+  header->set_revision(store_.durable_revision());
+  header->set_server(server.value);
+  header->set_incarnation(incarnation.value);
+  header->set_attempt(attempt.value);
+  return channels_.Get(row->endpoint);
+}
+
+Nanos Orders::TimeFor(uint64_t bytes, uint64_t bytes_per_second) {
+  uint64_t floor = kFloorBytesPerSecond;
+  if (bytes_per_second > 0) floor = std::min(floor, std::max<uint64_t>(bytes_per_second / 2, 1));
+  return kBaseTime + std::chrono::seconds(bytes / floor);
+}
+
+proto::CloneReplicaRequest Orders::Request(ChunkId chunk, const record::Chunk& record, const Server& source) {
+  proto::CloneReplicaRequest request;
+  request.set_chunk(chunk.value);
+  request.set_inode(record.inode());
+  request.set_version(record.current());
+  request.set_generation(record.generation());
+  request.set_chunk_size(record.chunk_size());
+  request.set_length(record.length());
+  request.set_digest(record.digest());
+  request.mutable_source()->set_server(source.id.value);
+  request.mutable_source()->set_host(source.endpoint.host);
+  request.mutable_source()->set_port(source.endpoint.port);
+  request.mutable_source()->set_incarnation(source.incarnation.value);
+  return request;
+}
+
+}  // namespace picket

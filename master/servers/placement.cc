@@ -1,0 +1,70 @@
+#include "master/servers/placement.h"
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+#include <tuple>
+
+#include "common/base/error.h"
+#include "common/base/rng.h"
+
+namespace picket {
+namespace {
+
+// How full a disk counts as, in thousandths.
+constexpr uint64_t kPerMille = 1000;
+// What one recent creation adds, and all of them at most: equal servers take turns, but a disk emptier
+// by a tenth goes first.
+constexpr uint64_t kRecentCreationPerMille = 5;
+constexpr uint64_t kRecentCreationsPerMilleMax = 100;
+
+uint64_t Load(const PlacementCandidate& c) {
+  const uint64_t used = c.total_bytes - std::min(c.free_bytes, c.total_bytes);
+  const uint64_t unit = std::max<uint64_t>(c.total_bytes / kPerMille, 1);
+  return used / unit + std::min(kRecentCreationPerMille * c.recent_creations, kRecentCreationsPerMilleMax);
+}
+
+}  // namespace
+
+std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<PlacementCandidate>& candidates) {
+  std::map<std::string_view, size_t> rack_use;
+  for (const std::string& rack : request.racks) ++rack_use[rack];
+  // What does not change while servers are chosen is looked up once: there may be thousands of candidates.
+  struct Option {
+    const PlacementCandidate* candidate;
+    size_t* rack_used;
+    uint64_t load;
+    uint64_t tie;
+  };
+  std::vector<Option> left;
+  left.reserve(candidates.size());
+  for (const PlacementCandidate& c : candidates) {
+    if (c.live && c.free_bytes >= request.chunk_bytes &&
+        std::ranges::find(request.exclude, c.server) == request.exclude.end()) {
+      left.push_back(Option{&c, &rack_use[c.rack], Load(c), Rng(request.tie ^ c.server.value).Next()});
+    }
+  }
+  std::vector<ServerId> chosen;
+  while (chosen.size() < request.count && !left.empty()) {
+    const auto best = std::ranges::min_element(left, {}, [](const Option& o) {
+      return std::tuple(*o.rack_used, o.candidate->slow, o.load, o.tie, o.candidate->server);
+    });
+    ++*best->rack_used;
+    chosen.push_back(best->candidate->server);
+    *best = left.back();
+    left.pop_back();
+  }
+  return chosen;
+}
+
+std::string DescribeUnfit(uint64_t chunk_bytes, const std::vector<PlacementCandidate>& candidates) {
+  std::string out;
+  for (const PlacementCandidate& c : candidates) {
+    if (!c.live || c.free_bytes >= chunk_bytes) continue;
+    out += (out.empty() ? "" : ", ") + ToString(c.server) + " (" + std::string(CodeName(Code::kNoSpace)) + ": " +
+           std::to_string(c.free_bytes) + " bytes free)";
+  }
+  return out;
+}
+
+}  // namespace picket

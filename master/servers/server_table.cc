@@ -1,0 +1,132 @@
+#include "master/servers/server_table.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket {
+
+std::string_view LivenessName(Liveness liveness) {
+  switch (liveness) {
+    case Liveness::kLive: return "live";
+    case Liveness::kSuspect: return "suspect";
+    case Liveness::kDead: return "dead";
+  }
+  return "?";
+}
+
+std::string_view DutyName(Duty duty) {
+  switch (duty) {
+    case Duty::kInService: return "in service";
+    case Duty::kLeaving: return "decommissioning";
+    case Duty::kLetGo: return "decommissioned";
+    case Duty::kMaintenance: return "maintenance";
+  }
+  return "?";
+}
+
+Server& ServerTable::Register(Server server) {
+  server.session = ++last_session_;
+  Server& row = servers_[server.id];
+  row = std::move(server);
+  Contact(&row);
+  changed_.NotifyAll();
+  return row;
+}
+
+Server* ServerTable::Find(ServerId id) {
+  const auto it = servers_.find(id);
+  return it == servers_.end() ? nullptr : &it->second;
+}
+
+const Server* ServerTable::Find(ServerId id) const { return const_cast<ServerTable*>(this)->Find(id); }
+
+Server* ServerTable::FindSession(ServerId id, uint64_t session) {
+  Server* server = Find(id);
+  return server != nullptr && server->session == session && !server->forgotten ? server : nullptr;
+}
+
+void ServerTable::Contact(Server* server) {
+  const Mono now = env_.Now();
+  if (now - last_contact_ >= options_.suspect_after && !PICKET_MUTANT(deaf_master)) hears_since_ = now;
+  server->heard = last_contact_ = now;
+}
+
+Nanos ServerTable::SilenceOf(const Server& server) const { return env_.Now() - std::max(server.heard, hears_since_); }
+
+Liveness ServerTable::LivenessOf(const Server& server) const {
+  const Nanos silent = SilenceOf(server);
+  if (silent >= options_.dead_after) return Liveness::kDead;
+  return silent >= options_.suspect_after ? Liveness::kSuspect : Liveness::kLive;
+}
+
+Liveness ServerTable::LivenessOf(ServerId id) const {
+  const Server* server = Find(id);
+  return server == nullptr ? Liveness::kDead : LivenessOf(*server);
+}
+
+bool ServerTable::DeadFor(const Server& server, Nanos time) const {
+  return SilenceOf(server) >= options_.dead_after + time;
+}
+
+bool ServerTable::IsUp(ServerId id, Incarnation incarnation) const {
+  const Server* server = Find(id);
+  return server != nullptr && server->incarnation == incarnation && LivenessOf(*server) != Liveness::kDead;
+}
+
+size_t ServerTable::live_count() const {
+  return static_cast<size_t>(std::ranges::count_if(servers_, [&](const auto& s) {
+    return LivenessOf(s.second) == Liveness::kLive && DutyOf(s.first) == Duty::kInService;
+  }));
+}
+
+Duty ServerTable::DutyOf(ServerId id) const {
+  const auto it = duties_.find(id);
+  return it == duties_.end() ? Duty::kInService : it->second;
+}
+
+std::vector<PlacementCandidate> ServerTable::Candidates() const {
+  std::vector<PlacementCandidate> out;
+  out.reserve(servers_.size());
+  for (const auto& [id, s] : servers_) {
+    const bool in_service = DutyOf(id) == Duty::kInService || PICKET_MUTANT(place_in_service);
+    out.push_back(PlacementCandidate{id, s.rack, LivenessOf(s) == Liveness::kLive && in_service, s.space.total_bytes(),
+                                     RoomOf(s), s.recent_creations, IsSlow(s)});
+  }
+  return out;
+}
+
+void ServerTable::Heard(Server* server, const proto::Space& space) {
+  Contact(server);
+  server->space = space;
+  server->recent_creations = server->recent_creations * 3 / 4;
+}
+
+void ServerTable::NoteRefusal(ServerId id, Code code) {
+  Server* server = Find(id);
+  if (server != nullptr && IsDiskFailure(code)) server->refused = env_.Now();
+}
+
+void ServerTable::NoteSlow(ServerId id) {
+  Server* server = Find(id);
+  if (server == nullptr || PICKET_MUTANT(slow_noted)) return;
+  if (!IsSlow(*server)) {
+    env_.Reached("slow_server_noted");
+    PICKET_LOG(env_, kWarning, "chunkserver {} is much slower than its peers: new chunks avoid it for a while",
+               ToString(id));
+  }
+  server->slow = env_.Now();
+}
+
+uint64_t ServerTable::RoomOf(const Server& server) const {
+  const bool lately = server.refused && env_.Now() - *server.refused < options_.dead_after;
+  const bool refuses = lately && !PICKET_MUTANT(refusal_noted);
+  return refuses ? 0 : server.space.free_bytes();
+}
+
+void ServerTable::NoteCreation(ServerId id) {
+  if (Server* server = Find(id)) ++server->recent_creations;
+}
+
+}  // namespace picket

@@ -1,0 +1,124 @@
+#include "master/service/chunk_service.h"
+
+#include <algorithm>
+
+#include "master/namespace/access.h"
+
+namespace picket {
+namespace {
+
+// Most files have one chunk, which is found by its key, and so in the cache of rows; a scan goes to LevelDB.
+Result<std::vector<ChunkRow>> ChunksOf(const ChunkTable& table, const Entry& file, uint64_t first, size_t limit) {
+  if (file.inode.chunk_count() != 1 || first != 0 || file.as_of != kNow) {
+    return table.OfFile(file.id, first, limit, file.as_of);
+  }
+  auto only = table.At(file.id, 0);
+  if (!only) return Fail(only.error());
+  std::vector<ChunkRow> chunks;
+  if (*only) chunks.push_back(std::move(**only));
+  return chunks;
+}
+
+}  // namespace
+
+void ChunkService::Register(RpcServer* server) {
+  server->Handle<proto::AddChunkRequest, proto::WriteGrant>(
+      proto::ADD_CHUNK, [this](auto request, Mono deadline) { return add_.Run(std::move(request), deadline); });
+  server->Handle<proto::GrantRequest, proto::WriteGrant>(
+      proto::GRANT, [this](auto request, Mono deadline) { return Grant(std::move(request), deadline); });
+  server->Handle<proto::CommitSealRequest, proto::CommitSealResponse>(
+      proto::COMMIT_SEAL, [this](auto request, Mono) { return seal_.Run(std::move(request)); });
+  server->Handle<proto::GetFileRequest, proto::GetFileResponse>(
+      proto::GET_FILE, [this](auto request, Mono) { return GetFile(std::move(request)); });
+  server->Handle<proto::DescribeChunkRequest, proto::DescribeChunkResponse>(
+      proto::DESCRIBE_CHUNK, [this](auto request, Mono) { return Describe(std::move(request)); });
+}
+
+Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request, Mono deadline) {
+  auto admission = co_await answers_.Admit(request.mutation(), proto::GRANT);
+  if (!admission) co_return Fail(admission.error());
+  if (admission->answer) {
+    PICKET_CO_TRY(co_await store_.ReadBarrier());
+    co_return standing_.Repeat(*admission->answer);
+  }
+  Granter::Ask ask;
+  ask.writer = ChunkWriter{ChunkId(request.chunk()), InodeId(request.inode()), Generation(request.generation()),
+                           ClientId(request.holder())};
+  ask.acked_length = request.acked_length();
+  for (uint64_t id : request.failed_servers()) ask.failed.push_back(ServerId(id));
+  ask.reason = request.reason().substr(0, 200);
+  ask.deadline = deadline;
+  ask.reopen = request.reopen();
+  ask.remember = [this, mutation = request.mutation()](Batch* batch, const proto::WriteGrant& grant) {
+    answers_.Remember(batch, mutation, proto::GRANT, grant.SerializeAsString());
+  };
+  FifoLock::Ticket turn;
+  if (const auto session = sessions_.Find(ask.writer.inode); session && session->shared()) {
+    if (session->mode == proto::SHARED_LOCK) co_return Fail(Code::kConflict, "under a shared lock nobody writes");
+    auto mine = co_await standing_.Turn(ask.writer.inode, deadline);
+    if (!mine) co_return Fail(mine.error());
+    turn = std::move(*mine);
+    if (auto standing = standing_.Find(ask.writer, Version(request.version()), ask.failed)) {
+      PICKET_CO_TRY(co_await store_.ReadBarrier());
+      co_return std::move(*standing);
+    }
+  }
+  // What a snapshot shows of the chunk is copied before the chunk changes.
+  if (ask.reopen && copier_ != nullptr) {
+    PICKET_CO_TRY(sessions_.CheckWriter(ask.writer.inode, ask.writer.generation, ask.writer.holder));
+    PICKET_CO_TRY(co_await copier_->Preserve(ask.writer.chunk, ask.writer.inode, deadline));
+  }
+  auto granted = co_await granter_.Grant(std::move(ask));
+  co_return granted;
+}
+
+Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest request) {
+  Result<Entry> file = Fail(Code::kInvalidArgument, "a path or an inode is needed");
+  if (!request.path().empty()) {
+    auto path = Path::Parse(request.path());
+    if (!path) co_return Fail(path.error());
+    file = names_.Look(*path);
+  } else if (request.inode() != 0) {
+    file = names_.Get(InodeId(request.inode()), request.as_of());
+  }
+  if (const Status allowed = CheckAccess(names_, request); !allowed) file = Fail(allowed.error());
+  if (file && file->is_directory()) {
+    file = Fail(Code::kIsDirectory, Quoted(request.path()) + " is a directory");
+  }
+  proto::GetFileResponse response;
+  if (file) {
+    const uint32_t limit = request.limit() == 0 ? kChunksPage : std::min(request.limit(), kChunksPage);
+    auto chunks = ChunksOf(chunks_, *file, request.first_index(), limit + 1);
+    if (!chunks) co_return Fail(chunks.error());
+    response.set_more(chunks->size() > limit);
+    if (chunks->size() > limit) chunks->pop_back();
+    for (const ChunkRow& chunk : *chunks) *response.add_chunks() = view_.Describe(chunk, request.all_replicas());
+    const auto session = file->as_of == kNow ? sessions_.Find(file->id) : std::nullopt;
+    *response.mutable_status() =
+        ToFileStatus(*file, session.has_value(), session ? session->holder() : ClientId());
+    response.set_revision(store_.revision());
+  }
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  if (!file) co_return Fail(file.error());
+  co_return response;
+}
+
+Task<Result<proto::DescribeChunkResponse>> ChunkService::Describe(proto::DescribeChunkRequest request) {
+  const ChunkId id(request.chunk());
+  auto record = chunks_.Get(id);
+  if (!record) co_return Fail(record.error());
+  if (!*record) co_return Fail(Code::kNotFound, "there is no chunk " + ToString(id));
+  proto::DescribeChunkResponse response;
+  response.set_replication((*record)->replication());
+  if ((*record)->inode() != 0) {
+    auto path = names_.PathOf(InodeId((*record)->inode()));
+    if (!path) co_return Fail(path.error());
+    if (*path) response.set_path((*path)->ToString());
+  }
+  *response.mutable_chunk() = view_.Describe(ChunkRow{id, std::move(**record)}, true);
+  response.set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return response;
+}
+
+}  // namespace picket

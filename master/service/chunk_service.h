@@ -1,0 +1,63 @@
+// The calls about chunks: ADD_CHUNK, GRANT, COMMIT_SEAL (each a duty of its own), GET_FILE and
+// DESCRIBE_CHUNK. Runs on the master's executor.
+#pragma once
+
+#include "common/env/env.h"
+#include "common/rpc/server.h"
+#include "master/chunks/chunk_table.h"
+#include "master/chunks/chunk_view.h"
+#include "master/files/session_table.h"
+#include "master/leases/grant.h"
+#include "master/leases/standing_grant.h"
+#include "master/namespace/namespace.h"
+#include "master/txn/answer_table.h"
+#include "master/write/add_chunk.h"
+#include "master/write/chunk_copier.h"
+#include "master/write/commit_seal.h"
+#include "proto/client_master.pb.h"
+
+namespace picket {
+
+class ChunkService {
+ public:
+  ChunkService(MetaStore& store, AnswerTable& answers, Namespace& names, SessionTable& sessions,
+               ChunkTable& chunks, ChunkView& view, AddChunk& add, Granter& granter,
+               StandingGrants& standing, CommitSeal& seal, ChunkCopier* copier = nullptr)
+      : store_(store),
+        answers_(answers),
+        names_(names),
+        sessions_(sessions),
+        chunks_(chunks),
+        view_(view),
+        add_(add),
+        granter_(granter),
+        standing_(standing),
+        seal_(seal),
+        copier_(copier) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  Task<Result<proto::WriteGrant>> Grant(proto::GrantRequest request, Mono deadline);
+  // kNotFound, kIsDirectory. Sees only what is durable.
+  Task<Result<proto::GetFileResponse>> GetFile(proto::GetFileRequest request);
+  // kNotFound: no such chunk.
+  Task<Result<proto::DescribeChunkResponse>> Describe(proto::DescribeChunkRequest request);
+
+  static constexpr uint32_t kChunksPage = 1000;
+
+ private:
+  MetaStore& store_;
+  AnswerTable& answers_;
+  Namespace& names_;
+  SessionTable& sessions_;
+  ChunkTable& chunks_;
+  ChunkView& view_;
+  AddChunk& add_;
+  Granter& granter_;
+  StandingGrants& standing_;
+  CommitSeal& seal_;
+  ChunkCopier* const copier_;
+};
+
+}  // namespace picket

@@ -1,0 +1,533 @@
+#include "master/service/file_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/rpc/error_proto.h"
+#include "common/rpc/message_bytes.h"
+#include "master/files/file_limits.h"
+#include "master/namespace/access.h"
+#include "master/namespace/locate.h"
+
+namespace picket {
+namespace {
+
+Error DoesNotParse() { return Error(Code::kInvalidArgument, "the request does not parse as its method's message"); }
+
+Result<RpcReply> ToReply(Result<std::string> answer) {
+  if (!answer) return Fail(answer.error());
+  return RpcReply(std::move(*answer), Payload());
+}
+
+Status CheckFew(int names) {
+  if (names <= FileService::kMostNames) return {};
+  return Fail(Code::kInvalidArgument, fmt::format("{} names in one request; the limit is {}", names, FileService::kMostNames));
+}
+
+// Such a lock keeps nobody out any more: its holder has to hear of that.
+bool LocksWhatIsDeleted(const Namespace& names, const SessionTable& sessions, InodeId inode) {
+  const auto session = sessions.Find(inode);
+  if (!session || !session->lock) return false;
+  const auto path = names.PathOf(inode);
+  return path && (!*path || Trash::Contains(**path));
+}
+
+}  // namespace
+
+FileService::FileService(Env& env, MetaStore& store, const Serving& serving, AnswerTable& answers, Namespace& names,
+                         SessionTable& sessions, OpenFiles& files, PurgeQueue& purge, Trash& trash,
+                         GoalChanges& goals, Options options)
+    : env_(env),
+      store_(store),
+      answers_(answers),
+      changes_(store, answers, serving),
+      unanswered_(env, store),
+      names_(names),
+      sessions_(sessions),
+      files_(files),
+      purge_(purge),
+      trash_(trash),
+      goals_(goals),
+      statuses_(store, sessions, files, trash),
+      options_(std::move(options)) {}
+
+void FileService::Register(RpcServer* server) {
+  HandleChange(server, proto::MKDIR, &FileService::Mkdir);
+  HandleChange(server, proto::MKDIR_MANY, &FileService::MkdirMany);
+  HandleChange(server, proto::CREATE, &FileService::Create);
+  HandleChange(server, proto::RENAME, &FileService::Rename);
+  HandleChange(server, proto::DELETE, &FileService::Delete);
+  HandleChange(server, proto::SET_ATTRIBUTES, &FileService::SetAttributes);
+  HandleChange(server, proto::CLOSE, &FileService::Close);
+  HandleChange(server, proto::ABANDON, &FileService::Abandon);
+  HandleRead(server, proto::STAT, &FileService::Stat);
+  HandleRead(server, proto::STAT_MANY, &FileService::StatMany);
+  HandleRead(server, proto::LIST, &FileService::List);
+  HandleRead(server, proto::RENEW, &FileService::Renew);
+  server->Handle<proto::SummaryRequest, proto::SummaryResponse>(
+      proto::SUMMARY,
+      [this](proto::SummaryRequest request, Mono deadline) { return Summary(std::move(request), deadline); });
+}
+
+template <class Request, class Response>
+void FileService::HandleChange(RpcServer* server, proto::Method method, Change<Request, Response> change) {
+  server->HandleOrdered(method, [this, method, change](RpcRequest rpc, Responder responder) {
+    Request request;
+    if (!request.ParseFromString(rpc.body)) return responder.Reply(Result<RpcReply>(Fail(DoesNotParse())));
+    if (answers_.InProgress(request.mutation()) || env_.Buggify("request_waits")) {
+      return env_.Spawn(AnswerLater<Request, Response>(std::move(request), std::move(responder), method, change));
+    }
+    AnswerChange(request, std::move(responder), method, change);
+  });
+}
+
+template <class Request, class Response>
+void FileService::AnswerChange(const Request& request, Responder responder, proto::Method method,
+                               Change<Request, Response> change) {
+  // A repeat reserves nothing: else one session could have any number of reservations.
+  std::optional<ClientId> reserve_for;
+  Changes::Made made = changes_.Make(request, method, [&](const Request& r, Batch* batch) -> Result<Response> {
+    PICKET_TRY(CheckCaller(names_, r));
+    reserve_for = ReserveFor(r);
+    return (this->*change)(r, batch);
+  });
+  const uint64_t revision = made.revision;
+  unanswered_.Add(revision, [this, mutation = request.mutation(), made = std::move(made), reserve_for,
+                             responder = std::move(responder)](const Status& durable) mutable {
+    auto answer = changes_.End(mutation, std::move(made), durable);
+    if (answer && reserve_for) AddReservation(*reserve_for, &*answer);
+    responder.Reply(ToReply(std::move(answer)));
+  });
+}
+
+std::optional<ClientId> FileService::ReserveFor(const proto::CreateRequest& request) const {
+  if (!request.reserve() || options_.reserved == nullptr) return std::nullopt;
+  return ClientId(request.holder());
+}
+
+void FileService::AddReservation(ClientId holder, std::string* answer) {
+  proto::CreateResponse created;
+  if (!created.ParseFromString(*answer)) return;
+  auto grant = options_.reserved->Reserve(created, holder);
+  if (!grant) return;
+  proto::CreateResponse more;
+  *more.mutable_reserved() = std::move(*grant);
+  more.AppendToString(answer);  // messages in a row are one
+}
+
+template <class Request, class Response>
+Task<> FileService::AnswerLater(Request request, Responder responder, proto::Method method,
+                                Change<Request, Response> change) {
+  if (env_.Buggify("request_waits")) co_await env_.Sleep(std::chrono::milliseconds(env_.Random() % 200));
+  co_await answers_.WhileInProgress(request.mutation());
+  AnswerChange(request, std::move(responder), method, change);
+}
+
+template <class Request>
+void FileService::HandleRead(RpcServer* server, proto::Method method,
+                             Result<std::string> (FileService::*read)(const Request&)) {
+  server->HandleOrdered(method, [this, read](RpcRequest rpc, Responder responder) {
+    Request request;
+    if (!request.ParseFromString(rpc.body)) return responder.Reply(Result<RpcReply>(Fail(DoesNotParse())));
+    Status allowed;  // of many paths each is judged for itself
+    if constexpr (!std::same_as<Request, proto::StatManyRequest>) allowed = CheckCaller(names_, request);
+    auto answer = allowed ? (this->*read)(request) : Result<std::string>(Fail(allowed.error()));
+    unanswered_.Add(store_.revision(), [answer = std::move(answer),
+                                        responder = std::move(responder)](const Status& durable) mutable {
+      responder.Reply(ToReply(durable ? std::move(answer) : Fail(durable.error())));
+    });
+  });
+}
+
+Result<Entry> FileService::Judged(const Path& path, const proto::Conditions& conditions) const {
+  auto present = names_.Find(path);
+  if (!present) return Fail(present.error());
+  PICKET_TRY(CheckConditions(conditions, path, *present ? &**present : nullptr,
+                             *present && files_.InChange((*present)->id)));
+  if (!*present) return names_.Resolve(path);
+  return std::move(**present);
+}
+
+Result<proto::MkdirResponse> FileService::Mkdir(const proto::MkdirRequest& request, Batch* batch) {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  PICKET_TRY(CheckOutsideTrash(*path));
+  const Namespace::Ownership as{request.owner(), request.group(), request.mode()};
+  PICKET_TRY(CheckOwnership(as));
+  if (request.conditions().ByteSizeLong() > 0) {
+    auto present = names_.Find(*path);
+    if (!present) return Fail(present.error());
+    PICKET_TRY(CheckConditions(request.conditions(), *path, *present ? &**present : nullptr,
+                               *present && files_.InChange((*present)->id)));
+  }
+  auto made = names_.MakeDirectory(batch, *path, request.parents(), as);
+  if (!made) return Fail(made.error());
+  proto::MkdirResponse response;
+  *response.mutable_status() = files_.StatusOf(*made);
+  return response;
+}
+
+Result<proto::ManyNamesResponse> FileService::MkdirMany(const proto::MkdirManyRequest& request, Batch* batch) {
+  PICKET_TRY(CheckFew(request.names_size()));
+  auto above = Path::Parse(request.directory());
+  if (!above) return Fail(above.error());
+  const Namespace::Ownership as{request.owner(), request.group(), request.mode()};
+  PICKET_TRY(CheckOwnership(as));
+  auto directory = names_.Resolve(*above);
+  if (!directory) return Fail(directory.error());
+  if (!directory->is_directory()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", above->Quoted()));
+  std::vector<std::string_view> names;
+  for (const std::string& name : request.names()) {
+    const auto path = Path::Parse(request.directory() + (request.directory().ends_with('/') ? "" : "/") + name);
+    const bool plain = path && !path->is_root() && path->name() == name && CheckOutsideTrash(*path) && CheckChangeable(*path);
+    names.push_back(plain ? std::string_view(name) : std::string_view());
+  }
+  const auto made = names_.MakeDirectories(batch, std::move(*directory), names, as);
+  if (!made) return Fail(made.error());
+  proto::ManyNamesResponse response;
+  for (const std::optional<Entry>& entry : *made) {
+    proto::NameOutcome* outcome = response.add_outcomes();
+    if (entry) *outcome->mutable_status() = files_.StatusOf(*entry);
+  }
+  return response;
+}
+
+Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& request) const {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  PICKET_TRY(CheckOutsideTrash(*path));
+  OpenFiles::CreateSpec spec;
+  spec.path = std::move(*path);
+  spec.overwrite = request.overwrite();
+  spec.parents = request.parents();
+  spec.as = Namespace::Ownership{request.owner(), request.group(), request.mode()};
+  PICKET_TRY(CheckOwnership(spec.as));
+  spec.replication = request.replication();
+  spec.chunk_size = request.chunk_size();
+  spec.default_replication = options_.default_replication;
+  spec.default_chunk_size = options_.default_chunk_size;
+  PICKET_TRY(CheckWishes(spec.replication, spec.chunk_size));
+  spec.session.holder = ClientId(request.holder());
+  spec.session.writer_id = request.writer_id();
+  spec.session.limits = request.limits();
+  spec.session.created = true;
+  PICKET_TRY(sessions_.CheckSpec(spec.session));
+  spec.conditions = request.conditions();
+  spec.mtime_ns = request.mtime_ns();
+  return spec;
+}
+
+Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& request, Batch* batch) {
+  const auto spec = SpecOf(request);
+  if (!spec) return Fail(spec.error());
+  auto created = files_.Create(batch, *spec);
+  if (!created) return Fail(created.error());
+  proto::CreateResponse response;
+  *response.mutable_status() = files_.StatusOf(created->entry);
+  response.set_generation(created->session.generation.value);
+  response.set_mode(created->session.mode);
+  response.set_soft_limit_ms(static_cast<uint32_t>(created->session.soft_limit / 1ms));
+  response.set_hard_limit_ms(static_cast<uint32_t>(created->session.hard_limit / 1ms));
+  response.set_live_servers(options_.live_servers ? options_.live_servers() : 0);
+  response.set_min_write_replicas(std::min(created->entry.inode.replication(), options_.min_write_replicas));
+  return response;
+}
+
+Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& request, Batch* batch) {
+  auto from = Path::Parse(request.from());
+  if (!from) return Fail(from.error());
+  auto to = Path::Parse(request.to());
+  if (!to) return Fail(to.error());
+  PICKET_TRY(CheckOutsideTrash(*to));
+  if (Trash::Contains(*from) && from->names().size() <= 2) {
+    return Fail(Code::kInvalidArgument, fmt::format("{} belongs to the trash itself and cannot be moved", from->Quoted()));
+  }
+  auto source = names_.Find(*from);
+  if (!source) return Fail(source.error());
+  auto target = names_.Find(*to);
+  if (!target) return Fail(target.error());
+  PICKET_TRY(CheckUnchanged(request.conditions(), *from, *source ? &**source : nullptr,
+                            *source && files_.InChange((*source)->id)));
+  PICKET_TRY(CheckAbsent(request.conditions(), *to, *target ? &**target : nullptr));
+  auto renamed = names_.Rename(batch, *from, *to, request.overwrite());
+  if (!renamed) return Fail(renamed.error());
+  trash_.Restored(batch, &renamed->entry);
+  if (renamed->replaced) purge_.Add(batch, std::move(*renamed->replaced));
+  return proto::RenameResponse();
+}
+
+Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& request, Batch* batch) {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  if (path->is_root()) return Fail(Code::kInvalidArgument, "the root directory cannot be deleted");
+  auto entry = Judged(*path, request.conditions());
+  if (!entry) return Fail(entry.error());
+  if (request.only_inode() != 0 && request.only_inode() != entry->id.value) {
+    return Fail(Error(Code::kConflict, fmt::format("{} is inode {} by now, not {}", path->Quoted(), ToString(entry->id),
+                                                   ToHex(request.only_inode())))
+                    .WithTokens(request.only_inode(), entry->id.value));
+  }
+  if (entry->is_directory() && !request.recursive()) {
+    auto empty = names_.IsEmpty(entry->id);
+    if (!empty) return Fail(empty.error());
+    if (!*empty) {
+      return Fail(Error(Code::kNotEmpty, fmt::format("the directory {} is not empty", path->Quoted()))
+                      .WithNextStep("delete it with everything in it (rm -r)"));
+    }
+  }
+  PICKET_TRY(names_.CheckNoSnapshots(*path, *entry));
+  proto::DeleteResponse response;
+  if (request.skip_trash() || Trash::Contains(*path)) {
+    auto directory = names_.Get(InodeId(entry->inode.parent()));
+    if (!directory) return Fail(directory.error());
+    names_.Touch(batch, &*directory);
+    purge_.Add(batch, std::move(*entry));
+    return response;
+  }
+  std::string user = request.user().empty() ? request.caller().user() : request.user();
+  if (user.empty()) user = "nobody";
+  PICKET_TRY(CheckName(user));
+  if (user == kSnapshotsName) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} cannot go to the trash of user {}, where no path leads",
+                                                          path->Quoted(), Quoted(user)))
+                    .WithNextStep("delete it for good (rm --skip-trash)"));
+  }
+  auto trashed = trash_.Move(batch, std::move(*entry), user);
+  if (!trashed) return Fail(trashed.error());
+  response.set_trash_path(trashed->ToString());
+  return response;
+}
+
+Result<proto::SetAttributesResponse> FileService::SetAttributes(const proto::SetAttributesRequest& request,
+                                                                Batch* batch) {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  if (request.has_mode()) PICKET_TRY(CheckMode(request.mode()));
+  if (request.has_owner()) PICKET_TRY(CheckOwner("owner", request.owner()));
+  if (request.has_group()) PICKET_TRY(CheckOwner("group", request.group()));
+  auto entry = Judged(*path, request.conditions());
+  if (!entry) return Fail(entry.error());
+  record::Inode& inode = entry->inode;
+  if (request.has_mode()) inode.set_mode(request.mode());
+  if (request.has_owner()) inode.set_owner(request.owner());
+  if (request.has_group()) inode.set_group(request.group());
+  if (request.has_mtime_ns()) inode.set_mtime_ns(request.mtime_ns());
+  PICKET_TRY(SetDefaults(request, *path, &*entry));
+  if (entry->is_file() && request.has_replication()) PICKET_TRY(SetGoal(request, &*entry, batch));
+  names_.PutInode(batch, &*entry);
+  proto::SetAttributesResponse response;
+  *response.mutable_status() = statuses_.Of(*entry);
+  return response;
+}
+
+Status FileService::SetGoal(const proto::SetAttributesRequest& request, Entry* file, Batch* batch) {
+  record::Inode& inode = file->inode;
+  const uint32_t goal = request.replication();
+  PICKET_TRY(CheckLayout(goal, inode.chunk_size()));
+  if (goal == inode.replication()) return {};
+  if (goal > inode.replication()) {
+    const uint64_t more = inode.stored_bytes() * (goal - inode.replication());
+    PICKET_TRY(names_.quotas().CheckRoom(InodeId(inode.parent()), {.bytes = more}));
+  }
+  inode.set_replication(goal);
+  goals_.Add(batch, file->id);
+  return {};
+}
+
+Status FileService::SetDefaults(const proto::SetAttributesRequest& request, const Path& path, Entry* entry) {
+  record::Inode& inode = entry->inode;
+  const bool retention = request.has_trash_retention_ms() || request.inherit_trash_retention();
+  if (entry->is_file()) {
+    if (!request.has_chunk_size() && !retention) return {};
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} is a file: chunk size and trash retention are set of "
+                                                          "directories, for what is made in them or deleted from them",
+                                                          path.Quoted()))
+                    .WithNextStep("set them of its directory; a file keeps the chunk size it was made with"));
+  }
+  PICKET_TRY(CheckWishes(request.replication(), request.chunk_size()));
+  if (request.trash_retention_ms() > kMaxTrashRetentionMs) {
+    return Fail(Code::kInvalidArgument, fmt::format("the trash cannot keep anything for {} ms; the limit is {}",
+                                                    request.trash_retention_ms(), kMaxTrashRetentionMs));
+  }
+  if (request.has_replication()) inode.set_replication(request.replication());
+  if (request.has_chunk_size()) inode.set_chunk_size(request.chunk_size());
+  if (retention) inode.clear_trash_retention_ms();
+  if (request.has_trash_retention_ms()) inode.set_trash_retention_ms(request.trash_retention_ms());
+  return {};
+}
+
+Result<proto::CloseResponse> FileService::Close(const proto::CloseRequest& request, Batch* batch) {
+  const InodeId id(request.inode());
+  PICKET_TRY(sessions_.CheckWriter(id, Generation(request.generation()), ClientId(request.holder())));
+  auto entry = names_.Get(id);
+  if (!entry) return Fail(entry.error());
+  PICKET_TRY(files_.CheckAlone(id));
+  PICKET_TRY(files_.CheckAllSealed(*entry));
+  auto closed = files_.Close(batch, std::move(*entry), request.mtime_ns());
+  if (!closed) return Fail(closed.error());
+  proto::CloseResponse response;
+  *response.mutable_status() = files_.StatusOf(*closed);
+  return response;
+}
+
+Result<proto::AbandonResponse> FileService::Abandon(const proto::AbandonRequest& request, Batch* batch) {
+  PICKET_TRY(files_.Abandon(batch, InodeId(request.inode()), Generation(request.generation()),
+                            ClientId(request.holder())));
+  return proto::AbandonResponse();
+}
+
+template <class Response>
+std::string FileService::Serialized(Response response, std::string fields) const {
+  response.set_revision(store_.revision());
+  response.AppendToString(&fields);
+  return fields;
+}
+
+Status FileService::AppendStatus(std::string_view text, int number, std::string* message) {
+  auto path = Path::Parse(text);
+  if (!path) return Fail(path.error());
+  if (!path->IsInSnapshot()) {
+    auto id = Locate(store_, *path);
+    if (!id) return Fail(id.error());
+    return statuses_.Append(*id, number, message);
+  }
+  auto entry = names_.Look(*path);
+  if (!entry) return Fail(entry.error());
+  AppendField(number, statuses_.Of(*entry).SerializeAsString(), message);
+  return {};
+}
+
+Result<std::string> FileService::Stat(const proto::StatRequest& request) {
+  std::string status;
+  PICKET_TRY(AppendStatus(request.path(), proto::StatResponse::kStatusFieldNumber, &status));
+  return Serialized(proto::StatResponse(), std::move(status));
+}
+
+Result<std::string> FileService::StatMany(const proto::StatManyRequest& request) {
+  PICKET_TRY(CheckFew(request.paths_size()));
+  proto::StatRequest one;
+  *one.mutable_caller() = request.caller();
+  std::string outcomes, outcome;
+  for (const std::string& path : request.paths()) {
+    one.set_path(path);
+    outcome.clear();
+    Status found = CheckAccess(names_, one);
+    if (found) found = AppendStatus(path, proto::NameOutcome::kStatusFieldNumber, &outcome);
+    if (!found && IsRetryable(found.error().code)) return Fail(std::move(found).error());
+    if (!found) {
+      proto::NameOutcome failed;
+      ToProto(found.error(), failed.mutable_error());
+      outcome = failed.SerializeAsString();
+    }
+    AppendField(proto::ManyNamesResponse::kOutcomesFieldNumber, outcome, &outcomes);
+  }
+  return Serialized(proto::ManyNamesResponse(), std::move(outcomes));
+}
+
+Result<std::string> FileService::List(const proto::ListRequest& request) {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  auto entry = names_.Look(*path);
+  if (!entry) return Fail(entry.error());
+  proto::ListResponse response;
+  if (entry->is_file()) {
+    response.set_is_file(true);
+    *response.add_entries() = statuses_.Of(*entry);
+    return Serialized(std::move(response));
+  }
+  const size_t limit = request.limit() == 0 ? kListPage : std::min<size_t>(request.limit(), kListPage);
+  if (!path->IsInSnapshot()) {
+    std::string entries;
+    auto more = statuses_.AppendEntries(entry->id, request.start_after(), limit,
+                                        proto::ListResponse::kEntriesFieldNumber, &entries);
+    if (!more) return Fail(more.error());
+    response.set_more(*more);
+    return Serialized(std::move(response), std::move(entries));
+  }
+  auto entries = names_.List(*entry, request.start_after(), limit + 1);
+  if (!entries) return Fail(entries.error());
+  response.set_more(entries->size() > limit);
+  if (response.more()) entries->resize(limit);
+  for (const Entry& child : *entries) *response.add_entries() = statuses_.Of(child);
+  return Serialized(std::move(response));
+}
+
+Result<std::string> FileService::Renew(const proto::RenewRequest& request) {
+  const ClientId holder(request.holder());
+  proto::RenewResponse response;
+  for (const auto& session : request.sessions()) {
+    const InodeId inode(session.inode());
+    if (LocksWhatIsDeleted(names_, sessions_, inode) || !sessions_.Renew(inode, Generation(session.generation()), holder)) {
+      response.add_lost_inodes(inode.value);
+    }
+  }
+  return Serialized(std::move(response));
+}
+
+// Depth first, a page of a directory at a time; what is moved while it runs may be counted twice or not.
+Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest request, Mono deadline) {
+  struct Level {
+    Entry directory;
+    std::vector<Entry> page;
+    std::string last;  // name that the page ends with
+    size_t next = 0;
+    bool more = true;
+  };
+  auto path = Path::Parse(request.path());
+  if (!path) co_return Fail(path.error());
+  const Status allowed = CheckAccess(names_, request);
+  auto top = allowed ? names_.Look(*path) : Fail(allowed.error());
+  uint64_t seen = store_.revision();
+  if (!top) {
+    PICKET_CO_TRY(co_await store_.Durable(seen));
+    co_return Fail(top.error());
+  }
+  proto::SummaryResponse sum;
+  std::vector<Level> levels;
+  const auto count = [&sum, &levels](const Entry& entry) {
+    if (entry.is_file()) {
+      sum.set_files(sum.files() + 1);
+      sum.set_bytes(sum.bytes() + entry.inode.length());
+      sum.set_stored_bytes(sum.stored_bytes() + entry.inode.stored_bytes());
+      sum.set_bytes_with_replicas(sum.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
+    } else {
+      sum.set_directories(sum.directories() + 1);
+      levels.push_back(Level{entry, {}, {}, 0, true});
+    }
+  };
+  count(*top);
+  while (!levels.empty()) {
+    Level& level = levels.back();
+    if (level.next < level.page.size()) {
+      const Entry entry = std::move(level.page[level.next++]);
+      count(entry);  // may add a level: `level` is not used after it
+      continue;
+    }
+    if (!level.more) {
+      levels.pop_back();
+      continue;
+    }
+    if (env_.Now() >= deadline) {
+      co_return Fail(Code::kDeadlineExceeded, fmt::format("counting {} takes longer than the caller waits", path->Quoted()));
+    }
+    if (level.last.empty()) {
+      auto directory = names_.Get(level.directory.id, level.directory.as_of);
+      if (directory) PICKET_CO_TRY(CheckListing(names_, request.caller(), *directory));
+    }
+    auto page = names_.List(level.directory, level.last, kSummaryStep);
+    if (!page) co_return Fail(page.error());
+    seen = std::max(seen, store_.revision());
+    level.more = page->size() == kSummaryStep;
+    if (level.more) level.last = page->back().inode.name();
+    level.page = std::move(*page);
+    level.next = 0;
+    co_await env_.Sleep(Nanos(0));
+  }
+  sum.set_revision(seen);
+  PICKET_CO_TRY(co_await store_.Durable(seen));
+  co_return sum;
+}
+
+}  // namespace picket

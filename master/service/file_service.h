@@ -1,0 +1,113 @@
+// The calls about names and write sessions: MKDIR, CREATE, STAT, LIST, RENAME, DELETE, SET_ATTRIBUTES,
+// CLOSE, ABANDON, RENEW, SUMMARY (client_master.proto); STAT_MANY, MKDIR_MANY (many_names.proto).
+//
+// A change is admitted by its mutation id, done in one batch together with its answer, and answered
+// when the batch is durable. An answer that only reads, a refusal too, waits until what it saw is.
+// Every request is judged by access.h in one go with what it does.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "common/rpc/server.h"
+#include "master/files/file_statuses.h"
+#include "master/files/goal_changes.h"
+#include "master/files/open_files.h"
+#include "master/files/purge_queue.h"
+#include "master/files/session_table.h"
+#include "master/files/trash.h"
+#include "master/namespace/namespace.h"
+#include "master/txn/answer_table.h"
+#include "master/txn/change.h"
+#include "master/txn/durable_queue.h"
+#include "master/txn/serving.h"
+#include "master/write/reserved_chunks.h"
+#include "proto/client_master.pb.h"
+#include "proto/many_names.pb.h"
+
+namespace picket {
+
+class FileService {
+ public:
+  struct Options {
+    uint32_t default_replication = 3;
+    uint64_t default_chunk_size = 64 << 20;
+    uint32_t min_write_replicas = 2;         // of files with a goal above 1
+    std::function<uint32_t()> live_servers;  // for the warning in Create's answer
+    ReservedChunks* reserved = nullptr;      // without: no chunk is
+  };
+  FileService(Env& env, MetaStore& store, const Serving& serving, AnswerTable& answers, Namespace& names,
+              SessionTable& sessions, OpenFiles& files, PurgeQueue& purge, Trash& trash, GoalChanges& goals, Options options);
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  // What the request asks for, if that makes sense.
+  Result<OpenFiles::CreateSpec> SpecOf(const proto::CreateRequest& request) const;
+
+  static constexpr int kMostNames = 64;  // of one request
+  static constexpr size_t kListPage = 1000;
+  static constexpr size_t kSummaryStep = 256;  // entries between two yields
+
+ private:
+  template <class Request, class Response>
+  using Change = Result<Response> (FileService::*)(const Request&, Batch*);
+  template <class Request, class Response>
+  void HandleChange(RpcServer* server, proto::Method method, Change<Request, Response> change);
+  template <class Request>
+  void HandleRead(RpcServer* server, proto::Method method, Result<std::string> (FileService::*read)(const Request&));
+  // Makes the change, and answers when it is durable.
+  template <class Request, class Response>
+  void AnswerChange(const Request& request, Responder responder, proto::Method method, Change<Request, Response> change);
+  // The same, later: once the mutation that the request repeats is no longer in progress.
+  template <class Request, class Response>
+  Task<> AnswerLater(Request request, Responder responder, proto::Method method, Change<Request, Response> change);
+  // Whose first chunk is reserved with the answer: what is true only while this master runs, and not remembered.
+  std::optional<ClientId> ReserveFor(const proto::CreateRequest& request) const;
+  std::optional<ClientId> ReserveFor(const auto&) const { return std::nullopt; }
+  void AddReservation(ClientId holder, std::string* answer);
+
+  Result<proto::MkdirResponse> Mkdir(const proto::MkdirRequest& request, Batch* batch);
+  Result<proto::ManyNamesResponse> MkdirMany(const proto::MkdirManyRequest& request, Batch* batch);
+  Result<proto::CreateResponse> Create(const proto::CreateRequest& request, Batch* batch);
+  Result<proto::RenameResponse> Rename(const proto::RenameRequest& request, Batch* batch);
+  Result<proto::DeleteResponse> Delete(const proto::DeleteRequest& request, Batch* batch);
+  Result<proto::SetAttributesResponse> SetAttributes(const proto::SetAttributesRequest& request, Batch* batch);
+  Result<proto::CloseResponse> Close(const proto::CloseRequest& request, Batch* batch);
+  Result<proto::AbandonResponse> Abandon(const proto::AbandonRequest& request, Batch* batch);
+
+  // These return the response as it is sent.
+  Result<std::string> Stat(const proto::StatRequest& request);
+  Result<std::string> StatMany(const proto::StatManyRequest& request);
+  // The status of what the path names, as that field of a message.
+  Status AppendStatus(std::string_view path, int number, std::string* message);
+  Result<std::string> List(const proto::ListRequest& request);
+  Result<std::string> Renew(const proto::RenewRequest& request);
+  // With the revision of what was read. `fields` are more of them, serialised: bytes of a message may be joined.
+  template <class Response>
+  std::string Serialized(Response response, std::string fields = "") const;
+  Task<Result<proto::SummaryResponse>> Summary(proto::SummaryRequest request, Mono deadline);
+
+  // Of SetAttributes: a file's goal; a directory's defaults.
+  Status SetGoal(const proto::SetAttributesRequest& request, Entry* file, Batch* batch);
+  static Status SetDefaults(const proto::SetAttributesRequest& request, const Path& path, Entry* entry);
+  // What the path names, when the conditions hold.
+  Result<Entry> Judged(const Path& path, const proto::Conditions& conditions) const;
+
+  Env& env_;
+  MetaStore& store_;
+  AnswerTable& answers_;
+  Changes changes_;
+  DurableQueue unanswered_;
+  Namespace& names_;
+  SessionTable& sessions_;
+  OpenFiles& files_;
+  PurgeQueue& purge_;
+  Trash& trash_;
+  GoalChanges& goals_;
+  FileStatuses statuses_;
+  Options options_;
+};
+
+}  // namespace picket

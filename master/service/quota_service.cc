@@ -1,0 +1,166 @@
+#include "master/service/quota_service.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "master/files/file_limits.h"
+#include "master/namespace/access.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kStep = 64;    // entries looked at between two turns
+constexpr size_t kSmall = 100;  // what has no more in it is counted with the directory that it is in
+
+}  // namespace
+
+void QuotaService::Register(RpcServer* server) {
+  server->Handle<proto::QuotaRequest, proto::QuotaResponse>(
+      proto::QUOTA, [this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
+}
+
+proto::QuotaInfo QuotaService::Describe(std::string path, const record::Quota& quota) {
+  proto::QuotaInfo info;
+  info.set_path(std::move(path));
+  if (quota.has_max_names()) info.set_max_names(quota.max_names());
+  if (quota.has_max_bytes()) info.set_max_bytes(quota.max_bytes());
+  info.set_names(quota.names());
+  info.set_bytes(quota.bytes());
+  return info;
+}
+
+Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request, Mono deadline) {
+  if (request.action() == proto::QuotaRequest::SET) co_return co_await Set(std::move(request), deadline);
+  auto listed = List(request);
+  if (listed) listed->set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return listed;
+}
+
+Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request) const {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  PICKET_TRY(CheckAccess(names_, request));
+  auto top = names_.Resolve(*path);
+  if (!top) return Fail(top.error());
+  std::map<std::string, proto::QuotaInfo> found;
+  for (const auto& [id, quota] : names_.quotas().all()) {
+    if (!quota.has_max_names() && !quota.has_max_bytes()) continue;
+    auto directory = names_.PathOf(id);
+    if (!directory) return Fail(directory.error());
+    if (!*directory || !((*directory)->IsWithin(*path) || path->IsWithin(**directory))) continue;
+    if (found.size() == kListed) {
+      return Fail(Error(Code::kInvalidArgument, fmt::format("there are more than {} quotas at and below {}", kListed,
+                                                            path->Quoted()))
+                      .WithNextStep("ask for a directory below it"));
+    }
+    std::string name = (*directory)->ToString();
+    found[name] = Describe(name, quota);
+  }
+  proto::QuotaResponse response;
+  for (auto& [name, info] : found) *response.add_quotas() = std::move(info);
+  return response;
+}
+
+Result<Entry> QuotaService::Directory(const proto::QuotaRequest& request) const {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  PICKET_TRY(CheckOutsideTrash(*path));
+  PICKET_TRY(CheckAccess(names_, request));
+  auto entry = names_.Resolve(*path);
+  if (entry && entry->is_file()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", path->Quoted()));
+  return entry;
+}
+
+Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request, Mono deadline) {
+  auto admitted = co_await changes_.Admit<proto::QuotaResponse>(request.mutation(), proto::QUOTA);
+  if (!admitted) co_return Fail(admitted.error());
+  if (admitted->answer) co_return std::move(*admitted->answer);
+  for (;;) {
+    // From here to Stage without a co_await: what is counted is what is there.
+    auto directory = Directory(request);
+    Result<std::optional<Quotas::Use>> below = std::optional(Quotas::Use());
+    Quotas& quotas = names_.quotas();
+    const auto present = directory ? quotas.all().find(directory->id) : quotas.all().end();
+    const bool made = present != quotas.all().end();
+    if (directory && !made) below = quotas.Below(directory->id, Quotas::kCountedAtOnce);
+    if (directory && !made && quotas.all().size() >= Quotas::kMaxQuotas) {
+      directory = Fail(Code::kInvalidArgument, fmt::format("there are {} quotas already, the limit", Quotas::kMaxQuotas));
+    }
+    if (!directory || !below) {
+      auto refusal = co_await changes_.Refuse(request.mutation(), directory ? below.error() : directory.error());
+      co_return Fail(std::move(refusal));
+    }
+    if (!*below) {
+      PICKET_CO_TRY(co_await CountFromBelow(directory->id, deadline));
+      continue;
+    }
+    std::optional<uint64_t> max_names;
+    std::optional<uint64_t> max_bytes;
+    if (made && present->second.has_max_names()) max_names = present->second.max_names();
+    if (made && present->second.has_max_bytes()) max_bytes = present->second.max_bytes();
+    if (request.clear_names()) max_names.reset();
+    if (request.clear_bytes()) max_bytes.reset();
+    if (request.has_max_names()) max_names = request.max_names();
+    if (request.has_max_bytes()) max_bytes = request.max_bytes();
+    Batch batch;
+    quotas.Set(&batch, directory->id, directory->inode, **below, max_names, max_bytes);
+    proto::QuotaResponse response;
+    *response.add_quotas() = Describe(request.path(), quotas.all().at(directory->id));
+    auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::QUOTA, std::move(response));
+    co_return answer;
+  }
+}
+
+Task<Status> QuotaService::CountFromBelow(InodeId top, Mono deadline) {
+  struct Level {
+    InodeId directory;
+    std::string last;  // name that was looked at
+  };
+  std::vector<Level> levels{{top, ""}};
+  Quotas& quotas = names_.quotas();
+  while (!levels.empty()) {
+    if (env_.Now() >= deadline) {
+      co_return Fail(Error(Code::kDeadlineExceeded, "counting what is there takes longer than the caller waits")
+                         .WithNextStep("repeat it: it goes on from where it is"));
+    }
+    co_await env_.Sleep(Nanos(0));
+    Level& level = levels.back();
+    auto page = names_.List(level.directory, level.last, kStep);
+    if (!page) co_return Fail(page.error());
+    bool deeper = false;
+    for (const Entry& entry : *page) {
+      level.last = entry.inode.name();
+      if (!entry.is_directory() || quotas.all().contains(entry.id)) continue;
+      auto small = quotas.Below(entry.id, kSmall);
+      if (!small) co_return Fail(small.error());
+      if (*small) continue;
+      levels.push_back(Level{entry.id, ""});  // `level` is not used after it
+      deeper = true;
+      break;
+    }
+    if (deeper || page->size() == kStep) continue;
+    // Every large directory in it is one row now; its files are counted whatever their number.
+    const InodeId directory = levels.back().directory;
+    levels.pop_back();
+    auto entry = names_.Get(directory);
+    if (!entry || quotas.all().contains(directory)) continue;
+    if (quotas.all().size() >= Quotas::kMaxQuotas) {
+      co_return Fail(Error(Code::kInvalidArgument, fmt::format("too many directories are below it to be counted: {}",
+                                                               Quotas::kMaxQuotas))
+                         .WithNextStep("limit directories further down"));
+    }
+    auto below = quotas.Below(directory, SIZE_MAX);
+    if (!below) co_return Fail(below.error());
+    Batch batch;
+    quotas.Set(&batch, directory, entry->inode, **below, std::nullopt, std::nullopt);
+    auto committed = co_await store_.Commit(std::move(batch));
+    if (!committed) co_return Fail(committed.error());
+  }
+  co_return Status();
+}
+
+}  // namespace picket

@@ -1,0 +1,44 @@
+// QUOTA: limits of directories and their use (quota.proto, quotas.h).
+//
+// A directory that gets its first limit is counted in one go with the batch that makes the quota, so the use is exact
+// from then on. What is too large for that is counted from below: its subdirectories get accounts first, each in a batch
+// of its own, and are one row each from then on. A call that ends early loses nothing of it.
+// Runs on the master's executor.
+#pragma once
+
+#include <string>
+
+#include "common/rpc/server.h"
+#include "master/namespace/namespace.h"
+#include "master/txn/change.h"
+#include "proto/quota.pb.h"
+
+namespace picket {
+
+class QuotaService {
+ public:
+  QuotaService(Env& env, MetaStore& store, Changes changes, Namespace& names)
+      : env_(env), store_(store), changes_(changes), names_(names) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+  static constexpr uint32_t kListed = 10'000;  // quotas in one answer
+
+ private:
+  Task<Result<proto::QuotaResponse>> Run(proto::QuotaRequest request, Mono deadline);
+  Result<proto::QuotaResponse> List(const proto::QuotaRequest& request) const;
+  Task<Result<proto::QuotaResponse>> Set(proto::QuotaRequest request, Mono deadline);
+  // The directory that is limited, if the caller may.
+  Result<Entry> Directory(const proto::QuotaRequest& request) const;
+  // Gives accounts to everything below that is too large to be counted at once.
+  Task<Status> CountFromBelow(InodeId top, Mono deadline);
+  static proto::QuotaInfo Describe(std::string path, const record::Quota& quota);
+
+  Env& env_;
+  MetaStore& store_;
+  const Changes changes_;
+  Namespace& names_;
+};
+
+}  // namespace picket

@@ -1,0 +1,89 @@
+#include "master/service/whole_files.h"
+
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+
+namespace picket {
+namespace {
+
+Error GoTheOrdinaryWay(std::string why) {
+  return Error(Code::kSuperseded, std::move(why)).WithNextStep("create the file and write it");
+}
+
+}  // namespace
+
+void WholeFiles::Register(RpcServer* server) {
+  server->Handle<proto::CreateRequest, proto::ReserveFileResponse>(
+      proto::RESERVE_FILE, [this](auto request, Mono) { return Reserve(std::move(request)); });
+  server->Handle<proto::CommitFileRequest, proto::CommitFileResponse>(
+      proto::COMMIT_FILE, [this](auto request, Mono) { return Commit(std::move(request)); });
+}
+
+Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request) const {
+  PICKET_TRY(CheckAccess(names_, request));
+  auto spec = creates_.SpecOf(request);
+  if (!spec) return Fail(spec.error());
+  if (!request.writer_id().empty()) return Fail(GoTheOrdinaryWay("a logical writer needs a write session"));
+  auto site = files_.Survey(*spec);
+  if (!site) return Fail(site.error());
+  if (!site->directory || !site->directory->is_directory()) {
+    return Fail(GoTheOrdinaryWay(spec->path.Parent().Quoted() + " is no directory"));
+  }
+  PICKET_TRY(names_.quotas().CheckGrowth(site->directory->id));
+  return Plan{std::move(*spec), std::move(*site)};
+}
+
+Task<Result<proto::ReserveFileResponse>> WholeFiles::Reserve(proto::CreateRequest request) {
+  proto::ReserveFileResponse response;
+  if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) co_return response;
+  const auto plan = Judge(request);
+  if (!plan) co_return response;
+  auto grant = reserved_.ReserveWhole(&names_, ClientId(request.holder()), plan->site.layout);
+  if (grant) *response.mutable_reserved() = std::move(*grant);
+  co_return response;
+}
+
+Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileRequest& request, Batch* batch,
+                                                   std::optional<record::Chunk>* taken) {
+  const ChunkId id(request.sealed().chunk());
+  *taken = reserved_.TakeWhole(id, ClientId(request.create().holder()));
+  const std::optional<record::Chunk>& chunk = *taken;
+  if (!chunk) return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " is not reserved for this client"));
+  auto plan = Judge(request.create());
+  if (!plan) return Fail(plan.error());
+  const bool fits = plan->site.layout == FileLayout{chunk->replication(), chunk->chunk_size()};
+  if (!fits && !PICKET_MUTANT(whole_layout)) {
+    return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " was reserved with another goal or chunk size"));
+  }
+  PICKET_TRY(seals_.CheckPut(request.sealed(), *chunk));
+
+  // Nothing can fail from here on.
+  Entry file = names_.NewInode(batch, kFileInode, plan->spec.as, InodeId(chunk->inode()));
+  file.inode.set_generation(chunk->generation());
+  file.inode.set_replication(chunk->replication());
+  file.inode.set_chunk_size(chunk->chunk_size());
+  if (plan->spec.mtime_ns != 0) file.inode.set_mtime_ns(plan->spec.mtime_ns);
+  seals_.Seal(batch, request.sealed(), *chunk, &file.inode);
+  files_.SwapIn(batch, &*plan->site.directory, plan->spec.path.name(), std::move(plan->site.present), &file);
+  proto::CommitFileResponse response;
+  *response.mutable_status() = files_.StatusOf(file);
+  return response;
+}
+
+Task<Result<proto::CommitFileResponse>> WholeFiles::Commit(proto::CommitFileRequest request) {
+  request.mutable_create()->mutable_caller()->Swap(request.mutable_caller());
+  if (request.sealed().drop_empty()) co_return Fail(Code::kInvalidArgument, "an empty file has no chunk to commit");
+  const proto::CommitSealRequest sealed = request.sealed();
+  const ClientId holder(request.create().holder());
+  std::optional<record::Chunk> taken;  // not by a request that is answered again
+  const std::function<Result<proto::CommitFileResponse>(const proto::CommitFileRequest&, Batch*)> make =
+      [this, &taken](const proto::CommitFileRequest& r, Batch* batch) { return Make(r, batch, &taken); };
+  auto answer = co_await changes_.Run(std::move(request), proto::COMMIT_FILE, make);
+  if (!answer && !taken) reserved_.TakeWhole(ChunkId(sealed.chunk()), holder);  // refused before it was looked at
+  if (answer && taken) seals_.Committed(sealed, std::move(*taken), /*put=*/true);
+  co_return answer;
+}
+
+}  // namespace picket

@@ -1,0 +1,61 @@
+// RESERVE_FILE and COMMIT_FILE: a small file whose bytes are stored first, and which then appears, closed, in one batch
+// (PROTOCOL.md, Whole files). It never has a write session, so nobody sees it unfinished and nothing is to be recovered.
+//
+// 1. A reservation promises nothing about the name. Rights, conditions, quotas and layout are judged in the batch of the
+//    commit, as those of a CREATE that arrives then.
+// 2. A commit ends the reservation, also one that is refused: its writer goes another way, and a copy of the request that
+//    comes late must not make the file a second time.
+// Runs on the master's executor.
+#pragma once
+
+#include "common/rpc/server.h"
+#include "master/service/file_service.h"
+#include "master/txn/change.h"
+#include "master/write/commit_seal.h"
+#include "master/write/reserved_chunks.h"
+#include "proto/whole_file.pb.h"
+
+namespace picket {
+
+class WholeFiles {
+ public:
+  WholeFiles(MetaStore& store, const Serving& serving, Changes changes, Namespace& names, OpenFiles& files,
+             const FileService& creates, ReservedChunks& reserved, CommitSeal& seals)
+      : store_(store),
+        serving_(serving),
+        changes_(changes),
+        names_(names),
+        files_(files),
+        creates_(creates),
+        reserved_(reserved),
+        seals_(seals) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+ private:
+  // It waits for no commit, as it tells of none: whatever speaks against the file, there is just no reservation.
+  Task<Result<proto::ReserveFileResponse>> Reserve(proto::CreateRequest request);
+  // kSuperseded: write it the ordinary way. Else what CREATE and COMMIT_SEAL refuse.
+  Task<Result<proto::CommitFileResponse>> Commit(proto::CommitFileRequest request);
+
+  struct Plan {
+    OpenFiles::CreateSpec spec;
+    OpenFiles::Site site;
+  };
+  Result<Plan> Judge(const proto::CreateRequest& request) const;
+  // `taken`: the record that its chunk had while it was reserved.
+  Result<proto::CommitFileResponse> Make(const proto::CommitFileRequest& request, Batch* batch,
+                                         std::optional<record::Chunk>* taken);
+
+  MetaStore& store_;
+  const Serving& serving_;
+  const Changes changes_;
+  Namespace& names_;
+  OpenFiles& files_;
+  const FileService& creates_;
+  ReservedChunks& reserved_;
+  CommitSeal& seals_;
+};
+
+}  // namespace picket

@@ -1,0 +1,128 @@
+#include "master/service/xattr_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/base/utf8.h"
+#include "master/namespace/access.h"
+#include "master/namespace/conditions.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr std::string_view kUser = "user.";
+
+Error NoSuch(const Path& path, std::string_view name) {
+  return Error(Code::kNotFound, fmt::format("{} has no attribute {}", path.Quoted(), Quoted(name)));
+}
+
+}  // namespace
+
+Status CheckXattrName(std::string_view name) {
+  if (name.empty()) return Fail(Code::kInvalidArgument, "an attribute needs a name");
+  if (!IsUtf8(name) || name.contains('\0') || name.size() > kMaxNameBytes) {
+    return Fail(Code::kInvalidArgument, fmt::format("the name of an attribute is up to {} bytes of UTF-8 without NUL, "
+                                                    "not {}",
+                                                    kMaxNameBytes, Quoted(name)));
+  }
+  if (name.starts_with(kUser) && name.size() > kUser.size()) return {};
+  return Fail(Error(Code::kUnsupported, fmt::format("there is no attribute {}: only those of users are kept", Quoted(name)))
+                  .WithNextStep("begin its name with 'user.'"));
+}
+
+void XattrService::Register(RpcServer* server) {
+  server->Handle<proto::XattrRequest, proto::XattrResponse>(
+      proto::XATTR, [this](auto request, Mono) { return Run(std::move(request)); });
+}
+
+Task<Result<proto::XattrResponse>> XattrService::Run(proto::XattrRequest request) {
+  if (request.action() != proto::XattrRequest::GET) {
+    auto changed = co_await changes_.Run<proto::XattrRequest, proto::XattrResponse>(
+        std::move(request), proto::XATTR, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+    co_return changed;
+  }
+  auto got = Get(request);
+  if (got) got->set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return got;
+}
+
+Result<record::Xattrs> XattrService::Of(const Entry& entry) const {
+  if (!entry.inode.has_xattrs()) return record::Xattrs();
+  auto row = GetAs<record::Xattrs>(store_, keys::Xattrs(entry.id), entry.as_of);
+  if (!row) return Fail(row.error());
+  return *row ? std::move(**row) : record::Xattrs();
+}
+
+Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& request) const {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  PICKET_TRY(CheckAccess(names_, request));
+  auto entry = names_.Look(*path);
+  if (!entry) return Fail(entry.error());
+  auto present = Of(*entry);
+  if (!present) return Fail(present.error());
+  const std::string& name = request.xattr().name();
+  proto::XattrResponse response;
+  for (auto& xattr : *present->mutable_xattrs()) {
+    if (!name.empty() && xattr.name() != name) continue;
+    proto::Xattr* out = response.add_xattrs();
+    out->set_name(std::move(*xattr.mutable_name()));
+    out->set_value(std::move(*xattr.mutable_value()));
+  }
+  if (!name.empty() && response.xattrs().empty()) return Fail(NoSuch(*path, name));
+  return response;
+}
+
+Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& request, Batch* batch) {
+  auto path = Path::Parse(request.path());
+  if (!path) return Fail(path.error());
+  const std::string& name = request.xattr().name();
+  PICKET_TRY(CheckXattrName(name));
+  PICKET_TRY(CheckAccess(names_, request));
+  auto found = names_.Find(*path);
+  if (!found) return Fail(found.error());
+  PICKET_TRY(CheckConditions(request.conditions(), *path, *found ? &**found : nullptr,
+                             *found && files_.InChange((*found)->id)));
+  auto entry = names_.Resolve(*path);
+  if (!entry) return Fail(entry.error());
+  auto present = Of(*entry);
+  if (!present) return Fail(present.error());
+  auto* all = present->mutable_xattrs();
+  const auto at = std::ranges::lower_bound(*all, name, {}, [](const auto& xattr) -> const std::string& { return xattr.name(); });
+  const bool is_there = at != all->end() && at->name() == name;
+  if (request.action() == proto::XattrRequest::REMOVE) {
+    if (!is_there) return Fail(NoSuch(*path, name));
+    all->erase(at);
+  } else if (is_there) {
+    at->set_value(request.xattr().value());
+  } else {
+    const auto place = at - all->begin();
+    auto* added = all->Add();
+    added->set_name(name);
+    added->set_value(request.xattr().value());
+    std::rotate(all->begin() + place, all->end() - 1, all->end());
+  }
+  size_t bytes = 0;
+  for (const auto& xattr : *all) bytes += xattr.name().size() + xattr.value().size();
+  const bool fits = all->size() <= kMaxXattrs && bytes <= kMaxBytes;
+  if (!fits && request.action() == proto::XattrRequest::SET && !PICKET_MUTANT(xattr_bounds)) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} would have {} attributes of {} bytes; the limits are {} and {}",
+                                                          path->Quoted(), all->size(), bytes, kMaxXattrs, kMaxBytes))
+                    .WithNextStep("remove some (picket setfattr -x), or keep it in a file"));
+  }
+  if (all->empty()) {
+    batch->Remove(keys::Xattrs(entry->id));
+  } else {
+    batch->Put(keys::Xattrs(entry->id), *present);
+  }
+  entry->inode.set_has_xattrs(!all->empty());
+  names_.PutInode(batch, &*entry);
+  return proto::XattrResponse();
+}
+
+}  // namespace picket

@@ -1,0 +1,465 @@
+#include "master/store/meta_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <map>
+
+#include "common/base/check.h"
+#include "common/base/mutation.h"
+#include "common/env/one_shot.h"
+#include "common/obs/log.h"
+#include "master/store/keys.h"
+#include "master/store/meta_log.h"
+#include "master/store/numbered_rows.h"
+#include "master/store/row_cache.h"
+#include "master/store/young_keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kGroupBytes = 512 << 10;  // and as much again for the log
+constexpr size_t kUsualRows = 12;  // of a batch: moving them when there are more costs as much as making them
+constexpr size_t kRowsShare = 2;  // one part of the cache is for rows, the other for LevelDB's blocks
+constexpr size_t kYoungKeysShare = 128;
+// Of rows that are read together so many may push out others: a directory that is larger than the cache would else empty
+// it for nothing. One that is listed often gets in by and by.
+constexpr size_t kAdmittedTogether = 32;
+// The same for rows that are read one by one. The others are kept in passing, as an operation reads a row several times.
+constexpr size_t kAdmittedOneIn = 7;
+constexpr size_t kPassingShare = 256;
+constexpr std::string_view kAnswersMark{"\0\0\0\0\0\0\0\0", 8};  // ends the key of a client's mark: sequence 0
+
+// What the executor shares with the thread that writes a group.
+struct Writing {
+  std::shared_ptr<MetaDatabase> database;
+  MetaDatabase::Write write;
+  Status status;
+};
+
+// The rows of groups that are not durable yet, in the order of their keys; of equal keys the newest.
+class StagedCursor {
+ public:
+  StagedCursor(const std::deque<CommitGroup>& groups, std::string_view from) {
+    for (auto g = groups.rbegin(); g != groups.rend(); ++g) left_.emplace_back(g->rows.lower_bound(from), g->rows.end());
+    Next();
+  }
+  // Null at the end.
+  const CommitGroup::Rows::value_type* row() const { return row_; }
+  void Next() {
+    const auto* const passed = std::exchange(row_, nullptr);
+    for (auto& [at, end] : left_) {
+      if (passed != nullptr && at != end && at->first == passed->first) ++at;
+      if (at != end && (row_ == nullptr || at->first < row_->first)) row_ = &*at;
+    }
+  }
+
+ private:
+  using Position = CommitGroup::Rows::const_iterator;
+  std::vector<std::pair<Position, Position>> left_;  // of each group, the newest first
+  const CommitGroup::Rows::value_type* row_ = nullptr;
+};
+
+// Rows that somebody reads soon after they were made.
+bool IsReadSoon(std::string_view key) {
+  constexpr std::array kTables{keys::kInodes, keys::kDentries, keys::kFileChunks, keys::kChunks};
+  return std::ranges::any_of(kTables, [key](std::string_view table) { return key.starts_with(table); });
+}
+
+// Rows that no cache holds, and so none has to hear of: the log's, and answers, which only a repeated request reads.
+bool IsReadSeldom(std::string_view key) {
+  return key.starts_with(keys::kLog) || (key.starts_with(keys::kAnswers) && !key.ends_with(kAnswersMark));
+}
+
+// What one opening of the database gives.
+struct Opened {
+  std::shared_ptr<MetaDatabase> database;
+  MetaLog log;
+};
+
+Result<Opened> OpenDatabase(Env* env, const MetaStore::Options& options) {
+  auto database = MetaDatabase::Open(env, {options.dir, options.cache_bytes - options.cache_bytes / kRowsShare});
+  if (!database) return Fail(database.error());
+  auto log = MetaLog::Verify(**database);
+  if (!log) return Fail(log.error());
+  return Opened{std::move(*database), std::move(*log)};
+}
+
+}  // namespace
+
+void Batch::Put(std::string key, std::string value) {
+  if (rows_.empty()) rows_.reserve(kUsualRows);
+  rows_.emplace_back(std::move(key), std::move(value));
+}
+
+void Batch::Remove(std::string key) { rows_.emplace_back(std::move(key), std::nullopt); }
+
+struct MetaStore::Impl {
+  Impl(Env& e, Options o) : env(e), options(std::move(o)), rows(options.cache_bytes / kRowsShare) {}
+
+  Task<Status> OpenDatabase();
+  Status LoadActivations();
+  Status WatchYoungKeys();
+  // Nothing: only the database can tell.
+  std::optional<RowCache::Value> InMemory(std::string_view key) const;
+  // What is in memory follows a row that is staged.
+  void Note(std::string_view key, const std::optional<std::string>& value);
+  Task<> CommitLoop();
+  void Committed();
+  void Failed(Error error);
+
+  Env& env;
+  Options options;
+  std::shared_ptr<MetaDatabase> database;  // null only while it is opened again
+  Epoch epoch;
+  std::vector<record::Activation> activations;
+  uint64_t staged = 0;    // revision of the newest staged batch
+  uint64_t durable = 0;   // and of the newest durable one
+  MetaLog log;
+  std::optional<Error> failure;  // what waiters get
+  std::string cause;
+  bool out_of_room = false;      // then room is all that it takes to go on
+  std::optional<Error> full;     // what is to be begun is refused with it
+  std::optional<Error> damage;   // everything is
+  std::vector<Fn> on_failure;
+  std::vector<std::function<void(Batch*)>> ledgers;
+  bool committing = false;
+  std::deque<CommitGroup> pending;  // bounded by the callers, each of which waits for its batch
+  RowCache rows;  // as the newest staged batch leaves them
+  RowCache passing{options.cache_bytes / kPassingShare};  // until they change
+  size_t misses = 0;
+  std::optional<std::string> read_seldom;  // the last such row
+  std::string read_together;  // its memory serves every GetEach
+  YoungKeys young{options.cache_bytes / kYoungKeysShare};
+  std::multimap<uint64_t, OneShot<Status>*> waiting;  // each lives in its waiter's frame
+};
+
+MetaStore::MetaStore(Env& env, Options options) : impl_(std::make_unique<Impl>(env, std::move(options))) {}
+MetaStore::~MetaStore() = default;
+
+// Blocks for as long as it takes, off the executor; then `database` and the end of the log are set.
+Task<Status> MetaStore::Impl::OpenDatabase() {
+  auto opened = std::make_shared<Result<Opened>>();
+  Fn open = [env = &env, options = options, opened] { *opened = picket::OpenDatabase(env, options); };
+  co_await env.Offload(std::move(open));
+  if (!*opened) co_return Fail(opened->error());
+  database = std::move((*opened)->database);
+  log = std::move((*opened)->log);
+  staged = durable = log.revision();
+  co_return Status();
+}
+
+Status MetaStore::Impl::LoadActivations() {
+  MetaDatabase::Cursor it = database->Read();
+  for (it.Seek(keys::kActivations); it.valid() && it.key().starts_with(keys::kActivations); it.Next()) {
+    record::Activation a;
+    if (!a.ParseFromArray(it.value().data(), static_cast<int>(it.value().size()))) {
+      return Fail(Code::kCorrupt, "an activation row of the metadata does not parse");
+    }
+    activations.push_back(std::move(a));
+  }
+  PICKET_TRY(it.status());
+  if (activations.empty() != (durable == 0)) return Fail(BrokenLog(durable, "the activation rows are missing"));
+  return {};
+}
+
+// The ids of this epoch are above all before them. That is looked at, not taken for granted.
+Status MetaStore::Impl::WatchYoungKeys() {
+  const uint64_t first = uint64_t{epoch.number} << 32;
+  MetaDatabase::Cursor it = database->Read();
+  for (const std::string& frontier : {keys::Dentry(InodeId(first), ""), keys::FileChunks(InodeId(first)),
+                                      keys::Xattrs(InodeId(first)), keys::Chunk(ChunkId(first))}) {
+    it.Seek(frontier);
+    PICKET_TRY(it.status());
+    if (!it.valid() || it.key().front() != frontier.front()) young.Watch(frontier);
+  }
+  return {};
+}
+
+Task<Status> MetaStore::Open() {
+  Impl& m = *impl_;
+  auto made = co_await m.env.fs().MakeDir(m.options.dir);
+  if (!made) co_return Fail(made.error());
+  PICKET_CO_TRY(co_await m.OpenDatabase());
+  PICKET_CO_TRY(m.LoadActivations());
+
+  record::Activation activation;
+  const uint32_t previous = m.activations.empty() ? 0 : m.activations.back().epoch();
+  activation.set_epoch(PICKET_MUTANT(meta_epoch_rises) && previous > 0 ? previous : previous + 1);
+  auto adopted = Get(keys::Counter(keys::kAdoptedEpoch));
+  if (!adopted) co_return Fail(adopted.error());
+  if (*adopted) {
+    activation.set_epoch(std::max(activation.epoch(), static_cast<uint32_t>(keys::DecodeU64(**adopted))));
+    activation.set_adopted(true);
+  }
+  activation.set_nonce(LoadFixed<uint64_t>(m.env.RandomBytes(sizeof(uint64_t)).data()));
+  activation.set_first_revision(next_revision());
+  activation.set_wall_ns(m.env.WallNanos());
+  m.epoch = Epoch{activation.epoch(), activation.nonce()};
+  PICKET_CO_TRY(m.WatchYoungKeys());
+  Batch batch;
+  batch.Put(keys::Activation(activation.epoch()), activation);
+  if (*adopted) batch.Remove(keys::Counter(keys::kAdoptedEpoch));
+  m.activations.push_back(std::move(activation));
+  auto committed = co_await Commit(std::move(batch));
+  if (!committed) co_return Fail(committed.error());
+  ProtocolEvent event;
+  event.kind = ProtocolEvent::Kind::kEpochActivated;
+  event.value = m.epoch.number;
+  m.env.Trace(event);
+  PICKET_LOG(m.env, kInfo, "metadata in {}: epoch {}, revision {}", m.options.dir, m.epoch.number, m.durable);
+  co_return Status();
+}
+
+Epoch MetaStore::epoch() const { return impl_->epoch; }
+const std::vector<record::Activation>& MetaStore::activations() const { return impl_->activations; }
+uint64_t MetaStore::revision() const { return impl_->staged; }
+uint64_t MetaStore::durable_revision() const { return impl_->durable; }
+bool MetaStore::failed() const { return impl_->failure && !impl_->out_of_room; }
+bool MetaStore::out_of_room() const { return impl_->out_of_room; }
+std::shared_ptr<MetaDatabase> MetaStore::database() const { return impl_->database; }
+void MetaStore::AdoptAt(Batch* batch, uint32_t epoch) {
+  batch->Put(keys::Counter(keys::kAdoptedEpoch), keys::EncodeU64(epoch));
+}
+void MetaStore::AddLedger(std::function<void(Batch*)> ledger) { impl_->ledgers.push_back(std::move(ledger)); }
+void MetaStore::OnFailure(Fn fn) { impl_->on_failure.push_back(std::move(fn)); }
+
+Status MetaStore::CheckReadable() const {
+  const Impl& m = *impl_;
+  if (m.damage) return Fail(*m.damage);
+  if (m.database == nullptr) return Fail(Code::kUnavailable, "the metadata is being opened again");
+  return {};
+}
+
+std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) const {
+  if (const auto row = rows.Find(key)) return row;
+  if (!young.MayExist(key)) return std::make_optional<RowCache::Value>();
+  if (const auto row = passing.Find(key)) return row;
+  for (auto group = pending.rbegin(); group != pending.rend(); ++group) {
+    const auto row = group->rows.find(key);
+    if (row != group->rows.end()) return std::make_optional<RowCache::Value>(row->second);
+  }
+  return std::nullopt;
+}
+
+Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
+  Impl& m = *impl_;
+  PICKET_TRY(CheckReadable());
+  if (const auto known = m.InMemory(key)) return *known;
+  const auto row = m.database->Get(key);
+  if (!row) return Fail(row.error());
+  if (IsReadSeldom(key)) return RowCache::Value(m.read_seldom = *row);
+  const bool admitted = !m.rows.full() || ++m.misses % kAdmittedOneIn == 0;
+  return (admitted ? m.rows : m.passing).Put(key, *row);
+}
+
+Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
+  const auto row = View(key);
+  if (!row) return Fail(row.error());
+  return std::optional<std::string>(*row);
+}
+
+Status MetaStore::GetEach(std::string_view table, std::span<const uint64_t> numbers, const RowVisitor& visit) {
+  Impl& m = *impl_;
+  PICKET_TRY(CheckReadable());
+  NumberedKey key(table);
+  std::vector<RowCache::Value> values(numbers.size());
+  std::vector<WantedRow> wanted;
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    if (const auto known = m.InMemory(key.Of(numbers[i]))) {
+      values[i] = *known;
+    } else {
+      wanted.push_back({numbers[i], &values[i]});
+    }
+  }
+  PICKET_TRY(ReadNumberedRows(*m.database, table, wanted, &m.read_together));
+  for (size_t i = 0; i < numbers.size(); ++i) PICKET_TRY(visit(numbers[i], values[i]));
+  for (size_t i = 0; i < wanted.size() && (i < kAdmittedTogether || !m.rows.full()); ++i) {
+    m.rows.Put(key.Of(wanted[i].number), *wanted[i].value);
+  }
+  return {};
+}
+
+Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit) {
+  std::vector<MetaRow> rows;
+  PICKET_TRY(Scan(prefix, start_after, limit,
+                  [&rows](auto key, auto value) { rows.emplace_back(std::string(key), std::string(value)); }));
+  return rows;
+}
+
+Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit) {
+  PICKET_TRY(CheckReadable());
+  const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
+  MetaDatabase::Cursor disk = impl_->database->Read();
+  disk.Seek(from);
+  for (StagedCursor staged(impl_->pending, from); limit > 0;) {
+    const auto on_disk = disk.valid() ? std::optional(disk.key()) : std::nullopt;
+    const auto* const row = staged.row();
+    if (row != nullptr && row->first.starts_with(prefix) && (!on_disk || row->first <= *on_disk)) {
+      if (row->first == on_disk) disk.Next();
+      staged.Next();
+      if (!row->second) continue;
+      visit(row->first, *row->second);
+      --limit;
+    } else if (on_disk && on_disk->starts_with(prefix)) {
+      visit(*on_disk, disk.value());
+      if (--limit > 0) disk.Next();  // a step passes over all that was deleted there lately
+    } else {
+      break;
+    }
+  }
+  return disk.status();
+}
+
+Status MetaStore::CheckWritable() const {
+  const Impl& m = *impl_;
+  if (m.damage) return Fail(*m.damage);
+  if (m.full) return Fail(*m.full);
+  return CheckStageable();
+}
+
+// What has begun may end in the reserve.
+Status MetaStore::CheckStageable() const {
+  const Impl& m = *impl_;
+  if (m.damage) return Fail(*m.damage);
+  if (!m.failure) return {};
+  Error error(Code::kReadOnly, "the metadata store refuses changes since a write failed: " + m.cause);
+  return Fail(std::move(error).WithNextStep(m.out_of_room ? "make room on the master's disk: it goes on by itself then"
+                                                          : "restart the master when its disk is well"));
+}
+
+void MetaStore::SetFull(std::optional<Error> refusal) { impl_->full = std::move(refusal); }
+
+void MetaStore::Condemn(Error damage) {
+  PICKET_LOG(impl_->env, kError, "{}; nothing is answered from these metadata any more", damage.ToString());
+  if (!impl_->damage) impl_->damage = std::move(damage);
+}
+
+Task<Status> MetaStore::OpenAgain() {
+  Impl& m = *impl_;
+  PICKET_CHECK(m.out_of_room);
+  // A backup's last page may still be on its way.
+  if (m.database.use_count() > 1) co_return Fail(Code::kUnavailable, "the metadata is still being read");
+  m.rows.Clear();
+  m.passing.Clear();
+  auto old = std::make_shared<std::shared_ptr<MetaDatabase>>(std::exchange(m.database, nullptr));
+  co_await m.env.Offload([] {});  // what LevelDB has begun ends
+  Fn close = [old] { old->reset(); };
+  co_await m.env.Offload(std::move(close));
+  PICKET_CO_TRY(co_await m.OpenDatabase());
+  m.failure.reset();
+  m.out_of_room = false;
+  for (Fn& fn : m.on_failure) fn();
+  co_return Status();
+}
+
+void MetaStore::Impl::Note(std::string_view key, const std::optional<std::string>& value) {
+  if (value) young.Note(key);
+  passing.Forget(key);
+  if (value && IsReadSoon(key)) {
+    rows.Put(key, *value);
+  } else {
+    rows.Update(key, value ? &*value : nullptr);
+  }
+}
+
+Result<uint64_t> MetaStore::Stage(Batch batch) {
+  Impl& m = *impl_;
+  PICKET_TRY(CheckStageable());
+  for (const auto& ledger : m.ledgers) ledger(&batch);
+  if (m.pending.empty() || m.pending.back().closed || m.pending.back().bytes >= kGroupBytes) {
+    m.pending.push_back({.first_revision = next_revision()});
+  }
+  CommitGroup& group = m.pending.back();
+  group.last_revision = ++m.staged;
+  for (auto& [key, value] : std::move(batch).TakeRows()) {
+    if (!IsReadSeldom(key)) m.Note(key, value);
+    group.bytes += key.size() + (value ? value->size() : 0);
+    group.rows.insert_or_assign(std::move(key), std::move(value));
+  }
+  if (!m.committing) {
+    m.committing = true;
+    m.env.Spawn(m.CommitLoop());
+  }
+  return m.staged;
+}
+
+Task<Status> MetaStore::Durable(uint64_t revision) {
+  Impl& m = *impl_;
+  if (revision <= m.durable || PICKET_MUTANT(meta_answer_after_durable)) co_return Status();
+  if (m.failure) co_return Fail(*m.failure);
+  PICKET_CHECK(revision <= m.staged);
+  OneShot<Status> done(m.env);
+  m.waiting.emplace(revision, &done);
+  Status result = co_await done.Wait();
+  co_return result;
+}
+
+Task<Result<uint64_t>> MetaStore::Commit(Batch batch) {
+  auto revision = Stage(std::move(batch));
+  if (!revision) co_return Fail(revision.error());
+  PICKET_CO_TRY(co_await Durable(*revision));
+  co_return *revision;
+}
+
+// Writes what is staged, a group at a time, until nothing is left. One runs at most.
+Task<> MetaStore::Impl::CommitLoop() {
+  auto writing = std::make_shared<Writing>();  // its memory serves every round
+  while (!pending.empty()) {
+    pending.front().closed = true;
+    writing->database = database;
+    writing->write.Clear();
+    log.Append(pending.front(), epoch.number, &writing->write);
+    Fn write = [writing] {
+      writing->status = writing->database->Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
+    };
+    co_await env.Offload(std::move(write));
+    if (env.Buggify("commit_lingers")) co_await env.Sleep(50ms);  // durable, and nobody knows it yet
+    if (!writing->status) {
+      const Error error = writing->status.error();
+      writing.reset();
+      Failed(error);
+      break;
+    }
+    Committed();
+  }
+  committing = false;
+}
+
+void MetaStore::Impl::Committed() {
+  durable = pending.front().last_revision;
+  pending.pop_front();
+  while (!waiting.empty() && waiting.begin()->first <= durable) {
+    auto first = waiting.begin();
+    OneShot<Status>* waiter = first->second;
+    waiting.erase(first);
+    waiter->Set(Status());
+  }
+}
+
+// Whether the failed write reached the disk shows at the next start; until then nothing may build on it. One that had no
+// room did not: that is all that is lacking.
+void MetaStore::Impl::Failed(Error error) {
+  out_of_room = error.code == Code::kNoSpace;
+  PICKET_LOG(env, kError, "{}; the metadata store refuses changes {}", error.message,
+             out_of_room ? "until there is room" : "from now on");
+  cause = error.message;
+  if (error.code == Code::kCorrupt) {
+    damage = std::move(error).WithNextStep("restore the metadata from a backup: picket-master restore");
+  }
+  Error lost = out_of_room ? Error(Code::kReadOnly, "the change is not made: " + cause)
+                                 .WithNextStep("make room on the master's disk: it goes on by itself then")
+                           : Error(Code::kUnavailable, "whether the change is durable is unknown: " + cause)
+                                 .WithNextStep("restart the master when its disk is well; then repeat the request");
+  failure = std::move(lost);
+  pending.clear();
+  rows.Clear();
+  staged = durable;
+  for (Fn& fn : on_failure) fn();
+  auto woken = std::exchange(waiting, {});
+  for (auto& [revision, waiter] : woken) waiter->Set(Fail(*failure));
+}
+
+}  // namespace picket

@@ -1,0 +1,119 @@
+// How a change to the metadata runs: admitted by its mutation id, done in one batch together with its answer,
+// and answered when the batch is durable. A refusal waits until what it saw is durable, and is kept.
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "common/base/error.h"
+#include "common/env/env.h"
+#include "master/store/meta_store.h"
+#include "master/txn/answer_table.h"
+#include "master/txn/serving.h"
+#include "proto/common.pb.h"
+#include "proto/rpc.pb.h"
+
+namespace picket {
+
+class Changes {
+ public:
+  Changes(MetaStore& store, AnswerTable& answers, const Serving& serving)
+      : store_(store), answers_(answers), serving_(serving) {}
+
+  template <class Response>
+  struct Admitted {
+    std::optional<Response> answer;  // it was done before
+    AnswerTable::InFlight guard;     // else: go on, holding this
+  };
+  template <class Response>
+  Task<Result<Admitted<Response>>> Admit(proto::MutationId mutation, proto::Method method) const {
+    PICKET_CO_TRY(serving_.Check());
+    auto admission = co_await answers_.Admit(mutation, method);
+    if (!admission) co_return Fail(admission.error());
+    Admitted<Response> admitted;
+    admitted.guard = std::move(admission->guard);
+    if (!admission->answer) {
+      // Memory changes before the batch is staged, and a store that failed refuses it (HDFS-17861).
+      PICKET_CO_TRY(store_.CheckWritable());
+    } else {
+      admitted.answer.emplace();
+      if (!admitted.answer->ParseFromString(*admission->answer)) {
+        co_return Fail(Code::kCorrupt, "the remembered answer does not parse");
+      }
+    }
+    co_return admitted;
+  }
+  // The answer's row into the batch that makes the change; its revision is the batch's.
+  template <class Response>
+  void Remember(Batch* batch, const proto::MutationId& mutation, proto::Method method, Response* response) const {
+    response->set_revision(store_.next_revision());
+    answers_.Remember(batch, mutation, method, response->SerializeAsString());
+  }
+  template <class Response>
+  Task<Result<Response>> Commit(Batch batch, proto::MutationId mutation, proto::Method method, Response response) const {
+    Remember(&batch, mutation, method, &response);
+    auto committed = co_await store_.Commit(std::move(batch));
+    if (!committed) co_return Fail(committed.error());
+    co_return response;
+  }
+  // What to answer a change that was refused.
+  Task<Error> Refuse(proto::MutationId mutation, Error error) const {
+    auto durable = co_await store_.ReadBarrier();
+    if (!durable) co_return durable.error();
+    answers_.Refuse(mutation, error);
+    co_return error;
+  }
+
+  // A change that is one look and one batch: done without a wait, and not answered yet.
+  struct Made {
+    Result<std::string> answer;      // the response, serialised
+    uint64_t revision = 0;           // the answer leaves when it is durable
+    bool refused = false;            // by the change itself: the refusal is kept then
+    AnswerTable::InFlight guard;     // until the answer leaves
+  };
+  // `change` must leave memory alone when it fails. REQUIRES: the mutation is not in progress (AnswerTable).
+  template <class Request, class Change>
+  Made Make(const Request& request, proto::Method method, const Change& change) const {
+    if (auto serving = serving_.Check(); !serving) return Made{Fail(serving.error())};
+    auto admission = answers_.AdmitNow(request.mutation(), method);
+    if (!admission) return Made{Fail(admission.error())};
+    if (admission->answer) return Made{std::move(*admission->answer), store_.revision()};
+    Batch batch;
+    auto changed = change(request, &batch);
+    if (!changed) return Made{Fail(changed.error()), store_.revision(), true, std::move(admission->guard)};
+    changed->set_revision(store_.next_revision());
+    std::string answer = changed->SerializeAsString();
+    answers_.Remember(&batch, request.mutation(), method, answer);
+    auto staged = store_.Stage(std::move(batch));
+    if (!staged) return Made{Fail(staged.error())};
+    return Made{std::move(answer), *staged, false, std::move(admission->guard)};
+  }
+  // What to answer, when it is known whether `made.revision` is durable.
+  Result<std::string> End(const proto::MutationId& mutation, Made made, const Status& durable) const {
+    if (!durable) return Fail(durable.error());
+    if (made.refused) answers_.Refuse(mutation, made.answer.error());
+    return std::move(made.answer);
+  }
+  // All of it.
+  template <class Request, class Response>
+  Task<Result<Response>> Run(Request request, proto::Method method,
+                             std::function<Result<Response>(const Request&, Batch*)> change) const {
+    co_await answers_.WhileInProgress(request.mutation());
+    Made made = Make(request, method, change);
+    const Status durable = co_await store_.Durable(made.revision);
+    auto answer = End(request.mutation(), std::move(made), durable);
+    if (!answer) co_return Fail(answer.error());
+    Response response;
+    if (!response.ParseFromString(*answer)) co_return Fail(Code::kCorrupt, "the remembered answer does not parse");
+    co_return response;
+  }
+
+ private:
+  MetaStore& store_;
+  AnswerTable& answers_;
+  const Serving& serving_;
+};
+
+}  // namespace picket

@@ -1,0 +1,76 @@
+#include "master/txn/metadata_room.h"
+
+#include <fmt/format.h>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "common/obs/units.h"
+
+namespace picket {
+
+Task<> MetadataRoom::Run() {
+  for (;;) {
+    co_await Look();
+    co_await env_.Sleep(kInterval);
+  }
+}
+
+Task<> MetadataRoom::Look() {
+  const auto space = co_await env_.fs().Space(options_.dir);
+  if (!space) {
+    PICKET_LOG(env_, kWarning, "how much room the metadata have is unknown: {}", space.error().ToString());
+    co_return;
+  }
+  free_bytes_ = space->free_bytes;
+  Judge();
+  if (store_.out_of_room()) {
+    serving_.SetFull(true);
+    if (!full_) co_await GoOn();
+  }
+}
+
+void MetadataRoom::Judge() {
+  const uint64_t reserve = options_.reserve_bytes;
+  const bool full = free_bytes_ < (full_ ? reserve + reserve / 4 : reserve) && !PICKET_MUTANT(metadata_reserve);
+  if (full) {
+    store_.SetFull(Error(Code::kReadOnly, fmt::format("the master's disk is full: {} are free in {}, of a reserve of {}",
+                                                      FormatSizeRounded(free_bytes_), options_.dir, FormatSizeRounded(reserve)))
+                       .WithNextStep("make room there: changes go on by themselves then"));
+  }
+  if (full == full_) return;
+  full_ = full;
+  serving_.SetFull(full);
+  if (full) {
+    PICKET_LOG(env_, kError, "{}", store_.CheckWritable().error().ToString());
+  } else {
+    store_.SetFull(std::nullopt);
+    PICKET_LOG(env_, kInfo, "there is room on the master's disk again, {}: changes go on", FormatSizeRounded(free_bytes_));
+  }
+}
+
+Task<Status> MetadataRoom::TryToWrite() {
+  const std::string path = options_.dir + "/trial";
+  Status written;
+  {
+    auto file = co_await env_.fs().Open(path, OpenMode::kCreate);
+    if (!file) co_return Fail(file.error());
+    Buffer zeros = Buffer::Copy(std::string(kTrialBytes, '\0'));
+    written = co_await (*file)->WriteAt(0, zeros);
+    if (written) written = co_await (*file)->Sync();
+  }
+  PICKET_CO_TRY(co_await env_.fs().Unlink(path));
+  co_return written;
+}
+
+Task<> MetadataRoom::GoOn() {
+  if (!co_await TryToWrite()) co_return;
+  if (auto opened = co_await store_.OpenAgain(); !opened) {
+    PICKET_LOG(env_, kWarning, "the metadata do not go on yet: {}", opened.error().ToString());
+    co_return;
+  }
+  serving_.SetFull(false);
+  PICKET_LOG(env_, kInfo, "there is room on the master's disk again, and the metadata go on at revision {}",
+             store_.durable_revision());
+}
+
+}  // namespace picket

@@ -1,0 +1,202 @@
+#include "master/write/chunk_copier.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/chunks/replica_judge.h"
+#include "master/leases/attempt.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kAnswerMargin = 500ms;
+
+Error TooFew(ChunkId chunk, size_t servers, size_t wanted, const std::string& why) {
+  Error error(Code::kUnavailable,
+              fmt::format("chunk {} is in a snapshot and must be copied before it is changed: {} of at least {} servers "
+                          "can{}",
+                          ToString(chunk), servers, wanted, why));
+  error.retry_after_ms = 1000;
+  return std::move(error).WithNextStep("see which servers are missing with: picket admin report");
+}
+
+bool HoldsTheSame(const record::Chunk& a, const record::Chunk& b) {
+  if (PICKET_MUTANT(snapshot_copy_same)) return true;
+  return a.inode() == b.inode() && a.index() == b.index() && a.sealed() && b.sealed() && a.current() == b.current() &&
+         a.length() == b.length() && a.digest() == b.digest();
+}
+
+}  // namespace
+
+Result<std::optional<record::Chunk>> ChunkCopier::Shown(ChunkId chunk) const {
+  auto record = chunks_.Get(chunk);
+  if (!record || !*record) return record;
+  if (!(*record)->sealed()) return std::optional<record::Chunk>();
+  auto shown = snapshots_.ShowsNow(keys::FileChunk(InodeId((*record)->inode()), (*record)->index()));
+  if (!shown) return Fail(shown.error());
+  if (!*shown) record->reset();
+  return record;
+}
+
+Task<Status> ChunkCopier::Preserve(ChunkId chunk, InodeId file, Mono deadline) {
+  auto shown = Shown(chunk);
+  if (!shown) co_return Fail(shown.error());
+  if (!*shown || (*shown)->inode() != file.value) co_return Status();
+  std::shared_ptr<Job> job = jobs_[chunk];
+  if (!job) {
+    job = jobs_[chunk] = std::make_shared<Job>(env_);
+    env_.Spawn(Run(this, chunk, job));
+  }
+  while (!job->result) {
+    const Nanos left = deadline - kAnswerMargin - env_.Now();
+    if (left <= Nanos(0)) {
+      Error error(Code::kWaitingFor,
+                  fmt::format("chunk {} is being copied, because a snapshot shows it", ToString(chunk)));
+      error.retry_after_ms = 100;
+      co_return Fail(std::move(error).WithNextStep("it goes on by itself: ask again"));
+    }
+    co_await job->ended.WaitFor(left);
+  }
+  co_return *job->result;
+}
+
+Task<> ChunkCopier::Run(ChunkCopier* self, ChunkId chunk, std::shared_ptr<Job> job) {
+  Status copied = co_await self->Copy(chunk);
+  if (!copied) {
+    PICKET_LOG(self->env_, kWarning, "chunk {} was not copied for its snapshots: {}", ToString(chunk),
+               copied.error().ToString());
+  }
+  job->result = std::move(copied);
+  self->jobs_.erase(chunk);
+  job->ended.NotifyAll();
+}
+
+std::vector<ChunkCopier::Holder> ChunkCopier::HoldersOf(ChunkId chunk, const record::Chunk& record,
+                                                         size_t wanted) const {
+  std::vector<Holder> holders;
+  for (const Replica& replica : locations_.Of(chunk)) {
+    const Server* server = servers_.Find(replica.server);
+    const Liveness liveness = server == nullptr ? Liveness::kDead : servers_.LivenessOf(*server);
+    if (liveness == Liveness::kDead) continue;
+    const Worth worth = JudgeReplica(&record, store_.activations(), FactsOf(replica, server->incarnation));
+    if (worth == Worth::kCounted) {
+      holders.push_back({replica.server, server->incarnation, liveness == Liveness::kLive});
+    }
+  }
+  const auto live = static_cast<size_t>(std::ranges::count(holders, true, &Holder::live));
+  if (live >= wanted) std::erase_if(holders, [](const Holder& holder) { return !holder.live; });
+  return holders;
+}
+
+Task<Status> ChunkCopier::Copy(ChunkId chunk) {
+  PICKET_CO_TRY(serving_.Check());
+  PICKET_CO_TRY(store_.CheckWritable());
+  auto original = Shown(chunk);
+  if (!original) co_return Fail(original.error());
+  if (!*original) co_return Status();
+  // No fewer than a writer needs: the snapshot is no worse off than the file.
+  const size_t wanted = std::min(min_write_replicas_, std::max((*original)->replication(), 1U));
+  const std::vector<Holder> holders = HoldersOf(chunk, **original, wanted);
+  if (holders.size() < wanted) co_return Fail(TooFew(chunk, holders.size(), wanted, ""));
+  const ChunkId id = chunks_.NewId();
+  const std::shared_ptr<void> making = chunks_.BeginMaking(id);
+  const Version version = chunks_.NextVersion(record::Chunk());
+  record::Chunk copy = **original;
+  copy.set_inode(kKeptInode.value);
+  copy.set_index(id.value);
+  copy.set_minted(version.value);
+  copy.set_current(version.value);
+  TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, id, copy);
+
+  const auto copies = std::make_shared<Copies>(env_);
+  copies->under_way = holders.size();
+  for (const Holder& holder : holders) {
+    env_.Spawn(Count(copies, CopyAt(holder, chunk, Version((*original)->current()), id, copy)));
+  }
+  co_await Await(copies, wanted);
+  const size_t made = copies->made;
+  // From here to Stage without a wait: what was copied is what is shown.
+  auto now = Shown(chunk);
+  const bool same = now && *now && HoldsTheSame(**original, **now);
+  if (made < wanted || !same || !serving_.Check()) {
+    co_await Discard(id, std::move(copy));
+    if (!now) co_return Fail(now.error());
+    if (!same) co_return Fail(Error(Code::kSuperseded, "it has changed meanwhile").WithNextStep("ask again"));
+    co_return Fail(TooFew(chunk, made, wanted, copies->failure.empty() ? "" : "; " + copies->failure));
+  }
+  Batch batch;
+  chunks_.Put(&batch, id, copy);
+  snapshots_.ShowCopy(&batch, **now, id);
+  auto committed = co_await store_.Commit(std::move(batch));
+  if (!committed) co_return Fail(committed.error());
+  TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, id, copy, made);
+  TraceChunk(env_, ProtocolEvent::Kind::kChunkSealed, id, copy, copy.digest());
+  env_.Reached("chunk_copied_for_snapshot");
+  locations_.attention().Add(id);
+  co_return Status();
+}
+
+Task<> ChunkCopier::Count(std::shared_ptr<Copies> copies, Task<Status> copying) {
+  const Status copied = co_await std::move(copying);
+  --copies->under_way;
+  if (copied) ++copies->made;
+  if (!copied && copies->failure.empty()) copies->failure = copied.error().ToString();
+  copies->changed.NotifyAll();
+}
+
+Task<> ChunkCopier::Await(std::shared_ptr<Copies> copies, size_t wanted) {
+  while (copies->under_way > 0 && copies->made < wanted) co_await copies->changed.Wait();
+  const Mono end = env_.Now() + kForTheRest;
+  while (copies->under_way > 0 && env_.Now() < end) co_await copies->changed.WaitFor(end - env_.Now());
+}
+
+Task<Status> ChunkCopier::CopyAt(Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy) {
+  const Server* server = servers_.Find(holder.server);
+  if (server == nullptr) co_return Fail(Code::kUnavailable, "it has gone");
+  proto::CloneReplicaRequest request = Orders::Request(to, copy, *server);
+  request.set_of_chunk(from.value);
+  request.set_of_version(version.value);
+  servers_.NoteCreation(holder.server);
+  const Mono end = env_.Now() + Orders::TimeFor(copy.length(), 0);
+  Result<proto::CloneReplicaResponse> answer = Fail(Code::kDeadlineExceeded, "");
+  for (;;) {
+    answer = co_await orders_.Send<proto::CloneReplicaResponse>(
+        proto::CLONE_REPLICA, holder.server, holder.incarnation, orders_.NewAttempt(), request, end - env_.Now());
+    if (answer) break;
+    // It makes as many copies as it may at once.
+    const Nanos pause = std::chrono::milliseconds(answer.error().retry_after_ms);
+    if (pause == Nanos(0) || env_.Now() + pause >= end) co_return Fail(answer.error());
+    co_await env_.Sleep(pause);
+  }
+  const proto::ReplicaReport& report = answer->replica();
+  if (report.state() != proto::SEALED || report.version() != copy.current() || report.length() != copy.length() ||
+      report.digest() != copy.digest()) {
+    co_return Fail(Code::kInternal,
+                   "chunkserver " + ToString(holder.server) + " answers with another replica than was ordered");
+  }
+  const Server* now = servers_.Find(holder.server);
+  if (now == nullptr || now->incarnation.value != answer->incarnation()) {
+    co_return Fail(Code::kUnavailable, "it has restarted in the meantime");
+  }
+  locations_.Update(to, FromReport(now->id, now->session, report));
+  co_return Status();
+}
+
+Task<> ChunkCopier::Discard(ChunkId copy, record::Chunk record) {
+  // An order without an answer may have been obeyed, or will be.
+  record.set_inode(0);
+  Batch batch;
+  chunks_.TurnToGarbage(&batch, copy, std::move(record));
+  auto committed = co_await store_.Commit(std::move(batch));
+  if (!committed) {
+    PICKET_LOG(env_, kWarning, "chunk {}: its replicas become orphans: {}", ToString(copy),
+               committed.error().ToString());
+  }
+}
+
+}  // namespace picket

@@ -1,0 +1,93 @@
+// Copies of sealed chunks for the snapshots that show them, before a writer or a truncation changes the chunk.
+//
+//   a new chunk, filled on each live server that has the old one, from its own replica
+//     → when all have answered, or a moment after enough have: repair makes the rest
+//     → one batch: the copy's record in kKeptInode, and the image that has the snapshots show it
+//
+// 1. The chunk keeps its id: its file's readers and writers go on as always, fenced by its versions. The copy is
+//    sealed from its first version on, and never changes.
+// 2. The batch is judged in one go with the chunk as it is: what was copied is what the snapshots show.
+// 3. A crash before it leaves replicas without a record, which are collected as such.
+// 4. One copy of a chunk at a time; who asks while it is made waits for it.
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/env/env.h"
+#include "common/env/sync.h"
+#include "master/chunks/chunk_table.h"
+#include "master/chunks/location_map.h"
+#include "master/namespace/snapshots.h"
+#include "master/servers/orders.h"
+#include "master/servers/server_table.h"
+#include "master/txn/serving.h"
+
+namespace picket {
+
+class ChunkCopier {
+ public:
+  ChunkCopier(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
+              Orders& orders, const Snapshots& snapshots, const Serving& serving, uint32_t min_write_replicas)
+      : env_(env),
+        store_(store),
+        chunks_(chunks),
+        servers_(servers),
+        locations_(locations),
+        orders_(orders),
+        snapshots_(snapshots),
+        serving_(serving),
+        min_write_replicas_(min_write_replicas) {}
+
+  // Returns when no snapshot shows what the chunk of that file holds: at once, if none does or it is not sealed.
+  // Durable on return. kWaitingFor at the deadline: the copy goes on; kUnavailable: too few of its servers made one.
+  Task<Status> Preserve(ChunkId chunk, InodeId file, Mono deadline);
+
+  static constexpr Nanos kForTheRest = 1s;  // once there are as many copies as a writer needs
+
+ private:
+  struct Job {
+    explicit Job(Env& env) : ended(env) {}
+    std::optional<Status> result;
+    Signal ended;
+  };
+  struct Holder {
+    ServerId server;
+    Incarnation incarnation;
+    bool live;  // else it is silent, and may answer late or never
+  };
+  struct Copies {
+    explicit Copies(Env& env) : changed(env) {}
+    size_t under_way = 0;
+    size_t made = 0;
+    std::string failure;  // the first
+    Signal changed;
+  };
+  // The record, if a snapshot shows what the chunk holds.
+  Result<std::optional<record::Chunk>> Shown(ChunkId chunk) const;
+  // Without the silent ones, if there are `wanted` others.
+  std::vector<Holder> HoldersOf(ChunkId chunk, const record::Chunk& record, size_t wanted) const;
+  static Task<> Run(ChunkCopier* self, ChunkId chunk, std::shared_ptr<Job> job);
+  Task<Status> Copy(ChunkId chunk);
+  static Task<> Count(std::shared_ptr<Copies> copies, Task<Status> copying);
+  Task<> Await(std::shared_ptr<Copies> copies, size_t wanted);
+  Task<Status> CopyAt(Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy);
+  Task<> Discard(ChunkId copy, record::Chunk record);
+
+  Env& env_;
+  MetaStore& store_;
+  ChunkTable& chunks_;
+  ServerTable& servers_;
+  LocationMap& locations_;
+  Orders& orders_;
+  const Snapshots& snapshots_;
+  const Serving& serving_;
+  const uint32_t min_write_replicas_;
+  std::map<ChunkId, std::shared_ptr<Job>> jobs_;
+};
+
+}  // namespace picket

@@ -1,0 +1,102 @@
+#include "master/write/reserved_chunks.h"
+
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/servers/placement.h"
+
+namespace picket {
+
+bool ReservedChunks::Stands(const ChunkWriter& writer) const {
+  const auto session = sessions_.Find(writer.inode);
+  return session && session->generation == writer.generation && session->Holds(writer.holder);
+}
+
+bool ReservedChunks::Stands(const Reserved& reserved) const {
+  return reserved.until ? env_.Now() < *reserved.until : Stands(reserved.writer);
+}
+
+bool ReservedChunks::Stands(ChunkId chunk) const {
+  const auto it = reserved_.find(chunk);
+  return it != reserved_.end() && Stands(it->second);
+}
+
+void ReservedChunks::ForgetSome() {
+  auto it = reserved_.upper_bound(looked_at_);
+  for (int i = 0; i < kLookedAt && it != reserved_.end(); ++i) {
+    looked_at_ = it->first;
+    it = Stands(it->second) ? std::next(it) : reserved_.erase(it);
+  }
+  if (it == reserved_.end()) looked_at_ = ChunkId();
+}
+
+std::optional<proto::WriteGrant> ReservedChunks::Reserve(const proto::CreateResponse& created, ClientId holder) {
+  ForgetSome();
+  const proto::FileStatus& file = created.status();
+  const ChunkWriter writer{ChunkId(), InodeId(file.inode()), Generation(created.generation()), holder};
+  if (!Stands(writer)) return std::nullopt;
+  const FileLayout layout{file.replication(), file.chunk_size()};
+  const std::vector<ServerId> members = Members(layout);
+  if (members.empty()) return std::nullopt;
+  return Keep(writer, layout, members, std::nullopt);
+}
+
+std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, ClientId holder, FileLayout layout) {
+  ForgetSome();
+  const std::vector<ServerId> members = Members(layout);
+  if (members.empty() || reserved_.size() >= kMostForWhole) return std::nullopt;
+  const InodeId inode = names->NewId();
+  return Keep({ChunkId(), inode, sessions_.NewGeneration(inode), holder}, layout, members, env_.Now() + kWholeStands);
+}
+
+std::vector<ServerId> ReservedChunks::Members(FileLayout layout) const {
+  PlacementRequest place;
+  place.count = layout.replication;
+  place.chunk_bytes = layout.chunk_size;
+  place.tie = env_.Random();
+  std::vector<ServerId> members = Place(place, servers_.Candidates());
+  if (members.size() < place.count) members.clear();
+  return members;
+}
+
+proto::WriteGrant ReservedChunks::Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
+                                       std::optional<Mono> until) {
+  writer.chunk = chunks_.NewId();
+  record::Chunk record;
+  const Version first = chunks_.NextVersion(record);
+  record.set_inode(writer.inode.value);
+  record.set_minted(first.value);
+  record.set_current(first.value);
+  record.set_generation(writer.generation.value);
+  record.set_chunk_size(layout.chunk_size);
+  record.set_replication(layout.replication);
+  for (ServerId id : members) {
+    record::Member* member = record.add_members();
+    member->set_server(id.value);
+    member->set_incarnation(servers_.Find(id)->incarnation.value);
+    servers_.NoteCreation(id);
+  }
+  TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, writer.chunk, record);
+  proto::WriteGrant grant = giver_.ToGrant(writer, record, 0);
+  reserved_.emplace(writer.chunk, Reserved{writer, std::move(record), until});
+  return grant;
+}
+
+std::optional<record::Chunk> ReservedChunks::Find(const ChunkWriter& writer) const {
+  const auto it = reserved_.find(writer.chunk);
+  if (it == reserved_.end() || it->second.writer.inode != writer.inode) return std::nullopt;
+  const bool same = it->second.writer.generation == writer.generation && it->second.writer.holder == writer.holder;
+  if ((!same || !Stands(writer)) && !PICKET_MUTANT(reservation_stands)) return std::nullopt;
+  return it->second.record;
+}
+
+std::optional<record::Chunk> ReservedChunks::TakeWhole(ChunkId chunk, ClientId holder) {
+  const auto it = reserved_.find(chunk);
+  if (it == reserved_.end() || !it->second.until || it->second.writer.holder != holder) return std::nullopt;
+  std::optional<record::Chunk> record;
+  if (Stands(it->second) || PICKET_MUTANT(whole_stands)) record = it->second.record;
+  if (!PICKET_MUTANT(whole_once)) reserved_.erase(it);
+  return record;
+}
+
+}  // namespace picket

@@ -1,0 +1,72 @@
+// Chunks that writers of new files may put whole (PROTOCOL.md, Small files): id, first version and members are promised
+// with CREATE's answer, and nothing of them is on the disk before the file is closed.
+//
+// 1. A reservation stands as long as the write session that it was made for: whoever takes the file over, and the next
+//    master, know of none. So what is put late can never get into a file. One for a whole file (whole_files.h) has no
+//    session: it stands for kWholeStands, and until it is taken.
+// 2. While it stands, the chunk's replicas are no orphans.
+// 3. There are hardly more than those that stand: each new one has kLookedAt others looked at.
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "common/env/env.h"
+#include "master/chunks/chunk_table.h"
+#include "master/files/file_layout.h"
+#include "master/files/session_table.h"
+#include "master/leases/attempt.h"
+#include "master/leases/lease_giver.h"
+#include "master/namespace/namespace.h"
+#include "master/servers/server_table.h"
+#include "proto/client_master.pb.h"
+
+namespace picket {
+
+class ReservedChunks {
+ public:
+  ReservedChunks(Env& env, SessionTable& sessions, ChunkTable& chunks, ServerTable& servers, LeaseGiver& giver)
+      : env_(env), sessions_(sessions), chunks_(chunks), servers_(servers), giver_(giver) {}
+
+  // The first chunk of the new file `created`, for its writer. Nothing when the session is over, or fewer servers are
+  // fit than the file's goal says: then the writer adds a chunk, which waits for them.
+  std::optional<proto::WriteGrant> Reserve(const proto::CreateResponse& created, ClientId holder);
+  // The record that the chunk begins with when it is committed, open and with its members. Nothing: no reservation of
+  // this writer stands for it.
+  std::optional<record::Chunk> Find(const ChunkWriter& writer) const;
+  // The same two for a file that does not exist yet, and gets its id here. What is taken, or asked for too late, is
+  // reserved no more.
+  std::optional<proto::WriteGrant> ReserveWhole(Namespace* names, ClientId holder, FileLayout layout);
+  std::optional<record::Chunk> TakeWhole(ChunkId chunk, ClientId holder);
+  bool Stands(ChunkId chunk) const;
+
+  static constexpr Nanos kWholeStands = 60s;
+  static constexpr size_t kMostForWhole = 1 << 14;  // with so many of any kind there is none for a whole file
+  static constexpr int kLookedAt = 2;
+
+ private:
+  struct Reserved {
+    ChunkWriter writer;
+    record::Chunk record;
+    std::optional<Mono> until;  // of a whole file
+  };
+  // None when too few are fit.
+  std::vector<ServerId> Members(FileLayout layout) const;
+  proto::WriteGrant Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
+                         std::optional<Mono> until);
+  bool Stands(const Reserved& reserved) const;
+  bool Stands(const ChunkWriter& writer) const;
+  void ForgetSome();
+
+  Env& env_;
+  SessionTable& sessions_;
+  ChunkTable& chunks_;
+  ServerTable& servers_;
+  LeaseGiver& giver_;
+  std::map<ChunkId, Reserved> reserved_;
+  ChunkId looked_at_;
+};
+
+}  // namespace picket

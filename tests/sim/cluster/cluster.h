@@ -1,0 +1,122 @@
+// A cluster in a world: one master "m0", chunkservers "s0"…, clients "c0"…, each on a node of its own
+// running the real role, and an operator who starts again what has died.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "chunkserver/chunkserver.h"
+#include "chunkserver/disk/replica_format.h"
+#include "client/core/file_system.h"
+#include "common/identity/cluster_secret.h"
+#include "master/master.h"
+#include "tests/sim/checkers/protocol_checker.h"
+#include "tests/sim/cluster/disk_replicas.h"
+#include "tests/sim/cluster/fault_script.h"
+#include "tests/sim/cluster/late_requests.h"
+#include "tests/sim/cluster/operator.h"
+#include "tests/sim/workloads/workload.h"
+#include "tests/sim/world/node.h"
+#include "tests/sim/world/world.h"
+
+namespace picket::sim {
+
+class Cluster {
+ public:
+  struct Shape {
+    size_t chunkservers = 4;
+    size_t clients = 2;
+    MasterOptions master = {};  // its timers; where it is, is set here
+  };
+  static constexpr uint16_t kMasterPort = 7400;
+  static constexpr uint16_t kChunkserverPort = 7500;
+
+  Cluster(World& world, Shape shape);
+  // Ends every node of the world first: their deaths are told to the cluster.
+  ~Cluster() { world_.ShutDown(); }
+
+  // Makes the directories, starts master and chunkservers and waits until all are registered.
+  void Start();
+  // Starts the clients on a workload, which must outlive the cluster.
+  void StartClients(Workload* workload);
+  // Every client has ended its work.
+  bool ClientsDone() const;
+  std::string UnfinishedClients() const;
+
+  void Apply(const Fault& fault);
+  // From now on the network keeps copies of requests, for the fault that delivers them late.
+  void RememberRequests();
+  const LateRequests* late_requests() const { return late_.get(); }
+  // Ends every fault: all machines up, connected, disks well. Nothing more is injected.
+  void HealAll();
+  bool AllRegistered();
+
+  // A client of its own, outside of the workload; its node is never harmed.
+  Node& observer() { return *observer_; }
+  Endpoint master_endpoint() const { return Endpoint(master_->host(), kMasterPort); }
+  Node& master() { return *master_; }
+  const std::vector<Node*>& servers() const { return servers_; }
+  ServerId server_id(size_t i) const { return ids_[i]; }
+  const ClusterSecret& secret() const { return secret_; }
+  ProtocolChecker& checker() { return checker_; }
+
+  const Harm& harm() const { return harm_; }
+  // A replica's bytes as they are on its disk now; nothing when there is none.
+  std::optional<std::string> ReplicaBytes(ServerId server, ChunkId chunk) const;
+
+  // On that server's disk.
+  std::map<ChunkId, DiskReplica> ReplicasOf(size_t server) const;
+  // Replicas on all disks against each other and their own checksums; suspended tasks against a bound.
+  void CheckDisks();
+  // For whoever looks at a failure: each replica's slot, into the world's log.
+  void NoteReplicas();
+  void CheckLeaks();
+
+ private:
+  struct Machine {
+    Node* node = nullptr;
+    Nanos restart_at{};       // when down
+    uint64_t faults = 0;      // counts, so that an old fault's end does not end a newer one
+    std::optional<Nanos> out_since;
+    Nanos unsure_until{};
+  };
+
+  static constexpr Nanos kSupervision = 500ms;
+  Node* Find(const std::string& name) const;
+  Machine& MachineOf(const Node& node) { return machines_[node.index()]; }
+  void Boot(Node* node);
+  void Supervise();
+  void WatchOutages();
+  bool Lives(ServerId server) const;
+  std::string Tail(ServerId server, ChunkId chunk, uint64_t end, size_t size) const;
+  size_t IndexOf(ServerId server) const;
+  void Damage(Node* node);
+  void Until(Nanos lasts, Node* node, Fn end);
+  void RotOneBit(Node* node, uint64_t pick);
+  // Restarts the process, as an operator does after disk errors.
+  void Recycle(Node* node);
+
+  World& world_;
+  const Shape shape_;
+  Node* master_ = nullptr;
+  std::vector<Node*> servers_;
+  std::vector<Node*> clients_;
+  Node* observer_ = nullptr;
+  std::unique_ptr<Operator> operator_;
+  ClusterSecret secret_;
+  std::vector<ServerId> ids_;
+  std::map<uint32_t, Machine> machines_;
+  std::vector<bool> done_;
+  Workload* workload_ = nullptr;
+  ProtocolChecker checker_;
+  Harm harm_;
+  std::unique_ptr<LateRequests> late_;
+  uint64_t late_faults_ = 0;
+  bool supervising_ = false;
+};
+
+}  // namespace picket::sim

@@ -1,0 +1,152 @@
+#include "tests/sim/runner/run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/convergence.h"
+#include "tests/sim/workloads/workload.h"
+
+namespace picket::sim {
+namespace {
+
+// After the last fault: leases, dead servers and clients' patience have run out by then.
+constexpr Nanos kHealLimit = 200s;
+constexpr Nanos kWindDownLimit = 20min;
+constexpr Nanos kVerifyLimit = 30min;
+// After the last operation: sessions of those who walked away have ended, all that is wanted is copied, and all that
+// is not is deleted.
+constexpr Nanos kConvergeLimit = 30min;
+constexpr Nanos kOperatorsPatience = 4min;
+
+// Everything must work again: a client that has seen nothing of it makes a directory and a whole file.
+Task<bool> Probe(Env* env, Endpoint master, std::string path) {
+  FileSystemOptions options;
+  options.master = std::move(master);
+  FileSystem fs(*env, options);
+  CreateFileOptions create;
+  create.parents = true;
+  create.chunk_size = 1 << 20;
+  auto writer = co_await fs.Create(path, create);
+  if (!writer) co_return false;
+  Buffer bytes = Buffer::Copy("all is well");
+  auto written = co_await (*writer)->Write(bytes);
+  if (!written) co_return false;
+  auto closed = co_await (*writer)->Close();
+  co_return closed.has_value();
+}
+
+Task<> VerifyAll(Env* env, Endpoint master, Workload* workload) {
+  FileSystemOptions options;
+  options.master = std::move(master);
+  FileSystem fs(*env, options);
+  co_await workload->Verify(env, &fs);
+}
+
+Task<std::optional<std::string>> LookForConvergence(Env* env, Cluster* cluster, bool operate) {
+  FileSystemOptions options;
+  options.master = cluster->master_endpoint();
+  FileSystem fs(*env, options);
+  if (operate) {
+    auto lost = co_await GiveUpWhatIsLost(cluster, &fs);
+    if (lost) co_return lost;
+  }
+  auto complaint = co_await FirstNotConverged(cluster, &fs);
+  co_return complaint;
+}
+
+void Converge(World& world, Cluster& cluster) {
+  std::string complaint;
+  const Nanos patient_until = world.now() + kOperatorsPatience;
+  const Nanos end = world.now() + kConvergeLimit;
+  for (Nanos pause = 10s; !world.failed(); pause = std::min<Nanos>(2 * pause, 2min)) {
+    auto look = LookForConvergence(&cluster.observer(), &cluster, world.now() >= patient_until);
+    auto found = RunTask(world, cluster.observer(), std::move(look), kVerifyLimit);
+    if (found && !*found) return;
+    complaint = found ? **found : "the master does not answer";
+    if (world.now() >= end) return world.Fail("not-converged", complaint);
+    world.RunFor(pause);
+  }
+}
+
+void Drive(World& world, Cluster& cluster, Workload& workload, const Plan& plan, const std::set<size_t>& skip) {
+  const std::vector<Fault>& faults = plan.faults;
+  cluster.Start();
+  if (world.failed()) return;
+  if (std::ranges::any_of(faults, [](const Fault& f) { return f.kind == FaultKind::kLate; })) cluster.RememberRequests();
+  const Nanos begin = world.now();
+  for (size_t i = 0; i < faults.size(); ++i) {
+    if (skip.contains(i)) continue;
+    world.At(begin + faults[i].at, [&cluster, &fault = faults[i]] { cluster.Apply(fault); });
+  }
+  cluster.StartClients(&workload);
+  world.RunFor(std::chrono::seconds(plan.settings.seconds));
+  if (world.failed()) return;
+
+  cluster.HealAll();
+  if (!world.RunUntil([&] { return cluster.AllRegistered(); }, kHealLimit)) {
+    return world.Fail("not-healed", "a server does not come back after the last fault");
+  }
+  bool well = false;
+  for (int i = 0; !well && i < 4 && !world.failed(); ++i) {
+    well = RunTask(world, cluster.observer(),
+                   Probe(&cluster.observer(), cluster.master_endpoint(), fmt::format("/probe/{}", i)), kHealLimit)
+               .value_or(false);
+  }
+  if (world.failed()) return;
+  if (!well) return world.Fail("not-healed", "a new client cannot write a file after the last fault");
+
+  workload.Stop();
+  if (!world.RunUntil([&] { return cluster.ClientsDone(); }, kWindDownLimit)) {
+    return world.Fail("stuck", "operations do not end of client" + cluster.UnfinishedClients());
+  }
+  world.RunFor(30s);
+  if (!RunTask(world, cluster.observer(), VerifyAll(&cluster.observer(), cluster.master_endpoint(), &workload),
+               kVerifyLimit) &&
+      !world.failed()) {
+    return world.Fail("stuck", "the final reading does not end");
+  }
+  Converge(world, cluster);
+  if (world.failed()) return;
+  cluster.CheckDisks();
+  cluster.CheckLeaks();
+}
+
+}  // namespace
+
+RunResult Run(const Plan& plan, const RunOptions& options) {
+  RunResult result;
+  Config config = ToConfig(plan.settings);
+  config.print = options.print;
+  config.print_from = options.print_from;
+  config.log_level = options.level;
+  if (options.level == LogLevel::kDebug) config.log_ring_lines = 100'000;
+  World world(config, plan.seed);
+  const Cluster::Shape shape = ToShape(plan.settings);
+  Cluster cluster(world, shape);
+  const Surroundings surroundings{.world = &world,
+                                  .clients = shape.clients,
+                                  .chunk_size = std::bit_floor(static_cast<uint64_t>(plan.settings.chunk_mib)) << 20,
+                                  .harm = &cluster.harm()};
+  std::unique_ptr<Workload> workload = MakeWorkload(plan.work, surroundings);
+  Drive(world, cluster, *workload, plan, options.skip);
+
+  if (world.failed()) cluster.NoteReplicas();
+  result.hash = world.hash();
+  result.virtual_time = world.now();
+  result.steps = world.steps();
+  result.marks = world.marks();
+  result.summary = fmt::format("servers={} clients={} faults={} events={} {}", shape.chunkservers, shape.clients,
+                               plan.faults.size(), cluster.checker().events(), workload->Summary());
+  if (const LateRequests* late = cluster.late_requests()) {
+    result.summary += fmt::format(" late={} refused={}", late->delivered(), late->refused());
+  }
+  result.violation = world.violation();
+  result.log.assign(world.log().begin(), world.log().end());
+  world.ShutDown();  // while those whom its nodes know are still there
+  return result;
+}
+
+}  // namespace picket::sim

@@ -1,0 +1,543 @@
+// Small replicas that come whole, through the log that they share: crashes at every step, rot, full and failing disks.
+#include "chunkserver/replica/put_log.h"
+
+#include "tests/unit/chunkserver/disk_rig.h"
+#include "tests/unit/chunkserver/failing_syncs.h"
+
+namespace picket::cs {
+namespace {
+
+using namespace disk_test;
+
+// ---- the format ------------------------------------------------------------------------------------
+
+constexpr uint64_t kLog = 0x1234;
+
+// As the log writes them, each group with its own sync.
+std::string LogOf(const std::vector<std::string>& contents) {
+  std::string log;
+  for (const std::string& content : contents) {
+    PutRecord record;
+    record.slot.cluster = "c1";
+    record.slot.chunk = ChunkId(log.size() + 1);
+    record.slot.state = ReplicaState::kSealed;
+    record.slot.chunk_size = 1 << 20;
+    record.slot.length = record.size = static_cast<uint32_t>(content.size());
+    record.crc = Crc32c(content);
+    record.durable = log.size();
+    const std::string head = EncodePut(record, kLog, log.size());
+    const size_t end = log.size() + PutExtent(head.size(), content.size());
+    log += head + content;
+    log.resize(end);
+  }
+  return log;
+}
+
+TEST(PutRecordTest, WhatIsWrittenIsFoundAmongZeros) {
+  const std::vector<std::string> contents = {RandomBytes(1, 1), RandomBytes(2, 4096), RandomBytes(3, kMaxPutData)};
+  const std::string log = LogOf(contents) + std::string(5000, '\0');
+  const PutScan scan = ScanPuts(log, kLog);
+  EXPECT_EQ(scan.lost, 0u);
+  ASSERT_EQ(scan.found.size(), contents.size());
+  for (size_t i = 0; i < contents.size(); ++i) {
+    EXPECT_TRUE(scan.found[i].whole);
+    EXPECT_TRUE(log.substr(scan.found[i].data_at, scan.found[i].record.size) == contents[i]);
+    EXPECT_EQ(scan.found[i].record.slot.cluster, "c1");
+  }
+  EXPECT_TRUE(ScanPuts(log, kLog + 1).found.empty()) << "records of another log";
+}
+
+TEST(PutRecordTest, ATornEndIsNothingAndRotBeforeItIsNamed) {
+  const std::string log = LogOf({RandomBytes(1, 1000), RandomBytes(2, 1000), RandomBytes(3, 1000)});
+  const size_t record = log.size() / 3;
+  for (const size_t broken : {0u, 1u, 2u}) {
+    std::string bad = log;
+    bad[broken * record + record / 2] ^= 1;  // in the data
+    PutScan scan = ScanPuts(bad, kLog);
+    ASSERT_EQ(scan.found.size(), broken == 2 ? 2u : 3u);
+    for (size_t i = 0; i < scan.found.size(); ++i) EXPECT_EQ(scan.found[i].whole, i != broken);
+    EXPECT_EQ(scan.lost, 0u);
+
+    bad = log;
+    bad[broken * record + 60] ^= 1;  // in the marks
+    scan = ScanPuts(bad, kLog);
+    EXPECT_EQ(scan.found.size(), 2u);
+    EXPECT_EQ(scan.lost, broken == 2 ? 0 : record);
+  }
+}
+
+// ---- crashes ---------------------------------------------------------------------------------------
+
+enum class Stage { kNone, kPut, kRaised, kDeleted, kForgotten };
+
+struct Fate {
+  Stage done = Stage::kNone, begun = Stage::kNone;
+  std::string content;
+  bool synced = true;
+};
+using Fates = std::map<ChunkId, Fate>;
+
+ChunkId Chunk(uint64_t n) { return ChunkId(0x300000000 + n); }
+
+Task<Status> Put(Rig* rig, Fates* fates, uint64_t n, size_t size, bool sync = true) {
+  Fate& fate = (*fates)[Chunk(n)];
+  fate.begun = Stage::kPut;
+  fate.synced = sync;
+  fate.content = RandomBytes(n, size);
+  WholeReplica whole;
+  whole.slot = rig->NewSlot();
+  whole.slot.instance = InstanceId(n);
+  whole.data = Buffer::Copy(fate.content);
+  whole.crcs = BlocksOf(fate.content);
+  whole.sync = sync;
+  PICKET_CO_TRY(co_await rig->store->Put(rig->store->FindOrAdd(Chunk(n)), std::move(whole)));
+  fate.done = Stage::kPut;
+  co_return Status();
+}
+
+Task<Status> PutMany(Rig* rig, Fates* fates, uint64_t from, uint64_t to) {
+  std::vector<Task<Status>> puts;
+  for (uint64_t n = from; n < to; ++n) puts.push_back(Put(rig, fates, n, 100 + n));
+  for (Status& one : co_await WhenAll(&rig->node, std::move(puts))) PICKET_CO_TRY(std::move(one));
+  co_return Status();
+}
+
+Task<Status> Raise(Rig* rig, Fates* fates, uint64_t n) {
+  Fate& fate = (*fates)[Chunk(n)];
+  fate.begun = Stage::kRaised;
+  const ReplicaPtr replica = rig->store->Find(Chunk(n));
+  PICKET_CO_TRY(co_await rig->store->Use(replica));
+  Marking marking = At(rig, Version(3, 2));
+  marking.state = ReplicaState::kSealed;
+  PICKET_CO_TRY(co_await replica->file->Raise(marking));
+  fate.done = Stage::kRaised;
+  fate.synced = true;
+  co_return Status();
+}
+
+Task<Status> Delete(Rig* rig, Fates* fates, uint64_t n) {
+  Fate& fate = (*fates)[Chunk(n)];
+  fate.begun = Stage::kDeleted;
+  Retirement retirement;
+  retirement.why = Retired::kDeleted;
+  PICKET_CO_TRY(co_await rig->store->Delete(rig->store->Find(Chunk(n)), retirement));
+  fate.done = Stage::kDeleted;
+  fate.synced = true;
+  co_return Status();
+}
+
+Task<Status> Forget(Rig* rig, Fates* fates, uint64_t n) {
+  Fate& fate = (*fates)[Chunk(n)];
+  fate.begun = Stage::kForgotten;
+  PICKET_CO_TRY(co_await rig->store->ForgetTombstone(rig->store->Find(Chunk(n))));
+  fate.done = Stage::kForgotten;
+  co_return Status();
+}
+
+Task<Status> Script(Rig* rig, Fates* fates) {
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 1, 6));
+  PICKET_CO_TRY(co_await Put(rig, fates, 6, 70, false));
+  PICKET_CO_TRY(co_await Raise(rig, fates, 1));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 2));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 3));
+  PICKET_CO_TRY(co_await Forget(rig, fates, 3));  // the log has files made of the few that it has
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 10, 30));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 11));
+  PICKET_CO_TRY(co_await Forget(rig, fates, 11));  // and of many, with one sync
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 30, 34));
+  rig->node.disk().faults.full = true;  // their records become tombstones
+  PICKET_CO_TRY(co_await Delete(rig, fates, 31));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 33));
+  rig->node.disk().faults.full = false;
+  PICKET_CO_TRY(co_await Forget(rig, fates, 31));
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 34, 36));
+  co_return Status();
+}
+
+Stage StageOf(Rig* rig, ChunkId chunk, const Fate& fate, bool power = false) {
+  const ReplicaPtr replica = rig->store->Find(chunk);
+  if (!replica) return fate.begun == Stage::kForgotten ? Stage::kForgotten : Stage::kNone;
+  const Marks marks = replica->marks();
+  if (marks.state == ReplicaState::kTombstone) return Stage::kDeleted;
+  // Of one that nobody had synced a power cut may leave half-made files: it is lost, and said to be.
+  if (marks.state == ReplicaState::kCorrupt && power && !fate.synced) return Stage::kNone;
+  EXPECT_EQ(marks.state, ReplicaState::kSealed);
+  return marks.version == Version(3, 1) ? Stage::kPut : Stage::kRaised;
+}
+
+std::string ContentOf(Rig* rig, ChunkId chunk) {
+  const ReplicaPtr replica = rig->store->Find(chunk);
+  if (!*rig->Run(rig->store->Use(replica))) return "unusable";
+  auto bytes = rig->Run(replica->file->Read(0, replica->file->length()));
+  return bytes && *bytes ? std::string((*bytes)->view()) : "unreadable";
+}
+
+void Check(Rig* rig, const Fates& fates, bool power) {
+  for (const auto& [chunk, fate] : fates) {
+    SCOPED_TRACE("chunk " + ToString(chunk));
+    const Stage stage = StageOf(rig, chunk, fate, power);
+    const bool lost = power && !fate.synced && stage == Stage::kNone;
+    EXPECT_TRUE(stage == fate.done || stage == fate.begun || lost)
+        << static_cast<int>(stage) << ", not " << static_cast<int>(fate.done) << " or " << static_cast<int>(fate.begun);
+    if (stage != Stage::kPut && stage != Stage::kRaised) continue;
+    EXPECT_TRUE(ContentOf(rig, chunk) == fate.content);
+  }
+}
+
+class PutCrashTest : public testing::TestWithParam<uint64_t> {};
+
+TEST_P(PutCrashTest, PowerIsLostAtEveryChange) {
+  for (uint64_t at = 1;; ++at) {
+    SCOPED_TRACE("power lost at change " + std::to_string(at));
+    Rig rig(GetParam());
+    Fates fates;
+    rig.node.disk().faults.lose_power_at = at;
+    auto ended = rig.Run(Script(&rig, &fates));
+    const bool finished = ended && *ended;
+    // What a start makes of it holds from then on.
+    for (int starts = 0; starts < 2; ++starts) {
+      rig.Down(Node::Death::kPower);
+      rig.Boot();
+      Check(&rig, fates, true);
+      for (auto& [chunk, fate] : fates) fate.done = fate.begun = StageOf(&rig, chunk, fate, true);
+    }
+    if (finished || testing::Test::HasFailure()) break;
+    ASSERT_LT(at, 1000u);
+  }
+}
+
+TEST_P(PutCrashTest, PowerIsLostAtEveryChangeOfAStart) {
+  for (uint64_t at = 1;; ++at) {
+    SCOPED_TRACE("power lost at change " + std::to_string(at));
+    Rig rig(GetParam());
+    Fates fates;
+    ASSERT_TRUE(*rig.Run(PutMany(&rig, &fates, 1, 8)));
+    ASSERT_TRUE(*rig.Run(Delete(&rig, &fates, 2)));
+    rig.Down(Node::Death::kPower);
+    const bool up = RestartAndLosePower(&rig, at);
+    Check(&rig, fates, true);
+    if (up || testing::Test::HasFailure()) break;
+    ASSERT_LT(at, 1000u);
+  }
+}
+
+TEST_P(PutCrashTest, TheProcessIsKilledAtEveryStep) {
+  for (int steps = 1;; steps += 7) {
+    SCOPED_TRACE("killed after step " + std::to_string(steps));
+    Rig rig(GetParam());
+    Fates fates;
+    auto ended = std::make_shared<bool>(false);
+    struct Runner {
+      static Task<> Go(Rig* r, Fates* f, std::shared_ptr<bool> end) {
+        const Status done = co_await Script(r, f);
+        EXPECT_TRUE(done);
+        *end = true;
+      }
+    };
+    rig.node.Spawn(Runner::Go(&rig, &fates, ended));
+    for (int i = 0; i < steps && !*ended; ++i) rig.world.Step();
+    rig.Down(Node::Death::kProcess);
+    rig.Boot();
+    Check(&rig, fates, false);
+    if (*ended || testing::Test::HasFailure()) break;
+    ASSERT_LT(steps, 20000);
+  }
+}
+
+TEST(FailedSync, WhatTheNextProcessServesFromTheLogIsOnTheDisk) {
+  for (uint64_t at = 0;; ++at) {
+    SCOPED_TRACE("syncs fail from operation " + std::to_string(at));
+    Rig rig(at);
+    Fates fates;
+    const bool finished = RestartAfterFailedSync(&rig, at, Script(&rig, &fates));
+    Check(&rig, fates, false);
+    for (auto& [chunk, fate] : fates) {
+      if (StageOf(&rig, chunk, fate) == Stage::kPut) fate.done = Stage::kPut;
+    }
+    rig.Down(Node::Death::kPower);
+    rig.Boot();
+    Check(&rig, fates, false);
+    if (finished || HasFailure()) break;
+    ASSERT_LT(at, 2000u);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, PutCrashTest, testing::Range<uint64_t>(1, 4));
+
+Task<Status> MakeDir(Env* env, std::string dir) { co_return co_await env->fs().MakeDir(dir); }
+
+Task<bool> Lose(Rig* rig, ReplicaPtr replica) {
+  co_await rig->store->Lose(std::move(replica), Retirement());
+  co_return true;
+}
+
+// As a reader or a scrubber does, who has lost patience.
+Task<bool> Suspect(Rig* rig, uint64_t n) {
+  co_await rig->store->Find(Chunk(n))->file->MarkCorrupt("it cannot be read");
+  co_return true;
+}
+
+// ---- single cases ----------------------------------------------------------------------------------
+
+class PutLogTest : public testing::Test {
+ protected:
+  PutLogTest() : rig_(5) {}
+  std::vector<std::string> FilesIn(const std::string& dir) {
+    std::vector<std::string> out;
+    for (const std::string& f : rig_.node.disk().Files()) {
+      if (f.starts_with("d/" + dir + "/")) out.push_back(f);
+    }
+    return out;
+  }
+  Status PutOne(uint64_t n, size_t size) { return *rig_.Run(Put(&rig_, &fates_, n, size)); }
+  Rig rig_;
+  Fates fates_;
+};
+
+TEST_F(PutLogTest, ReplicasAreReadFromTheLogUntilTheyGetFiles) {
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 30)));
+  ASSERT_TRUE(PutOne(30, kMaxPutData));
+  EXPECT_EQ(FilesIn("replicas").size(), 0u);
+  EXPECT_EQ(FilesIn("puts").size(), 1u);
+  Check(&rig_, fates_, false);
+  const ReplicaPtr replica = rig_.store->Find(Chunk(1));
+  const FileSlice slice = replica->file->Slice(0, 50);  // that somebody is being sent
+  rig_.world.RunFor(PutLog::kKeptFor + 2 * PutLog::kSpread);
+  EXPECT_EQ(FilesIn("replicas").size(), 60u);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  Check(&rig_, fates_, false);
+  Buffer sent = Buffer::Allocate(50);
+  ASSERT_TRUE(*rig_.Run(slice.file->ReadAt(slice.offset, sent)));
+  EXPECT_EQ(sent.view(), fates_[Chunk(1)].content.substr(0, 50));
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+}
+
+TEST_F(PutLogTest, AllThatComeAtOnceShareTheirSyncs) {
+  ASSERT_TRUE(PutOne(1, 4096));
+  const uint64_t before = rig_.node.disk().operations();
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 2, 34)));
+  // The first alone, then all others: a write and a sync each; and how much space there is.
+  EXPECT_LE(rig_.node.disk().operations() - before, 5u);
+}
+
+TEST_F(PutLogTest, ALargerOneHasFilesAtOnce) {
+  ASSERT_TRUE(PutOne(1, kMaxPutData + 1));
+  EXPECT_EQ(FilesIn("replicas").size(), 2u);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+}
+
+TEST_F(PutLogTest, RotInTheLogIsACorruptReplicaAndNoGuess) {
+  for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 1000));
+  const std::string log = FilesIn("puts").front();
+  const std::string bytes = *rig_.node.disk().Contents(log);
+  rig_.Down(Node::Death::kProcess);
+  ASSERT_TRUE(rig_.node.disk().FlipBit(log, bytes.find(fates_[Chunk(1)].content) + 10, 1));
+  ASSERT_TRUE(rig_.node.disk().FlipBit(log, bytes.find(fates_[Chunk(2)].content) - 10, 1));  // its marks
+  rig_.Boot();
+  EXPECT_EQ(rig_.store->Find(Chunk(1))->marks().state, ReplicaState::kCorrupt);
+  EXPECT_FALSE(rig_.store->Find(Chunk(2)));
+  EXPECT_TRUE(ContentOf(&rig_, Chunk(3)) == fates_[Chunk(3)].content);
+}
+
+TEST_F(PutLogTest, WhatCannotBeReadForAWhileCostsNoReplica) {
+  for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 1000));
+  rig_.node.disk().faults.fail_reads = true;
+  rig_.world.RunFor(PutLog::kKeptFor + 2 * PutLog::kSpread);
+  EXPECT_EQ(FilesIn("puts").size(), 1u);
+  rig_.node.disk().faults.fail_reads = false;
+  rig_.world.RunFor(5min);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  Check(&rig_, fates_, false);
+}
+
+TEST_F(PutLogTest, OneThatCannotBeReadIsGivenUpAndCanBeDeleted) {
+  for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 1000));
+  rig_.node.disk().faults.fail_reads = true;
+  ASSERT_TRUE(rig_.Run(Suspect(&rig_, 1)));
+  EXPECT_EQ(rig_.store->Find(Chunk(1))->marks().state, ReplicaState::kCorrupt);
+  ASSERT_TRUE(rig_.Run(Suspect(&rig_, 2)));
+  rig_.node.disk().faults.fail_reads = false;
+  ASSERT_TRUE(*rig_.Run(Delete(&rig_, &fates_, 1)));
+  rig_.world.RunFor(2 * PutLog::kKeptFor);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  ASSERT_TRUE(*rig_.Run(Delete(&rig_, &fates_, 2)));
+  Check(&rig_, fates_, false);
+}
+
+TEST_F(PutLogTest, AFullDiskTakesNothingAndChangesNothing) {
+  ASSERT_TRUE(*rig_.Run(rig_.store->RoomFor(1 << 20)));  // and there was room a moment ago
+  rig_.node.disk().faults.full = true;
+  EXPECT_EQ(PutOne(1, 100).error().code, Code::kNoSpace);
+  rig_.node.disk().faults.full = false;
+  rig_.store->ForgetEmpty(rig_.store->Find(Chunk(1)));
+  EXPECT_FALSE(rig_.store->Find(Chunk(1)));
+  ASSERT_TRUE(PutOne(2, 100));
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  EXPECT_FALSE(rig_.store->Find(Chunk(1)));
+  EXPECT_TRUE(ContentOf(&rig_, Chunk(2)) == fates_[Chunk(2)].content);
+}
+
+TEST_F(PutLogTest, AReplicaIsDeletedOnAFullDiskAndMadeAnewWhenThereIsRoom) {
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 4)));
+  rig_.node.disk().faults.full = true;
+  ASSERT_TRUE(*rig_.Run(Delete(&rig_, &fates_, 2)));
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+  EXPECT_EQ(rig_.store->inventory().totals().replicas, 2u);
+  Slot slot = rig_.NewSlot();
+  slot.version = Version(3, 9);
+  slot.instance = InstanceId(9);
+  EXPECT_EQ(rig_.Run(rig_.store->Create(rig_.store->Find(Chunk(2)), slot))->error().code, Code::kNoSpace);
+  rig_.node.disk().faults.full = false;
+  ASSERT_TRUE(*rig_.Run(rig_.store->Create(rig_.store->Find(Chunk(2)), slot)));
+  rig_.world.RunFor(10min);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  EXPECT_EQ(rig_.store->Find(Chunk(2))->marks().version, slot.version);
+  EXPECT_EQ(rig_.node.disk().Contents(FilesIn("quarantine").at(0)), fates_[Chunk(2)].content);
+}
+
+TEST_F(PutLogTest, ATombstoneThatAStartShowsOutlivesAPowerCutThoughItsSyncHadFailed) {
+  for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 10'000));
+  auto& faults = rig_.node.disk().faults;
+  faults.full = faults.fail_syncs = true;
+  ASSERT_FALSE(*rig_.Run(Delete(&rig_, &fates_, 1)));
+  faults.fail_syncs = false;
+  for (const auto death : {Node::Death::kProcess, Node::Death::kPower}) {
+    rig_.Down(death);
+    rig_.Boot();
+    EXPECT_EQ(rig_.store->Find(Chunk(1))->marks().state, ReplicaState::kTombstone);
+  }
+}
+
+TEST_F(PutLogTest, AfterAFailedSyncTheLogTakesNothingMore) {
+  ASSERT_TRUE(PutOne(1, 100));
+  rig_.node.disk().faults.fail_syncs = true;
+  EXPECT_EQ(PutOne(2, 100).error().code, Code::kIoError);
+  rig_.node.disk().faults.fail_syncs = false;
+  ASSERT_TRUE(PutOne(3, 100));
+  EXPECT_TRUE(rig_.node.disk().Exists("d/replicas/" + ReplicaFile::DataName(Chunk(3)))) << "it has files at once";
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  for (const uint64_t n : {1, 3}) EXPECT_TRUE(ContentOf(&rig_, Chunk(n)) == fates_[Chunk(n)].content);
+}
+
+TEST_F(PutLogTest, TheLogStaysUntilFilesWhoseSyncFailedAreMadeAnew) {
+  ASSERT_TRUE(PutOne(1, 1000));
+  rig_.node.disk().faults.fail_syncs = true;
+  rig_.world.RunFor(PutLog::kKeptFor + 1s);
+  rig_.node.disk().faults.fail_syncs = false;
+  rig_.world.RunFor(5min);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+}
+
+TEST_F(PutLogTest, AStartServesFromTheLogAndMakesFilesOnceThereIsRoom) {
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 30)));
+  rig_.Down(Node::Death::kPower);
+  rig_.node.disk().faults.full = true;
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+  rig_.world.RunFor(5min);
+  EXPECT_EQ(FilesIn("puts").size(), 1u);
+  Check(&rig_, fates_, true);
+  rig_.node.disk().faults.full = false;
+  rig_.world.RunFor(5min);
+  EXPECT_EQ(FilesIn("puts").size(), 0u);
+  EXPECT_EQ(FilesIn("replicas").size(), 58u);
+  Check(&rig_, fates_, true);
+}
+
+TEST_F(PutLogTest, WhatAStartServesOutlivesAPowerCut) {
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 30)));
+  ASSERT_TRUE(*rig_.Run(Put(&rig_, &fates_, 30, 1000, false)));
+  rig_.Down(Node::Death::kProcess);
+  rig_.Boot();
+  Check(&rig_, fates_, false);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, false);
+}
+
+TEST_F(PutLogTest, AFileThatCannotBeReadAtAStartStaysAndNothingIsForgotten) {
+  for (uint64_t n = 1; n < 4; ++n) ASSERT_TRUE(PutOne(n, 1000));
+  rig_.Down(Node::Death::kPower);
+  rig_.node.Start();
+  const auto log = std::make_shared<PutLog>(rig_.node, "d/puts");
+  const auto names = rig_.Run(log->List());
+  ASSERT_TRUE(names && *names);
+  rig_.node.disk().faults.fail_reads = true;
+  EXPECT_TRUE(rig_.Run(log->TakeOver((*names)->front()))->empty());
+  rig_.node.disk().faults.fail_reads = false;
+  log->Resume();
+  EXPECT_EQ(rig_.Run(log->Forget(Chunk(1)))->error().code, Code::kUnavailable);
+  rig_.Down(Node::Death::kPower);
+  rig_.Boot();
+  Check(&rig_, fates_, true);
+}
+
+// What was only in the log of a disk that was taken out comes back with it, in the same boot and once.
+TEST_F(PutLogTest, ADiskBringsItsLogAlong) {
+  ASSERT_TRUE(*rig_.Run(MakeDir(&rig_.node, "d2")));
+  ASSERT_TRUE(*rig_.Run(rig_.store->AddDisk("d2", rig_.state.get(), false)));
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 40)));
+  for (int times = 0; times < 2; ++times) {
+    const auto left = rig_.store->Leave(rig_.store->disks().back());
+    EXPECT_GT(left.size(), 0u);
+    EXPECT_LT(left.size(), 39u);
+    for (const ReplicaPtr& replica : left) ASSERT_TRUE(rig_.Run(Lose(&rig_, replica)));
+    rig_.world.RunFor(PutLog::kKeptFor / 3);
+    const auto came = rig_.Run(rig_.store->AddDisk("d2", rig_.state.get(), true));
+    ASSERT_TRUE(came && *came);
+    EXPECT_EQ((*came)->size(), left.size());
+    Check(&rig_, fates_, false);
+  }
+  rig_.world.RunFor(PutLog::kKeptFor);
+  Check(&rig_, fates_, false);
+}
+
+TEST_F(PutLogTest, WhatAnotherDiskHasAnewLeavesTheLogOfOneThatComesBack) {
+  ASSERT_TRUE(*rig_.Run(MakeDir(&rig_.node, "d2")));
+  ASSERT_TRUE(*rig_.Run(rig_.store->AddDisk("d2", rig_.state.get(), false)));
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 40)));
+  const auto left = rig_.store->Leave(rig_.store->disks().back());
+  ASSERT_GT(left.size(), 0u);
+  for (const ReplicaPtr& replica : left) ASSERT_TRUE(rig_.Run(Lose(&rig_, replica)));
+  Slot anew = rig_.NewSlot();
+  anew.instance = InstanceId(1000);
+  ASSERT_TRUE(*rig_.Run(rig_.store->Create(left.front(), anew)));
+  const auto came = rig_.Run(rig_.store->AddDisk("d2", rig_.state.get(), true));
+  ASSERT_TRUE(came && *came);
+  EXPECT_EQ((*came)->size(), left.size() - 1);
+  EXPECT_EQ(left.front()->marks().instance, InstanceId(1000));
+  size_t aside = 0;
+  for (const std::string& path : rig_.node.disk().Files()) {
+    EXPECT_FALSE(path.starts_with("d2/puts/")) << path;
+    aside += path.starts_with("d2/aside/") ? 1 : 0;
+  }
+  EXPECT_EQ(aside, 2u);
+}
+
+TEST_F(PutLogTest, AnotherClustersRecordsAreLeftOut) {
+  ASSERT_TRUE(PutOne(1, 1000));
+  rig_.Down(Node::Death::kPower);
+  rig_.node.Start();
+  ReplicaStore::Options options = Rig::StoreOptions();
+  options.cluster = "c2";
+  rig_.state = std::make_unique<ServerState>(rig_.node);
+  rig_.store = std::make_unique<ReplicaStore>(rig_.node, options);
+  ASSERT_TRUE(*rig_.Run(Rig::OpenAll(rig_.state.get(), rig_.store.get())));
+  EXPECT_FALSE(rig_.store->Find(Chunk(1)));
+}
+
+}  // namespace
+}  // namespace picket::cs

@@ -1,0 +1,238 @@
+// Quotas: limits, and a use that is right whatever happens. CheckMetadata counts it anew (metadata_check.h).
+#include "master/namespace/quotas.h"
+
+#include "common/base/rng.h"
+#include "tests/unit/master/metadata_check.h"
+#include "tests/unit/master/metadata_half.h"
+
+namespace picket::test {
+namespace {
+
+class QuotaTest : public MetadataTest {
+ protected:
+  Result<proto::QuotaResponse> Limit(const std::string& path, std::optional<uint64_t> names,
+                                     std::optional<uint64_t> bytes) {
+    proto::QuotaRequest r;
+    r.set_action(proto::QuotaRequest::SET);
+    Identify(r.mutable_mutation());
+    r.set_path(path);
+    if (names) r.set_max_names(*names);
+    if (bytes) r.set_max_bytes(*bytes);
+    r.set_clear_names(!names);
+    r.set_clear_bytes(!bytes);
+    return Call<proto::QuotaResponse>(proto::QUOTA, r);
+  }
+  proto::QuotaInfo Use(const std::string& path) {
+    proto::QuotaRequest r;
+    r.set_path(path);
+    auto listed = Call<proto::QuotaResponse>(proto::QUOTA, r);
+    EXPECT_TRUE(listed) << listed.error().ToString();
+    for (const auto& quota : listed->quotas()) {
+      if (quota.path() == path) return quota;
+    }
+    ADD_FAILURE() << "no quota of " << path;
+    return {};
+  }
+  // A closed file with that many bytes.
+  void Write(const std::string& path, uint64_t bytes, bool overwrite = false) {
+    auto created = Create(path, overwrite);
+    ASSERT_TRUE(created) << created.error().ToString();
+    AddChunk(InodeId(created->status().inode()), true, bytes);
+    ASSERT_TRUE(Close(*created));
+  }
+  Code SetGoal(const std::string& path, uint32_t goal) {
+    proto::SetAttributesRequest r;
+    Identify(r.mutable_mutation());
+    r.set_path(path);
+    r.set_replication(goal);
+    return CodeOf(Call<proto::SetAttributesResponse>(proto::SET_ATTRIBUTES, r));
+  }
+};
+
+TEST_F(QuotaTest, NamesAreLimited) {
+  Mkdir("/q/d");
+  Put("/q/f");
+  ASSERT_TRUE(Limit("/q", 4, std::nullopt));
+  EXPECT_EQ(Use("/q").names(), 3u) << "itself included";
+  Put("/q/g");
+  const uint64_t revision = half().store.revision();
+  auto refused = Create("/q/d/h");
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().ToString(),
+            "QUOTA_EXCEEDED: the quota of '/q' does not allow it: 4 of 4 names are in use; delete something there for good "
+            "(rm -skipTrash, picket trash empty: the trash counts), or have the quota raised: picket quota set '/q'");
+  EXPECT_EQ(CodeOf(Mkdir("/q/e")), Code::kQuotaExceeded);
+  auto opened = OpenRequestFor("/q/h");
+  opened.set_create(true);
+  EXPECT_EQ(CodeOf(Open(opened)), Code::kQuotaExceeded);
+  Put("/f");
+  EXPECT_EQ(CodeOf(Rename("/f", "/q/h")), Code::kQuotaExceeded);
+  EXPECT_EQ(half().names.inode_count(), 6u) << "nothing is left of what was refused";
+  EXPECT_EQ(half().store.revision(), revision + 2) << "only /f was made and closed";
+  EXPECT_TRUE(Rename("/q/g", "/q/d/g")) << "within it, nothing is gained";
+  EXPECT_TRUE(Create("/q/f", true)) << "neither by an overwrite";
+}
+
+TEST_F(QuotaTest, BytesAreLimited) {
+  Mkdir("/q");
+  ASSERT_TRUE(Limit("/q", std::nullopt, 600));
+  Write("/q/f", 100);
+  EXPECT_EQ(Use("/q").bytes(), 300u) << "of three replicas";
+  EXPECT_EQ(SetGoal("/q/f", 7), Code::kQuotaExceeded);
+  EXPECT_EQ(SetGoal("/q/f", 6), Code::kOk);
+  EXPECT_EQ(Use("/q").bytes(), 600u);
+  Write("/g", 1);
+  EXPECT_EQ(CodeOf(Rename("/g", "/q/g")), Code::kQuotaExceeded);
+  EXPECT_EQ(SetGoal("/q/f", 1), Code::kOk);
+  EXPECT_TRUE(Rename("/g", "/q/g"));
+  EXPECT_EQ(Use("/q").bytes(), 103u);
+}
+
+// A file may begin, but gets no chunk and no writer.
+TEST_F(QuotaTest, NothingGrowsWhenTheBytesAreUsedUp) {
+  Mkdir("/q");
+  Write("/q/f", 100);
+  ASSERT_TRUE(Limit("/q", std::nullopt, 300));
+  auto created = Create("/q/g");
+  ASSERT_TRUE(created);
+  EXPECT_EQ(CodeOf(half().names.quotas().CheckGrowth(InodeId(created->status().inode()))), Code::kQuotaExceeded);
+  EXPECT_EQ(CodeOf(Open(OpenRequestFor("/q/f"))), Code::kQuotaExceeded);
+  ASSERT_TRUE(Limit("/q", std::nullopt, 301));
+  EXPECT_EQ(CodeOf(half().names.quotas().CheckGrowth(InodeId(created->status().inode()))), Code::kOk);
+}
+
+// Deleting a tree is one row: what is in it counts until it is really gone.
+TEST_F(QuotaTest, WhatIsInTheTrashStillCounts) {
+  Mkdir("/q/d/e");
+  Write("/q/d/e/f", 100);
+  ASSERT_TRUE(Limit("/q", 4, std::nullopt));
+  auto deleted = Delete("/q/d", true);
+  ASSERT_TRUE(deleted);
+  EXPECT_EQ(Use("/q").names(), 4u);
+  EXPECT_EQ(Use("/q").bytes(), 300u);
+  EXPECT_EQ(CodeOf(Create("/q/g")), Code::kQuotaExceeded);
+  ASSERT_TRUE(Rename(deleted->trash_path(), "/q/back")) << "it has its place there";
+  ASSERT_TRUE(Delete("/q/back", true, true));
+  WaitForReclaim();
+  EXPECT_EQ(Use("/q").names(), 1u);
+  EXPECT_EQ(Use("/q").bytes(), 0u);
+}
+
+TEST_F(QuotaTest, TreesMoveFromOneToAnother) {
+  Mkdir("/p/a/in/d");
+  Mkdir("/q/b");
+  Write("/p/a/in/d/f", 100);
+  ASSERT_TRUE(Limit("/p", 100, std::nullopt));
+  ASSERT_TRUE(Limit("/p/a/in", 10, std::nullopt));
+  ASSERT_TRUE(Limit("/q", 5, std::nullopt));
+  EXPECT_EQ(CodeOf(Rename("/p/a", "/q/b/a")), Code::kQuotaExceeded);
+  ASSERT_TRUE(Limit("/q", 6, std::nullopt));
+  ASSERT_TRUE(Rename("/p/a", "/q/b/a"));
+  EXPECT_EQ(Use("/p").names(), 1u);
+  EXPECT_EQ(Use("/q").names(), 6u);
+  EXPECT_EQ(Use("/q").bytes(), 300u);
+  EXPECT_EQ(Use("/q/b/a/in").names(), 3u);
+  // Its quota goes with it, and what it held still counts above until it is taken apart.
+  ASSERT_TRUE(Delete("/q/b/a", true, true));
+  WaitForReclaim();
+  EXPECT_EQ(Use("/q").names(), 2u);
+  EXPECT_EQ(half().names.quotas().all().size(), 2u);
+}
+
+TEST_F(QuotaTest, Refusals) {
+  Put("/f");
+  EXPECT_EQ(CodeOf(Limit("/f", 1, std::nullopt)), Code::kNotDirectory);
+  EXPECT_EQ(CodeOf(Limit("/none", 1, std::nullopt)), Code::kNotFound);
+  EXPECT_EQ(CodeOf(Limit("/.Trash", 1, std::nullopt)), Code::kInvalidArgument);
+  ASSERT_TRUE(Limit("/", 1, std::nullopt));
+  EXPECT_EQ(CodeOf(Create("/g")), Code::kQuotaExceeded);
+  ASSERT_TRUE(Limit("/", std::nullopt, std::nullopt));
+  EXPECT_TRUE(Create("/g"));
+}
+
+// A tree too large to be counted in one go.
+TEST_F(QuotaTest, ALargeTreeIsCountedFromBelow) {
+  MetadataHalf& m = half();
+  Mkdir("/big");
+  Entry top = *m.names.Resolve(*Path::Parse("/big"));
+  size_t made = 1;
+  for (int d = 0; made <= Quotas::kCountedAtOnce; ++d) {
+    Batch batch;
+    Entry directory = m.names.NewInode(&batch, kDirectoryInode, {"ann", "staff", 0755});
+    m.names.Link(&batch, top.id, "d" + std::to_string(d), &directory);
+    ++made;
+    for (int f = 0; f < 20'000; ++f, ++made) {
+      Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
+      m.names.Link(&batch, directory.id, "f" + std::to_string(f), &file);
+    }
+    ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+  }
+  auto limited = Limit("/big", made, std::nullopt);
+  ASSERT_TRUE(limited) << limited.error().ToString();
+  EXPECT_EQ(limited->quotas(0).names(), made);
+  EXPECT_EQ(CodeOf(Create("/big/one-more")), Code::kQuotaExceeded);
+  // And moved, and deleted, in one step whatever is in it.
+  ASSERT_TRUE(Limit("/", std::nullopt, std::nullopt));
+  EXPECT_TRUE(Rename("/big", "/moved"));
+  const Nanos began = world.now();
+  EXPECT_TRUE(Delete("/moved", true, true));
+  EXPECT_LT(world.now() - began, 500ms);
+}
+
+// Everything at once, in any order, with crashes.
+TEST_F(QuotaTest, TheUseIsTheSumAfterAnything) {
+  const std::vector<std::string> directories{"/a", "/a/x", "/a/x/y", "/b", "/b/z"};
+  Rng rng(7);
+  const auto pick = [&rng](const std::vector<std::string>& from) { return from[rng.Below(from.size())]; };
+  std::vector<std::string> trashed{"/none"};
+  size_t done = 0;
+  for (int step = 0; step < 1500; ++step) {
+    const std::string directory = pick(directories);
+    const std::string file = directory + "/f" + std::to_string(rng.Below(4));
+    switch (rng.Below(14)) {
+      case 0:
+      case 1: {
+        auto created = Create(file, rng.Below(2) == 0);
+        if (!created) break;
+        ++done;
+        AddChunk(InodeId(created->status().inode()), true, 1 + rng.Below(1000));
+        if (rng.Below(5) == 0) Abandon(*created);
+        else if (rng.Below(5) != 0) Close(*created);
+        break;
+      }
+      case 2: Mkdir(directory); break;
+      case 3: done += Rename(file, pick(directories) + "/f" + std::to_string(rng.Below(4)), true).has_value(); break;
+      case 4: done += Rename(directory, pick(directories) + "/moved" + std::to_string(step)).has_value(); break;
+      case 5: {
+        auto deleted = Delete(rng.Below(3) == 0 ? directory : file, true, rng.Below(3) == 0);
+        if (deleted && !deleted->trash_path().empty()) trashed.push_back(deleted->trash_path());
+        break;
+      }
+      case 6: done += Rename(pick(trashed), directory + "/back" + std::to_string(step)).has_value(); break;
+      case 7: Delete(pick(trashed), true); break;
+      case 8: SetGoal(file, static_cast<uint32_t>(1 + rng.Below(5))); break;
+      case 9: Limit(directory, 10 + rng.Below(60), 1000 * rng.Below(60)); break;
+      case 10: Limit(rng.Below(4) == 0 ? "/" : directory, std::nullopt, std::nullopt); break;
+      case 11: {
+        proto::TruncateRequest r;
+        Identify(r.mutable_mutation());
+        r.set_path(file);
+        r.set_length(rng.Below(100));
+        r.set_holder(kClient);
+        (void)Call<proto::TruncateResponse>(proto::TRUNCATE, r);
+        break;
+      }
+      case 12: world.RunFor(Nanos(rng.Below(20'000'000))); break;
+      case 13:
+        if (rng.Below(10) == 0) Restart();
+        break;
+    }
+    if (step % 100 == 0) CheckMetadata(half());
+    ASSERT_FALSE(HasFailure()) << "step " << step;
+  }
+  EXPECT_GT(done, 100u);
+  EXPECT_FALSE(half().names.quotas().all().empty());
+}
+
+}  // namespace
+}  // namespace picket::test
