@@ -55,6 +55,10 @@ target_compile_options(picket_options INTERFACE
   -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wno-missing-field-initializers
   $<$<BOOL:${PICKET_WERROR}>:-Werror> -fno-omit-frame-pointer
   "$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
+# SSE 4.2 and POPCNT, which every x86-64 server since 2009 has. Other architectures use the compiler's default.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
+  target_compile_options(picket_options INTERFACE -march=x86-64-v2)
+endif()
 if(PICKET_SANITIZE)
   target_compile_options(picket_options INTERFACE -fsanitize=${PICKET_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(picket_options INTERFACE -fsanitize=${PICKET_SANITIZE})
@@ -64,25 +68,7 @@ endif()
 target_link_options(picket_options INTERFACE -fuse-ld=lld)
 target_link_libraries(picket_options INTERFACE Threads::Threads)
 
-# picket_library(NAME SOURCES... [LINK LIBS...]): a static library of ours with the shared
-# precompiled header.
-function(picket_library name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
-  add_library(${name} STATIC ${ARG_SOURCES})
-  target_link_libraries(${name} PUBLIC picket_options ${ARG_LINK})
-  target_precompile_headers(${name} REUSE_FROM picket_pch)
-endfunction()
-
-function(picket_executable name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
-  # As the libraries, or the precompiled header would not fit.
-  set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-  target_compile_options(${name} PRIVATE -fPIC)
-  target_link_libraries(${name} PRIVATE picket_options ${ARG_LINK})
-  target_precompile_headers(${name} REUSE_FROM picket_pch)
-endfunction()
-
+include(deploy/targets.cmake)
 include(GNUInstallDirs)
 include(CTest)
 

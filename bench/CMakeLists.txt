@@ -1,5 +1,5 @@
 # The load that bench/run puts on a cluster; not installed.
-picket_executable(picket-load
+picket_executable(picket-load COLD
   SOURCES load/main.cc load/baseline.cc load/bulk.cc load/database.cc load/grants.cc load/memory.cc load/meter.cc
     load/mounted.cc load/small.cc load/takeover.cc load/warm.cc
   LINK picket_client leveldb::leveldb CLI11::CLI11 nlohmann_json::nlohmann_json)
@@ -22,11 +22,12 @@ picket_executable(picket-micro
   LINK picket_chunkserver picket_master picket_env_posix benchmark::benchmark)
 # Debian 12's valgrind does not read clang's debug information.
 target_link_options(picket-micro PRIVATE -s)
-# The stored counts are of the preset "release".
-if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_FLAGS_RELEASE MATCHES "^-O2 .*x86-64-v2$"
-    AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19" AND PICKET_PROFILE STREQUAL use AND NOT PICKET_SANITIZE)
+# The stored counts are of the preset "dist" on x86-64.
+if(PICKET_PROFILE STREQUAL use AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19")
   add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
   set_tests_properties(instructions PROPERTIES TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
+else()
+  set_target_properties(picket-micro PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 
 # For bench/master-start.
@@ -34,6 +35,6 @@ picket_executable(picket-many-files SOURCES metadata/many_files.cc LINK picket_m
 set_target_properties(picket-many-files PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # What bench/scale puts on a master or a chunkserver; not installed.
-picket_executable(picket-fleet
+picket_executable(picket-fleet COLD
   SOURCES fleet/main.cc fleet/clients.cc fleet/fleet.cc fleet/metadata.cc fleet/replicas.cc load/meter.cc
   LINK picket_master picket_chunkserver picket_env_posix CLI11::CLI11 nlohmann_json::nlohmann_json)

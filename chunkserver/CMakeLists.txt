@@ -3,9 +3,10 @@ file(GLOB_RECURSE chunkserver_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER chunkserver_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_chunkserver
   SOURCES ${chunkserver_sources}
+  COLD_FOLDERS . maintenance
   LINK picket_rpc picket_rpc_metrics picket_identity picket_proto)
 
-picket_executable(picket-chunkserver
+picket_executable(picket-chunkserver COLD
   SOURCES main.cc
   LINK picket_chunkserver picket_daemon picket_allocator)
 install(TARGETS picket-chunkserver RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -1,7 +1,11 @@
-add_library(picket_pch OBJECT pch/pch.cc)
-target_link_libraries(picket_pch PUBLIC picket_options fmt::fmt protobuf::libprotobuf)
+foreach(target picket_pch picket_cold_pch)
+  add_library(${target} OBJECT pch/pch.cc)
+  target_link_libraries(${target} PUBLIC picket_options fmt::fmt protobuf::libprotobuf)
+  add_dependencies(${target} picket_proto_sources)
+endforeach()
 target_precompile_headers(picket_pch PRIVATE pch/pch.h)
-add_dependencies(picket_pch picket_proto)
+target_precompile_headers(picket_cold_pch PRIVATE pch/cold.h)
+target_compile_options(picket_cold_pch PRIVATE ${PICKET_COLD_OPTIONS})
 
 # std only
 picket_library(picket_base

@@ -1,8 +1,9 @@
 # Optimisation by a profile. A request passes through much code once, with cold caches: laid out and inlined by how it
-# really runs, it takes less time (bench/README.md, "The profile"). bench/train makes picket.proftext.
+# really runs, it takes less time (docs/performance.md).
 #
-# A function that the profile does not name, or whose branches have changed since, is compiled as without one.
-set(PICKET_PROFILE "" CACHE STRING "use: optimise by deploy/picket.proftext; generate: programs that count for a new one")
+# The first configuration of the preset "dist" runs bench/train, which leaves the profile in the build directory. A
+# function that the profile does not name, or whose branches have changed since, is compiled as without one.
+set(PICKET_PROFILE "" CACHE STRING "use: optimise by a profile; generate: programs that count for one")
 if(NOT PICKET_PROFILE)
   return()
 endif()
@@ -18,7 +19,11 @@ block()
     list(APPEND options -fprofile-generate)
     target_link_options(picket_options INTERFACE -fprofile-generate)
   elseif(PICKET_PROFILE STREQUAL use)
-    set(text ${CMAKE_CURRENT_LIST_DIR}/picket.proftext)
+    set(text ${CMAKE_BINARY_DIR}/picket.proftext)
+    if(NOT EXISTS ${text})
+      message(STATUS "Generating the profile: an instrumented build and a short benchmark, several minutes")
+      execute_process(COMMAND ${PROJECT_SOURCE_DIR}/bench/train --output ${text} COMMAND_ERROR_IS_FATAL ANY)
+    endif()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${text})
     # Named by its content: another profile is another command line, and the libraries are compiled again.
     file(MD5 ${text} digest)

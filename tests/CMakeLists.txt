@@ -1,13 +1,13 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
-# Tests have a precompiled header of their own, and are not optimised in a release build: their code runs
+# Tests have a precompiled header of their own, and are not optimised: their code runs
 # once, what they test is optimised all the same, and a clean build is a third shorter.
 add_library(picket_test_pch OBJECT pch.cc)
 target_link_libraries(picket_test_pch PUBLIC picket_options fmt::fmt protobuf::libprotobuf GTest::gtest GTest::gmock)
-target_compile_options(picket_test_pch PRIVATE $<$<CONFIG:Release>:-O0>)
+target_compile_options(picket_test_pch PRIVATE -O0)
 target_precompile_headers(picket_test_pch PRIVATE pch.h)
-add_dependencies(picket_test_pch picket_proto)
+add_dependencies(picket_test_pch picket_proto_sources)
 
 # Programs that link it can switch a mutation point off (common/base/mutation.h). Nothing that is installed does.
 add_library(picket_mutation_switch OBJECT mutation_switch.cc)
@@ -21,8 +21,9 @@ function(picket_test name)
   target_link_libraries(${name} PRIVATE picket_options fmt::fmt protobuf::libprotobuf ${ARG_LINK}
     GTest::gtest GTest::gmock GTest::gtest_main picket_mutation_switch)
   set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-  target_compile_options(${name} PRIVATE -fPIC $<$<CONFIG:Release>:-O0>)
+  target_compile_options(${name} PRIVATE -fPIC -O0)
   target_precompile_headers(${name} REUSE_FROM picket_test_pch)
+  picket_unity(${name})
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 120)
 endfunction()
 

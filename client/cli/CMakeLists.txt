@@ -1,13 +1,13 @@
 # The command line client: one file per command, on the public library only.
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER cli_sources EXCLUDE REGEX "/main\\.cc$")
-picket_library(picket_cli
+picket_library(picket_cli COLD
   SOURCES ${cli_sources}
   LINK picket_identity picket_obs picket_base fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus CLI11::CLI11)
 target_include_directories(picket_cli PUBLIC ${PROJECT_SOURCE_DIR}/client/include)
 
 if(TARGET picket_client)
   target_link_libraries(picket_cli PUBLIC picket_client)
-  picket_executable(picket SOURCES main.cc LINK picket_cli)
+  picket_executable(picket COLD SOURCES main.cc LINK picket_cli)
   install(TARGETS picket RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()

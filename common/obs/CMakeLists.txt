@@ -1,8 +1,8 @@
-picket_library(picket_obs
+picket_library(picket_obs COLD
   SOURCES config.cc nearest.cc toml.cc units.cc
   LINK picket_env fmt::fmt tomlplusplus::tomlplusplus)
 
 # For the servers.
-picket_library(picket_metrics
+picket_library(picket_metrics COLD
   SOURCES metrics.cc
   LINK picket_env ${PROMETHEUS_CORE_LIBRARY})

@@ -3,6 +3,6 @@ picket_library(picket_rpc
   LINK picket_env picket_proto fmt::fmt)
 
 # For the servers.
-picket_library(picket_rpc_metrics
+picket_library(picket_rpc_metrics COLD
   SOURCES stats_metrics.cc
   LINK picket_rpc picket_metrics)

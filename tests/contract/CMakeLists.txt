@@ -2,7 +2,9 @@
 add_library(picket_contract OBJECT
   env_contract.cc fs_contract.cc net_contract.cc sync_contract.cc)
 target_link_libraries(picket_contract PUBLIC picket_options picket_env GTest::gtest GTest::gmock)
-target_precompile_headers(picket_contract REUSE_FROM picket_pch)
+target_compile_options(picket_contract PRIVATE -O0)
+target_precompile_headers(picket_contract REUSE_FROM picket_test_pch)
+picket_unity(picket_contract)
 
 # … and run over each implementation.
 picket_test(contract_posix

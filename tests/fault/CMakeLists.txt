@@ -7,7 +7,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
 
   # Servers whose mutation points can be switched off, for runs that must notice.
   foreach(role master chunkserver)
-    picket_executable(switchable-${role} SOURCES ${CMAKE_SOURCE_DIR}/${role}/main.cc
+    picket_executable(switchable-${role} COLD SOURCES ${CMAKE_SOURCE_DIR}/${role}/main.cc
       LINK picket_${role} picket_daemon picket_mutation_switch)
     set_target_properties(switchable-${role} PROPERTIES OUTPUT_NAME picket-${role} RUNTIME_OUTPUT_DIRECTORY switchable)
   endforeach()

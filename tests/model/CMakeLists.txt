@@ -4,6 +4,7 @@ add_executable(picket-model
   rules.cc session_model.cc world.cc writers.cc)
 target_link_libraries(picket-model PRIVATE picket_options CLI11::CLI11)
 target_compile_options(picket-model PRIVATE -O2)
+picket_unity(picket-model)
 
 # Small bounds, exhaustively: the protocol holds, and without each of its rules something breaks.
 add_test(NAME model_suite COMMAND picket-model suite ${CMAKE_CURRENT_SOURCE_DIR}/configurations.txt)

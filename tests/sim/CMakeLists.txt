@@ -18,11 +18,12 @@ picket_test(sim_self SOURCES ${world_tests} LINK picket_sim)
 sim_sources(cluster checkers workloads cluster runner fencing durability features)
 picket_library(picket_sim_cluster
   SOURCES ${cluster_sources}
+  COLD_FOLDERS runner
   LINK picket_sim picket_master picket_chunkserver picket_client_core)
 set_source_files_properties(runner/selection.cc PROPERTIES
   COMPILE_DEFINITIONS "PICKET_SCENARIOS=\"${CMAKE_CURRENT_SOURCE_DIR}/scenarios\"")
 
-picket_executable(picket-sim SOURCES runner/picket_sim.cc LINK picket_sim_cluster CLI11::CLI11 picket_mutation_switch)
+picket_executable(picket-sim COLD SOURCES runner/picket_sim.cc LINK picket_sim_cluster CLI11::CLI11 picket_mutation_switch)
 picket_test(sim_cluster SOURCES ${cluster_tests} LINK picket_sim_cluster)
 
 # Seeds with faults, each in two processes whose hashes must agree: some always the same, some new with each commit. A

@@ -1,5 +1,5 @@
 # One client of a cluster under torture, on the public library only.
-picket_executable(picket-torture-worker
+picket_executable(picket-torture-worker COLD
   SOURCES
     contest.cc counter.cc final.cc history.cc labelled.cc main.cc names.cc namespace_storm.cc overwrite.cc pace.cc
     readers.cc records.cc scan.cc sequential.cc steps.cc workload.cc
