@@ -7,19 +7,23 @@
 option(PICKET_UNITY "compile the sources of each folder as one translation unit" ON)
 set(PICKET_COLD_OPTIONS -O0 CACHE STRING "compiler options for code that is not on the path of a request")
 
-# Files that define a private name which a neighbour defines too. Each is compiled alone.
+# Files that define a private name which a neighbour defines too, or that the linker must be able to leave out. Each is
+# compiled alone.
 set(PICKET_COMPILE_ALONE
   bench/load/mounted bench/load/small
   chunkserver/disk/server_state chunkserver/replica/replica_file_read
-  client/blocking/error_map client/blocking/inspect client/blocking/upkeep
+  client/blocking/convert client/blocking/inspect client/blocking/upkeep
   client/cli/admin/disk client/cli/admin/explain client/cli/admin/repair client/cli/admin/safemode
   client/cli/admin/scrub client/cli/admin/server
   client/cli/fs/quota client/cli/fs/stat client/cli/fs/trash client/cli/locks/lock client/cli/locks/sequencer
   client/cli/transfer/destination client/cli/transfer/download client/cli/transfer/tail client/cli/transfer/write
-  common/env/posix/asio_impl common/env/posix/worker_pool
+  common/base/mutation common/env/posix/asio_impl common/env/posix/worker_pool
   master/gc/snapshot_sweeper master/health/fsck_service master/leases/grant_plan master/leases/promises
   master/leases/reconciler master/recovery/recovery_round
   tests/contract/net_contract tests/contract/tcp_net_test
+  tests/model/put_model tests/model/session_model
+  tests/sim/checkers/cell_history tests/sim/world/event_text
+  tests/unit/base/token_signer_test tests/unit/chunkserver/fence/fence_test tests/unit/chunkserver/fence/lease_test
   tests/sim/checkers/name_history tests/sim/fencing/recovery_findings_test tests/sim/runner/scenario
   tests/unit/chunkserver/replica/overwrite_test tests/unit/chunkserver/replica/put_log_test
   tests/unit/client/write/write_test tests/unit/master/leases/reopen_test

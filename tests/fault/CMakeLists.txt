@@ -54,4 +54,13 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   picket_fault_test(timeline 120)
   picket_fault_test(hostile_peer 300)
   picket_fault_test(backpressure 120)
+
+  # Every other NAME_test.py has the default limit.
+  file(GLOB scripts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.py)
+  foreach(script ${scripts})
+    string(REGEX REPLACE "_test\\.py$" "" name ${script})
+    if(NOT TEST fault_${name})
+      picket_fault_test(${name} 600)
+    endif()
+  endforeach()
 endif()
