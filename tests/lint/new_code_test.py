@@ -1,0 +1,54 @@
+"""tests/lint/new-code on small trees: each tool fails the run for a new file, and none looks at a released one."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+
+# tool: (path, text, a part of the finding)
+FAULTY = {
+    "clang-format": ("tests/a_test.cc", "int  Zero( ) {return 0;}\n", "clang-format-violations"),
+    "clang-tidy": ("master/a.cc", "int* Null() { return 0; }\n", "modernize-use-nullptr"),
+    "flake8": ("tests/a_test.py", "import os\n", "F401"),
+    "mypy": ("bench/command", "#!/usr/bin/env python3\ndef f(x):\n    return x\n", "no-untyped-def"),
+    "shellcheck": ("deploy/script", "#!/bin/sh\nrm $1\n", "SC2086"),
+}
+
+
+class NewCodeTest(unittest.TestCase):
+    def lint(self, files: dict[str, str], released: list[str], *arguments: str) -> tuple[int, str]:
+        with tempfile.TemporaryDirectory() as directory:
+            root = pathlib.Path(directory)
+            listing = "".join("{}: {}\n".format(*path.split("/")) for path in released)
+            tree = {**files, "tests/lint/released-files.txt": listing, "build/release/compile_commands.json": "[]"}
+            for path, text in tree.items():
+                (root / path).parent.mkdir(parents=True, exist_ok=True)
+                (root / path).write_text(text)
+            for name in (".clang-format", ".clang-tidy"):
+                shutil.copy(HERE.parents[1] / name, root)
+            done = subprocess.run([HERE / "new-code", "--root", root, *arguments], capture_output=True, text=True)
+        return done.returncode, done.stdout + done.stderr
+
+    def test_each_tool_fails_a_new_file(self) -> None:
+        for tool, (path, text, finding) in FAULTY.items():
+            with self.subTest(tool):
+                code, output = self.lint({path: text}, [], "--only", tool)
+                self.assertEqual(code, 1, output)
+                self.assertIn(finding, output)
+
+    def test_released_files_are_exempt(self) -> None:
+        files = {path: text for path, text, _ in FAULTY.values()}
+        code, output = self.lint(files, list(files))
+        self.assertEqual(code, 0, output)
+
+    def test_a_released_file_that_is_gone_must_leave_the_list(self) -> None:
+        code, output = self.lint({}, ["master/gone.cc"])
+        self.assertEqual(code, 1, output)
+        self.assertIn("master/gone.cc is gone", output)
+
+
+if __name__ == "__main__":
+    unittest.main()
