@@ -117,9 +117,7 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     race->least = least;
     race->lane = lane != 0 ? lane : race->place.chunk.value;
     if (!race->place.chunk) co_return ChunkBytes();
-    ++self->races_;
     co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
-    --self->races_;
     if (race->won) co_return std::move(*race->won);
     last = race;
     self->cache_.Forget(file, index);
@@ -149,7 +147,6 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
     const auto at = std::ranges::find(order.begin(), disappointed, slow, &ReplicaPlace::server);
     if (at != disappointed && !PICKET_MUTANT(client_read_slow_last)) std::rotate(at, at + 1, disappointed);
   }
-  if (race->place.sealed && self->races_ > 1) self->pace_.JoinConvoy({order.begin(), disappointed}, race->size, begun);
   // How far an open chunk reaches is the primary's word, however it disappointed before: the others hear of what
   // was acknowledged a little later.
   const auto primary = std::ranges::find(order, preferred, &ReplicaPlace::server);

@@ -86,7 +86,6 @@ class ChunkReader {
   LocationCache cache_;
   ServerHealth health_;
   ReadPace pace_;
-  size_t races_ = 0;  // under way: a lone read gains nothing by a convoy
   ChannelPool channels_;
 };
 

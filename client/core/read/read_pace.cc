@@ -42,19 +42,6 @@ std::vector<ServerId> ReadPace::Slow(const std::vector<ReplicaPlace>& replicas, 
   return slow;
 }
 
-void ReadPace::JoinConvoy(std::span<ReplicaPlace> replicas, uint64_t size, Mono now) {
-  if (size > kSmallRead || replicas.empty()) return;
-  const auto led = std::ranges::find_if(replicas, [&](const ReplicaPlace& replica) {
-    const Figure* figure = Find(replica.server, size, now);
-    return figure != nullptr && now < figure->convoy_until && figure->smoothed < kMoment;
-  });
-  if (led != replicas.end()) {
-    std::rotate(replicas.begin(), led, led + 1);
-  } else if (const auto first = figures_.find({replicas.front().server, /*large=*/false}); first != figures_.end()) {
-    first->second.convoy_until = now + kMoment;
-  }
-}
-
 std::optional<Nanos> ReadPace::HedgeAfter(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const {
   const auto quickest = Quickest(replicas, size, now);
   if (!quickest) return std::nullopt;

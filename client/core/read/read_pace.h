@@ -6,8 +6,6 @@
 // 2. Slow is who takes kMuchSlower times as long as the quickest of the same replicas, and kNoise longer.
 // 3. A second server is asked when the first is silent for several times as long as the quickest takes. At most one
 //    read in kReadsPerHedge has that, or a cluster that is slow altogether would get more to do.
-// 4. Small reads go in convoys, and share system calls and wake-ups on both sides: for a moment others follow one that
-//    has chosen a server which answers within a moment. Then the next one chooses, so that every server keeps its share.
 // Pure: the caller brings the time. Bounded.
 #pragma once
 
@@ -16,7 +14,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -32,7 +29,6 @@ class ReadPace {
   static constexpr Nanos kNoise = 10ms;
   static constexpr int kMuchSlower = 4;
   static constexpr Nanos kSoonestHedge = 20ms;
-  static constexpr Nanos kMoment = 2ms;  // a disk that seeks, or a queue, takes longer
   static constexpr int kReadsPerHedge = 20;
   static constexpr int kMostHedges = 5;          // saved up
   static constexpr size_t kMaxServers = 1024;
@@ -42,8 +38,6 @@ class ReadPace {
   void Took(ServerId server, uint64_t size, Nanos time, Mono now);
   // Of these replicas, those that are slow for reads of that size.
   std::vector<ServerId> Slow(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
-  // Of these replicas, the best first, the one to which a convoy goes is put in front; if none does, one begins.
-  void JoinConvoy(std::span<ReplicaPlace> replicas, uint64_t size, Mono now);
 
   // For how long to wait for the first of these replicas before another one is asked. nullopt: nothing is known of them.
   std::optional<Nanos> HedgeAfter(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
@@ -56,7 +50,6 @@ class ReadPace {
   struct Figure {
     Nanos smoothed{};
     Mono newest;
-    Mono convoy_until;
   };
   using Key = std::pair<ServerId, bool>;  // and whether it is of large reads
   const Figure* Find(ServerId server, uint64_t size, Mono now) const;

@@ -50,28 +50,6 @@ TEST_F(ReadTest, ReadersOfOtherPartsHaveOtherServers) {
   EXPECT_GT(std::min({Reads(0), Reads(1), Reads(2)}), 0u);
 }
 
-TEST(ReadPace, SmallReadsFollowOneToAQuickServerForAMoment) {
-  Mono now = Mono() + 1h;
-  ReadPace pace;
-  for (const uint64_t size : {uint64_t{4096}, uint64_t{kMiB}}) {
-    for (const uint64_t server : {1, 2, 3}) pace.Took(ServerId(server), size, server == 3 ? 5000us : 100us, now);
-  }
-  const auto asked = [&](uint64_t best, uint64_t other, uint64_t size = 4096) {
-    std::vector<ReplicaPlace> replicas{{ServerId(best)}, {ServerId(other)}};
-    pace.JoinConvoy(replicas, size, now);
-    return replicas.front().server.value;
-  };
-  EXPECT_EQ(asked(2, 1, kMiB), 2u);
-  EXPECT_EQ(asked(1, 2), 1u) << "a large read leads none";
-  now += ReadPace::kMoment / 2;
-  EXPECT_EQ(asked(2, 1), 1u);
-  EXPECT_EQ(asked(2, 1, kMiB), 2u);
-  now += ReadPace::kMoment / 2;
-  EXPECT_EQ(asked(2, 1), 2u) << "who follows does not make it last";
-  EXPECT_EQ(asked(3, 1), 3u);
-  EXPECT_EQ(asked(1, 3), 1u) << "nobody follows to a disk that seeks";
-}
-
 TEST_F(ReadTest, EmptyFile) {
   Store("/f", "");
   EXPECT_EQ(Read("/f"), "");
