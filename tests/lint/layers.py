@@ -43,6 +43,7 @@ _ALLOWED = {
     "identity": _SEAM | {"obs", "proto", "identity"},
     "daemon": _SEAM | {"obs", "posix", "daemon"},
     "pch": _SEAM | {"proto", "pch"},
+    "proto": set(),
     "master": _ROLE | {"master"},
     "chunkserver": _ROLE | {"chunkserver"},
     "client_core": _ROLE | {"client_core"},
