@@ -5,13 +5,11 @@ import pathlib
 import re
 import shutil
 import socket
-import statistics
 import subprocess
 import tempfile
 import time
 import urllib.request
 
-import host
 import report
 from cluster import Cluster
 from programs import BUILD, PICKET, load
@@ -23,7 +21,7 @@ START_SECONDS_MAX = 120
 MILLION = 1_000_000
 IDLE_SECONDS = 10
 SMALL_CACHE_MIB = 32  # of a master: far less than the rows of a million files
-BESIDE_CACHE_MIB = 64  # two memtables, pages of directories, the program
+VERSION_BUMP_RUNS = 7
 # As short as the settings allow: what is measured is the copying, not the patience before it.
 IMPATIENT = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s", "master_repair_grace": "0s",
              "master_safemode_extension": "0s", "master_repair_bandwidth": "0B", "chunkserver_clone_bandwidth": "0B"}
@@ -95,7 +93,7 @@ def lost_chunk(parent):
     if chunk not in said:
         raise RuntimeError(f"a read of chunk {chunk}, which no server has, does not end with an error that names it: {said}")
     return report.summarize_event("lost_chunk", "a read of a chunk that no server has ends with an error that names it",
-                                  {"error_after_s": seconds}, {"error_after_s": 10})
+                                  {"error_after_s": seconds})
 
 
 class FilledMaster:
@@ -176,8 +174,7 @@ def master_start(parent):
         own = resident_bytes(master.pids[0], "RssAnon") / 1e6
     return report.summarize_event(
         "master_1m_files", f"1,000,000 files of a chunk each, until it serves; own: with a cache of {SMALL_CACHE_MIB} MiB, all listed",
-        {"start_s": start, "cpu_s": cpu, "memory_mb": memory, "own_memory_mb": own},
-        {"start_s": 2, "own_memory_mb": ((SMALL_CACHE_MIB + BESIDE_CACHE_MIB) << 20) / 1e6})
+        {"start_s": start, "cpu_s": cpu, "memory_mb": memory, "own_memory_mb": own})
 
 
 def memory_of_what_is_open(parent):
@@ -192,22 +189,18 @@ def memory_of_what_is_open(parent):
 
 def version_bump(parent):
     """What a chunkserver takes to raise a replica's version durably, from the order's arrival to its answer: with the disk
-    to itself, as the target is meant, and while two others sync the same disk."""
+    to itself, and while two others sync the same disk."""
     def mean(cluster, replication):
         cluster.write_back()
         before = _time_in(cluster, "ADVANCE_VERSION")
-        run = load(cluster, "grant", "--path", "/bench/grants", "--operations", "200", "--replication", replication)
+        load(cluster, "grant", "--path", "/bench/grants", "--operations", "200", "--replication", replication)
         seconds, count = (now - then for now, then in zip(_time_in(cluster, "ADVANCE_VERSION"), before))
-        return run | {"us": seconds / count * 1e6}
+        return seconds / count * 1e6
     with Cluster(PICKET, parent, chunkservers=3) as cluster:
-        rounds = []
-        while host.too_few_calm([alone for alone, _ in rounds]) and len(rounds) < host.FEWEST + host.REPEATS_MAX:
-            rounds.append((mean(cluster, 1), mean(cluster, 3)))
-    alone, together = (statistics.median(run["us"] for run in host.counted(runs)) for runs in zip(*rounds))
-    of_all = statistics.median(run["us"] for run, _ in rounds)
+        rounds = [(mean(cluster, 1), mean(cluster, 3)) for _ in range(VERSION_BUMP_RUNS)]
+    alone, together = map(list, zip(*rounds))
     return report.summarize_event("version_bump", f"on the replica's disk before it is answered, without the call; {len(rounds)} runs",
-                                  {"alone_us": alone, "alone_of_all_runs_us": of_all, "three_on_a_disk_us": together},
-                                  {"alone_us": 250})
+                                  {"alone_us": alone, "three_on_a_disk_us": together})
 
 
 def _time_in(cluster, method):

@@ -5,11 +5,9 @@ import os
 import pathlib
 import subprocess
 
-import host
-
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BUILT = os.environ.get("PICKET_BUILD_DIR")  # they are there already
-BUILD = pathlib.Path(BUILT or ROOT / "build" / "release").resolve()
+BUILD = pathlib.Path(BUILT or ROOT / "build" / "dist").resolve()
 PICKET = str(BUILD / "client" / "cli" / "picket")
 TARGETS = ("picket", "picket-master", "picket-chunkserver", "picket-load", "picket-fill")
 RUN_SECONDS_MAX = 300
@@ -20,14 +18,14 @@ def say(text):
     print(text, flush=True)
 
 
-def build():
+def build(targets=TARGETS):
     if not BUILT:
-        build_preset("release")
+        build_preset("dist", targets)
 
 
-def build_preset(preset):
+def build_preset(preset, targets=TARGETS):
     for command in (["deploy/install-deps"], ["cmake", "--preset", preset],
-                    ["cmake", "--build", "--preset", preset, "--parallel", str(os.cpu_count()), "--target", *TARGETS]):
+                    ["cmake", "--build", "--preset", preset, "--parallel", str(os.cpu_count()), "--target", *targets]):
         say(f"==> {' '.join(command)}")
         done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         if done.returncode != 0:
@@ -36,15 +34,13 @@ def build_preset(preset):
 
 
 def load(servers, workload, *arguments):
-    """One run of picket-load: what it says of it, and the share of the time that was `stolen`. `servers` have a master, a
-    directory, and pids whose CPU counts."""
+    """One run of picket-load: what it says of it. `servers` have a master, a directory, and pids whose CPU counts."""
     command = [BUILD / "bench" / "picket-load", workload, "--master", servers.master, "--directory", servers.directory,
                *(word for pid in servers.pids for word in ("--server-pid", pid)), *arguments]
-    before = host.ticks()
     try:
         done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX)
     except subprocess.TimeoutExpired:
         raise RuntimeError(f"{workload}: no end within {RUN_SECONDS_MAX} s") from None
     if done.returncode != 0:
         raise RuntimeError(done.stderr.strip())
-    return json.loads(done.stdout) | {"stolen": host.shares_since(before)[1]}
+    return json.loads(done.stdout)

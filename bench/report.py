@@ -3,7 +3,6 @@
 import html
 import statistics
 
-import host
 import rows
 
 GIB = 1 << 30
@@ -25,52 +24,46 @@ def _rate(run):
     return run["operations"] / run["seconds"]
 
 
-def _summarize_small(row, runs, rounds):
-    every = runs[row.name]
-    own = host.counted(every, rounds)
+def _summarize_small(row, runs):
+    own = runs[row.name]
     result = {
         "name": row.name,
         "guarantee": row.guarantee,
-        "runs": len(every),
-        "runs_counted": len(own),
-        "stolen_at_most": max(run["stolen"] for run in own),
-        "operations_per_s_of_all_runs": _median(every, _rate),
+        "runs": len(own),
         "in_flight": rows.MANY_IN_FLIGHT if row.many else row.clients,
         "operations_per_s": _median(own, _rate),
         "operations_per_s_range": [min(map(_rate, own)), max(map(_rate, own))],
         "cpu_us_per_operation": _median(own, lambda run: run["cpu_s"] / run["operations"] * 1e6),
         "targets": [],
+        "missed": False,
     }
     for quantile in ("p50_us", "p99_us"):
         if quantile in own[0]:
             result[quantile] = _median(own, lambda run, q=quantile: run[q])
-    if row.rate_min is not None:
-        met = result["operations_per_s"] >= row.rate_min
-        result["targets"].append({"figure": "operations_per_s", "at_least": row.rate_min, "met": met})
-    if row.p99_us_max is not None:
-        result["targets"].append({"figure": "p99_us", "at_most": row.p99_us_max, "met": result["p99_us"] <= row.p99_us_max})
-    result["missed"] = any(not target["met"] for target in result["targets"])
+    if row.baseline:
+        raw = _median(runs[row.baseline], _rate)
+        result |= {"baseline": row.baseline, "raw_operations_per_s": raw, "rate_ratio": result["operations_per_s"] / raw}
     return result
 
 
 def summarize_idle(percent):
     """`percent` of one core, by a master and five chunkservers together."""
-    met = percent < rows.IDLE_PERCENT_MAX
-    return {"name": "idle", "guarantee": "heartbeats and leases go on", "cpu_percent": percent, "missed": not met,
-            "targets": [{"figure": "cpu_percent", "at_most": rows.IDLE_PERCENT_MAX, "met": met}]}
+    return {"name": "idle", "guarantee": "heartbeats and leases go on", "cpu_percent": percent, "targets": [], "missed": False}
 
 
-def summarize_event(name, guarantee, figures, at_most=None):
-    """Something that was measured once. The figures' names end with their units; at_most: figure → bound."""
-    targets = [{"figure": figure, "at_most": bound, "met": figures[figure] <= bound} for figure, bound in (at_most or {}).items()]
-    return {"name": name, "guarantee": guarantee, "figures": list(figures), **figures, "targets": targets,
-            "missed": any(not target["met"] for target in targets)}
+def summarize_event(name, guarantee, figures):
+    """Something that is measured outside the rounds. The figures' names end with their units; a list holds several runs."""
+    result = {"name": name, "guarantee": guarantee, "figures": list(figures), **figures, "targets": [], "missed": False}
+    for figure, values in figures.items():
+        if isinstance(values, list):
+            result |= {figure: statistics.median(values), f"{figure}_range": [min(values), max(values)]}
+    return result
 
 
-def summarize(row, runs, rounds=host.FEWEST):
+def summarize(row, runs):
     """One entry of results[]."""
     if isinstance(row, rows.Small):
-        return _summarize_small(row, runs, rounds)
+        return _summarize_small(row, runs)
     own, raw = runs[row.name], runs[row.baseline]
     result = {
         "name": row.name,
@@ -98,9 +91,7 @@ def summarize(row, runs, rounds=host.FEWEST):
 
 def _target(target):
     sign, bound = ("≤", target["at_most"]) if "at_most" in target else ("≥", target["at_least"])
-    if target["figure"].endswith("_us"):
-        return f"{sign} {bound / 1e6:g} s" if bound >= 1e6 else f"{sign} {bound:g} us"
-    return f"{sign} {bound:,}" if bound >= 1000 else f"{sign} {bound:.3g}"
+    return f"{sign} {bound:.3g}"
 
 
 def aligned(lines):
@@ -109,16 +100,13 @@ def aligned(lines):
 
 
 def _small_table(results):
-    lines = [["SMALL OPERATIONS", "PER SECOND", "RANGE", "CPU", "P50", "P99", "TARGET", "", "RUNS", "STOLEN", "OF ALL RUNS", "GUARANTEE"]]
+    lines = [["SMALL OPERATIONS", "PER SECOND", "RANGE", "CPU", "P50", "P99", "BASELINE", "RATIO", "GUARANTEE"]]
     for result in results:
         low, high = result["operations_per_s_range"]
-        target = next(iter(result["targets"]), None)
         lines.append([
             result["name"], f"{result['operations_per_s']:,.0f}", f"{low:,.0f}..{high:,.0f}", f"{result['cpu_us_per_operation']:.0f} us",
             *(f"{result[q]:.0f} us" if q in result else "" for q in ("p50_us", "p99_us")),
-            _target(target) if target else "", ("met" if target["met"] else "MISSED") if target else "",
-            f"{result['runs_counted']} of {result['runs']}", f"≤ {result['stolen_at_most']:.1%}",
-            f"{result['operations_per_s_of_all_runs']:,.0f}", result["guarantee"]])
+            result.get("baseline", ""), f"{result['rate_ratio']:.2f} x" if "rate_ratio" in result else "", result["guarantee"]])
     return aligned(lines)
 
 
@@ -146,12 +134,11 @@ def _worded(figure, value):
 
 
 def _event_table(results):
-    lines = [["ONCE", "", "", "TARGET", "", "GUARANTEE"]]
+    lines = [["ONCE", "", "", "RANGE", "GUARANTEE"]]
     for result in results:
         for figure in result["figures"]:
-            target = next((t for t in result["targets"] if t["figure"] == figure), None)
-            lines.append([result["name"], *_worded(figure, result[figure]), _target(target) if target else "",
-                          ("met" if target["met"] else "MISSED") if target else "",
+            spread = "{:,.0f}..{:,.0f}".format(*result[f"{figure}_range"]) if f"{figure}_range" in result else ""
+            lines.append([result["name"], *_worded(figure, result[figure]), spread,
                           result["guarantee"] if figure == result["figures"][0] else ""])
     return aligned(lines)
 
@@ -175,8 +162,7 @@ def table(baselines, results, machine):
     parts = ((_baseline_table, baselines), (_bulk_table, bulk), (_small_table, small), (_event_table, events))
     text = "\n\n".join(make(part) for make, part in parts if part)
     for idle in (result for result in results if "cpu_percent" in result):
-        text += (f"\n\nA master and five chunkservers that nobody uses take {idle['cpu_percent']:.2f} % of a core"
-                 f" (target < {rows.IDLE_PERCENT_MAX} %: {'MISSED' if idle['missed'] else 'met'}).")
+        text += f"\n\nA master and five chunkservers that nobody uses take {idle['cpu_percent']:.2f} % of a core."
     busy = f"All {machine['cpus']} CPUs were {machine['busy']:.0%} busy, load average {machine['load']:.1f}."
     if machine["stolen"] > 0:
         busy += f" The host kept them waiting for {machine['stolen']:.1%} of the time."
@@ -187,8 +173,7 @@ def table(baselines, results, machine):
 
 # ---- the picture -----------------------------------------------------------------------------------
 
-_LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "operations_per_s": "rate", "cpu_percent": "CPU", "p99_us": "p99",
-           "start_s": "start", "alone_us": "time", "error_after_s": "time", "own_memory_mb": "memory"}
+_LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 

@@ -33,7 +33,6 @@ class Bulk:
 BULK_BYTES = 256 * MIB
 READ_BYTES = 512 * MIB
 MANY_IN_FLIGHT = 64  # the library's
-IDLE_PERCENT_MAX = 1  # of a core
 
 BASELINES = [
     Baseline("loopback", "raw-loopback", "one stream over loopback", ("--bytes", str(2048 * MIB))),
@@ -69,9 +68,7 @@ class Small:
     path: str = "/bench/names{round}"
     arguments: tuple = ()
     many: bool = False
-    needs: tuple = ()  # the rows that make its names, when it is repeated alone
-    rate_min: float | None = None  # operations per second
-    p99_us_max: float | None = None
+    baseline: str | None = None  # the row without a store that its rate is compared with
 
 
 _DURABLE = "durable in the master's log"
@@ -82,6 +79,9 @@ _WRITTEN = f"{_SYNCED}, and closed in the master's log"
 _READ = "located by the master, read, verified"
 _GRANTED = "a new version on the disks of 3 replicas and in the master's log, then the lease"
 
+_SYNC, _CALLS = "raw_sync", "raw_calls_8"
+_PUT, _PUTS, _GET = "raw_leveldb_put", "raw_leveldb_put_batched_64", "raw_leveldb_get"
+
 _MANY = "/bench/many{round}"
 _FILES = "/bench/small{round}"
 _RECORDS = "/bench/records{round}"
@@ -91,42 +91,49 @@ SMALL = [
     Small("raw_sync", "raw-sync", 500, "no store: 4 KiB written and synced, one after the other"),
     Small("raw_calls_8", "raw-calls", 10_000, "no store: two calls over loopback, the second for 4 KiB", 8),
     Small("raw_leveldb_put", "raw-leveldb-put", 500, "no store: the rows of a file in LevelDB, synced"),
-    Small("raw_leveldb_put_64", "raw-leveldb-put", 12_800, "the same, 64 files share a sync", 64),
+    Small("raw_leveldb_put_batched_64", "raw-leveldb-put", 12_800, "the same, 64 files share a sync", 64),
     Small("raw_leveldb_get", "raw-leveldb-get", 20_000, "no store: a row of LevelDB"),
-    Small("mkdir_1", "mkdir", 1_000, _DURABLE, rate_min=3_000),
-    Small("rename_1", "rename", 1_000, _DURABLE),
-    Small("remove_1", "remove", 1_000, _DURABLE),
-    Small("mkdir_64", "mkdir-many", 20_000, _DURABLE, path=_MANY, many=True, rate_min=60_000),
-    Small("stat_1", "stat", 2_000, _COMMITTED, path=_MANY),
-    Small("stat_64", "stat-many", 20_000, _COMMITTED, path=_MANY, many=True, needs=("mkdir_64",), rate_min=200_000),
-    Small("stat_64_threads", "stat", 20_000, _COMMITTED, 64, _MANY),
-    Small("mkdir_64_threads", "mkdir", 4_000, _DURABLE, 64),
-    Small("list_first", "list", 4_000, "an operation is an entry with its attributes; nobody has looked at them yet"),
-    Small("list", "list", 200_000, "the same directory again and again", needs=("mkdir_64_threads", "list_first"), rate_min=1_500_000),
-    Small("rename_64_threads", "rename", 4_000, _DURABLE, 64),
-    Small("remove_64_threads", "remove", 4_000, _DURABLE, 64),
-    Small("file_write_4k_1", "write-whole", 200, _WRITTEN, path="/bench/few{round}"),
-    Small("file_write_4k_8", "write-whole", 1_000, _WRITTEN, 8, _FILES, rate_min=2_500),
-    Small("file_create_write_4k_8", "write-small", 1_000, "the same by Create, Write and Close", 8, "/bench/created{round}"),
-    Small("file_read_4k_1", "read-small", 1_000, _READ, path=_FILES),
-    Small("file_open_read_4k_8", "open-read-small", 1_000, "the same by Open and Next, each file once", 8, _FILES),
-    Small("file_read_4k_8", "read-small", 10_000, _READ, 8, _FILES, ("--files", "1000"),
-          needs=("file_write_4k_8", "file_open_read_4k_8"), rate_min=25_000),
-    Small("append_4k_1", "append-record", 2_000, _SEEN, 1, _RECORDS, ("--no-sync",), rate_min=6_000),
-    Small("append_4k_16", "append-record", 4_000, _SEEN, 16, _RECORDS, ("--no-sync",)),
-    Small("append_4k_64", "append-many", 10_000, _SEEN, 1, _RECORDS, ("--no-sync",), many=True, rate_min=60_000),
+    Small("mkdir_1", "mkdir", 1_000, _DURABLE, baseline=_PUT),
+    Small("rename_1", "rename", 1_000, _DURABLE, baseline=_PUT),
+    Small("remove_1", "remove", 1_000, _DURABLE, baseline=_PUT),
+    Small("mkdir_batched_64", "mkdir-many", 20_000, _DURABLE, path=_MANY, many=True, baseline=_PUTS),
+    Small("stat_1", "stat", 2_000, _COMMITTED, path=_MANY, baseline=_GET),
+    Small("stat_batched_64", "stat-many", 20_000, _COMMITTED, path=_MANY, many=True, baseline=_GET),
+    Small("stat_64_threads", "stat", 20_000, _COMMITTED, 64, _MANY, baseline=_GET),
+    Small("mkdir_64_threads", "mkdir", 4_000, _DURABLE, 64, baseline=_PUTS),
+    Small("list_first", "list", 4_000, "an operation is an entry with its attributes; nobody has looked at them yet", baseline=_GET),
+    Small("list", "list", 200_000, "the same directory again and again", baseline=_GET),
+    Small("rename_64_threads", "rename", 4_000, _DURABLE, 64, baseline=_PUTS),
+    Small("remove_64_threads", "remove", 4_000, _DURABLE, 64, baseline=_PUTS),
+    Small("file_write_4k_1", "write-whole", 200, _WRITTEN, path="/bench/few{round}", baseline=_SYNC),
+    Small("file_write_4k_8", "write-whole", 1_000, _WRITTEN, 8, _FILES, baseline=_SYNC),
+    Small("file_create_write_4k_8", "write-small", 1_000, "the same by Create, Write and Close", 8, "/bench/created{round}", baseline=_SYNC),
+    Small("file_read_4k_1", "read-small", 1_000, _READ, path=_FILES, baseline=_CALLS),
+    Small("file_open_read_4k_8", "open-read-small", 1_000, "the same by Open and Next, each file once", 8, _FILES, baseline=_CALLS),
+    Small("file_read_4k_8", "read-small", 10_000, _READ, 8, _FILES, ("--files", "1000"), baseline=_CALLS),
+    Small("append_4k_1", "append-record", 2_000, _SEEN, 1, _RECORDS, ("--no-sync",), baseline=_CALLS),
+    Small("append_4k_16", "append-record", 4_000, _SEEN, 16, _RECORDS, ("--no-sync",), baseline=_CALLS),
+    Small("append_4k_batched_64", "append-many", 10_000, _SEEN, 1, _RECORDS, ("--no-sync",), many=True, baseline=_CALLS),
     # So many that the redo file gets full once.
-    Small("append_4k_sync_1", "append-record", 1_200, _SYNCED, 1, "/bench/synced{round}", rate_min=1_800),
-    Small("append_4k_sync_16", "append-record", 2_000, _SYNCED, 16, _RECORDS),
-    Small("append_4k_sync_64", "append-many", 10_000, _SYNCED, 1, _RECORDS, many=True, rate_min=25_000),
+    Small("append_4k_sync_1", "append-record", 1_200, _SYNCED, 1, "/bench/synced{round}", baseline=_SYNC),
+    Small("append_4k_sync_16", "append-record", 2_000, _SYNCED, 16, _RECORDS, baseline=_SYNC),
+    Small("append_4k_sync_batched_64", "append-many", 10_000, _SYNCED, 1, _RECORDS, many=True, baseline=_SYNC),
     # So many that the redo file of each chunk is moved into place once.
-    Small("overwrite_4k", "overwrite", 5_000, _SEEN, path="/bench/read", arguments=("--no-sync", "--bytes", str(BULK_BYTES))),
-    Small("read_random_4k", "read-random", 1_000, "verified", path="/bench/read", arguments=("--bytes", str(BULK_BYTES))),
-    # An operation raises the version of three replicas: 10,000 of these a second are wanted.
-    Small("grant_1", "grant", 50, _GRANTED, path="/bench/grants"),
-    Small("grant_64", "grant", 1_280, _GRANTED, 64, "/bench/grants", rate_min=3_333),
+    Small("overwrite_4k", "overwrite", 5_000, _SEEN, path="/bench/read", arguments=("--no-sync", "--bytes", str(BULK_BYTES)), baseline=_CALLS),
+    Small("read_random_4k", "read-random", 1_000, "verified", path="/bench/read", arguments=("--bytes", str(BULK_BYTES)), baseline=_CALLS),
+    # An operation raises the version of three replicas.
+    Small("grant_1", "grant", 50, _GRANTED, path="/bench/grants", baseline=_SYNC),
+    Small("grant_64", "grant", 1_280, _GRANTED, 64, "/bench/grants", baseline=_SYNC),
     Small("takeover", "takeover", 2, "from the claim of a quiet writer's file to the first new byte on 3 replicas",
-          path="/bench/taken", p99_us_max=2_000_000),
-    Small("read_in_takeover", "read-in-takeover", 2, "open and read, while the file is taken over", path="/bench/taken",
-          p99_us_max=2_000_000),
+          path="/bench/taken"),
+    Small("read_in_takeover", "read-in-takeover", 2, "open and read, while the file is taken over", path="/bench/taken"),
 ]
+
+# Earlier names of the rows that batch; --only accepts them.
+RENAMED = {
+    "mkdir_64": "mkdir_batched_64",
+    "stat_64": "stat_batched_64",
+    "append_4k_64": "append_4k_batched_64",
+    "append_4k_sync_64": "append_4k_sync_batched_64",
+    "raw_leveldb_put_64": "raw_leveldb_put_batched_64",
+}

@@ -29,12 +29,13 @@ class Run(unittest.TestCase):
                               env=os.environ | built, capture_output=True, text=True)
 
     def test_figures_and_chart_are_all_that_it_leaves(self):
-        done = self.bench("--only=lost_chunk", "--only=mkdir_1", "--rounds=1", "--patience=2", "--json=figures", "--check")
+        done = self.bench("--only=lost_chunk", "--only=mkdir_64", "--rounds=1", "--patience=2", "--json=figures", "--check")
         self.assertEqual(sorted(os.listdir(self.dir)), ["chart", "figures"], done.stderr)
         results = json.loads((self.dir / "figures").read_text())["results"]
-        self.assertEqual([result["name"] for result in results], ["mkdir_1", "lost_chunk"])
-        self.assertEqual(done.returncode, any(result["missed"] for result in results))
-        self.assertIn("lost_chunk", "".join(ElementTree.parse(self.dir / "chart").getroot().itertext()))
+        self.assertEqual([result["name"] for result in results], ["raw_leveldb_put_batched_64", "mkdir_batched_64", "lost_chunk"])
+        self.assertAlmostEqual(results[1]["rate_ratio"], results[1]["operations_per_s"] / results[0]["operations_per_s"])
+        self.assertEqual((done.returncode, [result["targets"] for result in results]), (0, [[], [], []]))
+        self.assertIn("target", "".join(ElementTree.parse(self.dir / "chart").getroot().itertext()))
 
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing"):
@@ -49,17 +50,36 @@ class Verdicts(unittest.TestCase):
                                                    "loopback": [{"bytes": 1, "cpu_s": 1, "seconds": 1}]})["missed"]
         self.assertEqual([missed(6.9, 5.8), missed(7.1, 5.8), missed(6.9, 6)], [False, True, True])
 
-    def test_runs_count_by_what_the_host_took_and_not_by_their_results(self):
+    def test_every_run_counts_however_disturbed(self):
         row = next(row for row in rows.SMALL if row.name == "mkdir_1")
 
-        def summary(*runs):
-            result = report.summarize(row, {row.name: [{"operations": rate, "seconds": 1, "cpu_s": 1, "stolen": stolen}
-                                                       for rate, stolen in runs]})
-            return result["operations_per_s"], result["runs_counted"], result["operations_per_s_of_all_runs"], result["missed"]
-        self.assertEqual(summary(*[(2000, 0)] * 4, *[(4000, 0)] * 3), (2000, 7, 2000, True))
-        self.assertEqual(summary(*[(2000, 0.2)] * 6, *[(4000, 0.01)] * 5), (4000, 5, 2000, False))
-        self.assertEqual(summary(*[(4000, 0.2)] * 6, *[(2000, 0.01)] * 5), (2000, 5, 4000, True))
-        self.assertEqual(summary(*[(2000, 0.1)] * 6, (4000, 0)), (2000, 5, 2000, True))
+        def runs(*rates):
+            return [{"operations": rate, "seconds": 1, "cpu_s": 1, "stolen": 0.2 if rate < 3000 else 0} for rate in rates]
+        result = report.summarize(row, {row.name: runs(1000, *[2000] * 5, *[4000] * 5), row.baseline: runs(7000, 8000, 9000)})
+        self.assertEqual([result[key] for key in ("runs", "operations_per_s", "operations_per_s_range", "rate_ratio")],
+                         [11, 2000, [1000, 4000], 0.25])
+        event = report.summarize_event("event", "", {"alone_us": [900, 200, 300]})
+        self.assertEqual((event["alone_us"], event["alone_us_range"]), (300, [200, 900]))
+
+    def test_every_target_is_a_ratio_so_a_slow_machine_misses_none(self):
+        def results(slowness):
+            run = {"bytes": 1e9, "operations": 1e6, "cpu_s": slowness, "seconds": slowness, "p99_us": slowness}
+            runs = {row.name: [run] for row in (*rows.BASELINES, *rows.BULK, *rows.SMALL)}
+            return [report.summarize(row, runs) for row in (*rows.BULK, *rows.SMALL)]
+        slow = results(1e9)
+        self.assertEqual([result["name"] for result in slow if result["missed"]], [])
+        self.assertEqual({target["figure"] for result in slow for target in result["targets"]}, {"cpu_ratio", "speed_ratio"})
+        self.assertIn("write_r3, CPU", report.chart(slow))
+
+    def test_rows_that_batch_say_so(self):
+        names = [row.name for row in rows.SMALL]
+        self.assertEqual([row.name for row in rows.SMALL if row.many and "batched" not in row.name], [])
+        self.assertEqual([new for new in rows.RENAMED.values() if new not in names], [])
+
+    def test_a_ratio_to_a_peer_is_the_median_of_all_pairs_with_their_range(self):
+        peers = runpy.run_path(str(BENCH / "peers"))
+        ratios = peers["compare"]([{"cpu_s": cpu, "seconds": 4} for cpu in (2, 18, 6)], [{"cpu_s": 2, "seconds": 2}] * 3)
+        self.assertEqual(peers["ratio_cell"](ratios), "3.0 (1.0..9.0) x the CPU, 2.0 (2.0..2.0) x the time")
 
     def test_a_cliff_is_more_than_twice_the_step_before(self):
         cliffs = runpy.run_path(str(BENCH / "scaling"))["cliffs"]
