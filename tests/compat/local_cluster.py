@@ -1,0 +1,158 @@
+"""A cluster on loopback whose servers are started one by one, each from the build that the caller chooses."""
+
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+T = TypeVar("T")
+
+MASTER = "master"
+COMMAND_SECONDS_MAX = 180
+
+
+@dataclasses.dataclass(frozen=True)
+class Programs:
+    picket: pathlib.Path
+    master: pathlib.Path
+    chunkserver: pathlib.Path
+
+    @classmethod
+    def of_build(cls, build: pathlib.Path) -> "Programs":
+        build = build.resolve()
+        programs = cls(build / "client/cli/picket", build / "master/picket-master",
+                       build / "chunkserver/picket-chunkserver")
+        for path in dataclasses.astuple(programs):
+            if not os.access(path, os.X_OK):
+                raise RuntimeError(f"{path}: no such program; name a build directory such as build/release")
+        return programs
+
+    @classmethod
+    def under_test(cls) -> "Programs":
+        """The programs that ctest names in the environment."""
+        variables = ("PICKET", "PICKET_MASTER_PROGRAM", "PICKET_CHUNKSERVER_PROGRAM")
+        return cls(*(pathlib.Path(os.environ[variable]).resolve() for variable in variables))
+
+
+def eventually(condition: Callable[[], T], what: str, seconds: float = 90) -> T:
+    """Polls `condition` and returns its first true value."""
+    deadline = time.monotonic() + seconds
+    while not (value := condition()):
+        if time.monotonic() > deadline:
+            raise RuntimeError(f"not within {seconds} s: {what}")
+        time.sleep(0.1)
+    return value
+
+
+def free_address() -> str:
+    """Uses a port below the ephemeral range, so that no outgoing connection takes it while its server restarts."""
+    for port in random.sample(range(10_000, 30_000), 100):
+        with socket.socket() as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                continue
+        return f"127.0.0.1:{port}"
+    raise RuntimeError("no free port on loopback")
+
+
+class LocalCluster:
+    """The server NAME keeps its data in DIRECTORY/NAME and logs to DIRECTORY/NAME.log. `client` runs commands."""
+
+    def __init__(self, directory: pathlib.Path, client: Programs, *master_flags: str) -> None:
+        self.directory = directory
+        self.client = client
+        self.addresses = {MASTER: free_address()}
+        self.environment = {key: value for key, value in os.environ.items() if not key.startswith("PICKET")}
+        self.environment.update(HOME=str(directory), TZ="UTC", LC_ALL="C.UTF-8", PICKET_MASTER=self.addresses[MASTER])
+        self._master_flags = ("--heartbeat=200ms", "--safemode-extension=0s", "--disk-reserve=0B", *master_flags)
+        self._servers: dict[str, subprocess.Popen[bytes]] = {}
+        self._clients: list[subprocess.Popen[bytes]] = []
+
+    def __enter__(self) -> "LocalCluster":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill_clients()
+        for name in list(self._servers):
+            self.stop(name, signal.SIGKILL)
+
+    def create(self, programs: Programs, chunkservers: list[str]) -> None:
+        """Initialises and starts a new cluster."""
+        self._check([programs.master, "init", "--dir", self.directory / MASTER])
+        self.start(MASTER, programs)
+        for name in chunkservers:
+            self._check([programs.chunkserver, "init", "--dir", self.directory / name,
+                         "--secret", self.directory / MASTER / "cluster.secret"])
+            self.start(name, programs)
+        self.wait_until_serving()
+
+    def start(self, name: str, programs: Programs) -> None:
+        while name not in self.addresses:
+            if (address := free_address()) not in self.addresses.values():
+                self.addresses[name] = address
+        command = [str(programs.master), *self._master_flags] if name == MASTER else [
+            str(programs.chunkserver), "--master", self.addresses[MASTER], "--reserve=0B"]
+        with open(self.directory / f"{name}.log", "ab") as log:
+            self._servers[name] = subprocess.Popen(
+                [*command, "--dir", str(self.directory / name), "--listen", self.addresses[name]],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment)
+
+    def stop(self, name: str, how: signal.Signals = signal.SIGTERM) -> None:
+        self._servers[name].send_signal(how)
+        self._servers[name].wait(COMMAND_SECONDS_MAX)
+        del self._servers[name]
+
+    def wait_until_serving(self) -> None:
+        """Waits until the master has left safe mode and every started chunkserver is live."""
+        def serving() -> bool:
+            for name, process in self._servers.items():
+                if process.poll() is not None:
+                    raise RuntimeError(f"{name} exited: {(self.directory / f'{name}.log').read_text()[-2000:]}")
+            report = self.attempt("admin", "report", "--json")
+            if report.returncode != 0:
+                return False
+            live = {server["address"] for server in json.loads(report.stdout)["servers"] if server["state"] == "live"}
+            return all(self.addresses[name] in live for name in self._servers if name != MASTER)
+        eventually(serving, "every chunkserver is live")
+        if "manual" not in self.json("admin", "safemode", "get")["mode"]:
+            self.run("admin", "safemode", "wait", "--timeout=90s")
+
+    def attempt(self, *words: str, stdin: bytes = b"",
+                client: Programs | None = None) -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run([(client or self.client).picket, *words], input=stdin, capture_output=True,
+                              env=self.environment, timeout=COMMAND_SECONDS_MAX)
+
+    def run(self, *words: str, stdin: bytes = b"", client: Programs | None = None) -> bytes:
+        """Runs a command that must succeed, and returns its standard output."""
+        done = self.attempt(*words, stdin=stdin, client=client)
+        if done.returncode != 0:
+            raise RuntimeError(f"picket {' '.join(words)}: exit code {done.returncode}: "
+                               f"{(done.stderr or done.stdout).decode(errors='replace')}")
+        return done.stdout
+
+    def json(self, *words: str) -> Any:
+        return json.loads(self.run(*words, "--json"))
+
+    def spawn(self, *words: str) -> subprocess.Popen[bytes]:
+        """Starts a command with unbuffered pipes to its standard input and output."""
+        self._clients.append(subprocess.Popen([self.client.picket, *words], stdin=subprocess.PIPE,
+                                              stdout=subprocess.PIPE, bufsize=0, env=self.environment))
+        return self._clients[-1]
+
+    def kill_clients(self) -> None:
+        while self._clients:
+            with self._clients.pop() as process:
+                process.kill()
+
+    def _check(self, command: list[str | pathlib.Path]) -> None:
+        done = subprocess.run(command, capture_output=True, text=True, env=self.environment)
+        if done.returncode != 0:
+            raise RuntimeError(f"{command[0]}: {done.stderr.strip()}")

@@ -1,0 +1,156 @@
+"""Today's servers open the directories and the backup that ff9bc61 wrote (tests/compat/make-fixture)."""
+
+import hashlib
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import unittest
+from typing import Any
+
+from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, main
+
+COMPAT = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "tests/compat"
+sys.path.insert(0, str(COMPAT))
+
+from local_cluster import MASTER, LocalCluster, Programs, eventually  # noqa: E402
+
+MANIFEST = json.loads((COMPAT / "ff9bc61-manifest.json").read_text())
+EXIT_FENCED = 5
+
+
+def digest(content: bytes) -> dict[str, Any]:
+    return {"size": len(content), "sha256": hashlib.sha256(content).hexdigest()}
+
+
+def without_new_keys(found: Any, recorded: Any) -> Any:
+    if isinstance(found, dict) and isinstance(recorded, dict):
+        return {key: without_new_keys(found[key], recorded[key]) for key in found if key in recorded}
+    if isinstance(found, list) and isinstance(recorded, list) and len(found) == len(recorded):
+        return list(map(without_new_keys, found, recorded))
+    return found
+
+
+class ReleasedData(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self) -> None:
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-")))
+        with tarfile.open(COMPAT / "ff9bc61.tar.xz") as archive:
+            archive.extractall(self.directory)
+        # A chunkserver with several disks remembers their absolute paths.
+        for disks in self.directory.glob("*/disks"):
+            disks.write_text(disks.read_text().replace(MANIFEST["root"], str(self.directory)))
+        self.programs = Programs.under_test()
+        self.cluster = self.enterContext(LocalCluster(self.directory, self.programs))
+        self.files = dict(MANIFEST["files"])
+        self.records = dict(MANIFEST["records"])
+
+    def test_the_directories_of_a_killed_cluster_open(self) -> None:
+        self.check_cluster()
+
+    def test_the_backup_is_restored(self) -> None:
+        shutil.rmtree(self.directory / MASTER)
+        done = subprocess.run([self.programs.master, "restore", "--from", "backup", "--dir", self.directory / MASTER,
+                               "--secret", "chunkserver-2/cluster-secret.toml"],
+                              cwd=self.directory, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.check_cluster()
+
+    def check_cluster(self) -> None:
+        # Safe mode keeps the quarantined replicas, whose time ran out long ago, until they have been listed.
+        self.cluster.start(MASTER, self.programs)
+        eventually(lambda: self.cluster.attempt("admin", "safemode", "enter").returncode == 0, "the master responds")
+        self.start_chunkservers()
+        self.check_metadata()
+        self.cluster.run("admin", "safemode", "force-exit")
+        self.recover_open_files()
+        self.check_content()
+        self.check_locks()
+        self.write_on()
+        for name in (*MANIFEST["chunkservers"], MASTER):
+            self.cluster.stop(name)
+        self.cluster.start(MASTER, self.programs)
+        self.start_chunkservers()
+        self.check_content()
+        self.check_every_replica()
+
+    def start_chunkservers(self) -> None:
+        for name in MANIFEST["chunkservers"]:
+            self.cluster.start(name, self.programs)
+        self.cluster.wait_until_serving()
+
+    def exits(self, code: int, *words: str) -> None:
+        done = self.cluster.attempt(*words)
+        self.assertEqual(done.returncode, code, done)
+
+    def check_metadata(self) -> None:
+        for query, recorded in MANIFEST["queries"].items():
+            self.assertEqual(without_new_keys(self.cluster.json(*query.split()), recorded), recorded, query)
+        for server, names in MANIFEST["quarantine"].items():
+            entries = self.cluster.json("quarantine", "ls", server)["entries"]
+            self.assertEqual([entry["name"] for entry in entries], names)
+        retired, = self.cluster.json("server", "show", MANIFEST["retired"])["servers"]
+        self.assertEqual(retired["duty"], "decommissioned")
+        self.exits(EXIT_NOT_FOUND, "stat", "/deleted")
+
+    def recover_open_files(self) -> None:
+        for path in MANIFEST["open"]:
+            self.assertTrue(self.cluster.json("ls", path)["entries"][0]["open"], path)
+            self.cluster.run("lease", "recover", "--wait", path)
+            self.assertFalse(self.cluster.json("ls", path)["entries"][0]["open"], path)
+
+    def check_content(self) -> None:
+        self.assertEqual({path: digest(self.cluster.run("cat", path)) for path in self.files}, self.files)
+        for path, records in self.records.items():
+            self.assertEqual(self.cluster.run("records", "cat", path).decode().splitlines(), records, path)
+
+    def check_locks(self) -> None:
+        for path in ("/locks/held", "/locks/shared", "/locks/delayed"):
+            self.exits(EXIT_CONFLICT, "lock", path, "--", "true")
+        self.cluster.run("lock", "--shared", "/locks/shared", "--", "true")
+        generation = self.cluster.run("lock", "--writer-id=holder", "/locks/held", "--", "sh", "-c",
+                                      '"$0" sequencer show --json "$PICKET_SEQUENCER"', str(self.programs.picket))
+        self.assertGreater(json.loads(generation)["generation"],
+                           self.cluster.json("sequencer", "show", MANIFEST["sequencer"])["generation"])
+        self.exits(EXIT_FENCED, "sequencer", "check", MANIFEST["sequencer"])
+
+    def write_on(self) -> None:
+        """Changes files of each kind. The snapshot must keep its content."""
+        for path in ("/closed/small", "/closed/chunks", "/snapped/kept", "/open/synced", "/open/patched"):
+            content = b"new" + self.cluster.run("cat", path)[3:] + b"more"
+            self.cluster.run("appendToFile", "-", path, stdin=b"more")
+            self.cluster.run("write", "-", path, stdin=b"new")
+            self.files[path] = digest(content)
+        for path, records in self.records.items():
+            self.cluster.run("records", "append", "--lines", path, stdin=b"one more\n")
+            self.records[path] = [*records, "one more"]
+        for path in MANIFEST["trashed"]:
+            self.cluster.run("trash", "restore", MANIFEST["queries"]["trash ls --user root"]["entries"][0]["path"])
+            self.files[path] = MANIFEST["trashed"][path]
+        self.cluster.run("put", "--chunk-size=1M", "-", "/quota/new", stdin=b"new" * 100_000)
+        self.files["/quota/new"] = digest(b"new" * 100_000)
+        self.exits(EXIT_FAILURE, "mkdir", "/quota/too-many")
+
+    def check_every_replica(self) -> None:
+        """A read needs only one good replica, so compare what each server holds, and have it verify its checksums."""
+        for path in (*self.files, *self.records):
+            for chunk in self.cluster.json("chunk", "show", path)["chunks"]:
+                self.assertEqual([(replica["state"], replica["length"]) for replica in chunk["replicas"]],
+                                 [("sealed", chunk["length"])] * (1 if path == "/closed/one-replica" else 3), path)
+
+        def scrubs() -> Any:
+            return self.cluster.json("scrub", "status")["servers"]
+        before = {server["server"]: server["last_ended"] for server in scrubs()}
+        self.cluster.run("scrub", "now")
+        eventually(lambda: all(server["last_ended"] != before[server["server"]] for server in scrubs()), "a full scrub")
+        self.assertEqual([server["findings"] for server in scrubs()], [[], [], []])
+        self.cluster.run("fsck", "/")
+
+
+if __name__ == "__main__":
+    main()
