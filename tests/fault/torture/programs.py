@@ -30,6 +30,9 @@ def find(name, environment=os.environ):
     candidates += [os.path.join(prefix, "bin", name), os.path.join(prefix, "lib", "picket", name)]
     if environment.get("PICKET_BUILD_DIR"):
         candidates.append(os.path.join(environment["PICKET_BUILD_DIR"], place))
+    else:
+        # In a checkout, the prefix is its root.
+        candidates.append(os.path.join(prefix, "build", "release", place))
     candidates.append(shutil.which(name))
     for candidate in candidates:
         if candidate and os.path.isfile(candidate):
@@ -42,7 +45,8 @@ def find_all(environment=os.environ):
     found = {name: find(name, environment) for name in PLACES}
     missing = [name for name, path in found.items() if path is None and name not in OPTIONAL]
     if missing:
-        raise MissingProgram(f"not found: {', '.join(missing)}; name the build tree in PICKET_BUILD_DIR, or each by "
+        raise MissingProgram(f"not found: {', '.join(missing)}; in a checkout, run tests/torture, which builds them; "
+                             "or name the build tree in PICKET_BUILD_DIR, or each by "
                              + ", ".join(PLACES[name][0] for name in missing))
     return found
 
