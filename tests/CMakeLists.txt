@@ -27,7 +27,7 @@ function(picket_test name)
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 120)
 endfunction()
 
-foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/chunkserver unit/cli unit/client contract fault lint)
+foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/chunkserver unit/cli unit/client contract fault compat lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
   endif()
