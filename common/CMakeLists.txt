@@ -10,7 +10,7 @@ target_compile_options(picket_cold_pch PRIVATE ${PICKET_COLD_OPTIONS})
 # std only
 picket_library(picket_base
   SOURCES base/check.cc base/crc32c.cc base/error.cc base/ids.cc base/mutation.cc base/piece_crcs.cc
-          base/record_frame.cc base/utf8.cc
+          base/printable.cc base/record_frame.cc base/utf8.cc
   LINK isal fmt::fmt protobuf::libprotobuf)
 
 # the seam

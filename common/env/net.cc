@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "common/base/printable.h"
+
 namespace picket {
 
 std::string Endpoint::ToString() const {
@@ -11,7 +13,7 @@ std::string Endpoint::ToString() const {
 
 Result<Endpoint> ParseEndpoint(std::string_view text, uint16_t default_port) {
   auto bad = [&](const char* why) {
-    return Fail(Code::kInvalidArgument, "\"" + std::string(text) + "\" is not HOST:PORT: " + why);
+    return Fail(Code::kInvalidArgument, "\"" + Printable(Abbreviated(text)) + "\" is not HOST:PORT: " + why);
   };
   std::string_view host = text;
   std::string_view port;
@@ -28,6 +30,8 @@ Result<Endpoint> ParseEndpoint(std::string_view text, uint16_t default_port) {
     if (host.find(':') != std::string_view::npos) return bad("write an IPv6 address in brackets");
   }
   if (host.empty()) return bad("the host is missing");
+  if (host.size() > 255) return bad("the host is longer than 255 bytes");
+  if (!IsPrintable(host) || host.contains(' ')) return bad("the host must be UTF-8 without spaces or control characters");
   uint16_t number = default_port;
   if (!port.empty()) {
     auto [end, ec] = std::from_chars(port.data(), port.data() + port.size(), number);

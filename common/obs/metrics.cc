@@ -6,10 +6,22 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/printable.h"
+
 namespace picket {
 namespace {
 
 double Seconds(Nanos duration) { return std::chrono::duration<double>(duration).count(); }
+
+// The serializer escapes line feeds, quotes and backslashes, and nothing else.
+std::string LabelValue(std::string_view text) {
+  std::string out;
+  for (size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    out += Printable(text.substr(0, end)) + '\n';
+    text.remove_prefix(end + 1);
+  }
+  return out + Printable(text);
+}
 
 }  // namespace
 
@@ -23,7 +35,7 @@ struct MetricsPage::Impl {
       family.type = type;
     }
     prometheus::ClientMetric& metric = family.metric.emplace_back();
-    for (const auto& [label, value] : labels) metric.label.push_back({label, value});
+    for (const auto& [label, value] : labels) metric.label.push_back({label, LabelValue(value)});
     return metric;
   }
   std::map<std::string, prometheus::MetricFamily> families;

@@ -7,9 +7,12 @@
 
 #include <nlohmann/json.hpp>
 
+#include "common/base/printable.h"
+
 namespace picket::posix {
 namespace {
 
+constexpr size_t kLogMessageBytesMax = 8 << 10;
 constexpr std::string_view kTextNames[] = {"DEBUG", "INFO ", "WARN ", "ERROR"};
 constexpr std::string_view kJsonNames[] = {"debug", "info", "warning", "error"};
 
@@ -33,24 +36,8 @@ LogLevel FromSpdlog(spdlog::level::level_enum level) {
   }
 }
 
-// Names come from users: one with a line break or a terminal's escape must not forge a line.
-void AppendPrintable(std::string* out, std::string_view text) {
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 && byte != 0x7f) {
-      out->push_back(c);
-    } else if (c == '\n') {
-      out->append("\\n");
-    } else if (c == '\t') {
-      out->append("\\t");
-    } else {
-      fmt::format_to(std::back_inserter(*out), "\\x{:02x}", byte);
-    }
-  }
-}
-
 std::string Quote(std::string_view text) {
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return WithUnicodeEscapes(nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
 class LineFormatter final : public spdlog::formatter {
@@ -80,13 +67,13 @@ std::string FormatLogLine(LogFormat format, int64_t unix_ms, LogLevel level, std
   const std::string time =
       fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), unix_ms % 1000);
   const auto index = static_cast<size_t>(level);
+  const std::string text = AbbreviatedMessage(message, kLogMessageBytesMax);
   if (format == LogFormat::kJson) {
     return fmt::format(R"({{"time":"{}","level":"{}","name":{},"message":{}}})", time, kJsonNames[index],
-                       Quote(name), Quote(message));
+                       Quote(name), Quote(text));
   }
-  std::string line = fmt::format("{} {} {}: ", time, kTextNames[index], name);
-  AppendPrintable(&line, message);
-  return line;
+  // Names come from users: one with a line break or a terminal's escape must not forge a line.
+  return fmt::format("{} {} {}: {}", time, kTextNames[index], name, Printable(text));
 }
 
 LogSink::LogSink(std::string name, LogLevel level, LogFormat format)
