@@ -33,6 +33,23 @@ bool HexDecode(std::string_view hex, std::string* out) {
   return true;
 }
 
+Task<Result<std::string>> ReadSecretFile(Fs* fs, std::string path) {
+  constexpr uint64_t kMaxBytes = 64 << 10;
+  auto file = co_await fs->Open(std::move(path), OpenMode::kReadOnly);
+  if (!file) co_return Fail(file.error());
+  auto size = co_await (*file)->Size();
+  if (!size) co_return Fail(size.error());
+  // A directory has a size too; the read names that cause.
+  const Buffer buffer = Buffer::Allocate(std::min(*size, kMaxBytes + 1));
+  auto read = co_await (*file)->ReadAt(0, buffer);
+  if (!read) co_return Fail(read.error());
+  if (*read > kMaxBytes) {
+    co_return Fail(Error(Code::kInvalidArgument, fmt::format("it is larger than the limit of {} KiB", kMaxBytes >> 10))
+                       .WithNextStep("copy it again from the directory of the master"));
+  }
+  co_return std::string(buffer.view().substr(0, *read));
+}
+
 std::string Number(uint64_t v) {
   std::string out;
   PutFixed(&out, v);
@@ -73,7 +90,7 @@ std::string FormatClusterSecret(const ClusterSecret& secret) {
 }
 
 Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path) {
-  auto text = co_await ReadFile(fs, path);
+  auto text = co_await ReadSecretFile(fs, path);
   if (!text) {
     Error e = std::move(text).error();
     e.message = fmt::format("cannot read the cluster secret {}: {}", path, e.message);

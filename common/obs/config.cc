@@ -7,6 +7,7 @@
 #include <map>
 
 #include "common/base/check.h"
+#include "common/base/printable.h"
 #include "common/obs/nearest.h"
 #include "common/obs/toml.h"
 #include "common/obs/units.h"
@@ -21,6 +22,55 @@ std::string Joined(const std::vector<std::string>& words) {
 }
 
 std::string Prefix(std::string_view origin) { return origin.empty() ? "" : fmt::format("{}: ", origin); }
+
+std::string ShownValue(const TomlValue& value) {
+  if (value.kind == TomlValue::Kind::kString) return Printable(TomlQuote(Abbreviated(value.text, 128)));
+  return value.kind == TomlValue::Kind::kFloat ? "a fraction" : value.text;
+}
+
+// A flag may hold an array as the file would.
+std::vector<std::string> ListElements(const TomlValue& value) {
+  if (value.kind == TomlValue::Kind::kStrings) return value.strings;
+  if (value.text.starts_with('[')) {
+    const auto array = ParseToml("list = " + value.text, "");
+    if (array && array->size() == 1 && array->begin()->second.kind == TomlValue::Kind::kStrings) {
+      return array->begin()->second.strings;
+    }
+  }
+  std::vector<std::string> elements;
+  for (std::string_view rest = value.text; !rest.empty() && elements.size() <= Config::kMaxListElements;) {
+    std::string_view element = rest.substr(0, rest.find(','));
+    rest.remove_prefix(std::min(rest.size(), element.size() + 1));
+    while (element.starts_with(' ')) element.remove_prefix(1);
+    while (element.ends_with(' ')) element.remove_suffix(1);
+    if (!element.empty()) elements.emplace_back(element);
+  }
+  return elements;
+}
+
+// What is wrong with a text whatever its key is; empty if nothing is.
+std::string TextProblem(std::string_view text) {
+  if (text.size() > Config::kMaxValueBytes) {
+    return fmt::format("has {} bytes; the limit is {}", text.size(), Config::kMaxValueBytes);
+  }
+  return text.contains('\0') ? "contains a NUL character" : "";  // system calls would cut the text there
+}
+
+std::string ListProblem(const std::vector<std::string>& elements) {
+  if (elements.size() > Config::kMaxListElements) {
+    return fmt::format("has more than the limit of {} elements", Config::kMaxListElements);
+  }
+  for (const std::string& element : elements) {
+    std::string problem = TextProblem(element);
+    if (problem.empty() && element.find_first_of(",\n") != std::string::npos) {
+      problem = "contains a comma or a line break; write each element in its own quotes";
+    }
+    if (!problem.empty()) {
+      return fmt::format("has an element, {}, that {}", Printable(TomlQuote(Abbreviated(element, 128))), problem);
+    }
+  }
+  return "";
+}
 
 }  // namespace
 
@@ -44,6 +94,27 @@ void Config::Text(std::string name, std::string* field, std::string doc) {
     *field = text;
     return true;
   };
+  key.name = std::move(name);
+  key.doc = std::move(doc);
+  Add(std::move(key));
+}
+
+void Config::Name(std::string name, std::string* field, std::string doc) {
+  Text(std::move(name), field, std::move(doc));
+  keys_.back().accepts = fmt::format("a name in quotes: UTF-8 without control characters, at most {} bytes", kMaxNameBytes);
+  keys_.back().assign = [field](std::string_view text) {
+    if (text.size() > kMaxNameBytes || !IsPrintable(text)) return false;
+    *field = text;
+    return true;
+  };
+}
+
+void Config::List(std::string name, std::vector<std::string>* field, std::string doc) {
+  Key key;
+  key.kind = Key::Kind::kList;
+  key.accepts = R"(an array of texts, such as ["/a", "/b"], or one text with commas, such as "/a,/b")";
+  key.initial = "[" + Joined(*field) + "]";
+  key.list = field;
   key.name = std::move(name);
   key.doc = std::move(doc);
   Add(std::move(key));
@@ -82,8 +153,9 @@ void Config::Integer(std::string name, int64_t* field, int64_t low, int64_t high
 
 void Config::Fraction(std::string name, double* field, std::string doc) {
   Key key;
-  key.initial = TomlQuote(fmt::format("{}", *field));
-  key.accepts = fmt::format("a fraction from 0 to 1 in quotes, such as {}", key.initial);
+  key.kind = Key::Kind::kFraction;
+  key.initial = fmt::format("{}", *field);
+  key.accepts = fmt::format("a number from 0 to 1, such as {}", key.initial);
   key.assign = [field](std::string_view text) {
     double value = 0;
     auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -148,8 +220,8 @@ void Config::Address(std::string name, Endpoint* field, std::string doc, uint16_
   Key key;
   key.accepts = "an address as \"HOST:PORT\"";
   key.initial = TomlQuote(field->host.empty() ? "" : field->ToString());
-  key.assign = [field, default_port](std::string_view text) {
-    auto value = ParseEndpoint(text, default_port);
+  key.assign = [field, default_port, may_be_empty = field->host.empty()](std::string_view text) {
+    auto value = text.empty() && may_be_empty ? Result<Endpoint>() : ParseEndpoint(text, default_port);
     if (!value) return false;
     *field = std::move(*value);
     return true;
@@ -174,47 +246,67 @@ Status Config::Unknown(std::string_view name, std::string_view origin) const {
   for (const Key& key : keys_) names.push_back(key.name);
   std::string hint = DidYouMean(name, names);
   if (hint.empty()) hint = "; --sample-config lists all keys";
-  return Fail(Code::kInvalidArgument, fmt::format("{}unknown key {}{}", Prefix(origin), name, hint));
+  return Fail(Code::kInvalidArgument, fmt::format("{}unknown key {}{}", Prefix(origin), Printable(Abbreviated(name)), hint));
+}
+
+bool Config::Fits(const Key& key, const TomlValue& value) {
+  using Kind = TomlValue::Kind;
+  const bool string = value.kind == Kind::kString;
+  const bool integer = value.kind == Kind::kInteger;
+  switch (key.kind) {
+    case Key::Kind::kText: return string;
+    case Key::Kind::kBool: return value.kind == Kind::kBool;
+    case Key::Kind::kInteger: return integer;
+    case Key::Kind::kSize:
+    case Key::Kind::kDuration: return string || integer;
+    case Key::Kind::kFraction: return string || integer || value.kind == Kind::kFloat;
+    case Key::Kind::kList: return string || value.kind == Kind::kStrings;
+  }
+  return false;
+}
+
+Status Config::Assign(Key* key, const TomlValue& value, bool fits, std::string_view origin) {
+  std::string problem;
+  if (fits && key->list != nullptr) {
+    std::vector<std::string> elements = ListElements(value);
+    problem = ListProblem(elements);
+    if (problem.empty()) *key->list = std::move(elements);
+  } else {
+    problem = TextProblem(value.text);
+    if (problem.empty() && !(fits && key->assign(value.text))) {
+      const bool number = fits && value.kind == TomlValue::Kind::kFloat;
+      problem = fmt::format("= {} is not accepted; write {}", number ? value.text : ShownValue(value), key->accepts);
+    }
+  }
+  if (!problem.empty()) return Fail(Code::kInvalidArgument, fmt::format("{}{} {}", Prefix(origin), key->name, problem));
+  key->set = true;
+  return {};
 }
 
 Status Config::ParseToml(std::string_view text, std::string_view file) {
   auto values = picket::ParseToml(text, file);
   if (!values) return Fail(values.error());
   // The first mistake in the file is the one to name.
-  std::vector<std::pair<uint32_t, Error>> errors;
-  for (const auto& [name, value] : *values) {
-    const std::string origin = fmt::format("{}:{}", file, value.line);
+  std::multimap<uint32_t, std::string> names_by_line;
+  for (const auto& [name, value] : *values) names_by_line.emplace(value.line, name);
+  for (const auto& [line, name] : names_by_line) {
+    const std::string origin = fmt::format("{}:{}", Printable(Abbreviated(file)), line);
     Key* key = Find(name);
-    if (key == nullptr) {
-      errors.emplace_back(value.line, Unknown(name, origin).error());
-      continue;
-    }
-    using Kind = TomlValue::Kind;
-    const bool fits = key->kind == Key::Kind::kBool      ? value.kind == Kind::kBool
-                      : key->kind == Key::Kind::kInteger ? value.kind == Kind::kInteger
-                      : key->kind == Key::Kind::kSize    ? value.kind == Kind::kString || value.kind == Kind::kInteger
-                                                         : value.kind == Kind::kString;
-    const std::string shown = value.kind == Kind::kString ? TomlQuote(value.text) : value.text;
-    if (!fits || !key->assign(value.text)) {
-      errors.emplace_back(value.line, Error(Code::kInvalidArgument, fmt::format("{}: {} = {} is not accepted; write {}",
-                                                                                origin, name, shown, key->accepts)));
-      continue;
-    }
-    key->set = true;
+    if (key == nullptr) return Unknown(name, origin);
+    const TomlValue& value = values->at(name);
+    PICKET_TRY(Assign(key, value, Fits(*key, value), origin));
   }
-  if (errors.empty()) return {};
-  return Fail(std::min_element(errors.begin(), errors.end(), [](auto& a, auto& b) { return a.first < b.first; })->second);
+  return {};
 }
 
 Status Config::Set(std::string_view name, std::string_view text, std::string_view origin) {
   Key* key = Find(name);
   if (key == nullptr) return Unknown(name, origin);
-  if (!key->assign(text)) {
-    return Fail(Code::kInvalidArgument, fmt::format("{}{} = {} is not accepted; write {}", Prefix(origin), name,
-                                                    TomlQuote(text), key->accepts));
-  }
-  key->set = true;
-  return {};
+  return Assign(key, TomlValue{.kind = TomlValue::Kind::kString, .text = std::string(text)}, /*fits=*/true, origin);
+}
+
+bool Config::IsSet(std::string_view name) const {
+  return std::ranges::any_of(keys_, [name](const Key& key) { return key.name == name && key.set; });
 }
 
 Status Config::Check() const {

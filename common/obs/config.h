@@ -24,23 +24,33 @@
 
 namespace picket {
 
+struct TomlValue;
+
 class Config {
  public:
+  static constexpr size_t kMaxValueBytes = 4096;  // also of each element of a list
+  static constexpr size_t kMaxNameBytes = 256;
+  static constexpr size_t kMaxListElements = 256;
+
   Config() = default;
   Config(const Config&) = delete;
   Config& operator=(const Config&) = delete;
 
   // Each declares one key; the field must outlive this object. Ranges include both ends.
   void Text(std::string name, std::string* field, std::string doc);
+  // A text that is sent to other programs and shown to people: printable UTF-8 of at most kMaxNameBytes.
+  void Name(std::string name, std::string* field, std::string doc);
+  // An array of texts, or one text with commas between them. No element contains a comma or a line break.
+  void List(std::string name, std::vector<std::string>* field, std::string doc);
   // One of the listed words.
   void Word(std::string name, std::string* field, std::vector<std::string> words, std::string doc);
   void Integer(std::string name, int64_t* field, int64_t low, int64_t high, std::string doc);
-  // Between 0 and 1; a text in TOML.
+  // Between 0 and 1.
   void Fraction(std::string name, double* field, std::string doc);
   void Size(std::string name, uint64_t* field, uint64_t low, uint64_t high, std::string doc);
   void Duration(std::string name, Nanos* field, Nanos low, Nanos high, std::string doc);
   void Bool(std::string name, bool* field, std::string doc);
-  // default_port 0: the port must be written.
+  // default_port 0: the port must be written. If the default is empty, "" is accepted too.
   void Address(std::string name, Endpoint* field, std::string doc, uint16_t default_port = 0);
   // The key declared last has no usable default: Check fails while it was never set.
   void Required();
@@ -51,6 +61,8 @@ class Config {
   Status Set(std::string_view name, std::string_view text, std::string_view origin = "");
   // Every required key has been set.
   Status Check() const;
+  // The key was given, in the file or as a flag.
+  bool IsSet(std::string_view name) const;
 
   // A file with every key, its documentation and its default, as a comment unless it is required.
   std::string Sample() const;
@@ -66,14 +78,17 @@ class Config {
 
    private:
     friend class Config;
-    enum class Kind { kText, kInteger, kSize, kDuration, kBool };
+    enum class Kind { kText, kInteger, kSize, kDuration, kBool, kFraction, kList };
     Kind kind = Kind::kText;
     std::function<bool(std::string_view)> assign;  // false: not accepted
+    std::vector<std::string>* list = nullptr;      // instead, for kList
   };
   const std::vector<Key>& keys() const { return keys_; }
 
  private:
   void Add(Key key);
+  static bool Fits(const Key& key, const TomlValue& value);
+  static Status Assign(Key* key, const TomlValue& value, bool fits, std::string_view origin);
   Key* Find(std::string_view name);
   Status Unknown(std::string_view name, std::string_view origin) const;
   std::vector<Key> keys_;

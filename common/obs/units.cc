@@ -2,25 +2,68 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <optional>
+
+#include "common/base/printable.h"
 
 namespace picket {
 namespace {
 
 constexpr std::array<std::string_view, 6> kSizeUnits = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
 
+constexpr size_t kMaxQuantityBytes = 256;
+
 struct DurationUnit {
-  std::string_view name;
   int64_t nanos;
+  std::array<std::string_view, 6> names;  // the first one is for output
 };
-constexpr std::array<DurationUnit, 6> kDurationUnits = {{{"d", 86'400'000'000'000},
-                                                         {"h", 3'600'000'000'000},
-                                                         {"m", 60'000'000'000},
-                                                         {"s", 1'000'000'000},
-                                                         {"ms", 1'000'000},
-                                                         {"us", 1'000}}};
+constexpr std::array<DurationUnit, 8> kDurationUnits = {{
+    {604'800'000'000'000, {"w", "wk", "wks", "week", "weeks"}},
+    {86'400'000'000'000, {"d", "day", "days"}},
+    {3'600'000'000'000, {"h", "hr", "hrs", "hour", "hours"}},
+    {60'000'000'000, {"m", "min", "mins", "minute", "minutes"}},
+    {1'000'000'000, {"s", "sec", "secs", "second", "seconds"}},
+    {1'000'000, {"ms", "msec", "msecs", "millis", "millisecond", "milliseconds"}},
+    {1'000, {"us", "\u00b5s", "\u03bcs", "usec", "microsecond", "microseconds"}},
+    {1, {"ns", "nsec", "nanosecond", "nanoseconds"}},
+}};
+
+// Includes the no-break spaces that word processors put between a number and its unit.
+void SkipSpaces(std::string_view* text) {
+  static constexpr std::array<std::string_view, 6> kSpaces = {" ", "\t", "\r", "\n", "\u00a0", "\u202f"};
+  while (true) {
+    const auto space = std::ranges::find_if(kSpaces, [text](std::string_view s) { return text->starts_with(s); });
+    if (space == kSpaces.end()) return;
+    text->remove_prefix(space->size());
+  }
+}
+
+// Everything up to the next digit, without spaces.
+std::string TakeUnit(std::string_view* text) {
+  std::string unit;
+  for (SkipSpaces(text); !text->empty() && (text->front() < '0' || text->front() > '9'); SkipSpaces(text)) {
+    unit += text->front();
+    text->remove_prefix(1);
+  }
+  return unit;
+}
+
+std::string LowerCase(std::string text) {
+  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return text;
+}
+
+// The power of two that a lower-case unit stands for.
+std::optional<size_t> SizeShift(std::string_view unit) {
+  if (unit.empty() || unit == "b" || unit == "byte" || unit == "bytes") return 0;
+  const size_t prefix = std::string_view("kmgtpe").find(unit.front());
+  unit.remove_prefix(1);
+  if (prefix == std::string_view::npos || !(unit.empty() || unit == "b" || unit == "i" || unit == "ib")) return std::nullopt;
+  return 10 * (prefix + 1);
+}
 
 // A decimal number at the front of `text`, which keeps the rest: whole part, and the fraction's digits.
 struct Number {
@@ -42,50 +85,40 @@ std::optional<Number> TakeNumber(std::string_view* text) {
   return n;
 }
 
-// n * unit, if that is a whole number in range.
-std::optional<uint64_t> Scale(const Number& n, uint64_t unit, uint64_t limit) {
-  if (n.fraction.size() > 12) return std::nullopt;
-  unsigned __int128 numerator = 0;
-  unsigned __int128 denominator = 1;
-  for (const char c : n.fraction) {
-    numerator = numerator * 10 + static_cast<unsigned>(c - '0');
-    denominator *= 10;
+// n * unit, rounded down.
+struct Scaled {
+  unsigned __int128 value = 0;
+  bool exact = true;
+};
+Scaled Scale(const Number& n, uint64_t unit) {
+  Scaled out;
+  for (auto digit = n.fraction.rbegin(); digit != n.fraction.rend(); ++digit) {
+    out.value += static_cast<unsigned __int128>(*digit - '0') * unit;
+    out.exact = out.exact && out.value % 10 == 0;
+    out.value /= 10;
   }
-  numerator *= unit;
-  if (numerator % denominator != 0) return std::nullopt;
-  const unsigned __int128 total = static_cast<unsigned __int128>(n.whole) * unit + numerator / denominator;
-  if (total > limit) return std::nullopt;
-  return static_cast<uint64_t>(total);
-}
-
-bool EqualIgnoringCase(std::string_view a, std::string_view b) {
-  auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-  return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(), [&](char x, char y) {
-           return lower(x) == lower(y);
-         });
+  out.value += static_cast<unsigned __int128>(n.whole) * unit;
+  return out;
 }
 
 }  // namespace
 
 Result<uint64_t> ParseSize(std::string_view text) {
   auto bad = [&](std::string_view why) {
-    return Fail(Code::kInvalidArgument, fmt::format("\"{}\" is not a size: {}", text, why));
+    return Fail(Code::kInvalidArgument, fmt::format("\"{}\" is not a size: {}", Printable(Abbreviated(text)), why));
   };
-  std::string_view unit = text;
-  const auto number = TakeNumber(&unit);
-  if (!number) return bad("write a number and a unit, such as 64MiB");
-  while (unit.starts_with(' ')) unit.remove_prefix(1);
-  for (size_t i = 0; i < kSizeUnits.size(); ++i) {
-    const std::string_view name = kSizeUnits[i];
-    if (EqualIgnoringCase(unit, name) || EqualIgnoringCase(unit, name.substr(0, 1)) || (i == 0 && unit.empty())) {
-      if (auto bytes = Scale(*number, uint64_t{1} << (10 * i), UINT64_MAX)) return *bytes;
-      return bad("it is not a whole number of bytes below 16 EiB");
-    }
-    if (i > 0 && unit.size() == 2 && EqualIgnoringCase(unit, fmt::format("{}B", name[0]))) {
-      return bad(fmt::format("{} may mean 1000 or 1024; write {}", unit, name));
-    }
-  }
-  return bad("the units are B, KiB, MiB, GiB, TiB and PiB");
+  if (text.size() > kMaxQuantityBytes) return bad(fmt::format("it is longer than {} bytes", kMaxQuantityBytes));
+  std::string_view rest = text;
+  SkipSpaces(&rest);
+  const auto number = TakeNumber(&rest);
+  if (!number) return bad("write a number and a unit, such as 64MiB or 1.5G, below 16 EiB");
+  const auto shift = SizeShift(LowerCase(TakeUnit(&rest)));
+  if (!shift || !rest.empty()) return bad("write one number and one of the units B, K, M, G, T, P and E (MB and MiB mean M)");
+  const Scaled bytes = Scale(*number, uint64_t{1} << *shift);
+  if (bytes.value > UINT64_MAX) return bad("it is not below 16 EiB");
+  // 0 often means "no limit".
+  if (!bytes.exact && (*shift == 0 || bytes.value == 0)) return bad("it is not a whole number of bytes");
+  return static_cast<uint64_t>(bytes.value);
 }
 
 std::string FormatSize(uint64_t bytes) {
@@ -113,28 +146,43 @@ std::string FormatSizeRounded(uint64_t bytes) {
 
 Result<Nanos> ParseDuration(std::string_view text) {
   auto bad = [&](std::string_view why) {
-    return Fail(Code::kInvalidArgument, fmt::format("\"{}\" is not a duration: {}", text, why));
+    return Fail(Code::kInvalidArgument, fmt::format("\"{}\" is not a duration: {}", Printable(Abbreviated(text)), why));
   };
-  std::string_view unit = text;
-  const auto number = TakeNumber(&unit);
-  if (!number) return bad("write a number and a unit, such as 60s");
-  if (unit.empty() && number->whole == 0 && number->fraction.empty()) return Nanos(0);
-  for (const auto& [name, nanos] : kDurationUnits) {
-    if (unit != name) continue;
-    if (auto total = Scale(*number, static_cast<uint64_t>(nanos), INT64_MAX)) {
-      return Nanos(static_cast<int64_t>(*total));
+  if (text.size() > kMaxQuantityBytes) return bad(fmt::format("it is longer than {} bytes", kMaxQuantityBytes));
+  std::string_view rest = text;
+  SkipSpaces(&rest);
+  unsigned __int128 total = 0;
+  int64_t previous = 0;  // the unit of the term before
+  do {
+    const auto number = TakeNumber(&rest);
+    if (!number) return bad("write a number and a unit, such as 60s or 1h30m");
+    const std::string written = TakeUnit(&rest);
+    const bool alone = previous == 0 && rest.empty();
+    if (written.empty()) {
+      if (alone && number->whole == 0 && number->fraction.empty()) return Nanos(0);
+      return bad("each number needs a unit, as in 60s or 1h30m");
     }
-    return bad("it is longer than 290 years, or finer than a nanosecond");
-  }
-  return bad("the units are us, ms, s, m, h and d");
+    if (alone && written == "M") return bad("M may mean minutes or months; write m for minutes, or use d for days");
+    const std::string name = LowerCase(written);
+    const auto unit = std::ranges::find_if(
+        kDurationUnits, [&name](const DurationUnit& u) { return std::ranges::find(u.names, name) != u.names.end(); });
+    if (unit == kDurationUnits.end()) return bad("the units are ns, us, ms, s, m, h, d and w");
+    if (previous != 0 && unit->nanos >= previous) return bad("write each unit once, the largest first, as in 1h30m");
+    previous = unit->nanos;
+    const Scaled term = Scale(*number, static_cast<uint64_t>(unit->nanos));
+    if (!term.exact) return bad("it is finer than a nanosecond");
+    total += term.value;
+    if (total > INT64_MAX) return bad("it is longer than 290 years");
+  } while (!rest.empty());
+  return Nanos(static_cast<int64_t>(total));
 }
 
 std::string FormatDuration(Nanos duration) {
   if (duration == Nanos(0)) return "0s";
-  for (const auto& [name, nanos] : kDurationUnits) {
-    if (duration.count() % nanos == 0) return fmt::format("{}{}", duration.count() / nanos, name);
-  }
-  return fmt::format("{}us", duration.count() / 1000);
+  // No weeks: earlier releases cannot read them.
+  const auto unit = std::find_if(kDurationUnits.begin() + 1, kDurationUnits.end(),
+                                 [duration](const DurationUnit& u) { return duration.count() % u.nanos == 0; });
+  return fmt::format("{}{}", duration.count() / unit->nanos, unit->names.front());
 }
 
 }  // namespace picket
