@@ -1,10 +1,14 @@
 #include "common/env/posix/loop.h"
 
 #include <sched.h>
+#include <sys/timerfd.h>
 
 #include <boost/asio/post.hpp>
 
 #include <iterator>
+#include <system_error>
+
+#include "common/base/check.h"
 
 namespace picket::posix {
 namespace {
@@ -18,6 +22,12 @@ thread_local const Loop* running = nullptr;  // by this thread
 
 Loop::Running::Running(const Loop* loop) : outer_(std::exchange(running, loop)) {}
 Loop::Running::~Running() { running = outer_; }
+
+Loop::Loop() {
+  const int fd = ::timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
+  if (fd < 0) throw std::system_error(errno, std::generic_category(), "timerfd_create");  // as Asio's reactor does
+  timer_.assign(fd);
+}
 
 void Loop::Post(Fn fn) {
   if (running == this) {
@@ -120,12 +130,21 @@ void Loop::Arm() {
   const auto next = timers_.Next();
   if (!next || *next >= armed_) return;
   armed_ = *next;
-  timer_.expires_at(std::chrono::steady_clock::time_point(
-      std::chrono::duration_cast<std::chrono::steady_clock::duration>(armed_.time_since_epoch())));
-  timer_.async_wait([this](const boost::system::error_code& ec) {
+  // A time of 0 would disarm the timer. Setting it also clears earlier expirations, so it is never read.
+  const Nanos when = std::max(armed_.time_since_epoch(), Nanos(1));
+  const itimerspec setting{.it_value = {.tv_sec = when / 1s, .tv_nsec = (when % 1s).count()}};
+  const int set = ::timerfd_settime(timer_.native_handle(), TFD_TIMER_ABSTIME, &setting, nullptr);
+  PICKET_CHECK(set == 0);
+  if (std::exchange(timer_awaited_, true)) return;
+  timer_.async_wait(asio::posix::descriptor_base::wait_read, [this](const boost::system::error_code& ec) {
     if (ec || dead_) return;
-    armed_ = Mono::max();
-    Fire();
+    // After the sockets that are ready too: a response that arrived during a pause comes before its deadline.
+    asio::post(io_, [this] {
+      if (dead_) return;
+      timer_awaited_ = false;
+      armed_ = Mono::max();
+      Fire();
+    });
   });
 }
 

@@ -8,7 +8,7 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
 #include <atomic>
 #include <deque>
 #include <mutex>
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/env/posix/boot_clock.h"
 #include "common/env/posix/solitude.h"
 #include "common/env/posix/timer_heap.h"
 #include "common/env/task.h"
@@ -39,7 +40,7 @@ class Loop {
     const Loop* const outer_;
   };
 
-  Loop() = default;
+  Loop();
   ~Loop() { Kill([] {}); }
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
@@ -80,7 +81,7 @@ class Loop {
   // After that call: notes all that has come meanwhile.
   void CatchUp();
 
-  static Mono Now() { return Mono(std::chrono::steady_clock::now().time_since_epoch()); }
+  static Mono Now() { return Mono(BootClock::now().time_since_epoch()); }
   TimerId At(Mono when, Fn fn);
   void Cancel(TimerId id) noexcept { timers_.Cancel(id); }
 
@@ -95,7 +96,8 @@ class Loop {
 
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
-  asio::steady_timer timer_{io_};
+  asio::posix::stream_descriptor timer_{io_};  // a timerfd: Asio's own timers stop while the machine is suspended
+  bool timer_awaited_ = false;
   TimerHeap timers_;
   Mono armed_ = Mono::max();
   bool dead_ = false;

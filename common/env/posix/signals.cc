@@ -10,6 +10,14 @@ SignalWatcher::SignalWatcher(PosixEnv& env, Fn on_stop)
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGXFSZ, SIG_IGN);  // a write beyond the limit fails, whichever thread makes it
   ::signal(SIGHUP, SIG_IGN);
+  ::signal(SIGCHLD, SIG_DFL);  // if a parent left it ignored, waitpid(2) would lose exit codes
+  // Asio's handlers would make a blocked write to the log or to a disk fail with EINTR.
+  for (const int stop : {SIGTERM, SIGINT}) {
+    struct sigaction action {};
+    if (::sigaction(stop, nullptr, &action) != 0) continue;
+    action.sa_flags |= SA_RESTART;
+    ::sigaction(stop, &action, nullptr);
+  }
   Watch();
 }
 

@@ -34,7 +34,7 @@ std::string ErrnoText(int error) { return std::generic_category().message(error)
 
 }  // namespace
 
-struct TcpConn::State : std::enable_shared_from_this<State> {
+struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns::Conn {
   State(Env& e, Loop& l, Splicer& z, asio::ip::tcp::socket s, Side side, std::string p)
       : env(e), loop(l), splicer(z), socket(std::move(s)), peer(std::move(p)),
         accepted(side == Side::kAccepting), decoder([&e](size_t size) { return e.Allocate(size); }, accepted) {
@@ -73,6 +73,9 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
   // Ends the connection; the first reason stays.
   void Break(Code code, const std::string& why);
 
+  bool Busy() const override { return unanswered > 0 || !queue.empty(); }
+  void Drop(const std::string& why) override { Break(Code::kConnectionLost, why); }
+
   Env& env;
   Loop& loop;
   Splicer& splicer;
@@ -80,6 +83,10 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
   const std::string peer;
   const bool accepted;  // what comes are requests
   std::optional<Error> error;
+
+  InboundConns* inbound = nullptr;  // of an accepted connection, while it is open
+  InboundConns::Handle inbound_handle;
+  size_t unanswered = 0;  // frames received, less frames sent
 
   SendQueue queue;
   bool flush_posted = false;
@@ -99,6 +106,7 @@ struct TcpConn::State : std::enable_shared_from_this<State> {
 bool TcpConn::State::Send(Frame frame) {
   PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
   if (error || loop.dead()) return false;
+  if (inbound != nullptr && unanswered > 0 && --unanswered == 0) inbound->Touch(inbound_handle);
   if (frame.payload.size() == 0) frame.payload = Payload();
   if (frame.payload.size() >= kLargeRest) loop.solitude().Streams();
   if (const FileSlice* slice = frame.payload.file()) {
@@ -224,6 +232,7 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
         self->Break(next.error().code, next.error().message);
       } else if (next->has_value()) {
         if (++self->frames_of_read == Solitude::kCrowd) self->loop.solitude().Crowded();
+        if (self->inbound != nullptr && self->unanswered++ == 0) self->inbound->Touch(self->inbound_handle);
         co_return std::move(**next);
       }
     }
@@ -303,6 +312,7 @@ void TcpConn::State::Close() {
 
 void TcpConn::State::Break(Code code, const std::string& why) {
   if (!error) error.emplace(code, "connection with " + peer + ": " + why);
+  if (inbound != nullptr) std::exchange(inbound, nullptr)->Remove(inbound_handle);
   error_code ignored;
   socket.close(ignored);  // a pending read or wait ends, by its handler
   queue.Clear();
@@ -319,6 +329,11 @@ TcpConn::TcpConn(Env& env, Loop& loop, Splicer& splicer, asio::ip::tcp::socket s
 }
 
 TcpConn::~TcpConn() { state_->Close(); }
+
+void TcpConn::Track(InboundConns& inbound) {
+  state_->inbound = &inbound;
+  state_->inbound_handle = inbound.Add(state_.get());
+}
 
 bool TcpConn::Send(Frame frame) { return state_->Send(std::move(frame)); }
 void TcpConn::Delivered(uint64_t receipt) { state_->queue.Delivered(receipt); }

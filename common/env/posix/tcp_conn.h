@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/env/env.h"
+#include "common/env/posix/inbound_conns.h"
 #include "common/env/posix/loop.h"
 #include "common/env/posix/splicer.h"
 
@@ -20,6 +21,9 @@ class TcpConn final : public FrameConn {
   // `socket` is connected and non-blocking; `peer` names it in messages.
   TcpConn(Env& env, Loop& loop, Splicer& splicer, asio::ip::tcp::socket socket, Side side, std::string peer);
   ~TcpConn() override;
+
+  // Enters an accepted connection in `inbound`, which may close it while it is idle.
+  void Track(InboundConns& inbound);
 
   bool Send(Frame frame) override;
   void Delivered(uint64_t receipt) override;

@@ -1,14 +1,18 @@
 #include "common/env/posix/tcp_net.h"
 
+#include <fmt/format.h>
 #include <sys/socket.h>
 
 #include <boost/asio/ip/address.hpp>
+#include <deque>
 #include <optional>
 
 #include "common/env/one_shot.h"
 #include "common/env/posix/fd.h"
+#include "common/env/posix/listen.h"
 #include "common/env/posix/tcp_conn.h"
 #include "common/env/posix/tcp_options.h"
+#include "common/env/sync.h"
 
 namespace picket::posix {
 namespace {
@@ -19,6 +23,9 @@ using asio::ip::tcp;
 constexpr int kBacklog = 1024;
 // After running out of descriptors or memory; the peers wait in the backlog meanwhile.
 constexpr Nanos kAcceptPause = 100ms;
+constexpr Nanos kAcceptWarningInterval = 1min;
+// Most errors of accept(2) concern one connection. So many in a row concern the listener.
+constexpr int kAcceptFailuresMax = 16;
 
 std::string ToText(const tcp::endpoint& e) { return Endpoint(e.address().to_string(), e.port()).ToString(); }
 
@@ -54,66 +61,105 @@ bool IsResourceShortage(int error) {
 
 class TcpListener final : public Listener {
  public:
-  TcpListener(TcpNet& net, tcp::acceptor acceptor)
-      : state_(std::make_shared<State>(net, std::move(acceptor))) {}
+  TcpListener(TcpNet& net, std::vector<tcp::acceptor> acceptors)
+      : state_(std::make_shared<State>(net, std::move(acceptors))) {}
   ~TcpListener() override { state_->Close(); }
 
   Task<Result<std::unique_ptr<FrameConn>>> Accept() override { return AcceptOn(state_); }
-  uint16_t port() const override { return state_->local.port(); }
+  uint16_t port() const override { return state_->sockets.front().local.port(); }
   void Close() override { state_->Close(); }
 
  private:
-  struct State {
-    State(TcpNet& n, tcp::acceptor a) : net(n), acceptor(std::move(a)) {
-      error_code ignored;
-      local = acceptor.local_endpoint(ignored);
-    }
-    void Close() {
-      error_code ignored;
-      acceptor.close(ignored);
-    }
-    TcpNet& net;
+  struct Socket {
     tcp::acceptor acceptor;
     tcp::endpoint local;
-    bool short_of_resources = false;
+    bool awaited = false;
+  };
+  struct State {
+    State(TcpNet& n, std::vector<tcp::acceptor> acceptors) : net(n), changed(n.env()) {
+      for (tcp::acceptor& acceptor : acceptors) {
+        error_code ignored;
+        const tcp::endpoint local = acceptor.local_endpoint(ignored);
+        sockets.push_back({std::move(acceptor), local});
+      }
+    }
+    void Close() {
+      closed = true;
+      error_code ignored;
+      for (Socket& socket : sockets) socket.acceptor.close(ignored);
+    }
+    // At most one warning in kAcceptWarningInterval.
+    void Warn(const std::string& message) {
+      if (net.env().Now() < quiet_until) return;
+      quiet_until = net.env().Now() + kAcceptWarningInterval;
+      net.env().Log(LogLevel::kWarning, message);
+    }
+    TcpNet& net;
+    std::vector<Socket> sockets;   // one for each address
+    std::deque<Socket*> readable;  // still `awaited` until they are taken from here
+    Signal changed;
+    Mono quiet_until;
+    bool closed = false;
   };
 
   static Task<Result<std::unique_ptr<FrameConn>>> AcceptOn(std::shared_ptr<State> state);
-  static Task<> Readable(std::shared_ptr<State> state);
+  static Task<Socket*> Readable(std::shared_ptr<State> state);
 
   const std::shared_ptr<State> state_;
 };
 
 Task<Result<std::unique_ptr<FrameConn>>> TcpListener::AcceptOn(std::shared_ptr<State> state) {
   Env& env = state->net.env();
+  InboundConns& inbound = state->net.inbound();
+  int failures = 0;
   while (true) {
-    co_await Readable(state);  // first, so that a flood of connections leaves the loop its turns
-    if (!state->acceptor.is_open()) break;
-    UniqueFd fd(::accept4(state->acceptor.native_handle(), nullptr, nullptr, kSocketFlags));
+    Socket* const from = co_await Readable(state);  // first, so that a flood of connections leaves the loop its turns
+    if (state->closed) break;
+    if (const size_t limit = DescriptorLimit(); inbound.size() >= InboundConns::Capacity(limit)) {
+      state->Warn(fmt::format("{} connections are open on {}, the most that the limit of {} open files allows: idle ones "
+                              "are closed and new ones wait; raise the limit (ulimit -n, LimitNOFILE) or find the client "
+                              "that holds them",
+                              inbound.size(), ToText(from->local), limit));
+      if (!inbound.Evict()) {
+        co_await env.Sleep(kAcceptPause);
+        continue;
+      }
+    }
+    UniqueFd fd(::accept4(from->acceptor.native_handle(), nullptr, nullptr, kSocketFlags));
     if (fd) {
-      auto socket = Adopt(state->net.loop(), state->local.protocol(), std::move(fd));
-      if (!socket) continue;
-      state->short_of_resources = false;
-      co_return state->net.Wrap(std::move(*socket), /*accepted=*/true);
+      auto socket = Adopt(state->net.loop(), from->local.protocol(), std::move(fd));
+      if (socket) co_return state->net.Wrap(std::move(*socket), /*accepted=*/true);
+      state->Warn("cannot accept on " + ToText(from->local) + ": " + socket.error().message);
+      continue;
     }
     const int error = errno;
-    if (IsResourceShortage(error)) {
-      if (!std::exchange(state->short_of_resources, true)) {
-        env.Log(LogLevel::kWarning, "cannot accept on " + ToText(state->local) + ": " + std::generic_category().message(error) +
-                                        "; new connections wait (raise the limit of open files)");
-      }
-      co_await env.Sleep(kAcceptPause);
-    }
-    // All else is the end of that one connection, before we saw it.
+    const bool shortage = IsResourceShortage(error);
+    if (error == EAGAIN || (!shortage && ++failures < kAcceptFailuresMax)) continue;
+    state->Warn(fmt::format("cannot accept on {}: {}; new connections wait{}", ToText(from->local),
+                            std::generic_category().message(error),
+                            error == EMFILE || error == ENFILE ? " (raise the limit of open files)" : ""));
+    if (shortage) inbound.Evict();
+    co_await env.Sleep(kAcceptPause);
   }
-  co_return Fail(Code::kUnavailable, "the listener on " + ToText(state->local) + " is closed");
+  co_return Fail(Code::kUnavailable, "the listener on " + ToText(state->sockets.front().local) + " is closed");
 }
 
-Task<> TcpListener::Readable(std::shared_ptr<State> state) {
-  auto readable = std::make_shared<OneShot<>>(state->net.env());
-  state->acceptor.async_wait(asio::socket_base::wait_read,
-                             [state, readable](const error_code&) { readable->Set(); });
-  co_await readable->Wait();
+// Also returns when the listener is closed.
+Task<TcpListener::Socket*> TcpListener::Readable(std::shared_ptr<State> state) {
+  while (state->readable.empty()) {
+    for (Socket& socket : state->sockets) {
+      if (std::exchange(socket.awaited, true)) continue;
+      socket.acceptor.async_wait(asio::socket_base::wait_read, [state, &socket](const error_code&) {
+        state->readable.push_back(&socket);
+        state->changed.NotifyAll();
+      });
+    }
+    co_await state->changed.Wait();
+  }
+  Socket* const socket = state->readable.front();
+  state->readable.pop_front();
+  socket->awaited = false;
+  co_return socket;
 }
 
 }  // namespace
@@ -125,8 +171,10 @@ std::unique_ptr<FrameConn> TcpNet::Wrap(tcp::socket socket, bool accepted) {
   const bool same_machine = remote.address().is_loopback() || remote.address() == local.address();
   SetTcpOptions(socket.native_handle());
   SettleCongestionControl(socket.native_handle(), congestion_control_, same_machine);
-  return std::make_unique<TcpConn>(env_, loop_, splicer_, std::move(socket),
-                                   accepted ? TcpConn::Side::kAccepting : TcpConn::Side::kConnecting, ToText(remote));
+  auto conn = std::make_unique<TcpConn>(env_, loop_, splicer_, std::move(socket),
+                                        accepted ? TcpConn::Side::kAccepting : TcpConn::Side::kConnecting, ToText(remote));
+  if (accepted) conn->Track(inbound_);
+  return conn;
 }
 
 void TcpNet::ChooseCongestionControl(int fd) {
@@ -137,75 +185,25 @@ void TcpNet::ChooseCongestionControl(int fd) {
 }
 
 Result<std::unique_ptr<Listener>> TcpNet::Listen(Endpoint at) {
-  const auto failed = [&at](const std::string& why) {
-    return Fail(Code::kUnavailable, "cannot listen on " + at.ToString() + ": " + why);
-  };
-  error_code ec;
-  tcp::endpoint address(asio::ip::make_address(at.host, ec), at.port);
-  if (ec) {
-    tcp::resolver resolver(loop_.io());
-    const auto found = resolver.resolve(at.host, std::to_string(at.port), tcp::resolver::passive, ec);
-    if (ec) return failed(ec.message());
-    address = found.begin()->endpoint();
-  }
-  UniqueFd fd(::socket(address.protocol().family(), SOCK_STREAM | kSocketFlags, IPPROTO_TCP));
-  if (!fd) return failed(std::generic_category().message(errno));
-  ChooseCongestionControl(fd.get());
-  tcp::acceptor acceptor(loop_.io());
-  acceptor.assign(address.protocol(), fd.get(), ec);
-  if (ec) return failed(ec.message());
-  fd.release();
-  acceptor.set_option(tcp::acceptor::reuse_address(true), ec);
-  acceptor.bind(address, ec);
-  if (ec) return failed(ec.message());
-  acceptor.listen(kBacklog, ec);
-  if (ec) return failed(ec.message());
-  std::unique_ptr<Listener> listener = std::make_unique<TcpListener>(*this, std::move(acceptor));
+  auto acceptors = ListenOnAll(loop_.io(), at, kBacklog, [this](int fd) { ChooseCongestionControl(fd); });
+  if (!acceptors) return Fail(std::move(acceptors).error());
+  std::unique_ptr<Listener> listener = std::make_unique<TcpListener>(*this, std::move(*acceptors));
   return listener;
 }
 
 Task<Result<std::unique_ptr<FrameConn>>> TcpNet::Connect(Endpoint to, Nanos timeout) {
   const Mono deadline = env_.Now() + timeout;
-  auto addresses = co_await Resolve(&to, deadline);
+  auto addresses = co_await resolver_.Resolve(to.host, deadline);
   if (!addresses) co_return Fail(std::move(addresses).error());
   Error last(Code::kUnavailable, to.ToString() + ": the name has no address");
   for (size_t i = 0; i < addresses->size(); ++i) {
     const Mono now = env_.Now();
     const auto share = (deadline - now) / static_cast<int64_t>(addresses->size() - i);
-    auto conn = co_await ConnectOne(&to, (*addresses)[i], now + share);
+    auto conn = co_await ConnectOne(&to, Address((*addresses)[i], to.port), now + share);
     if (conn) co_return std::move(*conn);
     last = std::move(conn).error();
   }
   co_return Fail(std::move(last));
-}
-
-Task<Result<std::vector<TcpNet::Address>>> TcpNet::Resolve(const Endpoint* to, Mono deadline) {
-  error_code ec;
-  const auto literal = asio::ip::make_address(to->host, ec);
-  if (!ec) co_return std::vector<Address>{Address(literal, to->port)};
-
-  struct Lookup {
-    explicit Lookup(Loop& loop) : resolver(loop.io()) {}
-    tcp::resolver resolver;
-    error_code ec;
-    std::vector<Address> addresses;
-  };
-  auto lookup = std::make_shared<Lookup>(loop_);
-  auto done = std::make_shared<OneShot<bool>>(env_);
-  lookup->resolver.async_resolve(to->host, std::to_string(to->port), tcp::resolver::numeric_service,
-                                 [lookup, done](const error_code& e, const tcp::resolver::results_type& found) {
-                                   lookup->ec = e;
-                                   for (const auto& entry : found) lookup->addresses.push_back(entry.endpoint());
-                                   done->Set(true);
-                                 });
-  const Alarm alarm(env_, deadline, [done] { done->Set(false); });
-  if (!co_await done->Wait()) {
-    co_return Fail(Code::kDeadlineExceeded, "looking up \"" + to->host + "\" took too long; check the name service");
-  }
-  if (lookup->ec) {
-    co_return Fail(Code::kUnavailable, "cannot look up \"" + to->host + "\": " + lookup->ec.message());
-  }
-  co_return std::move(lookup->addresses);
 }
 
 Task<Result<std::unique_ptr<FrameConn>>> TcpNet::ConnectOne(const Endpoint* to, Address address, Mono deadline) {

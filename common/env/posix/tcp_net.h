@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/env/posix/inbound_conns.h"
 #include "common/env/posix/loop.h"
+#include "common/env/posix/resolver.h"
 #include "common/env/posix/splicer.h"
 
 namespace picket::posix {
@@ -18,7 +20,7 @@ class TcpNet final : public Net {
   TcpNet(Env& env, Loop& loop, std::string congestion_control)
       : env_(env), loop_(loop), congestion_control_(std::move(congestion_control)) {}
 
-  // Resolves a name before it returns: meant for a process's start.
+  // Listens on every address of a name. Resolves it before it returns: meant for a process's start.
   Result<std::unique_ptr<Listener>> Listen(Endpoint at) override;
   // Tries the addresses of a name in turn, each with its share of the time.
   Task<Result<std::unique_ptr<FrameConn>>> Connect(Endpoint to, Nanos timeout) override;
@@ -27,16 +29,18 @@ class TcpNet final : public Net {
   std::unique_ptr<FrameConn> Wrap(asio::ip::tcp::socket socket, bool accepted);
   Env& env() { return env_; }
   Loop& loop() { return loop_; }
+  InboundConns& inbound() { return inbound_; }
 
  private:
   using Address = asio::ip::tcp::endpoint;
   void ChooseCongestionControl(int fd);
-  Task<Result<std::vector<Address>>> Resolve(const Endpoint* to, Mono deadline);
   Task<Result<std::unique_ptr<FrameConn>>> ConnectOne(const Endpoint* to, Address address, Mono deadline);
 
   Env& env_;
   Loop& loop_;
   Splicer splicer_;
+  Resolver resolver_{env_, loop_};
+  InboundConns inbound_{env_};
   const std::string congestion_control_;
   bool congestion_control_refused_ = false;  // said once
 };

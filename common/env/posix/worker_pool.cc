@@ -1,5 +1,7 @@
 #include "common/env/posix/worker_pool.h"
 
+#include <system_error>
+
 #include "common/env/posix/relay.h"
 #include "common/env/posix/thread.h"
 
@@ -8,6 +10,9 @@ namespace {
 
 // After a call for which the stand-in would have had to step in. Where such calls are common, hand-overs do not matter.
 constexpr int kWaryFor = 32;
+
+// Not the loop's clock: a disk does not hang while the machine is suspended.
+Mono AwakeTime() { return Mono(std::chrono::steady_clock::now().time_since_epoch()); }
 
 }  // namespace
 
@@ -57,7 +62,16 @@ void WorkerPool::Enqueue(Job job) {
     shared_->called.emplace_back();
     shared_->begun.push_back(kNothing);
     lock.unlock();
-    threads_.push_back(StartThread([shared = shared_, thread = threads_.size() + 1] { shared->Work(thread); }, name_));
+    try {
+      threads_.push_back(StartThread([shared = shared_, thread = threads_.size() + 1] { shared->Work(thread); }, name_));
+    } catch (const std::system_error&) {
+      // At the limit of threads (pthread_create(3), EAGAIN), the existing ones do the work.
+      lock.lock();
+      --shared_->threads;
+      shared_->called.pop_back();
+      shared_->begun.pop_back();
+      if (threads_.empty()) throw;
+    }
   }
 }
 
@@ -87,7 +101,7 @@ void WorkerPool::Shared::Work(size_t thread) {
 
 void WorkerPool::Shared::Begin(size_t thread) {
   ++calls;
-  begun[thread] = Loop::Now();
+  begun[thread] = AwakeTime();
 }
 
 void WorkerPool::Shared::Make(size_t thread, Job job, std::unique_lock<std::mutex>& lock) {
@@ -97,14 +111,14 @@ void WorkerPool::Shared::Make(size_t thread, Job job, std::unique_lock<std::mute
   job = {};
   lock.lock();
   --calls;
-  const Nanos took = Loop::Now() - std::exchange(begun[thread], kNothing);
+  const Nanos took = AwakeTime() - std::exchange(begun[thread], kNothing);
   if (takes == Takes::kUsual) wary = took >= kRelayLook ? kWaryFor : std::max(wary - 1, 0);
 }
 
 Nanos WorkerPool::OldestCall() const {
   const std::lock_guard lock(shared_->mutex);
   const Mono oldest = shared_->OldestCall();
-  return oldest == kNothing ? Nanos(0) : Loop::Now() - oldest;
+  return oldest == kNothing ? Nanos(0) : AwakeTime() - oldest;
 }
 
 void WorkerPool::GiveUp(Error why) {

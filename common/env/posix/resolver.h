@@ -1,0 +1,55 @@
+// Host name look-ups that do not wait for each other.
+//
+// getaddrinfo(3) blocks and cannot be cancelled, so each name gets a detached thread. Callers that ask for the same
+// name share one look-up, and a look-up that never returns delays neither other names nor the end of the process.
+#pragma once
+
+#include <boost/asio/ip/address.hpp>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/env/env.h"
+#include "common/env/posix/loop.h"
+
+namespace picket::posix {
+
+using IpAddresses = std::vector<asio::ip::address>;
+
+// The distinct addresses of a name or literal, at least one, in the system's order. Blocks. kUnavailable.
+Result<IpAddresses> LookUpHost(const std::string& host);
+
+class Resolver {
+ public:
+  using LookUp = std::function<Result<IpAddresses>(const std::string& host)>;
+
+  // Further names wait for a free thread.
+  static constexpr size_t kMaxThreads = 64;
+
+  // `look_up` is copied to the threads, which may outlive this object.
+  Resolver(Env& env, Loop& loop, LookUp look_up = LookUpHost);
+  ~Resolver();
+  Resolver(const Resolver&) = delete;
+  Resolver& operator=(const Resolver&) = delete;
+
+  // As LookUpHost, or kDeadlineExceeded. A literal address needs no thread.
+  Task<Result<IpAddresses>> Resolve(std::string host, Mono deadline);
+
+ private:
+  struct Query;
+  struct Mailbox;
+  void StartQueued();
+  void Finish(const std::string& host, Result<IpAddresses> result);
+
+  Env& env_;
+  const LookUp look_up_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  std::map<std::string, std::shared_ptr<Query>> queries_;  // running or queued
+  std::deque<std::string> queued_;
+  size_t threads_ = 0;
+};
+
+}  // namespace picket::posix
