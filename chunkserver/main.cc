@@ -1,10 +1,17 @@
 // picket-chunkserver: serves the replicas of one directory.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "chunkserver/chunkserver.h"
+#include "common/base/utf8.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/first_line.h"
 
@@ -13,6 +20,7 @@ namespace {
 
 struct Settings {
   ChunkserverOptions options;
+  std::vector<std::string> disks;
   Endpoint http;
   std::string rack_script;
   Nanos disk_patience = 45s;
@@ -28,6 +36,7 @@ class ChunkserverDaemon final : public Daemon {
       if (!rack) co_return Fail(std::move(rack).error().WithNextStep("see the setting rack_script"));
       settings_.options.rack = std::move(*rack);
     }
+    settings_.options.disks = fmt::format("{}", fmt::join(settings_.disks, ","));
     server_.emplace(env_, settings_.options);
     co_return co_await server_->Start();
   }
@@ -63,8 +72,8 @@ void Bind(Config* config, Settings* s) {
   ChunkserverOptions* o = &s->options;
   config->Text("dir", &o->dir, "The data directory, made by `picket-chunkserver init`.");
   config->Required();
-  config->Text("disks", &o->disks,
-               "Its other data directories, on other disks, separated by commas. `picket disk add` makes\n"
+  config->List("disks", &s->disks,
+               "Its other data directories, on other disks. `picket disk add` makes\n"
                "them, and the server remembers them in each; named here they are found without `dir` too.");
   config->Duration("disk_patience", &s->disk_patience, 1s, 1h,
                    "A disk that hangs for so long has failed, if the server has others.\n"
@@ -76,9 +85,9 @@ void Bind(Config* config, Settings* s) {
                   "Port 0 takes any free one; the master tells the clients.");
   config->Address("advertise", &o->advertise,
                   "The address others are told, when it is not the one listened on.\n"
-                  "Empty host or port 0: as listened on.");
+                  "Empty, or port 0: as listened on.");
   BindHttp(config, &s->http);
-  config->Text("rack", &o->rack, "Replicas of a chunk are spread over racks.");
+  config->Name("rack", &o->rack, "Replicas of a chunk are spread over racks.");
   config->Text("rack_script", &s->rack_script,
                "A command whose first line of output is the rack, asked once at each start.\n"
                "Empty: the rack is what `rack` says.");
@@ -96,6 +105,33 @@ void Bind(Config* config, Settings* s) {
                    "to repair it from. 0s: only when `picket scrub now` asks for it.");
   config->Size("scrub_bandwidth", &o->scrub_bytes_per_second, 0, uint64_t{1} << 40,
                "Bytes in a second that this reads at most. 0B: no limit.");
+}
+
+Status CheckSettings(const Config& config, const Settings& s, std::vector<std::string>* warnings) {
+  const ChunkserverOptions& o = s.options;
+  const auto refuse = [](std::string why) { return Fail(Code::kInvalidArgument, std::move(why)); };
+  if (const Endpoint& told = o.advertise.host.empty() ? o.listen : o.advertise; IsWildcardHost(told.host)) {
+    return refuse(fmt::format("nobody can connect to {}; set `advertise` to an address of this machine", told.host));
+  }
+  if (o.master.port == 0) return refuse("master has port 0; write the port that the master listens on");
+  for (const auto& [name, own] : {std::pair("listen", o.listen), {"advertise", o.advertise}, {"http", s.http}}) {
+    if (own == o.master) return refuse(fmt::format("{0} and master are both {1}; give {0} another port", name, own.ToString()));
+  }
+  if (o.dir.contains('\n')) return refuse("dir contains a line break; rename the directory");
+  std::vector<std::string> dirs = s.disks;
+  dirs.insert(dirs.begin(), o.dir);
+  std::set<std::filesystem::path> seen;
+  for (const std::string& dir : dirs) {
+    if (!seen.insert((std::filesystem::path(dir) / "").lexically_normal()).second) {
+      warnings->push_back(fmt::format("{} is named twice in dir and disks, and counts as one disk; remove the duplicate", dir));
+    } else if (!IsUtf8(dir)) {
+      warnings->push_back(fmt::format("the name of {} is not UTF-8, so `picket disk` cannot manage it; rename it", dir));
+    }
+  }
+  if (config.IsSet("rack") && !s.rack_script.empty()) {
+    warnings->push_back("rack is ignored because rack_script is set; remove one of them");
+  }
+  return {};
 }
 
 }  // namespace
@@ -120,6 +156,7 @@ int main(int argc, char** argv) {
   spec.listen = &settings.options.listen;
   spec.http = &settings.http;
   spec.disk_patience = &settings.disk_patience;
+  spec.check = [&](std::vector<std::string>* warnings) { return CheckSettings(config, settings, warnings); };
   spec.make = [&settings](Env& env) { return std::make_unique<ChunkserverDaemon>(env, settings); };
   spec.tools.push_back({"init", kInitSummary, &init_config, [&init](Env& env) { return Init(&env, init); }});
   return RunDaemon(argc, argv, spec);

@@ -1,9 +1,13 @@
 // picket-master: flags and configuration file in, a Master out.
+#include <fmt/format.h>
+
+#include <bit>
 #include <memory>
 
 #include "common/daemon/daemon.h"
 #include "common/env/posix/os_user.h"
 #include "common/obs/config.h"
+#include "common/obs/units.h"
 #include "master/master.h"
 #include "master/restore.h"
 
@@ -38,7 +42,7 @@ void Bind(Config* config, Settings* s) {
   config->Address("listen", &o.listen, "Where clients and chunkservers connect.", kMasterPort);
   config->Address("advertise", &o.advertise,
                   "The address that reports name, when it is not the one listened on.\n"
-                  "Empty host or port 0: as listened on.");
+                  "Empty, or port 0: as listened on.");
   BindHttp(config, &s->http);
   config->Size("cache", &o.cache_bytes, 1 << 20, uint64_t{1} << 40,
                "Memory for hot metadata. The master's memory does not grow with the number of files beyond it, "
@@ -58,10 +62,10 @@ void Bind(Config* config, Settings* s) {
   config->Size("default_chunk_size", &o.default_chunk_size, 1 << 20, 1 << 30,
                "Chunk size of files that do not say otherwise: a power of two.");
   config->Duration("lease", &o.lease, 1s, 1h,
-                   "Primary lease of a chunk. When a primary vanishes, its chunk cannot be written for so long.");
-  config->Duration("heartbeat", &o.heartbeat, 100ms, 1min, "How often chunkservers report.");
+                   "Primary lease of a chunk. Heartbeats extend it, so it should be longer than `heartbeat`.");
+  config->Duration("heartbeat", &o.heartbeat, 100ms, 1min, "How often chunkservers report. Shorter than `suspect_after`.");
   config->Duration("suspect_after", &o.suspect_after, 1s, 1h,
-                   "A chunkserver silent for so long gets no new replicas.");
+                   "A chunkserver silent for so long gets no new replicas. Shorter than `dead_after`.");
   config->Duration("dead_after", &o.dead_after, 1s, 24h, "Replicas of a chunkserver silent for so long count as lost.");
   config->Fraction("safemode_threshold", &o.safemode_threshold,
                    "After a start nothing is deleted or copied until replicas of so many of the chunks that must exist are "
@@ -69,7 +73,7 @@ void Bind(Config* config, Settings* s) {
   config->Duration("safemode_extension", &o.safemode_extension, 0s, 1h,
                    "… and so much longer, unless every chunk has all its replicas before.");
   config->Duration("soft_limit", &o.soft_limit, 1s, 1h,
-                   "Another client may claim a file whose writer was silent for so long.");
+                   "Another client may claim a file whose writer was silent for so long. At most `hard_limit`.");
   config->Duration("hard_limit", &o.hard_limit, 1s, 24h,
                    "The master takes a file back from a writer silent for so long.");
   config->Duration("token_key_rotation", &o.token_key_rotation, 1s, 24h * 365,
@@ -94,8 +98,41 @@ void Bind(Config* config, Settings* s) {
                    "Replicas beyond a chunk's goal, because a chunkserver came back, are removed after so long.");
   config->Duration("trash_retention", &o.trash_retention, 0s, 24h * 3650,
                    "How long deleted files can be brought back, where their directory does not say otherwise.");
-  config->Text("supergroup", &o.supergroup, "The members of this group may do everything, as the user may that runs the "
+  config->Name("supergroup", &o.supergroup, "The members of this group may do everything, as the user may that runs the "
                                             "master. Users are who they say they are.");
+}
+
+// The errors are the combinations that Master::Start would refuse, reported here with their values.
+Status CheckSettings(const Config& config, const Settings& s, std::vector<std::string>* warnings) {
+  const MasterOptions& o = s.options;
+  const auto out_of_order = [](const char* first, Nanos a, const char* rule, const char* second, Nanos b) {
+    return Fail(Code::kInvalidArgument, fmt::format("{0} ({1}) must {2} {3} ({4}); lower {0} or raise {3}", first,
+                                                    FormatDuration(a), rule, second, FormatDuration(b)));
+  };
+  if (o.heartbeat >= o.dead_after) return out_of_order("heartbeat", o.heartbeat, "be shorter than", "dead_after", o.dead_after);
+  if (o.heartbeat >= o.suspect_after) {
+    return out_of_order("heartbeat", o.heartbeat, "be shorter than", "suspect_after", o.suspect_after);
+  }
+  if (o.suspect_after >= o.dead_after) {
+    return out_of_order("suspect_after", o.suspect_after, "be shorter than", "dead_after", o.dead_after);
+  }
+  if (o.soft_limit > o.hard_limit) return out_of_order("soft_limit", o.soft_limit, "not be above", "hard_limit", o.hard_limit);
+  if (!std::has_single_bit(o.default_chunk_size)) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("default_chunk_size ({}) must be a power of two, such as {}", FormatSize(o.default_chunk_size),
+                            FormatSize(std::bit_floor(o.default_chunk_size))));
+  }
+  if (o.lease <= o.heartbeat) {
+    warnings->push_back(fmt::format("lease ({}) is not longer than heartbeat ({}), so primary leases expire before a heartbeat "
+                                    "can extend them; raise lease or lower heartbeat",
+                                    FormatDuration(o.lease), FormatDuration(o.heartbeat)));
+  }
+  if (config.IsSet("min_write_replicas") && s.min_write_replicas > s.default_replication) {
+    warnings->push_back(fmt::format("min_write_replicas ({0}) is above default_replication ({1}), so files with the default "
+                                    "replication factor are written with {1}; raise default_replication to require {0}",
+                                    s.min_write_replicas, s.default_replication));
+  }
+  return {};
 }
 
 class MasterDaemon final : public Daemon {
@@ -152,6 +189,7 @@ int main(int argc, char** argv) {
   spec.config = &config;
   spec.listen = &settings.options.listen;
   spec.http = &settings.http;
+  spec.check = [&](std::vector<std::string>* warnings) { return CheckSettings(config, settings, warnings); };
   spec.make = [&](Env& env) -> std::unique_ptr<Daemon> {
     return std::make_unique<MasterDaemon>(env, settings.ToOptions());
   };

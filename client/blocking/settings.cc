@@ -1,10 +1,10 @@
 #include "client/blocking/settings.h"
 
-#include <cerrno>
 #include <cstdlib>
-#include <cstring>
-#include <fstream>
-#include <iterator>
+
+#include "common/base/printable.h"
+#include "common/base/utf8.h"
+#include "common/env/posix/config_file.h"
 #include "common/env/posix/os_user.h"
 #include "common/obs/config.h"
 
@@ -27,18 +27,26 @@ picket::Result<std::string> MasterFromFile(const Options& options) {
     if (home.empty()) return std::string();
     file = home + "/.config/picket/client.toml";
   }
-  std::ifstream in(file);
-  if (!in) {
-    if (!asked_for && errno == ENOENT) return std::string();
-    return Fail(Code::kInvalidArgument, "configuration file " + file + ": " + std::strerror(errno));
+  const auto text = ReadConfigFile(file);
+  if (!text) {
+    if (!asked_for && text.error().code == Code::kNotFound) return std::string();
+    return Fail(Code::kInvalidArgument, text.error().message);
   }
-  const std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   std::string master;
   Config config;
   config.Text("master", &master, "Address of the master, host:port.");
-  PICKET_TRY(config.ParseToml(text, file));
-  if (master.empty() && asked_for) return Fail(Code::kInvalidArgument, file + " does not name a master: no key `master`");
+  PICKET_TRY(config.ParseToml(*text, file));
+  if (master.empty() && asked_for) {
+    return Fail(Code::kInvalidArgument, Printable(Abbreviated(file)) + " does not name a master: no key `master`");
+  }
   return master;
+}
+
+// The name is sent with every request, in a field that Protobuf requires to be UTF-8.
+picket::Status CheckPrincipal(const std::string& what, const std::string& name) {
+  if (IsUtf8(name) && name.size() <= Config::kMaxValueBytes) return {};
+  return Fail(Code::kInvalidArgument, "the " + what + " name \"" + Printable(Abbreviated(name)) + "\" must be UTF-8 of at most " +
+                                          std::to_string(Config::kMaxValueBytes) + " bytes");
 }
 
 }  // namespace
@@ -63,7 +71,13 @@ picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
     return Fail(std::move(error));
   }
   auto endpoint = ParseEndpoint(master, kDefaultMasterPort);
-  if (!endpoint) return Fail(Code::kInvalidArgument, "master address \"" + master + "\": " + endpoint.error().message);
+  if (!endpoint) return Fail(Code::kInvalidArgument, "master address " + endpoint.error().message);
+  if (endpoint->port == 0) {
+    return Fail(Code::kInvalidArgument,
+                "master address \"" + endpoint->ToString() + "\" has port 0; write the port that the master listens on");
+  }
+  PICKET_TRY(CheckPrincipal("user", options.user));
+  PICKET_TRY(CheckPrincipal("group", options.group));
   out.master = std::move(*endpoint);
   out.user = options.user.empty() ? OsUser() : options.user;
   // The groups of the operating system are those of its own user.

@@ -1,5 +1,6 @@
 #include "common/daemon/daemon.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/resource.h>
 
@@ -9,15 +10,15 @@
 #include <csignal>
 #include <cstdio>
 #include <cstring>
-#include <fstream>
 #include <map>
 #include <optional>
-#include <sstream>
 #include <vector>
 
+#include "common/base/printable.h"
 #include "common/daemon/http_server.h"
 #include "common/daemon/process_metrics.h"
 #include "common/env/one_shot.h"
+#include "common/env/posix/config_file.h"
 #include "common/env/posix/posix_env.h"
 #include "common/env/posix/signals.h"
 #include "common/obs/log.h"
@@ -30,9 +31,25 @@ constexpr int kExitFine = 0;
 constexpr int kExitFailed = 1;
 constexpr int kExitUsage = 2;
 
+constexpr size_t kComplaintBytesMax = 2048;
+
 int Complain(const DaemonSpec& spec, int code, std::string_view message) {
-  fmt::print(stderr, "{}: {}\n", spec.name, message);
+  const std::string line = fmt::format("{}: {}\n", spec.name, Printable(AbbreviatedMessage(message, kComplaintBytesMax)));
+  (void)std::fputs(line.c_str(), stderr);  // fmt::print would throw if it cannot be written
   return code;
+}
+
+// Writes the result to standard output, and returns the exit code.
+int PrintResult(const DaemonSpec& spec, const std::string& text) {
+  if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return kExitFine;
+  return Complain(spec, kExitFailed, fmt::format("cannot write to standard output: {}", std::strerror(errno)));
+}
+
+// A closed standard descriptor would be reused for a socket or a data file, and log lines would be written into it.
+void OpenStandardDescriptors() {
+  for (int fd = 0; fd <= 2; ++fd) {
+    if (::fcntl(fd, F_GETFD) < 0) (void)::open("/dev/null", O_RDWR);
+  }
 }
 
 // ---- flags -----------------------------------------------------------------------------------------
@@ -77,26 +94,33 @@ std::string UnknownFlag(const CLI::App& app, const std::string& word) {
   for (const CLI::Option* option : app.get_options()) known.push_back(option->get_name());
   for (const CLI::App* sub : app.get_subcommands([](const CLI::App*) { return true; })) known.push_back(sub->get_name());
   const std::string name = word.substr(0, word.find('='));
-  return fmt::format("unknown {} {}{}", name.starts_with('-') ? "flag" : "argument", name, DidYouMean(name, known));
+  return fmt::format("unknown {} {}{}", name.starts_with('-') ? "flag" : "argument", Abbreviated(name),
+                     DidYouMean(name, known));
 }
 
-Result<std::string> ReadText(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::ostringstream text;
-  if (!file || !(text << file.rdbuf())) {
-    return Fail(Code::kNotFound, fmt::format("cannot read the configuration file {}: {}", path, std::strerror(errno)));
-  }
-  return text.str();
+// Two listeners that the kernel would not allow together, as far as their spelling tells.
+bool SharePort(const Endpoint& a, const Endpoint& b) {
+  if (a.host.empty() || b.host.empty() || a.port == 0 || a.port != b.port) return false;
+  const auto covers = [](const std::string& host, const std::string& other) {
+    return host == other || host == "::" || (host == "0.0.0.0" && !other.contains(':')) ||
+           (host == "localhost" && other == "127.0.0.1");
+  };
+  return covers(a.host, b.host) || covers(b.host, a.host);
 }
 
-Status Configure(const Flags& flags, Config* config) {
+Status Configure(const Flags& flags, const DaemonSpec& spec, std::vector<std::string>* warnings) {
   if (!flags.config_file.empty()) {
-    auto text = ReadText(flags.config_file);
+    auto text = ReadConfigFile(flags.config_file);
     if (!text) return Fail(text.error());
-    PICKET_TRY(config->ParseToml(*text, flags.config_file));
+    PICKET_TRY(spec.config->ParseToml(*text, flags.config_file));
   }
-  PICKET_TRY(flags.keys.Apply(config));
-  return config->Check();
+  PICKET_TRY(flags.keys.Apply(spec.config));
+  PICKET_TRY(spec.config->Check());
+  if (spec.listen != nullptr && spec.http != nullptr && SharePort(*spec.listen, *spec.http)) {
+    return Fail(Code::kInvalidArgument, fmt::format("listen ({}) and http ({}) use the same port; change one of them",
+                                                    spec.listen->ToString(), spec.http->ToString()));
+  }
+  return spec.check ? spec.check(warnings) : Status();
 }
 
 // ---- running ---------------------------------------------------------------------------------------
@@ -150,7 +174,7 @@ struct Front {
     }
     if (path == "/healthz") {
       const auto health = self->daemon->Health();
-      co_return HttpAnswer{health ? 200u : 503u, (health ? *health : health.error().ToString()) + "\n"};
+      co_return HttpAnswer{health ? 200u : 503u, Printable(health ? *health : health.error().ToString()) + "\n"};
     }
     co_return HttpAnswer{404, "here are /metrics and /healthz\n"};
   }
@@ -188,17 +212,22 @@ void WarnOfOpenListener(PosixEnv& env, const Endpoint& at) {
 void TakeAllDescriptors() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)::setrlimit(RLIMIT_NOFILE, &limit);
+  const rlim_t before = std::exchange(limit.rlim_cur, limit.rlim_max);
+  if (::setrlimit(RLIMIT_NOFILE, &limit) == 0) return;
+  // A hard limit above fs.nr_open is refused even if it stays as it is (setrlimit(2), EPERM).
+  constexpr rlim_t kDefaultNrOpen = 1 << 20;
+  limit.rlim_cur = limit.rlim_max = std::min(limit.rlim_max, kDefaultNrOpen);
+  if (limit.rlim_cur > before) (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-int Serve(const DaemonSpec& spec, const Flags& flags) {
+int Serve(const DaemonSpec& spec, const Flags& flags, const std::vector<std::string>& warnings) {
   TakeAllDescriptors();
   PosixEnv env(EnvOptions(spec, flags));
   auto daemon = spec.make(env);
   Life life(env);
   SignalWatcher signals(env, [&life] { life.stop.Set(); });
   PICKET_LOG(env, kInfo, "{} {} starting", spec.name, PICKET_VERSION);
+  for (const std::string& warning : warnings) env.Log(LogLevel::kWarning, warning);
   if (spec.listen != nullptr) WarnOfOpenListener(env, *spec.listen);
   Front front{&env, &spec, daemon.get()};
   if (auto listening = front.Start(); !listening) {
@@ -228,8 +257,14 @@ int Use(const DaemonTool& tool, const DaemonSpec& spec, const Flags& flags) {
   }
   if (!outcome) return Complain(spec, kExitFailed, tool.name + " was interrupted");
   if (!*outcome) return Complain(spec, kExitFailed, outcome->error().ToString());
-  fmt::print("{}\n", **outcome);
-  return kExitFine;
+  std::string text;
+  std::string_view rest = **outcome;
+  do {
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    text += Printable(line) + '\n';
+    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+  } while (!rest.empty());
+  return PrintResult(spec, text);
 }
 
 }  // namespace
@@ -240,7 +275,10 @@ void BindHttp(Config* config, Endpoint* http) {
                   "Whoever connects can read figures, and change nothing. Empty: nowhere.");
 }
 
+bool IsWildcardHost(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
+
 int RunDaemon(int argc, char** argv, const DaemonSpec& spec) {
+  OpenStandardDescriptors();
   CLI::App app(spec.summary, spec.name);
   Flags flags;
   app.set_version_flag("--version", fmt::format("{} {}", spec.name, PICKET_VERSION));
@@ -273,18 +311,16 @@ int RunDaemon(int argc, char** argv, const DaemonSpec& spec) {
     return Complain(spec, kExitUsage, UnknownFlag(used, extras.front()));
   }
   if (tool != spec.tools.end()) return Use(*tool, spec, flags);
-  if (flags.sample_config) {
-    fmt::print("{}", spec.config->Sample());
-    return kExitFine;
-  }
-  if (auto configured = Configure(flags, spec.config); !configured) {
+  if (flags.sample_config) return PrintResult(spec, spec.config->Sample());
+  std::vector<std::string> warnings;
+  if (auto configured = Configure(flags, spec, &warnings); !configured) {
     return Complain(spec, kExitUsage, configured.error().message);
   }
   if (flags.check_config) {
-    fmt::print("{}: the configuration is good\n", spec.name);
-    return kExitFine;
+    for (const std::string& warning : warnings) Complain(spec, kExitFine, "warning: " + warning);
+    return PrintResult(spec, spec.name + ": the configuration is good\n");
   }
-  return Serve(spec, flags);
+  return Serve(spec, flags, warnings);
 }
 
 }  // namespace picket

@@ -50,6 +50,9 @@ struct DaemonSpec {
   const Endpoint* http = nullptr;    // the bound setting: where /metrics and /healthz are answered; no host: nowhere
   const Nanos* disk_patience =
       nullptr;  // the bound setting: after so long a disk that hangs has failed, if there are others
+  // Checks the settings against each other, for --check-config and before a start. An error refuses the configuration; a
+  // warning is about one that works, but probably not as intended.
+  std::function<Status(std::vector<std::string>* warnings)> check;
   // Called once the configuration is complete.
   std::function<std::unique_ptr<Daemon>(Env&)> make;
 
@@ -59,6 +62,9 @@ inline constexpr char kInitSummary[] = "Prepare a directory for a new server, an
 
 // The setting that both servers have: where they answer over HTTP.
 void BindHttp(Config* config, Endpoint* http);
+
+// True for 0.0.0.0 and ::, which stand for every address of the machine.
+bool IsWildcardHost(const std::string& host);
 
 int RunDaemon(int argc, char** argv, const DaemonSpec& spec);
 

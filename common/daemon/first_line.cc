@@ -12,15 +12,18 @@
 #include <cerrno>
 #include <cstring>
 
+#include "common/base/printable.h"
+#include "common/base/utf8.h"
+
 namespace picket {
 namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Everything until the end, or until it is too much. False: the time was over first.
+// Reads to the end, or until the first line is too long. Later lines are dropped. False: the time was over first.
 bool ReadAll(int fd, Clock::time_point end, std::string* out) {
   char buffer[512];
-  while (out->size() <= kMaxFirstLineBytes) {
+  while (std::min(out->find('\n'), out->size()) <= kMaxFirstLineBytes) {
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end - Clock::now()).count();
     if (left <= 0) return false;
     pollfd waiting{fd, POLLIN, 0};
@@ -30,9 +33,19 @@ bool ReadAll(int fd, Clock::time_point end, std::string* out) {
     const ssize_t got = read(fd, buffer, sizeof buffer);
     if (got < 0 && errno == EINTR) continue;
     if (got <= 0) return true;
-    out->append(buffer, static_cast<size_t>(got));
+    if (!out->contains('\n')) out->append(buffer, static_cast<size_t>(got));
   }
   return true;
+}
+
+// A program may close its output and go on running. False: the time was over first.
+bool AwaitExit(pid_t pid, Clock::time_point end) {
+  do {
+    siginfo_t info{};
+    if (waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0) return true;
+    poll(nullptr, 0, 5);
+  } while (Clock::now() < end);
+  return false;
 }
 
 }  // namespace
@@ -50,7 +63,12 @@ Result<std::string> FirstLineOf(const std::string& command, std::chrono::millise
   // A group of its own, so that what the shell starts ends with it.
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+  // Signals that the server ignores would stay ignored across exec.
+  sigset_t ignored;
+  sigemptyset(&ignored);
+  for (const int number : {SIGPIPE, SIGHUP, SIGXFSZ}) sigaddset(&ignored, number);
+  posix_spawnattr_setsigdefault(&attributes, &ignored);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGDEF);
   std::string shell = "/bin/sh", flag = "-c", text = command;
   char* argv[] = {shell.data(), flag.data(), text.data(), nullptr};
   pid_t pid = 0;
@@ -63,14 +81,16 @@ Result<std::string> FirstLineOf(const std::string& command, std::chrono::millise
     return refuse(fmt::format("cannot be run: {}", std::strerror(spawned)));
   }
   std::string said;
-  const bool in_time = ReadAll(ends[0], Clock::now() + timeout, &said);
+  const auto end = Clock::now() + timeout;
+  bool in_time = ReadAll(ends[0], end, &said);
   close(ends[0]);
-  if (!in_time || said.size() > kMaxFirstLineBytes) kill(-pid, SIGKILL);
+  std::string line = said.substr(0, said.find('\n'));
+  if (in_time && line.size() <= kMaxFirstLineBytes) in_time = AwaitExit(pid, end);
+  if (!in_time || line.size() > kMaxFirstLineBytes) kill(-pid, SIGKILL);
   int status = 0;
   while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
   }
   if (!in_time) return refuse(fmt::format("did not end within {} ms", timeout.count()));
-  std::string line = said.substr(0, said.find('\n'));
   if (line.size() > kMaxFirstLineBytes) return refuse(fmt::format("printed more than {} bytes", kMaxFirstLineBytes));
   if (WIFSIGNALED(status)) return refuse(fmt::format("was ended by signal {}", WTERMSIG(status)));
   if (WEXITSTATUS(status) != 0) return refuse(fmt::format("failed with exit code {}", WEXITSTATUS(status)));
@@ -78,9 +98,8 @@ Result<std::string> FirstLineOf(const std::string& command, std::chrono::millise
   line.erase(0, line.find_first_not_of(kSpaces));
   line.erase(line.find_last_not_of(kSpaces) + 1);
   if (line.empty()) return refuse("printed nothing in its first line");
-  if (std::ranges::any_of(line, [](unsigned char c) { return c < ' ' || c == 127; })) {
-    return refuse("printed control characters");
-  }
+  if (!IsUtf8(line)) return refuse("printed a line that is not UTF-8");
+  if (!IsPrintable(line)) return refuse("printed control characters");
   return line;
 }
 

@@ -12,7 +12,7 @@ inline constexpr size_t kMaxFirstLineBytes = 256;
 
 // The first line that `command` (of /bin/sh) prints on standard output, without spaces around it; blocks until the
 // program has ended. kInvalidArgument, naming the command and what is wrong: it failed, printed nothing, more than
-// kMaxFirstLineBytes or control characters, or took longer than `timeout`, after which it is killed.
+// kMaxFirstLineBytes, control characters or invalid UTF-8, or took longer than `timeout`, after which it is killed.
 Result<std::string> FirstLineOf(const std::string& command, std::chrono::milliseconds timeout);
 
 }  // namespace picket

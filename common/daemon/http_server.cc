@@ -6,8 +6,13 @@
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
+#include <list>
 #include <optional>
 #include <utility>
+#include <vector>
+
+#include "common/env/posix/inbound_conns.h"
+#include "common/env/posix/listen.h"
 
 namespace picket {
 namespace {
@@ -27,14 +32,16 @@ void KeepFromChildren(int fd) { ::fcntl(fd, F_SETFD, FD_CLOEXEC); }
 
 struct HttpServer::State {
   class Connection;
-  State(PosixEnv& e, Handler h) : env(e), handler(std::move(h)), acceptor(e.io()) {}
+  State(PosixEnv& e, Handler h) : env(e), handler(std::move(h)) {}
 
-  static void Accept(const std::shared_ptr<State>& self);
+  static void Accept(const std::shared_ptr<State>& self, tcp::acceptor* acceptor);
+  // False if another connection is one too many.
+  bool MakeRoom();
 
   PosixEnv& env;
   const Handler handler;
-  tcp::acceptor acceptor;
-  size_t connections = 0;
+  std::vector<tcp::acceptor> acceptors;  // one for each address
+  std::list<Connection*> connections;    // the open ones
   bool closed = false;
 };
 
@@ -43,11 +50,19 @@ class HttpServer::State::Connection : public std::enable_shared_from_this<Connec
  public:
   Connection(std::shared_ptr<State> server, tcp::socket socket)
       : server_(std::move(server)), stream_(std::move(socket)) {
-    ++server_->connections;
+    server_->connections.push_back(this);
   }
-  ~Connection() { --server_->connections; }
+  ~Connection() { server_->connections.remove(this); }
+
+  // Since when it waits for a request; Mono::max() while it is being answered.
+  Mono idle_since() const { return idle_since_; }
+  void Close() {
+    server_->connections.remove(this);
+    stream_.close();
+  }
 
   void Read() {
+    idle_since_ = server_->env.Now();
     parser_.emplace();
     parser_->header_limit(kMaxHeaderBytes);
     stream_.expires_after(kPatience);
@@ -58,6 +73,8 @@ class HttpServer::State::Connection : public std::enable_shared_from_this<Connec
  private:
   void OnRead(const error_code& ec) {
     if (server_->closed) return;
+    idle_since_ = Mono::max();
+    head_ = parser_->get().method() == http::verb::head;
     if (ec) {
       // A peer that has gone is told nothing; one that talks nonsense is told so.
       const bool nonsense = ec.category() == http::make_error_code(http::error::bad_method).category() &&
@@ -67,8 +84,8 @@ class HttpServer::State::Connection : public std::enable_shared_from_this<Connec
     }
     const auto& request = parser_->get();
     const bool keep = request.keep_alive();
-    if (request.method() != http::verb::get) {
-      return Write(HttpAnswer{405, "only GET is answered here\n"}, false);
+    if (request.method() != http::verb::get && !head_) {
+      return Write(HttpAnswer{405, "only GET and HEAD are answered here\n"}, false);
     }
     const std::string target(request.target());
     stream_.expires_never();  // the answer takes its time
@@ -84,10 +101,11 @@ class HttpServer::State::Connection : public std::enable_shared_from_this<Connec
     response_.emplace(static_cast<http::status>(answer.status), 11);
     response_->set(http::field::content_type, answer.type);
     response_->set(http::field::cache_control, "no-store");
-    if (answer.status == 405) response_->set(http::field::allow, "GET");
+    if (answer.status == 405) response_->set(http::field::allow, "GET, HEAD");
     response_->keep_alive(keep);
     response_->body() = std::move(answer.body);
     response_->prepare_payload();
+    if (head_) response_->body().clear();  // Content-Length stays that of a GET (RFC 9110, 9.3.2)
     stream_.expires_after(kPatience);
     http::async_write(stream_, *response_, [self = shared_from_this(), keep](const error_code& ec, size_t) {
       if (ec || self->server_->closed) return;
@@ -102,21 +120,31 @@ class HttpServer::State::Connection : public std::enable_shared_from_this<Connec
   beast::flat_buffer buffer_{kMaxHeaderBytes + 1024};
   std::optional<http::request_parser<http::empty_body>> parser_;
   std::optional<http::response<http::string_body>> response_;
+  Mono idle_since_ = Mono::max();
+  bool head_ = false;
 };
 
-void HttpServer::State::Accept(const std::shared_ptr<State>& self) {
-  self->acceptor.async_accept([self](const error_code& ec, tcp::socket socket) {
+bool HttpServer::State::MakeRoom() {
+  if (connections.size() < std::clamp<size_t>(posix::DescriptorLimit() / 16, 2, kMaxConnections)) return true;
+  Connection* const oldest = *std::ranges::min_element(connections, {}, &Connection::idle_since);
+  if (oldest->idle_since() > env.Now() - kIdleGrace) return false;
+  oldest->Close();
+  return true;
+}
+
+void HttpServer::State::Accept(const std::shared_ptr<State>& self, tcp::acceptor* acceptor) {
+  acceptor->async_accept([self, acceptor](const error_code& ec, tcp::socket socket) {
     if (self->closed || ec == asio::error::operation_aborted) return;
     if (ec) {
-      self->env.At(self->env.Now() + kAcceptPause, [self] {
-        if (!self->closed) Accept(self);
+      self->env.At(self->env.Now() + kAcceptPause, [self, acceptor] {
+        if (!self->closed) Accept(self, acceptor);
       });
       return;
     }
     KeepFromChildren(socket.native_handle());
     // One too many is closed at once.
-    if (self->connections < kMaxConnections) std::make_shared<Connection>(self, std::move(socket))->Read();
-    Accept(self);
+    if (self->MakeRoom()) std::make_shared<Connection>(self, std::move(socket))->Read();
+    Accept(self, acceptor);
   });
 }
 
@@ -125,30 +153,16 @@ HttpServer::HttpServer(PosixEnv& env, Handler handler) : state_(std::make_shared
 HttpServer::~HttpServer() {
   state_->closed = true;
   error_code ignored;
-  state_->acceptor.close(ignored);
+  for (tcp::acceptor& acceptor : state_->acceptors) acceptor.close(ignored);
 }
 
 Result<Endpoint> HttpServer::Start(const Endpoint& at) {
-  const auto failed = [&at](const error_code& ec) {
-    return Fail(Code::kUnavailable, "cannot listen on " + at.ToString() + ": " + ec.message());
-  };
-  error_code ec;
-  tcp::endpoint address(asio::ip::make_address(at.host, ec), at.port);
-  if (ec) {
-    tcp::resolver resolver(state_->env.io());
-    const auto found = resolver.resolve(at.host, std::to_string(at.port), tcp::resolver::passive, ec);
-    if (ec) return failed(ec);
-    address = found.begin()->endpoint();
-  }
-  tcp::acceptor& acceptor = state_->acceptor;
-  if (acceptor.open(address.protocol(), ec); ec) return failed(ec);
-  KeepFromChildren(acceptor.native_handle());
-  acceptor.set_option(tcp::acceptor::reuse_address(true), ec);
-  if (acceptor.bind(address, ec); ec) return failed(ec);
-  if (acceptor.listen(kBacklog, ec); ec) return failed(ec);
-  const uint16_t port = acceptor.local_endpoint(ec).port();
-  if (ec) return failed(ec);
-  State::Accept(state_);
+  auto acceptors = posix::ListenOnAll(state_->env.io(), at, kBacklog);
+  if (!acceptors) return Fail(std::move(acceptors).error());
+  state_->acceptors = std::move(*acceptors);
+  error_code ignored;
+  const uint16_t port = state_->acceptors.front().local_endpoint(ignored).port();
+  for (tcp::acceptor& acceptor : state_->acceptors) State::Accept(state_, &acceptor);
   return Endpoint(at.host, port);
 }
 

@@ -1,4 +1,4 @@
-// A small HTTP/1.1 server for what a person or a monitor asks of a server. It answers GET and nothing else, runs on
+// A small HTTP/1.1 server for what a person or a monitor asks of a server. It answers GET and HEAD only, runs on
 // the loop's thread and never waits there; connections, headers and times are bounded, and whoever talks nonsense
 // is told so and let go. Below the seam: roles know nothing of it.
 #pragma once
@@ -27,10 +27,13 @@ class HttpServer {
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
 
-  // Port 0: any free one. Returns where it listens; kUnavailable.
+  // Listens on every address of a name. Port 0: any free one. Returns where it listens; kUnavailable.
   Result<Endpoint> Start(const Endpoint& at);
 
+  // And at most a sixteenth of the process's descriptors. At the limit, a new connection replaces one that has sent no
+  // request for kIdleGrace, or is closed.
   static constexpr size_t kMaxConnections = 64;
+  static constexpr Nanos kIdleGrace = 2s;
   static constexpr uint32_t kMaxHeaderBytes = 8 << 10;
   static constexpr Nanos kPatience = 30s;  // for a request, and for its answer to be taken
 

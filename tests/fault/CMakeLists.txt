@@ -1,5 +1,6 @@
 # Integration tests with real processes. Each makes its own clusters in a temporary directory.
 add_subdirectory(failpoints)
+add_subdirectory(os_shim)
 if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
