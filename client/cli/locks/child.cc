@@ -13,6 +13,7 @@
 #include <set>
 
 #include "client/cli/locks/descendants.h"
+#include "common/env/posix/boot_clock.h"
 
 namespace picket::cli {
 namespace {
@@ -134,13 +135,13 @@ bool Child::Ended() const {
 
 void Child::StopAll(std::chrono::milliseconds grace) const {
   constexpr int kLookMs = 20;
-  const auto end = std::chrono::steady_clock::now() + grace;
+  const auto end = posix::BootClock::now() + grace;
   const std::vector<pid_t> all = Descendants(strangers_);
   Signal(SIGTERM);
   for (const pid_t pid : all) {
     if (pid != pid_) kill(pid, SIGTERM);
   }
-  while (std::chrono::steady_clock::now() < end && !(Ended() && Descendants(strangers_).empty())) poll(nullptr, 0, kLookMs);
+  while (posix::BootClock::now() < end && !(Ended() && Descendants(strangers_).empty())) poll(nullptr, 0, kLookMs);
   Signal(SIGKILL);
   // Until a look finds no new one: each may have started another before it was killed.
   std::set<pid_t> killed;
