@@ -12,10 +12,10 @@
 #include "client/blocking/reader.h"
 #include "client/blocking/records.h"
 #include "client/blocking/settings.h"
+#include "client/blocking/text_checks.h"
 #include "client/blocking/upkeep.h"
 #include "client/blocking/writer.h"
 #include "client/core/update.h"
-#include "common/base/utf8.h"
 
 namespace picket::client {
 namespace {
@@ -26,6 +26,7 @@ class BlockingClient final : public NameCalls {
       : NameCalls(loop), loop_(std::move(loop)), master_(loop_->options().master.ToString()), user_(loop_->options().user) {}
 
   Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     auto file = Run<std::unique_ptr<FileWriter>>(
         path, [path = std::string(path), create = ToCore(options)](FileSystem& files) { return files.Create(path, create); });
     if (!file) return PublicFailure(file.error());
@@ -34,6 +35,7 @@ class BlockingClient final : public NameCalls {
 
   Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options,
                                std::vector<std::string>* warnings) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     return StatusFrom(path, [&, copy = loop_->Copy(bytes), create = ToCore(options)](FileSystem& files) {
       return files.WriteFile(std::string(path), copy, create, warnings);
     });
@@ -53,6 +55,7 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<std::unique_ptr<Writer>> Append(std::string_view path, const AppendOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     auto file = Run<std::unique_ptr<FileWriter>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
           return files.OpenForAppend(path, append);
@@ -63,6 +66,7 @@ class BlockingClient final : public NameCalls {
 
   Result<std::unique_ptr<client::RandomWriter>> OpenForWrite(std::string_view path,
                                                              const AppendOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     auto file = Run<std::unique_ptr<picket::RandomWriter>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
           return files.OpenForWrite(path, append);
@@ -73,6 +77,7 @@ class BlockingClient final : public NameCalls {
 
   Result<std::unique_ptr<client::RecordAppender>> AppendRecords(std::string_view path,
                                                                 const AppendOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     auto appender = Run<std::unique_ptr<picket::RecordAppender>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
           return files.AppendRecords(path, append);
@@ -89,6 +94,7 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<std::unique_ptr<Lock>> TakeLock(std::string_view path, const client::LockOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     picket::LockOptions lock{.shared = options.shared,
                              .wait = std::chrono::milliseconds(options.wait_ms),
                              .writer_id = options.writer_id,
@@ -101,6 +107,8 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<SequencerState> CheckSequencer(std::string_view text, std::string_view server) override {
+    if (auto good = CheckText("sequencer", text); !good) return PublicFailure(good.error());
+    if (auto good = CheckText("server", server); !good) return PublicFailure(good.error());
     Endpoint endpoint;
     if (!server.empty()) {
       auto parsed = ParseEndpoint(server);
@@ -114,6 +122,7 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<FileStatus> Truncate(std::string_view path, uint64_t length, const client::TruncateOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     picket::TruncateOptions truncate{.writer_id = options.writer_id, .conditions = ToProto(options.conditions)};
     return StatusFrom(path, [path = std::string(path), length, truncate](FileSystem& files) {
       return files.Truncate(path, length, truncate);
@@ -123,7 +132,7 @@ class BlockingClient final : public NameCalls {
   Result<FileStatus> Concat(std::string_view target, const std::vector<std::string>& sources,
                             const Conditions& conditions) override {
     for (const std::string& source : sources) {
-      if (!IsUtf8(source)) return PublicFailure(picket::Error(Code::kInvalidArgument, "a path is not valid UTF-8"));
+      if (auto good = CheckText("path of a source", source); !good) return PublicFailure(good.error());
     }
     return StatusFrom(target, [target = std::string(target), sources, c = ToProto(conditions)](FileSystem& files) {
       return files.Concat(target, sources, c);
@@ -132,6 +141,7 @@ class BlockingClient final : public NameCalls {
 
   Result<FileStatus> Update(std::string_view path, const client::UpdateFunction& change,
                             const client::UpdateOptions& options) override {
+    if (auto good = CheckWriterId(options.create.writer_id); !good) return PublicFailure(good.error());
     picket::UpdateOptions core{.create = ToCore(options.create),
                                .max_attempts = options.max_attempts,
                                .max_bytes = options.max_bytes};
@@ -171,7 +181,7 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<> Rename(std::string_view from, std::string_view to, bool overwrite, const Conditions& conditions) override {
-    if (!IsUtf8(to)) return PublicFailure(picket::Error(Code::kInvalidArgument, "the new path is not valid UTF-8"));
+    if (auto good = CheckText("new path", to); !good) return PublicFailure(good.error());
     auto done = Run<void>(from, [from = std::string(from), to = std::string(to), overwrite,
                                  c = ToProto(conditions)](FileSystem& files) {
       return files.Rename(from, to, overwrite, c);
@@ -203,6 +213,8 @@ class BlockingClient final : public NameCalls {
   }
   Result<FileStatus> SetOwner(std::string_view path, std::string_view owner, std::string_view group,
                               const Conditions& conditions) override {
+    if (auto good = CheckText("owner", owner); !good) return PublicFailure(good.error());
+    if (auto good = CheckText("group", group); !good) return PublicFailure(good.error());
     return StatusFrom(path, [path = std::string(path), owner = std::string(owner), group = std::string(group),
                              c = ToProto(conditions)](FileSystem& files) {
       return files.SetOwner(path, owner, group, c);
@@ -285,6 +297,7 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<std::vector<ServerDutyInfo>> Duties(std::string_view server) override {
+    if (auto good = CheckText("server", server); !good) return PublicFailure(good.error());
     proto::ServerAdminRequest request;
     request.set_server(std::string(server));
     auto answer = Run<proto::ServerAdminResponse>([request](FileSystem& files) { return files.ServerAdmin(request); });
@@ -295,6 +308,7 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<ServerDutyInfo> SetDuty(std::string_view server, ServerAction action, uint64_t maintenance_ms) override {
+    if (auto good = CheckText("server", server); !good) return PublicFailure(good.error());
     static constexpr proto::ServerAdminRequest::Action kActions[] = {
         proto::ServerAdminRequest::DECOMMISSION, proto::ServerAdminRequest::MAINTAIN,
         proto::ServerAdminRequest::RECOMMISSION, proto::ServerAdminRequest::FORGET};
@@ -409,6 +423,7 @@ class BlockingClient final : public NameCalls {
 
  private:
   static picket::Result<uint64_t> ParseServer(std::string_view server) {
+    PICKET_TRY(CheckText("server id", server, 256));
     uint64_t id = 0;
     const auto [end, bad] = std::from_chars(server.data(), server.data() + server.size(), id, 16);
     if (server.size() == 16 && bad == std::errc() && end == server.data() + server.size()) return id;
@@ -424,7 +439,10 @@ class BlockingClient final : public NameCalls {
     proto::QuarantineRequest request;
     request.set_server(*id);
     request.set_action(action);
-    for (const std::string& name : names) request.add_entries(name);
+    for (const std::string& name : names) {
+      if (auto good = CheckText("replica name", name); !good) return PublicFailure(good.error());
+      request.add_entries(name);
+    }
     request.set_force(force);
     auto answer = Run<proto::QuarantineResponse>([request](FileSystem& files) { return files.Quarantine(request); });
     if (!answer) return PublicFailure(answer.error());
@@ -442,7 +460,7 @@ class BlockingClient final : public NameCalls {
   // A path that is not UTF-8 is refused here: no message can carry it.
   template <class T, class Make>
   picket::Result<T> Run(std::string_view path, Make make) {
-    if (!IsUtf8(path)) return Fail(Code::kInvalidArgument, "the path is not valid UTF-8");
+    PICKET_TRY(CheckText("path", path));
     return Run<T>(std::move(make));
   }
   template <class Make>
@@ -462,9 +480,10 @@ class BlockingClient final : public NameCalls {
 Result<std::unique_ptr<Client>> Client::Connect(const Options& options) {
   auto settings = ResolveSettings(options);
   if (!settings) return PublicFailure(settings.error());
+  if (auto good = CheckIdentity(&*settings); !good) return PublicFailure(good.error());
   std::shared_ptr<LoopThread> loop;
   try {
-    loop = std::make_shared<LoopThread>(std::move(*settings));
+    loop = std::make_shared<LoopThread>(std::move(*settings), options.on_wait);
   } catch (const std::exception& e) {
     return PublicFailure(picket::Error(Code::kUnavailable, std::string("the client cannot start its thread: ") + e.what()));
   }

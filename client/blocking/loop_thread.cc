@@ -29,7 +29,12 @@ uint32_t LoopThread::Process() {
   return forks.load(std::memory_order_relaxed);
 }
 
-LoopThread::LoopThread(FileSystemOptions options) : env_(EnvironmentOptions()), files_(env_, std::move(options)) {
+LoopThread::LoopThread(FileSystemOptions options, WaitMonitor::Report on_wait)
+    : env_(EnvironmentOptions()), files_(env_, std::move(options)) {
+  if (on_wait) {
+    monitor_ = std::make_unique<WaitMonitor>(&env_, files_.options().master, std::move(on_wait));
+    env_.set_call_observer(monitor_.get());
+  }
   thread_ = posix::StartThread([this] { Serve(); });
 }
 

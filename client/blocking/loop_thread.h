@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/blocking/lead.h"
+#include "client/blocking/wait_monitor.h"
 #include "client/core/file_system.h"
 #include "client/core/session/pooled_copy.h"
 #include "common/env/posix/posix_env.h"
@@ -21,7 +22,7 @@ namespace picket::client {
 
 class LoopThread {
  public:
-  explicit LoopThread(FileSystemOptions options);
+  explicit LoopThread(FileSystemOptions options, WaitMonitor::Report on_wait = {});
   // Stops the loop, waits for the thread, takes apart what was suspended.
   // REQUIRES: no caller is inside Run; not called on the loop.
   ~LoopThread();
@@ -34,7 +35,7 @@ class LoopThread {
     Answer<T> answer;
     if (!lead_.TakeOrFollow()) return Followed<T>(&answer, std::move(make));
     const Leading leading(this);
-    env_.Spawn(Deliver<T>(make(files_), &answer, nullptr));
+    env_.Spawn(Deliver<T>(make(files_), &answer, monitor_.get(), nullptr));
     env_.loop().RunReady();
     // A turn now and then at least: a caller that asks all the time for what is in memory, as how long it still has a
     // lock, would keep the renewals from theirs. Not each time: a reader would receive a piece for each one that waits,
@@ -99,8 +100,11 @@ class LoopThread {
   };
   // `served`: whose follower waits for it; null when the caller runs the loop.
   template <class T>
-  static Task<> Deliver(Task<T> task, Answer<T>* to, LoopThread* served) {
-    to->value.emplace(co_await std::move(task));
+  static Task<> Deliver(Task<T> task, Answer<T>* to, WaitMonitor* monitor, LoopThread* served) {
+    {
+      const WaitMonitor::Scope blocked(monitor);
+      to->value.emplace(co_await std::move(task));
+    }
     if (served == nullptr) co_return;
     served->served_ = true;
     served->lead_.Served();
@@ -114,8 +118,10 @@ class LoopThread {
       Answer<T>* answer;
       Make make;
     } call{this, answer, std::move(make)};
-    env_.Post(
-        [&call] { call.loop->env_.Spawn(Deliver<T>(call.make(call.loop->files_), call.answer, call.loop)); });
+    env_.Post([&call] {
+      LoopThread* const loop = call.loop;
+      loop->env_.Spawn(Deliver<T>(call.make(loop->files_), call.answer, loop->monitor_.get(), loop));
+    });
     answer->here.Wait();
     return std::move(*answer->value);
   }
@@ -147,6 +153,7 @@ class LoopThread {
   static constexpr Nanos kQuickCaller = 1ms;  // comes with the next piece within so long
 
   const uint32_t process_ = Process();
+  std::unique_ptr<WaitMonitor> monitor_;  // null without on_wait; outlives the calls that env_ and files_ destroy
   PosixEnv env_;
   FileSystem files_;
   Lead lead_;

@@ -6,16 +6,10 @@
 #include "client/blocking/error_map.h"
 #include "client/blocking/listing.h"
 #include "client/blocking/settings.h"
-#include "common/base/utf8.h"
+#include "client/blocking/text_checks.h"
 
 namespace picket::client {
 namespace {
-
-// No message can carry it.
-picket::Status CheckText(std::string_view what, std::string_view text) {
-  if (IsUtf8(text)) return {};
-  return Fail(Code::kInvalidArgument, "the " + std::string(what) + " is not valid UTF-8");
-}
 
 Task<Unit> Finished(Task<> task) {
   co_await std::move(task);
@@ -38,6 +32,7 @@ std::vector<Result<FileStatus>> OfEach(LoopThread& loop, const std::vector<std::
 
 Result<ListPage> NameCalls::List(std::string_view path, std::string_view start_after, uint32_t limit) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
+  if (auto good = CheckText("name to start after", start_after); !good) return PublicFailure(good.error());
   return ListOnePage(*loop_, std::string(path), std::string(start_after), limit);
 }
 
@@ -101,6 +96,7 @@ Result<std::vector<Quota>> NameCalls::CallQuota(std::string_view path, proto::Qu
     if (info.has_max_bytes()) quota.max_bytes = info.max_bytes();
     quota.names = info.names();
     quota.bytes = info.bytes();
+    quota.default_replication = answer->default_replication();
   }
   return quotas;
 }
@@ -125,7 +121,7 @@ Result<Quota> NameCalls::SetQuota(std::string_view path, const QuotaChange& chan
 Result<std::vector<Snapshot>> NameCalls::CallSnapshot(std::string_view path, std::string_view name,
                                                       proto::SnapshotRequest::Action action) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  if (auto good = CheckText("name", name); !good) return PublicFailure(good.error());
+  if (auto good = CheckText("snapshot name", name); !good) return PublicFailure(good.error());
   proto::SnapshotRequest request;
   request.set_action(action);
   request.set_path(std::string(path));
@@ -161,7 +157,7 @@ Result<> NameCalls::RemoveSnapshot(std::string_view path, std::string_view name)
 
 Result<std::vector<Xattr>> NameCalls::CallXattr(std::string_view path, proto::XattrRequest request) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  if (auto good = CheckText("name", request.xattr().name()); !good) return PublicFailure(good.error());
+  if (auto good = CheckText("attribute name", request.xattr().name()); !good) return PublicFailure(good.error());
   request.set_path(std::string(path));
   auto answer = loop_->Run<picket::Result<proto::XattrResponse>>(
       [request = std::move(request)](FileSystem& files) { return files.Xattr(request); });

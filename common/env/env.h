@@ -58,6 +58,8 @@ struct ProtocolEvent {
 
 using TimerId = uint64_t;
 
+class CallObserver;  // common/rpc/call_observer.h
+
 // Base of every suspended waiter; linked in its Env so that teardown can destroy the frame.
 class WaiterHook {
  public:
@@ -105,6 +107,10 @@ class Env {
   // A rare path was taken. The simulator counts them, so that a campaign knows what it never reached.
   virtual void Reached(std::string_view /*mark*/) {}
 
+  // Told about every outgoing RPC; null by default. It must outlive the teardown.
+  CallObserver* call_observer() const { return call_observer_; }
+  void set_call_observer(CallObserver* observer) { call_observer_ = observer; }
+
   // Starts a task. An exception that leaves it is Fatal.
   void Spawn(Task<> task);
   Task<> Sleep(Nanos duration);
@@ -120,6 +126,7 @@ class Env {
   void Link(WaiterHook* w);
   void Unlink(WaiterHook* w);
   WaiterHook* waiters_ = nullptr;
+  CallObserver* call_observer_ = nullptr;
 };
 
 // A timer that is cancelled at the end of its scope.

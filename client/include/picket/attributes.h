@@ -15,6 +15,7 @@ struct Quota {
   std::optional<uint64_t> max_bytes;  // of all replicas
   uint64_t names = 0;
   uint64_t bytes = 0;
+  uint32_t default_replication = 0;   // the cluster's, from Client::Quotas; 0 if the master does not report it
 };
 // A limit that is not named stays as it is.
 struct QuotaChange {

@@ -36,6 +36,10 @@ struct Options {
   uint32_t operation_timeout_ms = 90000;  // for one operation, retries and fail-over included
   std::string user;                // empty: the OS user; not authenticated
   std::string group;               // empty: the OS user's primary group
+  // Called when a call has been blocked for 5 s without progress, and every 30 s after that (sooner when the cause
+  // changes), with one line: "waiting for the master at HOST:PORT (5 s): ...". It runs on the thread that drives the
+  // client's event loop, so it must return quickly and must not call the client.
+  std::function<void(const std::string& line)> on_wait = {};
 };
 
 enum class FileType : uint8_t { kFile, kDirectory };

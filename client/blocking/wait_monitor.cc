@@ -1,0 +1,140 @@
+#include "client/blocking/wait_monitor.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace picket::client {
+namespace {
+
+constexpr Nanos kWaitCheckPeriod = 500ms;
+constexpr Nanos kSlowCall = 1s;
+
+// The RPCs of which one long, healthy blocking call is made.
+bool IsProgress(proto::Method method) {
+  switch (method) {
+    case proto::WRITE_PACKET:
+    case proto::PUT_CHUNK:
+    case proto::READ:
+    case proto::APPEND_RECORD:
+    case proto::APPEND_RECORDS:
+    case proto::METADATA_BACKUP:
+    case proto::STAT:
+    case proto::STAT_MANY:
+    case proto::MKDIR:
+    case proto::MKDIR_MANY:
+      return true;
+    default:
+      return false;
+  }
+}
+
+// Requests that a chunkserver forwards: its silence may be that of another replica.
+bool IsForwarded(proto::Method method) {
+  return method == proto::WRITE_PACKET || method == proto::PUT_CHUNK || method == proto::SEAL ||
+         method == proto::APPEND_RECORD || method == proto::APPEND_RECORDS;
+}
+
+// Final answers about a name. They are never the reason for a wait.
+bool IsFinalAnswer(Code code) {
+  return code == Code::kNotFound || code == Code::kAlreadyExists || code == Code::kNotDirectory ||
+         code == Code::kPermissionDenied;
+}
+
+}  // namespace
+
+WaitMonitor::WaitMonitor(Env* env, Endpoint master, Report report)
+    : env_(env), master_(std::move(master)), report_(std::move(report)) {}
+
+WaitMonitor::Scope::Scope(WaitMonitor* monitor) : monitor_(monitor) {
+  if (monitor_ == nullptr) return;
+  const Mono now = monitor_->env_->Now();
+  if (monitor_->blocked_since_.empty()) monitor_->CheckAt(now + kFirstReport);
+  entry_ = monitor_->blocked_since_.insert(now);
+}
+
+WaitMonitor::Scope::~Scope() {
+  if (monitor_ == nullptr) return;
+  monitor_->blocked_since_.erase(entry_);
+  if (!monitor_->blocked_since_.empty()) return;
+  monitor_->env_->Cancel(monitor_->timer_);
+  monitor_->reported_at_.reset();
+}
+
+void WaitMonitor::Began(const void* call, const Endpoint& peer, proto::Method method) {
+  // Renewals run in the background: no caller waits for them.
+  if (method != proto::RENEW) calls_.insert_or_assign(call, Call{peer, method, env_->Now()});
+}
+
+void WaitMonitor::Ended(const void* call, const picket::Error* error) {
+  const auto entry = calls_.extract(call);
+  if (entry.empty()) return;
+  Call& ended = entry.mapped();
+  if (error != nullptr && !IsFinalAnswer(error->code)) {
+    failure_ = Failure{std::move(ended), *error, env_->Now()};
+    return;
+  }
+  if (IsProgress(ended.method)) progressed_at_ = env_->Now();
+  if (failure_ && failure_->call.method == ended.method && failure_->call.peer == ended.peer) failure_.reset();
+}
+
+void WaitMonitor::CheckAt(Mono when) {
+  timer_ = env_->At(when, [this, when] {
+    // A timer that is due may still fire after it was cancelled.
+    if (!blocked_since_.empty() && when == check_at_) Check();
+  });
+  check_at_ = when;
+}
+
+void WaitMonitor::Check() {
+  const Mono now = env_->Now();
+  CheckAt(now + kWaitCheckPeriod);
+  const Mono since = *blocked_since_.begin();
+  if (now - since < kFirstReport) return;
+  if (failure_ && failure_->at + kFirstReport < since) failure_.reset();
+  // Data that is sent again after each failure is not progress.
+  const bool failing = failure_ && now - failure_->at < kFirstReport;
+  if (!failing && progressed_at_ && now - *progressed_at_ < kFirstReport) return;
+
+  std::string subject = Subject();
+  if (reported_at_ && now - *reported_at_ < (subject == reported_subject_ ? kRepeat : kFirstReport)) return;
+  std::string line = fmt::format("waiting for {} ({} s)", subject, (now - since) / 1s);
+  if (failure_) line += fmt::format("; last error: {}", failure_->error.ToString());
+  reported_at_ = now;
+  reported_subject_ = std::move(subject);
+  report_(line);
+}
+
+const WaitMonitor::Call* WaitMonitor::SlowestCall() const {
+  const Call* slowest = nullptr;
+  for (const auto& [key, call] : calls_) {
+    if (slowest == nullptr || call.began < slowest->began) slowest = &call;
+  }
+  return slowest != nullptr && env_->Now() - slowest->began >= kSlowCall ? slowest : nullptr;
+}
+
+std::string WaitMonitor::PeerName(const Endpoint& peer) const {
+  return fmt::format("the {} at {}", peer == master_ ? "master" : "chunkserver", peer.ToString());
+}
+
+std::string WaitMonitor::Subject() const {
+  if (const Call* call = SlowestCall()) {
+    if (call->method == kConnect) return "a connection to " + PeerName(call->peer);
+    return fmt::format("{}{} to answer {}", PeerName(call->peer),
+                       IsForwarded(call->method) ? " and the replicas it forwards to" : "",
+                       proto::Method_Name(call->method));
+  }
+  if (!failure_) return PeerName(master_);
+  std::string peer = PeerName(failure_->call.peer);
+  switch (failure_->error.code) {
+    case Code::kSafeMode:
+      return peer + " to leave safe mode";
+    case Code::kLeaseConflict:
+    case Code::kLockDelayed:
+      return "another client's lease or lock to end";
+    default:
+      return peer;
+  }
+}
+
+}  // namespace picket::client
