@@ -5,12 +5,15 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/output/text.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/context.h"
 #include "client/cli/shell/interrupt.h"
 
 namespace picket::cli {
 namespace {
+
+constexpr size_t kMaxCommandBytes = 120;
 
 // Takes the global options that stand before the verb. False: one lacks its value.
 bool TakeGlobalOptions(std::vector<std::string>& args, GlobalOptions& options) {
@@ -20,6 +23,8 @@ bool TakeGlobalOptions(std::vector<std::string>& args, GlobalOptions& options) {
     std::string* value = arg.starts_with("--master") ? &options.master : &options.config;
     if (arg == "--json") {
       options.json = true;
+    } else if (arg == "--no-glob") {
+      options.no_glob = true;
     } else if (arg == "-v" || arg == "--verbose") {
       options.verbose = true;
     } else if (arg == "--master" || arg == "--config") {
@@ -47,7 +52,7 @@ int Run(std::vector<std::string> args) {
     help.run(context, {});
     return kExitUsage;
   }
-  const std::string word = args.front();
+  const std::string word = Abbreviated(args.front(), kMaxCommandBytes);
   args.erase(args.begin());
   const Command* command = FindCommand(word);
   if (command == nullptr) {
@@ -65,6 +70,9 @@ int Run(std::vector<std::string> args) {
 }  // namespace picket::cli
 
 int main(int argc, char** argv) {
+  picket::cli::ReserveStandardStreams();
   picket::cli::InstallSignalHandlers();
-  return picket::cli::Run(std::vector<std::string>(argv + 1, argv + argc));
+  const int code = picket::cli::Run(std::vector<std::string>(argv + 1, argv + argc));
+  picket::cli::CloseStandardOutput();
+  return code;
 }

@@ -124,6 +124,9 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
       .Duration("--timeout", timeout_ms, "With safemode wait: give up after so long, with exit code 6 (10m)")
       .Words(words, {"report", "safemode", "repair", "backup", "adopt", "discard"}, 2,
              "report; safemode get, wait, enter, leave or force-exit; repair status; backup DIRECTORY, of the metadata; adopt or discard replicas of a history that this master does not know");
+  arguments.Kinds([](size_t, const std::vector<std::string>& typed) {
+    return typed.front() == "backup" ? WordKind::kLocalPath : WordKind::kText;
+  });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string& verb = words[0];
   if (dry_run && verb != "adopt" && verb != "discard") {

@@ -8,9 +8,7 @@ namespace picket::cli {
 int RunBackup(Context& context, const std::string& directory, bool force) {
   const client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  client::Options same;
-  same.master = client->master();
-  const auto backup = client::BackupMetadata(same, directory, force);
+  const auto backup = client::BackupMetadata(context.ClientOptions(), directory, force);
   if (!backup) {
     context.Fail(directory, backup.error());
     return context.Finish();

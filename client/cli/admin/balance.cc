@@ -9,6 +9,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
+#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -68,6 +69,7 @@ int RunBalance(Context& context, const std::vector<std::string>& args) {
   }
   const Deferral deferral;
   std::string said;
+  WaitNotice notice(context, "");
   while (true) {
     const auto balance = client->Balance(BalanceAction::kRun, part, bytes_per_second);
     if (!balance) {
@@ -84,6 +86,8 @@ int RunBalance(Context& context, const std::vector<std::string>& args) {
       context.out.Print("{}\n", line);
       context.out.Flush();
     }
+    if (line != said) notice.Restart();
+    notice.Set("replicas to move: " + line);
     said = line;
     if (WaitFor(kLook)) continue;
     // What is under way ends by itself; nothing more is begun.

@@ -12,6 +12,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
+#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -59,6 +60,7 @@ int WaitUntilOff(Context& context, Client& client, uint32_t timeout_ms) {
   const Deferral deferral;
   const Clock::time_point end = Clock::now() + std::chrono::milliseconds(timeout_ms);
   std::optional<std::tuple<std::string, uint64_t, size_t>> said;
+  WaitNotice notice(context, "");
   while (true) {
     const auto info = client.SafeMode();
     if (!info) {
@@ -79,6 +81,7 @@ int WaitUntilOff(Context& context, Client& client, uint32_t timeout_ms) {
       context.out.Flush();
     }
     said = state;
+    notice.Set(fmt::format("the master at {} to leave safe mode: {}", client.master(), info->reason));
     if (!WaitFor(std::min(kLook, left))) return context.Finish();
   }
 }

@@ -197,6 +197,7 @@ DevResult<> Cluster::InitDirectory(const State& state, const Member& member) {
   if (!program) return std::unexpected(program.error());
   say_(fmt::format("{}: making {}", member.name, layout_.data(member.name)));
   const std::string log = layout_.log(member.name);
+  waits_for_(fmt::format("{} to create its directory", member.name));
   const auto status = RunProcess(*program, InitArguments(layout_, state, member), log);
   if (!status) return std::unexpected(status.error());
   if (*status != 0) {
@@ -224,7 +225,7 @@ DevResult<> Cluster::AwaitRegistered(const State& state, std::chrono::millisecon
     }
     return {};
   };
-  return WaitUntilRegistered(state, started_, at_most, ended);
+  return WaitUntilRegistered(state, started_, at_most, ended, waits_for_);
 }
 
 MemberStatus Cluster::StatusOf(const Member& member) const {
@@ -246,6 +247,7 @@ DevResult<> Cluster::StopAll(const State& state, bool* in_time) {
       say_(fmt::format("{} stops, pid {}", member.name, status.process.pid));
       running.push_back(status.process);
     }
+    waits_for_(fmt::format("every {} in {} to stop", role, layout_.directory()));
     *in_time = StopProcesses(running, kStopGrace) && *in_time;
   }
   for (const Member& member : state.members) {

@@ -49,6 +49,9 @@ class Cluster {
   // Removes everything. kExitConflict while something runs.
   DevResult<> Wipe();
 
+  // `tell` gets what Up or Down is waiting for whenever that is known.
+  void OnWait(std::function<void(std::string)> tell) { waits_for_ = std::move(tell); }
+
   const Layout& layout() const { return layout_; }
 
  private:
@@ -65,6 +68,7 @@ class Cluster {
 
   const Layout layout_;
   const std::function<void(std::string_view)> say_;
+  std::function<void(std::string)> waits_for_ = [](const std::string&) {};
   const Life life_;  // of the processes it starts
   // When each process that this command started was started.
   std::map<std::string, std::chrono::steady_clock::time_point> started_;

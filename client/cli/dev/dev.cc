@@ -5,8 +5,10 @@
 
 #include "client/cli/dev/cluster.h"
 #include "client/cli/output/table.h"
+#include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -93,9 +95,9 @@ int Up(Context& context, Cluster& cluster, const DevOptions& options) {
 
   const dev::Layout& layout = cluster.layout();
   const bool found_by_itself = layout.directory() == dev::DefaultDirectory();
-  const std::string dir = found_by_itself ? "" : fmt::format(" --dir {}", layout.directory());
+  const std::string dir = found_by_itself ? "" : fmt::format(" --dir {}", ShellQuoted(layout.directory()));
   context.out.Print("The cluster is up. Logs, data and configuration are in {}\n", layout.directory());
-  if (!found_by_itself) context.out.Print("  export PICKET_CONFIG={}\n", layout.client_config());
+  if (!found_by_itself) context.out.Print("  export PICKET_CONFIG={}\n", ShellQuoted(layout.client_config()));
   context.out.Write(
       "  picket put FILE /FILE      copy a file into it\n"
       "  picket ls /                see what is there\n"
@@ -138,6 +140,8 @@ int RunDev(Context& context, const std::vector<std::string>& args) {
       context.out.Flush();
     }
   });
+  WaitNotice notice(context, "");
+  cluster.OnWait([&notice](std::string what) { notice.Set(std::move(what)); });
   const std::string& verb = words[0];
   if (verb == "up") return Up(context, cluster, options);
   if (verb == "status") return PrintStatus(context, cluster);

@@ -36,7 +36,8 @@ std::string Missing(const State& state, const std::map<std::string, Clock::time_
 }  // namespace
 
 DevResult<> WaitUntilRegistered(const State& state, const std::map<std::string, Clock::time_point>& started,
-                                std::chrono::milliseconds at_most, const std::function<DevResult<>()>& ended) {
+                                std::chrono::milliseconds at_most, const std::function<DevResult<>()>& ended,
+                                const std::function<void(std::string)>& waits_for) {
   const Deferral deferral;
   const auto until = Clock::now() + at_most;
   std::unique_ptr<client::Client> client;
@@ -61,6 +62,7 @@ DevResult<> WaitUntilRegistered(const State& state, const std::map<std::string, 
         }
       }
     }
+    waits_for(waiting_for + " to become ready");
     if (Clock::now() > until) {
       return DevFail(kExitUnavailable, waiting_for, "not ready in time; see the logs that picket dev status names");
     }

@@ -16,6 +16,7 @@ namespace picket::cli::dev {
 // asked at each look, and its error ends the wait. So does a master on older metadata than chunkservers have seen.
 DevResult<> WaitUntilRegistered(const State& state,
                                 const std::map<std::string, std::chrono::steady_clock::time_point>& started,
-                                std::chrono::milliseconds at_most, const std::function<DevResult<>()>& ended);
+                                std::chrono::milliseconds at_most, const std::function<DevResult<>()>& ended,
+                                const std::function<void(std::string)>& waits_for);
 
 }  // namespace picket::cli::dev

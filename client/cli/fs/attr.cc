@@ -10,6 +10,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "common/obs/units.h"
 
 namespace picket::cli {
@@ -57,8 +58,7 @@ client::Result<Effective> Look(Client& client, std::string path) {
 int Show(Context& context, Client& client, const std::vector<std::string>& paths) {
   Json entries = Json::array();
   Table table({{"PATH"}, {"REPLICATION"}, {"CHUNK SIZE"}, {"TRASH"}, {"SAID BY"}});
-  for (const std::string& argument : paths) {
-    const std::string path = ResolvePath(argument, client.user());
+  for (const std::string& path : paths) {
     const auto found = Look(client, path);
     if (!found) {
       context.Fail(path, found.error());
@@ -143,10 +143,10 @@ int RunAttr(Context& context, const std::vector<std::string>& args) {
   if (!defaults) return context.Finish();
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  if (verb == "show") return Show(context, *client, words);
+  const std::vector<std::string> paths = PathsOf(context, *client, words);
+  if (verb == "show") return Show(context, *client, paths);
   std::vector<std::string> done;
-  for (const std::string& argument : words) {
-    const std::string path = ResolvePath(argument, client->user());
+  for (const std::string& path : paths) {
     if (const auto set = client->SetDefaults(path, *defaults); !set) {
       context.Fail(path, set.error());
     } else {

@@ -17,10 +17,17 @@ int RunConcat(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  for (std::string& path : paths) path = ResolvePath(path, client->user());
-  const std::string target = paths.front();
-  paths.erase(paths.begin());
-  const auto status = client->Concat(target, paths, conditions);
+  const std::string target = ResolvePath(paths.front(), client->user());
+  std::vector<std::string> sources;
+  for (size_t i = 1; i < paths.size(); ++i) {
+    const auto matches = NameOrMatches(*client, paths[i], context.options.no_glob);
+    if (!matches) {
+      context.Fail(paths[i], matches.error());
+      return context.Finish();
+    }
+    sources.insert(sources.end(), matches->begin(), matches->end());
+  }
+  const auto status = client->Concat(target, sources, conditions);
   if (!status) {
     context.Fail(target, status.error());
   } else {

@@ -13,13 +13,20 @@ namespace picket::cli {
 namespace {
 
 // The first columns of `hdfs dfs -count -q`: names, what is left of them, bytes of all replicas, what is left.
-std::string QuotaColumns(const client::Quota* quota) {
-  const auto columns = [](std::optional<uint64_t> limit, uint64_t use) {
+std::string QuotaColumns(const client::Quota* quota, bool human) {
+  const auto number = [human](uint64_t n) { return human ? HumanBytes(n) : fmt::format("{}", n); };
+  const auto columns = [&number](std::optional<uint64_t> limit, uint64_t use) {
     if (!limit) return fmt::format("{:>12} {:>15}", "none", "inf");
-    return fmt::format("{:>12} {:>15}", *limit, static_cast<int64_t>(*limit - use));
+    return fmt::format("{:>12} {:>15}", number(*limit),
+                       use > *limit ? "-" + number(use - *limit) : number(*limit - use));
   };
   if (quota == nullptr) return columns({}, 0) + " " + columns({}, 0) + " ";
   return columns(quota->max_names, quota->names) + " " + columns(quota->max_bytes, quota->bytes) + " ";
+}
+
+void PrintCountHeader(Output& out, bool quotas) {
+  if (quotas) out.Print("{:>12} {:>15} {:>12} {:>15} ", "QUOTA", "REM_QUOTA", "SPACE_QUOTA", "REM_SPACE_QUOTA");
+  out.Print("{:>12} {:>12} {:>18} PATHNAME\n", "DIR_COUNT", "FILE_COUNT", "CONTENT_SIZE");
 }
 
 }  // namespace
@@ -27,17 +34,20 @@ std::string QuotaColumns(const client::Quota* quota) {
 int RunCount(Context& context, const std::vector<std::string>& args) {
   bool human = false;
   bool quotas = false;
+  bool header = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
       .Flag("-q,--quota", quotas, "Before them the quotas of names and bytes, and what is left of each")
+      .Flag("-v,--header", header, "Print the names of the columns first")
       .Positionals("paths", paths, 1, Arguments::kAnyNumber, "Files and directories");
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
+  if (header && !context.options.json) PrintCountHeader(context.out, quotas);
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument);
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;
@@ -65,7 +75,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
       if (quotas) facts["quota"] = quota != nullptr ? FactsOf(*quota) : Json();
       entries.push_back(std::move(facts));
       if (context.options.json) continue;
-      if (quotas) context.out.Write(QuotaColumns(quota));
+      if (quotas) context.out.Write(QuotaColumns(quota, human));
       context.out.Print("{:>12} {:>12} {:>18} {}\n", summary->directories, summary->files,
                         human ? HumanBytes(summary->bytes) : fmt::format("{}", summary->bytes),
                         context.out.Name(entry.path));

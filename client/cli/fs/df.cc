@@ -4,6 +4,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "client/cli/shell/remote_path.h"
 
 namespace picket::cli {
 
@@ -12,15 +13,26 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
-      .Positionals("paths", paths, 0, Arguments::kAnyNumber, "Ignored: a cluster is one file system");
+      .Positionals("paths", paths, 0, Arguments::kAnyNumber, "Paths that must exist; a cluster is one file system");
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
+  bool any_exists = paths.empty();
+  for (const std::string& argument : paths) {
+    const auto found = Expand(*client, argument, context.options.no_glob);
+    if (found || IsMissingHome(*client, argument)) {
+      any_exists = true;
+    } else {
+      context.Fail(argument, found.error());
+    }
+  }
+  if (!any_exists) return context.Finish();
   const auto cluster = client->Report();
   if (!cluster) {
     context.Fail("", cluster.error());
     return context.Finish();
   }
+  context.Succeed();
   uint64_t total = 0;
   uint64_t free = 0;
   uint64_t used = 0;

@@ -15,8 +15,10 @@ using client::FileType;
 
 class SpaceReport {
  public:
-  SpaceReport(Context& context, Client& client, bool human, bool apparent)
-      : context_(context), client_(client), human_(human), apparent_(apparent) {}
+  SpaceReport(Context& context, Client& client, bool human, bool apparent, bool header)
+      : context_(context), client_(client), human_(human), apparent_(apparent) {
+    if (header) table_.Add({"SIZE", "DISK_SPACE_CONSUMED_WITH_ALL_REPLICAS", "FULL_PATH_NAME"});
+  }
 
   void Add(const FileStatus& entry) {
     client::Summary summary{.bytes = entry.length,
@@ -61,10 +63,12 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
   bool sum = false;
   bool human = false;
   bool apparent = false;
+  bool header = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-s,--summarize", sum, "One line for each path, not for what is in it")
       .Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
+      .Flag("-v,--header", header, "Print the names of the columns first")
       .Flag("--apparent-size", apparent, "In the first column lengths, holes included, not what is stored")
       .Positionals("paths", paths, 0, Arguments::kAnyNumber, "Files and directories; without one, /user/<user>");
   if (auto code = arguments.Parse(args)) return *code;
@@ -72,9 +76,10 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   if (paths.empty()) paths.emplace_back(".");
 
-  SpaceReport report(context, *client, human, apparent);
+  SpaceReport report(context, *client, human, apparent, header);
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument);
+    if (IsMissingHome(*client, argument)) continue;
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;

@@ -20,6 +20,7 @@ struct LsOptions {
   bool human = false;
   bool directory = false;
   bool paths_only = false;
+  bool null_terminated = false;
   bool by_time = false;
   bool by_size = false;
   bool reverse = false;
@@ -32,6 +33,7 @@ class Lister {
 
   void List(const FileStatus& top) {
     if (top.type == FileType::kFile || options_.directory) {
+      context_.Succeed();
       Print({top});
     } else {
       ListDirectory(top.path);
@@ -91,7 +93,7 @@ class Lister {
     for (const FileStatus& entry : entries) {
       const std::string path = context_.out.Name(entry.path);
       if (options_.paths_only) {
-        context_.out.Print("{}\n", path);
+        context_.out.Print("{}{}", path, options_.null_terminated ? '\0' : '\n');
         continue;
       }
       const bool directory = entry.type == FileType::kDirectory;
@@ -118,23 +120,25 @@ int RunLs(Context& context, const std::vector<std::string>& args) {
       .Flag("-h,--human-readable", options.human, "Sizes in K, M, G: powers of 1024")
       .Flag("-d,--directory", options.directory, "Directories themselves, not what is in them")
       .Flag("-C", options.paths_only, "Paths only")
+      .Flag("--null", options.null_terminated, "Paths only, each ended by a NUL byte, as for xargs -0")
       .Flag("-t", options.by_time, "Newest first")
       .Flag("-S", options.by_size, "Largest first")
       .Flag("-r,--reverse", options.reverse, "In the reverse order")
       .Positionals("paths", paths, 0, Arguments::kAnyNumber, "Files and directories; without one, /user/<user>");
   if (auto code = arguments.Parse(args)) return *code;
+  options.paths_only = options.paths_only || options.null_terminated;
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   if (paths.empty()) paths.emplace_back(".");
 
   Lister lister(context, *client, options);
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument);
+    if (IsMissingHome(*client, argument)) continue;
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;
     }
-    context.Succeed();
     for (const FileStatus& top : *found) lister.List(top);
   }
   if (context.options.json) context.out.PrintJson({{"entries", std::move(lister).entries()}});

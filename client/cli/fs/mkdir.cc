@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <optional>
 
 #include "client/cli/shell/arguments.h"
@@ -17,7 +18,9 @@ int RunMkdir(Context& context, const std::vector<std::string>& args) {
   arguments.Positionals("paths", paths, 1, Arguments::kAnyNumber, "New directories");
   if (auto code = arguments.Parse(args)) return *code;
   if (!FitConditions(context, conditions, paths.size())) return context.Finish();
-  client::Client* client = context.Connect();
+  // "mkdir ." creates the home directory itself.
+  const bool names_home = !parents && std::ranges::find(paths, ".") != paths.end();
+  client::Client* client = names_home ? context.Connect() : context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
     const std::string path = ResolvePath(argument, client->user());

@@ -8,7 +8,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 
 namespace picket::cli {
 namespace {
@@ -88,8 +88,7 @@ int RunQuota(Context& context, const std::vector<std::string>& args) {
   if (words.empty()) words.emplace_back("/");
   std::vector<Quota> shown;
   bool reached = false;
-  for (const std::string& argument : words) {
-    const std::string path = ResolvePath(argument, client->user());
+  for (const std::string& path : PathsOf(context, *client, words)) {
     if (verb == "ls") {
       auto quotas = client->Quotas(path);
       if (!quotas) {

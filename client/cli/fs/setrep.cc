@@ -9,6 +9,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -46,6 +47,7 @@ class Setter {
   bool Wait() {
     const Deferral deferral;
     WarnOfFewServers();
+    WaitNotice notice(context_, "");
     for (const std::string& path : set_) {
       if (!context_.options.json) context_.out.Print("Waiting for {} ...", context_.out.Name(path));
       std::string shown;
@@ -65,6 +67,9 @@ class Setter {
         }
         const std::string progress = fmt::format(" {}/{}", there, chunks->size());
         if (!context_.options.json && progress != shown) context_.out.Print("{}", progress);
+        if (!shown.empty() && progress != shown) notice.Restart();
+        notice.Set(
+            fmt::format("{} replicas of {}: {} of {} chunks have them", replication_, path, there, chunks->size()));
         shown = progress;
         context_.out.Flush();
         if (!WaitFor(pause)) return false;
@@ -125,7 +130,7 @@ int RunSetrep(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Setter setter(context, *client, replication);
   for (const std::string& argument : words) {
-    const auto found = Expand(*client, argument);
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;

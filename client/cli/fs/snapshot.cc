@@ -70,6 +70,7 @@ int RunSnapshot(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments.Words(words, {"create", "ls", "rm"}, 3, "create PATH [NAME], ls [PATH], or rm PATH NAME");
+  arguments.Kinds([](size_t index, const auto&) { return index == 1 ? WordKind::kRemotePath : WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
   if (verb != "ls" && words.size() < 2) return context.UsageError(verb + ": a path is missing");

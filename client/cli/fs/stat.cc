@@ -53,11 +53,11 @@ std::string Directive(char letter, const FileStatus& status) {
 }
 
 // The format language of `hdfs dfs -stat`.
-std::string Format(std::string_view format, const FileStatus& status) {
+std::string Format(const Output& out_stream, std::string_view format, const FileStatus& status) {
   std::string out;
   for (size_t i = 0; i < format.size(); ++i) {
     if (format[i] == '%' && i + 1 < format.size()) {
-      out += Directive(format[++i], status);
+      out += out_stream.Name(Directive(format[++i], status));
     } else {
       out += format[i];
     }
@@ -74,6 +74,9 @@ int RunStat(Context& context, const std::vector<std::string>& args) {
   arguments.Positionals("paths", paths, 1, Arguments::kAnyNumber,
                         "A format if the first has a %, then paths. %a %A mode, %b bytes, %F type, %g group, %i inode, "
                         "%n name, %N path, %o chunk size, %r replication, %u owner, %y %Y modification time (UTC, ms)");
+  arguments.Kinds([](size_t index, const std::vector<std::string>& words) {
+    return index == 0 && words.front().contains('%') ? WordKind::kText : WordKind::kRemotePath;
+  });
   if (auto code = arguments.Parse(args)) return *code;
   if (paths.front().find('%') != std::string::npos) {
     format = paths.front();
@@ -84,7 +87,7 @@ int RunStat(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument);
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;
@@ -94,7 +97,7 @@ int RunStat(Context& context, const std::vector<std::string>& args) {
       if (context.options.json) {
         entries.push_back(FactsOf(status));
       } else {
-        context.out.Print("{}\n", context.out.Name(Format(format, status)));
+        context.out.Print("{}\n", Format(context.out, format, status));
       }
     }
   }

@@ -3,36 +3,55 @@
 #include "client/cli/shell/remote_path.h"
 
 namespace picket::cli {
+namespace {
+
+// The length in the status of an open file leaves out the chunk that is being written.
+bool HasContent(client::Client& client, const client::FileStatus& file) {
+  if (file.length > 0 || !file.open) return file.length > 0;
+  const auto reader = client.Open(file.path);
+  return reader && (*reader)->Length().value_or(0) > 0;
+}
+
+}  // namespace
 
 int RunTest(Context& context, const std::vector<std::string>& args) {
   bool exists = false;
   bool directory = false;
   bool file = false;
   bool empty = false;
+  bool filled = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-e", exists, "It exists")
       .Flag("-d", directory, "It is a directory")
       .Flag("-f", file, "It is a file")
+      .Flag("-s", filled, "It is a file with content")
       .Flag("-z", empty, "It is a file of zero bytes")
-      .Positionals("path", paths, 1, 1, "A path");
+      .Positionals("path", paths, 1, 1,
+                   "A path, or a pattern: then something must match, and it must hold for every match");
   if (auto code = arguments.Parse(args)) return *code;
-  if (exists + directory + file + empty != 1) return context.UsageError("one of -e, -d, -f, -z is needed");
+  if (exists + directory + file + filled + empty != 1) return context.UsageError("one of -e, -d, -f, -s, -z is needed");
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
 
-  const std::string path = ResolvePath(paths.front(), client->user());
-  const auto status = client->Stat(path);
-  if (!status) {
-    const client::ErrorKind kind = status.error().kind;
-    if (kind == client::ErrorKind::kNotFound || kind == client::ErrorKind::kNotDirectory) return kExitFailure;
-    context.Fail(path, status.error());
+  const auto matches = NameOrMatches(*client, paths.front(), context.options.no_glob);
+  if (!matches) {
+    context.Fail(paths.front(), matches.error());
     return context.Finish();
   }
-  const bool is_file = status->type == client::FileType::kFile;
-  const bool holds =
-      exists || (directory && !is_file) || (file && is_file) || (empty && is_file && status->length == 0);
-  return holds ? kExitOk : kExitFailure;
+  for (const auto& status : client->StatMany(*matches)) {
+    if (!status) {
+      const client::ErrorKind kind = status.error().kind;
+      if (kind == client::ErrorKind::kNotFound || kind == client::ErrorKind::kNotDirectory) return kExitFailure;
+      context.Fail(paths.front(), status.error());
+      return context.Finish();
+    }
+    const bool is_file = status->type == client::FileType::kFile;
+    const bool holds = exists || (directory && !is_file) || (file && is_file) ||
+                       ((filled || empty) && is_file && HasContent(*client, *status) == filled);
+    if (!holds) return kExitFailure;
+  }
+  return kExitOk;
 }
 
 }  // namespace picket::cli

@@ -35,9 +35,20 @@ Result<> Touch(Client& client, const std::string& path, bool create, const clien
   return made;
 }
 
-}  // namespace
+// What touchz demands of a path that exists.
+Result<> CheckEmptyFile(Client& client, const std::string& path) {
+  const auto status = client.Stat(path);
+  if (!status) return status.error().kind == ErrorKind::kNotFound ? Result<>() : std::unexpected(status.error());
+  if (status->type == client::FileType::kDirectory) {
+    return std::unexpected(client::Error{ErrorKind::kIsDirectory, "IS_DIRECTORY", "it is a directory"});
+  }
+  if (status->length == 0 && !status->open) return {};
+  return std::unexpected(client::Error{ErrorKind::kNotEmpty, "NOT_EMPTY",
+                                       status->open ? "the file is open for writing" : "not a zero-length file",
+                                       "picket touch sets the time of any file"});
+}
 
-int RunTouch(Context& context, const std::vector<std::string>& args) {
+int TouchPaths(Context& context, const std::vector<std::string>& args, bool only_empty) {
   bool no_create = false;
   client::Conditions conditions;
   std::vector<std::string> paths;
@@ -47,17 +58,34 @@ int RunTouch(Context& context, const std::vector<std::string>& args) {
   arguments.Positionals("paths", paths, 1, Arguments::kAnyNumber, "Files");
   if (auto code = arguments.Parse(args)) return *code;
   if (!FitConditions(context, conditions, paths.size())) return context.Finish();
-  Client* client = context.Connect();
+  Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
-    const std::string path = ResolvePath(argument, client->user());
-    if (auto touched = Touch(*client, path, !no_create, conditions); !touched) {
-      context.Fail(path, touched.error());
-    } else {
-      context.Succeed();
+    // Brackets and braces alone are more likely part of a new name than a pattern.
+    const bool is_name = context.options.no_glob || argument.find_first_of("*?") == std::string::npos;
+    const auto matches = NameOrMatches(*client, argument, is_name);
+    if (!matches) {
+      context.Fail(argument, matches.error());
+      continue;
+    }
+    if (!FitConditions(context, conditions, matches->size())) continue;
+    for (const std::string& path : *matches) {
+      Result<> touched = only_empty ? CheckEmptyFile(*client, path) : Result<>();
+      if (touched) touched = Touch(*client, path, !no_create, conditions);
+      if (!touched) {
+        context.Fail(path, touched.error());
+      } else {
+        context.Succeed();
+      }
     }
   }
   return context.Finish();
 }
+
+}  // namespace
+
+int RunTouch(Context& context, const std::vector<std::string>& args) { return TouchPaths(context, args, false); }
+
+int RunTouchz(Context& context, const std::vector<std::string>& args) { return TouchPaths(context, args, true); }
 
 }  // namespace picket::cli

@@ -126,6 +126,7 @@ int RunTrash(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
   words.erase(words.begin());
+  if (user.contains('/')) return context.UsageError("--user: a user name has no slash");
   if (verb == "restore" && words.empty()) return context.UsageError("restore: a path is missing");
   if (!to.empty() && (verb != "restore" || words.size() != 1)) {
     return context.UsageError("--to is the new name of one path that is restored");
@@ -138,6 +139,14 @@ int RunTrash(Context& context, const std::vector<std::string>& args) {
   if (verb == "ls") {
     List(context, can);
   } else if (verb == "empty") {
+    for (const std::string& path : paths) {
+      const auto is_named = [&](const FileStatus& entry) {
+        return IsWithin(entry.trashed_from, path) || entry.path == path;
+      };
+      if (std::ranges::none_of(can.entries(), is_named)) {
+        context.Warn(path, "nothing at or below this path is in the trash");
+      }
+    }
     Empty(context, *client, can);
   } else {
     Json restored = Json::array();

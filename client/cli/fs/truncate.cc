@@ -4,7 +4,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/remote_walk.h"
 #include "client/cli/shell/write_options.h"
 
 namespace picket::cli {
@@ -28,8 +28,9 @@ int RunTruncate(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   Json entries = Json::array();
-  for (const std::string& argument : words) {
-    const std::string path = ResolvePath(argument, client->user());
+  const std::vector<std::string> paths = PathsOf(context, *client, words);
+  if (!FitConditions(context, options.conditions, paths.size())) return context.Finish();
+  for (const std::string& path : paths) {
     const auto status = client->Truncate(path, *length, options);
     if (!status) {
       context.Fail(path, status.error());

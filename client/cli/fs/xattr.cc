@@ -8,6 +8,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/remote_walk.h"
+#include "common/base/utf8.h"
 
 namespace picket::cli {
 namespace {
@@ -43,7 +44,11 @@ int RunGetfattr(Context& context, const std::vector<std::string>& args) {
       return std::unexpected(xattrs.error());
     }
     Json values = Json::object();
-    for (const Xattr& xattr : *xattrs) values[xattr.name] = ValueText(xattr.value, *how);
+    for (const Xattr& xattr : *xattrs) {
+      // JSON cannot hold other bytes than UTF-8.
+      const bool binary = *how == ValueEncoding::kText && !IsUtf8(xattr.value);
+      values[xattr.name] = ValueText(xattr.value, binary ? ValueEncoding::kBase64 : *how);
+    }
     if (!context.options.json) {
       context.out.Print("# file: {}\n", context.out.Name(entry.path));
       for (const Xattr& xattr : *xattrs) {
@@ -67,6 +72,7 @@ int RunSetfattr(Context& context, const std::vector<std::string>& args) {
       .Positionals("paths", paths, 1, Arguments::kAnyNumber, "Files and directories");
   if (auto code = arguments.Parse(args)) return *code;
   if (name.empty() == removed.empty()) return context.UsageError("either -n or -x with a name is required");
+  if (!removed.empty() && !text.empty()) return context.UsageError("-v goes with -n");
   const auto value = ParseValue(text);
   if (!value) return context.UsageError(fmt::format("\"{}\" is not the hex or base64 that it begins as", text));
   client::Client* client = context.Connect();

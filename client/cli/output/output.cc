@@ -1,5 +1,7 @@
 #include "client/cli/output/output.h"
 
+#include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -29,6 +31,11 @@ void WriteAll(std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t n = write(STDOUT_FILENO, bytes.data(), bytes.size());
     if (n < 0 && errno == EINTR) continue;
+    if (n < 0 && errno == EAGAIN) {  // another process has made the pipe non-blocking
+      pollfd writable{STDOUT_FILENO, POLLOUT, 0};
+      poll(&writable, 1, -1);
+      continue;
+    }
     if (n < 0) EndAfterFailedWrite(errno);
     bytes.remove_prefix(static_cast<size_t>(n));
   }
@@ -38,7 +45,12 @@ void WriteAll(std::string_view bytes) {
 
 Output::Output() : is_terminal_(isatty(STDOUT_FILENO) != 0) {}
 
-void Output::Write(std::string_view bytes) {
+void Output::Write(std::string_view text) {
+  if (is_terminal_) return WriteBytes(EscapedLines(text));
+  WriteBytes(text);
+}
+
+void Output::WriteBytes(std::string_view bytes) {
   if (buffer_.size() + bytes.size() <= kBufferBytes) {
     buffer_ += bytes;
     return;
@@ -57,11 +69,27 @@ void Output::Flush() {
   WriteAll(bytes);
 }
 
-void Output::PrintJson(const Json& document) {
-  Write(document.dump(is_terminal_ ? 2 : -1, ' ', false, Json::error_handler_t::replace));
-  Write("\n");
+void Output::PrintJson(const Json& document) { WriteJson(document, is_terminal_ ? 2 : -1); }
+
+void Output::PrintJsonLine(const Json& document) { WriteJson(document, -1); }
+
+void Output::WriteJson(const Json& document, int indent) {
+  const std::string json = document.dump(indent, ' ', false, Json::error_handler_t::replace) + "\n";
+  if (is_terminal_) return WriteBytes(EscapedJson(json));
+  WriteBytes(json);
 }
 
 std::string Output::Name(std::string_view name) const { return is_terminal_ ? Escaped(name) : std::string(name); }
+
+void ReserveStandardStreams() {
+  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    // open returns the lowest free number, which is this one.
+    if (fcntl(fd, F_GETFD) < 0) open("/dev/null", (fd == STDIN_FILENO ? O_WRONLY : O_RDONLY) | O_CLOEXEC);
+  }
+}
+
+void CloseStandardOutput() {
+  if (close(STDOUT_FILENO) != 0 && errno != EBADF && errno != EINTR) EndAfterFailedWrite(errno);
+}
 
 }  // namespace picket::cli

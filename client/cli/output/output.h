@@ -19,13 +19,18 @@ class Output {
   Output(const Output&) = delete;
   Output& operator=(const Output&) = delete;
 
-  void Write(std::string_view bytes);
+  // Text. On a terminal, control characters other than newline and tab are escaped.
+  void Write(std::string_view text);
+  // The content of a file, unchanged.
+  void WriteBytes(std::string_view bytes);
   template <class... Args>
   void Print(fmt::format_string<Args...> format, Args&&... args) {
     Write(fmt::format(format, std::forward<Args>(args)...));
   }
   // One document; indented for a terminal. Names that are not UTF-8 cannot occur, but are replaced.
   void PrintJson(const Json& document);
+  // One document on one line.
+  void PrintJsonLine(const Json& document);
   void Flush();
 
   // A name as this output may show it: control characters escaped on a terminal, raw bytes in a pipe.
@@ -33,8 +38,16 @@ class Output {
   bool is_terminal() const { return is_terminal_; }
 
  private:
+  void WriteJson(const Json& document, int indent);
+
   const bool is_terminal_;
   std::string buffer_;
 };
+
+// Opens /dev/null in place of a standard stream that is closed, in the mode that makes its use fail with EBADF.
+// Otherwise the next socket or pipe would get its number.
+void ReserveStandardStreams();
+// Ends the process with kExitFailure if closing reports a delayed write error, as NFS does.
+void CloseStandardOutput();
 
 }  // namespace picket::cli

@@ -9,7 +9,9 @@
 #include <ctime>
 #include <vector>
 
+#include "common/base/shell_word.h"
 #include "common/base/utf8.h"
+#include "common/obs/units.h"
 
 namespace picket::cli {
 namespace {
@@ -22,12 +24,21 @@ uint32_t CodePoint(std::string_view sequence) {
   return code;
 }
 
+// Control characters, line separators, and the code points that Unicode says to render as nothing
+// (Default_Ignorable_Code_Point), except the variation selectors that emoji need.
 bool IsControl(uint32_t code) {
-  const bool c0_or_c1 = code < 0x20 || (code >= 0x7F && code < 0xA0);
-  const bool line_or_direction = code == 0x2028 || code == 0x2029 || (code >= 0x202A && code <= 0x202E) ||
-                                 (code >= 0x2066 && code <= 0x2069) || code == 0x200E || code == 0x200F;
-  return c0_or_c1 || line_or_direction;
+  static constexpr std::pair<uint32_t, uint32_t> kRanges[] = {
+      {0x0000, 0x001F}, {0x007F, 0x009F}, {0x00AD, 0x00AD},   {0x034F, 0x034F},   {0x061C, 0x061C},
+      {0x115F, 0x1160}, {0x17B4, 0x17B5}, {0x180B, 0x180F},   {0x200B, 0x200F},   {0x2028, 0x202E},
+      {0x2060, 0x206F}, {0x3164, 0x3164}, {0xFEFF, 0xFEFF},   {0xFFA0, 0xFFA0},   {0xFFF0, 0xFFFB},
+      {0x1BCA0, 0x1BCA3}, {0x1D173, 0x1D17A}, {0xE0000, 0xE0FFF}};
+  for (const auto& [first, last] : kRanges) {
+    if (code <= last) return code >= first;
+  }
+  return false;
 }
+
+bool IsContinuationByte(char c) { return (static_cast<uint8_t>(c) & 0xC0) == 0x80; }
 
 std::string Strftime(const tm& when, const char* format) {
   std::array<char, 128> text{};
@@ -59,6 +70,52 @@ std::string Escaped(std::string_view text) {
   return out;
 }
 
+std::string EscapedLines(std::string_view text) {
+  std::string out;
+  for (size_t end = 0; (end = text.find_first_of("\n\t")) != std::string_view::npos; text.remove_prefix(end + 1)) {
+    out += Escaped(text.substr(0, end));
+    out += text[end];
+  }
+  return out + Escaped(text);
+}
+
+std::string EscapedJson(std::string_view json) {
+  std::string out;
+  while (!json.empty()) {
+    const size_t n = std::max<size_t>(Utf8SequenceLength(json), 1);
+    const uint32_t code = CodePoint(json.substr(0, n));
+    // Inside strings the serializer has escaped C0 already; what is left of it is layout.
+    if (code < 0x20 || !IsControl(code)) {
+      out += json.substr(0, n);
+    } else if (code < 0x10000) {
+      out += fmt::format("\\u{:04x}", code);
+    } else {
+      out += fmt::format("\\u{:04x}\\u{:04x}", 0xD800 + ((code - 0x10000) >> 10), 0xDC00 + (code & 0x3FF));
+    }
+    json.remove_prefix(n);
+  }
+  return out;
+}
+
+std::string ShellQuoted(std::string_view word) {
+  if (Escaped(word) == word) return ShellWord(word);
+  std::string out;
+  for (const char c : word) {
+    if (c == '\'' || c == '\\') out += '\\';
+    out += c;
+  }
+  return "$'" + Escaped(out) + "'";
+}
+
+std::string Abbreviated(std::string_view text, size_t max_bytes) {
+  if (text.size() <= max_bytes) return std::string(text);
+  size_t head = max_bytes / 2;
+  size_t tail = text.size() - max_bytes / 2;
+  for (int i = 0; i < 3 && head > 0 && IsContinuationByte(text[head]); ++i) --head;
+  for (int i = 0; i < 3 && tail < text.size() && IsContinuationByte(text[tail]); ++i) ++tail;
+  return fmt::format("{}[... {} bytes ...]{}", text.substr(0, head), tail - head, text.substr(tail));
+}
+
 std::string HumanBytes(uint64_t bytes) {
   if (bytes < 1024) return fmt::format("{}", bytes);
   static constexpr std::string_view kUnits = "KMGTPE";
@@ -74,23 +131,8 @@ std::string HumanBytes(uint64_t bytes) {
 }
 
 std::optional<uint64_t> ParseBytes(std::string_view text) {
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc()) return std::nullopt;
-  std::string unit;
-  for (const char* p = end; p != text.data() + text.size(); ++p) {
-    if (*p != ' ') unit += static_cast<char>(std::tolower(static_cast<unsigned char>(*p)));
-  }
-  int shift = 0;
-  if (!unit.empty() && unit != "b") {
-    static constexpr std::string_view kUnits = "kmgtpe";
-    const size_t at = kUnits.find(unit[0]);
-    const std::string rest = unit.substr(1);
-    if (at == std::string_view::npos || (!rest.empty() && rest != "b" && rest != "ib")) return std::nullopt;
-    shift = static_cast<int>(at + 1) * 10;
-  }
-  if (shift > 0 && value > (UINT64_MAX >> shift)) return std::nullopt;
-  return value << shift;
+  const auto bytes = ParseSize(text);
+  return bytes ? std::optional(*bytes) : std::nullopt;
 }
 
 std::string PermissionText(uint32_t mode) {

@@ -9,14 +9,23 @@
 
 namespace picket::cli {
 
-// Control characters, invalid UTF-8 and characters that turn the direction of text are written as
+// Control characters, invalid UTF-8, and characters that are invisible or turn the direction of text are written as
 // \n, \t or \xNN (each byte), so that a name can neither move the cursor nor end the line.
 std::string Escaped(std::string_view text);
+// The same, but newlines and tabs are kept.
+std::string EscapedLines(std::string_view text);
+// Writes those characters as \uXXXX in a serialized JSON document, which still parses to the same values.
+std::string EscapedJson(std::string_view json);
+
+// One word of a suggested command line, to be pasted into a shell: ShellWord, or $'...' for escapes.
+std::string ShellQuoted(std::string_view word);
+// Text longer than `max_bytes` keeps its beginning and its end, with the number of omitted bytes between them.
+std::string Abbreviated(std::string_view text, size_t max_bytes);
 
 // "0", "1023", "1.0 K", "64 M", "1.5 G": powers of 1024, at most four significant places (IEC).
 std::string HumanBytes(uint64_t bytes);
 
-// "67108864", "64M", "64 MiB", "1g": powers of 1024. nullopt: not a size, or too large.
+// "67108864", "64M", "64 MiB", "1.5g": the grammar of ParseSize. nullopt: not a size, or too large.
 std::optional<uint64_t> ParseBytes(std::string_view text);
 
 // "rwxr-xr-x"

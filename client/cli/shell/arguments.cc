@@ -20,17 +20,17 @@ constexpr std::pair<std::string_view, std::string_view> kHdfsSpellings[] = {
     {"-skipTrash", "--skip-trash"},
     {"-immediate", "--immediate"},
     {"-help", "--help"},
-    {"-report", "report"},
 };
 
 // CLI11 takes "[a,b]" for a list of two; a byte in front of the bracket prevents it.
 constexpr char kGuard = '\x01';
 
 void Guard(std::string* arg) {
-  if (arg->starts_with('[')) arg->insert(arg->begin(), kGuard);
+  if (arg->starts_with('[') || arg->starts_with(kGuard)) arg->insert(arg->begin(), kGuard);
 }
 void Unguard(std::string* value) {
-  if (value->starts_with(kGuard)) value->erase(value->begin());
+  const bool guarded = value->size() > 1 && value->front() == kGuard && ((*value)[1] == '[' || (*value)[1] == kGuard);
+  if (guarded) value->erase(value->begin());
 }
 
 class HelpFormatter : public CLI::Formatter {
@@ -55,6 +55,15 @@ struct Arguments::Impl {
   std::string wanted;       // what they are, for the user
   std::vector<std::string>* words = nullptr;
   std::vector<std::string> choices;
+  std::vector<std::string>* positional_values = nullptr;
+  KindOf kind_of;
+  // Options whose value names something, so that an empty one must not stand for the default.
+  struct Named {
+    const CLI::Option* option;
+    const std::string* value;
+    WordKind kind;
+  };
+  std::vector<Named> named;
 };
 
 Arguments::Arguments(Context& context) : context_(context), impl_(std::make_unique<Impl>()) {
@@ -69,7 +78,9 @@ Arguments::Arguments(Context& context) : context_(context), impl_(std::make_uniq
       ->type_name("FILE")
       ->group("Global");
   app.add_flag("--json", context.options.json, "Print facts as one JSON document")->group("Global");
+  app.add_flag("--no-glob", context.options.no_glob, "Take paths literally, not as patterns")->group("Global");
   AddVerbose("-v,--verbose");
+  impl_->texts = {&context.options.master, &context.options.config};
 }
 
 Arguments::~Arguments() = default;
@@ -78,19 +89,26 @@ void Arguments::AddVerbose(const std::string& names) {
   impl_->app.add_flag(names, context_.options.verbose, "Say more on standard error")->group("Global");
 }
 
+// hdfs has another meaning for the letter in some commands.
+void Arguments::FreeShortVerbose(const std::string& names) {
+  if (!names.starts_with("-v,")) return;
+  impl_->app.remove_option(impl_->app.get_option("--verbose"));
+  AddVerbose("--verbose");
+}
+
 Arguments& Arguments::Flag(const std::string& names, bool& into, const std::string& help) {
+  FreeShortVerbose(names);
   impl_->app.add_flag(names, into, help);
   return *this;
 }
 
 Arguments& Arguments::Text(const std::string& names, std::string& into, const std::string& metavar,
                            const std::string& help) {
-  // hdfs has another meaning for the letter in some commands.
-  if (names.starts_with("-v,")) {
-    impl_->app.remove_option(impl_->app.get_option("--verbose"));
-    AddVerbose("--verbose");
-  }
-  impl_->app.add_option(names, into, help)->type_name(metavar);
+  FreeShortVerbose(names);
+  const CLI::Option* option = impl_->app.add_option(names, into, help)->type_name(metavar);
+  if (metavar == "PATH") impl_->named.push_back({option, &into, WordKind::kRemotePath});
+  if (metavar == "DIR") impl_->named.push_back({option, &into, WordKind::kLocalPath});
+  if (metavar == "NAME") impl_->named.push_back({option, &into, WordKind::kText});
   impl_->texts.push_back(&into);
   return *this;
 }
@@ -144,7 +162,9 @@ Arguments& Arguments::Duration(const std::string& names, uint32_t& into_ms, cons
   auto parse = [&into_ms](const std::string& text) {
     const auto duration = ParseDuration(text);
     const int64_t ms = duration ? *duration / std::chrono::milliseconds(1) : 0;
-    if (ms < 1 || ms > UINT32_MAX) throw CLI::ValidationError(fmt::format("\"{}\" is not a time such as 60s", text));
+    if (ms < 1 || ms > UINT32_MAX) {
+      throw CLI::ValidationError(fmt::format("\"{}\" is not a time such as 60s or 1h30m, from 1ms to 49d", text));
+    }
     into_ms = static_cast<uint32_t>(ms);
   };
   impl_->app.add_option_function<std::string>(names, parse, help)->type_name("TIME");
@@ -176,19 +196,60 @@ Arguments& Arguments::Positionals(const std::string& name, std::vector<std::stri
   option->expected(std::max(at_least, 1), at_most);
   impl_->positionals = name;
   impl_->wanted = help;
+  impl_->positional_values = &into;
   impl_->lists.push_back(&into);
   if (at_least > 0) option->required();
   return *this;
 }
 
-std::optional<int> Arguments::Parse(std::vector<std::string> args) {
-  for (std::string& arg : args) Guard(&arg);
-  for (std::string& arg : args) {
-    if (arg == "--") break;
+Arguments& Arguments::Kinds(KindOf kind_of) {
+  impl_->kind_of = std::move(kind_of);
+  return *this;
+}
+
+WordKind Arguments::LocalThenRemote(size_t index, const std::vector<std::string>& words) {
+  return index + 1 < words.size() ? WordKind::kLocalPath : WordKind::kRemotePath;
+}
+
+void Arguments::RespellHdfsOptions(std::vector<std::string>* args) const {
+  bool is_value = false;
+  for (std::string& arg : *args) {
+    if (std::exchange(is_value, false)) continue;
+    if (arg == "--") return;
     for (const auto& [hdfs, ours] : kHdfsSpellings) {
       if (arg == hdfs) arg = ours;
     }
+    if (arg == "-report" && context_.command.name == "admin") arg = "report";
+    const CLI::Option* option = arg.starts_with('-') ? impl_->app.get_option_no_throw(arg) : nullptr;
+    is_value = option != nullptr && option->get_items_expected_min() > 0;
   }
+}
+
+std::string Arguments::TakePaths() {
+  std::vector<std::pair<std::string, WordKind>> paths;
+  for (const Impl::Named& named : impl_->named) {
+    if (named.option->count() == 0) continue;
+    if (named.value->empty()) return fmt::format("the value of {} is empty", named.option->get_name());
+    paths.emplace_back(*named.value, named.kind);
+  }
+  if (const std::vector<std::string>* words = impl_->positional_values) {
+    for (size_t i = impl_->words != nullptr ? 1 : 0; i < words->size(); ++i) {
+      paths.emplace_back((*words)[i], impl_->kind_of ? impl_->kind_of(i, *words) : WordKind::kRemotePath);
+    }
+  }
+  for (auto& [path, kind] : paths) {
+    if (std::string mistake = PathMistake(path, kind); !mistake.empty()) return mistake;
+    if (kind == WordKind::kRemotePath) context_.remote_paths.push_back(std::move(path));
+  }
+  return "";
+}
+
+std::optional<int> Arguments::Parse(std::vector<std::string> args) {
+  for (std::string& arg : args) {
+    if (arg.size() > kMaxArgumentBytes) return context_.UsageError(LengthMistake(arg, kMaxArgumentBytes));
+    Guard(&arg);
+  }
+  RespellHdfsOptions(&args);
   std::reverse(args.begin(), args.end());
   try {
     impl_->app.parse(std::move(args));
@@ -209,7 +270,15 @@ std::optional<int> Arguments::Parse(std::vector<std::string> args) {
   for (std::vector<std::string>* list : impl_->lists) {
     for (std::string& text : *list) Unguard(&text);
   }
-  if (const std::string mistake = WordMistake(); !mistake.empty()) return context_.UsageError(mistake);
+  std::string mistake = WordMistake();
+  if (mistake.empty()) mistake = TakePaths();
+  if (mistake.empty() && impl_->words != nullptr) {
+    mistake = SubcommandMistake(context_.command.name, *impl_->words, [this](const std::string& name) {
+      const CLI::Option* option = impl_->app.get_option_no_throw(name);
+      return option != nullptr && option->count() > 0;
+    });
+  }
+  if (!mistake.empty()) return context_.UsageError(mistake);
   return std::nullopt;
 }
 

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/cli/shell/argument_checks.h"
 #include "client/cli/shell/context.h"
 
 namespace picket::cli {
@@ -37,6 +39,11 @@ class Arguments {
   Arguments& Words(std::vector<std::string>& into, std::vector<std::string> choices, int at_most,
                    const std::string& help);
   static constexpr int kAnyNumber = 1 << 24;
+  // Tells the kind of each positional argument. By default all but the subcommand are checked as paths in the store.
+  using KindOf = std::function<WordKind(size_t index, const std::vector<std::string>& words)>;
+  Arguments& Kinds(KindOf kind_of);
+  // Local files, then a path in the store.
+  static WordKind LocalThenRemote(size_t index, const std::vector<std::string>& words);
 
   // nullopt: go on. Otherwise the exit code, after --help or a mistake.
   std::optional<int> Parse(std::vector<std::string> args);
@@ -44,6 +51,10 @@ class Arguments {
  private:
   struct Impl;
   void AddVerbose(const std::string& names);
+  void FreeShortVerbose(const std::string& names);
+  void RespellHdfsOptions(std::vector<std::string>* args) const;
+  // Checks the paths and records those in the store in the context. Returns the mistake; empty: none.
+  std::string TakePaths();
   // The mistake in the first of the words; empty: none.
   std::string WordMistake() const;
 

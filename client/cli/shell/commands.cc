@@ -39,12 +39,13 @@ constexpr Command kCommands[] = {
     {"setfattr", "-n NAME [-v VALUE] | -x NAME PATH...", "Set or remove an extended attribute", RunSetfattr},
     {"quota", "ls|set|clear [OPTIONS] [DIRECTORY...]", "Show and limit the names and bytes below directories", RunQuota},
     {"snapshot", "create|ls|rm [PATH] [NAME]", "Keep files and trees as they are now, to be read later", RunSnapshot},
-    {"test", "-e|-d|-f|-z PATH", "Answer by the exit code: 0 yes, 1 no", RunTest},
+    {"test", "-e|-d|-f|-s|-z PATH", "Answer by the exit code: 0 yes, 1 no", RunTest},
     {"touch", "[-c] PATH...", "Make empty files, or set the modification time to now", RunTouch},
-    {"du", "[-s] [-h] [--apparent-size] [PATH...]", "Print the space that files and directories take", RunDu},
-    {"df", "[-h]", "Print the capacity of the cluster", RunDf},
-    {"count", "[-q] [-h] PATH...", "Count directories, files and the bytes of their content", RunCount},
-    {"checksum", "PATH...", "Print a checksum of files, computed from their chunks' digests", RunChecksum},
+    {"touchz", "[-c] PATH...", "Like touch, but fail on a directory or a file with content", RunTouchz},
+    {"du", "[-s] [-h] [-v] [--apparent-size] [PATH...]", "Print the space that files and directories take", RunDu},
+    {"df", "[-h] [PATH...]", "Print the capacity of the cluster", RunDf},
+    {"count", "[-q] [-h] [-v] PATH...", "Count directories, files and the bytes of their content", RunCount},
+    {"checksum", "[-v] PATH...", "Print a checksum of files, computed from their chunks' digests", RunChecksum},
     {"chunk", "show PATH|ID", "Show chunks and their replicas: version, generation, primary", RunChunk},
     {"fsck", "[OPTIONS] PATH", "Tell how every file of a tree is; exit code 0 healthy, 8 degraded, 7 corrupt", RunFsck},
     {"explain", "PATH|CHUNK|SERVER", "Say why a file, chunk or chunkserver is in its state, and what would change it",
@@ -70,13 +71,15 @@ constexpr Command kCommands[] = {
     {"version", "", "Print the version", RunVersion},
 };
 
+constexpr size_t kMaxMisspellingBytes = 32;
+
 struct Alias {
   std::string_view word;
   std::string_view name;
 };
 
 constexpr Alias kAliases[] = {
-    {"copyFromLocal", "put"}, {"copyToLocal", "get"},   {"touchz", "touch"}, {"append", "appendToFile"},
+    {"copyFromLocal", "put"}, {"copyToLocal", "get"},   {"append", "appendToFile"},
     {"--help", "help"},       {"--version", "version"}, {"-h", "help"},
 };
 
@@ -100,6 +103,7 @@ const Command* FindCommand(std::string_view word) {
 std::string_view NearestCommand(std::string_view word) {
   while (word.starts_with('-')) word.remove_prefix(1);
   std::string_view nearest;
+  if (word.size() > kMaxMisspellingBytes) return nearest;
   // Two slips in a long word, one in a short one.
   int best = word.size() > 3 ? 3 : 2;
   for (const Command& command : kCommands) {

@@ -67,6 +67,7 @@ int RunStat(Context& context, const std::vector<std::string>& args);
 int RunTail(Context& context, const std::vector<std::string>& args);
 int RunTest(Context& context, const std::vector<std::string>& args);
 int RunTouch(Context& context, const std::vector<std::string>& args);
+int RunTouchz(Context& context, const std::vector<std::string>& args);
 int RunTrash(Context& context, const std::vector<std::string>& args);
 int RunTruncate(Context& context, const std::vector<std::string>& args);
 int RunVersion(Context& context, const std::vector<std::string>& args);

@@ -2,18 +2,27 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 
+#include "client/cli/output/text.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/layout.h"
+#include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/uri.h"
 
 namespace picket::cli {
 namespace {
 
 // So that a master that cannot be reached is reported within five seconds, whatever else is going on.
 constexpr uint32_t kConnectTimeoutMs = 3000;
+// What a message repeats of an argument, and the length of its text.
+constexpr size_t kMaxObjectBytes = 400;
+constexpr size_t kMaxMessageBytes = 1500;
+constexpr uint32_t kUserRootMode = 0755;
 
 bool IsSet(const char* variable) {
   const char* value = getenv(variable);
@@ -38,21 +47,62 @@ std::string DevConfigFile() {
 Context::Context(const Command& command_in, GlobalOptions options_in)
     : command(command_in), options(std::move(options_in)) {}
 
-client::Client* Context::Connect() {
-  if (client_) return client_.get();
+client::Options Context::ClientOptions() {
   client::Options connect;
-  connect.master = options.master;
+  connect.master = client_ ? client_->master() : options.master;
   connect.config_file = options.config;
   connect.connect_timeout_ms = kConnectTimeoutMs;
   if (connect.master.empty() && connect.config_file.empty()) connect.config_file = DevConfigFile();
-  auto client = client::Client::Connect(connect);
+  connect.on_wait = [this](const std::string& line) { ReportWait(line); };
+  return connect;
+}
+
+client::Client* Context::Connect() {
+  if (client_) return client_.get();
+  if (!options.config.empty() && options.master.empty() && IsSet("PICKET_MASTER")) {
+    Warn(options.config, "not used: PICKET_MASTER takes precedence");
+  }
+  auto client = client::Client::Connect(ClientOptions());
   if (!client) {
     Fail("", client.error());
     return nullptr;
   }
+  if (!UrisName(**client)) return nullptr;
   client_ = std::move(*client);
   Note(fmt::format("master {}, user {}", client_->master(), client_->user()));
   return client_.get();
+}
+
+bool Context::UrisName(client::Client& client) {
+  std::set<std::string_view> checked;
+  for (const std::string& path : remote_paths) {
+    const auto uri = ParseUri(path);
+    if (!uri || uri->authority.empty() || !checked.insert(uri->authority).second) continue;
+    if (auto same = CheckSameMaster(client, std::string(uri->authority), ClientOptions()); !same) {
+      Fail(path, same.error());
+      return false;
+    }
+  }
+  return true;
+}
+
+client::Client* Context::ConnectForWriting() {
+  client::Client* client = Connect();
+  if (client == nullptr) return nullptr;
+  const std::string home = ResolvePath(".", client->user());
+  const bool needs_home = std::ranges::any_of(remote_paths, [&](const std::string& path) {
+    return IsRelative(path) && IsWithin(ResolvePath(path, client->user()), home);
+  });
+  if (!needs_home || !IsMissingHome(*client, ".")) return client;
+  // /user is shared, so the umask of whoever comes first must not close it.
+  auto made = client->Mkdir(ParentPath(home), /*parents=*/true, kUserRootMode);
+  if (made) made = client->Mkdir(home, /*parents=*/true);
+  if (!made) {
+    Warn(home, fmt::format("the home directory is missing and cannot be created ({0}); a superuser creates it: "
+                           "picket mkdir -p {1} && picket chown {2} {1}",
+                           made.error().code, ShellQuoted(home), ShellQuoted(client->user())));
+  }
+  return client;
 }
 
 void Context::Succeed() {
@@ -89,6 +139,10 @@ void Context::Note(std::string_view text) {
   if (options.verbose) Report("", text);
 }
 
+void Context::ReportWait(std::string_view text) {
+  diagnostics.Line(fmt::format("picket {}: warning: {}", command.name, Abbreviated(text, kMaxMessageBytes)));
+}
+
 int Context::UsageError(std::string_view text) {
   Report("", fmt::format("{}; see: picket help {}", text, command.name));
   return kExitUsage;
@@ -102,8 +156,8 @@ int Context::Finish() {
 
 void Context::Report(std::string_view object, std::string_view text) {
   out.Flush();
-  diagnostics.Line(object.empty() ? fmt::format("picket {}: {}", command.name, text)
-                                  : fmt::format("picket {}: {}: {}", command.name, object, text));
+  const std::string prefix = object.empty() ? "" : Abbreviated(object, kMaxObjectBytes) + ": ";
+  diagnostics.Line(fmt::format("picket {}: {}{}", command.name, prefix, Abbreviated(text, kMaxMessageBytes)));
 }
 
 }  // namespace picket::cli

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/cli/output/diagnostics.h"
 #include "client/cli/output/exit_code.h"
@@ -21,6 +22,7 @@ struct GlobalOptions {
   std::string config;
   bool json = false;
   bool verbose = false;
+  bool no_glob = false;
 };
 
 class Context {
@@ -31,9 +33,16 @@ class Context {
   GlobalOptions options;
   Output out;
   Diagnostics diagnostics;
+  // The arguments that are paths in the store, as typed. Set by Arguments::Parse.
+  std::vector<std::string> remote_paths;
 
-  // The cluster, connected at the first call. nullptr: it could not be, which has been reported.
+  // The cluster, connected at the first call. nullptr: it could not be, or a URI among remote_paths names another
+  // one, which has been reported.
   client::Client* Connect();
+  // The same for a command that creates names. If one of remote_paths is relative, a missing /user/<user> is created.
+  client::Client* ConnectForWriting();
+  // For one more connection to the cluster.
+  client::Options ClientOptions();
 
   // One item is done, was left out, or failed: "picket put: /a: NOT_FOUND: cause; next step".
   void Succeed();
@@ -43,6 +52,8 @@ class Context {
   void Warn(std::string_view object, std::string_view text);
   // With -v only.
   void Note(std::string_view text);
+  // A warning, "waiting for ...". It leaves standard output alone, so it may be called while another thread prints.
+  void ReportWait(std::string_view text);
   // The command line makes no sense: kExitUsage.
   int UsageError(std::string_view text);
 
@@ -50,6 +61,7 @@ class Context {
   int Finish();
 
  private:
+  bool UrisName(client::Client& client);
   void Report(std::string_view object, std::string_view text);
 
   std::mutex mutex_;

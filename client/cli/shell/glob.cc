@@ -1,5 +1,6 @@
 #include "client/cli/shell/glob.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -103,6 +104,32 @@ std::string Unescaped(std::string_view text) {
     out += text[i];
   }
   return out;
+}
+
+bool FitsBraceLimits(std::string_view pattern) {
+  // For the pattern and each open group: the alternatives before its last comma, and those after it.
+  struct Count {
+    size_t before = 0;
+    size_t current = 1;
+  };
+  const auto capped = [](size_t n) { return std::min(n, kMaxBraceAlternatives + 1); };
+  std::vector<Count> open(1);
+  size_t groups = 0;
+  for (size_t i = 0; i < pattern.size(); ++i) {
+    if (pattern[i] == '\\') {
+      ++i;
+    } else if (pattern[i] == '{') {
+      open.emplace_back();
+    } else if (pattern[i] == ',' && open.size() > 1) {
+      open.back() = {.before = capped(open.back().before + open.back().current)};
+    } else if (pattern[i] == '}' && open.size() > 1) {
+      const size_t alternatives = open.back().before + open.back().current;
+      open.pop_back();
+      open.back().current = capped(open.back().current * alternatives);
+      ++groups;
+    }
+  }
+  return groups <= kMaxBraceGroups && open.front().current <= kMaxBraceAlternatives;
 }
 
 std::vector<std::string> ExpandBraces(std::string_view pattern) {

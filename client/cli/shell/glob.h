@@ -15,6 +15,11 @@ bool HasPattern(std::string_view text);
 // The text with each `\c` replaced by `c`.
 std::string Unescaped(std::string_view text);
 
+inline constexpr size_t kMaxBraceGroups = 128;
+inline constexpr size_t kMaxBraceAlternatives = 4096;
+// Whether ExpandBraces stays within these limits. Takes linear time.
+bool FitsBraceLimits(std::string_view pattern);
+
 // "a{b,c{d,e}}" → "ab", "acd", "ace". Unbalanced braces are literal.
 std::vector<std::string> ExpandBraces(std::string_view pattern);
 

@@ -1,8 +1,11 @@
 #include "client/cli/shell/remote_path.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "client/cli/shell/glob.h"
+#include "client/cli/shell/uri.h"
 
 namespace picket::cli {
 namespace {
@@ -59,15 +62,17 @@ client::Result<> MatchBelow(Client& client, const std::string& base, const std::
   return {};
 }
 
+std::unexpected<client::Error> BadPattern(std::string message) {
+  return std::unexpected(client::Error{.kind = ErrorKind::kInvalidArgument,
+                                       .code = "INVALID_ARGUMENT",
+                                       .message = std::move(message),
+                                       .next_step = "--no-glob takes it as a name"});
+}
+
 }  // namespace
 
 std::string ResolvePath(std::string_view text, std::string_view user) {
-  static constexpr std::string_view kScheme = "picket://";
-  if (text.starts_with(kScheme)) {
-    text.remove_prefix(kScheme.size());
-    text.remove_prefix(std::min(text.find('/'), text.size()));
-    if (text.empty()) text = "/";
-  }
+  if (const auto uri = ParseUri(text); uri && uri->is_picket()) text = uri->path;
   std::vector<std::string_view> names;
   if (!text.starts_with('/')) names = {"user", user};
   for (std::string_view name : Components(text)) {
@@ -80,6 +85,15 @@ std::string ResolvePath(std::string_view text, std::string_view user) {
   std::string out;
   for (std::string_view name : names) out.append("/").append(name);
   return out.empty() ? "/" : out;
+}
+
+bool IsRelative(std::string_view text) { return !text.starts_with('/') && !ParseUri(text); }
+
+bool IsMissingHome(Client& client, std::string_view argument) {
+  const std::string home = ResolvePath(".", client.user());
+  if (!IsRelative(argument) || ResolvePath(argument, client.user()) != home) return false;
+  const auto status = client.Stat(home);
+  return !status && status.error().kind == ErrorKind::kNotFound;
 }
 
 std::string JoinPath(std::string_view directory, std::string_view name) {
@@ -100,11 +114,19 @@ bool IsWithin(std::string_view path, std::string_view ancestor) {
   return path.starts_with(ancestor) && path[ancestor.size()] == '/';
 }
 
-client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view argument) {
+client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view argument, bool no_glob) {
+  if (const auto uri = ParseUri(argument); uri && uri->is_picket()) argument = uri->path;
   std::vector<FileStatus> found;
-  const bool pattern = HasPattern(argument);
+  const bool pattern = !no_glob && HasPattern(argument);
   if (pattern) {
+    if (!FitsBraceLimits(argument)) {
+      return BadPattern(fmt::format("the pattern is too large; the limit is {} brace groups and {} alternatives",
+                                    kMaxBraceGroups, kMaxBraceAlternatives));
+    }
     for (const std::string& choice : ExpandBraces(argument)) {
+      // "{$UNSET,a}" must not name the home directory.
+      if (choice.empty()) return BadPattern("one alternative of the pattern is empty");
+      if (ParseUri(choice)) return BadPattern("a URI cannot be inside braces");
       const std::string path = ResolvePath(choice, client.user());
       if (auto matched = MatchBelow(client, "/", Components(path), 0, &found); !matched) {
         return std::unexpected(matched.error());
@@ -115,8 +137,8 @@ client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view 
     found.erase(std::unique(found.begin(), found.end(), same), found.end());
     if (!found.empty()) return found;
   }
-  const std::string path = ResolvePath(pattern ? std::string(argument) : Unescaped(argument), client.user());
-  auto status = client.Stat(path);
+  const std::string name = pattern || no_glob ? std::string(argument) : Unescaped(argument);
+  auto status = client.Stat(ResolvePath(name.starts_with('/') ? name : "./" + name, client.user()));
   if (!status) {
     client::Error error = status.error();
     if (pattern && CannotBeThere(error)) error.message = "nothing matches the pattern";
@@ -124,6 +146,18 @@ client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view 
   }
   found.push_back(std::move(*status));
   return found;
+}
+
+client::Result<std::vector<std::string>> NameOrMatches(Client& client, std::string_view argument, bool no_glob) {
+  std::vector<std::string> paths{ResolvePath(argument, client.user())};
+  const bool plain = no_glob || (!HasPattern(argument) && !argument.contains('\\'));
+  if (plain || client.Stat(paths.front())) return paths;
+  auto found = Expand(client, argument);
+  if (!found && CannotBeThere(found.error())) return paths;
+  if (!found) return std::unexpected(found.error());
+  paths.clear();
+  for (FileStatus& match : *found) paths.push_back(std::move(match.path));
+  return paths;
 }
 
 }  // namespace picket::cli

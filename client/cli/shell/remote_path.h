@@ -1,5 +1,6 @@
 // Paths in the store, as a user writes them: absolute, or relative to /user/<user>; `picket://…/` in
-// front is dropped; "//", "." and ".." are resolved by text alone (there are no symbolic links).
+// front is dropped (Context::Connect checks the cluster it names); "//", "." and ".." are resolved by text alone (there
+// are no symbolic links).
 #pragma once
 
 #include <string>
@@ -12,6 +13,10 @@ namespace picket::cli {
 
 // Absolute and clean: "/", "/a/b". `..` stops at the root.
 std::string ResolvePath(std::string_view text, std::string_view user);
+// Neither absolute nor a URI.
+bool IsRelative(std::string_view text);
+// `argument` is a relative name of /user/<user>, such as ".", and that directory does not exist yet.
+bool IsMissingHome(client::Client& client, std::string_view argument);
 // "/a" + "b" → "/a/b"
 std::string JoinPath(std::string_view directory, std::string_view name);
 // "b" of "/a/b"; "" of "/".
@@ -22,6 +27,10 @@ bool IsWithin(std::string_view path, std::string_view ancestor);
 
 // What an argument names: the path itself, or with patterns everything that matches, sorted. A pattern
 // that matches nothing is taken literally, as a shell does. Never empty: kNotFound instead.
-client::Result<std::vector<client::FileStatus>> Expand(client::Client& client, std::string_view argument);
+// With `no_glob` the argument is a name, backslashes included.
+client::Result<std::vector<client::FileStatus>> Expand(client::Client& client, std::string_view argument,
+                                                       bool no_glob = false);
+// The same as paths, for commands that take names first: the path itself if it exists or nothing matches.
+client::Result<std::vector<std::string>> NameOrMatches(client::Client& client, std::string_view argument, bool no_glob);
 
 }  // namespace picket::cli

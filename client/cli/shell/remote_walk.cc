@@ -11,7 +11,7 @@ void ForEachNamed(Context& context, client::Client& client, const std::vector<st
                   const std::function<client::Result<Json>(const client::FileStatus&)>& visit) {
   Json entries = Json::array();
   for (const std::string& argument : arguments) {
-    auto found = Expand(client, argument);
+    auto found = Expand(client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;
@@ -36,6 +36,19 @@ void ForEachNamed(Context& context, client::Client& client, const std::vector<st
     }
   }
   if (context.options.json) context.out.PrintJson({{"entries", std::move(entries)}});
+}
+
+std::vector<std::string> PathsOf(Context& context, client::Client& client, const std::vector<std::string>& arguments) {
+  std::vector<std::string> paths;
+  for (const std::string& argument : arguments) {
+    const auto found = NameOrMatches(client, argument, context.options.no_glob);
+    if (found) {
+      paths.insert(paths.end(), found->begin(), found->end());
+    } else {
+      context.Fail(argument, found.error());
+    }
+  }
+  return paths;
 }
 
 }  // namespace picket::cli

@@ -17,4 +17,7 @@ namespace picket::cli {
 void ForEachNamed(Context& context, client::Client& client, const std::vector<std::string>& arguments, bool recursive,
                   const std::function<client::Result<Json>(const client::FileStatus&)>& visit);
 
+// NameOrMatches of every argument, in order. An argument that cannot be expanded is reported and left out.
+std::vector<std::string> PathsOf(Context& context, client::Client& client, const std::vector<std::string>& arguments);
+
 }  // namespace picket::cli

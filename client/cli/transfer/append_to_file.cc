@@ -1,11 +1,10 @@
-#include <unistd.h>
-
 #include "client/cli/output/facts.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/write_options.h"
-#include "client/cli/transfer/local_file.h"
+#include "client/cli/transfer/local_source.h"
+#include "client/cli/transfer/quota_check.h"
 #include "client/cli/transfer/upload.h"
 
 namespace picket::cli {
@@ -25,28 +24,6 @@ struct AppendFlags {
   }
 };
 
-// Every local file is opened before the first byte moves. False: one could not be, which was reported.
-bool OpenSources(Context& context, const std::vector<std::string>& names, std::vector<LocalFd>* files,
-                 std::vector<ByteSource>* sources) {
-  files->reserve(names.size());
-  for (const std::string& name : names) {
-    if (name == "-") {
-      sources->push_back({.read = [](void* into, size_t size) { return ReadLocal(STDIN_FILENO, into, size); },
-                          .wait_fd = STDIN_FILENO});
-      continue;
-    }
-    auto fd = OpenForReading(name);
-    if (!fd) {
-      context.Fail(name, fd.error());
-      return false;
-    }
-    files->push_back(std::move(*fd));
-    sources->push_back(
-        {.read = [fd = files->back().get()](void* into, size_t size) { return ReadLocal(fd, into, size); }});
-  }
-  return true;
-}
-
 }  // namespace
 
 int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
@@ -60,16 +37,34 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
   flags.hold.AddTo(arguments);
   arguments.Positionals("paths", paths, 1, Arguments::kAnyNumber,
                         "Local files, - or nothing for standard input, then the file to append to");
+  arguments.Kinds(Arguments::LocalThenRemote);
   if (auto code = arguments.Parse(args)) return *code;
 
   std::vector<std::string> names(paths.begin(), paths.end() - 1);
   if (names.empty()) names.emplace_back("-");
-  std::vector<LocalFd> files;
+  // Every local file is opened before the first byte moves.
+  std::vector<LocalSource> inputs;
+  for (const std::string& name : names) {
+    auto input = LocalSource::OfArgument(name);
+    if (!input) {
+      context.Fail(name, input.error());
+      return context.Finish();
+    }
+    inputs.push_back(std::move(*input));
+  }
   std::vector<ByteSource> sources;
-  if (!OpenSources(context, names, &files, &sources)) return context.Finish();
-  client::Client* client = context.Connect();
+  uint64_t known_bytes = 0;
+  for (LocalSource& input : inputs) {
+    sources.push_back(ByteSourceOf(&input));
+    known_bytes += input.known_bytes();
+  }
+  client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths.back(), client->user());
+  if (auto fits = CheckQuotaForWrite(*client, path, known_bytes); !fits) {
+    context.Fail(path, fits.error());
+    return context.Finish();
+  }
   client::Result<client::FileStatus> appended;
   {
     Progress progress(context.diagnostics);

@@ -2,18 +2,24 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/transfer/cat_file.h"
+#include "client/cli/transfer/remote_source.h"
 
 namespace picket::cli {
 
 void CatFile(Context& context, client::Client& client, const std::string& path) {
   auto reader = client.Open(path);
   if (!reader) return context.Fail(path, reader.error());
+  uint64_t written = 0;
   while (true) {
     const auto bytes = (*reader)->Next();
     if (!bytes) return context.Fail(path, bytes.error());
-    if (bytes->empty()) return context.Succeed();
-    context.out.Write(*bytes);
+    if (bytes->empty()) break;
+    context.out.WriteBytes(*bytes);
+    written += bytes->size();
   }
+  const auto same = CheckUnchanged(client, (*reader)->status(), written, Growth::kAllowed);
+  if (!same) return context.Fail(path, same.error());
+  context.Succeed();
 }
 
 int RunCat(Context& context, const std::vector<std::string>& args) {
@@ -24,7 +30,7 @@ int RunCat(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument);
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;

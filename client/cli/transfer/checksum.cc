@@ -57,15 +57,17 @@ Result<uint32_t> Checksum(Client& client, const FileStatus& file) {
 }  // namespace
 
 int RunChecksum(Context& context, const std::vector<std::string>& args) {
+  bool block_size = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
+  arguments.Flag("-v,--block-size", block_size, "Also print the chunk size, as hdfs prints the block size");
   arguments.Positionals("paths", paths, 1, Arguments::kAnyNumber, "Files");
   if (auto code = arguments.Parse(args)) return *code;
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument);
+    const auto found = Expand(*client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;
@@ -80,7 +82,9 @@ int RunChecksum(Context& context, const std::vector<std::string>& args) {
       const std::string algorithm = AlgorithmName(file.chunk_size);
       const std::string hex = fmt::format("{:08x}", *sum);
       entries.push_back({{"path", file.path}, {"algorithm", algorithm}, {"checksum", hex}, {"bytes", file.length}});
-      if (!context.options.json) context.out.Print("{}\t{}\t{}\n", context.out.Name(file.path), algorithm, hex);
+      if (context.options.json) continue;
+      context.out.Print("{}\t{}\t{}{}\n", context.out.Name(file.path), algorithm, hex,
+                        block_size ? fmt::format("\tBlockSize={}", file.chunk_size) : "");
     }
   }
   if (context.options.json) context.out.PrintJson({{"entries", std::move(entries)}});

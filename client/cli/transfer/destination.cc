@@ -1,5 +1,6 @@
 #include "client/cli/transfer/destination.h"
 
+#include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/transfer/local_file.h"
 
@@ -46,7 +47,7 @@ Result<Destination> RemoteDestination(client::Client& client, std::string_view a
     return std::unexpected(status.error());
   }
   return Judge(destination, sources > 1 || argument.ends_with('/'),
-               "make it first: picket mkdir -p " + destination.path);
+               "make it first: picket mkdir -p " + ShellQuoted(destination.path));
 }
 
 Result<Destination> LocalDestination(std::string_view argument, size_t sources) {
@@ -62,7 +63,8 @@ Result<Destination> LocalDestination(std::string_view argument, size_t sources) 
   } else if (status.error().kind != ErrorKind::kNotFound) {
     return std::unexpected(status.error());
   }
-  return Judge(destination, sources > 1 || argument.ends_with('/'), "make it first: mkdir -p " + destination.path);
+  return Judge(destination, sources > 1 || argument.ends_with('/'),
+               "make it first: mkdir -p " + ShellQuoted(destination.path));
 }
 
 Result<> EnsureDirectory(client::Client& client, const std::string& path) {

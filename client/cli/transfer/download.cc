@@ -1,7 +1,5 @@
 #include "client/cli/transfer/download.h"
 
-#include <fmt/format.h>
-
 #include <atomic>
 #include <mutex>
 #include <optional>
@@ -9,7 +7,9 @@
 #include <vector>
 
 #include "client/cli/shell/interrupt.h"
+#include "client/cli/shell/wait_notice.h"
 #include "client/cli/transfer/local_file.h"
+#include "client/cli/transfer/remote_source.h"
 
 namespace picket::cli {
 namespace {
@@ -105,13 +105,14 @@ class RangeReader {
 
 }  // namespace
 
-Result<uint64_t> Download(client::Client& client, Progress& progress, const std::string& path,
+Result<uint64_t> Download(Context& context, client::Client& client, Progress& progress, const std::string& path,
                           const std::string& local_path, const DownloadOptions& options) {
   const Deferral deferral;
   if (Interrupted()) return std::unexpected(InterruptedError());
   auto reader = client.Open(path);
   if (!reader) return std::unexpected(reader.error());
   const client::FileStatus& status = (*reader)->status();
+  WarnIfOpen(context, status);
 
   auto file = PendingFile::Create(local_path);
   if (!file) return std::unexpected(file.error());
@@ -120,16 +121,13 @@ Result<uint64_t> Download(client::Client& client, Progress& progress, const std:
       in_ranges ? RangeReader(**reader, file->fd(), progress, status.length, status.chunk_size).Run(options.streams)
                 : ReadInOrder(**reader, file->fd(), progress);
   if (!copied) return std::unexpected(copied.error());
-  if (!status.open && *copied != status.length) {
-    return std::unexpected(MadeError(ErrorKind::kCorrupt, "SHORT",
-                                     fmt::format("got {} of {} bytes", *copied, status.length),
-                                     fmt::format("picket chunk show {}", path)));
-  }
+  if (auto same = CheckUnchanged(client, status, *copied); !same) return std::unexpected(same.error());
   if (options.preserve) {
     if (auto set = file->SetAttributes({.mode = status.mode, .mtime_ns = status.mtime_ns}); !set) {
       return std::unexpected(set.error());
     }
   }
+  const WaitNotice notice(context, "the local file system to sync " + local_path);
   if (auto committed = file->Commit(options.replace); !committed) return std::unexpected(committed.error());
   return *copied;
 }

@@ -16,7 +16,8 @@ struct DownloadOptions {
 };
 
 // The local file appears when it is complete. Returns its length.
-client::Result<uint64_t> Download(client::Client& client, Progress& progress, const std::string& path,
-                                  const std::string& local_path, const DownloadOptions& options);
+client::Result<uint64_t> Download(Context& context, client::Client& client, Progress& progress,
+                                  const std::string& path, const std::string& local_path,
+                                  const DownloadOptions& options);
 
 }  // namespace picket::cli

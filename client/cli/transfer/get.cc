@@ -28,7 +28,7 @@ struct GetOptions {
 std::vector<client::FileStatus> ExpandAll(Context& context, Client& client, const std::vector<std::string>& arguments) {
   std::vector<client::FileStatus> sources;
   for (const std::string& argument : arguments) {
-    auto found = Expand(client, argument);
+    auto found = Expand(client, argument, context.options.no_glob);
     if (!found) {
       context.Fail(argument, found.error());
       continue;
@@ -38,17 +38,17 @@ std::vector<client::FileStatus> ExpandAll(Context& context, Client& client, cons
   return sources;
 }
 
+std::string LocalParent(const std::string& path) { return path.contains('/') ? ParentPath(path) : ""; }
+
 void GetFiles(Context& context, Client& client, const GetOptions& options,
               const std::vector<client::FileStatus>& sources, const Destination& destination) {
   Plan plan;
   for (const client::FileStatus& source : sources) {
     AddRemoteTree(context, client, source, destination.For(BaseName(source.path)), &plan);
   }
+  DropCollisions(context, &plan);
   std::set<std::string> directories;
-  for (const PlannedItem& file : plan.files) {
-    const size_t slash = file.target.rfind('/');
-    directories.insert(slash == std::string::npos ? "" : file.target.substr(0, slash));
-  }
+  for (const PlannedItem& file : plan.files) directories.insert(LocalParent(file.target));
   for (const std::string& directory : directories) PendingFile::RemoveAbandoned(directory);
   // Threads that have no file of their own help with the others' ranges.
   const uint32_t files_at_once = std::max<uint32_t>(1, std::min<uint32_t>(options.threads, plan.files.size()));
@@ -58,17 +58,25 @@ void GetFiles(Context& context, Client& client, const GetOptions& options,
       .make_directory = [](const PlannedItem& directory) { return MakeLocalDirectory(directory.target); },
       .copy_file =
           [&](Progress& progress, const PlannedItem& file) {
-            return Download(client, progress, file.source, file.target, download);
+            return Download(context, client, progress, file.source, file.target, download);
           },
       .failures_name_source = true,
       .finish_directory = {},
   };
   if (options.preserve) {
     steps.finish_directory = [](const PlannedItem& directory) {
-      return SetLocalAttributes(directory.target, directory.mode, directory.mtime_ns);
+      // Through "/." a destination that is a symbolic link to a directory is followed.
+      const Result<> owned = SetLocalOwner(directory.target + "/.", directory.owner, directory.group);
+      const Result<> set = SetLocalAttributes(directory.target, directory.mode, directory.mtime_ns);
+      return set ? owned : set;
     };
+    steps.finish_file = [](const PlannedItem& file) { return SetLocalOwner(file.target, file.owner, file.group); };
   }
   RunPlan(context, plan, steps, files_at_once);
+  for (const PlannedItem& directory : plan.directories) directories.insert(LocalParent(directory.target));
+  for (const std::string& directory : directories) {
+    if (auto synced = SyncLocalDirectory(directory); !synced) context.Fail("", synced.error());
+  }
 }
 
 }  // namespace
@@ -78,10 +86,13 @@ int RunGet(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-f,--force", options.force, "Replace existing local files")
-      .Flag("-p,--preserve", options.preserve, "Keep modes and modification times")
+      .Flag("-p,--preserve", options.preserve, "Keep modes, modification times, owners and groups")
       .Number("-t,--threads", options.threads, 1, 64, "Read up to N files, or ranges of one file, at once")
       .Positionals("paths", paths, 1, Arguments::kAnyNumber,
                    "Sources, then the destination: . if there is only one path, - is standard output");
+  arguments.Kinds([](size_t index, const std::vector<std::string>& words) {
+    return index > 0 && index + 1 == words.size() ? WordKind::kLocalPath : WordKind::kRemotePath;
+  });
   if (auto code = arguments.Parse(args)) return *code;
   if (paths.size() == 1) paths.push_back(".");
 
@@ -92,6 +103,7 @@ int RunGet(Context& context, const std::vector<std::string>& args) {
   const auto sources = ExpandAll(context, *client, paths);
   if (sources.empty()) return context.Finish();
   if (target == "-") {
+    if (options.preserve) context.Warn("", "-p has no effect: standard output has no attributes");
     for (const client::FileStatus& source : sources) CatFile(context, *client, source.path);
     return context.Finish();
   }

@@ -13,6 +13,9 @@
 #include <cstring>
 #include <memory>
 
+#include "client/cli/transfer/accounts.h"
+#include "common/env/posix/os_user.h"
+
 namespace picket::cli {
 namespace {
 
@@ -76,6 +79,11 @@ LocalFd::~LocalFd() {
   if (fd_ >= 0) close(fd_);
 }
 
+int LocalFd::Close() {
+  // Linux releases the descriptor also when close fails.
+  return close(std::exchange(fd_, -1)) == 0 || errno == EINTR ? 0 : errno;
+}
+
 Result<LocalStatus> StatLocal(const std::string& path, bool follow_symlink) {
   struct stat st{};
   const int result = follow_symlink ? stat(path.c_str(), &st) : lstat(path.c_str(), &st);
@@ -116,6 +124,8 @@ Result<LocalStatus> StatLocal(const std::string& path, bool follow_symlink) {
   status.length = static_cast<uint64_t>(st.st_size);
   status.mode = st.st_mode & 07777;
   status.mtime_ns = st.st_mtim.tv_sec * kNsPerSecond + st.st_mtim.tv_nsec;
+  status.owner = st.st_uid;
+  status.group = st.st_gid;
   status.identity = {st.st_dev, st.st_ino};
   return status;
 }
@@ -155,6 +165,8 @@ Result<> WriteLocalAt(int fd, uint64_t offset, std::span<const char> bytes) {
     const ssize_t n = pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(offset));
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return Failed(errno, "writing the local file");
+    // Starts the write-back, so that the sync at the end has little left to do. Errors show in that sync.
+    sync_file_range(fd, static_cast<off_t>(offset), n, SYNC_FILE_RANGE_WRITE);
     offset += static_cast<uint64_t>(n);
     bytes = bytes.subspan(static_cast<size_t>(n));
   }
@@ -176,8 +188,7 @@ Result<PendingFile> PendingFile::Create(const std::string& path) {
     if (fstat(fd.get(), &st) != 0 || st.st_nlink > 0) break;
   }
   // mkostemp makes it private; the final file has the rights that a plain creation would give.
-  const mode_t mask = umask(0);
-  umask(mask);
+  static const mode_t mask = OsUmask();
   if (fchmod(fd.get(), 0666 & ~mask) != 0) {
     const int error = errno;
     unlink(hidden.c_str());
@@ -211,6 +222,13 @@ Result<> PendingFile::SetAttributes(const Attributes& attributes) {
 }
 
 Result<> PendingFile::Commit(bool replace) {
+  // EINVAL: the file system cannot sync.
+  if (fsync(fd_.get()) != 0 && errno != EINVAL) return Failed(errno, "syncing " + path_);
+  // The duplicate keeps the lock until the rename is done.
+  LocalFd written(fcntl(fd_.get(), F_DUPFD_CLOEXEC, 0));
+  if (!written) return Failed(errno, path_);
+  std::swap(written, fd_);
+  if (const int error = written.Close(); error != 0) return Failed(error, "closing " + path_);
   if (renameat2(AT_FDCWD, hidden_.c_str(), AT_FDCWD, path_.c_str(), replace ? 0 : RENAME_NOREPLACE) != 0) {
     const bool no_such_flag = errno == EINVAL && !replace;
     // A link is as exclusive, where the file system knows no flag.
@@ -236,6 +254,36 @@ Result<> SetLocalAttributes(const std::string& path, uint32_t mode, int64_t mtim
   const timespec times[2] = {ToTimespec(mtime_ns), ToTimespec(mtime_ns)};
   if (chmod(path.c_str(), mode & 07777) != 0) return Failed(errno, "setting the mode of " + path);
   if (utimensat(AT_FDCWD, path.c_str(), times, 0) != 0) return Failed(errno, "setting the times of " + path);
+  return {};
+}
+
+Result<> SetLocalOwner(const std::string& path, const std::string& owner, const std::string& group) {
+  const auto unknown = [](std::string_view what, const std::string& name) {
+    return std::unexpected(Error{.code = "LOCAL", .message = fmt::format("this machine has no {} '{}'", what, name)});
+  };
+  struct stat st{};
+  if (lstat(path.c_str(), &st) != 0) return Failed(errno, path);
+  const auto uid = owner.empty() ? std::optional(st.st_uid) : LocalUserId(owner);
+  const auto gid = group.empty() ? std::optional(st.st_gid) : LocalGroupId(group);
+  // Each on its own: a user may be allowed to set the group but not the owner.
+  Result<> result;
+  if (!gid) {
+    result = unknown("group", group);
+  } else if (*gid != st.st_gid && lchown(path.c_str(), static_cast<uid_t>(-1), *gid) != 0) {
+    result = Failed(errno, "setting the group");
+  }
+  if (!uid) return unknown("user", owner);
+  if (*uid != st.st_uid && lchown(path.c_str(), *uid, static_cast<gid_t>(-1)) != 0) {
+    return Failed(errno, "setting the owner");
+  }
+  return result;
+}
+
+Result<> SyncLocalDirectory(const std::string& directory) {
+  const std::string path = directory.empty() ? "." : directory;
+  const LocalFd fd(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  // Without read permission it cannot be synced; one that is missing has been reported.
+  if (fd && fsync(fd.get()) != 0 && errno != EINVAL) return Failed(errno, "syncing the directory " + path);
   return {};
 }
 

@@ -28,6 +28,8 @@ class LocalFd {
     return *this;
   }
   ~LocalFd();
+  // Closes it now. Returns errno, or 0.
+  int Close();
   int get() const { return fd_; }
   explicit operator bool() const { return fd_ >= 0; }
 
@@ -42,6 +44,8 @@ struct LocalStatus {
   uint64_t length = 0;
   uint32_t mode = 0;
   int64_t mtime_ns = 0;
+  uid_t owner = 0;
+  gid_t group = 0;
   std::pair<dev_t, ino_t> identity;
 };
 
@@ -71,7 +75,8 @@ class PendingFile {
     int64_t mtime_ns = 0;
   };
   client::Result<> SetAttributes(const Attributes& attributes);
-  // Gives it its name. Without `replace` an existing file is left alone: kAlreadyExists.
+  // Syncs and closes it, and only then gives it its name. Without `replace` an existing file is left alone:
+  // kAlreadyExists.
   client::Result<> Commit(bool replace);
 
   // Removes the hidden files that nobody is writing any more ("": the current directory).
@@ -88,5 +93,9 @@ class PendingFile {
 // An existing directory is success.
 client::Result<> MakeLocalDirectory(const std::string& path);
 client::Result<> SetLocalAttributes(const std::string& path, uint32_t mode, int64_t mtime_ns);
+// By name; an empty one is left as it is. Does not follow a symbolic link.
+client::Result<> SetLocalOwner(const std::string& path, const std::string& owner, const std::string& group);
+// Makes the names in a directory durable ("": the current one).
+client::Result<> SyncLocalDirectory(const std::string& directory);
 
 }  // namespace picket::cli

@@ -1,3 +1,7 @@
+#include <fmt/format.h>
+
+#include <map>
+
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
@@ -7,9 +11,10 @@
 namespace picket::cli {
 namespace {
 
+// `source_of`: what this command has moved so far, by its new path.
 void Move(Context& context, client::Client& client, const std::string& argument, const Destination& destination,
-          bool force, const client::Conditions& conditions) {
-  const auto found = Expand(client, argument);
+          bool force, const client::Conditions& conditions, std::map<std::string, std::string>* source_of) {
+  const auto found = Expand(client, argument, context.options.no_glob);
   if (!found) return context.Fail(argument, found.error());
   if (!FitConditions(context, conditions, found->size())) return;
   if (found->size() > 1 && !destination.is_directory) {
@@ -17,10 +22,14 @@ void Move(Context& context, client::Client& client, const std::string& argument,
   }
   for (const client::FileStatus& source : *found) {
     const std::string target = destination.For(BaseName(source.path));
-    if (auto moved = client.Rename(source.path, target, force, conditions); !moved) {
+    if (const auto earlier = source_of->find(target); earlier != source_of->end()) {
+      context.Fail(source.path, kExitConflict,
+                   fmt::format("CONFLICT: not moved: {} is also the destination of {}", target, earlier->second));
+    } else if (auto moved = client.Rename(source.path, target, force, conditions); !moved) {
       context.Fail(source.path, moved.error());
     } else {
       context.Succeed();
+      source_of->emplace(target, source.path);
     }
   }
 }
@@ -38,7 +47,7 @@ int RunMv(Context& context, const std::vector<std::string>& args) {
                         "Sources, then the destination; versions are the source's, absent is the destination");
   if (auto code = arguments.Parse(args)) return *code;
   if (!FitConditions(context, conditions, paths.size() - 1)) return context.Finish();
-  client::Client* client = context.Connect();
+  client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1);
   if (!destination) {
@@ -46,7 +55,9 @@ int RunMv(Context& context, const std::vector<std::string>& args) {
     return context.Finish();
   }
   paths.pop_back();
-  for (const std::string& argument : paths) Move(context, *client, argument, *destination, force, conditions);
+  std::map<std::string, std::string> source_of;
+  for (const std::string& argument : paths)
+    Move(context, *client, argument, *destination, force, conditions, &source_of);
   return context.Finish();
 }
 

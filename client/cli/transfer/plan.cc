@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <map>
 #include <mutex>
 #include <ranges>
 #include <thread>
@@ -13,6 +14,14 @@
 
 namespace picket::cli {
 namespace {
+
+void Preserve(Context& context, const std::function<client::Result<>(const PlannedItem&)>& step,
+              const PlannedItem& item) {
+  auto done = step(item);
+  if (done) return;
+  done.error().message = "copied, but -p could not preserve every attribute: " + done.error().message;
+  context.Fail(item.target, done.error());
+}
 
 class Copier {
  public:
@@ -46,6 +55,7 @@ class Copier {
         continue;
       }
       context_.Succeed();
+      if (steps_.finish_file) Preserve(context_, steps_.finish_file, file);
       context_.Note(fmt::format("{} -> {}: {} bytes", file.source, file.target, *bytes));
       std::lock_guard lock(mutex_);
       copied_.push_back({{"source", file.source}, {"target", file.target}, {"bytes", *bytes}});
@@ -63,6 +73,21 @@ class Copier {
 };
 
 }  // namespace
+
+void DropCollisions(Context& context, Plan* plan) {
+  std::map<std::string, std::string> source_of;
+  std::vector<PlannedItem> files;
+  for (PlannedItem& file : plan->files) {
+    const auto [first, added] = source_of.try_emplace(file.target, file.source);
+    if (added) {
+      files.push_back(std::move(file));
+    } else if (first->second != file.source) {
+      context.Fail(file.source, kExitConflict,
+                   fmt::format("CONFLICT: not copied: {} is also the destination of {}", file.target, first->second));
+    }
+  }
+  plan->files = std::move(files);
+}
 
 void RunPlan(Context& context, const Plan& plan, const PlanSteps& steps, uint32_t workers) {
   std::vector<std::string> missing;
@@ -93,9 +118,8 @@ void RunPlan(Context& context, const Plan& plan, const PlanSteps& steps, uint32_
   }
 
   if (steps.finish_directory && !Interrupted()) {
-    for (const PlannedItem& directory : made | std::views::reverse) {
-      if (auto result = steps.finish_directory(directory); !result) context.Fail(directory.target, result.error());
-    }
+    for (const PlannedItem& directory : made | std::views::reverse)
+      Preserve(context, steps.finish_directory, directory);
   }
   if (context.options.json) context.out.PrintJson({{"copied", std::move(copied)}});
 }

@@ -17,6 +17,9 @@ struct PlannedItem {
   uint64_t length = 0;  // of a file
   uint32_t mode = 0;
   int64_t mtime_ns = 0;
+  std::string owner = {};
+  std::string group = {};
+  uint32_t replication = 0;  // of a file written into the store; 0: inherited
 };
 
 struct Plan {
@@ -30,9 +33,14 @@ struct PlanSteps {
   std::function<client::Result<uint64_t>(Progress&, const PlannedItem&)> copy_file;
   // Whether a failure names the source or the target: that of the two which is in the store.
   bool failures_name_source = false;
-  // Optional, once everything below it is there; children before parents.
+  // Optional, for -p: gives the copy the attributes of its source. A directory gets them once everything below it
+  // is there, children before parents. After a failure the copy stays.
   std::function<client::Result<>(const PlannedItem&)> finish_directory;
+  std::function<client::Result<>(const PlannedItem&)> finish_file = {};
 };
+
+// Removes the files whose target is that of an earlier file, and reports those that have another source.
+void DropCollisions(Context& context, Plan* plan);
 
 // Carries it out with up to `workers` files at once, reports each failure and goes on with the rest;
 // what lies below a directory that could not be made is left out. With --json prints what was copied:

@@ -1,5 +1,3 @@
-#include <unistd.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -8,9 +6,12 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/write_options.h"
+#include "client/cli/transfer/accounts.h"
 #include "client/cli/transfer/destination.h"
 #include "client/cli/transfer/local_file.h"
+#include "client/cli/transfer/local_source.h"
 #include "client/cli/transfer/plan.h"
+#include "client/cli/transfer/quota_check.h"
 #include "client/cli/transfer/remote_tree.h"
 #include "client/cli/transfer/upload.h"
 
@@ -48,12 +49,18 @@ struct PutOptions {
 // never: both are named.
 class LocalTree {
  public:
-  LocalTree(Context& context, bool follow, Plan* plan) : context_(context), follow_(follow), plan_(plan) {}
+  LocalTree(Context& context, const PutOptions& options, Plan* plan)
+      : context_(context), options_(options), plan_(plan) {}
 
   void Add(const std::string& source, const std::string& target) {
-    const auto status = StatLocal(source, follow_);
+    const auto status = StatLocal(source, options_.follow);
     if (!status) return context_.Fail(source, status.error());
-    const PlannedItem item{source, target, status->length, status->mode, status->mtime_ns};
+    PlannedItem item{source, target, status->length, status->mode, status->mtime_ns};
+    item.replication = options_.replication;
+    if (options_.preserve) {
+      item.owner = LocalUserName(status->owner);
+      item.group = LocalGroupName(status->group);
+    }
     switch (status->type) {
       case LocalStatus::Type::kFile:
         plan_->files.push_back(item);
@@ -82,7 +89,7 @@ class LocalTree {
   }
 
   Context& context_;
-  const bool follow_;
+  const PutOptions& options_;
   Plan* plan_;
   std::set<std::pair<dev_t, ino_t>> open_;  // the directories that we are in
 };
@@ -103,11 +110,16 @@ void PutStandardInput(Context& context, Client& client, const PutOptions& option
                  "standard input has no name to give to a file in a directory; name the file");
     return;
   }
-  const ByteSource source{
-      .read = [](void* into, size_t size) { return ReadLocal(STDIN_FILENO, into, size); },
-      .wait_fd = STDIN_FILENO,
-  };
-  const Plan plan{.directories = {}, .files = {{.source = "-", .target = destination.path}}};
+  if (options.preserve) context.Warn(destination.path, "-p has no effect: standard input has no attributes");
+  auto input = LocalSource::StandardInput();
+  if (!input) return context.Fail("", input.error());
+  const ByteSource source = ByteSourceOf(&*input);
+  const PlannedItem item{
+      .source = "-", .target = destination.path, .length = input->known_bytes(), .replication = options.replication};
+  const Plan plan{.directories = {}, .files = {item}};
+  if (auto fits = CheckQuotaForCopy(client, destination, plan.files, options.Create().overwrite); !fits) {
+    return context.Fail(destination.path, fits.error());
+  }
   const PlanSteps steps{
       .make_directory = {},
       .copy_file = [&](Progress& progress, const PlannedItem& file) -> Result<uint64_t> {
@@ -123,9 +135,9 @@ void PutStandardInput(Context& context, Client& client, const PutOptions& option
 
 Result<uint64_t> PutFile(Context& context, Client& client, const PutOptions& options, Progress& progress,
                          const PlannedItem& file) {
-  auto fd = OpenForReading(file.source);
-  if (!fd) return std::unexpected(fd.error());
-  const ByteSource source{.read = [&fd](void* into, size_t size) { return ReadLocal(fd->get(), into, size); }};
+  auto input = LocalSource::Open(file.source);
+  if (!input) return std::unexpected(input.error());
+  const ByteSource source = ByteSourceOf(&*input);
   client::CreateOptions create = options.Create();
   if (options.preserve) {
     create.mode = file.mode;
@@ -139,9 +151,13 @@ Result<uint64_t> PutFile(Context& context, Client& client, const PutOptions& opt
 void PutFiles(Context& context, Client& client, const PutOptions& options, const std::vector<std::string>& sources,
               const Destination& destination) {
   Plan plan;
-  LocalTree tree(context, options.follow, &plan);
+  LocalTree tree(context, options, &plan);
   for (const std::string& source : sources) tree.Add(source, destination.For(NameOf(source)));
   if (!FitConditions(context, options.conditions, plan.files.size() + plan.directories.size())) return;
+  DropCollisions(context, &plan);
+  if (auto fits = CheckQuotaForCopy(client, destination, plan.files, options.Create().overwrite); !fits) {
+    return context.Fail(destination.path, fits.error());
+  }
 
   PlanSteps steps{
       .make_directory = [&](const PlannedItem& directory) { return EnsureDirectory(client, directory.target); },
@@ -151,7 +167,8 @@ void PutFiles(Context& context, Client& client, const PutOptions& options, const
       .finish_directory = {},
   };
   if (options.preserve) {
-    steps.finish_directory = [&](const PlannedItem& directory) { return SetAttributes(client, directory); };
+    steps.finish_directory = [&](const PlannedItem& item) { return SetAttributes(client, item); };
+    steps.finish_file = steps.finish_directory;
   }
   RunPlan(context, plan, steps, options.threads);
 }
@@ -164,7 +181,7 @@ int RunPut(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments
       .Flag("-f,--force", options.force, "Replace existing files; each keeps its old content until the new is closed")
-      .Flag("-p,--preserve", options.preserve, "Keep modes and modification times")
+      .Flag("-p,--preserve", options.preserve, "Keep modes, modification times, owners and groups")
       .Flag("-L,--dereference", options.follow, "Follow symbolic links, which are skipped otherwise")
       .Number("-t,--threads", options.threads, 1, 64, "Copy up to N files at once")
       .Number("--replication", options.replication, 1, 16, "Replicas of each chunk")
@@ -173,13 +190,14 @@ int RunPut(Context& context, const std::vector<std::string>& args) {
   AddConditions(arguments, options.conditions);
   options.hold.AddTo(arguments);
   arguments.Positionals("paths", paths, 2, Arguments::kAnyNumber, "Sources (- is standard input), then the destination");
+  arguments.Kinds(Arguments::LocalThenRemote);
   if (auto code = arguments.Parse(args)) return *code;
 
   const std::vector<std::string> sources(paths.begin(), paths.end() - 1);
   const bool has_standard_input = std::ranges::find(sources, "-") != sources.end();
   if (has_standard_input && sources.size() > 1)
     return context.UsageError("standard input cannot be one of several sources");
-  Client* client = context.Connect();
+  Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const auto destination = RemoteDestination(*client, paths.back(), sources.size());
   if (!destination) {

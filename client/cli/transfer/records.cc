@@ -1,5 +1,3 @@
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstring>
 
@@ -8,7 +6,8 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
-#include "client/cli/transfer/local_file.h"
+#include "client/cli/transfer/local_source.h"
+#include "client/cli/transfer/quota_check.h"
 #include "common/base/utf8.h"
 
 namespace picket::cli {
@@ -85,16 +84,16 @@ client::Result<> AppendAll(Context& context, client::RecordAppender& appender, c
   return {};
 }
 
-client::Result<> AppendFrom(Context& context, int fd, client::RecordAppender& appender, const Flags& flags,
-                            Appended* done) {
+client::Result<> AppendFrom(Context& context, LocalSource& source, client::RecordAppender& appender,
+                            const Flags& flags, Appended* done) {
   Cutter cutter(flags.length_prefixed);
   std::vector<char> piece(kReadBytes);
   while (true) {
-    if (fd == STDIN_FILENO) WaitReadable(fd, std::chrono::milliseconds(-1));
+    if (source.wait_fd() >= 0) WaitReadable(source.wait_fd(), std::chrono::milliseconds(-1));
     if (Interrupted()) {
       return std::unexpected(client::Error{.code = "INTERRUPTED", .message = "stopped by a signal"});
     }
-    const auto n = ReadLocal(fd, piece.data(), piece.size());
+    const auto n = source.Read(piece.data(), piece.size());
     if (!n) return std::unexpected(n.error());
     if (*n == 0) break;
     if (auto sent = AppendAll(context, appender, cutter.Add({piece.data(), *n}), flags, done); !sent) return sent;
@@ -118,15 +117,13 @@ client::Result<> AppendFrom(Context& context, int fd, client::RecordAppender& ap
 }
 
 void Append(Context& context, const Flags& flags, const std::string& argument, const std::string& source) {
-  LocalFd file;
-  if (source != "-") {
-    auto opened = OpenForReading(source);
-    if (!opened) return context.Fail(source, opened.error());
-    file = std::move(*opened);
-  }
-  client::Client* client = context.Connect();
+  auto input = LocalSource::OfArgument(source);
+  if (!input) return context.Fail(source, input.error());
+  client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return;
   const std::string path = ResolvePath(argument, client->user());
+  if (auto fits = CheckQuotaForWrite(*client, path, input->known_bytes()); !fits)
+    return context.Fail(path, fits.error());
   client::AppendOptions options;
   options.writer_id = flags.writer_id;
   const Deferral deferral;
@@ -134,7 +131,7 @@ void Append(Context& context, const Flags& flags, const std::string& argument, c
   if (!appender) return context.Fail(path, appender.error());
   for (const std::string& warning : (*appender)->warnings()) context.Warn(path, warning);
   Appended done;
-  auto result = AppendFrom(context, file ? file.get() : STDIN_FILENO, **appender, flags, &done);
+  auto result = AppendFrom(context, *input, **appender, flags, &done);
   // The file stays open while others append.
   if (result && done.records > 0) result = (*appender)->Flush();
   // What was acknowledged stays; the session is left in order all the same.
@@ -171,7 +168,7 @@ void PrintFacts(Output& out, const client::Record& record) {
   } else {
     facts["hex"] = Hex(record.bytes);
   }
-  out.Print("{}\n", facts.dump());
+  out.PrintJsonLine(facts);
 }
 
 void Print(Context& context, const Flags& flags, const client::Record& record) {
@@ -182,9 +179,9 @@ void Print(Context& context, const Flags& flags, const client::Record& record) {
   }
   if (flags.length_prefixed) {
     const auto size = static_cast<uint32_t>(record.bytes.size());
-    out.Write({reinterpret_cast<const char*>(&size), sizeof size});
+    out.WriteBytes({reinterpret_cast<const char*>(&size), sizeof size});
   }
-  out.Write(record.bytes);
+  out.WriteBytes(record.bytes);
   if (!flags.raw && !flags.length_prefixed) out.Write("\n");
 }
 
@@ -213,6 +210,9 @@ int RunRecords(Context& context, const std::vector<std::string>& args) {
       .Flag("--sync", flags.sync, "With append: each record is on every replica's disk before the next are sent")
       .Text("--writer-id", flags.writer_id, "ID", "With append: the logical writer, the same one after a restart")
       .Words(words, {"append", "cat"}, Arguments::kAnyNumber, "append PATH [FILE]; cat PATH...");
+  arguments.Kinds([](size_t index, const std::vector<std::string>& typed) {
+    return typed.front() == "append" && index > 1 ? WordKind::kLocalPath : WordKind::kRemotePath;
+  });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
   words.erase(words.begin());
@@ -227,10 +227,13 @@ int RunRecords(Context& context, const std::vector<std::string>& args) {
     return context.Finish();
   }
   if (flags.sync || !flags.writer_id.empty()) return context.UsageError("cat: --sync and --writer-id are of append");
+  if ((flags.offsets || context.options.json) && (flags.raw || flags.length_prefixed)) {
+    return context.UsageError("cat: --raw and --length-prefixed go with neither --offsets nor --json");
+  }
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   for (const std::string& word : words) {
-    const auto found = Expand(*client, word);
+    const auto found = Expand(*client, word, context.options.no_glob);
     if (!found) {
       context.Fail(word, found.error());
       continue;

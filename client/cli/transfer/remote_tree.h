@@ -13,7 +13,7 @@ namespace picket::cli {
 void AddRemoteTree(Context& context, client::Client& client, const client::FileStatus& source,
                    const std::string& target, Plan* plan);
 
-// Gives a directory in the store the mode and the modification time of its source.
-client::Result<> SetAttributes(client::Client& client, const PlannedItem& directory);
+// Gives a file or directory in the store the mode, modification time, group and owner of its source.
+client::Result<> SetAttributes(client::Client& client, const PlannedItem& item);
 
 }  // namespace picket::cli

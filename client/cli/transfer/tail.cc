@@ -21,7 +21,7 @@ client::Result<> WriteRest(Context& context, client::Reader& reader, uint64_t* o
     const auto n = reader.ReadAt(*offset, block.data(), block.size());
     if (!n) return std::unexpected(n.error());
     if (*n == 0) break;
-    context.out.Write({block.data(), *n});
+    context.out.WriteBytes({block.data(), *n});
     *offset += *n;
   }
   context.out.Flush();
@@ -51,7 +51,7 @@ int RunTail(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const auto found = Expand(*client, paths.front());
+  const auto found = Expand(*client, paths.front(), context.options.no_glob);
   if (!found) {
     context.Fail(paths.front(), found.error());
     return context.Finish();

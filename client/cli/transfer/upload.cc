@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "client/cli/output/text.h"
 #include "client/cli/shell/interrupt.h"
 
 namespace picket::cli {
@@ -66,7 +67,7 @@ Result<std::string_view> ReadHead(const ByteSource& source, std::span<char> head
 
 // What to say after a failed write: where the file stands now.
 std::string GiveUp(Writer& writer, const Error& cause, bool overwrite) {
-  if (cause.kind == ErrorKind::kFenced) return "somebody else has taken the file over; look at it before writing again";
+  if (cause.kind == ErrorKind::kFenced) return "this writer no longer holds the file; look at it before writing again";
   if (auto abandoned = writer.Abandon(); !abandoned) {
     return fmt::format("it stays open until its lease runs out: giving it up failed too ({})", abandoned.error().code);
   }
@@ -94,6 +95,10 @@ void PrependNextStep(Error* error, std::string state) {
 }
 
 }  // namespace
+
+ByteSource ByteSourceOf(LocalSource* source) {
+  return {.read = [source](void* into, size_t size) { return source->Read(into, size); }, .wait_fd = source->wait_fd()};
+}
 
 Result<client::FileStatus> Upload(Context& context, client::Client& client, Progress& progress,
                                   const ByteSource& source, const std::string& path,
@@ -162,7 +167,7 @@ Result<client::FileStatus> Append(Context& context, client::Client& client, Prog
   } else if (error.kind != ErrorKind::kFenced) {
     PrependNextStep(&error, fmt::format("{} bytes were appended; the file stays open until its lease runs out, or: "
                                         "picket lease recover {}",
-                                        writer.bytes_acknowledged(), path));
+                                        writer.bytes_acknowledged(), ShellQuoted(path)));
   }
   return std::unexpected(std::move(error));
 }

@@ -7,6 +7,7 @@
 
 #include "client/cli/output/progress.h"
 #include "client/cli/shell/context.h"
+#include "client/cli/transfer/local_source.h"
 #include "picket/client.h"
 
 namespace picket::cli {
@@ -18,6 +19,8 @@ struct ByteSource {
   // readers. -1: read at once.
   int wait_fd = -1;
 };
+// `source` must outlive the result.
+ByteSource ByteSourceOf(LocalSource* source);
 
 // Creates `path`, writes all bytes, closes. On an error or an interruption a new file is given up again,
 // the old content of an overwrite stays. A file below 1 MiB is one call, which an interruption waits for.

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "client/cli/output/facts.h"
 #include "client/cli/output/progress.h"
@@ -9,7 +8,8 @@
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/write_options.h"
-#include "client/cli/transfer/local_file.h"
+#include "client/cli/transfer/local_source.h"
+#include "client/cli/transfer/quota_check.h"
 
 namespace picket::cli {
 namespace {
@@ -30,9 +30,13 @@ struct WriteFlags {
   }
 };
 
-// Everything that `fd` gives, from `offset` of the file on. What was written before an error stays.
-client::Result<client::FileStatus> WriteFrom(Context& context, client::Client& client, int fd, const std::string& path,
-                                             uint64_t offset, const client::AppendOptions& options) {
+// Everything that `source` gives, from `offset` of the file on. What was written before an error stays.
+client::Result<client::FileStatus> WriteFrom(Context& context, client::Client& client, LocalSource& source,
+                                             const std::string& path, uint64_t offset,
+                                             const client::AppendOptions& options) {
+  if (auto fits = CheckQuotaForWrite(client, path, source.known_bytes(), offset); !fits) {
+    return std::unexpected(fits.error());
+  }
   const Deferral deferral;
   auto opened = client.OpenForWrite(path, options);
   if (!opened) return std::unexpected(opened.error());
@@ -43,7 +47,7 @@ client::Result<client::FileStatus> WriteFrom(Context& context, client::Client& c
   std::vector<char> block(kBlockBytes);
   client::Result<> done;
   while (done) {
-    if (fd == STDIN_FILENO) WaitReadable(fd, std::chrono::milliseconds(-1));
+    if (source.wait_fd() >= 0) WaitReadable(source.wait_fd(), std::chrono::milliseconds(-1));
     if (Interrupted()) {
       client::Error error;
       error.code = "INTERRUPTED";
@@ -51,7 +55,7 @@ client::Result<client::FileStatus> WriteFrom(Context& context, client::Client& c
       done = std::unexpected(std::move(error));
       break;
     }
-    const auto n = ReadLocal(fd, block.data(), block.size());
+    const auto n = source.Read(block.data(), block.size());
     if (!n) done = std::unexpected(n.error());
     if (!n || *n == 0) break;
     done = writer.WriteAt(offset, block.data(), *n);
@@ -82,25 +86,21 @@ int RunWrite(Context& context, const std::vector<std::string>& args) {
   AddConditions(arguments, flags.conditions);
   flags.hold.AddTo(arguments);
   arguments.Positionals("paths", paths, 1, 2, "A local file, - or nothing for standard input, then the file to write");
+  arguments.Kinds(Arguments::LocalThenRemote);
   if (auto code = arguments.Parse(args)) return *code;
   const auto offset = ParseBytes(flags.offset);
   if (!offset) return context.UsageError(fmt::format("\"{}\" is not an offset such as 64M", flags.offset));
 
-  LocalFd file;
-  int fd = STDIN_FILENO;
-  if (paths.size() == 2 && paths.front() != "-") {
-    auto source = OpenForReading(paths.front());
-    if (!source) {
-      context.Fail(paths.front(), source.error());
-      return context.Finish();
-    }
-    file = std::move(*source);
-    fd = file.get();
+  const std::string name = paths.size() == 2 ? paths.front() : "-";
+  auto source = LocalSource::OfArgument(name);
+  if (!source) {
+    context.Fail(name, source.error());
+    return context.Finish();
   }
-  client::Client* client = context.Connect();
+  client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths.back(), client->user());
-  const auto written = WriteFrom(context, *client, fd, path, *offset, flags.Options());
+  const auto written = WriteFrom(context, *client, *source, path, *offset, flags.Options());
   if (!written) {
     context.Fail(path, written.error());
     return context.Finish();

@@ -40,7 +40,10 @@ TEST(ParseBytes, UnitsInAnyCommonSpelling) {
   EXPECT_EQ(ParseBytes("67108864"), 64u << 20);
   for (const char* text : {"64M", "64m", "64MiB", "64 MB", "64mb"}) EXPECT_EQ(ParseBytes(text), 64u << 20) << text;
   EXPECT_EQ(ParseBytes("1g"), 1u << 30);
-  for (const char* text : {"", "M", "-1", "1x", "1Mx", "99999999999999999999", "16777216T", "1.5M"}) {
+  EXPECT_EQ(ParseBytes("1.5G"), 3u << 29);
+  EXPECT_EQ(ParseBytes("2 k B "), 2048u);
+  EXPECT_EQ(ParseBytes("1E"), uint64_t{1} << 60);
+  for (const char* text : {"", "M", "-1", "1x", "1Mx", "99999999999999999999", "16777216T", "1 2", "0.5"}) {
     EXPECT_EQ(ParseBytes(text), std::nullopt) << text;
   }
 }

@@ -1,0 +1,71 @@
+#include "client/cli/shell/argument_checks.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "client/cli/output/text.h"
+#include "client/cli/shell/uri.h"
+
+namespace picket::cli {
+namespace {
+
+constexpr size_t kQuotedArgumentBytes = 120;
+
+struct SubcommandOption {
+  std::string_view command;
+  std::string_view option;
+  std::array<std::string_view, 2> subcommands;  // that use it; a subcommand has one or two words
+};
+
+constexpr SubcommandOption kSubcommandOptions[] = {
+    {"admin", "--chunk", {"adopt", "discard"}},
+    {"admin", "--force", {"backup"}},
+    {"admin", "--timeout", {"safemode wait"}},
+    {"dev", "--chunkservers", {"up"}},
+    {"dev", "--set", {"up"}},
+    {"disk", "--force", {"rm"}},
+    {"lease", "--path", {"ls"}},
+    {"lease", "--wait", {"recover"}},
+    {"quarantine", "--force", {"purge"}},
+    {"sequencer", "--server", {"check"}},
+    {"server", "--for", {"maintenance"}},
+    {"server", "--timeout", {"decommission", "maintenance"}},
+    {"server", "--wait", {"decommission", "maintenance"}},
+};
+
+}  // namespace
+
+std::string LengthMistake(std::string_view argument, size_t max_bytes) {
+  if (argument.size() <= max_bytes) return "";
+  return fmt::format("{}: the argument has {} bytes; the limit is {}", Abbreviated(argument, kQuotedArgumentBytes),
+                     argument.size(), max_bytes);
+}
+
+std::string PathMistake(std::string_view word, WordKind kind) {
+  if (kind == WordKind::kText) return "";
+  if (word.empty()) return "an argument is empty";
+  if (word.size() > kMaxPathArgumentBytes) return LengthMistake(word, kMaxPathArgumentBytes);
+  const auto uri = ParseUri(word);
+  if (!uri || (uri->is_picket() && kind == WordKind::kRemotePath)) return "";
+  return fmt::format("{}: {} is expected here, not a {}: URI (put ./ in front if it is a relative path)",
+                     Abbreviated(word, kQuotedArgumentBytes),
+                     kind == WordKind::kLocalPath ? "a local path" : "a path in the store or a picket:// URI",
+                     Abbreviated(uri->scheme, kQuotedArgumentBytes));
+}
+
+std::string SubcommandMistake(std::string_view command, const std::vector<std::string>& words,
+                              const std::function<bool(const std::string& option)>& given) {
+  if (words.empty()) return "";
+  const std::string two_words = words.size() > 1 ? words[0] + " " + words[1] : words[0];
+  const auto is_typed = [&](std::string_view subcommand) { return subcommand == words[0] || subcommand == two_words; };
+  for (const SubcommandOption& entry : kSubcommandOptions) {
+    const auto& [first, second] = entry.subcommands;
+    if (entry.command != command || is_typed(first) || is_typed(second) || !given(std::string(entry.option))) continue;
+    return fmt::format("{} goes with {}{}{}", entry.option, first, second.empty() ? "" : " and ", second);
+  }
+  if (command == "server" && given("--timeout") && !given("--wait")) return "--timeout goes with --wait";
+  return "";
+}
+
+}  // namespace picket::cli

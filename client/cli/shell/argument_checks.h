@@ -1,0 +1,27 @@
+// Checks that apply to the arguments of every command. Each returns the mistake, or "" if there is none.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace picket::cli {
+
+// Of any argument. The largest useful one is an attribute value of 16 KiB in hex.
+inline constexpr size_t kMaxArgumentBytes = 64 << 10;
+// Of a path or pattern as typed. The master limits the resulting path to 8 KiB.
+inline constexpr size_t kMaxPathArgumentBytes = 16 << 10;
+
+enum class WordKind : uint8_t { kRemotePath, kLocalPath, kText };
+
+std::string LengthMistake(std::string_view argument, size_t max_bytes);
+// Refuses a path that is empty, too long, or a URI other than picket:// in a remote path.
+std::string PathMistake(std::string_view word, WordKind kind);
+// Refuses an option that the subcommand in `words` would ignore. `given` tells whether an option is present.
+std::string SubcommandMistake(std::string_view command, const std::vector<std::string>& words,
+                              const std::function<bool(const std::string& option)>& given);
+
+}  // namespace picket::cli

@@ -1,0 +1,22 @@
+// The check that what was read of a file in the store is its content.
+#pragma once
+
+#include <cstdint>
+
+#include "client/cli/shell/context.h"
+#include "picket/client.h"
+
+namespace picket::cli {
+
+enum class Growth : uint8_t { kRefused, kAllowed };
+
+// After `bytes` were read to the end of a file that was `opened`: kCorrupt if that is not its length, kConflict if
+// it was written meanwhile. A file that was replaced or deleted was still read as it was. One that was open already
+// has no fixed content and passes.
+client::Result<> CheckUnchanged(client::Client& client, const client::FileStatus& opened, uint64_t bytes,
+                                Growth growth = Growth::kRefused);
+
+// Warns that a copy of an open file has only what was visible.
+void WarnIfOpen(Context& context, const client::FileStatus& source);
+
+}  // namespace picket::cli
