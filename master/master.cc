@@ -265,7 +265,7 @@ struct Master::Parts {
         truncate(env, store, Changes(store, answers, serving), names, sessions, files,
                  [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
         concat(env, Changes(store, answers, serving), names, sessions, files, purge, chunks),
-        quotas(env, store, Changes(store, answers, serving), names),
+        quotas(env, store, Changes(store, answers, serving), names, o.default_replication),
         xattrs(store, Changes(store, answers, serving), names, files),
         snapshots(env, store, Changes(store, answers, serving), names, sessions,
                   [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),

@@ -1,5 +1,6 @@
 #include "common/rpc/client.h"
 
+#include "common/rpc/call_observer.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/message_bytes.h"
 
@@ -21,6 +22,7 @@ class Channel::Connection {
     auto it = pending_.find(id);
     if (it == pending_.end()) return;
     env_.Cancel(it->second.timer);
+    if (auto* observer = env_.call_observer()) observer->Cancelled(it->second.call);
     pending_.erase(it);
   }
   void Close(const std::string& why);
@@ -37,6 +39,7 @@ class Channel::Connection {
     auto it = pending_.find(id);
     if (it == pending_.end()) return;
     env_.Cancel(it->second.timer);
+    if (auto* observer = env_.call_observer()) observer->Ended(it->second.call, result ? nullptr : &result.error());
     it->second.call->result_.Set(std::move(result));
     pending_.erase(it);
   }
@@ -110,6 +113,7 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
   const uint64_t id = ++self->last_id_;
   call->connection_ = self;
   call->id_ = id;
+  if (auto* observer = self->env_.call_observer()) observer->Began(call, self->to_, method);
 
   proto::RpcHeader header;
   header.set_id(id);
@@ -144,7 +148,9 @@ void Channel::Connection::Close(const std::string& why) {
   auto lost = std::exchange(pending_, {});
   for (auto& [id, pending] : lost) {
     env_.Cancel(pending.timer);
-    pending.call->result_.Set(Fail(Code::kConnectionLost, "connection to " + to_.ToString() + " lost: " + why));
+    Error error(Code::kConnectionLost, "connection to " + to_.ToString() + " lost: " + why);
+    if (auto* observer = env_.call_observer()) observer->Ended(pending.call, &error);
+    pending.call->result_.Set(Fail(std::move(error)));
   }
 }
 
@@ -175,7 +181,10 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
 // ---- connecting ------------------------------------------------------------------------------------
 
 Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt> mine, Nanos timeout) {
+  CallObserver* const observer = self->env.call_observer();
+  if (observer != nullptr) observer->Began(mine.get(), self->to, CallObserver::kConnect);
   auto frames = co_await self->env.net().Connect(self->to, timeout);
+  if (observer != nullptr) observer->Ended(mine.get(), frames ? nullptr : &frames.error());
   // Disconnect, or the channel's end, has given this attempt up: `frames` closes.
   if (self->attempt != mine) co_return;
   self->attempt.reset();

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 
 namespace picket {
 namespace {
@@ -25,7 +26,8 @@ Error Conflict(const Path& path, const SessionTable::Session& session, Nanos lef
   return std::move(error)
       .WithTokens(0, session.generation.value)
       .WithHolder(ToString(session.holder()))
-      .WithNextStep(fmt::format("wait, or take the file from its holder: picket lease recover {}", path.ToString()));
+      .WithNextStep(
+          fmt::format("wait, or take the file from its holder: picket lease recover {}", ShellWord(path.ToString())));
 }
 
 }  // namespace

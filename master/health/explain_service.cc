@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/shell_word.h"
 #include "master/health/explanation.h"
 #include "master/health/snapshot_finder.h"
 #include "proto/repair.pb.h"
@@ -69,7 +70,8 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Path path, Mono
   page.set_state(*empty ? "empty" : "not empty");
   AddFact(&page, "owner",
           fmt::format("{}:{}, mode {:04o}", entry->inode.owner(), entry->inode.group(), entry->inode.mode()));
-  if (!*empty) AddStep(&page, fmt::format("picket fsck {}", path.ToString()), "tells how everything in it is");
+  if (!*empty)
+    AddStep(&page, fmt::format("picket fsck {}", ShellWord(path.ToString())), "tells how everything in it is");
   co_return page;
 }
 
@@ -81,7 +83,7 @@ void ExplainService::AddSession(const Path& path, const SessionTable::Session& s
     page->add_reasons(fmt::format("client {} writes it under generation {}; last heard of {} s ago",
                                   ToString(session.holder()), session.generation.ToString(), idle_s));
     if (sessions_.PastSoftLimit(session)) {
-      AddStep(page, fmt::format("picket lease recover {}", path.ToString()),
+      AddStep(page, fmt::format("picket lease recover {}", ShellWord(path.ToString())),
               "fences that writer, who is silent, and closes the file");
     }
     return;
@@ -90,7 +92,8 @@ void ExplainService::AddSession(const Path& path, const SessionTable::Session& s
                                 lease.phase().empty() ? "about to begin" : lease.phase(),
                                 lease.reason().empty() ? session.reason : lease.reason()));
   if (!lease.waiting_for().empty()) page->add_reasons("lease recovery waits for " + lease.waiting_for());
-  AddStep(page, fmt::format("picket lease show {}", path.ToString()), "tells what each replica has answered");
+  AddStep(page, fmt::format("picket lease show {}", ShellWord(path.ToString())),
+          "tells what each replica has answered");
 }
 
 Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entry entry, Mono deadline) {
@@ -183,25 +186,28 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
       break;
     case Health::STUCK:
       if (!path.empty())
-        AddStep(page, fmt::format("picket lease recover {}", path), "agrees on what there is, and closes the file");
+        AddStep(page, fmt::format("picket lease recover {}", ShellWord(path)),
+                "agrees on what there is, and closes the file");
       break;
     case Health::MISSING:
     case Health::LOST:
       if (finding.ahead > 0)
         AddStep(page, "picket admin adopt --dry-run", "tells what taking over replicas that are ahead would do");
-      AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : path), "looks for a replica in quarantine too");
+      AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : ShellWord(path)),
+              "looks for a replica in quarantine too");
       if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= HealthView::kNamed &&
           (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;
         for (const ServerId server : finding.may_have) gone += " --gone " + ToString(server);
-        AddStep(page, fmt::format("picket fsck {} --delete-corrupt --dry-run{}", path, gone),
+        AddStep(page, fmt::format("picket fsck {} --delete-corrupt --dry-run{}", ShellWord(path), gone),
                 gone.empty() ? "tells what giving the file up would lose"
                              : "tells what giving the file up would lose, if they never come back");
       }
       break;
     case Health::CONTRADICTORY:
       if (!path.empty())
-        AddStep(page, fmt::format("picket chunk show {}", path), "has the replicas to compare, for whoever decides");
+        AddStep(page, fmt::format("picket chunk show {}", ShellWord(path)),
+                "has the replicas to compare, for whoever decides");
       break;
     default:
       break;

@@ -7,6 +7,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 #include "master/namespace/namespace.h"
@@ -255,7 +256,7 @@ Error Quotas::Exceeded(InodeId directory, const record::Quota& quota, bool names
   return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}", Quoted(name), use))
       .WithNextStep(fmt::format("delete something there for good (rm -skipTrash, picket trash empty: the trash counts), or "
                                 "have the quota raised: picket quota set {}",
-                                Quoted(name)));
+                                ShellWord(name)));
 }
 
 Status Quotas::CheckRoom(InodeId directory, Use more, InodeId from) const {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "common/obs/log.h"
 
 namespace picket {
@@ -108,8 +109,8 @@ Error Recoverer::Waiting(const Job& job) const {
   error.retry_after_ms = 1000;
   if (job.phase == kStopped) return error;  // the failure names the next step
   return std::move(error).WithNextStep(fmt::format(
-      "it goes on by itself when the servers that it waits for are back; 'picket lease show{}' tells how far it is",
-      named ? " " + (*path)->ToString() : ""));
+      "it goes on by itself when the servers that it waits for are back; to see how far it is: picket lease show{}",
+      named ? " " + ShellWord((*path)->ToString()) : ""));
 }
 
 Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {

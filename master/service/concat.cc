@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
@@ -46,7 +47,7 @@ Result<Entry> Concat::File(const Path& path) const {
                   .WithTokens(0, session->generation.value)
                   .WithHolder(ToString(session->holder()))
                   .WithNextStep(fmt::format("wait until it is closed, or take it from its holder: picket lease recover {}",
-                                            path.ToString())));
+                                            ShellWord(path.ToString()))));
 }
 
 Status Concat::CheckSource(const Path& path, const Entry& source, const Path& target_path, const Entry& target) const {

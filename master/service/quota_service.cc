@@ -36,6 +36,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request
   if (request.action() == proto::QuotaRequest::SET) co_return co_await Set(std::move(request), deadline);
   auto listed = List(request);
   if (listed) listed->set_revision(store_.revision());
+  if (listed) listed->set_default_replication(default_replication_);
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return listed;
 }

@@ -17,8 +17,8 @@ namespace picket {
 
 class QuotaService {
  public:
-  QuotaService(Env& env, MetaStore& store, Changes changes, Namespace& names)
-      : env_(env), store_(store), changes_(changes), names_(names) {}
+  QuotaService(Env& env, MetaStore& store, Changes changes, Namespace& names, uint32_t default_replication = 0)
+      : env_(env), store_(store), changes_(changes), names_(names), default_replication_(default_replication) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -39,6 +39,7 @@ class QuotaService {
   MetaStore& store_;
   const Changes changes_;
   Namespace& names_;
+  const uint32_t default_replication_;
 };
 
 }  // namespace picket

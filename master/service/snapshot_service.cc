@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
 #include "master/service/open_service.h"
@@ -226,9 +227,9 @@ Result<proto::SnapshotResponse> SnapshotService::Remove(const proto::SnapshotReq
   if (!there && !PICKET_MUTANT(access_snapshot)) judged.set_path(path->Parent().ToString());
   PICKET_TRY(CheckAccess(names_, judged));
   if (as_of == kNow) {
-    return Fail(Error(Code::kNotFound,
-                      fmt::format("there is no snapshot {} of {}", Quoted(request.name()), path->Quoted()))
-                    .WithNextStep(fmt::format("see which there are: picket snapshot ls {}", path->ToString())));
+    return Fail(
+        Error(Code::kNotFound, fmt::format("there is no snapshot {} of {}", Quoted(request.name()), path->Quoted()))
+            .WithNextStep(fmt::format("see which there are: picket snapshot ls {}", ShellWord(path->ToString()))));
   }
   snapshots.Remove(batch, as_of);
   return proto::SnapshotResponse();

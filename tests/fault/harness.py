@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -206,10 +207,12 @@ class ClusterTest(unittest.TestCase):
     # Output.
 
     def one_line(self, result, *parts):
-        """Standard error is one line, that has the parts."""
-        self.assertEqual(len(result.err.splitlines()), 1, repr(result))
+        """Standard error is one line, that has the parts, apart from the notices of a command that had to wait."""
+        notice = re.compile(r"picket \w+: warning: waiting for .* \(\d+ s\)")
+        lines = [line for line in result.err.splitlines() if not notice.match(line)]
+        self.assertEqual(len(lines), 1, repr(result))
         for part in parts:
-            self.assertIn(part, result.err)
+            self.assertIn(part, lines[0])
 
 
 @contextlib.contextmanager

@@ -47,14 +47,14 @@ void PrintChunk(Output& out, const ChunkInfo& chunk) {
   out.Write(table.Render(2));
 }
 
-Result<std::vector<ChunkInfo>> Find(Client& client, const std::string& argument) {
+Result<std::vector<ChunkInfo>> Find(Client& client, const std::string& argument, bool no_glob) {
   // Anything else is a path.
   if (const auto id = ParseHexId(argument)) {
     auto chunk = client.DescribeChunk(*id);
     if (!chunk) return std::unexpected(chunk.error());
     return std::vector{std::move(*chunk)};
   }
-  const auto files = Expand(client, argument);
+  const auto files = Expand(client, argument, no_glob);
   if (!files) return std::unexpected(files.error());
   std::vector<ChunkInfo> all;
   for (const client::FileStatus& file : *files) {
@@ -78,7 +78,7 @@ int RunChunk(Context& context, const std::vector<std::string>& args) {
   if (words.size() < 2) return context.UsageError("show: a path or the id of a chunk is required");
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const auto chunks = Find(*client, words[1]);
+  const auto chunks = Find(*client, words[1], context.options.no_glob);
   if (!chunks) {
     context.Fail(words[1], chunks.error());
     return context.Finish();

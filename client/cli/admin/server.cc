@@ -11,6 +11,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
+#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -61,6 +62,7 @@ int AwaitMayStop(Context& context, Client& client, ServerDutyInfo server, uint32
   const Clock::time_point end = Clock::now() + std::chrono::milliseconds(timeout_ms);
   const std::string duty = server.duty;
   std::string said;
+  WaitNotice notice(context, "");
   while (true) {
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end - Clock::now());
     const bool taken_back = server.duty == "in service";
@@ -79,6 +81,7 @@ int AwaitMayStop(Context& context, Client& client, ServerDutyInfo server, uint32
       context.out.Flush();
     }
     said = server.progress;
+    notice.Set("chunkserver " + Line(server));
     if (!WaitFor(std::min(kLook, left))) return context.Finish();
     auto now = client.Duties(server.id);
     if (!now || now->empty()) {

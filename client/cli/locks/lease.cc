@@ -163,7 +163,7 @@ void Recover(Context& context, Client& client, const std::string& path, bool wai
     context.out.Print("{} is closed at {} bytes\n", context.out.Name(path), recovered->status.length);
   } else {
     context.out.Print("{}: its old writer is fenced by generation {}; see how far it is: picket lease show {}\n",
-                      context.out.Name(path), TokenText(recovered->generation), context.out.Name(path));
+                      context.out.Name(path), TokenText(recovered->generation), ShellQuoted(path));
   }
 }
 

@@ -13,6 +13,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -33,6 +34,7 @@ constexpr int kExitNoCommand = 127;
 std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& path, const LockOptions& wanted,
                            HeldSignals& signals, int* signal) {
   const auto end = steady_clock::now() + milliseconds(wanted.wait_ms);
+  WaitNotice notice(context, "");
   while (true) {
     LockOptions attempt = wanted;
     const auto left = std::chrono::ceil<milliseconds>(end - steady_clock::now());
@@ -42,6 +44,7 @@ std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& 
     bool from_terminal = false;
     *signal = signals.Take(&from_terminal);
     if (*signal != 0) return nullptr;
+    notice.Set(fmt::format("the lock of {}: {}", path, lock.error().message));
     if (lock.error().kind == client::ErrorKind::kLeaseHeld && steady_clock::now() < end) continue;
     context.Fail(path, lock.error());
     return nullptr;
@@ -98,7 +101,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
 
   // Before any thread is started, so that all of them leave the signals alone.
   HeldSignals signals;
-  Client* client = context.Connect();
+  Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths[0], client->user());
   int signal = 0;
