@@ -66,7 +66,21 @@ Result<DirIdentity> Parse(const std::string& text, const std::string& path) {
 
 Error Unreadable(const std::string& path, Error e) {
   e.message = fmt::format("cannot read {}: {}", path, e.message);
+  if (e.next_step.empty()) e.next_step = "check its disk and its permissions";
   return e;
+}
+
+Error InUse(const std::string& dir) {
+  return Error(Code::kConflict, dir + " is in use by another process")
+      .WithNextStep("stop that server, or give another directory");
+}
+
+Result<std::unique_ptr<FileLock>> LockDirectory(Fs& fs, const std::string& dir) {
+  auto lock = fs.Lock(dir + "/" + kLockFile);
+  if (lock) return lock;
+  if (lock.error().code == Code::kUnavailable) return Fail(InUse(dir));
+  if (lock.error().next_step.empty()) lock.error().next_step = "check its disk and its permissions";
+  return lock;
 }
 
 bool IsEmpty(const std::vector<std::string>& names) {
@@ -119,6 +133,12 @@ Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::strin
 }
 
 Task<Result<DataDir>> DataDir::Open(Env* env, std::string dir, std::string role) {
+  auto opened = co_await Inspect(env, std::move(dir), std::move(role));
+  if (opened) PICKET_CO_TRY(co_await Claim(env, &*opened));
+  co_return opened;
+}
+
+Task<Result<DataDir>> DataDir::Inspect(Env* env, std::string dir, std::string role) {
   Fs& fs = env->fs();
   dir = WithoutTrailingSlashes(std::move(dir));
   const std::string init = fmt::format("`picket-{} init`", role);
@@ -138,11 +158,8 @@ Task<Result<DataDir>> DataDir::Open(Env* env, std::string dir, std::string role)
                          fmt::format("{} is foreign: it holds {} and no {}", dir, names->front(), kIdentityFile))
                        .WithNextStep(fmt::format("give the directory that {} made", init)));
   }
-  auto lock = fs.Lock(dir + "/" + kLockFile);
-  if (!lock && lock.error().code == Code::kUnavailable) {
-    co_return Fail(Error(Code::kConflict, dir + " is in use by another process")
-                       .WithNextStep("stop that server, or give another directory"));
-  }
+  Result<std::unique_ptr<FileLock>> lock;
+  if (std::binary_search(names->begin(), names->end(), kLockFile)) lock = LockDirectory(fs, dir);
   if (!lock) co_return Fail(lock.error());
   auto text = co_await ReadFile(&fs, identity_path);
   if (!text) co_return Fail(Unreadable(identity_path, std::move(text).error()));
@@ -153,10 +170,25 @@ Task<Result<DataDir>> DataDir::Open(Env* env, std::string dir, std::string role)
                          fmt::format("{} belongs to a {} of cluster {}, not to a {}", dir, id->role, id->cluster, role))
                        .WithNextStep(fmt::format("give the directory that {} made", init)));
   }
-  if (std::exchange(id->format, DataDirFormat(role)) < DataDirFormat(role)) {
-    PICKET_CO_TRY(co_await WriteFileAtomic(&fs, identity_path, Format(*id)));
-  }
   co_return DataDir(std::move(dir), std::move(*id), std::move(*lock));
+}
+
+Task<Status> DataDir::Claim(Env* env, DataDir* dir) {
+  Fs& fs = env->fs();
+  if (dir->lock_ == nullptr) {
+    // Whoever created the file may have changed what was read since Inspect.
+    const bool taken = co_await fs.Exists(dir->Path(kLockFile));
+    if (taken) co_return Fail(InUse(dir->path_));
+    auto lock = LockDirectory(fs, dir->path_);
+    if (!lock) co_return Fail(lock.error());
+    dir->lock_ = std::move(*lock);
+  }
+  DirIdentity& id = dir->identity_;
+  if (id.format < DataDirFormat(id.role)) {
+    id.format = DataDirFormat(id.role);
+    PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir->Path(kIdentityFile), Format(id)));
+  }
+  co_return Status();
 }
 
 }  // namespace picket

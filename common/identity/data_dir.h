@@ -42,6 +42,10 @@ class DataDir {
   // kInvalidArgument: foreign, or another role's. kUnsupported: a newer format. kIoError: unreadable.
   // One of an older format has the present one from now on.
   static Task<Result<DataDir>> Open(Env* env, std::string dir, std::string role);
+  // Open in two steps, for a start that may yet be refused. Inspect changes nothing: it takes the lock only if the lock's
+  // file exists. Claim creates that file, or fails with kConflict if another process has, and raises the format.
+  static Task<Result<DataDir>> Inspect(Env* env, std::string dir, std::string role);
+  static Task<Status> Claim(Env* env, DataDir* dir);
 
   const std::string& path() const { return path_; }
   const DirIdentity& identity() const { return identity_; }
