@@ -11,9 +11,15 @@
 #include "master/store/backup_format.h"
 #include "master/store/meta_database.h"
 #include "master/store/meta_log.h"
+#include "master/store/metadata_marker.h"
 
 namespace picket {
 namespace {
+
+Error UnreadableBackup(Error error) {
+  if (error.next_step.empty()) error.next_step = "make that file readable, or take another backup";
+  return error;
+}
 
 // Its pages one after the other, each checked against the one before.
 class BackupFile {
@@ -48,7 +54,7 @@ class BackupFile {
   static Task<Result<std::string>> ReadOn(BackupFile* self, size_t size) {
     Buffer buffer = Buffer::Allocate(size);
     auto read = co_await self->file_->ReadAt(self->offset_, buffer);
-    if (!read) co_return Fail(read.error());
+    if (!read) co_return Fail(UnreadableBackup(read.error()));
     self->offset_ += *read;
     co_return std::string(buffer.view().substr(0, *read));
   }
@@ -64,7 +70,7 @@ class BackupFile {
 
 Task<Result<std::unique_ptr<BackupFile>>> OpenRows(Env* env, std::string path) {
   auto file = co_await env->fs().Open(path, OpenMode::kReadOnly);
-  if (!file) co_return Fail(file.error());
+  if (!file) co_return Fail(UnreadableBackup(file.error()));
   co_return std::make_unique<BackupFile>(std::move(path), std::move(*file));
 }
 
@@ -101,6 +107,8 @@ struct Filling {
       status = Fail(log.error());
     } else if (log->revision() != revision) {
       status = Fail(Code::kCorrupt, fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
+    } else {
+      status = database->RecordAcknowledged(revision, /*sync=*/true);
     }
   }
 
@@ -137,6 +145,7 @@ Task<Status> Fill(Env* env, std::string path, std::string dir, BackupManifest ma
     co_await env->Offload(std::move(write));
   }
   PICKET_CO_TRY(filling->status);
+  PICKET_CO_TRY((*file)->CheckWhole(manifest));  // it may have changed since Verify
   Fn end = [filling, revision = manifest.revision] { filling->End(revision); };
   co_await env->Offload(std::move(end));
   Fn close = [filling] { filling->database.reset(); };
@@ -155,7 +164,7 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options) {
     co_return Fail(Error(Code::kNotFound, options.from + " holds no backup, or one that was not finished")
                        .WithNextStep("give a directory that `picket admin backup` made"));
   }
-  if (!text) co_return Fail(text.error());
+  if (!text) co_return Fail(UnreadableBackup(text.error()));
   auto manifest = ParseManifest(*text, *secret, manifest_path);
   if (!manifest) co_return Fail(manifest.error());
   const std::string rows = options.from + "/" + BackupRowsFile(manifest->backup);
@@ -163,6 +172,7 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options) {
 
   std::map<std::string, std::string> files;
   files[std::string(kSecretFile)] = FormatClusterSecret(*secret);
+  files[std::string(kMetadataMarker)] = kMetadataMarkerText;
   const std::string meta = options.dir + "/" + std::string(kMetadataDir);
   std::function<Task<Status>()> fill = [env, rows, meta, manifest = *manifest] { return Fill(env, rows, meta, manifest); };
   PICKET_CO_TRY(co_await InitDataDir(env, options.dir, "master", secret->cluster, ServerId(), std::move(files),

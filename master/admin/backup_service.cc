@@ -81,7 +81,7 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
   }
   PICKET_TRY(store_.CheckReadable());
   // It would hold the database, which is opened again as soon as there is room.
-  if (store_.out_of_room()) return Fail(Code::kUnavailable, "the master's disk is full; back up when it has room");
+  if (store_.out_of_room()) return Fail(Code::kUnavailable, store_.CheckWritable().error().message + "; back up later");
   auto backup = std::make_shared<Backup>(env_, store_.database());
   backup->manifest.cluster = secret_.cluster;
   backup->manifest.backup = request.backup();
@@ -98,6 +98,8 @@ Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::Metadata
   const std::shared_ptr<Backup> backup = std::move(*found);
   backup->asked = env_.Now();
   const FifoLock::Ticket turn = co_await backup->turn.Lock();
+  PICKET_CO_TRY(backup->status);  // a cursor that met an error has skipped rows, so a retry must fail too
+  PICKET_CO_TRY(store_.CheckReadable());
   if (backup->begun && request.offset() == backup->last_offset) co_return backup->last;
   if (request.offset() != backup->next_offset()) {
     co_return Fail(Code::kInvalidArgument, fmt::format("the next piece of this backup begins at {}, not at {}",
@@ -107,6 +109,8 @@ Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::Metadata
     const Mono begun = env_.Now();
     Fn read = [backup] { backup->ReadPiece(); };
     co_await env_.Offload(std::move(read));
+    // Not retryable as kUnavailable would be: this backup cannot be completed.
+    if (!backup->status && backup->status.error().code == Code::kUnavailable) backup->status.error().code = Code::kIoError;
     PICKET_CO_TRY(backup->status);
     // Commits wait for the same thread: most of its time is theirs.
     co_await env_.Sleep(std::min(kPauses * (env_.Now() - begun), kLongestPause));

@@ -6,10 +6,16 @@
 #include <leveldb/filter_policy.h>
 #include <leveldb/write_batch.h>
 
+#include <algorithm>
 #include <charconv>
+#include <vector>
 
 #include "common/base/ids.h"
 #include "common/base/mutation.h"
+#include "master/store/acknowledged_file.h"
+#include "master/store/deferred_env.h"
+#include "master/store/leveldb_support.h"
+#include "master/store/recovery_files.h"
 #include "master/store/table_sums.h"
 
 namespace picket {
@@ -20,16 +26,6 @@ constexpr size_t kWriteBufferBytes = 16 << 20;
 
 leveldb::Slice AsSlice(std::string_view s) { return {s.data(), s.size()}; }
 std::string_view AsView(const leveldb::Slice& s) { return {s.data(), s.size()}; }
-
-Error FromLevelDb(const leveldb::Status& s, std::string_view what) {
-  return Error(s.IsCorruption() ? Code::kCorrupt : Code::kIoError, fmt::format("{}: {}", what, s.ToString()));
-}
-
-// LevelDB hands on the operating system's words, and no number.
-bool SaysNoSpace(const leveldb::Status& s) {
-  const std::string text = s.ToString();
-  return text.contains("No space left on device") || text.contains("no space left on the device");
-}
 
 // " 17:123['a' .. 'd']" → 17, 123; nothing for a line that names no table.
 std::optional<std::pair<uint64_t, uint64_t>> ParseTable(std::string_view line) {
@@ -47,11 +43,6 @@ std::string Damage(uint64_t number, std::string_view how) {
   return fmt::format("table {:06} of the metadata {}", number, how);
 }
 
-Error Damaged(std::string message) {
-  return Error(Code::kCorrupt, std::move(message))
-      .WithNextStep("put a good copy of that file back, or restore the metadata from a backup: picket-master restore");
-}
-
 // The number of the table that was found damaged last.
 std::string DamageNote(const std::string& dir) { return dir + "/damaged"; }
 
@@ -67,19 +58,47 @@ Status CheckNotedDamage(TableSums* sums, const std::string& dir) {
     TableSum now;
     const auto written = sums->Find(number);
     if (!written || !sums->Compute(number, &now).ok() || *written != now) {
-      return Fail(Damaged(Damage(number, "was found damaged, and is not well")));
+      return Fail(CorruptMetadata(Damage(number, "was found damaged, and is not well")));
     }
   }
   sums->RemoveFile(DamageNote(dir));
   return {};
 }
 
+// The size of every table, and the checksums of the newest ones up to `verify_bytes`.
+Status CheckTablesAtOpen(TableSums* sums, const std::map<uint64_t, uint64_t>& tables, uint64_t verify_bytes) {
+  uint64_t verified = 0;
+  for (auto table = tables.rbegin(); table != tables.rend(); ++table) {
+    const auto [number, size] = *table;
+    const std::string path = sums->TablePath(number);
+    uint64_t found = 0;
+    if (const auto s = sums->GetFileSize(path, &found); !s.ok()) return Fail(FromLevelDb(s, "reading " + path));
+    if (found != size) return Fail(CorruptMetadata(fmt::format("the table {} has {} bytes, not {}", path, found, size)));
+    if (verified >= verify_bytes || PICKET_MUTANT(meta_start_tables)) continue;
+    verified += size;
+    TableSum now;
+    if (const auto s = sums->Compute(number, &now); !s.ok()) return Fail(FromLevelDb(s, "reading " + path));
+    if (const auto written = sums->Find(number); written && *written != now) {
+      return Fail(CorruptMetadata(
+          fmt::format("the table {} is not as it was written: checksum {:08x}, not {:08x}", path, now.crc, written->crc)));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 struct MetaDatabase::Impl {
-  Impl(leveldb::Env* env, std::string d) : dir(std::move(d)), sums(env, dir) {}
+  Impl(leveldb::Env* env, std::string d, const std::vector<std::string>& names)
+      : dir(std::move(d)), files(env, dir, names), sums(&files, dir), acknowledged_file(&files, dir) {}
+  ~Impl() { files.CancelCompactions(); }
   const std::string dir;
+  DeferredEnv files;
   TableSums sums;
+  AcknowledgedFile acknowledged_file;
+  std::optional<uint64_t> acknowledged;
+  std::string log_damage;
+  std::string log_end;
   std::unique_ptr<leveldb::Cache> cache;
   std::unique_ptr<const leveldb::FilterPolicy> filter;
   std::unique_ptr<leveldb::DB> db;  // destroyed first
@@ -89,9 +108,29 @@ MetaDatabase::MetaDatabase(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) 
 MetaDatabase::~MetaDatabase() = default;
 
 Result<std::shared_ptr<MetaDatabase>> MetaDatabase::Open(Env* env, const Options& options) {
-  leveldb::Env* const files = env->fs().leveldb_env();
-  files->CreateDir(options.dir);  // or it is there
-  auto impl = std::make_unique<Impl>(files, options.dir);
+  auto database = Prepare(env, options);
+  if (database) PICKET_TRY((*database)->Persist());
+  return database;
+}
+
+Result<std::shared_ptr<MetaDatabase>> MetaDatabase::Prepare(Env* env, const Options& options) {
+  leveldb::Env* const disk = env->fs().leveldb_env();
+  std::vector<std::string> names;
+  if (const auto s = disk->GetChildren(options.dir, &names); !s.ok() && !s.IsNotFound()) {
+    return Fail(FromLevelDb(s, "listing " + options.dir));
+  }
+  auto impl = std::make_unique<Impl>(disk, options.dir, names);
+  // Before the logs are read: if they are still being written, they can then only be ahead of it.
+  if (impl->files.FileExists(impl->acknowledged_file.path())) {
+    const auto acknowledged = impl->acknowledged_file.Read();
+    if (!acknowledged) return Fail(acknowledged.error());
+    impl->acknowledged = *acknowledged;
+  }
+  auto recovery = ReadRecoveryFiles(disk, options.dir, names, /*judge_last_record=*/!impl->acknowledged);
+  if (!recovery) return Fail(recovery.error());
+  for (auto& [path, content] : recovery->valid) impl->files.Substitute(path, std::move(content));
+  if (!PICKET_MUTANT(meta_log_damage)) impl->log_damage = std::move(recovery->damage);
+  impl->log_end = std::move(recovery->end);
   if (auto s = impl->sums.Load(); !s.ok()) {
     return Fail(FromLevelDb(s, "reading the checksums of the metadata in " + options.dir));
   }
@@ -101,26 +140,38 @@ Result<std::shared_ptr<MetaDatabase>> MetaDatabase::Open(Env* env, const Options
   leveldb::Options o;
   o.env = &impl->sums;
   o.create_if_missing = true;
-  // A torn tail of LevelDB's own log is what a power cut leaves, not an error; what paranoid checks
-  // would add, the chained log entries and TableSums check.
-  o.paranoid_checks = false;
+  o.paranoid_checks = false;  // ReadRecoveryFiles and TableSums check all that it would, and more
   o.write_buffer_size = kWriteBufferBytes;
   o.block_cache = impl->cache.get();
   o.filter_policy = impl->filter.get();
   leveldb::DB* db = nullptr;
   if (const auto s = leveldb::DB::Open(o, options.dir, &db); !s.ok()) {
-    return Fail(FromLevelDb(s, "opening the metadata in " + options.dir));
+    Error error = FromLevelDb(s, "opening the metadata in " + options.dir);
+    // A MANIFEST that has lost the record of a compaction names tables that were rightly removed.
+    if (error.message.contains("missing files")) error.message += ", or " + recovery->manifest_end;
+    return Fail(std::move(error));
   }
   impl->db.reset(db);
+  PICKET_TRY(impl->acknowledged_file.Reset(impl->acknowledged.value_or(0)));
   std::shared_ptr<MetaDatabase> database(new MetaDatabase(std::move(impl)));
-  for (const auto& [number, size] : database->Tables()) {
-    uint64_t found = 0;
-    const auto s = files->GetFileSize(database->impl_->sums.TablePath(number), &found);
-    // One that was merged into others meanwhile is gone by right.
-    if ((s.ok() && found == size) || !database->Tables().contains(number)) continue;
-    return Fail(Damaged(Damage(number, s.ok() ? fmt::format("has {} bytes, not {}", found, size) : "is lost")));
-  }
+  PICKET_TRY(CheckTablesAtOpen(&database->impl_->sums, database->Tables(), options.verify_bytes));
   return database;
+}
+
+Status MetaDatabase::Persist() {
+  if (!impl_->log_damage.empty()) return Fail(CorruptMetadata(impl_->log_damage));
+  const leveldb::Status s = impl_->files.Apply();
+  if (!s.ok()) return Fail(FromLevelDb(s, "writing the metadata in " + impl_->dir));
+  return {};
+}
+
+bool MetaDatabase::persisted() const { return impl_->files.applied(); }
+const std::string& MetaDatabase::log_damage() const { return impl_->log_damage; }
+const std::string& MetaDatabase::log_end() const { return impl_->log_end; }
+std::optional<uint64_t> MetaDatabase::acknowledged() const { return impl_->acknowledged; }
+
+Status MetaDatabase::RecordAcknowledged(uint64_t revision, bool sync) {
+  return impl_->acknowledged_file.Append(revision, sync);
 }
 
 Result<std::optional<std::string>> MetaDatabase::Get(std::string_view key) const {
@@ -171,7 +222,7 @@ Status MetaDatabase::Commit(const Write& write, bool sync) {
   if (s.ok()) return {};
   Error error = FromLevelDb(s, "writing the metadata");
   // What the system could not sync it may have forgotten: then nothing is known, whatever the reason.
-  if (SaysNoSpace(s) && !impl_->sums.lost_a_sync()) error.code = Code::kNoSpace;
+  if (impl_->sums.lost_a_sync() && error.code != Code::kCorrupt) error.code = Code::kIoError;
   return Fail(std::move(error));
 }
 

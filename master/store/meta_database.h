@@ -28,10 +28,26 @@ class MetaDatabase {
   struct Options {
     std::string dir;         // made when missing
     size_t cache_bytes = 0;
+    uint64_t verify_bytes = 0;  // this much of the tables, newest first, is compared with their checksums
   };
   // kCorrupt also when a table file is lost or not as long as it was written, and when one that CheckTable found damaged
   // still is, or was merged into others since: only a good copy of that file, or a backup, helps.
   static Result<std::shared_ptr<MetaDatabase>> Open(Env* env, const Options& options);
+  // Open in two steps. Prepare recovers in memory and changes nothing on the disk; until Persist, neither does Commit.
+  // After a failed Persist the database can still be read. Persist refuses with kCorrupt when there is log_damage().
+  static Result<std::shared_ptr<MetaDatabase>> Prepare(Env* env, const Options& options);
+  Status Persist();
+  bool persisted() const;
+  // Not empty: the write-ahead log is corrupt, and the database has only the commits before that point.
+  const std::string& log_damage() const;
+  // Where the valid part of the write-ahead log ended, for messages.
+  const std::string& log_end() const;
+
+  // What RecordAcknowledged had recorded when the database was opened; nothing without that file.
+  std::optional<uint64_t> acknowledged() const;
+  // Records that a revision is durable (acknowledged_file.h). REQUIRES: it is, and persisted().
+  Status RecordAcknowledged(uint64_t revision, bool sync);
+
   ~MetaDatabase();
   MetaDatabase(const MetaDatabase&) = delete;
 
@@ -74,7 +90,8 @@ class MetaDatabase {
     friend class MetaDatabase;
     std::unique_ptr<leveldb::WriteBatch> batch_;
   };
-  // kNoSpace: nothing of it is on the disk, nor will be, and what was there before is whole: it can be opened again.
+  // kNoSpace, kUnavailable (no file descriptors or memory): nothing of it is on the disk, nor will be, and what was there
+  // before is whole: it can be opened again.
   Status Commit(const Write& write, bool sync);
 
   // The files that hold rows, with their sizes, in the order of their numbers.

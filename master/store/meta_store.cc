@@ -37,6 +37,7 @@ struct Writing {
   std::shared_ptr<MetaDatabase> database;
   MetaDatabase::Write write;
   Status status;
+  Status recorded;  // in the file of acknowledged revisions
 };
 
 // The rows of groups that are not durable yet, in the order of their keys; of equal keys the newest.
@@ -79,11 +80,37 @@ struct Opened {
   MetaLog log;
 };
 
-Result<Opened> OpenDatabase(Env* env, const MetaStore::Options& options) {
-  auto database = MetaDatabase::Open(env, {options.dir, options.cache_bytes - options.cache_bytes / kRowsShare});
+// Whether the recovered metadata, which end at `revision`, hold everything that was acknowledged.
+Status CheckComplete(const MetaDatabase& database, const std::string& dir, uint64_t revision, ExpectedMetadata expected) {
+  if (!database.log_damage().empty()) return Fail(BrokenLog(revision + 1, database.log_damage()));
+  const auto acknowledged = database.acknowledged();
+  if (acknowledged && revision < *acknowledged && !PICKET_MUTANT(meta_acknowledged)) {
+    return Fail(BrokenLog(revision + 1, fmt::format("revisions up to {} were acknowledged, but {}", *acknowledged,
+                                                    database.log_end())));
+  }
+  if (expected == ExpectedMetadata::kUnknown || PICKET_MUTANT(meta_marker)) return {};
+  if (revision == 0) {
+    return Fail(Error(Code::kCorrupt, fmt::format("{} is missing or holds no metadata, but this master has run before", dir))
+                    .WithNextStep("mount its disk, or restore the metadata from a backup: picket-master restore"));
+  }
+  if (expected == ExpectedMetadata::kAcknowledged && !acknowledged) {
+    return Fail(Error(Code::kCorrupt, fmt::format("{}/acknowledged is missing, so the metadata, which end at revision {}, "
+                                                  "cannot be shown to be complete", dir, revision))
+                    .WithNextStep(fmt::format("to start with them as they are, remove the file {} from the master's "
+                                              "directory; or restore a backup: picket-master restore", kMetadataMarker)));
+  }
+  return {};
+}
+
+// Changes nothing on the disk.
+Result<Opened> PrepareDatabase(Env* env, const MetaStore::Options& options, ExpectedMetadata expected,
+                               uint64_t verify_bytes) {
+  const size_t cache_bytes = options.cache_bytes - options.cache_bytes / kRowsShare;
+  auto database = MetaDatabase::Prepare(env, {options.dir, cache_bytes, verify_bytes});
   if (!database) return Fail(database.error());
   auto log = MetaLog::Verify(**database);
   if (!log) return Fail(log.error());
+  PICKET_TRY(CheckComplete(**database, options.dir, log->revision(), expected));
   return Opened{std::move(*database), std::move(*log)};
 }
 
@@ -99,7 +126,8 @@ void Batch::Remove(std::string key) { rows_.emplace_back(std::move(key), std::nu
 struct MetaStore::Impl {
   Impl(Env& e, Options o) : env(e), options(std::move(o)), rows(options.cache_bytes / kRowsShare) {}
 
-  Task<Status> OpenDatabase();
+  Task<Status> OpenDatabase(ExpectedMetadata expected, uint64_t verify_bytes);
+  Task<Status> PersistDatabase();
   Status LoadActivations();
   Status WatchYoungKeys();
   // Nothing: only the database can tell.
@@ -120,6 +148,8 @@ struct MetaStore::Impl {
   MetaLog log;
   std::optional<Error> failure;  // what waiters get
   std::string cause;
+  std::string remedy;            // the next step that goes with `failure` while out_of_room
+  bool recording_fails = false;  // of acknowledged revisions
   bool out_of_room = false;      // then room is all that it takes to go on
   std::optional<Error> full;     // what is to be begun is refused with it
   std::optional<Error> damage;   // everything is
@@ -140,15 +170,32 @@ MetaStore::MetaStore(Env& env, Options options) : impl_(std::make_unique<Impl>(e
 MetaStore::~MetaStore() = default;
 
 // Blocks for as long as it takes, off the executor; then `database` and the end of the log are set.
-Task<Status> MetaStore::Impl::OpenDatabase() {
+Task<Status> MetaStore::Impl::OpenDatabase(ExpectedMetadata expected, uint64_t verify_bytes) {
   auto opened = std::make_shared<Result<Opened>>();
-  Fn open = [env = &env, options = options, opened] { *opened = picket::OpenDatabase(env, options); };
+  Fn open = [env = &env, options = options, expected, verify_bytes, opened] {
+    *opened = PrepareDatabase(env, options, expected, verify_bytes);
+  };
   co_await env.Offload(std::move(open));
   if (!*opened) co_return Fail(opened->error());
+  if ((*opened)->log.revision() < durable) {
+    co_return Fail(BrokenLog((*opened)->log.revision() + 1, (*opened)->database->log_end()));
+  }
   database = std::move((*opened)->database);
   log = std::move((*opened)->log);
   staged = durable = log.revision();
   co_return Status();
+}
+
+// The acknowledged revision is synced here, so that not even a power cut lets an activation be lost unnoticed.
+Task<Status> MetaStore::Impl::PersistDatabase() {
+  auto status = std::make_shared<Status>();
+  Fn persist = [database = database, revision = durable, status]() mutable {
+    *status = database->Persist();
+    if (*status) *status = database->RecordAcknowledged(revision, /*sync=*/true);
+    database.reset();
+  };
+  co_await env.Offload(std::move(persist));
+  co_return *status;
 }
 
 Status MetaStore::Impl::LoadActivations() {
@@ -179,10 +226,14 @@ Status MetaStore::Impl::WatchYoungKeys() {
 }
 
 Task<Status> MetaStore::Open() {
+  PICKET_CO_TRY(co_await Prepare(ExpectedMetadata::kUnknown, /*verify_bytes=*/0));
+  co_return co_await Persist();
+}
+
+Task<Status> MetaStore::Prepare(ExpectedMetadata expected, uint64_t verify_bytes) {
   Impl& m = *impl_;
-  auto made = co_await m.env.fs().MakeDir(m.options.dir);
-  if (!made) co_return Fail(made.error());
-  PICKET_CO_TRY(co_await m.OpenDatabase());
+  PICKET_CO_TRY(co_await m.OpenDatabase(expected, verify_bytes));
+  if (PICKET_MUTANT(meta_deferred_start)) PICKET_CO_TRY(co_await m.PersistDatabase());
   PICKET_CO_TRY(m.LoadActivations());
 
   record::Activation activation;
@@ -205,6 +256,13 @@ Task<Status> MetaStore::Open() {
   m.activations.push_back(std::move(activation));
   auto committed = co_await Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
+  co_return Status();
+}
+
+Task<Status> MetaStore::Persist() {
+  Impl& m = *impl_;
+  PICKET_CO_TRY(co_await ReadBarrier());
+  if (!PICKET_MUTANT(meta_deferred_start)) PICKET_CO_TRY(co_await m.PersistDatabase());
   ProtocolEvent event;
   event.kind = ProtocolEvent::Kind::kEpochActivated;
   event.value = m.epoch.number;
@@ -326,8 +384,7 @@ Status MetaStore::CheckStageable() const {
   if (m.damage) return Fail(*m.damage);
   if (!m.failure) return {};
   Error error(Code::kReadOnly, "the metadata store refuses changes since a write failed: " + m.cause);
-  return Fail(std::move(error).WithNextStep(m.out_of_room ? "make room on the master's disk: it goes on by itself then"
-                                                          : "restart the master when its disk is well"));
+  return Fail(std::move(error).WithNextStep(m.out_of_room ? m.remedy : "restart the master when its disk is well"));
 }
 
 void MetaStore::SetFull(std::optional<Error> refusal) { impl_->full = std::move(refusal); }
@@ -348,7 +405,10 @@ Task<Status> MetaStore::OpenAgain() {
   co_await m.env.Offload([] {});  // what LevelDB has begun ends
   Fn close = [old] { old->reset(); };
   co_await m.env.Offload(std::move(close));
-  PICKET_CO_TRY(co_await m.OpenDatabase());
+  Status opened = co_await m.OpenDatabase(ExpectedMetadata::kUnknown, /*verify_bytes=*/0);
+  if (!opened && opened.error().code == Code::kCorrupt) Condemn(opened.error());
+  PICKET_CO_TRY(std::move(opened));
+  PICKET_CO_TRY(co_await m.PersistDatabase());  // if it fails, reads are served until the next attempt
   m.failure.reset();
   m.out_of_room = false;
   for (Fn& fn : m.on_failure) fn();
@@ -412,8 +472,10 @@ Task<> MetaStore::Impl::CommitLoop() {
     writing->database = database;
     writing->write.Clear();
     log.Append(pending.front(), epoch.number, &writing->write);
-    Fn write = [writing] {
-      writing->status = writing->database->Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
+    Fn write = [writing, revision = pending.front().last_revision] {
+      MetaDatabase& db = *writing->database;
+      writing->status = db.Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
+      if (writing->status && db.persisted()) writing->recorded = db.RecordAcknowledged(revision, /*sync=*/false);
     };
     co_await env.Offload(std::move(write));
     if (env.Buggify("commit_lingers")) co_await env.Sleep(50ms);  // durable, and nobody knows it yet
@@ -422,6 +484,11 @@ Task<> MetaStore::Impl::CommitLoop() {
       writing.reset();
       Failed(error);
       break;
+    }
+    // The commit is durable all the same. The next one tries again.
+    if (!std::exchange(recording_fails, !writing->recorded) && recording_fails) {
+      PICKET_LOG(env, kWarning, "{}; until that works again, a loss of the newest commits may go unnoticed",
+                 writing->recorded.error().message);
     }
     Committed();
   }
@@ -442,15 +509,15 @@ void MetaStore::Impl::Committed() {
 // Whether the failed write reached the disk shows at the next start; until then nothing may build on it. One that had no
 // room did not: that is all that is lacking.
 void MetaStore::Impl::Failed(Error error) {
-  out_of_room = error.code == Code::kNoSpace;
+  out_of_room = error.code == Code::kNoSpace || error.code == Code::kUnavailable;
+  remedy = error.next_step + ": it goes on by itself then";
   PICKET_LOG(env, kError, "{}; the metadata store refuses changes {}", error.message,
-             out_of_room ? "until there is room" : "from now on");
+             out_of_room ? "for now; " + remedy : std::string("from now on"));
   cause = error.message;
   if (error.code == Code::kCorrupt) {
     damage = std::move(error).WithNextStep("restore the metadata from a backup: picket-master restore");
   }
-  Error lost = out_of_room ? Error(Code::kReadOnly, "the change is not made: " + cause)
-                                 .WithNextStep("make room on the master's disk: it goes on by itself then")
+  Error lost = out_of_room ? Error(Code::kReadOnly, "the change is not made: " + cause).WithNextStep(remedy)
                            : Error(Code::kUnavailable, "whether the change is durable is unknown: " + cause)
                                  .WithNextStep("restart the master when its disk is well; then repeat the request");
   failure = std::move(lost);

@@ -25,6 +25,7 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "master/store/metadata_marker.h"
 #include "proto/records.pb.h"
 
 namespace picket {
@@ -65,6 +66,12 @@ class MetaStore {
 
   // Opens, checks the log chain, and activates: epoch + 1 (or an adopted one) with a fresh nonce, synced before it returns.
   Task<Status> Open();
+  // Open in two steps, so that a start can be refused between them without any change to the directory. Prepare also
+  // verifies the newest tables, up to `verify_bytes`. Until Persist returns, the activation and all commits exist only in
+  // memory, whatever Durable says: nothing may be served. kCorrupt if anything that was acknowledged is missing.
+  static constexpr uint64_t kVerifiedAtStart = uint64_t{1} << 30;
+  Task<Status> Prepare(ExpectedMetadata expected, uint64_t verify_bytes = kVerifiedAtStart);
+  Task<Status> Persist();
 
   Epoch epoch() const;
   // One row per activation, oldest first: what a chunkserver's mark is judged by (F12).
@@ -76,7 +83,7 @@ class MetaStore {
   uint64_t durable_revision() const;
   // True after a failed commit that only a new start can mend.
   bool failed() const;
-  // True after one that failed for want of room.
+  // True after one that failed for want of room, file descriptors or memory.
   bool out_of_room() const;
   // Whether something may be begun: kReadOnly, with the cause and the next step, after a failed commit and while the disk
   // is full; kCorrupt when damaged. What had begun by then may still be staged while the disk is only about to be full.

@@ -9,6 +9,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "master/store/leveldb_support.h"
 
 namespace picket {
 namespace {
@@ -29,6 +30,11 @@ std::string Record(uint64_t number, const TableSum& sum, uint32_t* chain) {
   return out;
 }
 
+// DB::Get would pass NotFound on, where it means that the row does not exist.
+leveldb::Status MissingTableIsCorruption(const leveldb::Status& s, const std::string& path) {
+  return s.IsNotFound() ? leveldb::Status::Corruption(path, "the table is missing") : s;
+}
+
 }  // namespace
 
 std::optional<uint64_t> TableNumber(std::string_view path) {
@@ -44,20 +50,38 @@ std::optional<uint64_t> TableNumber(std::string_view path) {
 // behind it.
 class TableSums::Checked final : public leveldb::RandomAccessFile {
  public:
-  Checked(uint64_t footer, leveldb::RandomAccessFile* file) : footer_(footer), file_(file) {}
+  Checked(std::string path, uint64_t footer, leveldb::RandomAccessFile* file)
+      : path_(std::move(path)), footer_(footer), file_(file) {}
   leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice* result, char* scratch) const override {
     const leveldb::Status s = file_->Read(offset, size, result, scratch);
-    if (!s.ok() || offset >= footer_ || result->size() != size || size < sizeof(uint32_t)) return s;
+    if (!s.ok()) return MissingTableIsCorruption(s, path_);
+    if (result->size() != size || size < kTrailerBytes) return leveldb::Status::Corruption(path_, "the table is cut");
+    if (offset >= footer_) {
+      return PointsIntoFile({result->data(), size}) ? s : leveldb::Status::Corruption(path_, "the footer is damaged");
+    }
     const size_t covered = size - sizeof(uint32_t);
-    const uint32_t rotated = LoadFixed<uint32_t>(result->data() + covered) - kMaskDelta;
-    if ((rotated >> 17 | rotated << 15) == Crc32c(result->data(), covered) || PICKET_MUTANT(meta_block_crc)) return s;
-    return leveldb::Status::Corruption("a block does not match its checksum");
+    const uint32_t crc = UnmaskLevelDbCrc(LoadFixed<uint32_t>(result->data() + covered));
+    if (crc == Crc32c(result->data(), covered) || PICKET_MUTANT(meta_block_crc)) return s;
+    return leveldb::Status::Corruption(path_, "a block does not match its checksum");
   }
 
   static constexpr uint64_t kFooterBytes = 48;
 
  private:
-  static constexpr uint32_t kMaskDelta = 0xa282ead8;
+  static constexpr uint64_t kTrailerBytes = 5;
+
+  // The footer has no checksum, and LevelDB allocates whatever sizes its two block handles give.
+  bool PointsIntoFile(std::string_view footer) const {
+    for (int handle = 0; handle < 2; ++handle) {
+      const auto offset = TakeLevelDbVarint(&footer);
+      const auto size = TakeLevelDbVarint(&footer);
+      if (!offset || !size || *offset > footer_ || *size > footer_) return false;
+      if (*offset + *size + kTrailerBytes > footer_) return false;
+    }
+    return true;
+  }
+
+  const std::string path_;
   const uint64_t footer_;
   const std::unique_ptr<leveldb::RandomAccessFile> file_;
 };
@@ -165,10 +189,10 @@ leveldb::Status TableSums::Compute(uint64_t number, TableSum* sum) {
 
 leveldb::Status TableSums::NewRandomAccessFile(const std::string& path, leveldb::RandomAccessFile** out) {
   uint64_t size = 0;
-  if (auto s = target()->GetFileSize(path, &size); !s.ok()) return s;
+  if (auto s = target()->GetFileSize(path, &size); !s.ok()) return MissingTableIsCorruption(s, path);
   leveldb::RandomAccessFile* file = nullptr;
-  if (auto s = target()->NewRandomAccessFile(path, &file); !s.ok()) return s;
-  *out = new Checked(size - std::min(size, Checked::kFooterBytes), file);
+  if (auto s = target()->NewRandomAccessFile(path, &file); !s.ok()) return MissingTableIsCorruption(s, path);
+  *out = new Checked(path, size - std::min(size, Checked::kFooterBytes), file);
   return leveldb::Status::OK();
 }
 
@@ -176,13 +200,6 @@ leveldb::Status TableSums::NewWritableFile(const std::string& path, leveldb::Wri
   leveldb::WritableFile* file = nullptr;
   if (auto s = target()->NewWritableFile(path, &file); !s.ok()) return s;
   *out = new Watched(*this, TableNumber(path), file);
-  return leveldb::Status::OK();
-}
-
-leveldb::Status TableSums::NewAppendableFile(const std::string& path, leveldb::WritableFile** out) {
-  leveldb::WritableFile* file = nullptr;
-  if (auto s = target()->NewAppendableFile(path, &file); !s.ok()) return s;
-  *out = new Watched(*this, std::nullopt, file);
   return leveldb::Status::OK();
 }
 

@@ -53,7 +53,6 @@ class TableSums final : public leveldb::EnvWrapper {
 
   leveldb::Status NewRandomAccessFile(const std::string& path, leveldb::RandomAccessFile** out) override;
   leveldb::Status NewWritableFile(const std::string& path, leveldb::WritableFile** out) override;
-  leveldb::Status NewAppendableFile(const std::string& path, leveldb::WritableFile** out) override;
   leveldb::Status RemoveFile(const std::string& path) override;
 
  private:

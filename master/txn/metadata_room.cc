@@ -25,7 +25,9 @@ Task<> MetadataRoom::Look() {
   Judge();
   if (store_.out_of_room()) {
     serving_.SetFull(true);
-    if (!full_) co_await GoOn();
+    const Status readable = store_.CheckReadable();
+    const bool corrupt = !readable && readable.error().code == Code::kCorrupt;
+    if (!full_ && !corrupt) co_await GoOn();
   }
 }
 
@@ -69,8 +71,7 @@ Task<> MetadataRoom::GoOn() {
     co_return;
   }
   serving_.SetFull(false);
-  PICKET_LOG(env_, kInfo, "there is room on the master's disk again, and the metadata go on at revision {}",
-             store_.durable_revision());
+  PICKET_LOG(env_, kInfo, "the metadata store accepts changes again, at revision {}", store_.durable_revision());
 }
 
 }  // namespace picket

@@ -73,6 +73,7 @@ TEST_F(Metadata, ARottenRowIsNotServed) {
   const std::string table = Table(), bytes = master().disk().Contents(table).value();
   const size_t in_the_log = bytes.rfind(owner);
   ASSERT_TRUE(master().disk().FlipBit(table, bytes.rfind(owner, in_the_log - 1), 0));
+  ASSERT_TRUE(master().disk().Unlink("/picket/meta/table_sums"));  // or the start would find it by the table's checksum
   master().Restart();
   const auto status = Do(fs_->Stat("/d"));
   EXPECT_FALSE(status) << "owned by " << status->owner();

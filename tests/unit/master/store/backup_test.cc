@@ -143,6 +143,27 @@ TEST_F(BackupTest, HoldsWhatWasThereWhenItBeganAndNothingLater) {
   EXPECT_EQ(Restored("new"), before);
 }
 
+// The cursor goes on past a block that it cannot read. What it has collected must never become a signed backup.
+TEST_F(BackupTest, AReadErrorEndsItHoweverOftenThePieceIsAskedFor) {
+  for (int life = 0; life < 2; ++life) {  // the rows move into a table, which is then read from the disk
+    w.node.Crash(sim::Node::Death::kProcess);
+    Serve();
+  }
+  proto::MetadataBackupRequest request;
+  request.mutable_caller()->set_user("root");
+  request.set_backup(77);
+  const auto first = sim::RunTask(w.world, w.node, w.process().backups.Serve(request));
+  ASSERT_TRUE(first && *first && (*first)->manifest().empty());
+  request.set_offset((*first)->piece().size());
+  w.node.disk().faults.fail_reads = true;
+  for (int attempt = 0; attempt < 5; ++attempt) {
+    const auto piece = sim::RunTask(w.world, w.node, w.process().backups.Serve(request));
+    ASSERT_TRUE(piece && !*piece) << attempt;
+    EXPECT_EQ(piece->error().code, Code::kIoError);
+    w.node.disk().faults.fail_reads = false;
+  }
+}
+
 TEST_F(BackupTest, IsForSuperusersOnly) {
   auto refused = Backup("b", false, "eve");
   ASSERT_FALSE(refused);
