@@ -200,6 +200,19 @@ class MasterFiles(unittest.TestCase):
         (self.directory / "has_metadata").unlink()
         self.assertEqual(self.start(), "")
 
+    def test_an_operator_can_accept_the_loss(self) -> None:
+        self.populate(signal.SIGTERM)
+        self.fresh_copy()
+        log = min(self.directory.glob("meta/*.log"))
+        log.write_bytes(flipped(log.read_bytes(), 70_000))
+        os.truncate(log, int(re.findall(r"the record at byte (\d+)", self.start())[0]))
+        self.assertIn("were acknowledged", self.start())
+        (self.directory / "meta/acknowledged").unlink()
+        (self.directory / "has_metadata").unlink()
+        with Master(self.directory) as master:
+            self.assertLess(master.paths(), self.paths)
+            self.assertIn("/life2-0", master.paths())
+
     def test_other_refusals_change_nothing(self) -> None:
         self.populate(signal.SIGKILL)
         # A start that succeeds raises this format and creates these files.
