@@ -393,7 +393,7 @@ Master::~Master() = default;
 Task<Status> Master::Start() {
   PICKET_CHECK(parts_ == nullptr);
   PICKET_CO_TRY(CheckOptions(options_));
-  auto dir = co_await DataDir::Open(&env_, options_.dir, "master");
+  auto dir = co_await DataDir::Inspect(&env_, options_.dir, "master");
   if (!dir) co_return Fail(dir.error());
   auto secret = co_await LoadClusterSecret(&env_.fs(), dir->Path(kSecretFile));
   if (!secret) co_return Fail(secret.error());
@@ -402,15 +402,23 @@ Task<Status> Master::Start() {
                                                   ", its directory of " + dir->identity().cluster)
                        .WithNextStep("put back the secret that init made for this directory"));
   }
+  auto expected = co_await ReadMetadataMarker(&env_.fs(), dir->path());
+  if (!expected) co_return Fail(expected.error());
   parts_ = std::make_unique<Parts>(env_, options_, std::move(*dir), std::move(*secret));
   Parts& p = *parts_;
-  PICKET_CO_TRY(co_await p.store.Open());
+  PICKET_CO_TRY(co_await p.store.Prepare(*expected));
   PICKET_CO_TRY(co_await p.names.Open());
   PICKET_CO_TRY(p.sessions.Load());
   PICKET_CO_TRY(co_await p.keys.Open());
   PICKET_CO_TRY(p.known.Load());
   PICKET_CO_TRY(p.duties.Load());
   PICKET_CO_TRY(p.safe_mode.Load());
+  // Everything that can refuse the start comes before the first change to the directory. The port is only tried here:
+  // nothing may be served until the metadata are durable.
+  PICKET_CO_TRY(env_.net().Listen(options_.listen));
+  PICKET_CO_TRY(co_await DataDir::Claim(&env_, &p.dir));
+  PICKET_CO_TRY(co_await p.store.Persist());
+  if (*expected != ExpectedMetadata::kAcknowledged) PICKET_CO_TRY(co_await WriteMetadataMarker(&env_.fs(), p.dir.path()));
   p.answers.SetGate([&p](proto::Method method) { return p.safe_mode.MayChange(method); });
   RegisterHandlers();
   p.server.SetGate([&p](const RpcRequest& r) {

@@ -95,6 +95,7 @@ Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path) {
     Error e = std::move(text).error();
     e.message = fmt::format("cannot read the cluster secret {}: {}", path, e.message);
     if (e.code == Code::kNotFound) e.next_step = "copy it from the directory of the master";
+    if (e.next_step.empty()) e.next_step = "check its disk and its permissions";
     co_return Fail(std::move(e));
   }
   ClusterSecret secret;

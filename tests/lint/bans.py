@@ -54,6 +54,8 @@ _EXEMPT = {
     ("common/env/env.cc", "exception"),
     ("common/env/task.cc", "thread"),
     ("common/obs/toml.cc", "exception"),
+    ("master/store/deferred_env.cc", "thread"),
+    ("master/store/deferred_env.h", "thread"),
     ("master/store/table_sums.cc", "thread"),
     ("master/store/table_sums.h", "thread"),
 }

@@ -71,9 +71,12 @@ _WORLD_HEADERS = re.compile(
     re.X,
 )
 # LevelDB calls it from threads of its own.
-_WORLD_HEADERS_ALLOWED = {"master/store/table_sums.h"}
+_WORLD_HEADERS_ALLOWED = {"master/store/deferred_env.h", "master/store/table_sums.h"}
 
-_LEVELDB_ALLOWED = re.compile(r"^(?:master/store/meta_database\.cc|master/store/table_sums\.(?:h|cc)|common/env/posix/.*|tests/.*|bench/.*)$")
+_LEVELDB_ALLOWED = re.compile(
+    r"^(?:master/store/meta_database\.cc"
+    r"|master/store/(?:acknowledged_file|deferred_env|leveldb_support|recovery_files|table_sums)\.(?:h|cc)"
+    r"|common/env/posix/.*|tests/.*|bench/.*)$")
 
 # The folders of each component, lowest first. A file may include its own folder and those before it; the files at the
 # component's root may include all of them.
