@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "common/base/check.h"
 #include "common/base/utf8.h"
@@ -22,6 +23,16 @@ struct Character {
     const bool separator_or_bidi = code == 0x061C || code == 0x200E || code == 0x200F ||
                                    (code >= 0x2028 && code <= 0x202E) || (code >= 0x2066 && code <= 0x2069);
     return valid && (c0_or_c1 || separator_or_bidi);
+  }
+
+  // Also what Unicode renders as nothing (Default_Ignorable_Code_Point), except the variation selectors of emoji.
+  bool needs_escape() const {
+    static constexpr std::pair<uint32_t, uint32_t> kInvisible[] = {
+        {0x00AD, 0x00AD}, {0x034F, 0x034F},   {0x115F, 0x1160},   {0x17B4, 0x17B5},  {0x180B, 0x180F},
+        {0x200B, 0x200F}, {0x2060, 0x206F},   {0x3164, 0x3164},   {0xFEFF, 0xFEFF},  {0xFFA0, 0xFFA0},
+        {0xFFF0, 0xFFFB}, {0x1BCA0, 0x1BCA3}, {0x1D173, 0x1D17A}, {0xE0000, 0xE0FFF}};
+    const auto contains = [this](const auto& range) { return code >= range.first && code <= range.second; };
+    return control() || (valid && code >= 0x80 && std::ranges::any_of(kInvisible, contains));
   }
 };
 
@@ -42,6 +53,23 @@ void AppendHexEscapes(std::string* out, std::string_view bytes) {
 
 bool IsContinuationByte(char byte) { return (static_cast<uint8_t>(byte) & 0xC0) == 0x80; }
 
+// Above U+FFFF, JSON takes a surrogate pair, which TOML forbids.
+std::string EscapeCodePoints(std::string_view text, bool surrogates) {
+  std::string out;
+  while (!text.empty()) {
+    if (const Character c = TakeCharacter(&text); !c.needs_escape()) {
+      out += c.bytes;
+    } else if (c.code < 0x10000) {
+      out += fmt::format("\\u{:04x}", c.code);
+    } else if (surrogates) {
+      out += fmt::format("\\u{:04x}\\u{:04x}", 0xD800 + ((c.code - 0x10000) >> 10), 0xDC00 + (c.code & 0x3FF));
+    } else {
+      out += fmt::format("\\U{:08x}", c.code);
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 bool IsPrintable(std::string_view text) {
@@ -55,10 +83,10 @@ std::string Printable(std::string_view text) {
   std::string out;
   while (!text.empty()) {
     const Character c = TakeCharacter(&text);
-    if (c.valid && !c.control()) {
+    if (c.valid && !c.needs_escape()) {
       out += c.bytes;
-    } else if (c.code == '\n' || c.code == '\t') {
-      out += c.code == '\n' ? "\\n" : "\\t";
+    } else if (c.code == '\n' || c.code == '\t' || c.code == '\r') {
+      out += c.code == '\n' ? "\\n" : c.code == '\t' ? "\\t" : "\\r";
     } else {
       AppendHexEscapes(&out, c.bytes);
     }
@@ -78,17 +106,9 @@ std::string WithValidUtf8(std::string_view text) {
   return out;
 }
 
-std::string WithUnicodeEscapes(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    if (const Character c = TakeCharacter(&text); c.control()) {
-      out += fmt::format("\\u{:04x}", c.code);
-    } else {
-      out += c.bytes;
-    }
-  }
-  return out;
-}
+std::string WithUnicodeEscapes(std::string_view text) { return EscapeCodePoints(text, /*surrogates=*/true); }
+
+std::string WithTomlEscapes(std::string_view text) { return EscapeCodePoints(text, /*surrogates=*/false); }
 
 std::string Abbreviated(std::string_view text, size_t max_bytes) {
   constexpr size_t kMarkerBytesMax = 40;

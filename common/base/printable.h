@@ -13,14 +13,16 @@ namespace picket {
 // True if `text` is valid UTF-8 without control characters.
 bool IsPrintable(std::string_view text);
 
-// Writes control characters and invalid bytes as \n, \t or \xNN. The result is printable.
+// Writes control characters, invisible characters and invalid bytes as \n, \r, \t or \xNN. The result is printable.
 std::string Printable(std::string_view text);
 
 // Writes invalid bytes as \xNN and keeps everything else. The result fits a Protobuf string field.
 std::string WithValidUtf8(std::string_view text);
 
-// Writes control characters as \uNNNN, as JSON and TOML do. Invalid bytes are kept.
+// Writes control and invisible characters as \uNNNN, as JSON does. Invalid bytes are kept.
 std::string WithUnicodeEscapes(std::string_view text);
+// The same for a TOML string.
+std::string WithTomlEscapes(std::string_view text);
 
 // At most `max_bytes` of `text`: a longer one loses its middle, and says how much. Never cuts inside a character.
 // REQUIRES: max_bytes >= 64.

@@ -145,7 +145,7 @@ std::string TomlQuote(std::string_view text) {
     if (c == '"' || c == '\\') out += '\\';
     out += c;
   }
-  return WithUnicodeEscapes(out) + '"';
+  return WithTomlEscapes(out) + '"';
 }
 
 }  // namespace picket

@@ -10,35 +10,20 @@
 #include <vector>
 
 #include "common/base/shell_word.h"
-#include "common/base/utf8.h"
 #include "common/obs/units.h"
 
 namespace picket::cli {
 namespace {
 
-// The code point of a well-formed sequence.
-uint32_t CodePoint(std::string_view sequence) {
-  static constexpr uint8_t kLeadBits[] = {0, 0x7F, 0x1F, 0x0F, 0x07};
-  uint32_t code = static_cast<uint8_t>(sequence[0]) & kLeadBits[sequence.size()];
-  for (char c : sequence.substr(1)) code = code << 6 | (static_cast<uint8_t>(c) & 0x3F);
-  return code;
-}
-
-// Control characters, line separators, and the code points that Unicode says to render as nothing
-// (Default_Ignorable_Code_Point), except the variation selectors that emoji need.
-bool IsControl(uint32_t code) {
-  static constexpr std::pair<uint32_t, uint32_t> kRanges[] = {
-      {0x0000, 0x001F}, {0x007F, 0x009F}, {0x00AD, 0x00AD},   {0x034F, 0x034F},   {0x061C, 0x061C},
-      {0x115F, 0x1160}, {0x17B4, 0x17B5}, {0x180B, 0x180F},   {0x200B, 0x200F},   {0x2028, 0x202E},
-      {0x2060, 0x206F}, {0x3164, 0x3164}, {0xFEFF, 0xFEFF},   {0xFFA0, 0xFFA0},   {0xFFF0, 0xFFFB},
-      {0x1BCA0, 0x1BCA3}, {0x1D173, 0x1D17A}, {0xE0000, 0xE0FFF}};
-  for (const auto& [first, last] : kRanges) {
-    if (code <= last) return code >= first;
+// Applies `escape` to everything but newlines and tabs.
+std::string EscapeBetweenLayout(std::string_view text, std::string (*escape)(std::string_view)) {
+  std::string out;
+  for (size_t end = 0; (end = text.find_first_of("\n\t")) != std::string_view::npos; text.remove_prefix(end + 1)) {
+    out += escape(text.substr(0, end));
+    out += text[end];
   }
-  return false;
+  return out + escape(text);
 }
-
-bool IsContinuationByte(char c) { return (static_cast<uint8_t>(c) & 0xC0) == 0x80; }
 
 std::string Strftime(const tm& when, const char* format) {
   std::array<char, 128> text{};
@@ -52,50 +37,12 @@ int64_t SecondsFloor(int64_t ns) { return ns / kNsPerSecond - (ns % kNsPerSecond
 
 }  // namespace
 
-std::string Escaped(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  while (!text.empty()) {
-    const size_t n = Utf8SequenceLength(text);
-    const uint32_t code = n > 0 ? CodePoint(text.substr(0, n)) : 0;
-    if (n > 0 && !IsControl(code)) {
-      out += text.substr(0, n);
-    } else if (n == 1 && (code == '\n' || code == '\t' || code == '\r')) {
-      out += code == '\n' ? "\\n" : code == '\t' ? "\\t" : "\\r";
-    } else {
-      for (char c : text.substr(0, std::max<size_t>(n, 1))) out += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
-    }
-    text.remove_prefix(std::max<size_t>(n, 1));
-  }
-  return out;
-}
+std::string Escaped(std::string_view text) { return Printable(text); }
 
-std::string EscapedLines(std::string_view text) {
-  std::string out;
-  for (size_t end = 0; (end = text.find_first_of("\n\t")) != std::string_view::npos; text.remove_prefix(end + 1)) {
-    out += Escaped(text.substr(0, end));
-    out += text[end];
-  }
-  return out + Escaped(text);
-}
+std::string EscapedLines(std::string_view text) { return EscapeBetweenLayout(text, Printable); }
 
-std::string EscapedJson(std::string_view json) {
-  std::string out;
-  while (!json.empty()) {
-    const size_t n = std::max<size_t>(Utf8SequenceLength(json), 1);
-    const uint32_t code = CodePoint(json.substr(0, n));
-    // Inside strings the serializer has escaped C0 already; what is left of it is layout.
-    if (code < 0x20 || !IsControl(code)) {
-      out += json.substr(0, n);
-    } else if (code < 0x10000) {
-      out += fmt::format("\\u{:04x}", code);
-    } else {
-      out += fmt::format("\\u{:04x}\\u{:04x}", 0xD800 + ((code - 0x10000) >> 10), 0xDC00 + (code & 0x3FF));
-    }
-    json.remove_prefix(n);
-  }
-  return out;
-}
+// Inside strings the serializer has escaped newlines and tabs already, so those that are left are layout.
+std::string EscapedJson(std::string_view json) { return EscapeBetweenLayout(json, WithUnicodeEscapes); }
 
 std::string ShellQuoted(std::string_view word) {
   if (Escaped(word) == word) return ShellWord(word);
@@ -105,15 +52,6 @@ std::string ShellQuoted(std::string_view word) {
     out += c;
   }
   return "$'" + Escaped(out) + "'";
-}
-
-std::string Abbreviated(std::string_view text, size_t max_bytes) {
-  if (text.size() <= max_bytes) return std::string(text);
-  size_t head = max_bytes / 2;
-  size_t tail = text.size() - max_bytes / 2;
-  for (int i = 0; i < 3 && head > 0 && IsContinuationByte(text[head]); ++i) --head;
-  for (int i = 0; i < 3 && tail < text.size() && IsContinuationByte(text[tail]); ++i) ++tail;
-  return fmt::format("{}[... {} bytes ...]{}", text.substr(0, head), tail - head, text.substr(tail));
 }
 
 std::string HumanBytes(uint64_t bytes) {

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/printable.h"
+
 namespace picket::cli {
 
 // Control characters, invalid UTF-8, and characters that are invisible or turn the direction of text are written as
@@ -19,8 +21,6 @@ std::string EscapedJson(std::string_view json);
 
 // One word of a suggested command line, to be pasted into a shell: ShellWord, or $'...' for escapes.
 std::string ShellQuoted(std::string_view word);
-// Text longer than `max_bytes` keeps its beginning and its end, with the number of omitted bytes between them.
-std::string Abbreviated(std::string_view text, size_t max_bytes);
 
 // "0", "1023", "1.0 K", "64 M", "1.5 G": powers of 1024, at most four significant places (IEC).
 std::string HumanBytes(uint64_t bytes);

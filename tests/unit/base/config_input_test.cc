@@ -166,7 +166,7 @@ TEST_F(ConfigInput, EditorsLeaveTheirMarks) {
 TEST(MetricsLabels, ControlCharactersAreEscaped) {
   MetricsPage page;
   page.Gauge("picket_a", "A.", 1, {{"rack", "\x1b\r\xc2\x9b\xff"}});
-  EXPECT_THAT(page.Text(), testing::HasSubstr(R"(picket_a{rack="\\x1b\\x0d\\xc2\\x9b\\xff"} 1)"));
+  EXPECT_THAT(page.Text(), testing::HasSubstr(R"(picket_a{rack="\\x1b\\r\\xc2\\x9b\\xff"} 1)"));
 }
 
 }  // namespace

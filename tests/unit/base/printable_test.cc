@@ -26,6 +26,8 @@ TEST(Printable, ControlsAndInvalidBytesAreEscaped) {
   EXPECT_EQ(Printable("a\n\t\x1b\xc2\x9b\u202e\xff"), R"(a\n\t\x1b\xc2\x9b\xe2\x80\xae\xff)");
   EXPECT_EQ(WithUnicodeEscapes("\x1b\xc2\x9b\u202e\u2066"), R"(\u001b\u009b\u202e\u2066)");
   // NOLINTEND(misc-misleading-bidirectional)
+  EXPECT_EQ(WithUnicodeEscapes("\U000E0041"), R"(\udb40\udc41)");
+  EXPECT_EQ(WithTomlEscapes("\U000E0041"), R"(\U000e0041)");
   EXPECT_EQ(WithValidUtf8("a\n\xff"), "a\n\\xff");
 }
 
