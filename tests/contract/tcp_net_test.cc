@@ -324,9 +324,10 @@ Task<> Names(PosixEnv* env) {
   if (!listening) co_return;
   const auto conn = co_await env->net().Connect(Endpoint("localhost", (*listening)->port()), 5s);
   EXPECT_TRUE(conn) << conn.error().ToString();
-  const auto nobody = co_await env->net().Connect(Endpoint("no-such-host.invalid", 1), 5s);
+  // The resolver refuses a name with an empty label by itself, so no DNS query leaves the machine.
+  const auto nobody = co_await env->net().Connect(Endpoint("no-such-host..invalid", 1), 5s);
   EXPECT_FALSE(nobody);
-  if (!nobody) EXPECT_NE(nobody.error().message.find("no-such-host.invalid"), std::string::npos);
+  if (!nobody) EXPECT_NE(nobody.error().message.find("no-such-host..invalid"), std::string::npos);
   const auto bad = env->net().Listen(Endpoint("192.0.2.1", 0));  // TEST-NET-1: not ours
   EXPECT_FALSE(bad);
   if (!bad) EXPECT_NE(bad.error().message.find("192.0.2.1"), std::string::npos) << bad.error().message;
