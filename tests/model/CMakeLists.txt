@@ -1,6 +1,6 @@
 # The protocol's model. Optimised in every build, as it visits millions of states; so without the precompiled header.
 add_executable(picket-model
-  checks.cc faults.cc files.cc grant.cc lifecycle.cc picket_model.cc put_model.cc quiet.cc record_model.cc recovery.cc replica.cc
+  cached_reader.cc checks.cc faults.cc files.cc grant.cc lifecycle.cc picket_model.cc put_model.cc quiet.cc record_model.cc recovery.cc replica.cc
   rules.cc session_model.cc world.cc writers.cc)
 target_link_libraries(picket-model PRIVATE picket_options CLI11::CLI11)
 target_compile_options(picket-model PRIVATE -O2)

@@ -29,6 +29,7 @@ void ChunkModel::Successors(const World& w, std::vector<Step>* out) {
     GoOnWithRecovery(w, who);
     DeleteSteps(w, who);
   }
+  ReaderAsks(w);
   CopySteps(w);
   FileSteps(w);
   Truncate(w);
@@ -63,6 +64,7 @@ std::string ChunkModel::Check(const World& before, const Step& step) const {
     if (chunk >= old_record.chunk_count || restored) continue;
     if (std::string why = CheckNoneCeased(before, after, chunk); !why.empty()) return why;
   }
+  if (std::string why = CheckCachedReader(after); !why.empty()) return why;
   return CheckReaders(after);
 }
 

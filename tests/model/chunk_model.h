@@ -11,6 +11,8 @@
 //   created       no packet creates a replica of a deleted file
 //   open-chunk    a closed file has no open chunk
 //   reads         a reader is served, everything acknowledged and nothing else
+//   cached-reads  a reader with old locations, also at a replaced primary, finds all that was acknowledged when it asked
+//                 the master; of appended bytes it sees acknowledged ones only, at their final positions
 //   stuck         in a quiet network a fresh recovery, or a grant to the writer, commits
 #pragma once
 
@@ -143,6 +145,11 @@ class ChunkModel {
   void Restart(const World& w, int server, bool by_power_cut);
   // What was acknowledged and lies on no disk any more, or only where it does not count, is lawfully lost.
   void ForgiveLosses(World* after) const;
+
+  // cached_reader.cc
+  void ReaderAsks(const World& w);
+  std::string CheckCachedReader(const World& w) const;
+  std::string CheckCachedRead(const World& w, int server) const;
 
   // checks.cc
   std::string CheckCounted(const World& w, int chunk) const;

@@ -232,6 +232,11 @@ void ChunkModel::CommitGrant(const World& w, Who who, int chunk) {
   World next = w;
   Master& m = Of(&next, who);
   ChunkRecord& c = m.record.chunks[chunk];
+  // By default an old primary that was left out keeps its lease, and goes on taking packets.
+  if (config_.bounds.lease_wait != 0) {
+    for (Replica& r : next.replicas[chunk]) r.lease = {};
+    std::erase_if(next.network, [&](const Message& sent) { return sent.kind == Kind::kLease && sent.chunk == chunk; });
+  }
   c.current = grant.to;
   c.members = grant.answered;
   c.sealed = false;

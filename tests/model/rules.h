@@ -45,6 +45,11 @@ struct Bounds {
   int isolate_last = 0;    // ADVANCE never reaches the last replica: shortens what concerns recovery
   // What is checked besides the invariants of every step.
   int reads = 0;           // 1: what a reader sees; 2: also that one replica can be read
+  int cached_reader = 0;   // a reader asks the master once, at any moment, and uses those locations for ever
+  int lease_wait = 0;      // a grant is committed only when every older primary lease has ended
+  // More than is promised to that reader; the configurations that ask for it show the limits.
+  int expect_fresh = 0;         // it finds what was acknowledged after it asked
+  int expect_acknowledged = 0;  // it sees no overwrite that was not acknowledged
   int liveness = 0;        // in every state a quiet network lets a fresh recovery, or a grant, commit
   // What is no violation by itself where a rule is out: the search goes on to what comes of it.
   int tolerate_lacking = 0;  // a replica that counts lacks an acknowledged operation

@@ -117,6 +117,7 @@ uint64_t World::Hash() const {
                      used.clones, used.deletes, used.restores));
   h.Add(Hasher::Pack(used.takeovers, used.joiners, used.restarts, used.truncations, used.seals[0], used.seals[1],
                      has_backup));
+  if (reader.version != 0) h.Add(Hasher::Pack(reader.version, reader.listed, reader.acked));
   for (const Message& message : network) h.Add(message);
   return h.value();
 }

@@ -192,6 +192,13 @@ struct Truth {
   uint8_t second_generation = 0;  // of the second writer's session; 0: it has none
 };
 
+// A reader of the first chunk that has cached the master's answer.
+struct CachedReader {
+  uint8_t version = 0;  // 0: it has not asked yet
+  Mask listed = 0;      // the replicas that it was sent to
+  Mask acked = 0;       // the operations that were acknowledged when it asked
+};
+
 struct World {
   Master master;
   Master old_master;  // after a takeover: with what it knew then
@@ -200,6 +207,7 @@ struct World {
   std::array<Server, kServers> servers;
   std::array<std::array<Replica, kServers>, kChunks> replicas;
   Truth truth;
+  CachedReader reader;
   Used used;
   std::vector<Message> network;  // sorted
 
