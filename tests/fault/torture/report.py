@@ -2,6 +2,7 @@
 
 RED, GREEN, YELLOW, OFF = "\033[31m", "\033[32m", "\033[33m", "\033[0m"
 ALL_WELL = "  (all well: from the heal until every client had a success again; the median, and the longest)"
+STALLS = "  (stall: a client without a success, from the start of the fault; faults that overlap share their stalls)"
 OUTCOMES = ("  (failed: refused without effect, as a name that is not there; unknown: no answer, or one that does not\n"
             "  say whether the change happened: both ways are right then)")
 
@@ -27,6 +28,11 @@ def render(report, colour=False):
                   seconds_text(f["goal"]))
                  for name, f in report["faults"].items()]
         parts.append(table(rows) + "\n" + ALL_WELL)
+    if report.get("longest_stall_by_fault"):
+        rows = [("STALLED BY", "LONGEST STALL", "CLIENT", "FROM SECOND")]
+        rows += [(name, seconds_text(stall["seconds"]), stall["worker"], f"{stall['from']:.1f}")
+                 for name, stall in report["longest_stall_by_fault"].items()]
+        parts.append(table(rows) + "\n" + STALLS)
     if report["faults_not_applicable"]:
         parts.append("\n".join(f"  {name}: not here, {why}" for name, why in report["faults_not_applicable"].items()))
     if report["operations"]:

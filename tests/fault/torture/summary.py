@@ -66,6 +66,27 @@ def longest_stall(found, begin, end):
     return worst
 
 
+def stalls_by_fault(events: list[dict], found: dict[str, list[dict]], end: float) -> dict[str, dict]:
+    """{fault: {"worker", "from", "seconds"}}: the longest time without a success that overlaps a fault of that kind,
+    counted from the start of the fault at the earliest. A stall counts for every fault that it overlaps, unless one of
+    those faults was aimed at the worker itself."""
+    healed = {e["id"]: e["t"] for e in events if e["kind"] == "heal"}
+    faults = [(e, healed.get(e["id"], end)) for e in events if e["kind"] == "fault"]
+    worst: dict[str, dict] = {}
+    for worker, operations in found.items():
+        times = sorted(o["t1"] for o in operations if o.get("outcome") == "ok" and o["t1"] <= end)
+        for before, after in zip([0.0, *times], [*times, end]):
+            overlapping = [e for e, until in faults if e["t"] < after and before < until]
+            if any(worker in e["targets"] for e in overlapping):
+                continue
+            for event in overlapping:
+                since = max(before, event["t"])
+                seconds = round(after - since, 2)
+                if event["fault"] not in worst or seconds > worst[event["fault"]]["seconds"]:
+                    worst[event["fault"]] = {"worker": worker, "from": round(since, 2), "seconds": seconds}
+    return dict(sorted(worst.items()))
+
+
 def recovery_times(events, found):
     """{fault: {"injected", "median", "longest", "goal"}}: seconds from the heal until every worker had something
     acknowledged that it began later; and, at most, until every chunk was at its goal (faults that lose replicas)."""
@@ -100,6 +121,7 @@ def make(directory):
     found = histories(directory, run["monotonic_start"])
     at = phases(events)
     end = at.get("quiet", max((e["t"] for e in events), default=0))
+    workers = {w: o for w, o in found.items() if w != "final"}
     return {
         "seed": run["seed"],
         "network": run["network"],
@@ -110,7 +132,8 @@ def make(directory):
         "faults_not_applicable": run.get("not_applicable", {}),
         "operations": operations_by_outcome(found),
         "refusals": refusals(directory, found),
-        "longest_stall": longest_stall({w: o for w, o in found.items() if w != "final"}, at.get("faults", 0), end),
+        "longest_stall": longest_stall(workers, at.get("faults", 0), end),
+        "longest_stall_by_fault": stalls_by_fault(events, workers, end),
         "seconds_until_quiet": next((e["detail"]["quiet_after"] for e in events
                                      if e["kind"] == "note" and "quiet_after" in e["detail"]), None),
     }
