@@ -2,6 +2,7 @@
 
 #include "common/rpc/call_observer.h"
 #include "common/rpc/error_proto.h"
+#include "common/rpc/liveness.h"
 #include "common/rpc/message_bytes.h"
 
 namespace picket {
@@ -9,8 +10,11 @@ namespace picket {
 // One connection and the calls on it. Once closed it stays closed; the channel makes another.
 class Channel::Connection {
  public:
-  Connection(Env& env, Endpoint to, std::unique_ptr<FrameConn> frames)
-      : env_(env), to_(std::move(to)), frames_(std::move(frames)) {}
+  Connection(Env& env, Endpoint to, std::unique_ptr<FrameConn> frames, std::shared_ptr<LivenessMonitor> monitor)
+      : env_(env), to_(std::move(to)), frames_(std::move(frames)), monitor_(std::move(monitor)) {
+    // Close detaches the monitor, and the channel closes a connection before it lets go of it.
+    monitor_->Attach({[this] { return OldestMonitored(); }, [this](Nanos silence) { FailMonitored(silence); }});
+  }
 
   bool open() const { return open_; }
 
@@ -33,6 +37,8 @@ class Channel::Connection {
     PendingCall* call = nullptr;
     TimerId timer = 0;
     Nanos timeout{};
+    Mono sent{};
+    bool monitored = false;
   };
 
   void Finish(uint64_t id, Result<RpcReply> result) {
@@ -44,10 +50,14 @@ class Channel::Connection {
     pending_.erase(it);
   }
   void TimeOut(uint64_t id);
+  void CountTimeOut();
+  std::optional<Mono> OldestMonitored() const;
+  void FailMonitored(Nanos silence);
 
   Env& env_;
   const Endpoint to_;
   const std::unique_ptr<FrameConn> frames_;
+  const std::shared_ptr<LivenessMonitor> monitor_;
   std::map<uint64_t, Pending> pending_;
   uint64_t last_id_ = 0;
   int timeouts_in_row_ = 0;
@@ -81,6 +91,7 @@ struct Channel::State {
 
   Env& env;
   const Endpoint to;
+  const std::shared_ptr<LivenessMonitor> monitor = std::make_shared<LivenessMonitor>(env, to);
   std::shared_ptr<Connection> connection;
   std::shared_ptr<Attempt> attempt;
   bool destroyed = false;
@@ -121,11 +132,14 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
   // Rounded up: 0 would mean that no time is left.
   header.set_timeout_ms(static_cast<uint32_t>(std::clamp<int64_t>((timeout + 999999ns) / 1ms, 1, UINT32_MAX)));
 
+  const Mono now = self->env_.Now();
+  const bool monitored = IsMonitored(method);
   // One that is due may be on its way when the call ends.
-  const TimerId timer = self->env_.At(self->env_.Now() + timeout, [weak = std::weak_ptr(self), id] {
+  const TimerId timer = self->env_.At(now + timeout, [weak = std::weak_ptr(self), id] {
     if (auto connection = weak.lock()) connection->TimeOut(id);
   });
-  self->pending_.emplace_hint(self->pending_.end(), id, Pending{call, timer, timeout});
+  self->pending_.emplace_hint(self->pending_.end(), id, Pending{call, timer, timeout, now, monitored});
+  if (monitored) self->monitor_->Sent();
   Frame frame(WithBody(header, body), std::move(payload));
   // A peer that answers without reading would see what the memory holds later. These go only to whom the master names.
   if (method == proto::WRITE_PACKET || method == proto::APPEND_RECORD) frame.receipt = id;
@@ -137,6 +151,27 @@ void Channel::Connection::TimeOut(uint64_t id) {
   if (call == pending_.end()) return;
   const Nanos timeout = call->second.timeout;
   Finish(id, Fail(Code::kDeadlineExceeded, "no answer from " + to_.ToString() + " within " + Milliseconds(timeout)));
+  CountTimeOut();
+}
+
+std::optional<Mono> Channel::Connection::OldestMonitored() const {
+  for (const auto& [id, pending] : pending_) {
+    if (pending.monitored) return pending.sent;
+  }
+  return std::nullopt;
+}
+
+void Channel::Connection::FailMonitored(Nanos silence) {
+  const Error error(Code::kDeadlineExceeded, "no answer from " + to_.ToString() + " within " + Milliseconds(silence) +
+                                                 ", not even to a probe: it is stopped or unreachable");
+  for (auto next = pending_.begin(); next != pending_.end();) {
+    const auto call = next++;
+    if (call->second.monitored) Finish(call->first, Fail(error));
+  }
+  CountTimeOut();
+}
+
+void Channel::Connection::CountTimeOut() {
   // The peer's machine may have gone without a word (power loss): only a new connection can tell.
   if (++timeouts_in_row_ >= kMaxTimeoutsInRow) Close("several calls in a row got no answer");
 }
@@ -144,6 +179,7 @@ void Channel::Connection::TimeOut(uint64_t id) {
 void Channel::Connection::Close(const std::string& why) {
   if (!open_) return;
   open_ = false;
+  monitor_->Detach();
   frames_->Close();
   auto lost = std::exchange(pending_, {});
   for (auto& [id, pending] : lost) {
@@ -168,6 +204,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
       co_return;
     }
     self->timeouts_in_row_ = 0;
+    self->monitor_->Heard();
     self->frames_->Delivered(header.id());
     if (header.has_error()) {
       self->Finish(header.id(), Fail(FromProto(header.error())));
@@ -192,7 +229,7 @@ Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt
     mine->End(Fail(frames.error()));
     co_return;
   }
-  self->connection = std::make_shared<Connection>(self->env, self->to, std::move(*frames));
+  self->connection = std::make_shared<Connection>(self->env, self->to, std::move(*frames), self->monitor);
   self->env.Spawn(Connection::Read(self->connection));
   mine->End({});
 }
@@ -241,7 +278,11 @@ Channel::~Channel() {
 const Endpoint& Channel::endpoint() const { return state_->to; }
 bool Channel::connected() const { return state_->connected(); }
 void Channel::Disconnect() { state_->Disconnect("disconnected"); }
-Task<Status> Channel::Connect(Nanos timeout) { return State::Connect(state_, timeout); }
+
+Task<Status> Channel::Connect(Nanos timeout) {
+  state_->monitor->SetProbeTimeout(timeout);
+  return State::Connect(state_, timeout);
+}
 
 std::unique_ptr<PendingCall> Channel::Start(proto::Method method, std::string body, Payload payload, Nanos timeout) {
   return state_->Start(method, std::move(body), std::move(payload), timeout);
@@ -254,7 +295,11 @@ Task<Result<RpcReply>> Channel::Call(proto::Method method, std::string body, Pay
 Task<Result<RpcReply>> Channel::CallOn(std::shared_ptr<State> state, proto::Method method, std::string body,
                                        Payload payload, Nanos timeout) {
   const Mono deadline = state->env.Now() + timeout;
-  if (!state->connected()) PICKET_CO_TRY(co_await State::Connect(state, timeout));
+  if (!state->connected()) {
+    // The attempt to connect serves as the probe.
+    const Nanos silence = LivenessMonitor::kProbeAfter + state->monitor->ProbeTimeout();
+    PICKET_CO_TRY(co_await State::Connect(state, IsMonitored(method) ? std::min(timeout, silence) : timeout));
+  }
   const Nanos left = deadline - state->env.Now();
   const auto call = state->Start(method, std::move(body), std::move(payload), left);
   co_return co_await call->result_.Wait();

@@ -3,6 +3,7 @@
 // A call's outcome is a response, the peer's Error, kUnavailable when there was nobody to connect to
 // (the request was not sent), or kDeadlineExceeded / kConnectionLost: then the request may or may not have been executed, and may still be executed later (a request on an old
 // connection can arrive after its retry on a new one). Callers retry with the same mutation id.
+// A call of the write path ends with kDeadlineExceeded before its deadline if the peer answers no probe (liveness.h).
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -52,7 +53,7 @@ class Channel {
     return CallTyped<Response>(state_, method, request.SerializeAsString(), Payload(), timeout);
   }
 
-  // Makes sure that a connection exists.
+  // Makes sure that a connection exists. From then on the peer also gets `timeout` to answer a liveness probe.
   Task<Status> Connect(Nanos timeout);
   bool connected() const;
   // Puts the request on the wire now, in call order; the result is awaited later.
