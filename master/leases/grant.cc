@@ -16,6 +16,12 @@ using State = MemberAnswer::State;
 // A caller is answered that long before its deadline, so that it hears the reason.
 constexpr Nanos kAnswerMargin = 500ms;
 constexpr Nanos kReportPoll = 100ms;
+// For a member whose heartbeats have stopped, when the set can be formed without it.
+constexpr Nanos kSuspectWait = 200ms;
+// Chunkservers register within a second of each other after a restart of the master, and those of the first release
+// within one heartbeat interval of the restart.
+constexpr Nanos kRegistrationSpread = 1500ms;
+constexpr Nanos kRegistrationLimit = 4s;
 
 bool Contains(const std::vector<ServerId>& servers, ServerId id) { return std::ranges::find(servers, id) != servers.end(); }
 
@@ -76,6 +82,7 @@ Task<> Granter::AwaitReports(std::shared_ptr<Work> work) {
     if (!record || !record->sealed()) co_return;
     const auto known = static_cast<uint32_t>(Participants(work->ask.writer.chunk, *record).size());
     if (known >= record->replication()) co_return;
+    if (known >= options_.min_write_replicas && env_.Now() >= RegisteredBy()) co_return;
     co_await env_.Sleep(std::min(limit - env_.Now(), kReportPoll));
   }
 }
@@ -157,9 +164,11 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
     co_return Fail(NotEnough(*work, *round, *plan));
   }
 
-  auto cleared = co_await AwaitOldLease(work, round);
-  if (!cleared) co_return Fail(cleared.error());
-  if (!*cleared) co_return Outcome();
+  // The first member is the primary. If it has answered, raising its mark has ended its lease.
+  if (!record->sealed() && !round->seats.empty() && round->seats[0].answer.state != State::kAnswered) {
+    env_.Reached("primary_left_out");
+    env_.Spawn(Revoke(work->ask.writer.chunk, Version(record->current()), participants[0]));
+  }
 
   Formed formed;
   formed.attempt = *attempt;
@@ -223,11 +232,12 @@ Task<Result<GrantPlan>> Granter::AwaitPlan(std::shared_ptr<Work> work, std::shar
       ++answered;
       any_clean = any_clean || seat.answer.clean;
     }
-    const Mono patient_until = begin + (answered >= situation.min_replicas ? options_.linger : options_.patience);
-    situation.patient = env_.Now() < std::min(patient_until, limit);
     const size_t asked_for = std::max(situation.min_replicas, work->ask.wanted);
     situation.joiner_candidates =
         reconciler_.JoinerCandidates(*round, NoJoiners(*work, *record), asked_for, record->chunk_size()).size();
+    const bool can_go_on = any_clean && answered + situation.joiner_candidates >= situation.min_replicas;
+    const Mono patient_until = PatientUntil(*round, begin, answered >= situation.min_replicas, can_go_on);
+    situation.patient = env_.Now() < std::min(patient_until, limit);
     situation.min_replicas =
         std::max(situation.min_replicas, std::min(asked_for, answered + situation.joiner_candidates));
     GrantPlan plan = PlanGrant(situation);
@@ -239,72 +249,38 @@ Task<Result<GrantPlan>> Granter::AwaitPlan(std::shared_ptr<Work> work, std::shar
     if (env_.Now() >= limit) {
       co_return Fail(WaitingFor(round->attempt, plan.waiting_for, plan.why, 2s));
     }
-    const Mono next = any_clean ? std::min(patient_until, limit) : std::min(limit, env_.Now() + options_.linger);
+    Mono next = any_clean ? std::min(patient_until, limit) : std::min(limit, env_.Now() + options_.linger);
+    // A server that registers may be able to join, and does not wake this round.
+    if (env_.Now() < servers_.complete_by()) next = std::min(next, env_.Now() + kReportPoll);
     co_await round->changed.WaitFor(std::max(next - env_.Now(), Nanos(1ms)));
   }
 }
 
-Task<bool> Granter::Revoke(ChunkId chunk, Version version, ServerId server, Incarnation incarnation) {
+Mono Granter::RegisteredBy() {
+  if (!registered_by_) registered_by_ = std::min(env_.Now() + kRegistrationSpread, started_ + kRegistrationLimit);
+  return *registered_by_;
+}
+
+Mono Granter::PatientUntil(const Round& round, Mono begin, bool enough_answered, bool can_go_on) {
+  const Mono usual = begin + (enough_answered ? options_.linger : options_.patience);
+  if (!can_go_on) return usual;
+  Mono until = begin;
+  for (const Seat& seat : round.seats) {
+    if (seat.answer.state != State::kWaiting) continue;
+    const Server* server = servers_.Find(seat.answer.server);
+    if (server != nullptr && servers_.LivenessOf(*server) == Liveness::kLive) return usual;
+    until = std::max(until, server == nullptr ? RegisteredBy() : begin + kSuspectWait);
+  }
+  return until;
+}
+
+Task<> Granter::Revoke(ChunkId chunk, Version version, record::Member primary) {
   proto::RevokeLeaseRequest request;
   request.set_chunk(chunk.value);
   request.set_version(version.value);
-  auto response = co_await orders_.Send<proto::RevokeLeaseResponse>(proto::REVOKE_LEASE, server, incarnation,
-                                                                    orders_.NewAttempt(), std::move(request), 2s);
-  co_return response.has_value();
-}
-
-Task<Result<bool>> Granter::AwaitOldLease(std::shared_ptr<Work> work, std::shared_ptr<Round> round) {
-  const Mono begin = env_.Now();
-  const ChunkId chunk = work->ask.writer.chunk;
-  std::vector<ServerId> revoked;
-  for (;;) {
-    auto record = attempts_.Check(round->attempt);
-    if (!record) co_return Fail(record.error());
-    // Who may still serve as the primary of the version before, and until when.
-    std::vector<record::Member> holders;
-    Mono until = env_.Now();
-    if (auto lease = leases_.Find(chunk)) {
-      record::Member& holder = holders.emplace_back();
-      holder.set_server(lease->primary.value);
-      holder.set_incarnation(lease->incarnation.value);
-      until = lease->end;
-    } else if (auto unknown = leases_.UnknownUntil(chunk, Version(record->current()), store_.epoch().number)) {
-      holders.assign(record->members().begin(), record->members().end());
-      until = *unknown;
-    }
-    std::erase_if(holders, [&](const record::Member& holder) {
-      const ServerId id(holder.server());
-      const Server* server = servers_.Find(id);
-      const bool answered = std::ranges::any_of(round->seats, [&](const Seat& seat) {
-        return seat.answer.server == id && seat.answer.state == State::kAnswered;
-      });
-      return answered || Contains(revoked, id) ||
-             (server != nullptr && server->incarnation.value != holder.incarnation());
-    });
-    if (holders.empty() || PICKET_MUTANT(lease_wait)) {
-      // What was promised long ago would give a primary a lease that is nearly over.
-      co_return env_.Now() - begin < leases_.period() / 4;
-    }
-    const size_t revoked_before = revoked.size();
-    for (const record::Member& holder : holders) {
-      PICKET_CO_TRY(attempts_.Check(round->attempt));
-      const bool released = co_await Revoke(chunk, Version(record->current()), ServerId(holder.server()),
-                                            Incarnation(holder.incarnation()));
-      if (released) revoked.push_back(ServerId(holder.server()));
-    }
-    if (revoked.size() > revoked_before) continue;
-    const Mono now = env_.Now();
-    const Mono limit = work->ask.deadline - kAnswerMargin;
-    if (now >= limit) {
-      std::vector<ServerId> names;
-      for (const record::Member& holder : holders) names.push_back(ServerId(holder.server()));
-      co_return Fail(WaitingFor(round->attempt, names, "its primary lease may still run",
-                                std::clamp<Nanos>(until - now, 100ms, 5s)));
-    }
-    env_.Reached("old_lease_waited_out");
-    // Whoever registers or answers late may end the wait.
-    co_await servers_.changed().WaitFor(std::clamp<Nanos>(std::min(until, limit) - now, 1ms, 2s));
-  }
+  (void)co_await orders_.Send<proto::RevokeLeaseResponse>(proto::REVOKE_LEASE, ServerId(primary.server()),
+                                                          Incarnation(primary.incarnation()), orders_.NewAttempt(),
+                                                          std::move(request), 2s);
 }
 
 Task<Result<proto::WriteGrant>> Granter::Commit(std::shared_ptr<Work> work, Formed formed) {
@@ -333,7 +309,7 @@ Task<Result<proto::WriteGrant>> Granter::Commit(std::shared_ptr<Work> work, Form
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, writer.chunk, *record, formed.set.size());
-  leases_.Void(writer.chunk);  // of the version before: its holder was seen off
+  leases_.Void(writer.chunk);  // of the version before, which is fenced
 
   for (const Agreed& a : formed.set) {
     const Server* server = servers_.Find(a.server);

@@ -2,9 +2,9 @@
 // they differ, committed, then the lease (design §2). The decisions are grant_plan's; this asks, waits,
 // sends and commits.
 //
-//   Begin (mint) → promises → [old lease over] → {commit | reconcile (mint) → commit} → lease → answer
-//        ▲                                                      │ a member failed │
-//        └──────────────────── a new number ────────────────────┴─────────────────┘
+//   Begin (mint) → promises → {commit | reconcile (mint) → commit} → lease → answer
+//        ▲                                   │ a member failed │
+//        └─────────── a new number ──────────┴─────────────────┘
 //
 // 1. Only the attempt whose number is the newest does anything (attempt.h, F8).
 // 2. `current` and `members` move in one durable batch, and only then is the lease given (F1).
@@ -13,8 +13,8 @@
 //    the two sets: the next one, or a recovery, starts from those.
 // 4. Servers that an operator has taken out of service are left out of the next set as soon as others can stand in
 //    (departure_plan.h), and none of them joins one.
-// 5. The old primary has answered this attempt, was revoked, has restarted, or its lease is over, before
-//    another set is committed (F19).
+// 5. The old primary's lease is not waited for. An acknowledgement needs every member of the old set, and at least one
+//    of them has raised its mark before the new set is committed (F19).
 // Runs on the master's executor.
 #pragma once
 
@@ -64,6 +64,10 @@ class Granter {
   // Attempts::Admit. On success `current`, `members` and the answer are durable and the primary has its lease.
   Task<Result<proto::WriteGrant>> Grant(Ask ask);
 
+  // After the master's start: until when a write that has enough replicas waits for further chunkservers to register.
+  // The first call fixes the time, so that a writer waits only once.
+  Mono RegisteredBy();
+
  private:
   // One grant in progress.
   struct Work {
@@ -87,9 +91,10 @@ class Granter {
   // reported yet. A joiner begins anew, and would put that replica aside.
   std::vector<ServerId> NoJoiners(const Work& work, const record::Chunk& record) const;
   Task<Result<GrantPlan>> AwaitPlan(std::shared_ptr<Work> work, std::shared_ptr<Round> round);
-  // True: go on with this round's answers. False: it took long, ask anew.
-  Task<Result<bool>> AwaitOldLease(std::shared_ptr<Work> work, std::shared_ptr<Round> round);
-  Task<bool> Revoke(ChunkId chunk, Version version, ServerId server, Incarnation incarnation);
+  // Until when the members that have not answered are waited for. `can_go_on`: the set can be formed without them.
+  Mono PatientUntil(const Round& round, Mono begin, bool enough_answered, bool can_go_on);
+  // Tells a primary that was left out to stop accepting packets. Nothing depends on its answer.
+  Task<> Revoke(ChunkId chunk, Version version, record::Member primary);
   Task<Result<proto::WriteGrant>> Commit(std::shared_ptr<Work> work, Formed formed);
   Task<Status> Stop(Attempt attempt, GrantPlan plan);
   Error WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
@@ -108,6 +113,8 @@ class Granter {
   Attempts& attempts_;
   LeaseGiver& giver_;
   const Options options_;
+  const Mono started_ = env_.Now();
+  std::optional<Mono> registered_by_;
   Promises promises_;
   Reconciler reconciler_;
 };

@@ -48,6 +48,7 @@ Task<Status> LeaseGiver::Give(Attempt attempt, proto::WriteGrant grant, Mono ans
     PICKET_CO_TRY(attempts_.Check(attempt));
     // Counted from here on: the order may leave.
     leases_.Grant(attempt.writer.chunk, attempt.to, primary, incarnation, answered, grant.length());
+    const Mono deadline = env_.Now() + kTimeout;
     auto response = co_await orders_.Send<proto::GrantLeaseResponse>(proto::GRANT_LEASE, primary, incarnation,
                                                                      attempt.id, request, kTimeout);
     if (response) {
@@ -61,6 +62,8 @@ Task<Status> LeaseGiver::Give(Attempt attempt, proto::WriteGrant grant, Mono ans
       co_return Status();
     }
     last = Fail(response.error());
+    // A time-out before the deadline: the server does not answer probes, so it was not the order that got lost.
+    if (response.error().code == Code::kDeadlineExceeded && env_.Now() < deadline) break;
   }
   co_return last;
 }

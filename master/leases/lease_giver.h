@@ -38,7 +38,7 @@ class LeaseGiver {
   Task<Status> Give(Attempt attempt, proto::WriteGrant grant, Mono answered);
 
  private:
-  static constexpr Nanos kTimeout = 3s;
+  static constexpr Nanos kTimeout = 4s;
   static constexpr int kTries = 2;
 
   Env& env_;

@@ -15,27 +15,18 @@ bool LeaseTable::Extend(ChunkId chunk, Version version, ServerId primary, Incarn
   return true;
 }
 
-void LeaseTable::Void(ChunkId chunk) {
-  if (leases_.erase(chunk) > 0) changed_.NotifyAll();
-}
+void LeaseTable::Void(ChunkId chunk) { leases_.erase(chunk); }
 
 void LeaseTable::ServerRestarted(ServerId server, Incarnation now) {
-  const size_t ended = std::erase_if(leases_, [&](const auto& entry) {
+  std::erase_if(leases_, [&](const auto& entry) {
     return entry.second.primary == server && entry.second.incarnation != now;
   });
-  if (ended > 0) changed_.NotifyAll();
 }
 
 std::optional<LeaseTable::Lease> LeaseTable::Find(ChunkId chunk) const {
   const auto it = leases_.find(chunk);
   if (it == leases_.end() || it->second.end <= env_.Now()) return std::nullopt;
   return it->second;
-}
-
-std::optional<Mono> LeaseTable::UnknownUntil(ChunkId chunk, Version current, uint32_t epoch) const {
-  if (current.epoch() == epoch || leases_.contains(chunk)) return std::nullopt;
-  const Mono until = activated_ + period_;
-  return until > env_.Now() ? std::optional(until) : std::nullopt;
 }
 
 void LeaseTable::Sweep() {

@@ -369,26 +369,41 @@ TEST_F(Finding, F16WhatIsNotAcknowledgedIsNotSeen) {
   ExpectFile(1000);
 }
 
-// The primary vanishes: until its lease is over for sure, it may serve as one.
-TEST_F(Finding, F19AVanishedPrimarysLeaseIsWaitedOut) {
+// The primary is cut off and replaced while its lease runs. It can get nothing acknowledged any more, and a reader with
+// the old locations finds there what was acknowledged before.
+TEST_F(Finding, F19AnOldPrimaryIsFencedWhileItsLeaseRuns) {
   Create();
+  Capture(proto::WRITE_PACKET);
   WriteAndFlush(0, 1000);
   const proto::ChunkLocation chunk = Chunk();
   const size_t primary = SetOf(chunk).primary;
-  const Nanos lease_end =
-      world_.now() + std::chrono::milliseconds(Replica(primary, ChunkId(chunk.chunk())).lease_left_ms());
-  Nanos committed{};
-  world_.AddObserver([&](Node&, const ProtocolEvent& e) {
-    if (e.kind == ProtocolEvent::Kind::kVersionCommitted) committed = world_.now();
-  });
+  Captured late = TakeCaptured(proto::WRITE_PACKET).front();
+  cluster_.Apply({.kind = FaultKind::kIsolate, .node = server(primary).name(), .lasts = 10min});
+  WriteAndFlush(1000, 500);
+  ASSERT_GT(Chunk().version(), chunk.version());
   for (size_t i = 0; i < world_.node_count(); ++i) {
-    if (&world_.node(i) == &server(primary)) continue;
-    world_.Cut(world_.node(i), server(primary));
-    world_.Cut(server(primary), world_.node(i));
+    if (&world_.node(i) == &master()) continue;
+    world_.Heal(world_.node(i), server(primary));
+    world_.Heal(server(primary), world_.node(i));
   }
-  BeginFlush(1000, 500);
-  AwaitFlush();
-  EXPECT_GT(committed, lease_end);
+  ASSERT_GT(Replica(primary, ChunkId(chunk.chunk())).lease_left_ms(), 30'000u);
+
+  proto::WritePacketRequest packet;
+  ASSERT_TRUE(packet.ParseFromString(late.body));
+  packet.set_serial(2);
+  packet.set_offset(1000);
+  late.body = packet.SerializeAsString();
+  EXPECT_EQ(CodeOf(SendAgain(late)), Code::kStaleVersion);
+  EXPECT_EQ(Replica(primary, ChunkId(chunk.chunk())).replica().length(), 2000u) << "applied there, and only there";
+
+  proto::ReadRequest read;
+  read.set_chunk(chunk.chunk());
+  read.set_version(chunk.version());
+  read.set_length(2000);
+  const auto seen = SendAgain({proto::READ, read.SerializeAsString(), "", server(primary).name()});
+  ASSERT_TRUE(seen) << seen.error().ToString();
+  EXPECT_TRUE(seen->payload.buffer().view() == PatternBuffer(1, 0, 1000).view());
+  EXPECT_EQ(ReadableBytes(), 1500u);
   ASSERT_TRUE(Close());
   ExpectFile(1500);
 }

@@ -291,21 +291,21 @@ TEST_F(GrantTest4, JoinerThatFailsIsReplacedOrTheGrantIsRefused) {
   EXPECT_EQ(Committed(chunk).size(), 1u);  // nobody became stale
 }
 
-// The old primary did not answer: its lease must be over before another is granted.
-TEST_F(GrantTest, F19VanishedPrimaryIsWaitedOut) {
+// The old primary did not answer: the raised marks of the others fence it.
+TEST_F(GrantTest, F19VanishedPrimaryIsNotWaitedFor) {
   Open();
   Write(grant, "one");
   const Nanos begin = world.now();
   Kill(primary());
   auto again = Grant(file, grant, {primary()}, 3);
   ASSERT_TRUE(again) << again.error().ToString();
-  EXPECT_GE(world.now() - begin, 19s);
-  EXPECT_LE(world.now() - begin, 30s);
+  EXPECT_LE(world.now() - begin, 1s);
+  for (uint64_t server : ServersOf(*again)) EXPECT_GT(At(server).version, grant.token().version());
   EXPECT_THAT(ServersOf(*again), UnorderedElementsAre(secondary(), secondary(2)));
 }
 
-TEST_F(GrantTest, F19ShortCallerIsToldWhomToWaitFor) {
-  Open();
+TEST_F(GrantTest, F19APrimaryThatIsTheOnlyMemberIsWaitedFor) {
+  Open(1);
   Kill(primary());
   proto::GrantRequest request = GrantRequestFor(file, grant, {primary()}, 0);
   auto refused = Call<proto::WriteGrant>(proto::GRANT, request, 5s);
@@ -341,7 +341,7 @@ TEST_F(GrantTest, D4RestartedPrimaryIsNotWaitedFor) {
   EXPECT_EQ(again->chain_size(), 3);
 }
 
-TEST_F(GrantTest, F19AfterARestartOnePeriodIsWaitedForUnlessAllAnswer) {
+TEST_F(GrantTest, F19AfterARestartNoLeaseIsWaitedFor) {
   Open();
   Write(grant, "one");
   RestartMaster();
@@ -352,15 +352,15 @@ TEST_F(GrantTest, F19AfterARestartOnePeriodIsWaitedForUnlessAllAnswer) {
   EXPECT_LE(world.now() - begin, 3s);
   // Now one of them is gone for good, and nobody knows whether it was the primary.
   RestartMaster();
-  const Nanos restarted = world.now();
   Kill(secondary());
   ASSERT_TRUE(AwaitLive(2));
+  begin = world.now();
   auto rest = Grant(file, *all, {secondary()}, 3);
   ASSERT_TRUE(rest) << rest.error().ToString();
-  EXPECT_GE(world.now() - restarted, 19s);
+  EXPECT_LE(world.now() - begin, 1s);
 }
 
-TEST_F(GrantTest, ExtendedLeaseIsRespectedAcrossAMasterRestart) {
+TEST_F(GrantTest, ExtendedLeaseIsKnownAcrossAMasterRestart) {
   Open();
   disk_of(primary()).extend_leases = true;
   RestartMaster();
@@ -371,7 +371,7 @@ TEST_F(GrantTest, ExtendedLeaseIsRespectedAcrossAMasterRestart) {
   const Nanos begin = world.now();
   auto again = Grant(file, grant, {primary()}, 0);
   ASSERT_TRUE(again) << again.error().ToString();
-  EXPECT_GE(world.now() - begin, 14s);
+  EXPECT_LE(world.now() - begin, 1s);
 }
 
 TEST_F(GrantTest, D3LostLeaseIsSentAgainForTheSameVersion) {

@@ -190,19 +190,5 @@ TEST_F(SoftTables, D4RestartedPrimaryHasNoLease) {
   EXPECT_FALSE(leases.Find(ChunkId(5)));
 }
 
-TEST_F(SoftTables, F19AfterAnActivationOnePeriodIsWaitedFor) {
-  LeaseTable leases(node, 60s);
-  const ChunkId c(5);
-  // Granted by an earlier epoch: unknown. By this one: it would be known.
-  EXPECT_TRUE(leases.UnknownUntil(c, Version(1, 2), 2));
-  EXPECT_FALSE(leases.UnknownUntil(c, Version(2, 2), 2));
-  // The holder makes itself known by an extension.
-  EXPECT_TRUE(leases.Extend(c, Version(1, 2), ServerId(1), Incarnation(1)));
-  EXPECT_FALSE(leases.UnknownUntil(c, Version(1, 2), 2));
-  leases.Void(c);
-  Pass(61s);
-  EXPECT_FALSE(leases.UnknownUntil(c, Version(1, 2), 2));
-}
-
 }  // namespace
 }  // namespace picket
