@@ -114,11 +114,18 @@ RecoveryPlan PlanRecovery(const RecoverySituation& s) {
     }
   } else {
     const bool enough = who.clean.size() >= s.min_replicas;
-    const std::vector<ServerId> missing = !enough && s.refusals_may_pass ? Join(who.silent, who.failed) : who.silent;
+    const bool disk_error = !enough && !s.disk_errors.empty() && !PICKET_MUTANT(recovery_disk_error);
+    std::vector<ServerId> missing = who.silent;
+    if (!enough && s.refusals_may_pass) {
+      missing = Join(who.silent, who.failed);
+    } else if (disk_error) {
+      missing = Join(who.silent, s.disk_errors);
+    }
     const bool wait = enough ? s.patient && !missing.empty() : !missing.empty() || s.more_may_report;
     if (wait && !PICKET_MUTANT(recovery_waits_for_members)) {
-      return Wait(std::move(plan), missing,
-                  enough ? "about to answer" : "fewer clean members than a write needs have answered");
+      std::string why = enough ? "about to answer" : "fewer clean members than a write needs have answered";
+      if (disk_error) why += "; repair the disk, or stop its chunkserver to go on without it after dead_after";
+      return Wait(std::move(plan), missing, std::move(why));
     }
     if (const std::vector<size_t> sealed = NewestSealed(s, who.clean); !sealed.empty()) {
       plan.source = sealed[0];

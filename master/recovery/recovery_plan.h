@@ -38,6 +38,8 @@ struct RecoverySituation {
   bool patient = false;
   // Who refuses may have a reason that passes, and is waited for like who is silent. But it never becomes dead.
   bool refusals_may_pass = false;
+  // Members that refuse for a disk error. They still have their replicas, so they are waited for as long as they live.
+  std::vector<ServerId> disk_errors;
   bool accept_loss = false;  // by an operator's decision
 };
 

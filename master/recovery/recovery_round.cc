@@ -191,7 +191,10 @@ RecoverySituation RecoveryRounds::SituationOf(const RecoveryRound& round, Mono b
     s.sealed_digest = round.record.digest();
     s.more_may_report = MoreMayReport();
   }
-  for (const RecoverySeat& seat : round.seats) s.members.push_back(seat.answer);
+  for (const RecoverySeat& seat : round.seats) {
+    s.members.push_back(seat.answer);
+    if (seat.answer.state == State::kFailed && IsDiskFailure(seat.error.code)) s.disk_errors.push_back(seat.answer.server);
+  }
   *patient_until = begun + options_.linger;
   s.patient = env_.Now() < *patient_until;
   s.refusals_may_pass = env_.Now() < begun + options_.refusal_patience;
@@ -262,6 +265,9 @@ Task<bool> RecoveryRounds::FinishSeat(std::shared_ptr<RecoveryRound> round, size
     PICKET_LOG(env_, kWarning, "chunk {}: {} does not finish the recovery under version {}: {}",
                ToString(round->attempt.writer.chunk), ToString(id), round->attempt.to.ToString(), seat.error.ToString());
     seat.given_up = ++seat.refusals >= kFinishRefusals;
+  } else if (id == source && round->plan->set.size() > options_.min_write_replicas) {
+    // The source is unreachable, and the others are enough for a new attempt.
+    seat.given_up = seat.error.code == Code::kDeadlineExceeded || ++seat.refusals >= kFinishRefusals;
   }
   const bool given_up = seat.given_up;
   round->changed.NotifyAll();
