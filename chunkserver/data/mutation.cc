@@ -144,7 +144,9 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     for (int hop = 0; hop < (*route == Route::kStar ? r.chain_size() : 1); ++hop) {
       auto started = co_await Forward(&packet, acked, hop, *route);
       if (!started) {
-        if (hop > 0) replica->out_of_step = Version(r.token().version());  // an earlier hop has it
+        // An earlier hop has it; or the hop is unreachable, and each queued packet would hold the lock while it tries.
+        const bool unreachable = started.error().code == Code::kDeadlineExceeded && started.error().server == 0;
+        if (hop > 0 || unreachable) replica->out_of_step = Version(r.token().version());
         co_return Fail(BlameHop(std::move(started).error(), r.chain(hop), self_.server));
       }
       onward.push_back(std::move(*started));

@@ -37,7 +37,9 @@ Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Mono dea
       e.server = self_.server.value;
       co_return Fail(std::move(e).WithNextStep("ask the master for a grant"));
     }
-    if (lease) others = lease->others;
+    // A client that syncs each sealed replica itself must not depend on the other members through this one.
+    const bool only_here = *step == SealStep::kAlreadySealed && request.others_size() > 0;
+    if (lease && !only_here) others = lease->others;
   }
   if (Status ready = co_await store_.Use(replica); !ready) {
     co_return Fail(BlameSelf(std::move(ready).error(), self_.server));

@@ -9,8 +9,7 @@ CHUNK = 64 * MIB
 
 class KillsDuringPut(ClusterTest):
     each = True
-    # A dead primary's lease must run out before its chunk can be written again.
-    settings = {"master_lease": "3s", "master_heartbeat": "500ms"}
+    settings = {"master_heartbeat": "500ms"}
 
     SIZE = 96 * MIB
 

@@ -232,7 +232,11 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
     if (!file) co_return Fail(std::move(file).error());
     for (const auto& location : file->chunks()) {
       if (location.chunk() != home.chunk.value || !location.sealed()) continue;
-      for (const auto& replica : location.replicas()) {
+      std::vector<proto::ReplicaLocation> replicas(location.replicas().begin(), location.replicas().end());
+      std::ranges::partition(replicas, [this](const proto::ReplicaLocation& replica) {
+        return !health_.Avoided(ServerId(replica.hop().server()), env_.Now());
+      });
+      for (const auto& replica : replicas) {
         if (!replica.counted()) continue;
         proto::LookupRecordRequest request;
         request.set_chunk(home.chunk.value);

@@ -62,7 +62,6 @@ class RecordSessions : public std::enable_shared_from_this<RecordSessions> {
 class RecordSession : public std::enable_shared_from_this<RecordSession> {
  public:
   static constexpr Nanos kLookupTimeout = 5s;
-  static constexpr Nanos kPlacementPatience = 8s;  // for enough chunkservers to place a chunk on
   static constexpr int kMaxConflicts = 3;          // in a row, at one version of a chunk that is not sealed
 
   RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,

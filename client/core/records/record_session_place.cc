@@ -90,11 +90,12 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Grant(uint64_t index, Chunk
 // Into chunk `index`: made, or shared with who made it; or, when it is sealed already, the one behind it, or
 // itself again if it is the last one and not full.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Enter(uint64_t index) {
-  std::optional<Mono> too_few;  // chunkservers, says the master since then
+  PlacementPatience placement;
   std::optional<MasterClient::Mutation> mutation;
   mutation.emplace(co_await master_->NewMutation());
   while (!error_) {
-    const auto avoided = health_.AllAvoided(env_.Now());
+    const Mono asked = env_.Now();
+    const auto avoided = health_.AllAvoided(asked);
     proto::AddChunkRequest request = NewChunkRequest(index, avoided);
     *request.mutable_mutation() = mutation->id();
     Sign(&request);
@@ -130,8 +131,7 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Enter(uint64_t index) {
         health_.Forgive();  // better a server that failed lately than none
         continue;
       }
-      if (!too_few) too_few = env_.Now();
-      if (env_.Now() >= *too_few + kPlacementPatience) co_return Fail(std::move(error));
+      if (placement.Exhausted(asked, env_.Now())) co_return Fail(std::move(error));
     } else if (error.server != 0 && !IsFenced(error.code)) {
       health_.Disappointed(ServerId(error.server), env_.Now());
     } else if (!NeedsNewToken(error.code) && error.code != Code::kConflict) {

@@ -4,6 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "common/rpc/liveness.h"
 
 namespace picket {
 
@@ -20,10 +21,13 @@ ChunkStream::ChunkStream(Env& env, proto::WriteGrant grant, bool sync_at_seal, s
   if (!channel_) channel_ = std::make_unique<Channel>(env, primary_endpoint());
 }
 
-Task<> ChunkStream::Connect(std::shared_ptr<ChunkStream> self) {
-  auto connected = co_await self->channel_->Connect(kConnectTimeout);
-  // Silence here says that nobody is there, not that a packet was left unanswered.
-  if (!connected) self->Break(Error(Code::kUnavailable, std::move(connected).error().message));
+Task<> ChunkStream::Connect(std::shared_ptr<ChunkStream> self, Nanos timeout) {
+  self->reusable_ = timeout <= LivenessMonitor::kMinProbeTimeout;
+  auto connected = co_await self->channel_->Connect(timeout);
+  if (connected) co_return;
+  // After a time-out the primary is probed and named: the master may well reach a server that this client does not.
+  const bool silent = connected.error().code == Code::kDeadlineExceeded;
+  self->Break(Error(silent ? Code::kDeadlineExceeded : Code::kUnavailable, std::move(connected).error().message));
 }
 
 void ChunkStream::Send(const Packet& packet, bool sync) {
@@ -140,6 +144,13 @@ void ChunkStream::Break(Error cause) {
   news_->NotifyAll();
 }
 
+void ChunkStream::MemberIsSilent(ServerId server) {
+  if (std::ranges::find(grant_.chain(), server.value, &proto::Hop::server) == grant_.chain().end()) return;
+  Error error(Code::kDeadlineExceeded, "chunkserver " + ToString(server) + " did not answer for another chunk of the file");
+  error.server = server.value;
+  Break(std::move(error));
+}
+
 void ChunkStream::Renew(proto::WriteToken token) {
   PICKET_CHECK(expired() && in_flight_ == 0);
   *grant_.mutable_token() = std::move(token);
@@ -152,7 +163,7 @@ void ChunkStream::Renew(proto::WriteToken token) {
 void ChunkStream::Stop() { channel_.reset(); }
 
 void ChunkStream::Leave() {
-  if (channel_ && in_flight_ == 0 && !broken_) spares_->Keep(grant_.chain(0), std::move(channel_));
+  if (channel_ && in_flight_ == 0 && !broken_ && reusable_) spares_->Keep(grant_.chain(0), std::move(channel_));
   Stop();
 }
 

@@ -28,7 +28,6 @@ namespace picket {
 class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
  public:
   static constexpr size_t kWindow = 4;             // packets on the wire
-  static constexpr Nanos kConnectTimeout = 5s;
   static constexpr Nanos kPacketTimeout = 15s;
   static constexpr Nanos kSyncTimeout = 40s;       // a packet or seal that waits for disks
 
@@ -38,8 +37,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   ChunkStream(Env& env, proto::WriteGrant grant, bool sync_at_seal, std::shared_ptr<Signal> news,
               std::shared_ptr<SpareChannels> spares);
 
-  // Connects to the primary; breaks when that fails.
-  static Task<> Connect(std::shared_ptr<ChunkStream> self);
+  // Connects to the primary; breaks when that fails. `timeout` also applies to later liveness probes.
+  static Task<> Connect(std::shared_ptr<ChunkStream> self, Nanos timeout);
   // The packet must begin at end(). With sync: it is acknowledged when all is durable.
   void Send(const Packet& packet, bool sync);
   // Replaces bytes: the packet must end at or below end(). With sync: as Send.
@@ -52,6 +51,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   static Task<Result<proto::SealResponse>> Seal(std::shared_ptr<ChunkStream> self, bool sync);
   // Of an expired stream a weightier cause takes the place of the expiry.
   void Break(Error cause);
+  // Breaks the stream if that server, which did not answer for another chunk, is a member. Saves a second time-out.
+  void MemberIsSilent(ServerId server);
   // The same version goes on from what is acknowledged. REQUIRES: expired(), nothing in flight.
   void Renew(proto::WriteToken token);
   // Closes the connection; what is in flight ends and changes nothing any more.
@@ -108,6 +109,7 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   uint64_t synced_ = 0;
   uint64_t sync_asked_ = 0;
   size_t in_flight_ = 0;
+  bool reusable_ = true;  // the channel has the usual probe time-out
   std::optional<Error> broken_;
 };
 

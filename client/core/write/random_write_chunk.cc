@@ -12,6 +12,9 @@
 namespace picket {
 namespace {
 
+// How long one chunk's finding that a server is silent is trusted by the other open chunks.
+constexpr Nanos kSilenceTrustedFor = 15s;
+
 // A server of the old set that has not restarted since: it has all that was acknowledged, and the others have it of it.
 bool AnyKeptRunning(const proto::WriteGrant& before, const proto::WriteGrant& now) {
   return std::ranges::any_of(now.chain(), [&](const proto::Hop& hop) {
@@ -49,12 +52,13 @@ Task<Result<proto::WriteGrant>> RandomWriteChunk::AskForChunk(const proto::Mutat
 
 Task<Status> RandomWriteChunk::Begin(std::optional<proto::ChunkLocation> there) {
   const Mono begun = env_.Now();
-  std::optional<Mono> too_few;  // chunkservers, says the master since then
+  PlacementPatience placement;
   // One chunk, whatever it takes: an attempt that failed late may have made it.
   const auto mutation = co_await file_.master->NewMutation();
   while (true) {
     PICKET_CO_TRY(file_.Usable());
-    const auto avoided = file_.health.AllAvoided(env_.Now());
+    const Mono asked = env_.Now();
+    const auto avoided = file_.health.AllAvoided(asked);
     auto grant = co_await AskForChunk(&mutation.id(), &there, avoided, begun + file_.options.patience);
     PICKET_CO_TRY(file_.Usable());
     if (grant) {
@@ -70,8 +74,7 @@ Task<Status> RandomWriteChunk::Begin(std::optional<proto::ChunkLocation> there) 
         file_.health.Forgive();
         continue;
       }
-      if (!too_few) too_few = env_.Now();
-      if (env_.Now() >= *too_few + WriteSession::kPlacementPatience) co_return Fail(std::move(error));
+      if (placement.Exhausted(asked, env_.Now())) co_return Fail(std::move(error));
     } else if (error.server != 0 && !IsFenced(error.code)) {
       file_.health.Disappointed(ServerId(error.server), env_.Now());
     } else if (!NeedsNewToken(error.code)) {
@@ -95,6 +98,7 @@ Task<Status> RandomWriteChunk::OpenStream(proto::WriteGrant grant, uint64_t acke
                                          std::to_string(sent_end_) + " sent");
   }
   stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->channels());
+  granted_at_ = env_.Now();
   failed_.clear();
   acked_ = length;
   sync_serial_ = 0;
@@ -115,7 +119,7 @@ Task<Status> RandomWriteChunk::OpenStream(proto::WriteGrant grant, uint64_t acke
     again.push_back(std::move(op));
   }
   ops_ = std::move(again);
-  co_await ChunkStream::Connect(stream_);
+  co_await ChunkStream::Connect(stream_, patience_.ProbeTimeout());
   co_return Status();
 }
 
@@ -143,6 +147,15 @@ Task<Status> RandomWriteChunk::Refresh() {
   co_return Status();
 }
 
+std::optional<ServerId> RandomWriteChunk::SilentMember() const {
+  for (const auto& [server, when] : file_.timed_out) {
+    if (when <= granted_at_ || env_.Now() - when >= kSilenceTrustedFor) continue;
+    const auto& chain = stream_->grant().chain();
+    if (std::ranges::find(chain, server.value, &proto::Hop::server) != chain.end()) return server;
+  }
+  return std::nullopt;
+}
+
 Task<Status> RandomWriteChunk::Recover() {
   if (stream_->expired()) co_return co_await Refresh();
   const auto old = stream_;
@@ -158,6 +171,7 @@ Task<Status> RandomWriteChunk::Recover() {
   if (failure.verdict == WriteVerdict::kBlame) {
     failed_.insert(failure.blamed);
     file_.health.Disappointed(failure.blamed, env_.Now());
+    if (cause.code == Code::kDeadlineExceeded && SilentMember() != failure.blamed) file_.timed_out[failure.blamed] = env_.Now();
   }
   const auto& token = old->grant().token();
   PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke with {} packets not acknowledged: {}",

@@ -12,6 +12,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -26,6 +27,7 @@ struct RandomWriteFile {
   const OpenedSession opened;
   const WriteSessionOptions options;
   ServerHealth health;
+  std::map<ServerId, Mono> timed_out;  // when a chunk last found that server silent
   bool finishing = false;  // the closing request is on its way: its answer decides
   std::optional<Error> error;
   std::optional<proto::FileStatus> closed;
@@ -92,6 +94,8 @@ class RandomWriteChunk {
                                               std::vector<ServerId> avoided, Mono deadline);
   Task<Status> OpenStream(proto::WriteGrant grant, uint64_t acked);
   Task<Status> Recover();
+  // A member that another open chunk found silent after this one got its grant. Saves each chunk a time-out of its own.
+  std::optional<ServerId> SilentMember() const;
   // The same version under a token that is signed anew.
   Task<Status> Refresh();
   Task<Status> SealAndCommit(bool close);
@@ -104,6 +108,7 @@ class RandomWriteChunk {
   const Mono opened_at_ = env_.Now();
 
   std::shared_ptr<ChunkStream> stream_;
+  Mono granted_at_{};
   std::deque<Op> ops_;          // not acknowledged, in the order of writing
   size_t sent_ = 0;             // so many of them are on the wire
   uint64_t tail_ = 0;           // where the chunk ends once all of ops_ is applied

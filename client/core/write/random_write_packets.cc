@@ -38,6 +38,7 @@ void RandomWriteChunk::SendNext() {
 }
 
 Task<Status> RandomWriteChunk::Drive(Condition done) {
+  if (const auto silent = SilentMember()) stream_->MemberIsSilent(*silent);
   while (true) {
     Absorb();
     if (file_.error) co_return Fail(*file_.error);

@@ -2,6 +2,7 @@
 
 #include "client/core/write/write_failure.h"
 #include "common/rpc/client.h"
+#include "common/rpc/liveness.h"
 #include "common/rpc/retry.h"
 #include "proto/rpc.pb.h"
 
@@ -24,6 +25,13 @@ Task<> WritePatience::BackOff(const Error& cause) {
 
 void WritePatience::Broke(const Error& cause) {
   if (IsDiskFailure(cause.code) || cause.code == Code::kCorrupt) disk_error_ = cause;
+  if (cause.code == Code::kDeadlineExceeded) ++timeouts_;
+}
+
+Nanos WritePatience::ProbeTimeout() const {
+  Nanos timeout = LivenessMonitor::kMinProbeTimeout;
+  for (int i = 1; i < timeouts_ && timeout < LivenessMonitor::kMaxProbeTimeout; ++i) timeout *= 2;
+  return timeout;
 }
 
 Error WritePatience::GivenUp(Error last) const {
@@ -37,6 +45,12 @@ void WritePatience::Progressed() {
   since_.reset();
   disk_error_.reset();
   failures_ = 0;
+  timeouts_ = 0;
+}
+
+bool PlacementPatience::Exhausted(Mono asked, Mono now) {
+  if (!since_ || now - asked >= LivenessMonitor::kMinProbeTimeout) since_ = now;
+  return now >= *since_ + kLimit;
 }
 
 Task<bool> Answers(Env* env, Endpoint server) {

@@ -27,13 +27,30 @@ class WritePatience {
   void Progressed();
   // Since then.
   int failures() const { return failures_; }
+  // How long the next primary gets to accept a connection or answer a probe. It doubles with each further time-out
+  // without progress, so that an overloaded server that cannot be replaced is not given up again and again.
+  Nanos ProbeTimeout() const;
 
  private:
   Env& env_;
   const Nanos limit_;
   std::optional<Mono> since_;
   int failures_ = 0;
+  int timeouts_ = 0;
   std::optional<Error> disk_error_;
+};
+
+// Decides when a writer stops asking for a chunk that the master refuses for lack of chunkservers.
+class PlacementPatience {
+ public:
+  static constexpr Nanos kLimit = 8s;
+
+  // A request sent at `asked` was refused at `now`. A slow refusal restarts the limit: the master was waiting for a
+  // server that it still takes for live, and that may be back in a moment.
+  bool Exhausted(Mono asked, Mono now);
+
+ private:
+  std::optional<Mono> since_;
 };
 
 inline constexpr Nanos kProbeTimeout = 2s;

@@ -60,7 +60,6 @@ struct WriteSessionOptions {
 class WriteSession : public std::enable_shared_from_this<WriteSession> {
  public:
   static constexpr size_t kMaxQueued = ChunkStream::kWindow;  // packets not yet acknowledged
-  static constexpr Nanos kPlacementPatience = 8s;       // for enough chunkservers to place a chunk on
 
   WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                OpenedSession opened, WriteSessionOptions options);
@@ -179,6 +178,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   uint64_t sent_end_ = 0;       // the furthest byte of this chunk that was ever there or sent
   std::set<ServerId> failed_;   // named since the last successful grant
   std::deque<Unsynced> unsynced_;  // chunks sealed without a sync
+  std::set<ServerId> unreachable_;  // found so while those chunks are being synced
   ServerHealth health_;         // servers that a new chunk had better avoid
   WritePatience patience_{env_, options_.patience};
 

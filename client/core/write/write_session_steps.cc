@@ -117,11 +117,12 @@ Task<Result<proto::WriteGrant>> WriteSession::AskForChunk(const proto::MutationI
 
 Task<Status> WriteSession::BeginChunk() {
   const Mono begun = env_.Now();
-  std::optional<Mono> too_few;  // chunkservers, says the master since then
+  PlacementPatience placement;
   // One chunk, whatever it takes: an attempt that failed late may have made it.
   const auto mutation = co_await master_->NewMutation();
   while (!ended_) {
-    const auto avoided = health_.AllAvoided(env_.Now());
+    const Mono asked = env_.Now();
+    const auto avoided = health_.AllAvoided(asked);
     auto grant = co_await AskForChunk(&mutation.id(), avoided, begun + options_.patience);
     if (ended_) co_return Status();
     if (grant) {
@@ -142,8 +143,7 @@ Task<Status> WriteSession::BeginChunk() {
         health_.Forgive();
         continue;
       }
-      if (!too_few) too_few = env_.Now();
-      if (env_.Now() >= *too_few + kPlacementPatience) co_return Fail(std::move(error));
+      if (placement.Exhausted(asked, env_.Now())) co_return Fail(std::move(error));
     } else if (error.server != 0 && !IsFenced(error.code)) {
       health_.Disappointed(ServerId(error.server), env_.Now());
     } else if (!NeedsNewToken(error.code)) {
@@ -180,7 +180,7 @@ Task<Status> WriteSession::OpenStream(proto::WriteGrant grant, uint64_t acked) {
     if (!tail) co_return Fail(std::move(tail).error());
     queue_.front().packet = std::move(*tail);
   }
-  co_await ChunkStream::Connect(stream_);
+  co_await ChunkStream::Connect(stream_, patience_.ProbeTimeout());
   co_return Status();
 }
 
