@@ -6,6 +6,10 @@
 namespace picket::cs {
 namespace {
 
+// A lost connection is noticed this soon, whatever the heartbeat interval: a master that has restarted cannot replace a
+// failed primary before the other members have registered again.
+constexpr Nanos kConnectionCheck = 1s;
+
 // The master could not be reached, or did not answer: the session may well live on.
 bool IsSilence(Code code) {
   return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost;
@@ -62,7 +66,8 @@ Task<> Heartbeat::AwaitBeat(Nanos pause) {
   while (!stopped_) {
     const Mono due = begun + (soon_ ? std::min(pause, kSoonest) : pause);
     if (env_.Now() >= due) break;
-    (void)co_await stopping_.WaitFor(due - env_.Now());
+    const bool woken = co_await stopping_.WaitFor(std::min(due - env_.Now(), kConnectionCheck));
+    if (!woken && !master_.connected()) break;
   }
   soon_ = false;
 }

@@ -78,9 +78,12 @@ std::vector<ServerId> AddChunk::Choose(const Entry& file, const std::vector<Serv
 Task<> AddChunk::AwaitServers(proto::AddChunkRequest request, Entry file, Mono deadline) {
   const std::vector<ServerId> exclude;
   const Mono limit = std::min(servers_.complete_by(), deadline - 1s);
-  while (env_.Now() < limit &&
-         Choose(file, exclude, file.inode.replication(), {}).size() < file.inode.replication()) {
-    co_await servers_.changed().WaitFor(limit - env_.Now());
+  while (env_.Now() < limit) {
+    const size_t found = Choose(file, exclude, file.inode.replication(), {}).size();
+    if (found >= file.inode.replication()) break;
+    const Mono until = found >= options_.min_write_replicas ? std::min(limit, granter_.RegisteredBy()) : limit;
+    if (env_.Now() >= until) break;
+    co_await servers_.changed().WaitFor(until - env_.Now());
   }
 }
 

@@ -1,12 +1,30 @@
 #include <fmt/format.h>
 
+#include <thread>
+
 #include "client/cli/demo/scenes.h"
 #include "client/cli/output/text.h"
+#include "proto/chunkserver_master.pb.h"
 
 namespace picket::cli::demo {
 namespace {
 
 constexpr std::chrono::milliseconds kPatience{400};  // with a primary that stands still
+
+// Returns when the server has read the master's revocation, or its lease has ended.
+Status AwaitLeaseEnd(Stage& stage, const Endpoint& server, uint64_t chunk) {
+  constexpr std::chrono::milliseconds kPoll{20};
+  proto::DescribeReplicaRequest request;
+  request.set_chunk(chunk);
+  for (auto left = kPrimaryLease; left.count() > 0; left -= kPoll) {
+    const auto replica =
+        stage.wire().Call<proto::DescribeReplicaResponse>(server, proto::DESCRIBE_REPLICA, request, kCallTimeout);
+    if (!replica) return Fail(replica.error());
+    if (replica->lease_left_ms() == 0) break;
+    std::this_thread::sleep_for(kPoll);
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -40,7 +58,7 @@ Status PlayOldPrimary(Play& play) {
   if (grant.length() != three.offset) return Fail(NotAsTold("the set does not go on from the last acknowledged byte"));
   story.Tell(
       "The master",
-      fmt::format("has waited for the end of the primary's lease; version {} is on {} servers, the primary is {}, "
+      fmt::format("does not wait for the primary's lease; version {} is on {} servers, the primary is {}, "
                   "and C goes on from byte {}",
                   TokenText(grant.token().version()), grant.chain_size(), name, grant.length()));
   PICKET_TRY(writer.Send(primary, grant.token(), {.serial = 1, .offset = three.offset, .bytes = three.bytes}));
@@ -51,7 +69,8 @@ Status PlayOldPrimary(Play& play) {
                            writer.Send(primary, token, {.serial = 4, .offset = 14, .bytes = "late\n"}),
                            Code::kStaleVersion));
   PICKET_TRY(stage.Resume(old_place));
-  story.Tell(old_name, "goes on (SIGCONT), with packet 3 still in its socket");
+  story.Tell(old_name, "goes on (SIGCONT), with packet 3 and the revocation of its lease still in its sockets");
+  PICKET_TRY(AwaitLeaseEnd(stage, old_place, token.chunk()));
   PICKET_TRY(ExpectRefusal(story, "a write of the old version, at the old primary", old_name,
                            writer.Send(play.old_primary, token, {.serial = 4, .offset = 14, .bytes = "late\n"}),
                            Code::kNotPrimary));

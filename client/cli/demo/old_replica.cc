@@ -17,7 +17,7 @@ Status PlayOldReplica(Play& play) {
   const std::string name = stage.NameOf(place);
   story.Begin("The old replica");
   story.Explain(
-      "The same server still has its copy of the chunk, without \"three\". Old bytes that look whole are the most "
+      "The same server still has its copy of the chunk, at the old version. Old bytes that look whole are the most "
       "dangerous ones to read.");
 
   const auto described = stage.client().DescribeChunk(chunk);

@@ -49,6 +49,8 @@ Task<Result<proto::FileStatus>> ChunkReader::Open(std::string path) {
   const auto bytes = co_await master_->ReadBytes(proto::GET_FILE, request, env_.Now() + master_patience_);
   if (!bytes) co_return Fail(bytes.error());
   if (!opened_.ParseFromString(*bytes)) co_return Fail(master_->DoesNotParse());
+  // Locations beyond this page may be cached from before the open, and name a replica that has missed writes since.
+  if (opened_.more() && !PICKET_MUTANT(client_open_forgets)) cache_.ForgetFile(FileView(opened_.status()));
   Remember(opened_);
   co_return std::move(*opened_.mutable_status());
 }

@@ -61,6 +61,10 @@ void LocationCache::Put(FileView file, ChunkPlace place) {
   entries_.emplace(key, Entry{std::move(place), by_use_.insert(by_use_.end(), key)});
 }
 
+void LocationCache::ForgetFile(FileView file) {
+  by_use_.remove_if([&](const Key& key) { return key.first == file && entries_.erase(key) > 0; });
+}
+
 void LocationCache::Forget(FileView file, uint64_t index) {
   auto it = entries_.find({file, index});
   if (it == entries_.end()) return;

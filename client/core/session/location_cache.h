@@ -53,6 +53,7 @@ class LocationCache {
   std::optional<ChunkPlace> Find(FileView file, uint64_t index);
   void Put(FileView file, ChunkPlace place);
   void Forget(FileView file, uint64_t index);
+  void ForgetFile(FileView file);
   size_t size() const { return entries_.size(); }
 
  private:
