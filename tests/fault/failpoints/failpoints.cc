@@ -22,6 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -163,13 +165,39 @@ void Absolute(int dir, const char* path, char (&into)[PATH_MAX]) {
   if (snprintf(into, sizeof into, "%s/%s", base, path) < 0) into[0] = 0;
 }
 
+// The action that this thread's last OnFd, OnPath or OnWrite met, for those that change a result instead of failing.
+__attribute__((tls_model("initial-exec"))) thread_local Action met;
+
+Action TakeMet() {
+  const Action action = met;
+  met = Action::kNone;
+  return action;
+}
+
 // errno of a call that fails, or 0.
 int Failure(const Verdict& verdict) {
+  met = verdict.action;
   switch (verdict.action) {
     case Action::kEio:
       return EIO;
     case Action::kEnospc:
       return ENOSPC;
+    case Action::kEdquot:
+      return EDQUOT;
+    case Action::kErofs:
+      return EROFS;
+    case Action::kEacces:
+      return EACCES;
+    case Action::kEmfile:
+      return EMFILE;
+    case Action::kEnfile:
+      return ENFILE;
+    case Action::kEnomem:
+      return ENOMEM;
+    case Action::kEagain:
+      return EAGAIN;
+    case Action::kEintr:
+      return EINTR;
     case Action::kTorn:
       Die();
     default:
@@ -309,7 +337,11 @@ PICKET_EXPORT ssize_t write(int fd, const void* data, size_t size) {
 }
 
 PICKET_EXPORT ssize_t pwrite(int fd, const void* data, size_t size, off_t offset) {
+  TakeMet();
   if (const int error = OnWriteBytes(fd, data, size, offset)) return Fail<ssize_t>(error);
+  const Action action = TakeMet();
+  if (action == Action::kZero) return 0;
+  if (action == Action::kShort) size -= size / 2;
   return syscall(SYS_pwrite64, fd, data, size, offset);
 }
 
@@ -361,7 +393,14 @@ PICKET_EXPORT ssize_t preadv(int fd, const struct iovec* pieces, int count, off_
 }
 
 PICKET_EXPORT ssize_t preadv2(int fd, const struct iovec* pieces, int count, off_t offset, int flags) {
+  TakeMet();
   if (const int error = OnFd(Op::kRead, fd)) return Fail<ssize_t>(error);
+  const Action action = TakeMet();
+  if (action == Action::kZero && (flags & RWF_NOWAIT)) return 0;
+  if (action == Action::kShort && count > 0) {
+    const struct iovec half = {pieces[0].iov_base, pieces[0].iov_len - pieces[0].iov_len / 2};
+    return syscall(SYS_preadv2, fd, &half, 1, offset, 0, flags);
+  }
   return syscall(SYS_preadv2, fd, pieces, count, offset, 0, flags);
 }
 
@@ -404,6 +443,26 @@ PICKET_EXPORT int syncfs(int fd) noexcept {
 }
 
 // Space and names.
+
+PICKET_EXPORT int statvfs(const char* path, struct statvfs* out) noexcept {
+  TakeMet();
+  const int error = OnPath(Op::kStatfs, AT_FDCWD, path);
+  const Action action = TakeMet();
+  if (error != 0 && action != Action::kErofs) return Fail<int>(error);
+  struct statfs in;
+  if (syscall(SYS_statfs, path, &in) != 0) return -1;
+  *out = {};
+  out->f_bsize = static_cast<unsigned long>(in.f_bsize);
+  out->f_frsize = static_cast<unsigned long>(in.f_frsize != 0 ? in.f_frsize : in.f_bsize);
+  out->f_blocks = in.f_blocks;
+  out->f_bfree = in.f_bfree;
+  out->f_bavail = in.f_bavail;
+  out->f_files = action == Action::kNoInodes && in.f_files == 0 ? 1000 : in.f_files;
+  out->f_ffree = out->f_favail = action == Action::kNoInodes ? 0 : in.f_ffree;
+  out->f_flag = static_cast<unsigned long>(in.f_flags) | (action == Action::kErofs ? ST_RDONLY : 0);
+  out->f_namemax = static_cast<unsigned long>(in.f_namelen);
+  return 0;
+}
 
 PICKET_EXPORT int fallocate(int fd, int mode, off_t offset, off_t size) {
   if (const int error = OnFd(Op::kFallocate, fd)) return Fail<int>(error);

@@ -5,13 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <initializer_list>
-
 namespace picket::failpoints {
 namespace {
 
-constexpr const char* kOps[] = {"write", "read", "fsync", "open", "rename", "fallocate", "unlink", "persist", "any"};
-constexpr const char* kActions[] = {"none", "eio", "enospc", "delay", "torn", "kill"};
+constexpr const char* kOps[] = {"write",     "read",   "fsync",   "open", "rename",
+                                "fallocate", "unlink", "persist", "any",  "statfs"};
+constexpr const char* kActions[] = {"none",   "eio",    "enospc", "delay",  "torn",   "kill",
+                                    "edquot", "erofs",  "eacces", "emfile", "enfile", "enomem",
+                                    "eagain", "eintr",  "short",  "zero",   "noinodes"};
 constexpr const char* kBlank = " \t\r";
 
 // SplitMix64 (Steele, Lea, Flood 2014).
@@ -53,8 +54,9 @@ bool ParseAction(const char* word, Rule& rule) {
     rule.action = Action::kDelay;
     return Number(ms, rule.delay_ms);
   }
-  for (const Action action : {Action::kEio, Action::kEnospc, Action::kTorn, Action::kKill}) {
-    if (strcmp(word, Name(action)) == 0) return rule.action = action, true;
+  for (size_t i = 1; i < sizeof kActions / sizeof *kActions; ++i) {
+    const auto action = static_cast<Action>(i);
+    if (action != Action::kDelay && strcmp(word, kActions[i]) == 0) return rule.action = action, true;
   }
   return false;
 }
@@ -100,7 +102,7 @@ const char* NextLine(const char* text, char* into, size_t size, bool& fits) {
 bool Matches(const Rule& rule, Op op, const char* path, const char* other_path) {
   const bool meant =
       rule.op == op || rule.op == Op::kAny || (rule.op == Op::kPersist && op != Op::kRead && op != Op::kOpen);
-  if (!meant) return false;
+  if (!meant || (op == Op::kStatfs && rule.op != op)) return false;
   return fnmatch(rule.glob, path, 0) == 0 || (other_path && fnmatch(rule.glob, other_path, 0) == 0);
 }
 

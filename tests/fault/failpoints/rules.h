@@ -6,9 +6,13 @@
 //   seed N
 //
 // op      write (and setting a file's size), read, fsync (every kind), open, rename, fallocate, unlink; persist:
-//         all but read and open; any: all
+//         all but read and open; any: all of these; statfs: statvfs(3), for erofs and noinodes
 // glob    fnmatch(3) on the absolute path; `*` spans slashes. A rename matches by either name
-// action  eio, enospc   the call fails, and nothing has happened
+// action  eio, enospc, edquot, erofs, eacces, emfile, enfile, enomem, eagain, eintr
+//                       the call fails with that errno, and nothing has happened; statfs with erofs reports ST_RDONLY
+//         short         pwrite and preadv2 transfer only the first half of the bytes
+//         zero          pwrite, and preadv2 with RWF_NOWAIT, return 0 (readv(2), BUGS)
+//         noinodes      statfs reports that no inode is free
 //         delay:MS      the call is made that much later; rules after this one apply too
 //         torn          a prefix of a write is written, then the process ends by SIGKILL; otherwise as kill
 //         kill          SIGKILL instead of the call
@@ -27,8 +31,11 @@
 
 namespace picket::failpoints {
 
-enum class Op : uint8_t { kWrite, kRead, kFsync, kOpen, kRename, kFallocate, kUnlink, kPersist, kAny };
-enum class Action : uint8_t { kNone, kEio, kEnospc, kDelay, kTorn, kKill };
+enum class Op : uint8_t { kWrite, kRead, kFsync, kOpen, kRename, kFallocate, kUnlink, kPersist, kAny, kStatfs };
+enum class Action : uint8_t {
+  kNone, kEio, kEnospc, kDelay, kTorn, kKill, kEdquot, kErofs, kEacces, kEmfile, kEnfile, kEnomem, kEagain, kEintr,
+  kShort, kZero, kNoInodes,
+};
 
 const char* Name(Op op);
 const char* Name(Action action);
