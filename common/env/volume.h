@@ -1,6 +1,7 @@
 // A file system as a whole: what makes thousands of small files durable at once, in the place of a sync of each.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -18,16 +19,35 @@ class Volume {
   virtual Task<Status> Sync() = 0;
 };
 
+struct VolumeInfo {
+  SpaceInfo space;
+  uint64_t free_inodes = UINT64_MAX;  // the maximum where the file system has no fixed number
+  bool read_only = false;
+};
+
 // What each Fs is, too. Apart from it because few need it.
 class VolumeFs {
  public:
   virtual ~VolumeFs() = default;
   // The file system that `dir` is on.
   virtual Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) = 0;
+  virtual Task<Result<VolumeInfo>> InspectVolume(std::string dir) = 0;
+  // How many descriptors this process may have open, sockets included.
+  virtual uint64_t OpenFileLimit() const { return UINT64_MAX; }
 };
 
 inline Task<Result<std::unique_ptr<Volume>>> OpenVolume(Fs* fs, std::string dir) {
   return dynamic_cast<VolumeFs&>(*fs).OpenVolume(std::move(dir));
 }
+
+inline Task<Result<VolumeInfo>> InspectVolume(Fs* fs, std::string dir) {
+  return dynamic_cast<VolumeFs&>(*fs).InspectVolume(std::move(dir));
+}
+
+inline uint64_t OpenFileLimit(Fs* fs) { return dynamic_cast<VolumeFs&>(*fs).OpenFileLimit(); }
+
+// The process or the machine is short of descriptors or memory. The operation may be repeated, and its failure is no
+// evidence against the file or the disk. File::Sync never fails this way, and Fs::SyncDir only before it has begun.
+inline bool IsResourceShortage(const Error& error) { return error.code == Code::kUnavailable; }
 
 }  // namespace picket

@@ -40,6 +40,11 @@ ReadProgress Read(int fd, uint64_t offset, std::span<std::byte> into, size_t don
   return {done, 0};
 }
 
+bool EndsBy(int fd, uint64_t offset) {
+  struct stat st;
+  return ::fstat(fd, &st) == 0 && static_cast<uint64_t>(st.st_size) <= offset;
+}
+
 }  // namespace
 
 PosixFile::PosixFile(DiskThreads& disks, Durations& syncs, UniqueFd fd, std::string path)
@@ -52,7 +57,8 @@ Task<Result<size_t>> PosixFile::ReadAt(uint64_t offset, Buffer into) {
   size_t done = 0;
   if (into.size() <= kInlineMax) {
     const ReadProgress cached = Read(fd(), offset, into.span(), 0, RWF_NOWAIT);
-    if (cached.error == 0) co_return cached.done;
+    // Linux 5.9 and 5.10 may return 0 before the end of the file (readv(2), BUGS), so the size has to confirm it.
+    if (cached.error == 0 && (cached.done == into.size() || EndsBy(fd(), offset + cached.done))) co_return cached.done;
     // EAGAIN: the rest is on disk. EOPNOTSUPP: this file system cannot tell. All else the worker meets again.
     done = cached.done;
   }
@@ -70,8 +76,8 @@ Task<Status> PosixFile::WriteAt(uint64_t offset, Buffer data) {
 
 Task<Status> PosixFile::Sync() {
   auto sync = [handle = handle_]() -> Status {
-    if (::fdatasync(handle->fd.get()) != 0) return Fail(handle->Failed(errno, "sync"));
-    return {};
+    if (RetryOnEintr([&] { return ::fdatasync(handle->fd.get()); }) == 0) return {};
+    return Fail(FinalErrnoError(errno, "sync", handle->path));
   };
   return Timed(&syncs_, OnWorker(std::move(sync), TakesFor(std::exchange(unsynced_bytes_, 0))));
 }
@@ -85,7 +91,7 @@ Task<Status> PosixFile::Timed(Durations* syncs, Task<Status> sync) {
 
 Task<Status> PosixFile::Truncate(uint64_t size) {
   return OnWorker([handle = handle_, size]() -> Status {
-    if (::ftruncate(handle->fd.get(), static_cast<off_t>(size)) != 0) {
+    if (RetryOnEintr([&] { return ::ftruncate(handle->fd.get(), static_cast<off_t>(size)); }) != 0) {
       return Fail(handle->Failed(errno, "set the size of"));
     }
     return {};
@@ -130,7 +136,8 @@ bool PosixFile::Cached(uint64_t offset, size_t size) const {
   std::byte byte;
   const iovec piece{&byte, 1};
   for (size_t at = 0; at < size; at += kProbeStep) {
-    if (::preadv2(fd(), &piece, 1, static_cast<off_t>(offset + at), RWF_NOWAIT) < 0 && errno == EAGAIN) return false;
+    const ssize_t n = ::preadv2(fd(), &piece, 1, static_cast<off_t>(offset + at), RWF_NOWAIT);
+    if (n == 0 || (n < 0 && errno == EAGAIN)) return false;
   }
   return true;
 }
@@ -146,8 +153,10 @@ Status PosixFile::WriteFully(const Handle& handle, uint64_t offset, const Buffer
   while (done < data.size()) {
     const size_t piece = std::min(data.size() - done, kWritePiece - (offset + done) % kWritePiece);
     const ssize_t n = ::pwrite(handle.fd.get(), data.data() + done, piece, static_cast<off_t>(offset + done));
-    if (n >= 0) {
+    if (n > 0) {
       done += static_cast<size_t>(n);
+    } else if (n == 0) {
+      return Fail(Code::kIoError, "cannot write " + handle.path + ": the file system accepted no bytes");
     } else if (errno != EINTR) {
       return Fail(handle.Failed(errno, "write"));
     }

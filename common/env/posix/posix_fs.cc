@@ -1,12 +1,18 @@
 #include "common/env/posix/posix_fs.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <boost/filesystem/directory.hpp>
 #include <boost/filesystem/operations.hpp>
+#include <fstream>
+#include <sstream>
 
 #include "common/env/posix/database_env.h"
 #include "common/env/posix/posix_file.h"
@@ -31,21 +37,35 @@ int OpenFlags(OpenMode mode) {
 }
 
 Result<UniqueFd> OpenFd(const std::string& path, int flags) {
-  int fd;
-  do {
-    fd = ::open(path.c_str(), flags | O_CLOEXEC, kFileMode);
-  } while (fd < 0 && errno == EINTR);
+  const int fd = RetryOnEintr([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kFileMode); });
   if (fd < 0) return Fail(ErrnoError(errno, "open", path));
   return UniqueFd(fd);
 }
 
-Status Checked(int rc, std::string_view doing, std::string_view path) {
-  if (rc != 0) return Fail(ErrnoError(errno, doing, path));
+template <class Call>
+Status Checked(Call call, std::string_view doing, std::string_view path) {
+  if (RetryOnEintr(call) != 0) return Fail(ErrnoError(errno, doing, path));
   return {};
 }
 
+Status CheckedSync(int (*sync)(int), int fd, std::string_view doing, std::string_view path) {
+  if (RetryOnEintr([&] { return sync(fd); }) != 0) return Fail(FinalErrnoError(errno, doing, path));
+  return {};
+}
+
+Result<VolumeInfo> StatVolume(const std::string& dir) {
+  struct statvfs st;
+  PICKET_TRY(Checked([&] { return ::statvfs(dir.c_str(), &st); }, "read the free space of", dir));
+  VolumeInfo info;
+  info.space = {uint64_t{st.f_blocks} * st.f_frsize, uint64_t{st.f_bavail} * st.f_frsize};
+  // A file system that allocates inodes on demand, such as Btrfs, reports 0 of 0.
+  if (st.f_files != 0) info.free_inodes = st.f_favail;
+  info.read_only = (st.f_flag & ST_RDONLY) != 0;
+  return info;
+}
+
 Status MakeDirectory(const std::string& path) {
-  if (::mkdir(path.c_str(), kDirMode) == 0) return {};
+  if (RetryOnEintr([&] { return ::mkdir(path.c_str(), kDirMode); }) == 0) return {};
   const int error = errno;
   error_code ec;
   if (error == EEXIST && bfs::is_directory(path, ec)) return {};
@@ -56,6 +76,7 @@ Result<std::vector<std::string>> ListDirectory(const std::string& dir) {
   std::vector<std::string> names;
   error_code ec;
   bfs::directory_iterator it(dir, ec);
+  while (ec.value() == EINTR) it = bfs::directory_iterator(dir, ec);
   for (; !ec && it != bfs::directory_iterator(); it.increment(ec)) names.push_back(it->path().filename().native());
   if (ec) return Fail(ErrnoError(ec.value(), "list", dir));
   std::sort(names.begin(), names.end());
@@ -77,7 +98,8 @@ class PosixVolume final : public Volume {
 
   Task<Status> Sync() override {
     return workers_.Run<Status>(
-        [fd = fd_, dir = dir_] { return Checked(::syncfs(fd->get()), "sync the file system of", dir); }, Takes::kLong);
+        [fd = fd_, dir = dir_] { return CheckedSync(::syncfs, fd->get(), "sync the file system of", dir); },
+        Takes::kLong);
   }
 
  private:
@@ -86,12 +108,18 @@ class PosixVolume final : public Volume {
   const std::string dir_;
 };
 
+// The pid that holds the lock on this file, from proc_locks(5); empty if the kernel does not show it.
 std::string ReadHolder(int fd) {
-  char text[24];
-  const ssize_t n = ::pread(fd, text, sizeof text, 0);
-  std::string holder;
-  for (ssize_t i = 0; i < n && text[i] >= '0' && text[i] <= '9'; ++i) holder.push_back(text[i]);
-  return holder;
+  struct stat st;
+  if (::fstat(fd, &st) != 0) return "";
+  const std::string wanted = fmt::format("{:02x}:{:02x}:{}", major(st.st_dev), minor(st.st_dev), st.st_ino);
+  std::ifstream locks("/proc/locks");
+  for (std::string line; std::getline(locks, line);) {
+    std::string number, type, kind, mode, pid, file;
+    std::istringstream(line) >> number >> type >> kind >> mode >> pid >> file;
+    if (type == "FLOCK" && file == wanted) return pid;
+  }
+  return "";
 }
 
 }  // namespace
@@ -106,13 +134,13 @@ Task<Result<std::unique_ptr<File>>> PosixFs::Open(std::string path, OpenMode mod
 
 Task<Status> PosixFs::Rename(std::string from, std::string to) {
   return disks_.For(from).Run<Status>([from = std::move(from), to = std::move(to)] {
-    return Checked(::rename(from.c_str(), to.c_str()), "rename", from + " to " + to);
+    return Checked([&] { return ::rename(from.c_str(), to.c_str()); }, "rename", from + " to " + to);
   });
 }
 
 Task<Status> PosixFs::Unlink(std::string path) {
   return disks_.For(path).Run<Status>(
-      [path = std::move(path)] { return Checked(::unlink(path.c_str()), "remove", path); });
+      [path = std::move(path)] { return Checked([&] { return ::unlink(path.c_str()); }, "remove", path); });
 }
 
 Task<Status> PosixFs::MakeDir(std::string path) {
@@ -123,7 +151,7 @@ Task<Status> PosixFs::SyncDir(std::string dir) {
   return disks_.For(dir).Run<Status>([dir = std::move(dir)]() -> Status {
     auto fd = OpenFd(dir, O_RDONLY | O_DIRECTORY);
     if (!fd) return Fail(std::move(fd).error());
-    return Checked(::fsync(fd->get()), "sync directory", dir);
+    return CheckedSync(::fsync, fd->get(), "sync directory", dir);
   });
 }
 
@@ -133,32 +161,45 @@ Task<Result<std::vector<std::string>>> PosixFs::List(std::string dir) {
 
 Task<bool> PosixFs::Exists(std::string path) {
   return disks_.For(path).Run<bool>([path = std::move(path)] {
-    error_code ec;
-    return bfs::exists(path, ec);
+    // Any other error proves no absence: the caller must not go on to replace the file.
+    struct stat st;
+    return ::stat(path.c_str(), &st) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG);
   });
 }
 
 Task<Result<SpaceInfo>> PosixFs::Space(std::string dir) {
   return disks_.For(dir).Run<Result<SpaceInfo>>([dir = std::move(dir)]() -> Result<SpaceInfo> {
-    error_code ec;
-    const bfs::space_info space = bfs::space(dir, ec);
-    if (ec) return Fail(ErrnoError(ec.value(), "read the free space of", dir));
-    return SpaceInfo{space.capacity, space.available};
+    auto info = StatVolume(dir);
+    if (!info) return Fail(std::move(info).error());
+    return info->space;
   });
+}
+
+Task<Result<VolumeInfo>> PosixFs::InspectVolume(std::string dir) {
+  return disks_.For(dir).Run<Result<VolumeInfo>>([dir = std::move(dir)] { return StatVolume(dir); });
+}
+
+uint64_t PosixFs::OpenFileLimit() const {
+  struct rlimit limit;
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
 }
 
 Result<std::unique_ptr<FileLock>> PosixFs::Lock(std::string path) {
   auto fd = OpenFd(path, O_RDWR | O_CREAT);
-  if (!fd) return Fail(std::move(fd).error());
-  if (::flock(fd->get(), LOCK_EX | LOCK_NB) != 0) {
-    if (errno != EWOULDBLOCK) return Fail(ErrnoError(errno, "lock", path));
+  if (!fd) {
+    // From Lock, kUnavailable means that another process holds it. So a resource shortage is marked another way.
+    if (IsResourceShortage(fd.error())) {
+      fd.error().code = Code::kIoError;
+      fd.error().retry_after_ms = 1000;
+    }
+    return Fail(std::move(fd).error());
+  }
+  if (RetryOnEintr([&] { return ::flock(fd->get(), LOCK_EX | LOCK_NB); }) != 0) {
+    if (errno != EWOULDBLOCK) return Fail(FinalErrnoError(errno, "lock", path));
     const std::string holder = ReadHolder(fd->get());
     return Fail(Code::kUnavailable,
                 path + " is locked by another process" + (holder.empty() ? "" : " (pid " + holder + ")"));
   }
-  const std::string pid = std::to_string(::getpid()) + "\n";
-  // For messages only: a lock without a name still holds.
-  if (::ftruncate(fd->get(), 0) == 0) (void)!::pwrite(fd->get(), pid.data(), pid.size(), 0);
   disks_.Add(path.substr(0, path.find_last_of('/')));
   std::unique_ptr<FileLock> lock = std::make_unique<FlockLock>(std::move(*fd));
   return lock;

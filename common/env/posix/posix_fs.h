@@ -25,11 +25,13 @@ class PosixFs final : public Fs, public VolumeFs {
   Task<Result<std::vector<std::string>>> List(std::string dir) override;
   Task<bool> Exists(std::string path) override;
   Task<Result<SpaceInfo>> Space(std::string dir) override;
-  // The lock file holds its owner's process id, for the message of whoever comes second. Its directory has threads of
-  // its own from then on.
+  // Writes nothing to the lock file, so a start that is refused changes nothing. Its directory has threads of its own
+  // from then on.
   Result<std::unique_ptr<FileLock>> Lock(std::string path) override;
   leveldb::Env* leveldb_env() override;
   Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) override;
+  Task<Result<VolumeInfo>> InspectVolume(std::string dir) override;
+  uint64_t OpenFileLimit() const override;
 
   // Of every file so far.
   const Durations& syncs() const { return syncs_; }

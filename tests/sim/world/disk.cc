@@ -62,6 +62,13 @@ Status SimDisk::NeedPages(uint64_t pages) {
   return {};
 }
 
+Status SimDisk::NeedDescriptor(const std::string& path) {
+  if (!faults.descriptors_left) return {};
+  if (*faults.descriptors_left == 0) return Fail(Code::kUnavailable, "open " + path + ": too many open files");
+  --*faults.descriptors_left;
+  return {};
+}
+
 bool SimDisk::DirExists(const std::string& dir) const {
   if (IsRoot(dir)) return true;
   auto it = current_.find(dir);
@@ -121,6 +128,7 @@ void SimDisk::MakeDurable(std::set<std::string> dirs) {
 
 Result<InodePtr> SimDisk::Open(const std::string& raw, OpenMode mode) {
   const std::string path = Normal(raw);
+  PICKET_TRY(NeedDescriptor(path));
   PICKET_TRY(Enter(false, faults.fail_reads, "open " + path));
   if (auto it = current_.find(path); it != current_.end()) {
     if (it->second->directory()) return Fail(Code::kIsDirectory, "open " + path + ": is a directory");
@@ -132,7 +140,9 @@ Result<InodePtr> SimDisk::Open(const std::string& raw, OpenMode mode) {
     return Fail(Code::kNotFound, "open " + path + ": no such file or directory");
   }
   PICKET_TRY(Enter(true, faults.fail_writes, "create " + path));
-  if (faults.full) return Fail(Code::kNoSpace, "create " + path + ": no space left on the device");
+  if (faults.full || faults.free_inodes == 0) {
+    return Fail(Code::kNoSpace, "create " + path + ": no space left on the device");
+  }
   auto inode = std::make_shared<Inode>(false);
   Do({.kind = NameOp::Kind::kLink, .path = path, .inode = inode});
   return inode;
@@ -172,6 +182,7 @@ Status SimDisk::MakeDir(const std::string& raw) {
 }
 
 Status SimDisk::SyncDir(const std::string& raw) {
+  PICKET_TRY(NeedDescriptor(raw));
   const std::string dir = Normal(raw);
   PICKET_TRY(Enter(true, faults.fail_syncs || faults.fail_writes, "fsync " + dir));
   if (!DirExists(dir)) return Fail(Code::kNotFound, "fsync " + dir + ": no such directory");
@@ -180,6 +191,7 @@ Status SimDisk::SyncDir(const std::string& raw) {
 }
 
 Result<std::vector<std::string>> SimDisk::List(const std::string& raw) {
+  PICKET_TRY(NeedDescriptor(raw));
   const std::string dir = Normal(raw);
   PICKET_TRY(Enter(false, faults.fail_reads, "list " + dir));
   if (!DirExists(dir)) {

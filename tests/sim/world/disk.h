@@ -37,6 +37,9 @@ class SimDisk {
     bool fail_writes = false;   // EIO, also of name operations
     bool fail_syncs = false;    // EIO, and what was dirty is forgotten
     bool full = false;          // ENOSPC for whatever needs a new page
+    uint64_t free_inodes = UINT64_MAX;  // as reported; with 0, creating a file fails with ENOSPC
+    // So many more calls that need a descriptor succeed; all later ones fail with EMFILE.
+    std::optional<uint64_t> descriptors_left;
     Nanos extra_latency{};      // of every operation
     // The node loses power at the n-th change of the disk from now (1: at the next).
     std::optional<uint64_t> lose_power_at;
@@ -95,6 +98,7 @@ class SimDisk {
   // The gate of every operation: counts it, and refuses it for a dying node or a broken disk.
   Status Enter(bool change, bool broken, std::string_view what);
   Status NeedPages(uint64_t pages);
+  Status NeedDescriptor(const std::string& path);
   bool DirExists(const std::string& dir) const;
   void Do(NameOp op);
   // Moves the operations of these directories, and those they stand on, to the durable names.

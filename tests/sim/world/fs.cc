@@ -150,6 +150,12 @@ Task<Result<SpaceInfo>> SimFs::Space(std::string dir) {
   co_return node_.disk().Space();
 }
 
+Task<Result<VolumeInfo>> SimFs::InspectVolume(std::string dir) {
+  auto space = co_await Space(std::move(dir));
+  if (!space) co_return Fail(space.error());
+  co_return VolumeInfo{.space = *space, .free_inodes = node_.disk().faults.free_inodes};
+}
+
 class SimFs::Locked final : public FileLock {
  public:
   Locked(std::shared_ptr<std::set<std::string>> locks, std::string path)

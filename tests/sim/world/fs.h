@@ -30,6 +30,7 @@ class SimFs final : public Fs, public VolumeFs {
   Task<Result<std::vector<std::string>>> List(std::string dir) override;
   Task<bool> Exists(std::string path) override;
   Task<Result<SpaceInfo>> Space(std::string dir) override;
+  Task<Result<VolumeInfo>> InspectVolume(std::string dir) override;
   Result<std::unique_ptr<FileLock>> Lock(std::string path) override;
   leveldb::Env* leveldb_env() override;
   Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) override;
