@@ -16,8 +16,10 @@ namespace {
 
 using Kind = RedoHead::Kind;
 
-// By kind: "PCKTRDO1", "PCKTPAT1", "PCKTTAL1".
-constexpr std::array<uint64_t, 3> kMagics{0x314f4452544b4350, 0x31544150544b4350, 0x314c4154544b4350};
+// By kind: "PCKTRDO1", "PCKTPAT1", "PCKTTAL1"; then the same with a salt: "PCKTRDO2", "PCKTPAT2", "PCKTTAL2".
+constexpr size_t kKinds = 3;
+constexpr std::array<uint64_t, 2 * kKinds> kMagics{0x314f4452544b4350, 0x31544150544b4350, 0x314c4154544b4350,
+                                                   0x324f4452544b4350, 0x32544150544b4350, 0x324c4154544b4350};
 constexpr uint64_t kMarkMagic = 0x314d4452544b4350;  // "PCKTRDM1"
 constexpr size_t kPartHeadSize = 8;  // of a patch or a tail: its offset in the block, the block's checksum
 constexpr size_t kBodyMax = kPartHeadSize + kBlockSize;
@@ -25,14 +27,14 @@ constexpr size_t kBodyMax = kPartHeadSize + kBlockSize;
 // for a writer that keeps syncing a few bytes.
 constexpr uint64_t kSmallSync = 32 << 10;
 constexpr uint64_t kZerosAhead = 256 << 10;
-// Zeros behind each record, until the next one is written over them. A void record's body may lie there: a client's bytes,
-// which could be made to look like a record.
+// Zeros behind each record, until the next one is written over them. Records of a write that failed half way may lie
+// there, with the current salt.
 constexpr size_t kStopSize = sizeof kMagics[0];
 
 // Room for a record with that body, and its stop.
 Buffer NewRecord(Env& env, size_t body_size) {
-  Buffer record = env.Allocate(kRedoHeadSize + body_size + kStopSize);
-  std::memset(record.data() + kRedoHeadSize + body_size, 0, kStopSize);
+  Buffer record = env.Allocate(kSaltedRedoHeadSize + body_size + kStopSize);
+  std::memset(record.data() + kSaltedRedoHeadSize + body_size, 0, kStopSize);
   return record;
 }
 
@@ -40,12 +42,13 @@ Buffer NewRecord(Env& env, size_t body_size) {
 
 std::string EncodeRedoHead(const RedoHead& h) {
   std::string out;
-  PutFixed(&out, kMagics[static_cast<size_t>(h.kind)]);
+  PutFixed(&out, kMagics[static_cast<size_t>(h.kind) + (h.salt == 0 ? 0 : kKinds)]);
   PutFixed(&out, h.instance.value);
   PutFixed(&out, h.sequence);
   PutFixed(&out, h.block);
   PutFixed(&out, h.size);
   PutFixed(&out, h.crc);
+  if (h.salt != 0) PutFixed(&out, h.salt);
   PutFixed(&out, Crc32c(out));
   return out;
 }
@@ -55,14 +58,20 @@ std::optional<RedoHead> DecodeRedoHead(std::string_view bytes) {
   const char* at = bytes.data();
   const auto magic = std::ranges::find(kMagics, LoadFixed<uint64_t>(at));
   if (magic == kMagics.end()) return std::nullopt;
-  if (Crc32c(bytes.substr(0, kRedoHeadSize - 4)) != LoadFixed<uint32_t>(at + kRedoHeadSize - 4)) return std::nullopt;
+  const auto index = static_cast<size_t>(magic - kMagics.begin());
+  const bool salted = index >= kKinds;
+  const size_t size = salted ? kSaltedRedoHeadSize : kRedoHeadSize;
+  if (bytes.size() < size) return std::nullopt;
+  if (Crc32c(bytes.substr(0, size - 4)) != LoadFixed<uint32_t>(at + size - 4)) return std::nullopt;
   RedoHead h;
+  if (salted) h.salt = LoadFixed<uint64_t>(at + 36);
+  if (EncodedSize(h) != size) return std::nullopt;
   h.instance = InstanceId(LoadFixed<uint64_t>(at + 8));
   h.sequence = LoadFixed<uint64_t>(at + 16);
   h.block = LoadFixed<uint32_t>(at + 24);
   h.size = LoadFixed<uint32_t>(at + 28);
   h.crc = LoadFixed<uint32_t>(at + 32);
-  h.kind = static_cast<Kind>(magic - kMagics.begin());
+  h.kind = static_cast<Kind>(index % kKinds);
   return h;
 }
 
@@ -93,15 +102,18 @@ Task<Result<bool>> RedoLog::Open(InstanceId instance, uint64_t sequence) {
   if (!file && file.error().code == Code::kNotFound) co_return false;
   if (!file) co_return Fail(file.error());
   file_ = std::move(*file);
-  Buffer record = Buffer::Allocate(kRedoHeadSize + kBodyMax);
+  Buffer record = Buffer::Allocate(kSaltedRedoHeadSize + kBodyMax);
   while (true) {
     auto n = co_await file_->ReadAt(end_, record);
     if (!n) co_return Fail(n.error());
     const auto head = DecodeRedoHead(record.view().substr(0, *n));
     const bool counts = head && head->instance == instance && head->sequence == sequence;
     if ((!counts && !PICKET_MUTANT(redo_sequence)) || !head) break;
-    if (*n < kRedoHeadSize + head->size) break;
-    const std::string_view body = record.view().substr(kRedoHeadSize, head->size);
+    // No client's bytes are ever at the start of the file, so the first record is genuine.
+    if (end_ == 0) salt_ = head->salt;
+    if (head->salt != salt_ && !PICKET_MUTANT(redo_salt)) break;
+    if (*n < EncodedSize(*head) + head->size) break;
+    const std::string_view body = record.view().substr(EncodedSize(*head), head->size);
     if (Crc32c(body) != head->crc || !Note(*head, body)) break;
   }
   PICKET_CO_TRY(co_await WriteAgain(file_.get(), 0, end_));
@@ -109,7 +121,7 @@ Task<Result<bool>> RedoLog::Open(InstanceId instance, uint64_t sequence) {
 }
 
 bool RedoLog::Note(const RedoHead& head, std::string_view body) {
-  const uint64_t at = end_ + kRedoHeadSize;
+  const uint64_t at = end_ + EncodedSize(head);
   if (head.kind == Kind::kTail ? !entries_.empty() : !tail_.empty()) return false;
   if (head.kind == Kind::kBlock) {
     if (body.size() > kBlockSize) return false;
@@ -142,13 +154,14 @@ bool RedoLog::Note(const RedoHead& head, std::string_view body) {
 
 Buffer RedoLog::EncodePart(RedoHead head, uint64_t offset, uint32_t block_crc, std::string_view bytes) const {
   head.size = static_cast<uint32_t>(kPartHeadSize + bytes.size());
+  head.salt = salt_;
   Buffer record = NewRecord(env_, head.size);
-  auto* const body = record.data() + kRedoHeadSize;
+  auto* const body = record.data() + kSaltedRedoHeadSize;
   StoreFixed<uint32_t>(body, static_cast<uint32_t>(offset));
   StoreFixed<uint32_t>(body + 4, block_crc);
   std::memcpy(body + kPartHeadSize, bytes.data(), bytes.size());
   head.crc = Crc32c(body, head.size);
-  std::memcpy(record.data(), EncodeRedoHead(head).data(), kRedoHeadSize);
+  std::memcpy(record.data(), EncodeRedoHead(head).data(), kSaltedRedoHeadSize);
   return record;
 }
 
@@ -161,19 +174,27 @@ Buffer RedoLog::Encode(InstanceId instance, uint64_t sequence, const RedoBlock& 
     head.kind = Kind::kPatch;
     return EncodePart(head, from, block.crc, block.bytes.view().substr(from, to - from));
   }
+  head.salt = salt_;
   Buffer record = NewRecord(env_, head.size);
-  std::memcpy(record.data(), EncodeRedoHead(head).data(), kRedoHeadSize);
-  std::memcpy(record.data() + kRedoHeadSize, block.bytes.data(), head.size);
+  std::memcpy(record.data(), EncodeRedoHead(head).data(), kSaltedRedoHeadSize);
+  std::memcpy(record.data() + kSaltedRedoHeadSize, block.bytes.data(), head.size);
   return record;
 }
 
+void RedoLog::DrawSaltIfEmpty() {
+  if (end_ == 0) salt_ = LoadFixed<uint64_t>(env_.RandomBytes(sizeof salt_).data()) | 1;
+  PICKET_CHECK(salt_ != 0);  // a start places and removes a file of format 3 before anything is written
+}
+
 Task<Status> RedoLog::Add(InstanceId instance, uint64_t sequence, std::vector<RedoBlock> blocks) {
+  DrawSaltIfEmpty();
   std::vector<Buffer> records;
   for (const RedoBlock& block : blocks) records.push_back(Encode(instance, sequence, block));
   return Write(std::move(records));
 }
 
 Task<Status> RedoLog::AddTail(InstanceId instance, uint64_t sequence, std::vector<RedoAppend> parts) {
+  DrawSaltIfEmpty();
   std::vector<Buffer> records;
   for (const RedoAppend& part : parts) {
     const RedoHead head{instance, sequence, static_cast<uint32_t>(part.offset / kBlockSize), 0, 0, Kind::kTail};
@@ -195,7 +216,7 @@ Task<Status> RedoLog::Write(std::vector<Buffer> records) {
   placed_ = false;
   for (const Buffer& record : records) {
     const RedoHead head = *DecodeRedoHead(record.view());
-    const bool noted = Note(head, record.view().substr(kRedoHeadSize, head.size));
+    const bool noted = Note(head, record.view().substr(kSaltedRedoHeadSize, head.size));
     PICKET_CHECK(noted);
   }
   co_return Status();

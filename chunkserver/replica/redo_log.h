@@ -12,6 +12,9 @@
 //    A replica without overwrites has none, but while it has a tail.
 // 4. Records that are synced may be all there is of what was promised. A RedoMark says how far they go, so that their
 //    loss is not taken for the end of the file.
+// 5. The records that count share a random salt, drawn anew whenever one is written at the start of the file. Bytes
+//    beyond the last record may be a client's, from the body of a void record; they cannot have the salt. A file of
+//    directory format 3 has none in any record, and is only ever read.
 //
 // Runs on the chunkserver's executor. The caller orders the calls (ReplicaFile's slot lock).
 #pragma once
@@ -44,11 +47,14 @@ struct RedoHead {
   uint32_t size = 0;  // of the body
   uint32_t crc = 0;   // of the body
   Kind kind = Kind::kBlock;
+  uint64_t salt = 0;  // 0: a record of directory format 3
 
   bool operator==(const RedoHead&) const = default;
 };
-inline constexpr size_t kRedoHeadSize = 40;
-// Exactly kRedoHeadSize bytes.
+inline constexpr size_t kRedoHeadSize = 40;  // without a salt
+inline constexpr size_t kSaltedRedoHeadSize = kRedoHeadSize + 8;
+constexpr size_t EncodedSize(const RedoHead& head) { return head.salt == 0 ? kRedoHeadSize : kSaltedRedoHeadSize; }
+// Exactly EncodedSize(head) bytes.
 std::string EncodeRedoHead(const RedoHead& head);
 // Nothing when it is not one, or its checksum is wrong.
 std::optional<RedoHead> DecodeRedoHead(std::string_view bytes);
@@ -146,6 +152,7 @@ class RedoLog {
   Buffer Encode(InstanceId instance, uint64_t sequence, const RedoBlock& block) const;
   // `head` needs neither size nor checksum. `offset`: of the bytes in the block.
   Buffer EncodePart(RedoHead head, uint64_t offset, uint32_t block_crc, std::string_view bytes) const;
+  void DrawSaltIfEmpty();
   Task<Status> Write(std::vector<Buffer> records);
   // Of the record at the end, which is whole. False: it makes no sense.
   bool Note(const RedoHead& head, std::string_view body);
@@ -157,6 +164,7 @@ class RedoLog {
   std::unique_ptr<File> file_;
   bool name_durable_ = false;
   bool placed_ = false;
+  uint64_t salt_ = 0;
   uint64_t end_ = 0;
   uint64_t synced_ = 0;
   uint64_t zeros_end_ = 0;
