@@ -20,8 +20,10 @@
 namespace picket {
 namespace {
 
-cs::ReplicaStore::Options StoreOptions(const ChunkserverOptions& o, const cs::DataDirs& dirs) {
+cs::ReplicaStore::Options StoreOptions(Env& env, const ChunkserverOptions& o, const cs::DataDirs& dirs) {
   cs::ReplicaStore::Options out;
+  // An idle replica has two descriptors. Together they get a quarter of the limit, the rest is for connections.
+  out.max_loaded = std::clamp<uint64_t>(OpenFileLimit(&env.fs()) / 8, 2, out.max_loaded);
   out.dir = dirs.open.front().path();
   out.cluster = dirs.open.front().identity().cluster;
   out.reserve_bytes = o.reserve_bytes;
@@ -44,6 +46,38 @@ cs::Registrar::Options RegistrarOptions(const ChunkserverOptions& o) {
   return out;
 }
 
+std::unexpected<Error> RefuseStart(Error error) {
+  if (error.next_step.empty()) {
+    error.next_step =
+        "check the disk and the file's owner and mode; if the file is lost, init a new directory and let the master "
+        "re-replicate";
+  }
+  return Fail(std::move(error));
+}
+
+// Reads what a start cannot do without, and changes nothing.
+Task<Result<ClusterSecret>> CheckDirectories(Env* env, const cs::DataDirs* dirs) {
+  const DataDir& first = dirs->open.front();
+  auto secret = co_await LoadClusterSecret(&env->fs(), first.Path(cs::kSecretFile));
+  if (!secret) co_return secret;
+  if (secret->cluster != first.identity().cluster) {
+    co_return Fail(Error(Code::kWrongCluster, first.path() + " belongs to cluster " + first.identity().cluster +
+                                                  ", its secret to cluster " + secret->cluster)
+                       .WithNextStep("put the secret of the directory's cluster there"));
+  }
+  PICKET_CO_TRY(co_await cs::ServerState::Check(env, cs::StateFiles(*dirs), first.identity().server));
+  co_return secret;
+}
+
+// A start creates the subdirectory again, empty. For a server that has run before, that is a loss.
+Task<> ReportMissingReplicas(Env* env, const cs::DataDirs* dirs) {
+  for (const DataDir& dir : dirs->open) {
+    const std::string path = cs::ReplicaStore::ReplicasDir(dir.path());
+    const bool exists = co_await env->fs().Exists(path);
+    if (!exists) PICKET_LOG(*env, kError, "{} is missing: the replicas that were in it count as lost", path);
+  }
+}
+
 }  // namespace
 
 struct Chunkserver::Parts {
@@ -51,7 +85,7 @@ struct Chunkserver::Parts {
       : env(e),
         secret(std::move(s)),
         state(e),
-        store(e, StoreOptions(o, dirs)),
+        store(e, StoreOptions(e, o, dirs)),
         channels(e),
         leases(e, o.lease_margin_percent),
         verifier(self, secret),
@@ -79,6 +113,10 @@ struct Chunkserver::Parts {
     self.server = dirs.open.front().identity().server;
   }
 
+  void TakeBoot() {
+    self.incarnation = state.incarnation();
+    self.powered_since = state.powered_since();
+  }
   void Register();
   proto::HelloResponse Hello() const;
   // Known only once the port is.
@@ -234,22 +272,20 @@ Task<Status> Chunkserver::Start() {
                        .WithNextStep("set `advertise` to an address of this machine"));
   }
   auto dirs = co_await cs::OpenDataDirs(&env_, options_.dir, options_.disks);
-  if (!dirs) co_return Fail(std::move(dirs).error());
+  if (!dirs) co_return RefuseStart(std::move(dirs).error());
+  auto secret = co_await CheckDirectories(&env_, &*dirs);
+  if (!secret) co_return RefuseStart(std::move(secret).error());
+  if (Status claimed = co_await cs::ClaimDataDirs(&env_, &*dirs); !claimed) co_return RefuseStart(claimed.error());
   const DataDir& first = dirs->open.front();
-  auto secret = co_await LoadClusterSecret(&env_.fs(), first.Path(cs::kSecretFile));
-  if (!secret) co_return Fail(std::move(secret).error());
-  if (secret->cluster != first.identity().cluster) {
-    co_return Fail(Error(Code::kWrongCluster, first.path() + " belongs to cluster " + first.identity().cluster +
-                                                  ", its secret to cluster " + secret->cluster)
-                       .WithNextStep("put the secret of the directory's cluster there"));
-  }
   parts_ = std::make_unique<Parts>(env_, options_, *dirs, std::move(*secret));
   Parts& p = *parts_;
-  std::vector<std::string> states;
-  for (const DataDir& dir : dirs->open) states.push_back(dir.Path(cs::kStateFile));
-  PICKET_CO_TRY(co_await p.state.Open(std::move(states), p.self.server, dirs->missing.empty()));
-  p.self.incarnation = p.state.incarnation();
-  p.self.powered_since = p.state.powered_since();
+  const size_t known = dirs->open.size() + dirs->missing.size();
+  if (Status read = co_await p.state.Open(cs::StateFiles(*dirs), p.self.server, dirs->missing.empty(), known); !read) {
+    co_return RefuseStart(std::move(read).error());
+  }
+  if (p.state.mark().epoch.number > 0) co_await ReportMissingReplicas(&env_, &*dirs);
+  p.TakeBoot();
+  p.state.OnBootChange([&p] { p.TakeBoot(); });
   PICKET_CO_TRY(co_await cs::ReplicaStore::Init(&env_, first.path()));
   PICKET_CO_TRY(co_await env_.fs().SyncDir(first.path()));
   PICKET_CO_TRY(co_await p.store.Open(&p.state));

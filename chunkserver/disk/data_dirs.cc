@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/env/volume.h"
+#include "common/obs/log.h"
+
 namespace picket::cs {
 namespace {
 
@@ -23,6 +26,9 @@ std::vector<std::string> Split(std::string_view text, char by) {
 }
 
 bool SameServer(const DirIdentity& a, const DirIdentity& b) { return a.cluster == b.cluster && a.server == b.server; }
+
+// Fs::Lock marks a resource shortage by a time to retry after.
+bool IsTransient(const Error& error) { return IsResourceShortage(error) || error.retry_after_ms > 0; }
 
 }  // namespace
 
@@ -48,9 +54,9 @@ Task<Result<DataDirs>> OpenDataDirs(Env* env, std::string dir, std::string other
   for (size_t i = 0; i < known.size(); ++i) {
     const std::string path = known[i];
     if (std::ranges::find(known, path) != known.begin() + static_cast<ptrdiff_t>(i)) continue;
-    auto opened = co_await DataDir::Open(env, path, kRole);
+    auto opened = co_await DataDir::Inspect(env, path, kRole);
     if (!opened) {
-      if (opened.error().code == Code::kUnavailable) co_return Fail(opened.error());
+      if (IsTransient(opened.error())) co_return Fail(opened.error());
       if (!first) first = opened.error();
       out.missing[path] = opened.error().message;
       continue;
@@ -63,10 +69,39 @@ Task<Result<DataDirs>> OpenDataDirs(Env* env, std::string dir, std::string other
     auto list = co_await ReadFile(&env->fs(), opened->Path("disks"));
     out.open.push_back(std::move(*opened));
     auto more = list ? ParseDiskList(*list) : Result<std::vector<std::string>>(Fail(list.error()));
-    if (more) known.insert(known.end(), more->begin(), more->end());
+    if (more) {
+      known.insert(known.end(), more->begin(), more->end());
+    } else if (IsResourceShortage(more.error())) {
+      co_return Fail(more.error());
+    } else if (more.error().code != Code::kNotFound) {
+      PICKET_LOG(*env, kError, "{}/disks is not used: {}", path, more.error().message);
+    }
   }
   if (out.open.empty()) co_return Fail(first ? *first : Error(Code::kInvalidArgument, "no data directory is given"));
   co_return std::move(out);
+}
+
+Task<Status> ClaimDataDirs(Env* env, DataDirs* dirs) {
+  std::vector<DataDir> claimed;
+  Status first;
+  for (DataDir& dir : dirs->open) {
+    Status done = co_await DataDir::Claim(env, &dir);
+    if (done) {
+      claimed.push_back(std::move(dir));
+      continue;
+    }
+    if (IsTransient(done.error())) co_return done;
+    dirs->missing[dir.path()] = done.error().message;
+    if (first) first = std::move(done);
+  }
+  dirs->open = std::move(claimed);
+  co_return dirs->open.empty() ? first : Status();
+}
+
+std::vector<std::string> StateFiles(const DataDirs& dirs) {
+  std::vector<std::string> paths;
+  for (const DataDir& dir : dirs.open) paths.push_back(dir.Path(kStateFile));
+  return paths;
 }
 
 }  // namespace picket::cs

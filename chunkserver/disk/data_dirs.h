@@ -20,9 +20,14 @@ struct DataDirs {
   std::map<std::string, std::string> missing;  // and why
 };
 
-// `others`: separated by commas. What DataDir::Open says of `dir` when none is left; kUnavailable as soon as one is in
-// use by another process.
+// `others`: separated by commas. What DataDir::Open says of `dir` when none is left; kUnavailable when the process is
+// short of descriptors or memory, which must not pass for a missing disk.
 Task<Result<DataDirs>> OpenDataDirs(Env* env, std::string dir, std::string others);
+// OpenDataDirs changes nothing, so that a refused start leaves the directories as they were. This takes them into use
+// (DataDir::Claim); one that cannot be claimed becomes missing, with the same errors.
+Task<Status> ClaimDataDirs(Env* env, DataDirs* dirs);
+// The path of each open directory's server_state.
+std::vector<std::string> StateFiles(const DataDirs& dirs);
 
 // The content of the file `disks`.
 std::string FormatDiskList(const std::vector<std::string>& dirs);

@@ -1,8 +1,11 @@
 #include "chunkserver/disk/replica_format.h"
 
+#include <bit>
+
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/base/mutation.h"
 
 namespace picket::cs {
 namespace {
@@ -30,6 +33,49 @@ class Cursor {
  private:
   const char* at_;
 };
+
+constexpr size_t kSlotFieldBytes = 256;  // zeros follow, up to the checksum
+
+bool AllZeros(std::string_view bytes) { return bytes.find_first_not_of('\0') == std::string_view::npos; }
+
+// The one bit of a slot whose flip explains its wrong checksum, if there is one. A CRC is linear, so the difference
+// between the stored and the computed value depends only on the bit's distance from the end.
+std::optional<size_t> FlippedBit(std::string_view slot) {
+  constexpr uint32_t kReflectedPolynomial = 0x82f63b78;
+  const uint32_t difference =
+      Crc32c(slot.substr(0, kSlotCrcOffset)) ^ LoadFixed<uint32_t>(slot.data() + kSlotCrcOffset);
+  if (std::has_single_bit(difference)) return kSlotCrcOffset * 8 + static_cast<size_t>(std::countr_zero(difference));
+  uint32_t of_bit = 1;
+  for (size_t bit = kSlotCrcOffset * 8; bit-- > 0;) {
+    of_bit = (of_bit >> 1) ^ ((of_bit & 1) != 0 ? kReflectedPolynomial : 0);
+    if (of_bit == difference) return bit;
+  }
+  return std::nullopt;
+}
+
+// The slot that counts when `valid` decodes and the `other` one does not.
+Slot BesideInvalidSlot(Slot valid, std::string_view other, std::string* damage) {
+  if (other.size() < kSlotSize) {
+    *damage = "the file is cut short";
+    return valid;
+  }
+  if (AllZeros(other)) return valid;
+  *damage = "one slot does not match its checksum (a torn write, or corruption); the other is used";
+  const auto bit = FlippedBit(other);
+  if (!bit || PICKET_MUTANT(slot_bit_flip)) return valid;
+  std::string bytes(other);
+  bytes[*bit / 8] = static_cast<char>(bytes[*bit / 8] ^ (1 << (*bit % 8)));
+  auto corrected = DecodeSlot(bytes);
+  if (!corrected) return valid;
+  const bool newest = corrected->sequence > valid.sequence;
+  *damage = std::string("a bit of the ") + (newest ? "newest" : "older") + " slot is flipped";
+  if (!newest) return valid;
+  // About one torn write in two million looks like a flipped bit in a field, so such a slot serves no data.
+  if (*bit / 8 < kSlotFieldBytes && corrected->state != ReplicaState::kTombstone) {
+    corrected->state = ReplicaState::kCorrupt;
+  }
+  return *std::move(corrected);
+}
 
 }  // namespace
 
@@ -129,13 +175,17 @@ Result<Slot> DecodeSlot(std::string_view bytes) {
   return s;
 }
 
-Result<std::optional<Slot>> NewestSlot(std::string_view both) {
-  if (both.find_first_not_of('\0') == std::string_view::npos) return std::optional<Slot>();
-  auto a = DecodeSlot(both);
-  auto b = DecodeSlot(both.size() > kSlotSize ? both.substr(kSlotSize) : std::string_view());
+Result<std::optional<Slot>> NewestSlot(std::string_view both, std::string* damage) {
+  if (AllZeros(both)) return std::optional<Slot>();
+  const std::string_view first = both.substr(0, kSlotSize);
+  const std::string_view second = both.substr(first.size(), kSlotSize);
+  auto a = DecodeSlot(first);
+  auto b = DecodeSlot(second);
+  std::string ignored;
+  if (damage == nullptr) damage = &ignored;
   if (a && b) return std::optional<Slot>(a->sequence > b->sequence ? *std::move(a) : *std::move(b));
-  if (a) return std::optional<Slot>(*std::move(a));
-  if (b) return std::optional<Slot>(*std::move(b));
+  if (a) return std::optional<Slot>(BesideInvalidSlot(*std::move(a), second, damage));
+  if (b) return std::optional<Slot>(BesideInvalidSlot(*std::move(b), first, damage));
   return Fail(b.error().code == Code::kUnsupported ? std::move(b).error() : std::move(a).error());
 }
 

@@ -28,6 +28,7 @@ inline constexpr uint32_t kReplicaFormat = 1;
 inline constexpr uint64_t kSlotSize = 4096;
 inline constexpr uint64_t kProgressOffset = 2 * kSlotSize;
 inline constexpr uint64_t kRedoMarkOffset = kProgressOffset + 512;  // in a sector of its own
+inline constexpr uint64_t kRedoWrittenOffset = kProgressOffset + 1024;  // the same for records that are not synced
 inline constexpr uint64_t kTableOffset = 3 * kSlotSize;
 inline constexpr uint64_t kMinChunkSize = 1 << 20;
 inline constexpr uint64_t kMaxChunkSize = 1 << 30;
@@ -92,7 +93,11 @@ std::string EncodeSlot(const Slot& slot);
 Result<Slot> DecodeSlot(std::string_view bytes);
 // The slot that counts, of the first 2 × kSlotSize bytes of a meta file. An empty optional: both slots
 // are zeros, as they are in a creation that never ended. kCorrupt, kUnsupported: neither is valid.
-Result<std::optional<Slot>> NewestSlot(std::string_view both);
+//
+// A damaged newest slot must not silently give way to the older one, whose marks may be lower. A single flipped bit is
+// located by the checksum, and that slot counts: as it is if the bit was in its padding or checksum or it is a
+// tombstone, otherwise with the state kCorrupt. Other damage looks like a torn write. `damage` describes either.
+Result<std::optional<Slot>> NewestSlot(std::string_view both, std::string* damage = nullptr);
 
 struct Progress {
   uint64_t lineage = 0;

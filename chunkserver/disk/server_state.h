@@ -12,11 +12,16 @@
 // write or sync fails is left out, but not for lack of space; when none is left nothing more is promised: every later
 // change fails.
 //
+// Each change goes to both slots, one after the other, so a damaged slot loses nothing that was promised.
+//
 // A start without one of the directories cannot know whether that one went on alone in the meantime. So it leaps: its
-// boot and its instances are far above, at random, and no number is ever used twice.
+// boot and its instances become the wall clock's microseconds, which orders starts that share no directory. If the clock
+// is behind the stored numbers they rise by a large random step instead, so that no number is used twice. If the master
+// still knows a higher boot, the server takes the next one above it (RaiseBootAbove).
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -42,6 +47,7 @@ struct ServerNumbers {
   EpochMark mark;
   Incarnation powered_since;
   std::string machine_boot;  // of `incarnation`; "" when the kernel does not tell
+  uint32_t directories = 0;  // how many data directories the server knew; 0 before directory format 4
   bool operator==(const ServerNumbers&) const = default;
 };
 inline constexpr size_t kServerSlotSize = 4096;
@@ -54,10 +60,21 @@ class ServerState {
 
   // The file's content before the first start: incarnation 0.
   static std::string Initial(ServerId server);
+  // Whether Open will find one of these copies valid, or else its error. Changes nothing.
+  static Task<Status> Check(Env* env, std::vector<std::string> paths, ServerId server);
   // Reads the file, raises the incarnation and makes it durable. kNotFound, kCorrupt, kIoError.
   Task<Status> Open(std::string path, ServerId server);
   // The same of several copies, of which the newest counts; one is enough. `all`: no directory is missing.
-  Task<Status> Open(std::vector<std::string> paths, ServerId server, bool all);
+  // `directories`: how many are known, missing ones included; fewer than at the last start count as missing.
+  Task<Status> Open(std::vector<std::string> paths, ServerId server, bool all, size_t directories = 0);
+  Task<Status> SetDirectories(size_t directories);
+  // The master has seen this higher boot of the server. A start that had to leap and has not been registered yet
+  // continues above it, durably, and returns true. Any other process is an old copy of the server.
+  Task<Result<bool>> RaiseBootAbove(Incarnation seen);
+  // Bytes that were acknowledged without a sync are gone, so this boot counts as the first after a power loss.
+  Task<Status> ForgetPower();
+  // Called after either of these has changed incarnation() or powered_since().
+  void OnBootChange(std::function<void()> changed) { boot_changed_ = std::move(changed); }
   // Of a directory that comes: its copy is as new as the others on return.
   Task<Status> AddCopy(std::string path);
   void DropCopy(const std::string& path);
@@ -94,9 +111,12 @@ class ServerState {
   struct Copy {
     std::string path;
     std::shared_ptr<File> file;
+    bool damaged = false;  // one of its slots was invalid at the start
   };
   Task<Result<ServerNumbers>> Read(std::string path, ServerId server);
+  uint64_t Leap(uint64_t from);
   Task<Status> Write(ServerNumbers next);
+  Task<Status> WriteOneSlot(ServerNumbers next);
 
   Env& env_;
   FifoLock writing_;
@@ -106,6 +126,8 @@ class ServerState {
   Epoch oldest_epoch_;
   uint64_t oldest_order_ = 0;
   bool failed_ = false;
+  bool boot_unconfirmed_ = false;  // it was guessed, and no master has accepted it yet
+  std::function<void()> boot_changed_ = [] {};
 };
 
 }  // namespace picket::cs

@@ -17,12 +17,13 @@ class Directories : public FenceScene {
   void Goes() { OrderDisk(0, proto::ManageDisksRequest::REMOVE, "/picket"); }
   void ComesBack() { OrderDisk(0, proto::ManageDisksRequest::ADD, "/picket"); }
   // So many starts know the numbers in the first only, and the next those in the second. The last boot before it.
-  uint64_t StartWithEachAlone(int starts) {
+  uint64_t StartWithEachAlone(int starts, Nanos clock_jump = {}) {
     SimDisk& disk = server(0).disk();
     EXPECT_TRUE(disk.Rename("/second/picket.toml", "/unmounted"));
     for (int i = 0; i < starts; ++i) Reboot(server(0));
     const uint64_t boot = HeaderFor(0).incarnation();
     EXPECT_TRUE(disk.Rename("/unmounted", "/second/picket.toml") && disk.Unlink("/picket/server_state"));
+    server(0).JumpWall(clock_jump);
     server(0).Restart();
     world_.RunFor(1s);
     return boot;
@@ -74,9 +75,34 @@ TEST_F(Directories, NoTwoBootsHaveOneNumber) {
   EXPECT_NE(HeaderFor(0).incarnation(), boot);
 }
 
-// To the master it is an old copy of the server.
-TEST_F(Directories, ABootWithALowerNumberIsToldTheWayBack) {
-  StartWithEachAlone(2);
+TEST_F(Directories, TheClockOrdersBootsThatShareNoDirectory) {
+  const uint64_t boot = StartWithEachAlone(3);
+  EXPECT_GT(HeaderFor(0).incarnation(), boot);
+  EXPECT_TRUE(cluster_.AllRegistered());
+  EXPECT_THAT(world_.log(), testing::Not(testing::Contains(testing::HasSubstr("the master knows boot"))));
+}
+
+TEST_F(Directories, TheMasterOrdersThemWhenTheClockWentBack) {
+  const uint64_t boot = StartWithEachAlone(2, -24h);
+  EXPECT_GT(HeaderFor(0).incarnation(), boot);
+  EXPECT_TRUE(cluster_.AllRegistered());
+  const uint64_t raised = HeaderFor(0).incarnation();
+  Reboot(master());
+  Reboot(server(0), Node::Death::kPower);
+  EXPECT_GT(HeaderFor(0).incarnation(), raised);
+}
+
+// With all its directories a server has no reason to be behind: it is an old copy, and must not take over.
+TEST_F(Directories, AnOldCopyOfEveryDirectoryIsStillRefused) {
+  SimDisk& disk = server(0).disk();
+  const std::string old = *disk.Contents("/picket/server_state");
+  Reboot(server(0));
+  Reboot(server(0));
+  for (const char* path : {"/picket/server_state", "/second/server_state"}) {
+    ASSERT_TRUE(disk.Write(*disk.Find(path), 0, std::as_bytes(std::span(old))));
+  }
+  server(0).Restart();
+  world_.RunFor(1s);
   EXPECT_FALSE(cluster_.AllRegistered());
   EXPECT_THAT(world_.log(), testing::Contains(testing::HasSubstr("if that is lost, restart the master")));
   Reboot(master());
