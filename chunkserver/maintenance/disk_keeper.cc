@@ -12,6 +12,18 @@ constexpr size_t kTrialBytes = 4096;
 
 std::string StateOf(const std::string& dir) { return dir + "/" + kStateFile; }
 
+void ShowNoRoom(const Disk& disk, proto::DiskReport* report) {
+  report->set_state(disk.no_room.empty() ? "serving" : disk.read_only ? "read-only" : "full");
+  report->set_reason(disk.no_room);
+}
+
+// What a failed check says against the disk; empty if nothing.
+std::string Verdict(Env* env, const std::string& dir, const Error& error) {
+  if (!IsResourceShortage(error) || PICKET_MUTANT(disk_shortage)) return error.message;
+  PICKET_LOG(*env, kWarning, "{} is not checked this time: {}", dir, error.ToString());
+  return "";
+}
+
 }  // namespace
 
 // ---- at a start ------------------------------------------------------------------------------------
@@ -24,6 +36,7 @@ Task<Status> DiskKeeper::Open(DataDirs dirs) {
     row.dir = std::move(dir);
     if (!first) {
       auto added = co_await store_.AddDisk(path, &state_, false);
+      if (!added && IsResourceShortage(added.error())) co_return Fail(added.error());
       if (!added) {
         PICKET_LOG(env_, kError, "{} cannot be read, and is left out: {}", path, added.error().ToString());
         state_.DropCopy(StateOf(path));
@@ -54,6 +67,9 @@ Task<> DiskKeeper::SaveList(std::string also) {
     Status saved = co_await WriteFileAtomic(&env_.fs(), dir + "/disks", FormatDiskList(dirs));
     if (!saved) PICKET_LOG(env_, kWarning, "{}/disks cannot be written: {}", dir, saved.error().message);
   }
+  if (Status noted = co_await state_.SetDirectories(dirs.size()); !noted) {
+    PICKET_LOG(env_, kWarning, "the number of data directories cannot be saved: {}", noted.error().message);
+  }
 }
 
 // ---- what fails ------------------------------------------------------------------------------------
@@ -73,7 +89,7 @@ Task<std::string> DiskKeeper::Try(std::string dir) {
   Fs& fs = env_.fs();
   auto identity = co_await ReadFile(&fs, dir + "/picket.toml");
   if (!identity && identity.error().code == Code::kNotFound) co_return "it has no picket.toml: an unmounted disk?";
-  if (!identity) co_return identity.error().message;
+  if (!identity) co_return Verdict(&env_, dir, identity.error());
   auto file = co_await fs.Open(dir + kTrialFile, OpenMode::kCreate);
   Status tried;
   if (!file) {
@@ -85,7 +101,7 @@ Task<std::string> DiskKeeper::Try(std::string dir) {
     if (tried) tried = co_await (*file)->Sync();
   }
   if (tried || tried.error().code == Code::kNoSpace) co_return "";
-  co_return tried.error().message;
+  co_return Verdict(&env_, dir, tried.error());
 }
 
 Task<bool> DiskKeeper::CheckOne(DiskKeeper* self, std::string path) {
@@ -222,7 +238,9 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
     report->set_path(path);
     report->set_state(row.disk ? "serving" : "failed");
     report->set_reason(row.failed);
-    if (row.disk) reports[path] = report;
+    if (!row.disk) continue;
+    reports[path] = report;
+    ShowNoRoom(*row.disk, report);
   }
   if (brief) co_return response;
   for (ChunkId after;;) {
@@ -238,9 +256,12 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
     co_await env_.Sleep(Nanos(0));
   }
   for (proto::DiskReport& report : *response.mutable_disks()) {
-    if (report.state() != "serving") continue;
-    auto space = co_await env_.fs().Space(report.path());
+    const auto row = rows_.find(report.path());
+    const DiskPtr disk = row == rows_.end() ? nullptr : row->second.disk;
+    if (!disk) continue;
+    auto space = co_await MeasureDisk(&env_, disk);
     if (!space) continue;
+    ShowNoRoom(*disk, &report);
     report.set_total_bytes(space->total_bytes);
     report.set_free_bytes(space->free_bytes - std::min(space->free_bytes, reserve_bytes_));
   }

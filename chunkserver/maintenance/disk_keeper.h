@@ -3,7 +3,8 @@
 //
 // 1. Every directory is tried again and again: its identity is there, and a page can be written and synced. One that
 //    fails twice running is out, with every replica on it: they are reported gone, and the master repairs. A full
-//    disk has not failed; for one that hangs every call fails after a while (Fs), and so it is out too.
+//    disk has not failed, nor has one that could not be tried for lack of descriptors or memory;
+//    for one that hangs every call fails after a while (Fs), and so it is out too.
 // 2. What is lost leaves a tombstone in memory. Without it a late order of this boot could create the replica anew,
 //    empty, under the marks of the one that had the data (F21).
 // 3. The last directory is never taken out: what it still can do it does.

@@ -166,7 +166,7 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
   }
   if (Status ready = co_await store_.Use(replica); !ready) {
     const bool corrupt = ready.error().code == Code::kCorrupt;
-    if (!corrupt && ReadAgain()) co_return true;
+    if (!corrupt && (ReadAgain() || IsResourceShortage(ready.error()))) co_return true;
     unreadable_ = 0;
     if (pass == now.pass_began_ns()) log_.Passed(chunk);
     if (!corrupt) {
@@ -183,7 +183,7 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
   Result<bool> good = true;
   if (offset < end) {
     good = co_await file->VerifyBlocks(offset / kBlockSize, kStep / kBlockSize);
-    if (!good && ReadAgain()) co_return true;
+    if (!good && (ReadAgain() || IsResourceShortage(good.error()))) co_return true;
   }
   unreadable_ = 0;
   const bool bad = !good || !*good;

@@ -4,6 +4,7 @@
 
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_record.h"
+#include "common/base/coding.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -154,14 +155,19 @@ Task<Status> PutLog::MakeRoom(uint64_t size) {
 Task<Status> PutLog::Begin() {
   PICKET_CO_TRY(co_await OpenVolumeOnce());
   auto segment = std::make_shared<Segment>();
-  segment->log = env_.Random();
+  // Not Random(), whose next values follow from one that was seen: a client must not be able to forge a record.
+  segment->log = LoadFixed<uint64_t>(env_.RandomBytes(sizeof segment->log).data());
   segment->path = dir_ + "/" + ToHex(segment->log);
   auto file = co_await env_.fs().Open(segment->path, OpenMode::kCreateNew);
   if (!file) co_return Fail(file.error());
   segment->file = std::move(*file);
   if (!PICKET_MUTANT(put_name)) {
     if (Status named = co_await env_.fs().SyncDir(dir_); !named) {
-      failed_ = true;  // else each further put would leave a file
+      if (IsResourceShortage(named.error())) {
+        (void)co_await env_.fs().Unlink(segment->path);
+      } else {
+        failed_ = true;  // else each further put would leave a file
+      }
       co_return named;
     }
   }
@@ -293,7 +299,7 @@ Task<Result<std::vector<std::string>>> PutLog::List() {
   co_return co_await env_.fs().List(dir_);
 }
 
-Task<std::vector<PutLeft>> PutLog::TakeOver(std::string name) {
+Task<Result<std::vector<PutLeft>>> PutLog::TakeOver(std::string name) {
   std::vector<PutLeft> left;
   auto segment = std::make_shared<Segment>();
   segment->path = dir_ + "/" + name;
@@ -303,6 +309,7 @@ Task<std::vector<PutLeft>> PutLog::TakeOver(std::string name) {
   }
   auto bytes = co_await ReadLeft(segment);
   if (!bytes && bytes.error().code == Code::kNotFound) co_return left;
+  if (!bytes && IsResourceShortage(bytes.error())) co_return Fail(bytes.error());
   if (!bytes || segment->kept) {
     kept_ = true;
     PICKET_LOG(env_, kError, "{} cannot be read{}: replicas in it may be missing here; check the disk", segment->path,
@@ -315,7 +322,12 @@ Task<std::vector<PutLeft>> PutLog::TakeOver(std::string name) {
     PICKET_LOG(env_, kError, "{}: {} bytes that were durable cannot be read: replicas in them are missing here",
                segment->path, scan.lost);
   }
+  if (scan.damaged_end || bytes->size() < kFillAhead) {
+    PICKET_LOG(env_, kWarning, "{} is cut short or damaged at its end. After a crash this can be a write that was never "
+               "acknowledged; otherwise its last replicas are missing here", segment->path);
+  }
   if (Status settled = co_await SettleLast(segment->file.get(), &scan.found); !settled) {
+    if (IsResourceShortage(settled.error())) co_return Fail(settled.error());
     segment->kept = kept_ = true;
     PICKET_LOG(env_, kError, "{} cannot be synced ({}): its last replicas are missing here; check the disk",
                segment->path, settled.error().message);
@@ -340,6 +352,7 @@ Task<Result<Buffer>> PutLog::ReadLeft(SegmentPtr segment) {
     const Buffer step = bytes.Slice(at, std::min(kReadStep, bytes.size() - at));
     auto n = co_await segment->file->ReadAt(at, step);
     if (n && *n == step.size()) continue;
+    if (!n && IsResourceShortage(n.error())) co_return Fail(n.error());
     std::memset(step.data(), 0, step.size());
     segment->kept = true;
   }
@@ -359,10 +372,12 @@ uint64_t PutLog::bytes() const {
   return sum;
 }
 
-uint64_t PutLog::owed_bytes() const {
-  size_t replicas = current_ ? current_->replicas.size() : 0;
-  for (const SegmentPtr& segment : full_) replicas += segment->replicas.size();
-  return bytes() + replicas * (kTableOffset + kSlotSize);
+size_t PutLog::replicas() const {
+  size_t sum = current_ ? current_->replicas.size() : 0;
+  for (const SegmentPtr& segment : full_) sum += segment->replicas.size();
+  return sum;
 }
+
+uint64_t PutLog::owed_bytes() const { return bytes() + replicas() * (kTableOffset + kSlotSize); }
 
 }  // namespace picket::cs

@@ -65,8 +65,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // For a start, before the first Add: the files that an earlier process left. They are emptied as any others, from
   // Resume on: by then each record that counts has its replica.
   Task<Result<std::vector<std::string>>> List();
-  // Every record in one of them, durable.
-  Task<std::vector<PutLeft>> TakeOver(std::string name);
+  // Every record in one of them, durable. Fails only for a resource shortage.
+  Task<Result<std::vector<PutLeft>>> TakeOver(std::string name);
   void Serve(const PutLeft& left, const std::shared_ptr<ReplicaFile>& replica);
   // Whether it counts cannot be found out now: its file stays for the next start.
   void Keep(const PutLeft& left) { left.segment->kept = kept_ = true; }
@@ -78,6 +78,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   uint64_t bytes() const;
   // That its replicas will need for files of their own.
   uint64_t owed_bytes() const;
+  uint64_t owed_inodes() const { return 2 * replicas(); }
 
   static constexpr uint64_t kMaxFile = 64 << 20;
   static constexpr size_t kMaxFull = 3;
@@ -119,6 +120,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // Durable on return. kUnavailable: for all but some that cannot be read now.
   Task<Status> MakeFiles(SegmentPtr segment);
   bool Has(ChunkId chunk) const;
+  size_t replicas() const;
 
   Env& env_;
   const std::string dir_;

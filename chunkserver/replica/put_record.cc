@@ -102,7 +102,10 @@ PutScan ScanPuts(std::string_view bytes, uint64_t log) {
     at += PutExtent(head->size, scan.found.back().record.size);
   }
   // A power cut tears what was being written, and nobody was told of that.
-  std::erase_if(scan.found, [&](const PutScan::Found& f) { return !f.whole && f.data_at >= durable; });
+  const auto torn = std::erase_if(scan.found, [&](const PutScan::Found& f) { return !f.whole && f.data_at >= durable; });
+  scan.damaged_end = torn > 0 || std::ranges::any_of(broken, [&](uint64_t at) {
+    return at >= durable && bytes.substr(at, kPutAlign).find_first_not_of('\0') != std::string_view::npos;
+  });
   scan.lost = kPutAlign * static_cast<uint64_t>(std::ranges::count_if(broken, [&](uint64_t at) { return at < durable; }));
   return scan;
 }

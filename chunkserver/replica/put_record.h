@@ -49,6 +49,8 @@ struct PutScan {
   };
   std::vector<Found> found;  // in the order of the log
   uint64_t lost = 0;         // bytes of what was durable where no record can be made out
+  // Beyond what is known to be durable there are bytes that are no whole record: a torn write, or corruption.
+  bool damaged_end = false;
 };
 // Every record that counts.
 PutScan ScanPuts(std::string_view bytes, uint64_t log);

@@ -110,16 +110,20 @@ Task<Status> ReplicaFile::OpenFiles() {
     co_return Status();
   }
   auto handles = co_await OpenOwn();
+  // A file system that was remounted read-only still serves what is sealed.
+  const bool complete = slot_.state == ReplicaState::kSealed && slot_.durable_length == slot_.length;
+  if (!handles && handles.error().code == Code::kIoError && complete) handles = co_await OpenOwn(OpenMode::kReadOnly);
   if (!handles) co_return Fail(handles.error());
   if (!open_) open_ = std::move(*handles);
   co_return Status();
 }
 
-Task<Result<std::shared_ptr<ReplicaFile::Handles>>> ReplicaFile::OpenOwn() {
+Task<Result<std::shared_ptr<ReplicaFile::Handles>>> ReplicaFile::OpenOwn(OpenMode mode) {
   auto handles = std::make_shared<Handles>();
-  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
+  handles->read_only = mode == OpenMode::kReadOnly;
+  auto data = co_await env_.fs().Open(DataPath(), mode);
   if (!data) co_return Fail(data.error());
-  auto meta = co_await env_.fs().Open(MetaPath(), OpenMode::kReadWrite);
+  auto meta = co_await env_.fs().Open(MetaPath(), mode);
   if (!meta) co_return Fail(meta.error());
   handles->data = std::move(*data);
   handles->meta = std::move(*meta);
@@ -384,7 +388,7 @@ Task<Status> ReplicaFile::Cut(uint64_t length) {
 
 Task<Result<std::shared_ptr<File>>> ReplicaFile::OpenMeta() {
   if (Status own = co_await OwnLocked(); !own) co_return Fail(own.error());
-  if (open_) co_return open_->meta;
+  if (open_ && !open_->read_only) co_return open_->meta;
   auto meta = co_await env_.fs().Open(MetaPath(), OpenMode::kReadWrite);
   if (!meta) co_return Fail(meta.error());
   co_return std::shared_ptr<File>(std::move(*meta));

@@ -33,6 +33,7 @@
 #include "chunkserver/fence/fence.h"
 #include "chunkserver/replica/redo_log.h"
 #include "common/env/sync.h"
+#include "common/env/volume.h"
 
 namespace picket::cs {
 
@@ -114,6 +115,9 @@ class ReplicaFile {
   // the durable length are not what the slot says becomes kCorrupt, durably. Replicas sealed without a
   // sync are verified and made durable. Needs no lock; Load is not required.
   Task<Status> Recover();
+  // Recover found fewer appended or overwritten bytes than were acknowledged without a sync. That is normal after a
+  // power loss, and damage otherwise.
+  bool lost_unsynced() const { return lost_unsynced_; }
 
   // Of a replica of one block, sealed or deleted, fresh from the constructor: it is in a log, which vouches for it.
   void SetLogged(Logged logged, bool durable);
@@ -214,6 +218,7 @@ class ReplicaFile {
     std::shared_ptr<File> data;
     uint64_t data_at = 0;        // where the replica begins in it: in a file of its own 0
     std::shared_ptr<File> meta;  // null: there is none yet
+    bool read_only = false;       // of a sealed replica whose files could not be opened for writing
     std::vector<uint32_t> table;  // one entry per block of the chunk; the tail's is that of length_
   };
   struct Slices {
@@ -226,7 +231,7 @@ class ReplicaFile {
   std::string MetaPath() const { return names_->dir() + "/" + MetaName(slot_.chunk); }
   uint32_t TailCrc() const { return length_ % kBlockSize == 0 ? 0 : open_->table[length_ / kBlockSize]; }
   Task<Status> OpenFiles();
-  Task<Result<std::shared_ptr<Handles>>> OpenOwn();
+  Task<Result<std::shared_ptr<Handles>>> OpenOwn(OpenMode mode = OpenMode::kReadWrite);
   std::shared_ptr<Handles> OpenLogged() const;
   // REQUIRES slot_lock_.
   Task<Status> PlaceLocked();
@@ -253,6 +258,7 @@ class ReplicaFile {
   Task<Status> Replay(Progress* durable, Progress* target);
   // kCorrupt when more was synced than the `found` bytes of records.
   Task<Status> CheckRedoMark(uint64_t found);
+  Task<Result<std::optional<RedoMark>>> ReadRedoMark(uint64_t offset);
   Task<> RemoveRedo();
   Task<Result<Buffer>> ReadLocked(uint64_t offset, size_t size);
   Task<Status> SyncNow();
@@ -305,6 +311,7 @@ class ReplicaFile {
   bool reserved_ = false;      // there is space for the whole chunk
   bool loose_ = true;          // the data file may have more than length() bytes, or space for them
   bool given_up_ = false;
+  bool lost_unsynced_ = false;
 };
 
 }  // namespace picket::cs

@@ -41,6 +41,7 @@ Task<Status> ReplicaFile::Recover() {
     auto n = co_await open_->meta->ReadAt(kProgressOffset, page);
     if (!n) co_return Fail(n.error());
     auto progress = DecodeProgress(page.view().substr(0, *n));
+    if (!progress && page.view().substr(0, *n).find_first_not_of('\0') != std::string_view::npos) lost_unsynced_ = true;
     if (progress && progress->lineage == slot_.lineage && progress->length > slot_.durable_length &&
         progress->length <= slot_.chunk_size) {
       target = *progress;
@@ -76,6 +77,7 @@ Task<Status> ReplicaFile::Recover() {
     if (redo_) co_await RemoveRedo();
     co_return Status();
   }
+  if (end->length < target.length) lost_unsynced_ = true;
   slot_.length = slot_.durable_length;
   slot_.tentative = false;
   length_ = end->length;

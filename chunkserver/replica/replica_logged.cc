@@ -80,6 +80,7 @@ Task<Status> ReplicaFile::OwnLocked() {
   syncs.push_back(DirSync::Run(names_));
   for (Status& done : co_await WhenAll(&env_, std::move(syncs))) {
     if (done) continue;
+    if (IsResourceShortage(done.error())) co_return done;  // the directory's sync, which did not begin
     if (!logged_) co_return GiveUp("sync", done.error());
     // The log has it still, and stays until a sync has covered files that were written anew.
     logged_->placed = false;
@@ -104,6 +105,11 @@ Task<Status> ReplicaFile::EntombInLog(Slot tombstone) {
 
 Task<Status> ReplicaFile::Changeable() {
   PICKET_CO_TRY(Usable());
+  if (open_ && open_->read_only) {
+    auto writable = co_await OpenOwn();
+    if (!writable) co_return Fail(writable.error());
+    open_ = std::move(*writable);
+  }
   co_return co_await OwnLocked();
 }
 

@@ -32,6 +32,10 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
   }
   PICKET_CO_TRY(co_await redo_->Add(slot_.instance, slot_.sequence, blocks));
   for (const RedoBlock& b : blocks) open_->table[b.block] = b.crc;
+  // Lets a start tell a damaged or missing file from the end of the records. Without it only that check is lost.
+  const Buffer written = Buffer::Copy(EncodeRedoMark({slot_.instance, slot_.sequence, redo_->size()}));
+  const auto meta = open_->meta;
+  (void)co_await meta->WriteAt(kRedoWrittenOffset, written);
   if (redo_->full() || env_.Buggify("redo_full")) PICKET_CO_TRY(co_await SyncNow());
   co_return Status();
 }
@@ -83,7 +87,9 @@ Task<Status> ReplicaFile::OpenRedo() {
 Task<Status> ReplicaFile::SyncRedo() {
   auto handles = open_;
   if (!PICKET_MUTANT(redo_before_place)) {
-    if (Status done = co_await redo_->Sync(); !done) co_return GiveUp("sync of the redo file", done.error());
+    Status done = co_await redo_->Sync();
+    if (!done && IsResourceShortage(done.error())) co_return done;
+    if (!done) co_return GiveUp("sync of the redo file", done.error());
   }
   // The records in the redo file count for this very slot.
   if (slot_unsynced_ || slot_spare_) PICKET_CO_TRY(co_await SyncSlots(handles->meta.get()));
@@ -101,6 +107,7 @@ Task<Status> ReplicaFile::PlaceOverwrites() {
   for (const auto& [block, entry] : entries) {
     for (const RedoLog::Piece& piece : entry.pieces) {
       auto bytes = co_await redo_->Read(piece);
+      if (!bytes && IsResourceShortage(bytes.error())) co_return Fail(bytes.error());
       if (!bytes) co_return GiveUp("reading an overwritten block", bytes.error());
       PICKET_CO_TRY(co_await handles->data->WriteAt(block * kBlockSize + piece.offset, *bytes));
     }
@@ -112,12 +119,23 @@ Task<Status> ReplicaFile::PlaceOverwrites() {
   co_return Status();
 }
 
-Task<Status> ReplicaFile::CheckRedoMark(uint64_t found) {
+Task<Result<std::optional<RedoMark>>> ReplicaFile::ReadRedoMark(uint64_t offset) {
   Buffer bytes = Buffer::Allocate(kRedoMarkSize);
-  auto n = co_await open_->meta->ReadAt(kRedoMarkOffset, bytes);
+  auto n = co_await open_->meta->ReadAt(offset, bytes);
   if (!n) co_return Fail(n.error());
-  const auto mark = DecodeRedoMark(bytes.view().substr(0, *n));
-  if (!mark || mark->instance != slot_.instance || PICKET_MUTANT(redo_mark)) co_return Status();
+  auto mark = DecodeRedoMark(bytes.view().substr(0, *n));
+  if (mark && mark->instance != slot_.instance) mark.reset();
+  co_return mark;
+}
+
+Task<Status> ReplicaFile::CheckRedoMark(uint64_t found) {
+  const auto written = co_await ReadRedoMark(kRedoWrittenOffset);
+  if (!written) co_return Fail(written.error());
+  if (*written && (*written)->sequence == slot_.sequence && (*written)->synced > found) lost_unsynced_ = true;
+  const auto synced = co_await ReadRedoMark(kRedoMarkOffset);
+  if (!synced) co_return Fail(synced.error());
+  const std::optional<RedoMark>& mark = *synced;
+  if (!mark || PICKET_MUTANT(redo_mark)) co_return Status();
   // One of a later slot: that slot is lost, and the records with it.
   if (std::pair(mark->sequence, mark->synced) <= std::pair(slot_.sequence, found)) co_return Status();
   co_return Fail(Code::kCorrupt, "its redo file has " + std::to_string(found) + " good bytes, " +

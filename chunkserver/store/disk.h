@@ -28,7 +28,18 @@ struct Disk {
   // Asked for each heartbeat and each new replica, and so remembered for a moment. Zeros: not known.
   SpaceInfo space;
   Mono space_asked_again{};  // when
+
+  // Why it takes no new replica although it may have free bytes, as of the last MeasureDisk; empty if it does.
+  std::string no_room;
+  bool read_only = false;
+  Mono over_quota_until{};
 };
 using DiskPtr = std::shared_ptr<Disk>;
+
+// The disk's space for new replicas. No byte counts as free while it is out of inodes, over its quota or read-only;
+// `no_room` says which, and each change of that is logged.
+Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk);
+// A write to the disk failed. Free space does not show a user's or group's quota, so only such an error does.
+void NoteWriteFailure(Env* env, Disk* disk, const Error& error);
 
 }  // namespace picket::cs

@@ -86,15 +86,17 @@ Task<Result<std::set<std::string>>> Quarantine::Names() {
   co_return names;
 }
 
-Task<Quarantined> Quarantine::Read(std::string name) {
+Task<Result<Quarantined>> Quarantine::Read(std::string name) {
   Quarantined entry;
   ParseName(name, &entry.chunk);
   auto head = co_await ReadHead(&env_.fs(), dir_ + "/" + name + ".meta", 2 * kSlotSize);
+  if (!head && IsResourceShortage(head.error())) co_return Fail(head.error());
   if (head) {
     auto slot = NewestSlot(head->view());
     if (slot && *slot) entry.slot = std::move(**slot);
   }
   auto size = co_await SizeOf(dir_ + "/" + name + ".data");
+  if (!size && IsResourceShortage(size.error())) co_return Fail(size.error());
   if (size) entry.bytes = *size;
   entry.name = std::move(name);
   co_return entry;
@@ -106,7 +108,9 @@ Task<Result<std::vector<Quarantined>>> Quarantine::List() {
   std::vector<Quarantined> out;
   for (const std::string& name : *names) {
     if (out.size() == kMaxListed) break;
-    out.push_back(co_await Read(name));
+    auto entry = co_await Read(name);
+    if (!entry) co_return Fail(entry.error());
+    out.push_back(std::move(*entry));
   }
   co_return out;
 }
@@ -161,8 +165,14 @@ Task<Status> Quarantine::Look() {
   if (!names) co_return Fail(names.error());
   for (const std::string& name : *names) {
     if (since_ns_.contains(name)) continue;
-    const Quarantined entry = co_await Read(name);
-    if (!since_ns_.contains(name)) Note(name, entry.slot ? entry.slot->deleted_ns : env_.WallNanos(), entry.bytes);
+    const auto entry = co_await Read(name);
+    if (!entry) co_return Fail(entry.error());
+    if (since_ns_.contains(name)) continue;
+    if (!entry->slot || entry->bytes < entry->slot->length) {
+      PICKET_LOG(env_, kWarning, "{}/{} cannot be restored: its {} file is missing, damaged or unreadable", dir_, name,
+                 entry->slot ? "data" : "meta");
+    }
+    Note(name, entry->slot ? entry->slot->deleted_ns : env_.WallNanos(), entry->bytes);
   }
   co_return Status();
 }

@@ -88,7 +88,8 @@ class Quarantine {
   Task<> GiveBackReserved(std::string path);
   Task<Result<uint64_t>> SizeOf(std::string path);
   Task<Result<std::set<std::string>>> Names();
-  Task<Quarantined> Read(std::string name);
+  // Fails only for a resource shortage.
+  Task<Result<Quarantined>> Read(std::string name);
   void Note(std::string name, int64_t since_ns, uint64_t bytes);
 
   Env& env_;

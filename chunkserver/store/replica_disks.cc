@@ -54,14 +54,16 @@ Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
   PICKET_CO_TRY(co_await ReadNames(reading));
   PICKET_CO_TRY(co_await Replay(reading));
   std::vector<Task<bool>> workers;
-  for (size_t i = 0; i < std::min(kScanWorkers, reading->found.size()); ++i) workers.push_back(Worker(this, reading));
+  const size_t count = std::min({kScanWorkers, options_.max_loaded, reading->found.size()});
+  for (size_t i = 0; i < count; ++i) workers.push_back(Worker(this, reading));
   (void)co_await WhenAll(&env_, std::move(workers));
+  PICKET_CO_TRY(reading->shortage);
   reading->disk->puts->Resume();
   co_return Status();
 }
 
 Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
-  while (!reading->found.empty()) {
+  while (!reading->found.empty() && reading->shortage) {
     const Found found = reading->found.extract(reading->found.begin()).mapped();
     co_await self->LoadOne(reading, found);
   }
@@ -76,22 +78,34 @@ Task<> ReplicaStore::LoadOne(ReadingPtr reading, Found found) {
   Fs& fs = env_.fs();
 
   std::string why;
+  std::string damage;
   std::optional<Slot> slot;
   if (found.logged) {
     slot = found.logged->slot();
   } else if (found.meta) {
     auto head = co_await ReadHead(&fs, disk->replicas + "/" + meta_name, 2 * kSlotSize);
+    while (!head && reading->serving) {
+      const bool again = co_await WaitOutShortage(head.error());
+      if (!again) break;
+      head = co_await ReadHead(&fs, disk->replicas + "/" + meta_name, 2 * kSlotSize);
+    }
+    if (!head && IsResourceShortage(head.error())) {
+      reading->shortage = Fail(head.error());
+      co_return;
+    }
     if (!head) {
       PICKET_LOG(env_, kError, "{}/{} cannot be read ({}): its replica is not served; check the disk", disk->replicas,
                  meta_name, head.error().message);
       co_return;
     }
-    auto newest = NewestSlot(head->view());
+    auto newest = NewestSlot(head->view(), &damage);
     if (!newest) {
       // With a data file, it may be a creation that was interrupted, and is looked at as one.
       if (!found.data || !FirstSlotIsTorn(newest.error(), head->view())) why = newest.error().message;
     } else if (*newest) {
       slot = std::move(**newest);
+      // The slot that was cut off may have had higher marks.
+      if (head->size() < 2 * kSlotSize && slot->state != ReplicaState::kTombstone) slot->state = ReplicaState::kCorrupt;
       if (slot->cluster != options_.cluster)
         why = "it belongs to cluster " + slot->cluster;
       else if (slot->chunk != found.chunk)
@@ -103,7 +117,12 @@ Task<> ReplicaStore::LoadOne(ReadingPtr reading, Found found) {
     if (empty && found.data) empty = co_await IsEmptyFile(&fs, disk->replicas + "/" + data_name);
     if (empty) {
       // Nobody was told of it, and there are no bytes.
-      PICKET_LOG(env_, kInfo, "chunk {}: its creation was interrupted, and is undone", ToString(found.chunk));
+      if (found.data) {
+        PICKET_LOG(env_, kInfo, "chunk {}: its creation was interrupted, and is undone", ToString(found.chunk));
+      } else {
+        PICKET_LOG(env_, kWarning, "{}/{} is empty, and is removed: an interrupted creation, or a lost tombstone",
+                   disk->replicas, meta_name);
+      }
       if (found.data) (void)co_await fs.Unlink(disk->replicas + "/" + data_name);
       if (found.meta) (void)co_await fs.Unlink(disk->replicas + "/" + meta_name);
       co_return;
@@ -115,6 +134,10 @@ Task<> ReplicaStore::LoadOne(ReadingPtr reading, Found found) {
     if (found.meta) co_await SetAside(disk, meta_name, why, boot);
     if (found.redo) co_await SetAside(disk, ReplicaFile::RedoName(found.chunk), why, boot);
     co_return;
+  }
+  if (!damage.empty()) {
+    PICKET_LOG(env_, kWarning, "{}/{}: {}; the replica's state is {}", disk->replicas, meta_name, damage,
+               StateName(slot->state));
   }
   reading->state->SeeRevision(slot->epoch, slot->revision);
 
@@ -170,19 +193,46 @@ Task<> ReplicaStore::Place(ReadingPtr reading, Found found, Slot slot) {
     co_return;
   }
   if (!unfinished) co_return;
+  if (Status recovered = co_await Recover(replica, reading->serving); !recovered) {
+    reading->shortage = std::move(recovered);
+    co_return;
+  }
+  const bool kept_power = slot.raised_in >= reading->state->powered_since();
+  if (!replica->file->lost_unsynced() || !kept_power || PICKET_MUTANT(lost_unsynced)) co_return;
+  PICKET_LOG(env_, kError,
+             "chunk {}: writes that were acknowledged without a sync are missing or corrupt, although the machine has "
+             "not restarted; this start counts as one after a power loss; check the disk under {}",
+             ToString(found.chunk), disk->dir);
+  if (Status noted = co_await reading->state->ForgetPower(); !noted) {
+    co_await replica->file->MarkCorrupt("it has lost acknowledged writes");
+  }
+}
+
+Task<Status> ReplicaStore::Recover(ReplicaPtr replica, bool wait) {
   Status recovered = co_await replica->file->Recover();
-  if (!recovered && recovered.error().code == Code::kNoSpace) {
-    // That says nothing against its bytes: a start with room finds them.
-    (void)replica->file->GiveUp("recovery", recovered.error());
-    co_return;
+  while (!recovered && wait) {
+    const bool again = co_await WaitOutShortage(recovered.error());
+    if (!again) break;
+    replica->file = std::make_shared<ReplicaFile>(env_, replica->disk->names, replica->file->slot());
+    recovered = co_await replica->file->Recover();
   }
-  if (!recovered) {
-    PICKET_LOG(env_, kError, "chunk {}: {}; its replica is not served", ToString(found.chunk),
-               recovered.error().ToString());
+  if (!recovered && IsResourceShortage(recovered.error())) co_return recovered;
+  if (recovered) {
+    if (replica->file->loaded()) Touch(replica.get());
+  } else if (recovered.error().code == Code::kCorrupt) {
     co_await replica->file->MarkCorrupt(recovered.error().message);
-    co_return;
+  } else {
+    // That says nothing against its bytes: a start with room, or with the right permissions, finds them.
+    (void)replica->file->GiveUp("recovery", recovered.error());
   }
-  if (replica->file->loaded()) Touch(replica.get());
+  co_return Status();
+}
+
+Task<bool> ReplicaStore::WaitOutShortage(Error error) {
+  if (!IsResourceShortage(error)) co_return false;
+  PICKET_LOG(env_, kWarning, "{}; trying again", error.ToString());
+  co_await env_.Sleep(2s);
+  co_return true;
 }
 
 Task<> ReplicaStore::SetAside(DiskPtr disk, std::string name, std::string why, Incarnation boot) {
@@ -258,7 +308,7 @@ Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
     Result<SpaceInfo> space = disk->space;
     const bool had_room = disk->space.free_bytes >= options_.reserve_bytes + chunk_size;
     if (env_.Now() >= disk->space_asked_again || !had_room) {
-      space = co_await env_.fs().Space(disk->dir);
+      space = co_await MeasureDisk(&env_, disk);
       if (space) disk->space = *space;
       if (space) disk->space_asked_again = env_.Now() + kSpaceKnownFor;
     }
@@ -269,6 +319,14 @@ Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
   }
   const auto chosen = PickDisk(free, chunk_size, disks.size() > 1 ? env_.Random() : 0);
   if (chosen) co_return disks[*chosen];
+  std::string causes;
+  for (const DiskPtr& disk : disks) {
+    if (!disk->no_room.empty()) causes += (causes.empty() ? "" : "; ") + disk->dir + ": " + disk->no_room;
+  }
+  if (!causes.empty()) {
+    co_return Fail(Error(Code::kNoSpace, "no disk of this server has room (" + causes + ")")
+                       .WithNextStep("place the chunk on another server"));
+  }
   const std::string where = disks.size() == 1 ? disks.front()->dir + " has " : "no disk of this server has more than ";
   co_return Fail(Error(Code::kNoSpace, where + std::to_string(most) + " bytes free, " +
                                            std::to_string(options_.reserve_bytes) + " of them reserved")

@@ -20,6 +20,7 @@ Task<Status> ReplicaStore::Put(ReplicaPtr replica, WholeReplica whole) {
   Status put = co_await file->Append(std::move(whole.data), std::move(whole.crcs), false);
   if (put) put = co_await file->Seal(generation, whole.sync);
   if (put) co_return put;
+  NoteWriteFailure(&env_, disk->get(), put.error());
   // Nothing was promised: the names may go, that of the marks last.
   replica->file.reset();
   replica->disk.reset();
@@ -46,7 +47,10 @@ Task<Status> ReplicaStore::PutInLog(ReplicaPtr replica, WholeReplica whole, Disk
     slot.tail_crc = size % kBlockSize == 0 ? 0 : crc;
   }
   auto file = std::make_shared<ReplicaFile>(env_, disk->names, std::move(slot));
-  PICKET_CO_TRY(co_await disk->puts->Add(file, std::move(whole.data), crc, whole.sync));
+  if (Status added = co_await disk->puts->Add(file, std::move(whole.data), crc, whole.sync); !added) {
+    NoteWriteFailure(&env_, disk.get(), added.error());
+    co_return added;
+  }
   if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
   Made(replica.get(), std::move(file), std::move(disk));
   co_return Status();

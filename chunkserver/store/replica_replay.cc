@@ -23,11 +23,14 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
   auto names = co_await log.List();
   if (!names) co_return Fail(names.error());
   for (const std::string& name : *names) {
-    std::vector<PutLeft> left = co_await log.TakeOver(name);
+    auto taken = co_await log.TakeOver(name);
+    if (!taken) co_return Fail(taken.error());
+    std::vector<PutLeft>& left = *taken;
     for (size_t at = 0; at < left.size();) {
       std::vector<Task<bool>> some;
       while (some.size() < kScanWorkers && at < left.size()) some.push_back(ReplayOne(reading, std::move(left[at++])));
       (void)co_await WhenAll(&env_, std::move(some));
+      PICKET_CO_TRY(reading->shortage);
     }
   }
   const auto logged = std::ranges::count_if(reading->found, [](const auto& f) { return f.second.logged != nullptr; });
@@ -47,6 +50,7 @@ Task<bool> ReplicaStore::ReplayOne(ReadingPtr reading, PutLeft left) {
     const std::string meta = disk->replicas + "/" + ReplicaFile::MetaName(slot.chunk);
     auto head = co_await ReadHead(&env_.fs(), meta, 2 * kSlotSize);
     if (!head) {
+      if (IsResourceShortage(head.error())) reading->shortage = Fail(head.error());
       disk->puts->Keep(left);
       co_return false;
     }

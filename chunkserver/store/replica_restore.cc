@@ -53,9 +53,7 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
   replica->known_acked = 0;
   replica->Forget();
   if (slot.state != ReplicaState::kSealed || slot.durable_length < slot.length) {
-    Status recovered = co_await replica->file->Recover();
-    if (!recovered) co_await replica->file->MarkCorrupt(recovered.error().message);
-    if (replica->file->loaded()) Touch(replica.get());
+    PICKET_CO_TRY(co_await Recover(replica, /*wait=*/true));
   }
   Count(replica.get());
   if (elsewhere && !elsewhere->gone) co_await Supersede(elsewhere, before, Incarnation());

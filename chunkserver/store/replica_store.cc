@@ -129,7 +129,10 @@ Task<Status> ReplicaStore::Create(ReplicaPtr replica, Slot slot, DiskPtr disk) {
     PICKET_CO_TRY(co_await disk->quarantine.MoveData(*over));  // what its deletion could not move away
   }
   auto made = co_await ReplicaFile::Create(&env_, disk->names, std::move(slot), over ? &*over : nullptr);
-  if (!made) co_return Fail(made.error());
+  if (!made) {
+    NoteWriteFailure(&env_, disk.get(), made.error());
+    co_return Fail(made.error());
+  }
   if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
   Made(replica.get(), std::move(*made), disk);
   // The new marks are durable: those of the tombstone may go.
@@ -156,6 +159,7 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   Status placed;
   const bool in_redo = file->tail_logged() || (file->overwritten() && file->dirty());
   if (kept && in_redo) placed = co_await file->SyncUpTo(file->length(), file->slot().lineage);
+  if (!placed && IsResourceShortage(placed.error())) co_return placed;
   Slot slot = file->slot();
   if (!placed) {
     PICKET_LOG(env_, kWarning, "chunk {}: its last writes may not go to quarantine with it: {}", ToString(replica->chunk),
@@ -167,6 +171,8 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   Status saved;
   if (kept) saved = co_await file->Own();
   if (kept && saved) saved = co_await replica->disk->quarantine.SaveMeta(slot);
+  // Without its marks it could not be restored, and the order will come again.
+  if (!saved && IsResourceShortage(saved.error())) co_return saved;
   if (!saved) {
     // A replica that can't be read is deleted all the same; its data is kept.
     PICKET_LOG(env_, kWarning, "chunk {}: its marks could not be copied to quarantine: {}", ToString(replica->chunk),

@@ -125,6 +125,7 @@ class ReplicaStore {
   static Task<Status> Init(Env* env, std::string dir);
 
   // Reads the first directory. Tells `state` the highest revision seen in a slot (F12).
+  // kUnavailable when the process is short of descriptors or memory: no replica is left out for that.
   Task<Status> Open(ServerState* state);
 
   // The directories that serve.
@@ -193,6 +194,7 @@ class ReplicaStore {
     bool serving;
     std::map<ChunkId, Found> found;  // and not looked at yet
     std::vector<ChunkId> came;       // if `serving`
+    Status shortage;                 // of resources; it ends the reading
   };
   using ReadingPtr = std::shared_ptr<Reading>;
   Task<Status> ReadDisk(ReadingPtr reading);
@@ -202,6 +204,11 @@ class ReplicaStore {
   Task<bool> ReplayOne(ReadingPtr reading, PutLeft left);
   Task<> LoadOne(ReadingPtr reading, Found found);
   Task<> Place(ReadingPtr reading, Found found, Slot slot);
+  // ReplicaFile::Recover. A replica that cannot be read or written now is out of service until the next start. A
+  // resource shortage is waited out if `wait`, and returned otherwise.
+  Task<Status> Recover(ReplicaPtr replica, bool wait);
+  // False at once unless the error is a resource shortage.
+  Task<bool> WaitOutShortage(Error error);
   Task<> SetAside(DiskPtr disk, std::string name, std::string why, Incarnation boot);
   static Task<bool> Worker(ReplicaStore* self, ReadingPtr reading);
   // What another directory has of a chunk, and does not count.

@@ -89,11 +89,17 @@ Result<bool> DiskService::IsNeeded(ServerId server, ChunkId chunk, std::string* 
 // ---- the watch -------------------------------------------------------------------------------------
 
 Task<> DiskService::Run() {
+  Mono ask_all_at = env_.Now() + kWatchEvery;
   while (true) {
-    co_await env_.Sleep(kWatchEvery);
+    co_await env_.Sleep(kLookEvery);
+    const bool all = env_.Now() >= ask_all_at;
+    if (all) ask_all_at = env_.Now() + kWatchEvery;
     std::vector<Task<bool>> asks;
     for (const auto& [id, server] : servers_.all()) {
-      if (servers_.LivenessOf(server) == Liveness::kLive) asks.push_back(Watch(this, id));
+      if (servers_.LivenessOf(server) != Liveness::kLive) continue;
+      const bool full = server.space.free_bytes() == 0;
+      const bool changed = full ? without_room_.insert(id).second : without_room_.erase(id) > 0;
+      if (all || changed) asks.push_back(Watch(this, id));
     }
     (void)co_await WhenAll(&env_, std::move(asks));
   }
@@ -105,20 +111,28 @@ Task<bool> DiskService::Watch(DiskService* self, ServerId server) {
   auto answer = co_await self->Send(server, std::move(order), kWatchTimeout);
   if (!answer) co_return false;
   std::string failed;
+  std::string no_room;
   for (const auto& disk : answer->disks()) {
-    if (disk.state() == "failed") failed += (failed.empty() ? "" : ", ") + disk.path();
+    if (disk.state() == "failed") {
+      failed += (failed.empty() ? "" : ", ") + disk.path();
+    } else if (disk.state() != "serving") {
+      no_room += (no_room.empty() ? "" : ", ") + disk.path() + ": " + disk.reason();
+    }
   }
-  self->failed_.erase(server);
-  if (!failed.empty()) self->failed_[server] = std::move(failed);
+  if (Server* row = self->servers_.Find(server)) row->no_room = no_room;
+  std::string trouble = failed.empty() ? "" : "has lost " + failed;
+  if (!no_room.empty()) trouble += (trouble.empty() ? "" : " and ") + ("takes no new replicas in " + no_room);
+  self->troubles_.erase(server);
+  if (!trouble.empty()) self->troubles_[server] = std::move(trouble);
   co_return true;
 }
 
 std::string DiskService::Describe() const {
   std::string out;
   size_t named = 0;
-  for (const auto& [server, disks] : failed_) {
+  for (const auto& [server, trouble] : troubles_) {
     if (named++ == kMaxNamed) return out + "; and more";
-    out += (out.empty() ? "" : "; ") + ("chunkserver " + ToString(server)) + " has lost " + disks +
+    out += (out.empty() ? "" : "; ") + ("chunkserver " + ToString(server)) + " " + trouble +
            ", see 'picket disk ls " + ToString(server) + "'";
   }
   return out;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,13 +32,14 @@ class DiskService {
   // kNotFound: no such server has registered; kConflict; what the server answers.
   Task<Result<proto::DisksResponse>> Serve(proto::DisksRequest request);
 
-  // Asks every live server what has failed.
+  // Asks every live server what has failed or is full; one whose free space ends or returns is asked at once.
   Task<> Run();
-  // One clause for each server with a failed disk; empty: none is known.
+  // One clause for each server with a disk that has failed, is full or is read-only; empty: none is known.
   std::string Describe() const;
 
   static constexpr Nanos kTimeout = 60s;
   static constexpr Nanos kWatchEvery = 30s;
+  static constexpr Nanos kLookEvery = 1s;
   static constexpr Nanos kWatchTimeout = 5s;
   static constexpr size_t kMaxNamed = 10;  // servers in Describe
 
@@ -54,7 +56,8 @@ class DiskService {
   ChunkView& view_;
   ServerTable& servers_;
   Orders& orders_;
-  std::map<ServerId, std::string> failed_;  // directories, of registered servers
+  std::map<ServerId, std::string> troubles_;  // of registered servers: what Describe says of each
+  std::set<ServerId> without_room_;           // as of their last heartbeat
 };
 
 }  // namespace picket

@@ -476,7 +476,7 @@ TEST_F(PutLogTest, AFileThatCannotBeReadAtAStartStaysAndNothingIsForgotten) {
   const auto names = rig_.Run(log->List());
   ASSERT_TRUE(names && *names);
   rig_.node.disk().faults.fail_reads = true;
-  EXPECT_TRUE(rig_.Run(log->TakeOver((*names)->front()))->empty());
+  EXPECT_TRUE(rig_.Run(log->TakeOver((*names)->front()))->value().empty());
   rig_.node.disk().faults.fail_reads = false;
   log->Resume();
   EXPECT_EQ(rig_.Run(log->Forget(Chunk(1)))->error().code, Code::kUnavailable);

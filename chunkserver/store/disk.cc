@@ -1,0 +1,49 @@
+#include "chunkserver/store/disk.h"
+
+#include <cerrno>
+#include <system_error>
+
+#include "common/base/mutation.h"
+#include "common/env/volume.h"
+#include "common/obs/log.h"
+
+namespace picket::cs {
+namespace {
+
+// Kept for redo files, the quarantine, and files that are replaced by a rename.
+constexpr uint64_t kReservedInodes = 32;
+// After this time the next replica finds out whether the quota still applies.
+constexpr Nanos kOverQuotaFor = 60s;
+
+}  // namespace
+
+Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk) {
+  auto volume = co_await InspectVolume(&env->fs(), disk->dir);
+  if (!volume) co_return Fail(volume.error());
+  std::string cause;
+  if (volume->read_only) {
+    cause = "the file system is read-only";
+  } else if (volume->free_inodes < kReservedInodes + disk->puts->owed_inodes() && !PICKET_MUTANT(disk_inodes)) {
+    cause = "the file system has no free inodes";
+  } else if (env->Now() < disk->over_quota_until) {
+    cause = "the file system's disk quota is exceeded";
+  }
+  if (cause != disk->no_room && cause.empty()) {
+    PICKET_LOG(*env, kInfo, "{} takes new replicas again", disk->dir);
+  } else if (cause != disk->no_room) {
+    PICKET_LOG(*env, kWarning, "{} takes no new replicas: {}; its replicas are still served", disk->dir, cause);
+  }
+  if (!cause.empty()) volume->space.free_bytes = 0;
+  disk->no_room = std::move(cause);
+  disk->read_only = volume->read_only;
+  co_return volume->space;
+}
+
+void NoteWriteFailure(Env* env, Disk* disk, const Error& error) {
+  // ENOSPC has the same code, so the errno's text tells them apart.
+  if (error.code != Code::kNoSpace || !error.message.ends_with(std::generic_category().message(EDQUOT))) return;
+  disk->over_quota_until = env->Now() + kOverQuotaFor;
+  disk->space_asked_again = Mono();
+}
+
+}  // namespace picket::cs
