@@ -129,13 +129,17 @@ TEST_F(OpenChunks, NoneIsLeftToTheOldWriterWhileAnotherWaitsForItsServer) {
   uint64_t other = 1;
   while (SetOf(Chunk(other)).primary == away) ASSERT_LT(++other, chunks_);
   ASSERT_TRUE(Put(other, "one"));
+  std::set<uint64_t> waiting;  // placement is random: the server may have more than the first chunk
+  for (uint64_t i = 0; i < chunks_; ++i) {
+    if (SetOf(Chunk(i)).primary == away) waiting.insert(Chunk(i).chunk());
+  }
   Away(away, 40s);
   BeginRecovery();
   EXPECT_TRUE(IsFenced(CodeOf(Put(other, "two"))));
   EXPECT_TRUE(Chunk(other).sealed());
   ASSERT_EQ(Leases().size(), 1u) << "it is closed when all are sealed";
   EXPECT_EQ(Leases()[0].phase(), "waiting");
-  EXPECT_EQ(Leases()[0].open_chunk(), Chunk(0).chunk());
+  EXPECT_TRUE(waiting.contains(Leases()[0].open_chunk()));
   master().Crash(Node::Death::kPower);
   world_.RunFor(3min);
   EXPECT_TRUE(Leases().empty());
