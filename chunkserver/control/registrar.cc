@@ -10,7 +10,7 @@ Task<proto::Space> Registrar::Space() {
   out.set_replica_count(totals.replicas);
   out.set_replica_bytes(totals.bytes);
   for (const DiskPtr& disk : std::vector(store_.disks())) {
-    auto space = co_await env_.fs().Space(disk->dir);
+    auto space = co_await MeasureDisk(&env_, disk);
     disk->space = space.value_or(SpaceInfo());
     if (!space) continue;
     out.set_total_bytes(out.total_bytes() + space->total_bytes);
@@ -53,7 +53,15 @@ Task<Result<MasterSession>> Registrar::Register() {
   *complete.mutable_space() = co_await Space();
   auto registered =
       co_await master_.Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, complete, kCallTimeout);
-  if (!registered) co_return Fail(std::move(registered).error());
+  if (!registered) {
+    const Error& e = registered.error();
+    if (e.code == Code::kConflict && e.token == self_.incarnation.value && e.mark > e.token) {
+      auto raised = co_await state_.RaiseBootAbove(Incarnation(e.mark));
+      if (!raised) co_return Fail(std::move(raised).error());
+      if (*raised) co_return co_await Register();
+    }
+    co_return Fail(std::move(registered).error());
+  }
 
   const Epoch epoch{registered->epoch().number(), registered->epoch().nonce()};
   if (!PICKET_MUTANT(mark_before_report)) PICKET_CO_TRY(co_await state_.RaiseEpoch(epoch));

@@ -154,6 +154,7 @@ Task<Result<proto::VerifyReplicaResponse>> ReadService::Verify(proto::VerifyRepl
     if (block * kBlockSize >= end) co_return response;
     auto good = co_await file->VerifyBlocks(block, std::min(step, BlocksIn(end) - block));
     if (good && *good) continue;
+    if (!good && IsResourceShortage(good.error())) co_return Fail(Blame(std::move(good).error()));
     const std::string why = good ? "the bytes at block " + std::to_string(block) + " do not match their checksums"
                                  : "it cannot be read: " + good.error().message;
     (void)co_await FoundCorrupt(l.replica, why);

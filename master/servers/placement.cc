@@ -62,7 +62,7 @@ std::string DescribeUnfit(uint64_t chunk_bytes, const std::vector<PlacementCandi
   for (const PlacementCandidate& c : candidates) {
     if (!c.live || c.free_bytes >= chunk_bytes) continue;
     out += (out.empty() ? "" : ", ") + ToString(c.server) + " (" + std::string(CodeName(Code::kNoSpace)) + ": " +
-           std::to_string(c.free_bytes) + " bytes free)";
+           (c.no_room.empty() ? std::to_string(c.free_bytes) + " bytes free" : c.no_room) + ")";
   }
   return out;
 }

@@ -22,6 +22,7 @@ struct PlacementCandidate {
   uint64_t free_bytes = 0;       // beyond what the server keeps in reserve
   uint32_t recent_creations = 0;  // placed lately; decays
   bool slow = false;             // much slower than its peers, lately
+  std::string no_room = {};      // why free_bytes is 0, if not for lack of bytes
 };
 
 struct PlacementRequest {

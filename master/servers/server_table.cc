@@ -93,6 +93,7 @@ std::vector<PlacementCandidate> ServerTable::Candidates() const {
     const bool in_service = DutyOf(id) == Duty::kInService || PICKET_MUTANT(place_in_service);
     out.push_back(PlacementCandidate{id, s.rack, LivenessOf(s) == Liveness::kLive && in_service, s.space.total_bytes(),
                                      RoomOf(s), s.recent_creations, IsSlow(s)});
+    out.back().no_room = s.no_room;
   }
   return out;
 }

@@ -45,6 +45,7 @@ struct Server {
   std::string software;
   uint32_t epoch_mark = 0;  // the newest epoch it has seen, before this registration
   proto::Space space;
+  std::string no_room;    // why disks of it report no free space, other than lack of bytes (DiskService)
   Mono heard;             // last registration, report or heartbeat
   bool reported = false;  // all replicas, in this session
   uint64_t next_page = 0;  // of its report: those below were taken
