@@ -209,6 +209,7 @@ RepairInfo Public(const proto::RepairStatusResponse& from) {
   to.clones_cancelled = from.clones_cancelled();
   to.bytes_copied = from.bytes_copied();
   to.excess_removed = from.excess_removed();
+  to.starts_in_ms = from.starts_in_ms();
   return to;
 }
 
@@ -226,6 +227,7 @@ ServerDutyInfo Public(const proto::ServerAdminResponse::State& from) {
   to.held_count = from.held_count();
   to.held_bytes = from.held_bytes();
   to.open_count = from.open_count();
+  to.too_few_servers = from.too_few_servers();
   for (const auto& held : from.held()) to.held.push_back({held.chunk(), held.path(), held.reason()});
   return to;
 }

@@ -72,6 +72,9 @@ FsckPage Public(const proto::FsckResponse& from) {
   to.totals.chunks_above_goal = totals.chunks_above_goal();
   to.totals.chunks_in_one_rack = totals.chunks_in_one_rack();
   to.totals.open_files = totals.open_files();
+  // A master of the first release counts racks only.
+  to.totals.chunks_misreplicated = std::max(totals.chunks_misreplicated(), totals.chunks_in_one_rack());
+  to.totals.chunks_on_one_host = totals.chunks_on_one_host();
   to.cursor = from.cursor();
   to.warning = from.warning();
   return to;

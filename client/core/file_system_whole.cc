@@ -32,6 +32,7 @@ Task<Result<proto::FileStatus>> WriteAndClose(FileWriter* writer, Buffer bytes) 
 Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer bytes, CreateFileOptions options,
                                                       std::vector<std::string>* warnings) {
   proto::CreateRequest request = CreateRequestOf(std::move(path), options);
+  request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
   if (!bytes.empty() && bytes.size() <= kMaxPacketSize && options.session.writer_id.empty()) {
     auto put = co_await PutWhole(request, bytes, options.sync, &failed);

@@ -93,6 +93,8 @@ void FsckReport::Add(client::FsckPage page) {
   totals_.goals += page.totals.goals;
   totals_.chunks_above_goal += page.totals.chunks_above_goal;
   totals_.chunks_in_one_rack += page.totals.chunks_in_one_rack;
+  totals_.chunks_misreplicated += page.totals.chunks_misreplicated;
+  totals_.chunks_on_one_host += page.totals.chunks_on_one_host;
   totals_.open_files += page.totals.open_files;
   for (size_t i = 0; i < client::kHealths; ++i) {
     totals_.files[i] += page.totals.files[i];
@@ -169,14 +171,18 @@ uint64_t FsckReport::CorruptFiles() const {
   return Files(Health::kMissing) + Files(Health::kLost) + Files(Health::kContradictory);
 }
 
+bool FsckReport::IsDegraded() const {
+  return Files(Health::kUnderGoal) + Files(Health::kStuck) + totals_.chunks_on_one_host > 0;
+}
+
 std::string_view FsckReport::Status() const {
   if (CorruptFiles() > 0) return "CORRUPT";
-  return Files(Health::kUnderGoal) + Files(Health::kStuck) > 0 ? "DEGRADED" : "HEALTHY";
+  return IsDegraded() ? "DEGRADED" : "HEALTHY";
 }
 
 ExitCode FsckReport::CodeWithout(size_t given_up) const {
   if (CorruptFiles() > given_up) return kExitCorrupt;
-  return Files(Health::kUnderGoal) + Files(Health::kStuck) > 0 ? kExitPartial : kExitOk;
+  return IsDegraded() ? kExitPartial : kExitOk;
 }
 
 void FsckReport::PrintSummary(const std::string& path) {
@@ -200,7 +206,8 @@ void FsckReport::PrintSummary(const std::string& path) {
   count("Minimally replicated chunks:", readable);
   count("Over-replicated chunks:", totals_.chunks_above_goal);
   count("Under-replicated chunks:", Chunks(Health::kUnderGoal));
-  count("Mis-replicated chunks:", totals_.chunks_in_one_rack);
+  count("Mis-replicated chunks:", totals_.chunks_misreplicated);
+  if (totals_.chunks_on_one_host > 0) count("Chunks on one host only:", totals_.chunks_on_one_host);
   const double average = chunks == 0 ? 0 : static_cast<double>(totals_.replicas) / static_cast<double>(chunks);
   line("Average chunk replication:", fmt::format("{:.2f}", average));
   line("Stuck chunks:", fmt::format("{}", Chunks(Health::kStuck)));
@@ -230,6 +237,8 @@ void FsckReport::Finish(const std::string& path, Json more) {
                 {"goals", totals_.goals},
                 {"chunks_above_goal", totals_.chunks_above_goal},
                 {"chunks_in_one_rack", totals_.chunks_in_one_rack},
+                {"chunks_on_one_host", totals_.chunks_on_one_host},
+                {"chunks_misreplicated", totals_.chunks_misreplicated},
                 {"files", std::move(files_)},
                 {"in_quarantine", std::move(aside)}};
   document.update(more);

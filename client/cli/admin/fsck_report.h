@@ -56,6 +56,7 @@ class FsckReport {
   uint64_t Files(client::Health health) const { return totals_.files[static_cast<size_t>(health)]; }
   uint64_t Chunks(client::Health health) const { return totals_.chunks[static_cast<size_t>(health)]; }
   uint64_t CorruptFiles() const;
+  bool IsDegraded() const;
   void NoteDamage(const client::FileCheck& file);
   void Print(const client::FileCheck& file);
   void PrintReplicas(const client::ChunkCheck& chunk);

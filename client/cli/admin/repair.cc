@@ -12,6 +12,10 @@ namespace {
 void Print(Output& out, const client::RepairInfo& repair) {
   using enum Table::Align;
   out.Print("Repair: {}\n", repair.state);
+  if (repair.starts_in_ms > 0) {
+    out.Print("No chunk is copied for another {} s: after its start the master waits for dead_after + repair_grace\n",
+              (repair.starts_in_ms + 999) / 1000);
+  }
   Table facts({{""}, {"", kRight}});
   for (const client::RepairQueueInfo& queue : repair.queues) {
     facts.Add({fmt::format("Waiting, {}", queue.priority), fmt::format("{}", queue.chunks)});
@@ -52,7 +56,9 @@ int RunRepair(Context& context, const std::string& verb) {
   if (!repair) {
     context.Fail("", repair.error());
   } else if (context.options.json) {
-    context.out.PrintJson(FactsOf(*repair));
+    Json facts = FactsOf(*repair);
+    facts["starts_in_ms"] = repair->starts_in_ms;
+    context.out.PrintJson(facts);
   } else {
     Print(context.out, *repair);
   }

@@ -22,6 +22,8 @@ using client::ServerDutyInfo;
 
 constexpr std::chrono::milliseconds kLook{500};  // between two looks of a wait
 constexpr size_t kNamed = 3;                     // chunks in the lines of a wait
+constexpr uint32_t kDefaultTimeoutMs = 24 * 60 * 60 * 1000;
+constexpr uint32_t kTimeoutNotGiven = UINT32_MAX;
 
 std::string Line(const ServerDutyInfo& server) {
   // Of one that went long ago the master knows no address any more.
@@ -45,7 +47,10 @@ void PrintHeld(Output& out, const ServerDutyInfo& server, size_t limit) {
 void Show(Context& context, const std::vector<ServerDutyInfo>& servers) {
   if (context.options.json) {
     Json all = Json::array();
-    for (const ServerDutyInfo& server : servers) all.push_back(FactsOf(server));
+    for (const ServerDutyInfo& server : servers) {
+      all.push_back(FactsOf(server));
+      all.back()["too_few_servers"] = server.too_few_servers;
+    }
     return context.out.PrintJson({{"servers", std::move(all)}});
   }
   if (servers.empty()) return context.out.Write("Every chunkserver is in service\n");
@@ -55,18 +60,20 @@ void Show(Context& context, const std::vector<ServerDutyInfo>& servers) {
   }
 }
 
-// Until it may be stopped; what holds it is printed whenever that changes.
+// Until it may be stopped; what holds it is printed whenever that changes. Only a wait with an explicit timeout goes on
+// while too few servers remain.
 int AwaitMayStop(Context& context, Client& client, ServerDutyInfo server, uint32_t timeout_ms) {
   using Clock = std::chrono::steady_clock;
   const Deferral deferral;
-  const Clock::time_point end = Clock::now() + std::chrono::milliseconds(timeout_ms);
+  const bool patient = timeout_ms != kTimeoutNotGiven;
+  const Clock::time_point end = Clock::now() + std::chrono::milliseconds(patient ? timeout_ms : kDefaultTimeoutMs);
   const std::string duty = server.duty;
   std::string said;
   WaitNotice notice(context, "");
   while (true) {
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end - Clock::now());
     const bool taken_back = server.duty == "in service";
-    if (server.may_stop || taken_back || left.count() <= 0) {
+    if (server.may_stop || taken_back || left.count() <= 0 || (server.too_few_servers && !patient)) {
       Show(context, {server});
       if (taken_back) {
         context.Fail(server.id, kExitConflict, "it is in service again: its " + duty + " was ended");
@@ -101,12 +108,14 @@ int RunServer(Context& context, const std::vector<std::string>& args) {
                                                             {"forget", ServerAction::kForget}};
   bool wait = false;
   uint32_t away_ms = 60 * 60 * 1000;
-  uint32_t timeout_ms = 24 * 60 * 60 * 1000;
+  uint32_t timeout_ms = kTimeoutNotGiven;
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments.Flag("--wait", wait, "With decommission and maintenance: return when the server may be stopped")
       .Duration("--for", away_ms, "With maintenance: the server may be away for so long (1h)")
-      .Duration("--timeout", timeout_ms, "With --wait: give up after so long, with exit code 6; the work goes on (24h)")
+      .Duration("--timeout", timeout_ms,
+                "With --wait: give up after so long, with exit code 6; the work goes on (24h, or at once when too few "
+                "servers remain)")
       .Words(words, {"show", "decommission", "maintenance", "recommission", "forget"}, 2,
              "show, decommission, maintenance, recommission or forget, and the server's id or address");
   if (auto code = arguments.Parse(args)) return *code;

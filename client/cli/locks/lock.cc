@@ -121,6 +121,16 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
     context.Fail(command[0], kExitFailure, std::strerror(why));
     ending.code = why == ENOENT ? kExitNoCommand : kExitNotExecutable;
   }
+  // The file may have been renamed or deleted since the last renewal, and its path locked by somebody else.
+  std::string stale;
+  if (child && !ending.lost) {
+    const auto state = client->CheckSequencer(lock->sequencer());
+    if (state && state->verdict == client::Verdict::kStale) stale = state->detail;
+    if (!state && state.error().kind == client::ErrorKind::kUnavailable) {
+      context.Warn(path, "the lock was not released: " + state.error().ToString());
+      return ending.code;
+    }
+  }
   auto released = lock->Release();
   if (ending.lost) {
     const auto lost = lock->lost();
@@ -134,6 +144,10 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   if (!released && released.error().kind == client::ErrorKind::kFenced) {
     // Nobody can say what of the command's work came after the next holder's.
     context.Fail(path, released.error());
+    return kExitFenced;
+  }
+  if (!stale.empty()) {
+    context.Fail(path, kExitFenced, "the lock was lost before the command ended: " + stale);
     return kExitFenced;
   }
   if (!released) context.Warn(path, "the lock was not released: " + released.error().ToString());

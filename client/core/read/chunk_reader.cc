@@ -78,7 +78,11 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   if (found) co_return std::move(*found);
   const auto& status = answer->status();
   const bool inside = answer->chunks_size() > 0 || status.length() > index * status.chunk_size();
-  if (!inside) co_return Fail(Code::kNotFound, "file " + ToString(file.inode) + " has no chunk " + std::to_string(index));
+  if (!inside) {
+    co_return Fail(Error(Code::kNotFound, "file " + ToString(file.inode) + " has no chunk " + std::to_string(index) +
+                                              ": it was truncated while it was open")
+                       .WithNextStep("open it again"));
+  }
   // A hole, which may be written at any time: not remembered.
   co_return ChunkPlace{.index = index};
 }

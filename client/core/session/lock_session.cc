@@ -61,8 +61,10 @@ Task<> LockSession::Renew(std::shared_ptr<LockSession> self) {
                                                                      std::min(sent + period, self->valid_until_));
     if (self->ended_ || !answer) continue;
     if (answer->lost_inodes_size() > 0) {
-      self->Lose(Error(Code::kStaleGeneration, self->sequencer().path() + ": the master gave the lock to another holder, "
-                                                                          "or ended it")
+      const bool explained = answer->lost_reasons_size() > 0 && !answer->lost_reasons(0).empty();
+      const std::string cause = explained ? "the lock is lost: " + answer->lost_reasons(0)
+                                          : "the master gave the lock to another holder, or ended it";
+      self->Lose(Error(Code::kStaleGeneration, self->sequencer().path() + ": " + cause)
                      .WithTokens(self->opened_.generation(), 0)
                      .WithNextStep("stop using what it protects, and take it anew"));
       co_return;

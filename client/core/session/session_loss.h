@@ -13,8 +13,8 @@ class MasterClient;
 
 inline constexpr Nanos kExplainTimeout = 2s;  // to ask who has the file now
 
-// `error` with the session's generation, the file's present one, its holder and the next step, where the
-// refusal does not say them. Asks the master at most once.
+// `error` with the cause of the session's end, its generation, the file's present one, its holder and the next step,
+// where the refusal does not say them. Asks the master at most once.
 Task<Error> ExplainLoss(Env* env, std::shared_ptr<MasterClient> master, InodeId inode, Generation generation,
                         Error error);
 

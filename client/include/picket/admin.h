@@ -163,6 +163,7 @@ struct RepairInfo {
   uint64_t clones_cancelled = 0;
   uint64_t bytes_copied = 0;
   uint64_t excess_removed = 0;
+  uint64_t starts_in_ms = 0;            // what is left of the wait after the master's start; 0 once it is over
 };
 
 // ---- servers out of service, and their load --------------------------------------------------------
@@ -187,6 +188,7 @@ struct ServerDutyInfo {
   uint64_t held_bytes = 0;
   uint64_t open_count = 0;          // of them, being written
   std::vector<HeldChunk> held;      // the first of them
+  bool too_few_servers = false;     // the decommission cannot end with the servers that remain; `progress` says why
 };
 enum class ServerAction {
   kDecommission,

@@ -58,6 +58,8 @@ struct FsckTotals {
   uint64_t chunks_above_goal = 0;
   uint64_t chunks_in_one_rack = 0;  // of those at their goal, when there are others
   uint64_t open_files = 0;
+  uint64_t chunks_misreplicated = 0;  // at their goal, and could be spread over more racks or hosts
+  uint64_t chunks_on_one_host = 0;    // of those, with all replicas on one host when there are others
 };
 struct FsckPage {
   std::vector<FileCheck> files;
