@@ -225,8 +225,8 @@ struct Master::Parts {
         leases(env, o.lease),
         keys(env, store, servers, secret, TokenKeys::Options{o.token_key_rotation}),
         orders(env, store, servers, secret),
-        registration(env, store, secret, servers, leases, serving, keys, Millis(o.heartbeat)),
         known(env, store, servers),
+        registration(env, store, secret, servers, known, leases, serving, keys, Millis(o.heartbeat)),
         safe_mode(env, store, chunks, servers, locations, known, serving,
                   SafeMode::Options{o.safemode_threshold, o.safemode_extension}),
         reports(env, servers, locations),
@@ -322,8 +322,8 @@ struct Master::Parts {
   LeaseTable leases;
   TokenKeys keys;
   Orders orders;
-  Registration registration;
   KnownServers known;
+  Registration registration;
   SafeMode safe_mode;
   ChunkReports reports;
   ChunkView view;

@@ -11,15 +11,17 @@ ServersNow HealthView::Servers(std::set<ServerId> gone) const {
   ServersNow now;
   now.all = repair_.Servers();
   now.gone = std::move(gone);
-  std::set<std::string> racks;
+  std::set<std::string> racks, hosts;
   for (const auto& [id, server] : now.all) {
     if (server.is_there()) racks.insert(server.rack);
+    if (server.is_there()) hosts.insert(server.host);
     if (!server.reported && !now.gone.contains(id)) now.unheard.push_back(id);
   }
   for (const auto& [id, server] : known_.all()) {
     if (!now.all.contains(id) && !now.gone.contains(id)) now.unheard.push_back(id);
   }
   now.several_racks = racks.size() > 1;
+  now.several_hosts = hosts.size() > 1;
   return now;
 }
 
@@ -54,10 +56,12 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
   standing.may_return = !finding.may_have.empty() || finding.ahead > 0;
   finding.readable = standing.readable;
   finding.state = JudgeHealth(standing);
-  if (servers.several_racks && finding.state == proto::Health::HEALTHY) {
+  if ((servers.several_racks || servers.several_hosts) && finding.state == proto::Health::HEALTHY) {
     const std::vector<RepairReplica> replicas = repair_.Replicas(chunk.id, chunk.record);
-    const RepairPlan plan = JudgeRepair(RepairCase{chunk.record, replicas, servers.all, RepairRules()});
-    finding.in_one_rack = plan.step == RepairPlan::Step::kClone && plan.priority == RepairPriority::kSpread;
+    const Spread spread = JudgeSpread(RepairCase{chunk.record, replicas, servers.all, RepairRules()});
+    finding.in_one_rack = spread.in_one_rack;
+    finding.on_too_few_hosts = spread.on_too_few_hosts;
+    finding.on_one_host = spread.on_too_few_hosts && spread.hosts == 1;
   }
   return finding;
 }
@@ -163,6 +167,13 @@ std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& findin
     case proto::Health::CONTRADICTORY:
       return "its replicas contradict what was acknowledged: nothing of it is changed any more";
     default:
+      if (finding.on_too_few_hosts && (finding.on_one_host || !finding.in_one_rack)) {
+        const std::string repair = RepairOf(chunk);
+        return fmt::format("{}{}{}",
+                           finding.on_one_host ? "all its replicas are on one host"
+                                               : "some of its replicas share a host while another host has none",
+                           repair.empty() ? "" : "; ", repair);
+      }
       return finding.in_one_rack ? "all its replicas are in one rack" : "";
   }
 }

@@ -24,12 +24,15 @@ struct ServersNow {
   std::vector<ServerId> unheard;
   std::set<ServerId> gone;  // an operator does not expect them back
   bool several_racks = false;
+  bool several_hosts = false;
 };
 
 struct ChunkFinding {
   proto::Health::State state = proto::Health::HEALTHY;
   size_t readable = 0;
   bool in_one_rack = false;        // at its goal, and other racks are there
+  bool on_too_few_hosts = false;   // at its goal on fewer hosts than that, and another host has room
+  bool on_one_host = false;        // the same, and all its replicas are on one
   std::vector<ServerId> may_have;  // of a chunk that nobody can read: whose return may help
   size_t ahead = 0;                // replicas of a history that this master does not know: adopted, they may count
 };

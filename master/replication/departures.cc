@@ -93,6 +93,7 @@ void Departures::Look(ServerId server, ChunkId chunk, const std::optional<record
   ++progress->chunks;
   progress->bytes += record.length();
   if (!record.sealed() && record.inode() != 0) ++progress->open;
+  if (record.sealed() && record.inode() != 0) progress->highest_goal = std::max(progress->highest_goal, record.replication());
   if (progress->held.size() >= kMaxHeld) return;
   RepairPlan plan = PlanRepair(facts);
   if (plan.step == RepairPlan::Step::kBlocked) reason = std::move(plan.reason);

@@ -17,6 +17,7 @@ struct Standing {
   std::vector<ServerId> may_come_back;
   size_t maintained = 0;                // on servers in maintenance, or maybe on one that was not seen yet
   std::map<std::string, size_t> racks;  // of those that are there: how many in each
+  std::map<std::string, size_t> hosts;  // the same
 };
 
 Standing StandingOf(const RepairCase& chunk) {
@@ -34,6 +35,7 @@ Standing StandingOf(const RepairCase& chunk) {
     if (there) {
       out.there.push_back(replica.server);
       ++out.racks[server->second.rack];
+      ++out.hosts[server->second.host];
     } else if (!server->second.missed) {
       out.may_come_back.push_back(replica.server);
     }
@@ -53,10 +55,21 @@ size_t NeededInService(const RepairCase& chunk, const Standing& standing) {
   return std::max(min, goal - std::min(goal, standing.maintained));
 }
 
+bool HasRoomFor(const RepairCase& chunk, const RepairServer& server) {
+  return server.is_there() && server.in_service() && server.free_bytes >= chunk.record.length();
+}
+
+bool LiesOnTooFewHosts(const RepairCase& chunk, const Standing& standing) {
+  if (standing.hosts.size() >= chunk.record.replication() || PICKET_MUTANT(repair_hosts)) return false;
+  return std::ranges::any_of(chunk.servers, [&](const auto& s) {
+    return HasRoomFor(chunk, s.second) && !standing.hosts.contains(s.second.host);
+  });
+}
+
 bool LiesInOneRack(const RepairCase& chunk, const Standing& standing) {
   if (chunk.record.replication() < 2 || standing.racks.size() != 1) return false;
   return std::ranges::any_of(chunk.servers, [&](const auto& s) {
-    return s.second.is_there() && s.second.in_service() && s.second.rack != standing.racks.begin()->first;
+    return HasRoomFor(chunk, s.second) && s.second.rack != standing.racks.begin()->first;
   });
 }
 
@@ -74,14 +87,17 @@ std::string Names(const std::vector<ServerId>& servers) {
   return out;
 }
 
-// The most crowded rack first, in it the fullest server.
+// Rule 5. It leaves the chunk on as many hosts as its goal allows, so spreading and removal never undo each other.
 ServerId PickVictim(const RepairCase& chunk, const Standing& standing) {
   const auto rank = [&](ServerId id) {
     const RepairServer& server = chunk.servers.at(id);
     const size_t in_rack = standing.racks.at(server.rack);
     const uint64_t used = server.total_bytes - std::min(server.free_bytes, server.total_bytes);
     const uint64_t per_mille = used / std::max<uint64_t>(server.total_bytes / 1000, 1);
-    return std::tuple(PICKET_MUTANT(excess_rack) ? 0 : -static_cast<int64_t>(in_rack), -static_cast<int64_t>(per_mille),
+    const bool leaves_one_rack = in_rack == 1 && standing.racks.size() == 2 && !PICKET_MUTANT(excess_rack);
+    const size_t on_host = PICKET_MUTANT(excess_host) ? 0 : standing.hosts.at(server.host);
+    return std::tuple(leaves_one_rack, -static_cast<int64_t>(on_host),
+                      PICKET_MUTANT(excess_rack) ? 0 : -static_cast<int64_t>(in_rack), -static_cast<int64_t>(per_mille),
                       id);
   };
   return *std::ranges::min_element(standing.there, {}, rank);
@@ -109,6 +125,11 @@ RepairPlan Judge(const RepairCase& chunk, const Standing& standing) {
   }
   if (there >= goal && LiesInOneRack(chunk, standing)) {
     plan.priority = RepairPriority::kSpread;
+    plan.step = RepairPlan::Step::kClone;
+    return plan;
+  }
+  if (there >= goal && LiesOnTooFewHosts(chunk, standing)) {
+    plan.priority = RepairPriority::kSpreadHosts;
     plan.step = RepairPlan::Step::kClone;
     return plan;
   }
@@ -161,12 +182,13 @@ std::optional<ServerId> PickAmong(const RepairCase& chunk, const Standing& stand
   request.chunk_bytes = chunk.record.length();
   request.tie = chunk.rules.tie;
   for (const auto& [rack, replicas] : standing.racks) request.racks.insert(request.racks.end(), replicas, rack);
+  for (const auto& [host, replicas] : standing.hosts) request.hosts.insert(request.hosts.end(), replicas, host);
   std::vector<PlacementCandidate> free, others;
   for (const auto& [id, s] : chunk.servers) {
     if (!may(id, s)) continue;
     // What is under way takes room too.
     const PlacementCandidate candidate{id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes,
-                                       s.recent_creations + static_cast<uint32_t>(s.copies_in)};
+                                       s.recent_creations + static_cast<uint32_t>(s.copies_in), false, s.host};
     (IsBusy(chunk, s) ? others : free).push_back(candidate);
   }
   for (const bool avoid : {true, false}) {
@@ -207,7 +229,14 @@ std::optional<ServerId> VictimWith(const RepairCase& chunk, ServerId target) {
   if (standing.there.size() != chunk.record.replication()) return std::nullopt;
   standing.there.push_back(target);
   ++standing.racks[chunk.servers.at(target).rack];
+  ++standing.hosts[chunk.servers.at(target).host];
   return PickVictim(chunk, standing);
+}
+
+Spread JudgeSpread(const RepairCase& chunk) {
+  const Standing standing = StandingOf(chunk);
+  if (!IsAtRest(chunk.record) || standing.there.size() < chunk.record.replication()) return {};
+  return {LiesInOneRack(chunk, standing), LiesOnTooFewHosts(chunk, standing), standing.hosts.size()};
 }
 
 RepairPlan JudgeRepair(const RepairCase& chunk) { return Judge(chunk, StandingOf(chunk)); }
@@ -217,18 +246,23 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
   RepairPlan plan = Judge(chunk, standing);
   if (plan.step != RepairPlan::Step::kClone) return plan;
   const auto source = PickSource(chunk, standing);
-  const bool spread = plan.priority == RepairPriority::kSpread;
+  const bool new_rack = plan.priority == RepairPriority::kSpread;
+  const bool new_host = plan.priority == RepairPriority::kSpreadHosts;
+  const bool spread = new_rack || new_host;
   const auto holds = [&](ServerId id) {
     return std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) { return r.server == id; }) &&
            !PICKET_MUTANT(repair_new_holder);
   };
+  const auto helps = [&](const RepairServer& server) {
+    return (!new_rack || !standing.racks.contains(server.rack)) && (!new_host || !standing.hosts.contains(server.host));
+  };
   bool busy = false;
   auto target = PickAmong(chunk, standing, [&](ServerId id, const RepairServer& server) {
-    return !holds(id) && (!spread || !standing.racks.contains(server.rack));
+    return !holds(id) && helps(server);
   }, &busy);
-  if (!target && !busy && !spread) {
-    target = PickAmong(chunk, standing, [&](ServerId id, const RepairServer&) {
-      return std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) {
+  if (!target && !busy && !new_rack) {
+    target = PickAmong(chunk, standing, [&](ServerId id, const RepairServer& server) {
+      return helps(server) && std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) {
         return r.server == id && (IsReplaceable(r, chunk.record) || PICKET_MUTANT(repair_replaceable));
       });
     }, &busy);
@@ -244,7 +278,7 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
     plan.reason = source ? "every fit server receives as many copies as it may" : "its sources send as many copies as they may";
     return plan;
   }
-  if (spread) return RepairPlan();  // nothing is in danger but a whole rack
+  if (spread) return RepairPlan();  // nothing is in danger but a whole rack or host
   plan.step = RepairPlan::Step::kBlocked;
   std::vector<PlacementCandidate> all;
   for (const auto& [id, s] : chunk.servers) {
@@ -264,7 +298,8 @@ CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool sou
   }
   Standing standing = StandingOf(chunk);
   if (std::erase(standing.there, clone.target) > 0) return CloneWorth::kWanted;  // its answer is on the way
-  const bool spread = clone.priority == RepairPriority::kSpread && LiesInOneRack(chunk, standing);
+  const bool spread = (clone.priority == RepairPriority::kSpread && LiesInOneRack(chunk, standing)) ||
+                      (clone.priority == RepairPriority::kSpreadHosts && LiesOnTooFewHosts(chunk, standing));
   const bool balance = clone.priority == RepairPriority::kBalance;
   const size_t enough = balance ? chunk.record.replication() + size_t{1} : NeededInService(chunk, standing);
   if (standing.there.size() >= enough && !spread && !PICKET_MUTANT(clone_goal_met)) {

@@ -8,11 +8,13 @@
 //    reported in full. Nothing is copied while those are enough, nothing is deleted on their word.
 // 4. A copy goes to a server without a replica of the chunk, in the rack that has the fewest; only when no such
 //    server is fit, in place of a replica that counts for nothing. A replica that counts is never overwritten.
-// 5. Excess goes one by one, from the most crowded rack, there from the fullest server, and never below the goal.
+// 5. Excess goes one by one, never below the goal and never so that one rack is left of two: from the most crowded
+//    host, then the most crowded rack, then the fullest server.
 // 6. What lies on a server that leaves counts for nothing but as a source. What lies on one in maintenance counts
 //    towards the goal, wherever the server is, but not towards the replicas that a write needs: those are made up for.
 // 7. With two racks or more a chunk must not lie in one alone: it gets a copy in another (HDFS-3256: with one
 //    rack there is nothing to do).
+// 8. A chunk on fewer hosts than its goal gets a copy on a host that has none, if one has room.
 #pragma once
 
 #include <cstdint>
@@ -40,6 +42,7 @@ struct RepairReplica {
 
 struct RepairServer {
   std::string rack;
+  std::string host;       // of its advertised address
   Liveness liveness = Liveness::kDead;
   Duty duty = Duty::kInService;
   bool unseen = false;    // it has not registered with this master: nobody knows what it has
@@ -92,6 +95,14 @@ struct RepairPlan {
 // The step, without choosing source and target: kClone means that some are to be chosen.
 RepairPlan JudgeRepair(const RepairCase& chunk);
 RepairPlan PlanRepair(const RepairCase& chunk);
+
+// Where a chunk that is at rest and at its goal could be spread further.
+struct Spread {
+  bool in_one_rack = false;       // and a server in another rack has room
+  bool on_too_few_hosts = false;  // fewer than its goal, and a server on another host has room
+  size_t hosts = 0;               // that it is on
+};
+Spread JudgeSpread(const RepairCase& chunk);
 
 // The replicas that count and are not on that server.
 struct Elsewhere {

@@ -13,6 +13,7 @@ std::string_view RepairPriorityName(RepairPriority priority) {
     case RepairPriority::kBelowMin: return "too few to write";
     case RepairPriority::kBelowGoal: return "below the goal";
     case RepairPriority::kSpread: return "all in one rack";
+    case RepairPriority::kSpreadHosts: return "on too few hosts";
     case RepairPriority::kBalance: return "to balance servers";
   }
   return "?";

@@ -29,9 +29,10 @@ enum class RepairPriority {
   kBelowMin,  // fewer than a write needs
   kBelowGoal,
   kSpread,    // enough, all of them in one rack
+  kSpreadHosts,  // enough, on fewer hosts than they could be
   kBalance,   // nothing lacks: its server has more than others
 };
-inline constexpr size_t kRepairPriorities = 4;  // of what waits here: the balancer asks for itself
+inline constexpr size_t kRepairPriorities = 5;  // of what waits here: the balancer asks for itself
 std::string_view RepairPriorityName(RepairPriority priority);
 
 struct RepairUrgency {

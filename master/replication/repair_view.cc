@@ -10,6 +10,7 @@ RepairServers RepairView::Servers() const {
   for (const auto& [id, server] : servers_.all()) {
     RepairServer& s = out[id];
     s.rack = server.rack;
+    s.host = server.endpoint.host;
     s.duty = servers_.DutyOf(id);
     s.liveness = servers_.LivenessOf(server);
     s.reported = server.reported;

@@ -32,6 +32,8 @@ bool Repairer::MayRepair() const {
   return env_.Now() >= started_ + options_.first_after;
 }
 
+Nanos Repairer::StartsIn() const { return std::max<Nanos>(started_ + options_.first_after - env_.Now(), Nanos(0)); }
+
 std::string Repairer::State() const {
   if (!serving_.Check()) return "history lost";
   if (store_.failed()) return "stopped: the metadata store has failed";

@@ -55,6 +55,8 @@ class Repairer {
   const Counts& counts() const { return counts_; }
   // "running", or what keeps it from it.
   std::string State() const;
+  // What is left of the time that servers have to register, during which nothing is copied.
+  Nanos StartsIn() const;
 
   static constexpr size_t kStep = 256;            // chunks looked at between two turns of the executor
   static constexpr size_t kMaxPassPerTick = 4096;

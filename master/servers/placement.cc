@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "common/base/error.h"
+#include "common/base/mutation.h"
 #include "common/base/rng.h"
 
 namespace picket {
@@ -29,10 +30,13 @@ uint64_t Load(const PlacementCandidate& c) {
 std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<PlacementCandidate>& candidates) {
   std::map<std::string_view, size_t> rack_use;
   for (const std::string& rack : request.racks) ++rack_use[rack];
+  std::map<std::string_view, size_t> host_use;
+  for (const std::string& host : request.hosts) ++host_use[host];
   // What does not change while servers are chosen is looked up once: there may be thousands of candidates.
   struct Option {
     const PlacementCandidate* candidate;
     size_t* rack_used;
+    size_t host_used;
     uint64_t load;
     uint64_t tie;
   };
@@ -41,18 +45,24 @@ std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<P
   for (const PlacementCandidate& c : candidates) {
     if (c.live && c.free_bytes >= request.chunk_bytes &&
         std::ranges::find(request.exclude, c.server) == request.exclude.end()) {
-      left.push_back(Option{&c, &rack_use[c.rack], Load(c), Rng(request.tie ^ c.server.value).Next()});
+      const auto host = host_use.find(c.host);
+      const size_t host_used = host == host_use.end() ? 0 : host->second;
+      left.push_back(Option{&c, &rack_use[c.rack], host_used, Load(c), Rng(request.tie ^ c.server.value).Next()});
     }
   }
   std::vector<ServerId> chosen;
   while (chosen.size() < request.count && !left.empty()) {
     const auto best = std::ranges::min_element(left, {}, [](const Option& o) {
-      return std::tuple(*o.rack_used, o.candidate->slow, o.load, o.tie, o.candidate->server);
+      return std::tuple(*o.rack_used > 0, o.host_used, *o.rack_used, o.candidate->slow, o.load, o.tie,
+                        o.candidate->server);
     });
     ++*best->rack_used;
     chosen.push_back(best->candidate->server);
+    const std::string& host = best->candidate->host;
     *best = left.back();
     left.pop_back();
+    if (PICKET_MUTANT(place_hosts)) continue;
+    for (Option& option : left) option.host_used += option.candidate->host == host ? 1 : 0;
   }
   return chosen;
 }

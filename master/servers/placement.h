@@ -1,6 +1,7 @@
 // Where the replicas of a new chunk go. Pure: candidates in, servers out (GFS §4.1, §4.2).
 //
-// 1. Servers are distinct; racks are used as evenly as the candidates allow.
+// 1. Servers are distinct. A rack without a replica goes first, then the host with the fewest, then the rack with the
+//    fewest. A host is the host part of the advertised address.
 // 2. A server that could not take the whole chunk takes none.
 // 3. Among racks used alike the emptier disk goes first; recent creations count as used space, because
 //    heavy writing follows them. Slow servers go behind all others there.
@@ -22,7 +23,12 @@ struct PlacementCandidate {
   uint64_t free_bytes = 0;       // beyond what the server keeps in reserve
   uint32_t recent_creations = 0;  // placed lately; decays
   bool slow = false;             // much slower than its peers, lately
+  std::string host = {};
   std::string no_room = {};      // why free_bytes is 0, if not for lack of bytes
+};      // why free_bytes is 0, if not for lack of bytes
+=======
+  std::string host = {};
+>>>>>>> b353ae9 (master: spread replicas over hosts, and refuse a copy of a running chunkserver)
 };
 
 struct PlacementRequest {
@@ -30,6 +36,7 @@ struct PlacementRequest {
   uint64_t chunk_bytes = 0;
   std::vector<ServerId> exclude;      // never these
   std::vector<std::string> racks;     // of the replicas that the chunk already has
+  std::vector<std::string> hosts;     // the same
   uint64_t tie = 0;                   // random: spreads the choice among equals
 };
 

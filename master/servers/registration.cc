@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/rpc/client.h"
 
 namespace picket {
 
@@ -19,7 +20,13 @@ Task<Result<proto::RegisterBeginResponse>> Registration::ServeBegin(proto::Regis
 }
 
 Task<Result<proto::RegisterCompleteResponse>> Registration::ServeComplete(proto::RegisterCompleteRequest request) {
-  co_return Complete(request);
+  PICKET_CO_TRY(Authenticate(request));
+  const ServerId id(request.server());
+  Probe probe;
+  if (auto old = OldAddress(id, Endpoint(request.host(), static_cast<uint16_t>(request.port())))) {
+    probe = co_await ProbeAt(std::move(*old), id, Incarnation(request.incarnation()));
+  }
+  co_return Complete(request, probe);
 }
 
 Result<proto::RegisterBeginResponse> Registration::Begin(const proto::RegisterBeginRequest& request) {
@@ -54,7 +61,7 @@ Result<proto::RegisterBeginResponse> Registration::Begin(const proto::RegisterBe
   return response;
 }
 
-Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::RegisterCompleteRequest& request) {
+Status Registration::Authenticate(const proto::RegisterCompleteRequest& request) {
   const ServerId id(request.server());
   const Incarnation incarnation(request.incarnation());
   const auto pending = pending_.find(id);
@@ -71,6 +78,61 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   if (!incarnation || request.host().empty() || request.port() == 0 || request.port() > 65535) {
     return Fail(Code::kInvalidArgument, "a registration needs an incarnation and an advertised address");
   }
+  return {};
+}
+
+std::optional<Endpoint> Registration::OldAddress(ServerId server, const Endpoint& now) const {
+  std::optional<Endpoint> old;
+  if (const Server* registered = servers_.Find(server)) {
+    if (servers_.LivenessOf(*registered) == Liveness::kLive) old = registered->endpoint;
+  } else if (const auto row = known_.all().find(server); row != known_.all().end()) {
+    old = Endpoint(row->second.hop().host(), static_cast<uint16_t>(row->second.hop().port()));
+  }
+  return old == now ? std::nullopt : old;
+}
+
+Task<Registration::Probe> Registration::ProbeAt(Endpoint at, ServerId server, Incarnation newcomer) {
+  Probe probe;
+  probe.at = at;
+  Channel channel(env_, std::move(at));
+  const auto hello = co_await channel.Call<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), kProbeTimeout);
+  if (hello ? hello->server() != server.value : hello.error().code == Code::kUnavailable) {
+    probe.found = Probe::Found::kNobody;
+  } else if (hello && hello->incarnation() != newcomer.value) {  // the same boot may be one process with two addresses
+    probe.found = Probe::Found::kAnotherProcess;
+  }
+  co_return probe;
+}
+
+Status Registration::CheckUnique(ServerId server, const Endpoint& endpoint, const Probe& probe) {
+  const std::optional<Endpoint> old = OldAddress(server, endpoint);
+  if (!old || PICKET_MUTANT(register_duplicate)) return {};
+  const Probe::Found found = probe.at == *old ? probe.found : Probe::Found::kUnknown;
+  const auto duplicate = duplicates_.find(server);
+  const bool seen_before = duplicate != duplicates_.end() && duplicate->second == endpoint;
+  if (found == Probe::Found::kNobody && !seen_before) return {};
+  const bool registered = servers_.Find(server) != nullptr;
+  // An original that is running registers soon after this master's start.
+  if (!registered && found != Probe::Found::kAnotherProcess && env_.Now() >= servers_.complete_by()) return {};
+
+  const std::string_view state = found == Probe::Found::kAnotherProcess ? "is running"
+                                 : registered ? "has sent a heartbeat within suspect_after"
+                                              : "may not have found the restarted master yet";
+  Error error(Code::kConflict, fmt::format("chunkserver {} cannot register at {}: the chunkserver with that id at {} {}",
+                                           ToString(server), endpoint.ToString(), old->ToString(), state));
+  if (found == Probe::Found::kAnotherProcess && !seen_before) {
+    duplicates_[server] = endpoint;
+    PICKET_LOG(env_, kWarning, "{}: two processes use copies of one directory", error.message);
+  }
+  return Fail(std::move(error).WithNextStep(
+      "if this directory is a copy, stop this process and make a new directory with 'picket-chunkserver init'; if the "
+      "server has moved, stop the old process, and this one is admitted after suspect_after"));
+}
+
+Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::RegisterCompleteRequest& request,
+                                                               const Probe& probe) {
+  const ServerId id(request.server());
+  const Incarnation incarnation(request.incarnation());
 
   SeenMark seen;
   seen.epoch = Epoch{request.mark().epoch().number(), request.mark().epoch().nonce()};
@@ -99,6 +161,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
                                            " while the same boot of it lives at " + known->endpoint.ToString())
                     .WithNextStep("two processes use copies of one directory: stop one of them"));
   }
+  PICKET_TRY(CheckUnique(id, endpoint, probe));
   if (known == nullptr && servers_.full()) {
     return Fail(Code::kUnavailable, "this master has " + std::to_string(ServerTable::kMaxServers) +
                                         " chunkservers, which is its limit");
@@ -113,6 +176,9 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   server.epoch_mark = seen.epoch.number;
   server.space = request.space();
   const uint64_t session = servers_.Register(std::move(server)).session;
+  if (const auto duplicate = duplicates_.find(id); duplicate != duplicates_.end() && duplicate->second == endpoint) {
+    duplicates_.erase(duplicate);
+  }
   leases_.ServerRestarted(id, incarnation);
   PICKET_LOG(env_, kInfo, "chunkserver {} at {}:{} registered: boot {}, rack '{}', {} replicas, {} of {} bytes free",
              ToString(id), request.host(), request.port(), incarnation.value, request.rack(),

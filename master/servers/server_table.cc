@@ -92,8 +92,7 @@ std::vector<PlacementCandidate> ServerTable::Candidates() const {
   for (const auto& [id, s] : servers_) {
     const bool in_service = DutyOf(id) == Duty::kInService || PICKET_MUTANT(place_in_service);
     out.push_back(PlacementCandidate{id, s.rack, LivenessOf(s) == Liveness::kLive && in_service, s.space.total_bytes(),
-                                     RoomOf(s), s.recent_creations, IsSlow(s)});
-    out.back().no_room = s.no_room;
+                                     RoomOf(s), s.recent_creations, IsSlow(s), s.endpoint.host, s.no_room});
   }
   return out;
 }

@@ -70,7 +70,10 @@ std::vector<ServerId> AddChunk::Choose(const Entry& file, const std::vector<Serv
   place.exclude = exclude;
   place.tie = env_.Random();
   for (const Created& c : present) {
-    if (const Server* server = servers_.Find(c.server)) place.racks.push_back(server->rack);
+    if (const Server* server = servers_.Find(c.server)) {
+      place.racks.push_back(server->rack);
+      place.hosts.push_back(server->endpoint.host);
+    }
   }
   return Place(place, servers_.Candidates());
 }
@@ -326,16 +329,26 @@ void AddChunk::NoteReplicas(const Attempt& attempt, const std::vector<Created>& 
 }
 
 Error AddChunk::NotEnough(const Entry& file, const Replicas& replicas) const {
-  std::string live;
+  constexpr size_t kMaxListBytes = 500;
+  std::string live, others;
   for (const auto& [id, server] : servers_.all()) {
-    if (servers_.LivenessOf(server) != Liveness::kLive || servers_.DutyOf(id) != Duty::kInService) continue;
-    live += (live.empty() ? "" : ", ") + ToString(id);
+    if (server.forgotten) continue;
+    const Liveness liveness = servers_.LivenessOf(server);
+    const Duty duty = servers_.DutyOf(id);
+    const std::string name = ToString(id) + " at " + server.endpoint.ToString();
+    if (liveness == Liveness::kLive && duty == Duty::kInService) {
+      live += (live.empty() ? "" : ", ") + name;
+    } else if (others.size() < kMaxListBytes) {
+      const std::string_view state = duty == Duty::kInService ? LivenessName(liveness) : DutyName(duty);
+      others += (others.empty() ? "" : ", ") + name + " (" + std::string(state) + ")";
+    }
   }
   const std::string full = DescribeUnfit(file.inode.chunk_size(), servers_.Candidates());
   Error error(Code::kNotEnoughReplicas,
               "a new chunk of inode " + ToString(file.id) + " got " + std::to_string(replicas.created.size()) +
                   " of at least " + std::to_string(std::min(options_.min_write_replicas, file.inode.replication())) +
-                  " replicas; live chunkservers: " + (live.empty() ? "none" : live) +
+                  " replicas (min_write_replicas); live chunkservers: " + (live.empty() ? "none" : live) +
+                  (others.empty() ? "" : "; not available: " + others) +
                   (replicas.failures.empty() ? "" : "; failed: " + replicas.failures) +
                   (full.empty() ? "" : "; no room: " + full));
   error.retry_after_ms = 2000;

@@ -1,0 +1,82 @@
+#include "client/core/write/pipeline_recovery.h"
+
+#include "client/core/session/refresh_token.h"
+#include "client/core/session/session_requests.h"
+
+namespace picket {
+
+WriteFailure PipelineRecovery::Classify(const Error& cause, ServerId primary) {
+  patience_.Broke(cause);
+  return JudgeWriteFailure(cause, primary, patience_.failures() > 0);
+}
+
+Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, proto::Hop primary) {
+  if (failure.verdict == WriteVerdict::kProbe) {
+    const bool alive = co_await Answers(&env_, Endpoint(primary.host(), static_cast<uint16_t>(primary.port())));
+    if (!alive) failure = {WriteVerdict::kBlame, ServerId(primary.server())};
+  }
+  if (failure.verdict != WriteVerdict::kBlame) co_return std::nullopt;
+  failed_.insert(failure.blamed);
+  health_.Disappointed(failure.blamed, env_.Now());
+  co_return failure.blamed;
+}
+
+Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(proto::WriteGrant broken, Error cause,
+                                                                         Writer writer) {
+  const bool shared = writer.sealed_by_another != nullptr;
+  Error last = cause;
+  // Another writer may have sealed the replicas, and the master may be about to learn of it.
+  const auto conflict = [&] { return shared && last.code == Code::kConflict; };
+  for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
+    if (patience_.failures() > 1 || conflict()) co_await patience_.BackOff(last);
+    if (conflict()) {
+      auto sealed = co_await writer.sealed_by_another();
+      if (!sealed) co_return Fail(std::move(sealed).error());
+      if (*sealed) co_return std::nullopt;
+    }
+    PICKET_CO_TRY(writer.usable());
+    // At the master, a request for a shared chunk first waits for those of the other writers.
+    const Mono deadline = shared ? env_.Now() + patience_.limit() : end;
+    if (env_.Now() >= deadline) break;
+    proto::GrantRequest request = GoOnRequest(broken, failed_, cause);
+    writer.complete(&request);
+    auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
+    PICKET_CO_TRY(writer.usable());
+    if (grant) {
+      Granted();
+      co_return std::move(*grant);
+    }
+    last = std::move(grant).error();
+    if (last.code == Code::kNotEnoughReplicas) {
+      failed_.clear();  // a server that failed may be better than none
+    } else if (!NeedsNewToken(last.code) && !conflict()) {
+      break;
+    }
+  }
+  if (conflict()) {
+    // One request may have used up all the time, and a sealed chunk is no failure.
+    auto sealed = co_await writer.sealed_by_another();
+    if (sealed && *sealed) co_return std::nullopt;
+    // Nothing that the caller did is in conflict: the time ran out.
+    last.code = Code::kDeadlineExceeded;
+  }
+  co_return Fail(patience_.GivenUp(std::move(last)));
+}
+
+Task<Result<std::optional<proto::WriteToken>>> PipelineRecovery::Refresh(std::shared_ptr<ChunkStream> stream,
+                                                                         std::function<Status()> usable) {
+  const Error cause = *stream->broken();
+  const Mono end = patience_.Failed();
+  // If it has expired again, the primary has not heard of the new key yet.
+  if (patience_.failures() > 1) co_await patience_.BackOff(cause);
+  PICKET_CO_TRY(usable());
+  if (env_.Now() >= end) co_return Fail(cause);
+  auto token = co_await RefreshToken(master_, stream->grant().token(), end);
+  PICKET_CO_TRY(usable());
+  if (token) co_return std::move(*token);
+  if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
+  stream->Break(std::move(token).error());
+  co_return std::nullopt;
+}
+
+}  // namespace picket
