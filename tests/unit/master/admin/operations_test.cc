@@ -168,7 +168,7 @@ TEST_F(OperationsTest, AnAddressMeansWhoWasNotLetGo) {
   Decommission(0);
   ASSERT_TRUE(MayStop(0));
   Kill(0);
-  disk(0).id = ServerId(disk(0).id.value + 1);
+  disk(0).id = ServerId(disk(0).id.value + disks.size());  // which no other server has
   disk(0).replicas.clear();
   StartServer(0);
   ASSERT_TRUE(Await([&] { return Ask(Admin::SHOW, Id(0)).has_value(); }, 1min));
