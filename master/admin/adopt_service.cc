@@ -6,6 +6,7 @@
 #include "common/obs/log.h"
 #include "master/leases/attempt.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 #include "master/txn/history.h"
 
@@ -204,7 +205,8 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
 Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest request) {
   PICKET_CO_TRY(CheckAccess(names_, request));
   if (!serving_.Check()) {
-    auto adopted = co_await AdoptHistory(std::move(request));
+    auto adopted = co_await AdoptHistory(request);
+    if (adopted) HidePaths(names_, request.caller(), adopted->mutable_replicas());
     co_return adopted;
   }
   if (request.discard() && !request.dry_run() && !deletes_.Allowed()) {
@@ -238,6 +240,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
     if (!request.discard()) PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), request.dry_run(), &response));
   }
   if (request.dry_run()) {
+    HidePaths(names_, request.caller(), response.mutable_replicas());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;

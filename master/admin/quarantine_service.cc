@@ -6,6 +6,7 @@
 #include "common/obs/log.h"
 #include "master/chunks/consent.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 
@@ -63,6 +64,7 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
     if (!entries) co_return Fail(entries.error());
     proto::QuarantineResponse response;
     for (auto& entry : *entries) *response.add_entries() = std::move(entry);
+    HidePaths(names_, request.caller(), response.mutable_entries());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;

@@ -1,10 +1,12 @@
 #include "master/admin/repair_service.h"
 
+#include "master/namespace/visibility.h"
+
 namespace picket {
 
 void RepairService::Register(RpcServer* server) {
-  server->Handle<proto::RepairStatusRequest, proto::RepairStatusResponse>(proto::REPAIR_STATUS,
-                                                                          [this](auto, Mono) { return Make(); });
+  server->Handle<proto::RepairStatusRequest, proto::RepairStatusResponse>(
+      proto::REPAIR_STATUS, [this](auto request, Mono) { return Make(request.caller()); });
 }
 
 std::string RepairService::PathOf(ChunkId chunk) const {
@@ -21,7 +23,7 @@ void RepairService::SetHop(ServerId id, Incarnation incarnation, proto::Hop* hop
   hop->set_port(server->endpoint.port);
 }
 
-Task<Result<proto::RepairStatusResponse>> RepairService::Make() {
+Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller caller) {
   proto::RepairStatusResponse response;
   const RepairQueue& queue = repairer_.queue();
   for (size_t i = 0; i < kRepairPriorities; ++i) {
@@ -53,6 +55,9 @@ Task<Result<proto::RepairStatusResponse>> RepairService::Make() {
   response.set_bytes_copied(repairer_.counts().bytes);
   response.set_excess_removed(excess_.removed());
   response.set_state(repairer_.State());
+  response.set_starts_in_ms(static_cast<uint64_t>(repairer_.StartsIn() / 1ms));
+  HidePaths(view_.names(), caller, response.mutable_clones());
+  HidePaths(view_.names(), caller, response.mutable_blocked());
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;

@@ -30,7 +30,7 @@ class RepairService {
   static constexpr size_t kMaxBlocked = 100;  // that are named
 
  private:
-  Task<Result<proto::RepairStatusResponse>> Make();
+  Task<Result<proto::RepairStatusResponse>> Make(proto::Caller caller);
   std::string PathOf(ChunkId chunk) const;
   void SetHop(ServerId id, Incarnation incarnation, proto::Hop* hop) const;
 

@@ -8,6 +8,7 @@
 
 #include "master/health/cluster_report.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
@@ -33,7 +34,7 @@ Task<Result<proto::SafeModeResponse>> SafeModeService::Serve(proto::SafeModeRequ
         std::move(request), proto::SAFE_MODE, [this](const auto& r, Batch* batch) { return Change(r, batch); });
     co_return answer;
   }
-  auto response = Describe();
+  auto response = Describe(request.caller());
   if (!response) co_return Fail(response.error());
   response->set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
@@ -47,7 +48,7 @@ Result<proto::SafeModeResponse> SafeModeService::Change(const proto::SafeModeReq
     case proto::SafeModeRequest::FORCE_EXIT: safe_mode_.ForceExit(batch); break;
     default: return Fail(Code::kInvalidArgument, "safe mode is shown, entered, left, or left by force");
   }
-  return Describe();
+  return Describe(request.caller());
 }
 
 Status SafeModeService::AddMissing(const SafeModeCount& count, proto::SafeModeResponse* response) const {
@@ -108,7 +109,7 @@ std::string SafeModeService::Reason(const proto::SafeModeResponse& response, std
   return state;
 }
 
-Result<proto::SafeModeResponse> SafeModeService::Describe() const {
+Result<proto::SafeModeResponse> SafeModeService::Describe(const proto::Caller& caller) const {
   proto::SafeModeResponse response;
   response.set_mode(safe_mode_.mode());
   response.set_threshold(safe_mode_.options().threshold);
@@ -122,6 +123,7 @@ Result<proto::SafeModeResponse> SafeModeService::Describe() const {
       response.set_reported(count->reported);
       response.set_needed(EnoughChunks(count->chunks, safe_mode_.options().threshold));
       PICKET_TRY(AddMissing(*count, &response));
+      HidePaths(names_, caller, response.mutable_missing());
     }
     response.set_extension_left_ms(static_cast<uint32_t>(safe_mode_.extension_left() / 1ms));
     AddAbsent(&response);

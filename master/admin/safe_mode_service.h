@@ -36,7 +36,7 @@ class SafeModeService {
  private:
   Task<Result<proto::SafeModeResponse>> Serve(proto::SafeModeRequest request);
   Result<proto::SafeModeResponse> Change(const proto::SafeModeRequest& request, Batch* batch);
-  Result<proto::SafeModeResponse> Describe() const;
+  Result<proto::SafeModeResponse> Describe(const proto::Caller& caller) const;
   Status AddMissing(const SafeModeCount& count, proto::SafeModeResponse* response) const;
   // Whoever might have what is missing.
   void AddAbsent(proto::SafeModeResponse* response) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 
@@ -62,6 +63,7 @@ Task<Result<proto::ScrubResponse>> ScrubService::Serve(proto::ScrubRequest reque
       findings->DeleteSubrange(static_cast<int>(each), findings->size() - static_cast<int>(each));
     }
     for (auto& finding : *findings) PICKET_CO_TRY(Annotate(&finding));
+    HidePaths(names_, request.caller(), findings);
     *response.add_servers() = std::move(server);
   }
   co_return response;

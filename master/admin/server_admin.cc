@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 #include "master/servers/named_server.h"
 
 namespace picket {
@@ -42,6 +43,7 @@ Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
     if (!server) co_return Fail(server.error());
     *response.add_servers() = Describe(*server);
   }
+  for (auto& server : *response.mutable_servers()) HidePaths(view_.names(), request.caller(), server.mutable_held());
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;
@@ -62,7 +64,8 @@ Status ServerAdmin::CheckOthers(ServerId server, const std::string& name) const 
            servers_.LivenessOf(s.second) == Liveness::kLive;
   }));
   if (others >= options_.min_in_service || PICKET_MUTANT(last_servers)) return {};
-  const std::string why = fmt::format("chunkserver {} stays in service: without it {} would be left, and a write needs {}",
+  const std::string why = fmt::format("chunkserver {} stays in service: without it {} would be left, and a write needs {} "
+                                      "(min_write_replicas)",
                                       name, others, options_.min_in_service);
   return Fail(Error(Code::kConflict, why)
                   .WithNextStep("start another chunkserver first, or take one in again: picket server recommission NAME"));
@@ -150,7 +153,21 @@ std::string ServerAdmin::ProgressOf(Duty duty, const Departures::Progress* progr
   if (progress->open > 0) text += fmt::format(", {} of them are being written", progress->open);
   const std::string repair = repairer_.State();
   if (repair != "running") text += fmt::format("; nothing is copied now: {}", repair);
+  if (repairer_.StartsIn() > Nanos(0)) text += " ('picket admin repair status' tells for how long)";
   return text;
+}
+
+size_t ServerAdmin::CountRemaining() const {
+  size_t remaining = 0;
+  for (const auto& [id, server] : view_.Servers()) {
+    if (server.duty == Duty::kMaintenance || (server.in_service() && !server.missed)) ++remaining;
+  }
+  if (repairer_.StartsIn() == Nanos(0)) return remaining;
+  // They may not have found this master yet.
+  for (const auto& [id, row] : known_.all()) {
+    if (servers_.Find(id) == nullptr && servers_.DutyOf(id) == Duty::kInService) ++remaining;
+  }
+  return remaining;
 }
 
 proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
@@ -177,6 +194,13 @@ proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
   out.set_may_stop(duty == Duty::kLetGo || (duty == Duty::kMaintenance && progress != nullptr && progress->chunks == 0));
   out.set_progress(ProgressOf(duty, progress));
   if (progress == nullptr || duty == Duty::kLetGo) return out;
+  if (const size_t remaining = duty == Duty::kLeaving ? CountRemaining() : SIZE_MAX; progress->highest_goal > remaining) {
+    out.set_too_few_servers(true);
+    out.set_progress(fmt::format(
+        "{}; it cannot end: files have a replication factor of {}, and {} other chunkservers remain. Start another "
+        "chunkserver, lower the factor (picket setrep), or take it back (picket server recommission {})",
+        out.progress(), progress->highest_goal, remaining, ToString(id)));
+  }
   out.set_held_count(progress->chunks);
   out.set_held_bytes(progress->bytes);
   out.set_open_count(progress->open);

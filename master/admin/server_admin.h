@@ -53,6 +53,8 @@ class ServerAdmin {
   Result<ServerId> Named(const std::string& name) const;
   // kConflict: too few would be left to write to.
   Status CheckOthers(ServerId server, const std::string& name) const;
+  // Servers that can hold replicas in the long run: in service and not given up, or in maintenance.
+  size_t CountRemaining() const;
   proto::ServerAdminResponse::State Describe(ServerId server) const;
   std::string ProgressOf(Duty duty, const Departures::Progress* progress) const;
 

@@ -59,7 +59,7 @@ Status SafeMode::CheckDelete() const {
   env_.Reached("safe_mode_refused_delete");
   return Fail(Error(Code::kSafeMode, fmt::format("no replica is deleted in {}", Describe()))
                   .WithNextStep("wait with 'picket admin safemode wait', or see what is missing with 'picket admin "
-                                "safemode get'"));
+                                "safemode get' (settings: safemode_threshold, safemode_extension)"));
 }
 
 Status SafeMode::MayChange() const {

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/directory_defaults.h"
+#include "master/namespace/access.h"
 
 namespace picket {
 namespace {
@@ -38,11 +39,11 @@ proto::FileStatus OpenFiles::StatusOf(const Entry& entry) const {
   return ToFileStatus(entry, session.has_value(), session ? session->holder() : ClientId());
 }
 
-Result<std::vector<Entry>> OpenFiles::Leftovers(std::string_view writer_id, InodeId directory, std::string_view name,
-                                                const std::optional<Entry>& present) const {
+Result<std::vector<Entry>> OpenFiles::Leftovers(const SessionTable::Spec& writer, InodeId directory,
+                                                std::string_view name, const std::optional<Entry>& present) const {
   std::vector<Entry> leftovers;
-  for (const SessionTable::Session& session : sessions_.OfWriter(writer_id)) {
-    if (!session.created) continue;
+  for (const SessionTable::Session& session : sessions_.OfWriter(writer.writer_id)) {
+    if (!session.created || !session.holders[0].YieldsTo(writer.user)) continue;
     if (present && present->id == session.inode) {
       leftovers.push_back(*present);
       continue;
@@ -55,16 +56,42 @@ Result<std::vector<Entry>> OpenFiles::Leftovers(std::string_view writer_id, Inod
   return leftovers;
 }
 
+Result<Entry> OpenFiles::NearestDirectory(const Path& path, const std::optional<Entry>& parent) const {
+  std::optional<Entry> directory = parent;
+  for (Path at = path.Parent(); !directory;) {
+    at = at.Parent();
+    auto found = names_.Find(at);
+    if (!found) return Fail(found.error());
+    directory = std::move(*found);
+  }
+  return std::move(*directory);
+}
+
+Status OpenFiles::CheckFits(const CreateSpec& spec, const Site& site) const {
+  if (spec.expected_bytes == 0 || names_.quotas().all().empty() || PICKET_MUTANT(quota_known_size)) return {};
+  constexpr uint64_t kBeyondAnyFile = uint64_t{1} << 56;  // so that the product does not overflow
+  const uint64_t needed = std::min(spec.expected_bytes, kBeyondAnyFile) * site.layout.replication;
+  const uint64_t freed = site.present ? site.present->inode.stored_bytes() * site.present->inode.replication() : 0;
+  const auto directory = NearestDirectory(spec.path, site.directory);
+  if (!directory) return Fail(directory.error());
+  return names_.quotas().CheckRoom(directory->id, {.bytes = needed - std::min(needed, freed)});
+}
+
+Status OpenFiles::CheckMayReplace(InodeId file, const Entry& directory, const Entry& present) const {
+  const auto session = sessions_.Find(file);
+  if (!session || PICKET_MUTANT(access_swap)) return {};
+  const auto& user = session->holders[0].user;
+  if (!user || user->superuser()) return {};
+  proto::Caller caller;
+  caller.set_user(user->name());
+  return CheckSticky(names_, caller, directory, present);
+}
+
 Result<FileLayout> OpenFiles::LayoutOf(const CreateSpec& spec, const std::optional<Entry>& parent) const {
   DirectoryDefaults defaults{spec.replication, spec.chunk_size, {}};
   if (defaults.replication == 0 || defaults.chunk_size == 0) {
-    std::optional<Entry> directory = parent;
-    for (Path at = spec.path.Parent(); !directory;) {
-      at = at.Parent();
-      auto found = names_.Find(at);
-      if (!found) return Fail(found.error());
-      directory = std::move(*found);
-    }
+    auto directory = NearestDirectory(spec.path, parent);
+    if (!directory) return Fail(directory.error());
     auto said = DefaultsIn(names_, std::move(*directory));
     if (!said) return Fail(said.error());
     if (defaults.replication == 0) defaults.replication = said->replication;
@@ -85,7 +112,7 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec) const {
     auto found = names_.Lookup((*parent)->id, spec.path.name());
     if (!found) return Fail(found.error());
     present = std::move(*found);
-    auto left = Leftovers(spec.session.writer_id, (*parent)->id, spec.path.name(), present);
+    auto left = Leftovers(spec.session, (*parent)->id, spec.path.name(), present);
     if (!left) return Fail(left.error());
     leftovers = std::move(*left);
   }
@@ -98,7 +125,9 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec) const {
   const auto layout = LayoutOf(spec, *parent);
   if (!layout) return Fail(layout.error());
   if (*parent && !present) PICKET_TRY(names_.quotas().CheckRoom((*parent)->id, {.names = 1}));
-  return Site{std::move(*parent), std::move(present), std::move(leftovers), *layout};
+  Site site{std::move(*parent), std::move(present), std::move(leftovers), *layout};
+  PICKET_TRY(CheckFits(spec, site));
+  return site;
 }
 
 Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spec) {
@@ -117,7 +146,9 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
 
   // Nothing can fail from here on: the batch and what is in memory change together. What goes first: the
   // last row of a key counts.
-  for (Entry& leftover : site->leftovers) purge_.Add(batch, std::move(leftover));
+  for (Entry& leftover : site->leftovers) {
+    purge_.Add(batch, std::move(leftover), "a writer with the same writer id began it again");
+  }
   Created created;
   created.entry = names_.NewInode(batch, kFileInode, spec.as);
   SessionTable::Spec session = spec.session;
@@ -140,7 +171,7 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
 }
 
 void OpenFiles::SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file) {
-  if (present) purge_.Add(batch, std::move(*present));
+  if (present) purge_.Add(batch, std::move(*present), "it was replaced by a new file");
   names_.Touch(batch, directory);
   names_.Link(batch, directory->id, name, file);
 }
@@ -193,6 +224,7 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns) {
                                                         Quoted(entry.inode.replaces_name()), ToString(entry.id)))
                       .WithNextStep("abandon the file and write it elsewhere"));
     }
+    if (*old) PICKET_TRY(CheckMayReplace(entry.id, *found, **old));
     if (!PICKET_MUTANT(conditions_swap)) {
       PICKET_TRY(CheckConditions(KeptConditions(entry.inode), (*path)->Child(entry.inode.replaces_name()),
                                  *old ? &**old : nullptr, *old && InChange((*old)->id)));
@@ -231,7 +263,9 @@ Status OpenFiles::Abandon(Batch* batch, InodeId inode, Generation generation, Cl
     if (!directory) return Fail(directory.error());
     names_.Touch(batch, &*directory);
   }
-  purge_.Add(batch, std::move(*entry));
+  const std::string why = holder == kRecoveryHolder ? "the overwrite was abandoned: " + sessions_.Find(inode)->reason
+                                                    : "its writer abandoned it";
+  purge_.Add(batch, std::move(*entry), why);
   return {};
 }
 

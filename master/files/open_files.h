@@ -37,6 +37,7 @@ class OpenFiles {
     uint32_t default_replication = 0;  // … or, where none does, this
     uint64_t default_chunk_size = 0;
     int64_t mtime_ns = 0;       // 0 = now
+    uint64_t expected_bytes = 0;  // its size, if known: it must fit into the quotas
     proto::Conditions conditions;
     SessionTable::Spec session;  // checked by the caller; `inode` is filled in
   };
@@ -84,8 +85,14 @@ class OpenFiles {
   // The spec's replication and chunk size, or what the directories say: the first of `above` that is there.
   Result<FileLayout> LayoutOf(const CreateSpec& spec, const std::optional<Entry>& parent) const;
   // What an old self of that writer was making as `name` of `directory`; `present` is what has the name.
-  Result<std::vector<Entry>> Leftovers(std::string_view writer_id, InodeId directory, std::string_view name,
+  Result<std::vector<Entry>> Leftovers(const SessionTable::Spec& writer, InodeId directory, std::string_view name,
                                        const std::optional<Entry>& present) const;
+  // `parent` if it is set, else the deepest ancestor of the path that exists.
+  Result<Entry> NearestDirectory(const Path& path, const std::optional<Entry>& parent) const;
+  // kQuotaExceeded when the expected bytes do not fit. What the file replaces counts as freed.
+  Status CheckFits(const CreateSpec& spec, const Site& site) const;
+  // The name may have got another user's file since the overwrite began.
+  Status CheckMayReplace(InodeId file, const Entry& directory, const Entry& present) const;
 
   Env& env_;
   Namespace& names_;

@@ -15,7 +15,8 @@ class PurgeQueue {
 
   // Unlinks the entry if it is linked, ends its write session, drops its trash index row, and queues
   // it; all in `batch`. Does not touch the directory it was in.
-  void Add(Batch* batch, Entry entry);
+  // `reason`, such as "it was deleted", is what the file's readers and its writer are told.
+  void Add(Batch* batch, Entry entry, std::string_view reason = {});
   // Signalled by Add, possibly before the batch is staged.
   Signal& added() { return added_; }
 

@@ -18,7 +18,8 @@ std::string_view Doing(const SessionTable::Session& session) {
 Error Conflict(const Path& path, const SessionTable::Session& session, Nanos left) {
   const auto seconds = static_cast<double>(left / 1ms) / 1000;
   Error error(Code::kLeaseConflict,
-              fmt::format("{} {} by client {}{} in session {}, which may be claimed in {:.1f} s unless it is renewed",
+              fmt::format("{} {} by client {}{} in session {}, which may be claimed in {:.1f} s unless it is renewed "
+                          "(soft_limit)",
                           path.Quoted(), Doing(session), ToString(session.holder()),
                           session.holders.size() > 1 ? fmt::format(" and {} more", session.holders.size() - 1) : "",
                           session.generation.ToString(), seconds));
@@ -41,10 +42,13 @@ Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session,
   }
   const bool same_mode = session->shared() && session->mode == spec.mode;
   if (same_mode || (PICKET_MUTANT(session_mode_excludes) && session->shared())) {
-    const bool counted = session->Holds(spec.holder) ||
-                         (!spec.writer_id.empty() && std::ranges::find(session->holders, spec.writer_id,
-                                                                       &SessionTable::Holder::writer_id) !=
-                                                         session->holders.end());
+    const auto own = std::ranges::find(session->holders, spec.holder, &SessionTable::Holder::client);
+    if (own != session->holders.end() && !own->YieldsTo(spec.user)) {
+      return Fail(Error(Code::kPermissionDenied,
+                        fmt::format("{}: client {} holds it for another user", path.Quoted(), ToString(spec.holder)))
+                      .WithNextStep("use a client id of your own"));
+    }
+    const bool counted = std::ranges::any_of(session->holders, [&](const auto& h) { return spec.Replaces(h); });
     if (!counted && session->holders.size() >= SessionTable::kMaxHolders) {
       return Fail(Error(Code::kLeaseConflict, fmt::format("{} has {} holders already, the most that share a session",
                                                           path.Quoted(), session->holders.size()))
@@ -54,7 +58,8 @@ Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session,
     claim.way = Claim::Way::kJoin;
     return claim;
   }
-  if (session->IsOf(spec.writer_id) && !PICKET_MUTANT(writer_id_takeover)) {
+  const bool same_user = std::ranges::all_of(session->holders, [&](const auto& h) { return h.YieldsTo(spec.user); });
+  if (session->IsOf(spec.writer_id) && same_user && !PICKET_MUTANT(writer_id_takeover)) {
     claim.way = Claim::Way::kTakeOver;
     claim.own_writer = true;
     claim.reason = fmt::format("its own writer {} came back as client {}", Quoted(spec.writer_id), ToString(spec.holder));
@@ -65,7 +70,8 @@ Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session,
     return Fail(Conflict(path, *session, session->soft_limit - silent));
   }
   claim.way = Claim::Way::kTakeOver;
-  claim.reason = fmt::format("claimed by client {} after {} s of silence", ToString(spec.holder), silent / 1s);
+  claim.reason = fmt::format("claimed by client {} after {} s of silence (soft_limit)", ToString(spec.holder),
+                             silent / 1s);
   return claim;
 }
 

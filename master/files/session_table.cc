@@ -25,7 +25,13 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   s.generation = Generation(r.generation());
   s.mode = r.mode() == 0 ? proto::EXCLUSIVE : static_cast<proto::SessionMode>(r.mode());
   s.holders.push_back({ClientId(r.holder()), r.writer_id(), now});
-  for (const record::Holder& other : r.others()) s.holders.push_back({ClientId(other.client()), other.writer_id(), now});
+  if (r.has_user()) s.holders.back().user = r.user();
+  s.holders.back().locked_path = r.locked_path();
+  for (const record::Holder& other : r.others()) {
+    s.holders.push_back({ClientId(other.client()), other.writer_id(), now});
+    if (other.has_user()) s.holders.back().user = other.user();
+    s.holders.back().locked_path = other.locked_path();
+  }
   s.soft_limit = Millis(r.soft_limit_ms());
   s.hard_limit = Millis(r.hard_limit_ms());
   s.lock = r.lock();
@@ -44,10 +50,14 @@ record::Session ToRecord(const SessionTable::Session& s) {
   r.set_mode(s.mode);
   r.set_holder(s.holder().value);
   r.set_writer_id(s.holders[0].writer_id);
+  if (const auto& user = s.holders[0].user) *r.mutable_user() = *user;
+  r.set_locked_path(s.holders[0].locked_path);
   for (size_t i = 1; i < s.holders.size(); ++i) {
     record::Holder* other = r.add_others();
     other->set_client(s.holders[i].client.value);
     other->set_writer_id(s.holders[i].writer_id);
+    if (const auto& user = s.holders[i].user) *other->mutable_user() = *user;
+    other->set_locked_path(s.holders[i].locked_path);
   }
   r.set_soft_limit_ms(InMillis(s.soft_limit));
   r.set_hard_limit_ms(InMillis(s.hard_limit));
@@ -107,6 +117,14 @@ Status SessionTable::Load() {
   }
 }
 
+bool SessionTable::Holder::YieldsTo(const std::optional<record::SessionUser>& other) const {
+  return !user || !other || other->superuser() || other->name() == user->name() || PICKET_MUTANT(access_writer_id);
+}
+
+bool SessionTable::Spec::Replaces(const Holder& present) const {
+  return (present.client == holder || (!writer_id.empty() && present.writer_id == writer_id)) && present.YieldsTo(user);
+}
+
 Mono SessionTable::Session::renewed() const {
   Mono newest;
   for (const Holder& holder : holders) newest = std::max(newest, holder.renewed);
@@ -128,6 +146,13 @@ std::optional<SessionTable::Session> SessionTable::Find(InodeId inode) const {
   auto it = sessions_.find(inode);
   if (it == sessions_.end()) return std::nullopt;
   return it->second;
+}
+
+const SessionTable::Holder* SessionTable::FindHolder(InodeId inode, ClientId client) const {
+  const auto it = sessions_.find(inode);
+  if (it == sessions_.end()) return nullptr;
+  const auto holder = std::ranges::find(it->second.holders, client, &Holder::client);
+  return holder == it->second.holders.end() ? nullptr : &*holder;
 }
 
 std::vector<SessionTable::Session> SessionTable::List(InodeId after, size_t limit) const {
@@ -213,7 +238,7 @@ SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
   session.inode = spec.inode;
   session.generation = NewGeneration(spec.inode);
   session.mode = spec.mode;
-  session.holders.push_back(Holder{spec.holder, spec.writer_id, env_.Now()});
+  session.holders.push_back(Holder{spec.holder, spec.writer_id, env_.Now(), spec.user, spec.locked_path});
   session.soft_limit = Millis(limits.soft_ms());
   session.hard_limit = Millis(limits.hard_ms());
   session.lock = spec.lock;
@@ -228,10 +253,8 @@ SessionTable::Session SessionTable::Join(Batch* batch, const Spec& spec) {
   auto it = sessions_.find(spec.inode);
   PICKET_CHECK(it != sessions_.end() && it->second.shared() && it->second.mode == spec.mode && !it->second.recovering);
   Session session = it->second;
-  std::erase_if(session.holders, [&](const Holder& h) {
-    return h.client == spec.holder || (!spec.writer_id.empty() && h.writer_id == spec.writer_id);
-  });
-  session.holders.push_back(Holder{spec.holder, spec.writer_id, env_.Now()});
+  std::erase_if(session.holders, [&](const Holder& h) { return spec.Replaces(h); });
+  session.holders.push_back(Holder{spec.holder, spec.writer_id, env_.Now(), spec.user, spec.locked_path});
   Put(batch, session);
   return session;
 }
@@ -253,6 +276,7 @@ bool SessionTable::Leave(Batch* batch, InodeId inode, ClientId holder, bool dela
 SessionTable::Session SessionTable::BeginRecovery(Batch* batch, InodeId inode, std::string reason) {
   auto it = sessions_.find(inode);
   PICKET_CHECK(it != sessions_.end());
+  NoteEnd(inode, reason);
   Session session = it->second;
   session.generation = NewGeneration(inode);
   if (!session.recovering) session.stalled_holder = session.holder();
@@ -285,6 +309,11 @@ void SessionTable::Drop(Batch* batch, InodeId inode, bool delayed) {
   batch->Remove(keys::Session(inode));
 }
 
+void SessionTable::NoteEnd(InodeId inode, std::string reason) {
+  const auto it = sessions_.find(inode);
+  if (it != sessions_.end() && !it->second.recovering) ends_.NoteSession(inode, it->second.generation, std::move(reason));
+}
+
 void SessionTable::Delay(Batch* batch, const Session& session) {
   if (!session.lock || session.lock_delay <= LockDelayLeft(session.inode)) return;
   record::LockDelay r;
@@ -312,19 +341,21 @@ Status SessionTable::CheckWriter(InodeId inode, Generation generation, ClientId 
   // What was deleted waits without a name to be taken apart.
   const bool gone = !*row || (it == sessions_.end() && (*row)->parent() == 0 && (*row)->replaces() == 0);
   if (gone) {
-    return Fail(Error(Code::kNotFound, fmt::format("file {} does not exist any more", ToString(inode)))
+    return Fail(Error(Code::kNotFound,
+                      fmt::format("file {} does not exist any more: {}", ToString(inode), ends_.OfFile(inode)))
                     .WithTokens(generation.value, 0)
-                    .WithNextStep("the file was deleted or abandoned: stop writing"));
+                    .WithNextStep("stop writing"));
   }
   const std::string owner = it == sessions_.end() ? std::string() : ToString(it->second.holder());
   const Generation mark((*row)->generation());
   if (generation < mark && !PICKET_MUTANT(fence_generation_master)) {
+    const std::string reason = ends_.OfSession(inode, generation);
     return Fail(Error(Code::kStaleGeneration,
-                      fmt::format("the write session {} of file {} was fenced by session {}", generation.ToString(),
-                                  ToString(inode), mark.ToString()))
+                      fmt::format("the write session {} of file {} was fenced by session {}{}{}", generation.ToString(),
+                                  ToString(inode), mark.ToString(), reason.empty() ? "" : ": ", reason))
                     .WithTokens(generation.value, mark.value)
                     .WithHolder(owner)
-                    .WithNextStep("another writer took over: open the file again"));
+                    .WithNextStep("open the file again to write"));
   }
   const auto not_holder = [&](std::string message, std::string next_step) {
     return Fail(Error(Code::kNotLeaseHolder, std::move(message))
@@ -333,8 +364,9 @@ Status SessionTable::CheckWriter(InodeId inode, Generation generation, ClientId 
                     .WithNextStep(std::move(next_step)));
   };
   if (it == sessions_.end()) {
-    return not_holder(fmt::format("the write session {} of file {} is over: the file was closed or deleted",
-                                  generation.ToString(), ToString(inode)),
+    const std::string reason = ends_.OfSession(inode, generation);
+    return not_holder(fmt::format("the write session {} of file {} is over: {}", generation.ToString(), ToString(inode),
+                                  reason.empty() ? "the file was closed or deleted" : reason),
                       "open the file again to write");
   }
   if (generation != it->second.generation && !PICKET_MUTANT(fence_generation_master)) {
@@ -343,6 +375,12 @@ Status SessionTable::CheckWriter(InodeId inode, Generation generation, ClientId 
                       "open the file again to write");
   }
   if (!it->second.Holds(holder) && !PICKET_MUTANT(session_holder)) {
+    if (it->second.shared()) {
+      return not_holder(fmt::format("client {} is no holder of the shared session {} of file {}: it left, was replaced by "
+                                    "its own writer id, or did not renew it in time (soft_limit)",
+                                    ToString(holder), generation.ToString(), ToString(inode)),
+                        "open the file again to write");
+    }
     return not_holder(fmt::format("the write session {} of file {} belongs to client {}, not to client {}",
                                   generation.ToString(), ToString(inode), owner, ToString(holder)),
                       "only its holder writes, closes or abandons the file");

@@ -24,6 +24,7 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "master/files/end_reasons.h"
 #include "master/store/meta_store.h"
 #include "proto/common.pb.h"
 
@@ -48,6 +49,11 @@ class SessionTable {
     ClientId client;
     std::string writer_id;  // of the logical writer, "" = none given
     Mono renewed;
+    std::optional<record::SessionUser> user = {};  // who opened it (session_access.h)
+    std::string locked_path = {};                  // of a lock: the path that its sequencer names
+
+    // Whether `other` may replace this holder by naming its writer id or client id: the same user, or a superuser.
+    bool YieldsTo(const std::optional<record::SessionUser>& other) const;
   };
   struct Session {
     InodeId inode;
@@ -74,6 +80,8 @@ class SessionTable {
   };
   // The session open on a file, if any.
   std::optional<Session> Find(InodeId inode) const;
+  // Null: that client does not hold the file. Valid until the table changes.
+  const Holder* FindHolder(InodeId inode, ClientId client) const;
   bool IsOpen(InodeId inode) const { return sessions_.contains(inode); }
   size_t open_count() const { return sessions_.size(); }
   // Sessions of inodes above `after`, in their order, at most `limit`.
@@ -88,6 +96,11 @@ class SessionTable {
     bool lock = false;
     uint32_t lock_delay_ms = 0;   // 0 = the table's
     bool created = false;
+    std::optional<record::SessionUser> user = {};
+    std::string locked_path = {};
+
+    // Whether it is this holder again: the same client, or the same logical writer of the same user.
+    bool Replaces(const Holder& present) const;
   };
   // What a request asks for: kInvalidArgument without a holder, or with a limit, writer id or lock-delay that
   // makes no sense.
@@ -110,6 +123,10 @@ class SessionTable {
   // Ends the session, if any. Of a lock that was not released: `delayed` begins its lock-delay.
   void Drop(Batch* batch, InodeId inode, bool delayed = false);
 
+  // Before a Drop that its holder has not asked for: remembers why, if a session is open.
+  void NoteEnd(InodeId inode, std::string reason);
+  EndReasons& ends() { return ends_; }
+  const EndReasons& ends() const { return ends_; }
   // What is left of a lock-delay; 0 = none. Opening a session of another kind does not end it.
   Nanos LockDelayLeft(InodeId inode) const;
   // The file is gone for good: nothing of it is kept.
@@ -157,6 +174,7 @@ class SessionTable {
   std::map<InodeId, Session> sessions_;
   std::map<std::string, std::set<InodeId>, std::less<>> of_writer_;  // sessions of one logical writer alone
   std::map<InodeId, Delayed> delays_;
+  EndReasons ends_;
 };
 
 }  // namespace picket

@@ -142,7 +142,9 @@ Task<Result<size_t>> Trash::ExpireSome() {
   const int64_t retention_ns = static_cast<int64_t>(options_.retention_ms) * 1'000'000;
   PICKET_CO_TRY(CollectExpired(keys::kTrash, now_ns - retention_ns, &expired, &batch, &count));
   if (count == 0) co_return size_t{0};
-  for (Entry& entry : expired) purge_.Add(&batch, std::move(entry));
+  for (Entry& entry : expired) {
+    purge_.Add(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");
+  }
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return count;

@@ -7,6 +7,8 @@
 #include "common/base/shell_word.h"
 #include "master/health/explanation.h"
 #include "master/health/snapshot_finder.h"
+#include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 #include "proto/repair.pb.h"
 
 namespace picket {
@@ -24,7 +26,8 @@ void ExplainService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::ExplainResponse>> ExplainService::Serve(proto::ExplainRequest request, Mono deadline) {
-  auto page = co_await Explain(request.subject(), deadline);
+  PICKET_CO_TRY(CheckAccess(names_, request));
+  auto page = co_await Explain(request.subject(), request.caller(), deadline);
   if (page) {
     page->set_revision(store_.revision());
     if (safe_mode_.mode() != proto::SafeModeResponse::OFF) {
@@ -36,11 +39,11 @@ Task<Result<proto::ExplainResponse>> ExplainService::Serve(proto::ExplainRequest
   co_return page;
 }
 
-Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject, Mono deadline) {
+Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject, proto::Caller caller, Mono deadline) {
   if (subject.starts_with('/')) {
     auto path = Path::Parse(subject);
     if (!path) co_return Fail(path.error());
-    co_return co_await ExplainPath(std::move(*path), deadline);
+    co_return co_await ExplainPath(std::move(*path), caller, deadline);
   }
   if (uint64_t id = 0; subject.size() == 16 && FromHex(subject, &id)) {
     auto record = chunks_.Get(ChunkId(id));
@@ -48,23 +51,24 @@ Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject
     if (*record && (*record)->inode() == kKeptInode.value) {
       auto path = co_await SnapshotFinder(env_, store_, names_).Find(ChunkId(id), deadline - kAnswerMargin);
       if (!path) co_return Fail(path.error());
-      co_return ExplainChunk(ChunkId(id), **record, *path);
+      co_return ExplainChunk(ChunkId(id), **record, *path, caller);
     }
-    if (*record) co_return ExplainChunk(ChunkId(id), **record, PathOf(**record));
-    if (!locations_.Of(ChunkId(id)).empty()) co_return ExplainChunk(ChunkId(id), record::Chunk(), "");
+    if (*record) co_return ExplainChunk(ChunkId(id), **record, PathOf(**record), caller);
+    if (!locations_.Of(ChunkId(id)).empty()) co_return ExplainChunk(ChunkId(id), record::Chunk(), "", caller);
   }
   if (const ServerId server = FindServer(subject)) co_return co_await ExplainServer(server, deadline);
   co_return Fail(Error(Code::kNotFound, fmt::format("{} is no chunk and no chunkserver", Quoted(subject)))
                      .WithNextStep("'picket admin report' has the servers, 'picket chunk show PATH' the chunks"));
 }
 
-Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Path path, Mono deadline) {
+Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Path path, proto::Caller caller, Mono deadline) {
   auto entry = names_.Resolve(path);
   if (!entry) co_return Fail(entry.error());
   if (entry->is_file()) co_return co_await ExplainFile(std::move(path), std::move(*entry), deadline);
   Page page;
   page.set_kind("directory");
   page.set_name(path.ToString());
+  PICKET_CO_TRY(CheckListing(names_, caller, *entry));
   auto empty = names_.IsEmpty(entry->id);
   if (!empty) co_return Fail(empty.error());
   page.set_state(*empty ? "empty" : "not empty");
@@ -115,7 +119,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
       ++chunks;
       const ChunkFinding finding = health_.Judge(row, servers);
       worst = std::max(worst, finding.state);
-      if (finding.state < Health::UNDER_GOAL || ++bad > kMaxReasons) continue;
+      if ((finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts) || ++bad > kMaxReasons) continue;
       page.add_reasons(fmt::format("chunk {} (number {}) is {}: {}", ToString(row.id), row.record.index(),
                                    HealthName(finding.state), health_.Reason(row, finding)));
       if (bad == 1) {
@@ -215,7 +219,9 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
 }
 
 Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const record::Chunk& record,
-                                                            const std::string& path) const {
+                                                            std::string path, const proto::Caller& caller) const {
+  const std::string shown = VisiblePath(names_, caller, path);
+  if (shown != path) path.clear();  // no step names it
   Page page;
   page.set_kind("chunk");
   page.set_name(ToString(id));
@@ -237,9 +243,9 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
   const ChunkFinding finding = health_.Judge(row, health_.Servers());
   page.set_state(fmt::format("{}, {}", record.sealed() ? "sealed" : "open", HealthName(finding.state)));
   AddFact(&page, "file",
-          kept           ? fmt::format("none any more: snapshots show it{}", path.empty() ? "" : ", at " + path)
-          : path.empty() ? "one without a name"
-                         : fmt::format("{}, chunk number {}", path, record.index()));
+          kept            ? fmt::format("none any more: snapshots show it{}", shown.empty() ? "" : ", at " + shown)
+          : shown.empty() ? "one without a name"
+                          : fmt::format("{}, chunk number {}", shown, record.index()));
   AddFact(&page, "version",
           fmt::format("{}, minted {}", Version(record.current()).ToString(), Version(record.minted()).ToString()));
   AddFact(&page, "replicas", fmt::format("{} that count, goal {}", finding.readable, record.replication()));

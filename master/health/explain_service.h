@@ -45,11 +45,12 @@ class ExplainService {
  private:
   using Page = proto::ExplainResponse;
   Task<Result<Page>> Serve(proto::ExplainRequest request, Mono deadline);
-  Task<Result<Page>> Explain(std::string subject, Mono deadline);
-  Task<Result<Page>> ExplainPath(Path path, Mono deadline);
+  Task<Result<Page>> Explain(std::string subject, proto::Caller caller, Mono deadline);
+  Task<Result<Page>> ExplainPath(Path path, proto::Caller caller, Mono deadline);
   Task<Result<Page>> ExplainFile(Path path, Entry entry, Mono deadline);
   // `path`: of its file, or where a snapshot shows it.
-  Result<Page> ExplainChunk(ChunkId id, const record::Chunk& record, const std::string& path) const;
+  Result<Page> ExplainChunk(ChunkId id, const record::Chunk& record, std::string path,
+                            const proto::Caller& caller) const;
   Task<Result<Page>> ExplainServer(ServerId id, Mono deadline);
   // Who writes the file, and what its lease recovery waits for.
   void AddSession(const Path& path, const SessionTable::Session& session, Page* page) const;

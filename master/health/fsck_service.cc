@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
@@ -51,6 +52,7 @@ struct FsckService::Page {
   }
   bool Names(const proto::FsckFile& file) const {
     if (request.all_files() || request.all_chunks() || file.state() >= Health::UNDER_GOAL) return true;
+    if (file.chunks_size() > 0) return true;
     return request.open_files() && file.state() == Health::BEING_WRITTEN;
   }
   // All of the file was looked at.
@@ -93,6 +95,11 @@ struct FsckService::Page {
   }
   // With a cursor, unless nothing is left.
   proto::FsckResponse Take() {
+    if (last.ByteSizeLong() > 0) last.set_skipped(skipped);
+    if (skipped > 0) {
+      response.set_warning(fmt::format("{} directories were not checked: user {} may not list them", skipped,
+                                       Quoted(request.caller().user())));
+    }
     response.set_cursor(last.SerializeAsString());
     return std::move(response);
   }
@@ -103,6 +110,7 @@ struct FsckService::Page {
   proto::FsckResponse response;
   proto::FsckCursor last;
   size_t bytes = 0;
+  uint64_t skipped = 0;  // directories that the caller may not list, in the answers before too
 };
 
 void FsckService::Register(RpcServer* server) {
@@ -121,8 +129,8 @@ Task<Result<proto::FsckResponse>> FsckService::Serve(proto::FsckRequest request,
   if (response) {
     response->set_revision(store_.revision());
     if (safe_mode_.starting()) {
-      response->set_warning(
-          fmt::format("the master may not have heard of all replicas yet: {}", safe_mode_.Describe()));
+      response->set_warning(fmt::format("the master may not have heard of all replicas yet: {}{}{}", safe_mode_.Describe(),
+                                        response->warning().empty() ? "" : "; ", response->warning()));
     }
   }
   // A refusal too may have seen what is not durable yet.
@@ -160,7 +168,9 @@ void FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow&
   totals.set_goals(totals.goals() + row.record.replication());
   if (finding.readable > row.record.replication()) totals.set_chunks_above_goal(totals.chunks_above_goal() + 1);
   if (finding.in_one_rack) totals.set_chunks_in_one_rack(totals.chunks_in_one_rack() + 1);
-  if (finding.state < Health::UNDER_GOAL && !page->request.all_chunks()) return;
+  if (finding.on_one_host) totals.set_chunks_on_one_host(totals.chunks_on_one_host() + 1);
+  if (finding.in_one_rack || finding.on_too_few_hosts) totals.set_chunks_misreplicated(totals.chunks_misreplicated() + 1);
+  if (finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts && !page->request.all_chunks()) return;
   proto::FsckChunk* chunk = file->add_chunks();
   *chunk->mutable_location() = view_.Describe(row, true);
   chunk->set_state(finding.state);
@@ -199,6 +209,7 @@ Status FsckService::LookAtSomeKept(Page* page, const Path& top, const std::vecto
     auto place = finder.PlaceOf(kept, top);
     if (!place) return Fail(place.error());
     if (!*place) continue;  // it is of another tree, or its snapshot has been removed
+    if (!IsVisible(names_, page->request.caller(), (*place)->path, top)) continue;
     if (!file->empty() && file->begin()->second.inode() != kept.file.value) page->FinishAll(file);
     const auto [shown, is_new] = file->try_emplace((*place)->path.ToString());
     if (is_new) shown->second = FileOf((*place)->path, (*place)->entry);
@@ -240,6 +251,7 @@ Task<Status> FsckService::LookAtKept(Page* page, Path top, proto::FsckCursor cur
 Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, Mono deadline) {
   auto top = Path::Parse(request.path());
   if (!top) co_return Fail(top.error());
+  PICKET_CO_TRY(CheckAccess(names_, request));
   proto::FsckCursor cursor;
   const auto is_valid = [](const proto::FsckFile& file) { return Health::State_IsValid(file.state()); };
   if (!cursor.ParseFromString(request.cursor()) || !is_valid(cursor.file()) ||
@@ -247,11 +259,15 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
     co_return Fail(Code::kInvalidArgument, "that is no cursor of fsck");
   }
   Page page(request, health_.Servers(GoneIn(request)), std::min(env_.Now() + kMaxTime, deadline - kAnswerMargin));
+  page.skipped = cursor.skipped();
   if (!cursor.kept_after().empty()) {
     PICKET_CO_TRY(co_await LookAtKept(&page, *top, std::move(cursor)));
     co_return page.Take();
   }
-  TreeWalk walk(names_);
+  const auto may_list = [this, &request](const Entry& directory) {
+    return CheckListing(names_, request.caller(), directory) || PICKET_MUTANT(access_names);
+  };
+  TreeWalk walk(names_, may_list);
   if (request.cursor().empty()) {
     PICKET_CO_TRY(walk.Begin(*top));
   } else {
@@ -260,7 +276,8 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
     PICKET_CO_TRY(walk.BeginAfter(*top, *last));
     auto entry = names_.LookFor(*last);
     if (!entry) co_return Fail(entry.error());
-    if (cursor.next_index() > 0 && *entry && (*entry)->id.value == cursor.file().inode()) {
+    if (cursor.next_index() > 0 && *entry && (*entry)->id.value == cursor.file().inode() &&
+        IsVisible(names_, request.caller(), *last, *top)) {
       proto::FsckFile file = FileOf(*last, **entry);
       file.set_continued(true);
       file.set_state(cursor.file().state());
@@ -281,6 +298,7 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
     }
     if (entry.is_directory()) {
       page.response.mutable_totals()->set_directories(page.response.totals().directories() + 1);
+      if (!may_list(entry)) ++page.skipped;
       page.Done((*item)->path.ToString());
     } else {
       proto::FsckFile file = FileOf((*item)->path, entry);

@@ -75,9 +75,11 @@ class Judge {
   // The name goes away, or means something else.
   Status MayRemove(const Spot& spot) const {
     PICKET_TRY(MayMake(spot));
-    if (!spot.target || (spot.directory.inode.mode() & kSticky) == 0 || PICKET_MUTANT(access_sticky)) return {};
-    if (caller_.user() == spot.target->inode.owner() || caller_.user() == spot.directory.inode.owner()) return {};
-    return Fail(Denied(*spot.target, "take it out of a directory with the sticky bit"));
+    return spot.target ? PassesSticky(spot.directory, *spot.target) : Status();
+  }
+  Status PassesSticky(const Entry& directory, const Entry& entry) const {
+    if (!IsStickyFor(directory.inode, caller_.user()) || caller_.user() == entry.inode.owner()) return {};
+    return Fail(Denied(entry, "take it out of a directory with the sticky bit"));
   }
   Status Owns(const Entry& entry, std::string_view what) const {
     if (caller_.user() == entry.inode.owner() || PICKET_MUTANT(access_owner)) return {};
@@ -137,6 +139,21 @@ Status CheckListing(const Namespace& names, const proto::Caller& caller, const E
   const Judge judge(names, caller);
   if (judge.superuser()) return {};
   return judge.Has(directory, kMayRead | kMayEnter, "list");
+}
+
+Status CheckEmptying(const Namespace& names, const proto::Caller& caller, const Entry& directory) {
+  const Judge judge(names, caller);
+  if (judge.superuser() || PICKET_MUTANT(access_tree)) return {};
+  return judge.Has(directory, kMayRead | kMayWrite | kMayEnter, "delete what is in");
+}
+
+bool IsStickyFor(const record::Inode& directory, const std::string& user) {
+  return (directory.mode() & kSticky) != 0 && user != directory.owner() && !PICKET_MUTANT(access_sticky);
+}
+
+Status CheckSticky(const Namespace& names, const proto::Caller& caller, const Entry& directory, const Entry& entry) {
+  const Judge judge(names, caller);
+  return judge.superuser() ? Status() : judge.PassesSticky(directory, entry);
 }
 
 // ---- names -----------------------------------------------------------------------------------------
@@ -204,7 +221,8 @@ Status CheckAccess(const Namespace& names, const proto::SetAttributesRequest& re
         return Fail(judge.Denied(entry, fmt::format("give it to group {}, being no member", Quoted(request.group()))));
       }
     }
-    if (request.has_mtime_ns() && judge.caller().user() != entry.inode.owner()) PICKET_TRY(judge.MayWrite(entry));
+    // Also a request that changes no value raises the version, which others' conditions compare.
+    if (judge.caller().user() != entry.inode.owner()) PICKET_TRY(judge.MayWrite(entry));
     const bool others = request.has_replication() || request.has_chunk_size() || request.has_trash_retention_ms() ||
                         request.inherit_trash_retention();
     return others ? judge.MayWrite(entry) : Status();
@@ -266,7 +284,9 @@ Status CheckAccess(const Namespace& names, const proto::OpenRequest& request) {
   auto spot = judge.Reach(request.path());
   if (!spot) return Fail(spot.error());
   if (spot->target) {
-    return request.mode() == proto::SHARED_LOCK ? judge.MayRead(*spot->target) : judge.MayWrite(*spot->target);
+    // A shared lock keeps writers out, so read permission is not enough (Chubby §2.4).
+    if (request.mode() == proto::SHARED_LOCK && PICKET_MUTANT(access_shared_lock)) return {};
+    return judge.MayWrite(*spot->target);
   }
   if (!request.create()) return {};
   PICKET_TRY(judge.MayMake(*spot));

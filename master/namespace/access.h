@@ -4,15 +4,16 @@
 //    last. Superusers, the one that runs the master and the members of its supergroup, may do everything.
 // 2. The way to a path needs `x` on each directory.
 // 3. What is needed at its end:
-//      read a file, list a directory, its extended attributes, its lock shared                 r
-//      write, append, truncate, lock, recover a lease, set a goal, defaults or attributes      w
+//      read a file, list a directory, its extended attributes                                  r
+//      write, append, truncate, lock (shared too), recover a lease, set a goal or attributes   w
 //      make a name, rename, delete, or replace a file by a new one                             w on the directory
 //        and in one with the sticky bit only the owner's own, or the directory's               (not to make)
 //      set mode or group                                        the owner, of a group that he is in
 //      take or remove a snapshot                                the owner
 //        of a file that is not at its path any more (to remove)  the directory's owner
 //      set the owner, limit a directory, back up the metadata   superusers
-//    Deleting or moving a directory asks nothing of what is in it. In a snapshot the modes count that it shows.
+//    Moving a directory asks nothing of what is in it; for deleting one see removal_check.h. In a snapshot the modes
+//    count that it shows. An answer names only paths that the caller could find by listing (visibility.h).
 // 4. What is made belongs to whoever asks.
 // 5. Operators' calls (safe mode, quarantine, adoption, disks, servers' duties, balance, scrubbing) answer questions for
 //    everybody; whatever else they do is for superusers.
@@ -32,6 +33,7 @@ namespace proto {
 class AdoptRequest;
 class BalanceRequest;
 class DisksRequest;
+class ExplainRequest;
 class FsckRequest;
 class MetadataBackupRequest;
 class MkdirManyRequest;
@@ -71,7 +73,8 @@ Status CheckAccess(const Namespace& names, const proto::QuotaRequest& request);
 Status CheckAccess(const Namespace& names, const proto::XattrRequest& request);
 Status CheckAccess(const Namespace& names, const proto::MetadataBackupRequest& request);
 Status CheckAccess(const Namespace& names, const proto::SnapshotRequest& request);
-// Giving a file up is deleting it.
+Status CheckAccess(const Namespace& names, const proto::ExplainRequest& request);
+// Looking needs what listing does; giving a file up is deleting it.
 Status CheckAccess(const Namespace& names, const proto::FsckRequest& request);
 // Operators' calls.
 Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request);
@@ -84,11 +87,11 @@ Status CheckAccess(const Namespace& names, const proto::ScrubRequest& request);
 // A directory that a walk has come to.
 Status CheckListing(const Namespace& names, const proto::Caller& caller, const Entry& directory);
 
-// For those who handle requests of every kind. What bears no caller is about a session, and judged by its credentials.
-template <class Request>
-Status CheckCaller(const Namespace& names, const Request& request) {
-  if constexpr (requires { request.caller(); }) return CheckAccess(names, request);
-  return {};
-}
+// A directory whose entries are all to be deleted: it needs rwx.
+Status CheckEmptying(const Namespace& names, const proto::Caller& caller, const Entry& directory);
+// Whether the sticky bit of the directory keeps this user from removing the entries of others.
+bool IsStickyFor(const record::Inode& directory, const std::string& user);
+// The sticky bit alone, for an entry of `directory` that is deleted or replaced.
+Status CheckSticky(const Namespace& names, const proto::Caller& caller, const Entry& directory, const Entry& entry);
 
 }  // namespace picket

@@ -4,6 +4,7 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
 #include "proto/disks.pb.h"
+#include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/quarantine.pb.h"
@@ -63,8 +64,25 @@ Status CheckAccess(const Namespace& names, const proto::ScrubRequest& request) {
   return Superuser(names, request.caller(), "have chunkservers scrub now");
 }
 
+Status CheckAccess(const Namespace& names, const proto::ExplainRequest& request) {
+  if (!request.subject().starts_with('/')) return {};
+  proto::StatRequest stat;
+  stat.set_path(request.subject());
+  *stat.mutable_caller() = request.caller();
+  Status allowed = CheckAccess(names, stat);
+  if (!allowed && !request.has_caller() && allowed.error().code == Code::kPermissionDenied) {
+    allowed.error().next_step = "this client does not state its user for 'explain': upgrade it";
+  }
+  return allowed;
+}
+
 Status CheckAccess(const Namespace& names, const proto::FsckRequest& request) {
-  if (!request.has_give_up()) return {};
+  if (!request.has_give_up()) {
+    proto::ListRequest list;
+    list.set_path(request.path());
+    *list.mutable_caller() = request.caller();
+    return CheckAccess(names, list);
+  }
   proto::DeleteRequest deletion;
   deletion.set_path(request.path());
   deletion.set_user(request.give_up().user());

@@ -246,14 +246,15 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Us
 
 // ---- the limits ------------------------------------------------------------------------------------
 
-Error Quotas::Exceeded(InodeId directory, const record::Quota& quota, bool names) const {
+Error Quotas::Exceeded(InodeId directory, const record::Quota& quota, bool names, uint64_t more_bytes) const {
   auto path = names_.PathOf(directory);
   const std::string name = path && *path ? (*path)->ToString() : "inode " + ToString(directory);
   const std::string use =
       names ? fmt::format("{} of {} names are in use", quota.names(), quota.max_names())
             : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(quota.bytes()),
                           FormatSizeRounded(quota.max_bytes()));
-  return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}", Quoted(name), use))
+  const std::string needed = more_bytes == 0 ? "" : fmt::format(", and {} more are needed", FormatSizeRounded(more_bytes));
+  return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}{}", Quoted(name), use, needed))
       .WithNextStep(fmt::format("delete something there for good (rm -skipTrash, picket trash empty: the trash counts), or "
                                 "have the quota raised: picket quota set {}",
                                 ShellWord(name)));
@@ -274,7 +275,26 @@ Status Quotas::CheckRoom(InodeId directory, Use more, InodeId from) const {
     }
     if (more.bytes > 0 && quota.has_max_bytes() && quota.bytes() + more.bytes > quota.max_bytes() &&
         !PICKET_MUTANT(quota_bytes)) {
-      return Fail(Exceeded(id, quota, false));
+      return Fail(Exceeded(id, quota, false, more.bytes));
+    }
+  }
+  return {};
+}
+
+Status Quotas::CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const {
+  if (quotas_.empty() || PICKET_MUTANT(quota_bytes)) return {};
+  auto quotas = Above(directory.value);
+  if (!quotas) return Fail(quotas.error());
+  std::map<InodeId, uint64_t> gains;
+  for (const auto& [from, bytes] : bytes_from) {
+    auto left = Above(from.value);
+    if (!left) return Fail(left.error());
+    for (InodeId id : *quotas) gains[id] += std::ranges::find(*left, id) == left->end() ? bytes : 0;
+  }
+  for (InodeId id : *quotas) {
+    const record::Quota& quota = quotas_.at(id);
+    if (gains[id] > 0 && quota.has_max_bytes() && quota.bytes() + gains[id] > quota.max_bytes()) {
+      return Fail(Exceeded(id, quota, false, gains[id]));
     }
   }
   return {};

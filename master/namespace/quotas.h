@@ -43,6 +43,8 @@ class Quotas {
   // kQuotaExceeded, naming the quota, its use and what frees it, when `more` does not fit into `directory`. Quotas that
   // `from` (a directory, or none) counts to as well lose what they gain.
   Status CheckRoom(InodeId directory, Use more, InodeId from = {}) const;
+  // The same for bytes that come from several directories at once: by the directory that they come from.
+  Status CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const;
   // The same for what moves with everything in it. kInvalidArgument when that is too much to be counted in one go.
   Status CheckMove(InodeId moved, const record::Inode& inode, InodeId to) const;
   // May the file get more bytes? Not when a quota it counts to is used up.
@@ -75,7 +77,7 @@ class Quotas {
   Result<uint64_t> Nearest(uint64_t id) const;
   // Every quota at or above it, innermost first.
   Result<std::vector<InodeId>> Above(uint64_t id, const Changed* changed = nullptr) const;
-  Error Exceeded(InodeId directory, const record::Quota& quota, bool names) const;
+  Error Exceeded(InodeId directory, const record::Quota& quota, bool names, uint64_t more_bytes = 0) const;
 
   Env& env_;
   MetaStore& store_;

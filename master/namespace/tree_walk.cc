@@ -16,6 +16,7 @@ Status TreeWalk::BeginAfter(const Path& top, const Path& last) {
   if (!entry) return Fail(entry.error());
   Path at = top;
   for (size_t depth = top.names().size(); *entry && (*entry)->is_directory(); ++depth) {
+    if (may_list_ && !may_list_(**entry)) break;
     Level level{at, **entry, {}, {}, 0, false};
     if (depth == last.names().size()) {
       levels_.push_back(std::move(level));  // its entries come next
@@ -32,7 +33,8 @@ Status TreeWalk::BeginAfter(const Path& top, const Path& last) {
 }
 
 TreeWalk::Item TreeWalk::Enter(Item item) {
-  if (item.entry.is_directory()) levels_.push_back(Level{item.path, item.entry, {}, {}, 0, false});
+  if (!item.entry.is_directory()) return item;
+  levels_.push_back(Level{item.path, item.entry, {}, {}, 0, may_list_ && !may_list_(item.entry)});
   return item;
 }
 

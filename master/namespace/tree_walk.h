@@ -4,6 +4,7 @@
 // Bounded: a page of one directory per level. Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,7 +20,9 @@ class TreeWalk {
     Entry entry;
   };
 
-  explicit TreeWalk(const Namespace& names) : names_(names) {}
+  // `may_list`: a directory for which it is false is given out, but not what is in it. Unset: true for all.
+  explicit TreeWalk(const Namespace& names, std::function<bool(const Entry&)> may_list = {})
+      : names_(names), may_list_(std::move(may_list)) {}
 
   // From the top on, which is the first item. kNotFound, kNotDirectory.
   Status Begin(const Path& top);
@@ -44,6 +47,7 @@ class TreeWalk {
   Item Enter(Item item);
 
   const Namespace& names_;
+  const std::function<bool(const Entry&)> may_list_;
   std::optional<Item> top_;
   std::vector<Level> levels_;
 };

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
+#include "master/files/session_access.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
@@ -19,15 +22,41 @@ Result<std::vector<ChunkRow>> ChunksOf(const ChunkTable& table, const Entry& fil
   return chunks;
 }
 
+template <class Response>
+Task<Result<Response>> Refused(Error error) {
+  co_return Fail(std::move(error));
+}
+
+// A file that has lost its name is gone at once: its chunks leave it step by step, and the gaps would read as holes.
+Result<Entry> FileByInode(const Namespace& names, const SessionTable& sessions, const proto::GetFileRequest& request) {
+  const InodeId inode(request.inode());
+  auto file = names.Get(inode, request.as_of());
+  const bool nameless = file && file->is_file() && file->inode.parent() == 0 && file->inode.replaces() == 0;
+  const bool gone = (nameless && !PICKET_MUTANT(read_nameless)) || (!file && file.error().code == Code::kNotFound);
+  if (gone && request.as_of() == kNow) {
+    return Fail(Error(Code::kNotFound,
+                      fmt::format("file {} does not exist any more: {}", ToString(inode), sessions.ends().OfFile(inode)))
+                    .WithNextStep("open its path again; to read a file while it changes, read a snapshot of it"));
+  }
+  if (file && !HasSession(sessions, inode, request.caller())) PICKET_TRY(CheckReachable(names, request.caller(), *file));
+  return file;
+}
+
 }  // namespace
 
 void ChunkService::Register(RpcServer* server) {
   server->Handle<proto::AddChunkRequest, proto::WriteGrant>(
-      proto::ADD_CHUNK, [this](auto request, Mono deadline) { return add_.Run(std::move(request), deadline); });
+      proto::ADD_CHUNK, [this](auto request, Mono deadline) {
+        const Status allowed = CheckSessionUser(names_, sessions_, request);
+        return allowed ? add_.Run(std::move(request), deadline) : Refused<proto::WriteGrant>(allowed.error());
+      });
   server->Handle<proto::GrantRequest, proto::WriteGrant>(
       proto::GRANT, [this](auto request, Mono deadline) { return Grant(std::move(request), deadline); });
   server->Handle<proto::CommitSealRequest, proto::CommitSealResponse>(
-      proto::COMMIT_SEAL, [this](auto request, Mono) { return seal_.Run(std::move(request)); });
+      proto::COMMIT_SEAL, [this](auto request, Mono) {
+        const Status allowed = CheckSessionUser(names_, sessions_, request);
+        return allowed ? seal_.Run(std::move(request)) : Refused<proto::CommitSealResponse>(allowed.error());
+      });
   server->Handle<proto::GetFileRequest, proto::GetFileResponse>(
       proto::GET_FILE, [this](auto request, Mono) { return GetFile(std::move(request)); });
   server->Handle<proto::DescribeChunkRequest, proto::DescribeChunkResponse>(
@@ -35,6 +64,7 @@ void ChunkService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request, Mono deadline) {
+  PICKET_CO_TRY(CheckSessionUser(names_, sessions_, request));
   auto admission = co_await answers_.Admit(request.mutation(), proto::GRANT);
   if (!admission) co_return Fail(admission.error());
   if (admission->answer) {
@@ -79,9 +109,11 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     if (!path) co_return Fail(path.error());
     file = names_.Look(*path);
   } else if (request.inode() != 0) {
-    file = names_.Get(InodeId(request.inode()), request.as_of());
+    file = FileByInode(names_, sessions_, request);
   }
-  if (const Status allowed = CheckAccess(names_, request); !allowed) file = Fail(allowed.error());
+  if (file || !request.path().empty()) {
+    if (const Status allowed = CheckAccess(names_, request); !allowed) file = Fail(allowed.error());
+  }
   if (file && file->is_directory()) {
     file = Fail(Code::kIsDirectory, Quoted(request.path()) + " is a directory");
   }
@@ -96,6 +128,9 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     const auto session = file->as_of == kNow ? sessions_.Find(file->id) : std::nullopt;
     *response.mutable_status() =
         ToFileStatus(*file, session.has_value(), session ? session->holder() : ClientId());
+    if (request.ended_generation() != 0) {
+      response.set_end_reason(sessions_.ends().OfSession(file->id, Generation(request.ended_generation())));
+    }
     response.set_revision(store_.revision());
   }
   PICKET_CO_TRY(co_await store_.ReadBarrier());
@@ -113,7 +148,7 @@ Task<Result<proto::DescribeChunkResponse>> ChunkService::Describe(proto::Describ
   if ((*record)->inode() != 0) {
     auto path = names_.PathOf(InodeId((*record)->inode()));
     if (!path) co_return Fail(path.error());
-    if (*path) response.set_path((*path)->ToString());
+    if (*path) response.set_path(VisiblePath(names_, request.caller(), (*path)->ToString()));
   }
   *response.mutable_chunk() = view_.Describe(ChunkRow{id, std::move(**record)}, true);
   response.set_revision(store_.revision());

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <set>
 #include <utility>
 
@@ -87,6 +88,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
   std::vector<Source> sources;
   std::set<InodeId> named{target->id};
   std::vector<Entry> directories;
+  std::map<InodeId, uint64_t> bytes_from;
   size_t moved = 0;
   for (const std::string& text : request.sources()) {
     auto path = Path::Parse(text);
@@ -97,9 +99,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     if (!named.insert(file->id).second) return Fail(Breaks(*path, "is named twice"));
     PICKET_TRY(CheckSource(*path, *file, *target_path, *target));
     PICKET_TRY(sources.empty() ? CheckFull(*target_path, *target) : CheckFull(sources.back().path, sources.back().entry));
-    PICKET_TRY(names_.quotas().CheckRoom(InodeId(target->inode.parent()),
-                                         {.bytes = file->inode.stored_bytes() * file->inode.replication()},
-                                         InodeId(file->inode.parent())));
+    bytes_from[InodeId(file->inode.parent())] += file->inode.stored_bytes() * file->inode.replication();
     auto chunks = chunks_.OfFile(file->id, 0, kMaxChunks - moved + 1);
     if (!chunks) return Fail(chunks.error());
     for (const ChunkRow& chunk : *chunks) {
@@ -122,6 +122,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     }
     sources.push_back(Source{std::move(*path), std::move(*file), std::move(*chunks)});
   }
+  PICKET_TRY(names_.quotas().CheckRoomForAll(InodeId(target->inode.parent()), bytes_from));
 
   // Nothing can fail from here on.
   for (Entry& directory : directories) names_.Touch(batch, &directory);
@@ -135,7 +136,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     end.set_length(base * end.chunk_size() + source.entry.inode.length());
     if (source.entry.inode.chunk_count() > 0) end.set_chunk_count(base + source.entry.inode.chunk_count());
     end.set_stored_bytes(end.stored_bytes() + source.entry.inode.stored_bytes());
-    purge_.Add(batch, std::move(source.entry));
+    purge_.Add(batch, std::move(source.entry), "it was concatenated to another file");
   }
   end.set_mtime_ns(env_.WallNanos());
   names_.PutInode(batch, &*target);

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/mutation.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/message_bytes.h"
 #include "master/files/file_limits.h"
+#include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/locate.h"
 
@@ -26,12 +28,16 @@ Status CheckFew(int names) {
   return Fail(Code::kInvalidArgument, fmt::format("{} names in one request; the limit is {}", names, FileService::kMostNames));
 }
 
-// Such a lock keeps nobody out any more: its holder has to hear of that.
-bool LocksWhatIsDeleted(const Namespace& names, const SessionTable& sessions, InodeId inode) {
+// A lock whose file has left its path keeps nobody out any more: its holder has to hear of that. "": it is in place.
+std::string WhyLockIsVoid(const Namespace& names, const SessionTable& sessions, InodeId inode, ClientId client) {
   const auto session = sessions.Find(inode);
-  if (!session || !session->lock) return false;
+  if (!session || !session->lock) return "";
   const auto path = names.PathOf(inode);
-  return path && (!*path || Trash::Contains(**path));
+  if (!path) return "";
+  if (!*path || Trash::Contains(**path)) return "its file was deleted";
+  const SessionTable::Holder* holder = sessions.FindHolder(inode, client);
+  if (holder == nullptr || holder->locked_path.empty() || PICKET_MUTANT(lock_renamed)) return "";
+  return holder->locked_path == (*path)->ToString() ? "" : "its file, or a directory above it, was renamed";
 }
 
 }  // namespace
@@ -51,6 +57,7 @@ FileService::FileService(Env& env, MetaStore& store, const Serving& serving, Ans
       trash_(trash),
       goals_(goals),
       statuses_(store, sessions, files, trash),
+      removals_(store),
       options_(std::move(options)) {}
 
 void FileService::Register(RpcServer* server) {
@@ -71,11 +78,26 @@ void FileService::Register(RpcServer* server) {
       [this](proto::SummaryRequest request, Mono deadline) { return Summary(std::move(request), deadline); });
 }
 
+template <class Request>
+Status FileService::Authorize(const Request& request) const {
+  if constexpr (std::same_as<Request, proto::CloseRequest> || std::same_as<Request, proto::AbandonRequest> ||
+                std::same_as<Request, proto::RenewRequest>) {
+    return CheckSessionUser(names_, sessions_, request);
+  } else {
+    return CheckAccess(names_, request);
+  }
+}
+
 template <class Request, class Response>
 void FileService::HandleChange(RpcServer* server, proto::Method method, Change<Request, Response> change) {
   server->HandleOrdered(method, [this, method, change](RpcRequest rpc, Responder responder) {
     Request request;
     if (!request.ParseFromString(rpc.body)) return responder.Reply(Result<RpcReply>(Fail(DoesNotParse())));
+    if constexpr (std::same_as<Request, proto::DeleteRequest>) {
+      if (request.recursive() && !IsSuperuser(names_.superusers(), request.caller())) {
+        return env_.Spawn(DeleteTree(std::move(request), std::move(responder)));
+      }
+    }
     if (answers_.InProgress(request.mutation()) || env_.Buggify("request_waits")) {
       return env_.Spawn(AnswerLater<Request, Response>(std::move(request), std::move(responder), method, change));
     }
@@ -85,11 +107,12 @@ void FileService::HandleChange(RpcServer* server, proto::Method method, Change<R
 
 template <class Request, class Response>
 void FileService::AnswerChange(const Request& request, Responder responder, proto::Method method,
-                               Change<Request, Response> change) {
+                               Change<Request, Response> change, const Status& allowed) {
   // A repeat reserves nothing: else one session could have any number of reservations.
   std::optional<ClientId> reserve_for;
   Changes::Made made = changes_.Make(request, method, [&](const Request& r, Batch* batch) -> Result<Response> {
-    PICKET_TRY(CheckCaller(names_, r));
+    PICKET_TRY(Authorize(r));
+    PICKET_TRY(allowed);
     reserve_for = ReserveFor(r);
     return (this->*change)(r, batch);
   });
@@ -125,6 +148,31 @@ Task<> FileService::AnswerLater(Request request, Responder responder, proto::Met
   AnswerChange(request, std::move(responder), method, change);
 }
 
+Task<> FileService::DeleteTree(proto::DeleteRequest request, Responder responder) {
+  co_await answers_.WhileInProgress(request.mutation());
+  Status allowed;
+  // The admission makes a retry wait for this check. What fails before the check fails in AnswerChange again.
+  const auto path = Path::Parse(request.path());
+  if (const auto admission = answers_.AdmitNow(request.mutation(), proto::DELETE);
+      admission && !admission->answer && path && !path->is_root()) {
+    RemovalCheck check(removals_, names_, request.caller());
+    const Mono end = env_.Now() + kLongestTreeCheck;
+    while (CheckAccess(names_, request)) {
+      auto done = check.Step(*path);
+      if (done && !*done && env_.Now() >= end) {
+        done = Fail(Error(Code::kConflict, fmt::format("the permissions in {} were not checked within {} minutes",
+                                                       path->Quoted(), kLongestTreeCheck / 1min))
+                        .WithNextStep("stop what changes it, delete it in parts, or ask a superuser"));
+      }
+      if (!done) allowed = Fail(done.error());
+      if (!done || *done) break;
+      co_await env_.Sleep(Nanos(0));
+    }
+  }
+  // In the turn of the last step: the tree that is deleted is the tree that was checked.
+  AnswerChange(request, std::move(responder), proto::DELETE, &FileService::Delete, allowed);
+}
+
 template <class Request>
 void FileService::HandleRead(RpcServer* server, proto::Method method,
                              Result<std::string> (FileService::*read)(const Request&)) {
@@ -132,7 +180,7 @@ void FileService::HandleRead(RpcServer* server, proto::Method method,
     Request request;
     if (!request.ParseFromString(rpc.body)) return responder.Reply(Result<RpcReply>(Fail(DoesNotParse())));
     Status allowed;  // of many paths each is judged for itself
-    if constexpr (!std::same_as<Request, proto::StatManyRequest>) allowed = CheckCaller(names_, request);
+    if constexpr (!std::same_as<Request, proto::StatManyRequest>) allowed = Authorize(request);
     auto answer = allowed ? (this->*read)(request) : Result<std::string>(Fail(allowed.error()));
     unanswered_.Add(store_.revision(), [answer = std::move(answer),
                                         responder = std::move(responder)](const Status& durable) mutable {
@@ -213,6 +261,8 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   spec.session.writer_id = request.writer_id();
   spec.session.limits = request.limits();
   spec.session.created = true;
+  spec.session.user = SessionUserOf(names_, request.caller());
+  spec.expected_bytes = request.expected_bytes();
   PICKET_TRY(sessions_.CheckSpec(spec.session));
   spec.conditions = request.conditions();
   spec.mtime_ns = request.mtime_ns();
@@ -254,7 +304,7 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
   auto renamed = names_.Rename(batch, *from, *to, request.overwrite());
   if (!renamed) return Fail(renamed.error());
   trash_.Restored(batch, &renamed->entry);
-  if (renamed->replaced) purge_.Add(batch, std::move(*renamed->replaced));
+  if (renamed->replaced) purge_.Add(batch, std::move(*renamed->replaced), "it was replaced by a rename");
   return proto::RenameResponse();
 }
 
@@ -283,7 +333,7 @@ Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& re
     auto directory = names_.Get(InodeId(entry->inode.parent()));
     if (!directory) return Fail(directory.error());
     names_.Touch(batch, &*directory);
-    purge_.Add(batch, std::move(*entry));
+    purge_.Add(batch, std::move(*entry), "it was deleted");
     return response;
   }
   std::string user = request.user().empty() ? request.caller().user() : request.user();
@@ -459,9 +509,11 @@ Result<std::string> FileService::Renew(const proto::RenewRequest& request) {
   proto::RenewResponse response;
   for (const auto& session : request.sessions()) {
     const InodeId inode(session.inode());
-    if (LocksWhatIsDeleted(names_, sessions_, inode) || !sessions_.Renew(inode, Generation(session.generation()), holder)) {
-      response.add_lost_inodes(inode.value);
-    }
+    const Generation generation(session.generation());
+    const std::string void_lock = WhyLockIsVoid(names_, sessions_, inode, holder);
+    if (void_lock.empty() && sessions_.Renew(inode, generation, holder)) continue;
+    response.add_lost_inodes(inode.value);
+    response.add_lost_reasons(void_lock.empty() ? sessions_.ends().OfSession(inode, generation) : void_lock);
   }
   return Serialized(std::move(response));
 }

@@ -18,6 +18,7 @@
 #include "master/files/session_table.h"
 #include "master/files/trash.h"
 #include "master/namespace/namespace.h"
+#include "master/namespace/removal_check.h"
 #include "master/txn/answer_table.h"
 #include "master/txn/change.h"
 #include "master/txn/durable_queue.h"
@@ -49,6 +50,7 @@ class FileService {
   static constexpr int kMostNames = 64;  // of one request
   static constexpr size_t kListPage = 1000;
   static constexpr size_t kSummaryStep = 256;  // entries between two yields
+  static constexpr Nanos kLongestTreeCheck = 5min;  // of one recursive delete
 
  private:
   template <class Request, class Response>
@@ -57,9 +59,15 @@ class FileService {
   void HandleChange(RpcServer* server, proto::Method method, Change<Request, Response> change);
   template <class Request>
   void HandleRead(RpcServer* server, proto::Method method, Result<std::string> (FileService::*read)(const Request&));
-  // Makes the change, and answers when it is durable.
+  // By access.h, or by session_access.h for a step of a write session.
+  template <class Request>
+  Status Authorize(const Request& request) const;
+  // A recursive delete by a user who is no superuser: after a check of the whole tree.
+  Task<> DeleteTree(proto::DeleteRequest request, Responder responder);
+  // Makes the change unless `allowed` refuses it, and answers when it is durable.
   template <class Request, class Response>
-  void AnswerChange(const Request& request, Responder responder, proto::Method method, Change<Request, Response> change);
+  void AnswerChange(const Request& request, Responder responder, proto::Method method, Change<Request, Response> change,
+                    const Status& allowed = {});
   // The same, later: once the mutation that the request repeats is no longer in progress.
   template <class Request, class Response>
   Task<> AnswerLater(Request request, Responder responder, proto::Method method, Change<Request, Response> change);
@@ -107,6 +115,7 @@ class FileService {
   Trash& trash_;
   GoalChanges& goals_;
   FileStatuses statuses_;
+  RemovalWatch removals_;
   Options options_;
 };
 

@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/files/file_limits.h"
+#include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
 
@@ -49,6 +50,8 @@ Result<SessionTable::Spec> OpenService::SpecOf(const proto::OpenRequest& request
   spec.writer_id = request.writer_id();
   spec.limits = request.limits();
   spec.lock_delay_ms = request.lock_delay_ms();
+  spec.user = SessionUserOf(names_, request.caller());
+  if (const auto path = Path::Parse(request.path()); path && spec.lock) spec.locked_path = path->ToString();
   PICKET_TRY(sessions_.CheckSpec(spec));
   return spec;
 }
@@ -57,7 +60,7 @@ std::optional<Error> OpenService::Delayed(const Path& path, InodeId inode) const
   const Nanos left = sessions_.LockDelayLeft(inode);
   if (left <= Nanos(0) || PICKET_MUTANT(lock_delayed)) return std::nullopt;
   Error error(Code::kLockDelayed, fmt::format("the lock of {} was not released by its last holder; nobody gets it for "
-                                              "another {} ms",
+                                              "another {} ms (the holder's --lock-delay, or the master's lock_delay)",
                                               path.Quoted(), InMillis(left)));
   error.retry_after_ms = InMillis(left) + 1;
   return std::move(error).WithNextStep("wait: what the last holder sent may still be on its way");
@@ -133,6 +136,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
         break;
       }
       // Nothing is unsealed under it: it ends here.
+      sessions_.NoteEnd(entry.id, claim->reason);
       sessions_.Drop(&step.batch, entry.id, !claim->own_writer);
       if (spec.lock && !claim->own_writer) step.refusal = Delayed(path, entry.id);
       if (!step.refusal) step.opened = OpenIn(&step.batch, spec, &entry);
@@ -247,6 +251,7 @@ Task<Result<proto::OpenResponse>> OpenService::Complete(proto::OpenRequest reque
 Result<OpenService::Step> OpenService::LookAtRelease(const proto::ReleaseRequest& request) {
   const InodeId inode(request.inode());
   const ClientId holder(request.holder());
+  PICKET_TRY(CheckSessionUser(names_, sessions_, request));
   PICKET_TRY(sessions_.CheckWriter(inode, Generation(request.generation()), holder));
   auto entry = names_.Get(inode);
   if (!entry) return Fail(entry.error());

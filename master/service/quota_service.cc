@@ -8,6 +8,7 @@
 
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
@@ -53,6 +54,7 @@ Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& reque
     auto directory = names_.PathOf(id);
     if (!directory) return Fail(directory.error());
     if (!*directory || !((*directory)->IsWithin(*path) || path->IsWithin(**directory))) continue;
+    if (!IsVisible(names_, request.caller(), **directory, *path)) continue;
     if (found.size() == kListed) {
       return Fail(Error(Code::kInvalidArgument, fmt::format("there are more than {} quotas at and below {}", kListed,
                                                             path->Quoted()))

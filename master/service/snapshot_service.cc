@@ -11,6 +11,7 @@
 #include "common/base/shell_word.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
 
 namespace picket {
@@ -139,7 +140,7 @@ Result<std::vector<InodeId>> SnapshotService::Busy(const Path& top) const {
   }
 }
 
-Task<Status> SnapshotService::Close(std::vector<InodeId> files, std::string name, Mono until) {
+Task<Status> SnapshotService::Close(std::vector<InodeId> files, std::string name, proto::Caller caller, Mono until) {
   std::vector<Task<Result<Entry>>> recoveries;
   for (InodeId file : files) {
     Recoverer::Ask ask;
@@ -149,9 +150,14 @@ Task<Status> SnapshotService::Close(std::vector<InodeId> files, std::string name
     recoveries.push_back(recover_(std::move(ask)));
   }
   const auto closed = co_await WhenAll(&env_, std::move(recoveries));
-  for (const Result<Entry>& file : closed) {
+  for (size_t i = 0; i < closed.size(); ++i) {
+    const Result<Entry>& file = closed[i];
     if (file || file.error().code == Code::kNotFound) continue;
     Error error = file.error();
+    if (const auto path = names_.PathOf(files[i]); path && *path && !IsVisible(names_, caller, **path)) {
+      error.message = "it is in a directory that you may not list";
+      error.next_step = "try again, or ask a superuser to look at it with 'picket lease ls'";
+    }
     error.message = "no snapshot is taken as long as a file is not closed: " + error.message;
     co_return Fail(std::move(error));
   }
@@ -186,7 +192,7 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
       co_return answer;
     }
     const bool only_recovering = sessions_.Find(busy->front())->recovering;
-    auto closed = co_await Close(std::move(*busy), wanted->name(), until);
+    auto closed = co_await Close(std::move(*busy), wanted->name(), request.caller(), until);
     if (!closed && (closed.error().code != Code::kWaitingFor || env_.Now() >= last)) {
       auto refusal = co_await changes_.Refuse(request.mutation(), closed.error());
       co_return Fail(std::move(refusal));
@@ -245,7 +251,8 @@ Result<proto::SnapshotResponse> SnapshotService::List(const proto::SnapshotReque
     if (!directory) return Fail(directory.error());
     if (!*directory) continue;
     const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
-    if (subject.IsWithin(*path)) found.emplace(subject.ToString(), Describe(**directory, snapshot));
+    if (!subject.IsWithin(*path) || !IsVisible(names_, request.caller(), subject, *path)) continue;
+    found.emplace(subject.ToString(), Describe(**directory, snapshot));
   }
   if (found.empty()) {
     auto there = names_.Resolve(*path);

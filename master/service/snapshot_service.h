@@ -48,7 +48,7 @@ class SnapshotService {
   Result<record::Snapshot> Wanted(const proto::SnapshotRequest& request) const;
   // Files in the tree whose content may change without the master, at most kRecoveredAtOnce.
   Result<std::vector<InodeId>> Busy(const Path& top) const;
-  Task<Status> Close(std::vector<InodeId> files, std::string name, Mono until);
+  Task<Status> Close(std::vector<InodeId> files, std::string name, proto::Caller caller, Mono until);
   Result<proto::SnapshotResponse> Remove(const proto::SnapshotRequest& request, Batch* batch);
   Result<proto::SnapshotResponse> List(const proto::SnapshotRequest& request) const;
   static proto::SnapshotInfo Describe(const Path& directory, const record::Snapshot& snapshot);

@@ -1,6 +1,7 @@
 #include "master/service/token_service.h"
 
 #include "common/base/mutation.h"
+#include "master/files/session_access.h"
 
 namespace picket {
 
@@ -26,6 +27,7 @@ Task<Result<proto::RefreshTokenResponse>> TokenService::Refresh(proto::RefreshTo
 Result<proto::WriteToken> TokenService::Judge(const proto::RefreshTokenRequest& request) const {
   const ChunkWriter writer{ChunkId(request.chunk()), InodeId(request.inode()), Generation(request.generation()),
                            ClientId(request.holder())};
+  PICKET_TRY(CheckSessionUser(names_, sessions_, request));
   Status may = sessions_.CheckWriter(writer.inode, writer.generation, writer.holder);
   if (!may && !PICKET_MUTANT(refresh_writer)) return Fail(may.error());
   auto record = chunks_.Get(writer.chunk);

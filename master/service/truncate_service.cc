@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "master/files/file_limits.h"
+#include "master/files/session_access.h"
 #include "master/files/session_claim.h"
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
@@ -36,7 +37,8 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
   if (claim->way == Claim::Way::kAwait || (session && !session->open_chunks.empty())) {
-    step.recover = claim->reason.empty() ? "asked for by client " + ToString(spec.holder) : claim->reason;
+    step.recover = claim->reason.empty() ? "asked for by client " + ToString(spec.holder)
+                                         : claim->reason + ", to truncate the file";
     return step;
   }
   if (request.length() > inode.length()) {
@@ -45,6 +47,7 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
                     .WithNextStep("to make it longer, write beyond its end: picket write --offset"));
   }
   if (request.length() == inode.length()) return step;
+  sessions_.NoteEnd(step.entry.id, claim->reason + ", to truncate the file");
   sessions_.Drop(&step.batch, step.entry.id, !claim->own_writer);
   SessionTable::Spec own = spec;
   own.inode = step.entry.id;
@@ -62,6 +65,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
   SessionTable::Spec spec;
   spec.holder = ClientId(request.holder());
   spec.writer_id = request.writer_id();
+  spec.user = SessionUserOf(names_, request.caller());
   auto path = Path::Parse(request.path());
   Status good = path ? sessions_.CheckSpec(spec) : Fail(path.error());
   if (good) good = CheckOutsideTrash(*path);

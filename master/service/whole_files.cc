@@ -74,6 +74,7 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
 
 Task<Result<proto::CommitFileResponse>> WholeFiles::Commit(proto::CommitFileRequest request) {
   request.mutable_create()->mutable_caller()->Swap(request.mutable_caller());
+  request.mutable_create()->set_expected_bytes(request.sealed().length());
   if (request.sealed().drop_empty()) co_return Fail(Code::kInvalidArgument, "an empty file has no chunk to commit");
   const proto::CommitSealRequest sealed = request.sealed();
   const ClientId holder(request.create().holder());

@@ -19,7 +19,7 @@ constexpr Nanos kAnswerMargin = 500ms;
 Error TooFew(ChunkId chunk, size_t servers, size_t wanted, const std::string& why) {
   Error error(Code::kUnavailable,
               fmt::format("chunk {} is in a snapshot and must be copied before it is changed: {} of at least {} servers "
-                          "can{}",
+                          "(min_write_replicas) can{}",
                           ToString(chunk), servers, wanted, why));
   error.retry_after_ms = 1000;
   return std::move(error).WithNextStep("see which servers are missing with: picket admin report");

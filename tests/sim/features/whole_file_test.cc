@@ -227,6 +227,9 @@ TEST_F(WholeFile, SoAreRightsQuotasAndSafeMode) {
   bytes.set_max_names(100);
   bytes.set_max_bytes(4 * kSize);
   SetQuota("/d", bytes);
+  EXPECT_EQ(CodeOf(Do(Writes("/d/g"))), Code::kQuotaExceeded);  // three more replicas do not fit
+  bytes.set_max_bytes(6 * kSize);
+  SetQuota("/d", bytes);
   ASSERT_TRUE(Do(Writes("/d/g")));  // it counts
   EXPECT_EQ(Commit(over_bytes), Code::kQuotaExceeded);
 

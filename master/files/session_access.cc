@@ -1,0 +1,54 @@
+#include "master/files/session_access.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+
+namespace picket {
+
+record::SessionUser SessionUserOf(const Namespace& names, const proto::Caller& caller) {
+  record::SessionUser user;
+  user.set_name(caller.user());
+  user.set_superuser(IsSuperuser(names.superusers(), caller));
+  user.set_in_session_steps(caller.in_session_steps());
+  return user;
+}
+
+Status CheckSessionUser(const Namespace& names, const SessionTable& sessions, InodeId inode, ClientId holder,
+                        const proto::Caller* caller) {
+  if (PICKET_MUTANT(access_session)) return {};
+  if (holder == kRecoveryHolder) {
+    return Fail(
+        Error(Code::kNotLeaseHolder, fmt::format("client {} is the master, which recovers the file", ToString(holder)))
+            .WithNextStep("wait until the file is closed, then open it"));
+  }
+  const SessionTable::Holder* held = sessions.FindHolder(inode, holder);
+  if (held == nullptr || !held->user) return {};
+  if (caller == nullptr && !held->user->in_session_steps()) return {};
+  const proto::Caller& stated = caller != nullptr ? *caller : proto::Caller::default_instance();
+  if (stated.user() == held->user->name() || IsSuperuser(names.superusers(), stated)) return {};
+  return Fail(Error(Code::kPermissionDenied,
+                    fmt::format("user {} may not use the write session of file {}, which user {} opened",
+                                Quoted(stated.user()), ToString(inode), Quoted(held->user->name())))
+                  .WithNextStep("open the file yourself"));
+}
+
+Status CheckSessionUser(const Namespace& names, const SessionTable& sessions, const proto::RenewRequest& request) {
+  for (const auto& session : request.sessions()) {
+    PICKET_TRY(CheckSessionUser(names, sessions, InodeId(session.inode()), ClientId(request.holder()),
+                                request.has_caller() ? &request.caller() : nullptr));
+  }
+  return {};
+}
+
+bool HasSession(const SessionTable& sessions, InodeId inode, const proto::Caller& caller) {
+  const auto session = sessions.Find(inode);
+  return session && std::ranges::any_of(session->holders, [&](const SessionTable::Holder& holder) {
+           return holder.user && holder.user->name() == caller.user();
+         });
+}
+
+}  // namespace picket

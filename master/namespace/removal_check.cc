@@ -1,0 +1,159 @@
+#include "master/namespace/removal_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+bool HasSamePlaceAndPermissions(const record::Inode& a, const record::Inode& b) {
+  return a.parent() == b.parent() && a.name() == b.name() && a.mode() == b.mode() && a.owner() == b.owner() &&
+         a.group() == b.group();
+}
+
+}  // namespace
+
+RemovalWatch::RemovalWatch(MetaStore& store) : store_(store) {
+  store_.AddLedger([this](Batch* batch) { Observe(*batch); });
+  // Batches that the checks have seen are undone.
+  store_.OnFailure([this] {
+    for (RemovalCheck* check : checks_) check->top_ = InodeId();
+  });
+}
+
+void RemovalWatch::Observe(const Batch& batch) {
+  if (checks_.empty() || PICKET_MUTANT(access_tree_changes)) return;
+  for (const Batch::Row& row : batch.rows()) {
+    if (!row.key.starts_with(keys::kInodes) || !row.value) continue;
+    record::Inode after;
+    if (!after.ParseFromString(*row.value)) continue;
+    const auto before = store_.GetAs<record::Inode>(row.key);
+    if (before && *before && HasSamePlaceAndPermissions(**before, after)) continue;
+    for (RemovalCheck* check : checks_) check->changed_.insert(InodeId(keys::LastNumber(row.key)));
+  }
+}
+
+RemovalCheck::RemovalCheck(RemovalWatch& watch, const Namespace& names, proto::Caller caller)
+    : watch_(watch), names_(names), caller_(std::move(caller)) {
+  watch_.checks_.push_back(this);
+}
+
+RemovalCheck::~RemovalCheck() { std::erase(watch_.checks_, this); }
+
+void RemovalCheck::Restart() {
+  changed_.clear();
+  pending_.assign(1, Pending{top_, ""});
+}
+
+Result<bool> RemovalCheck::Step(const Path& top) {
+  const auto entry = names_.Find(top);
+  if (!entry) return Fail(entry.error());
+  if (!*entry || !(*entry)->is_directory()) return true;
+  if (std::exchange(top_, (*entry)->id) != (*entry)->id) Restart();
+
+  for (const InodeId id : std::exchange(changed_, {})) {
+    const Status allowed = CheckChanged(id);
+    if (allowed) continue;
+    if (allowed.error().code != Code::kPermissionDenied) return Fail(allowed.error());
+    // This refusal may name something in a directory that the caller cannot list. A walk from the top never does.
+    Restart();
+    break;
+  }
+
+  for (size_t work = 0; work < kWorkPerStep && !pending_.empty();) {
+    const Pending page = std::move(pending_.back());
+    pending_.pop_back();
+    const Status allowed = CheckPage(page, &work);
+    if (allowed) continue;
+    const auto inside = IsInTree(page.directory);  // it may have been moved out or deleted since it was found
+    if (!inside) return Fail(inside.error());
+    if (*inside) return Fail(allowed.error());
+  }
+  return pending_.empty();
+}
+
+Status RemovalCheck::CheckChanged(InodeId id) {
+  const auto inside = IsInTree(id);
+  if (!inside) return Fail(inside.error());
+  if (!*inside) return {};
+  const auto entry = names_.Get(id);
+  if (!entry) return Fail(entry.error());
+  if (entry->is_directory()) pending_.push_back(Pending{id, ""});
+  if (id == top_) return {};
+  const auto directory = names_.Get(InodeId(entry->inode.parent()));
+  if (!directory) return Fail(directory.error());
+  PICKET_TRY(CheckEmptying(names_, caller_, *directory));
+  return CheckSticky(names_, caller_, *directory, *entry);
+}
+
+Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
+  struct Child {
+    InodeId id;
+    bool is_directory;
+  };
+  std::vector<Child> children;
+  std::string last;
+  record::Dentry dentry;
+  bool parsed = true;
+  const auto collect = [&](std::string_view key, std::string_view row) {
+    parsed &= dentry.ParseFromArray(row.data(), static_cast<int>(row.size()));
+    children.push_back(Child{InodeId(dentry.inode()), dentry.type() == kDirectoryInode});
+    if (children.size() == kPage) last = key;
+  };
+  *work += kScanCost;
+  PICKET_TRY(watch_.store_.Scan(keys::Dentry(page.directory, ""), page.after, kPage, collect));
+  if (!parsed) {
+    return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(page.directory)));
+  }
+  if (children.empty()) return {};
+  *work += children.size();
+
+  const auto directory = names_.Get(page.directory);
+  if (!directory) return Fail(directory.error());
+  PICKET_TRY(CheckEmptying(names_, caller_, *directory));
+  const bool sticky = IsStickyFor(directory->inode, caller_.user());
+  if (!last.empty()) pending_.push_back(Pending{page.directory, std::move(last)});
+  std::vector<InodeId> directories;
+  for (const Child& child : children) {
+    if (child.is_directory) directories.push_back(child.id);
+    if (!sticky) continue;
+    *work += kScanCost;
+    const auto entry = names_.Get(child.id);
+    if (!entry) return Fail(entry.error());
+    PICKET_TRY(CheckSticky(names_, caller_, *directory, *entry));
+  }
+  return AddNonEmpty(std::move(directories), work);
+}
+
+// Entries are ordered by their directory, so one seek passes over a whole run of empty directories.
+Status RemovalCheck::AddNonEmpty(std::vector<InodeId> directories, size_t* work) {
+  std::ranges::sort(directories);
+  for (auto it = directories.begin(); it != directories.end();) {
+    *work += kScanCost;
+    InodeId next;  // the first directory from this one on that has an entry
+    PICKET_TRY(watch_.store_.Scan(keys::kDentries, keys::Dentry(*it, ""), 1, [&](std::string_view key, auto) {
+      next = InodeId(LoadBigEndian64(key.data() + keys::kDentries.size()));
+    }));
+    if (!next) break;
+    it = std::lower_bound(it, directories.end(), next);
+    if (it != directories.end() && *it == next) pending_.push_back(Pending{*it++, ""});
+  }
+  return {};
+}
+
+Result<bool> RemovalCheck::IsInTree(InodeId id) const {
+  while (id && id != top_) {
+    const auto entry = names_.Get(id);
+    if (!entry) return entry.error().code == Code::kNotFound ? Result<bool>(false) : Fail(entry.error());
+    id = InodeId(entry->inode.parent());
+  }
+  return id == top_;
+}
+
+}  // namespace picket

@@ -1,0 +1,37 @@
+// Which names a caller may learn from an answer that is not about a path it gave: reports, listings of leases, quotas
+// and snapshots, and the file of a chunk.
+//
+// A name is visible when the caller may enter its directory, and either may list that directory or owns the entry.
+// A path is visible when each of its names is. Superusers see everything. Runs on the master's executor.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "master/namespace/namespace.h"
+#include "proto/client_master.pb.h"
+
+namespace picket {
+
+// Stands in an answer for a path that is not visible.
+inline constexpr std::string_view kHiddenPath = "(no permission)";
+
+// `given`: a path that the caller stated, so the names that `path` shares with it need no read permission. False when
+// the metadata cannot be read.
+bool IsVisible(const Namespace& names, const proto::Caller& caller, const Path& path, const Path& given = {});
+
+// `path` if it is empty or visible, else kHiddenPath.
+std::string VisiblePath(const Namespace& names, const proto::Caller& caller, std::string path);
+
+// The same for the `path` field of each message.
+template <class Messages>
+void HidePaths(const Namespace& names, const proto::Caller& caller, Messages* messages) {
+  for (auto& message : *messages) message.set_path(VisiblePath(names, caller, message.path()));
+}
+
+// For a file that is asked for by inode number: kPermissionDenied, without a name, unless the caller owns it or may
+// enter every directory above it. A file in the trash is judged by the directory that it was deleted from, so that
+// its readers can finish.
+Status CheckReachable(const Namespace& names, const proto::Caller& caller, const Entry& file);
+
+}  // namespace picket

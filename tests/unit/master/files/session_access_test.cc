@@ -1,0 +1,59 @@
+// Whose steps a write session takes, for requests without a caller and for rows of the first release.
+#include "master/files/session_access.h"
+
+#include "tests/unit/master/metadata_half.h"
+
+namespace picket::test {
+namespace {
+
+class SessionAccessTest : public MetadataTest {
+ protected:
+  // On a master whose superuser has a name, so that a request without a caller is not his.
+  Code StepBy(const char* user, uint64_t inode) {
+    proto::Caller caller;
+    if (user != nullptr) caller.set_user(user);
+    return CodeOf(CheckSessionUser(*named_, half().sessions, InodeId(inode), ClientId(kClient),
+                                   user != nullptr ? &caller : nullptr));
+  }
+  uint64_t OpenAsAnn(bool in_session_steps) {
+    Mkdir("/d");
+    proto::CreateRequest request = CreateRequestFor("/d/f");
+    request.mutable_caller()->set_user("ann");
+    request.mutable_caller()->add_groups("staff");
+    request.mutable_caller()->set_in_session_steps(in_session_steps);
+    return Call<proto::CreateResponse>(proto::CREATE, request).value().status().inode();
+  }
+
+  MetaStore unopened_{client, MetaStore::Options{"unused", 1 << 20}};
+  std::optional<Namespace> named_{std::in_place, client, unopened_, Namespace::Superusers{"picket", ""}};
+};
+
+TEST_F(SessionAccessTest, LeavingOutTheCallerDoesNotOpenTheSessionOfANewClient) {
+  const uint64_t inode = OpenAsAnn(true);
+  EXPECT_EQ(StepBy(nullptr, inode), Code::kPermissionDenied);
+  EXPECT_EQ(StepBy("bob", inode), Code::kPermissionDenied);
+  EXPECT_EQ(StepBy("ann", inode), Code::kOk);
+  EXPECT_EQ(StepBy("picket", inode), Code::kOk);
+}
+
+TEST_F(SessionAccessTest, AClientOfTheFirstReleaseStatesNoCaller) {
+  const uint64_t inode = OpenAsAnn(false);
+  EXPECT_EQ(StepBy(nullptr, inode), Code::kOk);
+  EXPECT_EQ(StepBy("bob", inode), Code::kPermissionDenied);
+}
+
+TEST_F(SessionAccessTest, ARowOfTheFirstReleaseIsBoundToNobody) {
+  const uint64_t inode = OpenAsAnn(true);
+  record::Session row = half().store.GetAs<record::Session>(keys::Session(InodeId(inode))).value().value();
+  row.clear_user();
+  Batch batch;
+  batch.Put(keys::Session(InodeId(inode)), row);
+  ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+  Restart();
+  EXPECT_EQ(StepBy(nullptr, inode), Code::kOk);
+  EXPECT_EQ(StepBy("ann", inode), Code::kOk);
+  EXPECT_TRUE(Renew(inode, row.generation()));
+}
+
+}  // namespace
+}  // namespace picket::test
