@@ -44,7 +44,7 @@ Error StaleGeneration(const Marks& m, Generation token) {
   return Error(Code::kStaleGeneration,
                Name(m) + ": write session " + token.ToString() + " is older than the mark " + m.generation.ToString())
       .WithTokens(token.value, m.generation.value)
-      .WithNextStep("another writer has taken over: open the file again");
+      .WithNextStep("open the file again to write");
 }
 
 Status JudgeGeneration(const Marks& m, Generation token) {

@@ -17,7 +17,10 @@ std::vector<ServerId> Reconciler::JoinerCandidates(const Round& round, const std
   for (const Seat& seat : round.seats) {
     request.exclude.push_back(seat.answer.server);
     const Server* server = servers_.Find(seat.answer.server);
-    if (server != nullptr && seat.answer.state == State::kAnswered) request.racks.push_back(server->rack);
+    if (server != nullptr && seat.answer.state == State::kAnswered) {
+      request.racks.push_back(server->rack);
+      request.hosts.push_back(server->endpoint.host);
+    }
   }
   return Place(request, servers_.Candidates());
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
@@ -83,9 +84,11 @@ Task<Result<proto::ListLeasesResponse>> LeaseService::List(proto::ListLeasesRequ
       if (!info) co_return Fail(info.error());
       after = session.inode;
       const std::string& path = info->path().empty() ? info->replaces() : info->path();
-      if (!under.is_root()) {
-        auto parsed = Path::Parse(path);
-        if (!parsed || !parsed->IsWithin(under)) continue;
+      const auto parsed = Path::Parse(path);
+      if (!under.is_root() && (!parsed || !parsed->IsWithin(under))) continue;
+      if (parsed ? !IsVisible(names_, request.caller(), *parsed, under)
+                 : !path.empty() && !IsSuperuser(names_.superusers(), request.caller())) {
+        continue;
       }
       if (static_cast<size_t>(response.leases_size()) == limit) {
         response.set_more(true);
@@ -168,6 +171,17 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
   auto targets = co_await Targets(*path, &present, deadline);
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   if (!targets) co_return Fail(targets.error());
+  // A pending overwrite has permissions of its own, and the file that it replaces may be gone.
+  if (!admission->answer && !present && !IsSuperuser(names_.superusers(), request.caller())) {
+    for (InodeId inode : *targets) {
+      const auto pending = names_.Get(inode);
+      if (!pending || Allows(pending->inode, request.caller(), kMayWrite)) continue;
+      co_return Fail(Error(Code::kPermissionDenied, fmt::format("{}: user {} may not write to the file that is to get this "
+                                                                "name", path->Quoted(), Quoted(request.caller().user())))
+                         .WithNextStep("ask its owner or a superuser"));
+    }
+  }
+
   proto::RecoverLeaseResponse response;
   const auto remember = [&](Batch* batch) {
     response.set_revision(store_.next_revision());
@@ -185,7 +199,8 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
   for (InodeId inode : *targets) {
     Recoverer::Ask ask;
     ask.inode = inode;
-    ask.reason = fmt::format("asked by client {}", ToHex(request.mutation().client()));
+    ask.reason = fmt::format("asked by client {} (lease recovery by user {})", ToHex(request.mutation().client()),
+                             Quoted(request.caller().user()));
     ask.deadline = deadline - kAnswerMargin;
     const auto told = std::make_shared<bool>(false);
     if (!remembered) {

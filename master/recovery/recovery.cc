@@ -379,11 +379,11 @@ bool Recoverer::HelpsReaders(ChunkId chunk) const {
 std::string Recoverer::ReasonToRecover(const SessionTable::Session& session) const {
   if (session.recovering) return session.reason.empty() ? "left by a crash" : session.reason;
   const Nanos silent = env_.Now() - session.renewed();
-  if (silent >= session.hard_limit) return "nobody renewed the session up to its hard limit";
+  if (silent >= session.hard_limit) return "nobody renewed the session up to its hard limit (hard_limit)";
   if (silent < session.soft_limit) return "";
-  if (session.lock) return "the lock was not renewed";
+  if (session.lock) return "the lock was not renewed in time (--ttl, or soft_limit)";
   const bool helps = std::ranges::any_of(session.open_chunks, [this](ChunkId chunk) { return HelpsReaders(chunk); });
-  return helps ? "nobody can read its open chunk" : "";
+  return helps ? "nobody can read its open chunk, and it was not renewed (soft_limit)" : "";
 }
 
 void Recoverer::Scan() {
