@@ -32,9 +32,7 @@ std::optional<proto::WriteGrant> StandingGrants::Find(const ChunkWriter& writer,
   return giver_.ToGrant(writer, *record, std::max(record->length(), lease->length));
 }
 
-Result<proto::WriteGrant> StandingGrants::Repeat(const std::string& kept) const {
-  proto::WriteGrant grant;
-  if (!grant.ParseFromString(kept)) return Fail(Code::kCorrupt, "a kept answer does not parse");
+Result<proto::WriteGrant> StandingGrants::Repeat(proto::WriteGrant grant) const {
   const ChunkId chunk(grant.token().chunk());
   auto record = chunks_.Get(chunk);
   if (!record) return Fail(record.error());

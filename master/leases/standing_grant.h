@@ -39,7 +39,7 @@ class StandingGrants {
                                         const std::vector<ServerId>& failed) const;
 
   // A kept answer, while its version is the chunk's newest; else kSuperseded.
-  Result<proto::WriteGrant> Repeat(const std::string& kept) const;
+  Result<proto::WriteGrant> Repeat(proto::WriteGrant grant) const;
 
  private:
   Env& env_;

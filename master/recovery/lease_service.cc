@@ -162,7 +162,7 @@ Task<Result<proto::ShowLeaseResponse>> LeaseService::Show(proto::ShowLeaseReques
 
 // The row of the answer is in the batch that fences: a repeat of the call never fences whoever came after.
 Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLeaseRequest request, Mono deadline) {
-  auto admission = co_await answers_.Admit(request.mutation(), proto::RECOVER_LEASE);
+  auto admission = co_await changes_.Admit<proto::RecoverLeaseResponse>(request.mutation(), proto::RECOVER_LEASE);
   if (!admission) co_return Fail(admission.error());
   auto path = Path::Parse(request.path());
   if (!path) co_return Fail(path.error());
@@ -182,13 +182,8 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     }
   }
 
-  proto::RecoverLeaseResponse response;
-  const auto remember = [&](Batch* batch) {
-    response.set_revision(store_.next_revision());
-    answers_.Remember(batch, request.mutation(), proto::RECOVER_LEASE, response.SerializeAsString());
-  };
+  proto::RecoverLeaseResponse response = admission->answer.value_or(proto::RecoverLeaseResponse());
   if (admission->answer) {
-    if (!response.ParseFromString(*admission->answer)) co_return Fail(Code::kCorrupt, "a kept answer does not parse");
     // What that call fenced may still be under way; what was opened since is none of its business.
     std::erase_if(*targets, [&](InodeId inode) {
       const auto session = sessions_.Find(inode);
@@ -207,8 +202,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
       ask.fenced = [this, told, mutation = request.mutation()](Batch* batch, const Entry& fenced) {
         proto::RecoverLeaseResponse kept;
         kept.set_generation(fenced.inode.generation());
-        kept.set_revision(store_.next_revision());
-        answers_.Remember(batch, mutation, proto::RECOVER_LEASE, kept.SerializeAsString());
+        changes_.Remember(batch, mutation, proto::RECOVER_LEASE, &kept);
         *told = true;
       };
     }
@@ -218,10 +212,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     remembered = remembered || *told;
   }
   if (!remembered) {
-    Batch batch;
-    remember(&batch);
-    auto committed = co_await store_.Commit(std::move(batch));
-    if (!committed) co_return Fail(committed.error());
+    PICKET_CO_TRY(co_await changes_.Commit(Batch(), request.mutation(), proto::RECOVER_LEASE, response));
   }
   for (InodeId inode : *targets) {
     if (!request.wait()) break;

@@ -13,18 +13,18 @@
 #include "master/files/session_table.h"
 #include "master/namespace/namespace.h"
 #include "master/recovery/recovery.h"
-#include "master/txn/answer_table.h"
+#include "master/txn/change.h"
 #include "proto/client_master.pb.h"
 
 namespace picket {
 
 class LeaseService {
  public:
-  LeaseService(Env& env, MetaStore& store, AnswerTable& answers, Namespace& names, SessionTable& sessions,
+  LeaseService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                OpenFiles& files, Recoverer& recoverer)
       : env_(env),
         store_(store),
-        answers_(answers),
+        changes_(changes),
         names_(names),
         sessions_(sessions),
         files_(files),
@@ -50,7 +50,7 @@ class LeaseService {
 
   Env& env_;
   MetaStore& store_;
-  AnswerTable& answers_;
+  const Changes changes_;
   Namespace& names_;
   SessionTable& sessions_;
   OpenFiles& files_;

@@ -65,7 +65,7 @@ void ChunkService::Register(RpcServer* server) {
 
 Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request, Mono deadline) {
   PICKET_CO_TRY(CheckSessionUser(names_, sessions_, request));
-  auto admission = co_await answers_.Admit(request.mutation(), proto::GRANT);
+  auto admission = co_await changes_.Admit<proto::WriteGrant>(request.mutation(), proto::GRANT);
   if (!admission) co_return Fail(admission.error());
   if (admission->answer) {
     PICKET_CO_TRY(co_await store_.ReadBarrier());
@@ -79,8 +79,8 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   ask.reason = request.reason().substr(0, 200);
   ask.deadline = deadline;
   ask.reopen = request.reopen();
-  ask.remember = [this, mutation = request.mutation()](Batch* batch, const proto::WriteGrant& grant) {
-    answers_.Remember(batch, mutation, proto::GRANT, grant.SerializeAsString());
+  ask.remember = [this, mutation = request.mutation()](Batch* batch, proto::WriteGrant grant) {
+    changes_.Remember(batch, mutation, proto::GRANT, &grant);
   };
   FifoLock::Ticket turn;
   if (const auto session = sessions_.Find(ask.writer.inode); session && session->shared()) {

@@ -10,7 +10,7 @@
 #include "master/leases/grant.h"
 #include "master/leases/standing_grant.h"
 #include "master/namespace/namespace.h"
-#include "master/txn/answer_table.h"
+#include "master/txn/change.h"
 #include "master/write/add_chunk.h"
 #include "master/write/chunk_copier.h"
 #include "master/write/commit_seal.h"
@@ -20,11 +20,11 @@ namespace picket {
 
 class ChunkService {
  public:
-  ChunkService(MetaStore& store, AnswerTable& answers, Namespace& names, SessionTable& sessions,
+  ChunkService(MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                ChunkTable& chunks, ChunkView& view, AddChunk& add, Granter& granter,
                StandingGrants& standing, CommitSeal& seal, ChunkCopier* copier = nullptr)
       : store_(store),
-        answers_(answers),
+        changes_(changes),
         names_(names),
         sessions_(sessions),
         chunks_(chunks),
@@ -48,7 +48,7 @@ class ChunkService {
 
  private:
   MetaStore& store_;
-  AnswerTable& answers_;
+  const Changes changes_;
   Namespace& names_;
   SessionTable& sessions_;
   ChunkTable& chunks_;

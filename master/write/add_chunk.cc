@@ -9,13 +9,13 @@
 
 namespace picket {
 
-AddChunk::AddChunk(Env& env, MetaStore& store, AnswerTable& answers, Namespace& names, SessionTable& sessions,
+AddChunk::AddChunk(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                    ChunkTable& chunks, ServerTable& servers, LocationMap& locations, Orders& orders,
                    LeaseGiver& giver, Granter& granter, StandingGrants& standing, const Serving& serving,
                    Options options)
     : env_(env),
       store_(store),
-      answers_(answers),
+      changes_(changes),
       names_(names),
       sessions_(sessions),
       chunks_(chunks),
@@ -91,16 +91,14 @@ Task<> AddChunk::AwaitServers(proto::AddChunkRequest request, Entry file, Mono d
 }
 
 Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mono deadline) {
-  auto admission = co_await answers_.Admit(request.mutation(), proto::ADD_CHUNK);
+  auto admission = co_await changes_.Admit<proto::WriteGrant>(request.mutation(), proto::ADD_CHUNK);
   if (!admission) co_return Fail(admission.error());
   ChunkId present;
   if (admission->answer) {
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     auto kept = standing_.Repeat(*admission->answer);
     if (kept || kept.error().code != Code::kSuperseded) co_return kept;
-    proto::WriteGrant first;
-    first.ParseFromString(*admission->answer);
-    present = ChunkId(first.token().chunk());
+    present = ChunkId(admission->answer->token().chunk());
   }
   FifoLock::Ticket turn;
   const InodeId inode(request.inode());
@@ -136,8 +134,8 @@ Task<Result<proto::WriteGrant>> AddChunk::GrantAgain(proto::AddChunkRequest requ
   ask.writer = ChunkWriter{chunk, InodeId(request.inode()), Generation(request.generation()), ClientId(request.holder())};
   ask.reason = std::move(reason);
   ask.deadline = deadline;
-  ask.remember = [this, mutation = request.mutation()](Batch* batch, const proto::WriteGrant& answer) {
-    answers_.Remember(batch, mutation, proto::ADD_CHUNK, answer.SerializeAsString());
+  ask.remember = [this, mutation = request.mutation()](Batch* batch, proto::WriteGrant answer) {
+    changes_.Remember(batch, mutation, proto::ADD_CHUNK, &answer);
   };
   auto granted = co_await granter_.Grant(std::move(ask));
   co_return granted;
@@ -288,12 +286,11 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
   }
   file->inode.set_chunk_count(std::max(file->inode.chunk_count(), request.index() + 1));
   proto::WriteGrant grant = giver_.ToGrant(attempt.writer, record, 0);
-  grant.set_revision(store_.next_revision());
   Batch batch;
   chunks_.Put(&batch, attempt.writer.chunk, record);
   names_.PutInode(&batch, &*file);
   sessions_.AddOpenChunk(&batch, file->id, attempt.writer.chunk);
-  answers_.Remember(&batch, request.mutation(), proto::ADD_CHUNK, grant.SerializeAsString());
+  changes_.Remember(&batch, request.mutation(), proto::ADD_CHUNK, &grant);
   auto staged = store_.Stage(std::move(batch));
   if (!staged) return Fail(staged.error());
   *revision = *staged;

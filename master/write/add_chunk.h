@@ -31,7 +31,7 @@
 #include "master/leases/standing_grant.h"
 #include "master/namespace/namespace.h"
 #include "master/servers/server_table.h"
-#include "master/txn/answer_table.h"
+#include "master/txn/change.h"
 #include "master/txn/serving.h"
 #include "proto/client_master.pb.h"
 
@@ -43,7 +43,7 @@ class AddChunk {
     uint32_t min_write_replicas = 2;
     Nanos order_timeout = 5s;
   };
-  AddChunk(Env& env, MetaStore& store, AnswerTable& answers, Namespace& names, SessionTable& sessions,
+  AddChunk(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
            ChunkTable& chunks, ServerTable& servers, LocationMap& locations, Orders& orders, LeaseGiver& giver,
            Granter& granter, StandingGrants& standing, const Serving& serving, Options options);
 
@@ -98,7 +98,7 @@ class AddChunk {
 
   Env& env_;
   MetaStore& store_;
-  AnswerTable& answers_;
+  const Changes changes_;
   Namespace& names_;
   SessionTable& sessions_;
   ChunkTable& chunks_;
