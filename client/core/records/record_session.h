@@ -24,7 +24,7 @@
 #include "client/core/session/master_client.h"
 #include "client/core/session/server_health.h"
 #include "client/core/session/session_keeper.h"
-#include "client/core/write/write_patience.h"
+#include "client/core/write/pipeline_recovery.h"
 #include "common/base/record_frame.h"
 #include "common/env/sync.h"
 #include "common/rpc/client.h"
@@ -160,7 +160,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // The file's chunks from `index` on, a few.
   Task<Result<proto::GetFileResponse>> Look(uint64_t index);
   Task<Result<bool>> IsSealed(PlacePtr place);
-  PlacePtr PlaceOf(uint64_t index, proto::WriteGrant grant, uint64_t known_end) const;
+  Result<PlacePtr> PlaceOf(uint64_t index, proto::WriteGrant grant, uint64_t known_end) const;
 
   void Progressed();
   Mono Patience() { return env_.Now() + options_.patience; }
@@ -183,9 +183,9 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   FifoLock moving_;
 
   PlacePtr place_;
-  std::set<ServerId> failed_;        // named since the last successful grant
   ServerHealth health_;              // servers that a new chunk had better avoid
   WritePatience patience_{env_, options_.patience};
+  PipelineRecovery recovery_{env_, master_, health_, patience_};
   int conflicts_ = 0;
   Version conflict_version_;
 

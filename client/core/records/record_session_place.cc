@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core/records/record_session.h"
+#include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
 #include "client/core/write/chunk_stream.h"
 #include "client/core/write/write_failure.h"
@@ -48,7 +49,11 @@ Task<Status> RecordSession::Move(std::shared_ptr<RecordSession> self, PlacePtr p
   co_return Status();
 }
 
-RecordSession::PlacePtr RecordSession::PlaceOf(uint64_t index, proto::WriteGrant grant, uint64_t known_end) const {
+Result<RecordSession::PlacePtr> RecordSession::PlaceOf(uint64_t index, proto::WriteGrant grant,
+                                                       uint64_t known_end) const {
+  if (grant.chain_size() == 0) {
+    return Fail(Code::kInternal, "the master's grant of chunk " + ToHex(grant.token().chunk()) + " has no replicas");
+  }
   auto place = std::make_shared<Place>();
   place->index = index;
   place->known_end = std::max<uint64_t>(known_end, grant.length());
@@ -77,13 +82,10 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Grant(uint64_t index, Chunk
                                                            uint64_t known_end) {
   Sign(&request);
   request.set_chunk(chunk.value);
-  for (const ServerId server : failed_) request.add_failed_servers(server.value);
+  for (const ServerId server : recovery_.failed()) request.add_failed_servers(server.value);
   auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), Patience());
   if (!grant) co_return Fail(std::move(grant).error());
-  if (grant->chain_size() == 0) {
-    co_return Fail(Code::kInternal, "the master's grant of chunk " + ToString(chunk) + " has no replicas");
-  }
-  failed_.clear();
+  recovery_.Granted();
   co_return PlaceOf(index, std::move(*grant), known_end);
 }
 
@@ -101,7 +103,6 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Enter(uint64_t index) {
     Sign(&request);
     auto grant = co_await master_->Read<proto::WriteGrant>(proto::ADD_CHUNK, request, Patience());
     if (grant) {
-      if (grant->chain_size() == 0) co_return Fail(Code::kInternal, "the master's grant has no replicas");
       Progressed();
       co_return PlaceOf(index, std::move(*grant), 0);
     }
@@ -145,7 +146,7 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Enter(uint64_t index) {
 
 // Who failed, as D18 has it; the cause itself when it is final.
 Task<Status> RecordSession::Blame(PlacePtr place, const Error& cause) {
-  WriteFailure failure = JudgeWriteFailure(cause, place->primary(), patience_.failures() > 0);
+  WriteFailure failure = recovery_.Classify(cause, place->primary());
   if (cause.code == Code::kConflict) {
     // Under another version it is another seal that is on its way, after one that failed.
     const Version version(place->grant.token().version());
@@ -153,27 +154,16 @@ Task<Status> RecordSession::Blame(PlacePtr place, const Error& cause) {
     if (++conflicts_ < kMaxConflicts) failure = {WriteVerdict::kAskAgain, {}};
   }
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
-  if (failure.verdict == WriteVerdict::kProbe) {
-    const bool alive = co_await Answers(&env_, place->endpoint());
-    if (!alive) failure = {WriteVerdict::kBlame, place->primary()};
-  }
-  if (failure.verdict == WriteVerdict::kBlame) {
-    failed_.insert(failure.blamed);
-    health_.Disappointed(failure.blamed, env_.Now());
-  }
+  co_await recovery_.Blame(failure, place->grant.chain(0));
   co_return Status();
 }
 
 // The same token under the master's present key.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Refresh(PlacePtr place) {
-  proto::RefreshTokenRequest request;
-  Sign(&request);
-  request.set_chunk(place->chunk().value);
-  request.set_version(place->grant.token().version());
-  auto fresh = co_await master_->Read<proto::RefreshTokenResponse>(proto::REFRESH_TOKEN, request, Patience());
+  auto fresh = co_await RefreshToken(master_, place->grant.token(), Patience());
   if (!fresh) co_return Fail(std::move(fresh).error());
   proto::WriteGrant grant = place->grant;
-  *grant.mutable_token() = fresh->token();
+  *grant.mutable_token() = std::move(*fresh);
   co_return PlaceOf(place->index, std::move(grant), place->known_end);
 }
 
@@ -186,40 +176,19 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Erro
     auto refreshed = co_await Refresh(place);
     if (refreshed) co_return refreshed;
   }
-  patience_.Broke(cause);
   PICKET_CO_TRY(co_await Blame(place, cause));
-  Error last = cause;
-  for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
-    // A refusal for what the replica is: it may be sealed, and the master about to know it.
-    const bool conflict = last.code == Code::kConflict;
-    if (patience_.failures() > 1 || conflict) co_await patience_.BackOff(last);
-    if (conflict) {
-      auto sealed = co_await IsSealed(place);
-      if (!sealed) co_return Fail(std::move(sealed).error());
-      if (*sealed) co_return co_await Enter(place->index + 1);
-    }
-    PICKET_CO_TRY(Usable());
-    proto::GrantRequest request;
-    request.set_version(place->grant.token().version());
-    request.set_acked_length(place->known_end);
-    request.set_reason(cause.ToString());
-    auto granted = co_await Grant(place->index, place->chunk(), std::move(request), place->known_end);
-    if (granted) co_return granted;
-    last = std::move(granted).error();
-    if (last.code == Code::kNotEnoughReplicas) {
-      failed_.clear();  // who failed may be better than nobody
-    } else if (!NeedsNewToken(last.code) && last.code != Code::kConflict) {
-      co_return Fail(patience_.GivenUp(std::move(last)));
-    }
-  }
-  // A single request may have taken all the patience there was: that somebody has sealed the chunk is no failure.
-  if (last.code == Code::kConflict) {
-    auto sealed = co_await IsSealed(place);
-    if (sealed && *sealed) co_return co_await Enter(place->index + 1);
-    // Nothing that the caller did conflicts with anything: time has run out between other appenders and a master away.
-    last.code = Code::kDeadlineExceeded;
-  }
-  co_return Fail(patience_.GivenUp(std::move(last)));
+  uint64_t known_end = 0;
+  PipelineRecovery::Writer writer{[this] { return Usable(); },
+                                  [&](proto::GrantRequest* request) {
+                                    known_end = place->known_end;
+                                    request->set_acked_length(known_end);
+                                    Sign(request);
+                                  },
+                                  [this, place] { return IsSealed(place); }};
+  auto grant = co_await recovery_.Regrant(place->grant, cause, std::move(writer));
+  if (!grant) co_return Fail(std::move(grant).error());
+  if (!*grant) co_return co_await Enter(place->index + 1);
+  co_return PlaceOf(place->index, std::move(**grant), known_end);
 }
 
 Task<Status> RecordSession::Seal(PlacePtr place, uint64_t length) {

@@ -21,12 +21,10 @@ proto::AddChunkRequest NewChunkRequest(uint64_t index, const std::vector<ServerI
   return request;
 }
 
-proto::GrantRequest GoOnRequest(const proto::WriteGrant& old, uint64_t acked, const std::set<ServerId>& failed,
-                                const Error& cause) {
+proto::GrantRequest GoOnRequest(const proto::WriteGrant& old, const std::set<ServerId>& failed, const Error& cause) {
   proto::GrantRequest request;
   request.set_chunk(old.token().chunk());
   request.set_version(old.token().version());
-  request.set_acked_length(acked);
   for (const ServerId server : failed) request.add_failed_servers(server.value);
   request.set_reason(cause.ToString());
   return request;

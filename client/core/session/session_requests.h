@@ -18,8 +18,7 @@ proto::GrantRequest ReopenRequest(const proto::ChunkLocation& chunk, std::string
 // A new chunk, on other servers than these where that is possible.
 proto::AddChunkRequest NewChunkRequest(uint64_t index, const std::vector<ServerId>& avoided);
 // The same chunk after the set of `old` broke, without those that failed.
-proto::GrantRequest GoOnRequest(const proto::WriteGrant& old, uint64_t acked, const std::set<ServerId>& failed,
-                                const Error& cause);
+proto::GrantRequest GoOnRequest(const proto::WriteGrant& old, const std::set<ServerId>& failed, const Error& cause);
 // `sealed` is what every member of the set of `grant` answered.
 proto::CommitSealRequest SealedRequest(const proto::WriteGrant& grant, uint64_t length, const proto::SealResponse& sealed,
                                        bool durable);

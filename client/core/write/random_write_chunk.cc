@@ -99,7 +99,6 @@ Task<Status> RandomWriteChunk::OpenStream(proto::WriteGrant grant, uint64_t acke
   }
   stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->channels());
   granted_at_ = env_.Now();
-  failed_.clear();
   acked_ = length;
   sync_serial_ = 0;
   // All of the set have what was appended below L; overwrites they may have or not.
@@ -127,21 +126,11 @@ Task<Status> RandomWriteChunk::OpenStream(proto::WriteGrant grant, uint64_t acke
 
 Task<Status> RandomWriteChunk::Refresh() {
   const auto stream = stream_;
-  const Error cause = *stream->broken();
-  const Mono end = patience_.Failed();
-  // Expired again: the primary has not heard of the new key yet.
-  if (patience_.failures() > 1) co_await patience_.BackOff(cause);
-  PICKET_CO_TRY(file_.Usable());
-  if (env_.Now() >= end) co_return Fail(cause);
-  auto token = co_await RefreshToken(file_.master, stream->grant().token(), end);
-  PICKET_CO_TRY(file_.Usable());
-  if (!token) {
-    if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
-    stream->Break(std::move(token).error());
-    co_return Status();
-  }
+  auto token = co_await recovery_.Refresh(stream, [this] { return file_.Usable(); });
+  if (!token) co_return Fail(std::move(token).error());
+  if (!*token) co_return Status();
   Absorb();
-  stream->Renew(std::move(*token));
+  stream->Renew(std::move(**token));
   sent_ = 0;
   sync_serial_ = 0;
   co_return Status();
@@ -160,48 +149,27 @@ Task<Status> RandomWriteChunk::Recover() {
   if (stream_->expired()) co_return co_await Refresh();
   const auto old = stream_;
   const Error cause = *old->broken();
-  patience_.Broke(cause);
-  WriteFailure failure = JudgeWriteFailure(cause, old->primary(), patience_.failures() > 0);
+  const WriteFailure failure = recovery_.Classify(cause, old->primary());
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
   old->Stop();
-  if (failure.verdict == WriteVerdict::kProbe) {
-    const bool alive = co_await Answers(&env_, old->primary_endpoint());
-    if (!alive) failure = {WriteVerdict::kBlame, old->primary()};
-  }
-  if (failure.verdict == WriteVerdict::kBlame) {
-    failed_.insert(failure.blamed);
-    file_.health.Disappointed(failure.blamed, env_.Now());
-    if (cause.code == Code::kDeadlineExceeded && SilentMember() != failure.blamed) file_.timed_out[failure.blamed] = env_.Now();
-  }
+  const auto blamed = co_await recovery_.Blame(failure, old->grant().chain(0));
+  if (blamed && cause.code == Code::kDeadlineExceeded && SilentMember() != blamed) file_.timed_out[*blamed] = env_.Now();
   const auto& token = old->grant().token();
   PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke with {} packets not acknowledged: {}",
              file_.options.path, ToHex(token.chunk()), Version(token.version()).ToString(), ops_.size(), cause.ToString());
-  Error last = cause;
-  for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
-    if (patience_.failures() > 1) co_await patience_.BackOff(last);
-    PICKET_CO_TRY(file_.Usable());
-    if (env_.Now() >= end) break;
-    proto::GrantRequest request = GoOnRequest(old->grant(), acked_, failed_, cause);
-    file_.Sign(&request);
-    auto grant = co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), end);
-    PICKET_CO_TRY(file_.Usable());
-    if (grant) {
-      if (replaced_ && !AnyKeptRunning(old->grant(), *grant) && !PICKET_MUTANT(sync_vouched)) {
-        doubt_ = Error(Code::kIoError, "chunk " + ToHex(token.chunk()) +
-                                           ": every server that had what was replaced since the last sync has restarted, "
-                                           "and may have lost it with its power")
-                     .WithNextStep("open the file again, and write it once more");
-      }
-      co_return co_await OpenStream(std::move(*grant), acked_);
-    }
-    last = std::move(grant).error();
-    if (last.code == Code::kNotEnoughReplicas) {
-      failed_.clear();  // who failed may be better than nobody
-    } else if (!NeedsNewToken(last.code)) {
-      co_return Fail(patience_.GivenUp(std::move(last)));
-    }
+  PipelineRecovery::Writer writer{[this] { return file_.Usable(); }, [this](proto::GrantRequest* request) {
+                                    request->set_acked_length(acked_);
+                                    file_.Sign(request);
+                                  }};
+  auto grant = co_await recovery_.Regrant(old->grant(), cause, std::move(writer));
+  if (!grant) co_return Fail(std::move(grant).error());
+  if (replaced_ && !AnyKeptRunning(old->grant(), **grant) && !PICKET_MUTANT(sync_vouched)) {
+    doubt_ = Error(Code::kIoError, "chunk " + ToHex(token.chunk()) +
+                                       ": every server that had what was replaced since the last sync has restarted, "
+                                       "and may have lost it with its power")
+                 .WithNextStep("open the file again, and write it once more");
   }
-  co_return Fail(patience_.GivenUp(std::move(last)));
+  co_return co_await OpenStream(std::move(**grant), acked_);
 }
 
 // ---- the end ---------------------------------------------------------------------------------------

@@ -123,8 +123,8 @@ class RandomWriteChunk {
   bool tell_wanted_ = false;    // by a flush under way
   uint64_t sync_serial_ = 0;    // of the sync on the wire; 0: none
 
-  std::set<ServerId> failed_;   // named since the last successful grant
   WritePatience patience_{env_, file_.options.patience};
+  PipelineRecovery recovery_{env_, file_.master, file_.health, patience_};
 };
 
 }  // namespace picket

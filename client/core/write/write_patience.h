@@ -15,6 +15,7 @@ class WritePatience {
  public:
   WritePatience(Env& env, Nanos limit) : env_(env), limit_(limit) {}
 
+  Nanos limit() const { return limit_; }
   // One more failure. Returns when it has gone on for too long: `limit` after the first since anything succeeded.
   Mono Failed();
   // Before the next attempt: longer with each failure, and as long as the one who refused asks for.

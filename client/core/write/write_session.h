@@ -26,7 +26,7 @@
 #include "client/core/session/server_health.h"
 #include "client/core/session/session_keeper.h"
 #include "client/core/write/chunk_stream.h"
-#include "client/core/write/write_patience.h"
+#include "client/core/write/pipeline_recovery.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "proto/client_master.pb.h"
@@ -110,6 +110,8 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   Task<Status> BeginChunk();
   Task<Result<proto::WriteGrant>> AskForChunk(const proto::MutationId* mutation, std::vector<ServerId> avoided,
                                               Mono deadline);
+  // An error once the session has ended. Unlike Usable, none while it is closing.
+  Status Running() const;
   Task<Status> Recover();
   Task<Status> Refresh();
   Task<Status> Seal();
@@ -176,11 +178,11 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   std::optional<proto::ChunkLocation> reopen_;  // the file's last chunk, until it is begun again
   std::shared_ptr<ChunkStream> stream_;
   uint64_t sent_end_ = 0;       // the furthest byte of this chunk that was ever there or sent
-  std::set<ServerId> failed_;   // named since the last successful grant
   std::deque<Unsynced> unsynced_;  // chunks sealed without a sync
   std::set<ServerId> unreachable_;  // found so while those chunks are being synced
   ServerHealth health_;         // servers that a new chunk had better avoid
   WritePatience patience_{env_, options_.patience};
+  PipelineRecovery recovery_{env_, master_, health_, patience_};
 
   bool may_put_ = false;        // its reserved chunk was not tried yet
   bool closing_ = false;

@@ -173,7 +173,6 @@ Task<Status> WriteSession::OpenStream(proto::WriteGrant grant, uint64_t acked) {
   }
   stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), options_.sync, news_, keeper_->channels());
   sent_ = 0;
-  failed_.clear();
   Absorb();
   if (!queue_.empty() && queue_.front().index == index_ && queue_.front().packet.offset < length) {
     auto tail = TailOf(queue_.front().packet, length);
@@ -184,23 +183,20 @@ Task<Status> WriteSession::OpenStream(proto::WriteGrant grant, uint64_t acked) {
   co_return Status();
 }
 
+Status WriteSession::Running() const {
+  if (ended_) return Fail(Code::kInvalidArgument, options_.path + ": the writer has ended");
+  return {};
+}
+
 Task<Status> WriteSession::Refresh() {
   const auto stream = stream_;
-  const Error cause = *stream->broken();
-  const Mono end = patience_.Failed();
-  // Expired again: the primary has not heard of the new key yet.
-  if (patience_.failures() > 1) co_await patience_.BackOff(cause);
+  auto token = co_await recovery_.Refresh(stream, [this] { return Running(); });
   if (ended_) co_return Status();
-  if (env_.Now() >= end) co_return Fail(cause);
-  auto token = co_await RefreshToken(master_, stream->grant().token(), end);
-  if (ended_) co_return Status();
-  if (!token) {
-    if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
-    stream->Break(std::move(token).error());
-    co_return Status();
+  if (!token) co_return Fail(std::move(token).error());
+  if (*token) {
+    stream->Renew(std::move(**token));
+    sent_ = 0;
   }
-  stream->Renew(std::move(*token));
-  sent_ = 0;
   co_return Status();
 }
 
@@ -208,43 +204,23 @@ Task<Status> WriteSession::Recover() {
   if (stream_->expired()) co_return co_await Refresh();
   const Error cause = *stream_->broken();
   const auto old = stream_;
-  patience_.Broke(cause);
-  WriteFailure failure = JudgeWriteFailure(cause, old->primary(), patience_.failures() > 0);
+  const WriteFailure failure = recovery_.Classify(cause, old->primary());
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
   old->Stop();
-  if (failure.verdict == WriteVerdict::kProbe) {
-    const bool alive = co_await Answers(&env_, old->primary_endpoint());
-    if (ended_) co_return Status();
-    if (!alive) failure = {WriteVerdict::kBlame, old->primary()};
-  }
-  if (failure.verdict == WriteVerdict::kBlame) {
-    failed_.insert(failure.blamed);
-    health_.Disappointed(failure.blamed, env_.Now());
-  }
+  co_await recovery_.Blame(failure, old->grant().chain(0));
+  if (ended_) co_return Status();
   PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke at {} bytes acknowledged: {}", options_.path,
              ToHex(old->grant().token().chunk()), Version(old->grant().token().version()).ToString(), old->acked(),
              cause.ToString());
-  Error last = cause;
-  for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
-    if (patience_.failures() > 1) co_await patience_.BackOff(last);
-    if (ended_) co_return Status();
-    if (env_.Now() >= end) break;
-    proto::GrantRequest request = GoOnRequest(old->grant(), old->acked(), failed_, cause);
-    Sign(&request);
-    auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), end);
-    if (ended_) co_return Status();
-    if (grant) {
-      env_.Reached("writer_goes_on");
-      co_return co_await OpenStream(std::move(*grant), old->acked());
-    }
-    last = std::move(grant).error();
-    if (last.code == Code::kNotEnoughReplicas) {
-      failed_.clear();  // who failed may be better than nobody
-    } else if (!NeedsNewToken(last.code)) {
-      co_return Fail(patience_.GivenUp(std::move(last)));
-    }
-  }
-  co_return Fail(patience_.GivenUp(std::move(last)));
+  PipelineRecovery::Writer writer{[this] { return Running(); }, [this, old](proto::GrantRequest* request) {
+                                    request->set_acked_length(old->acked());
+                                    Sign(request);
+                                  }};
+  auto grant = co_await recovery_.Regrant(old->grant(), cause, std::move(writer));
+  if (ended_) co_return Status();
+  if (!grant) co_return Fail(std::move(grant).error());
+  env_.Reached("writer_goes_on");
+  co_return co_await OpenStream(std::move(**grant), old->acked());
 }
 
 Task<Status> WriteSession::Seal() {
