@@ -1,4 +1,4 @@
-// PUT_CHUNK: a chunk that comes whole, in one step on every server (PROTOCOL.md, Small files).
+// PUT_CHUNK: a chunk that comes whole, in one step on every server (docs/protocol/writes.md, "Small files").
 //
 // 1. The token is the master's order to make the replica, carried by the client; each server judges it itself, whoever
 //    brings it.

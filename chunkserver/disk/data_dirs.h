@@ -1,5 +1,5 @@
 // Which directories are a chunkserver's: the one it is started with, those of its configuration, and those that its
-// file `disks` names (docs/FORMATS.md). Each has the server's identity, its secret and a copy of its state, so any
+// file `disks` names (docs/formats/chunkserver.md). Each has the server's identity, its secret and a copy of its state, so any
 // one that is left is enough to start with.
 #pragma once
 

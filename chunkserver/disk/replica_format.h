@@ -1,4 +1,4 @@
-// The bytes of a replica's meta file; docs/FORMATS.md has the tables. Pure: values in, bytes out.
+// The bytes of a replica's meta file; docs/formats/chunkserver.md has the tables. Pure: values in, bytes out.
 //
 //   0      slot A   ┐ written in turn; the valid one with the higher sequence counts
 //   4096   slot B   ┘

@@ -1,6 +1,6 @@
 // What the scrubber must remember over restarts: how far its pass is, and what was found. Pure.
 //
-// The file holds a magic, a checksum, and a record::Scrub (docs/FORMATS.md). Nothing depends on it but work that
+// The file holds a magic, a checksum, and a record::Scrub (docs/formats/chunkserver.md). Nothing depends on it but work that
 // would be done twice: one that does not read is begun anew.
 #pragma once
 

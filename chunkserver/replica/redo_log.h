@@ -34,7 +34,7 @@
 
 namespace picket::cs {
 
-// The head of a record; its body follows it. docs/FORMATS.md has the table.
+// The head of a record; its body follows it. docs/formats/chunkserver.md has the table.
 struct RedoHead {
   enum class Kind : uint8_t {
     kBlock,  // the body is the block, as far as it went at that time

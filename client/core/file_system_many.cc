@@ -1,4 +1,4 @@
-// FileSystem: Stat and Mkdir of many paths (PROTOCOL.md, Many names).
+// FileSystem: Stat and Mkdir of many paths (docs/protocol/namespace.md, "Batched requests").
 //
 // 1. Neighbours go in one request, and kManyInFlight names are under way at a time: the master works on one request while
 //    the other waits for its sync, or is on its way.

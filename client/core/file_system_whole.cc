@@ -1,4 +1,4 @@
-// FileSystem: a file from bytes that are all there (PROTOCOL.md, Whole files).
+// FileSystem: a file from bytes that are all there (docs/protocol/writes.md, "Whole files").
 #include <utility>
 
 #include "client/core/file_system.h"

@@ -1,4 +1,4 @@
-// A copy of the master's metadata in a directory on this side (docs/FORMATS.md).
+// A copy of the master's metadata in a directory on this side (docs/formats/master.md).
 //
 // It is there when its manifest is, which is written last, when all else is durable; an interrupted one leaves files that
 // mean nothing and are removed by the next. One that is there is replaced in the same way: old or new, never neither.

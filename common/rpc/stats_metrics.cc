@@ -15,7 +15,7 @@ void MeasureRpc(const RpcStats& stats, MetricsPage* page) {
       page->Counter("picket_rpc_sent_bytes_total", "Payloads of answers.", static_cast<double>(of.sent_bytes), labels);
     }
     for (const auto& [code, count] : of.refused) {
-      page->Counter("picket_rpc_refusals_total", "Requests refused or failed, by the code of docs/PROTOCOL.md.",
+      page->Counter("picket_rpc_refusals_total", "Requests refused or failed, by the code of docs/protocol/errors.md.",
                     static_cast<double>(count),
                     {{"method", proto::Method_Name(method)}, {"code", std::string(CodeName(code))}});
     }

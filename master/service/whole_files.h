@@ -1,5 +1,5 @@
 // RESERVE_FILE and COMMIT_FILE: a small file whose bytes are stored first, and which then appears, closed, in one batch
-// (PROTOCOL.md, Whole files). It never has a write session, so nobody sees it unfinished and nothing is to be recovered.
+// (docs/protocol/writes.md, "Whole files"). It never has a write session, so nobody sees it unfinished and nothing is to be recovered.
 //
 // 1. A reservation promises nothing about the name. Rights, conditions, quotas and layout are judged in the batch of the
 //    commit, as those of a CREATE that arrives then.

@@ -1,4 +1,4 @@
-// A backup of the metadata, as bytes (docs/FORMATS.md): pages of rows, and a manifest that vouches for them. Pure.
+// A backup of the metadata, as bytes (docs/formats/master.md): pages of rows, and a manifest that vouches for them. Pure.
 //
 // 1. Each page bears the CRC32C of its rows, chained to the page before: one that is damaged, lost or out of its place is
 //    found there.

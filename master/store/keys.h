@@ -1,6 +1,6 @@
 // The keys of the master's metadata: one letter for the table, then fields whose byte order is their
 // order (big-endian integers, names in UTF-8 bytes). The values are messages of proto/records.proto
-// unless said otherwise. docs/FORMATS.md describes every table.
+// unless said otherwise. docs/formats/master.md describes every table.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Chunks that writers of new files may put whole (PROTOCOL.md, Small files): id, first version and members are promised
+// Chunks that writers of new files may put whole (docs/protocol/writes.md, "Small files"): id, first version and members are promised
 // with CREATE's answer, and nothing of them is on the disk before the file is closed.
 //
 // 1. A reservation stands as long as the write session that it was made for: whoever takes the file over, and the next

@@ -1,4 +1,4 @@
-"""Frames and calls made by hand (docs/PROTOCOL.md, "Frames and calls"): as nobody sends them who means well."""
+"""Frames and calls made by hand (docs/protocol/README.md, "Frames and RPCs"): as nobody sends them who means well."""
 
 import socket
 import struct

@@ -1,5 +1,5 @@
 // The protocol of one file with one chunk, or two: grants, mutations, lease recovery, seals, deletes, copies, a
-// master that crashes, is restored from a copy, or is taken over (docs/PROTOCOL.md). Every function adds the
+// master that crashes, is restored from a copy, or is taken over (docs/protocol/README.md). Every function adds the
 // steps that are possible in a world; search.h goes through all of them.
 //
 // What a step may break, by name; those of allowed_steps.h too, which the code's events are held to as well:

@@ -1,4 +1,4 @@
-// Grants: mint, ask, make equal under a version of its own, commit, lease (docs/PROTOCOL.md, "A member fails").
+// Grants: mint, ask, make equal under a version of its own, commit, lease (docs/protocol/recovery.md, "Pipeline recovery").
 #include <algorithm>
 #include <bit>
 

@@ -1,4 +1,4 @@
-// The life of a replica after it was written: deletes and copies (docs/PROTOCOL.md, "Replicas that do not count").
+// The life of a replica after it was written: deletes and copies (docs/protocol/lifecycle.md, "Collecting invalid replicas").
 #include <algorithm>
 #include <bit>
 

@@ -1,7 +1,7 @@
 // A small file that is put whole: its first chunk is reserved with CREATE, put on every member by the token alone, and
 // gets its record in the batch that closes the file. One reservation, two servers; the writer may go another way, the
 // session may be taken over, the master starts anew and has forgotten the reservation, what belongs to no file is
-// collected, the file is deleted, and the put comes late or again. PROTOCOL.md, Small files.
+// collected, the file is deleted, and the put comes late or again. docs/protocol/writes.md, "Small files".
 //
 // Checked:
 //   P1  the bytes of a closed file are on every member

@@ -1,4 +1,4 @@
-// Lease recovery: a fresh generation, BEGIN, content and length, FINISH, commit (docs/PROTOCOL.md, "A writer stalls").
+// Lease recovery: a fresh generation, BEGIN, content and length, FINISH, commit (docs/protocol/recovery.md, "Lease recovery").
 #include <algorithm>
 
 #include "tests/model/chunk_model.h"

@@ -1,4 +1,4 @@
-// A whole chunk, sent once to all members of its reservation (PROTOCOL.md, Small files).
+// A whole chunk, sent once to all members of its reservation (docs/protocol/writes.md, "Small files").
 #pragma once
 
 #include <memory>

@@ -8,7 +8,7 @@
 
 namespace picket::client {
 
-// What went wrong, by kind. The names are those of docs/PROTOCOL.md; new ones may be added.
+// What went wrong, by kind. The names are those of docs/protocol/errors.md; new ones may be added.
 enum class ErrorKind : uint16_t {
   kInvalidArgument,
   kNotFound,

@@ -1,4 +1,4 @@
-// The bytes of a connection (docs/PROTOCOL.md, "Frames and calls"). No I/O: see TcpConn.
+// The bytes of a connection (docs/protocol/README.md, "Frames and RPCs"). No I/O: see TcpConn.
 //
 //   preface, once, from the connecting side: "PICKET", protocol number (2 bytes)
 //   frame: magic, header length, payload length, CRC32C of the header (4 bytes each), header, payload

@@ -1,4 +1,4 @@
-// TCP with the frames of docs/PROTOCOL.md. Names are resolved and connections made off the loop.
+// TCP with the frames of docs/protocol/README.md. Names are resolved and connections made off the loop.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>

@@ -1,5 +1,5 @@
 // The ways in which fencing is commonly got wrong, each as a scene with the real roles that such a system would
-// not survive. docs/TESTING.md has the whole list; those that need no cluster are with the units.
+// not survive. docs/testing.md has the whole list; those that need no cluster are with the units.
 #include <algorithm>
 #include <ranges>
 

@@ -1,5 +1,5 @@
 // A chunkserver for tests of the master: speaks the whole conversation with it and obeys its orders as
-// PROTOCOL.md says, with contents in memory; and misbehaves on request: loses an answer, refuses, holds an
+// docs/protocol/README.md says, with contents in memory; and misbehaves on request: loses an answer, refuses, holds an
 // order back, comes back with less than it had.
 #pragma once
 

@@ -106,7 +106,7 @@ class RotSlot(_Rot):
 
 
 def newest_slot(path):
-    """0 or 1: the one with the higher sequence (docs/FORMATS.md)."""
+    """0 or 1: the one with the higher sequence (docs/formats/chunkserver.md)."""
     with open(path, "rb") as file:
         sequences = [struct.unpack_from("<Q", file.read(SLOT_BYTES).ljust(SLOT_BYTES, b"\0"), SEQUENCE_AT)[0]
                      for _ in (0, 1)]

@@ -58,7 +58,7 @@ class DamageTest : public disk_test::ReplicaFileTest {
     head.salt = salt;
     Replace(RedoPath(), bytes + EncodeRedoHead(head) + body);
   }
-  // The files as the release with directory format 3 leaves them, encoded here from docs/FORMATS.md.
+  // The files as the release with directory format 3 leaves them, encoded here from docs/formats/chunkserver.md.
   void RewriteAsFormat3() {
     std::string bytes;
     for (const auto& [head, body] : Records()) {
