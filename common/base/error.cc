@@ -2,6 +2,14 @@
 
 namespace picket {
 
+Error::Error() = default;
+Error::Error(Code c, std::string m) : code(c), message(std::move(m)) {}
+Error::Error(const Error&) = default;
+Error::Error(Error&&) noexcept = default;
+Error& Error::operator=(const Error&) = default;
+Error& Error::operator=(Error&&) noexcept = default;
+Error::~Error() = default;
+
 std::string_view CodeName(Code code) {
   switch (code) {
     case Code::kOk: return "OK";

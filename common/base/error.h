@@ -81,8 +81,14 @@ struct Error {
   std::string next_step;      // what the caller should do
   uint32_t retry_after_ms = 0;
 
-  Error() = default;
-  Error(Code c, std::string m) : code(c), message(std::move(m)) {}
+  // Not inline: every function that returns a Result would compile its own copies of them.
+  Error();
+  Error(Code c, std::string m);
+  Error(const Error&);
+  Error(Error&&) noexcept;
+  Error& operator=(const Error&);
+  Error& operator=(Error&&) noexcept;
+  ~Error();
 
   Error&& WithTokens(uint64_t t, uint64_t m) && { token = t; mark = m; return std::move(*this); }
   Error&& WithHolder(std::string h) && { holder = std::move(h); return std::move(*this); }

@@ -42,7 +42,7 @@ _ALLOWED = {
     "rpc": _SEAM | {"obs", "proto", "rpc"},
     "identity": _SEAM | {"obs", "proto", "identity"},
     "daemon": _SEAM | {"obs", "posix", "daemon"},
-    "pch": _SEAM | {"proto", "pch"},
+    "pch": _SEAM | {"proto", "pch", "rpc"},
     "proto": set(),
     "master": _ROLE | {"master"},
     "chunkserver": _ROLE | {"chunkserver"},
