@@ -25,10 +25,6 @@ struct PlacementCandidate {
   bool slow = false;             // much slower than its peers, lately
   std::string host = {};
   std::string no_room = {};      // why free_bytes is 0, if not for lack of bytes
-};      // why free_bytes is 0, if not for lack of bytes
-=======
-  std::string host = {};
->>>>>>> b353ae9 (master: spread replicas over hosts, and refuse a copy of a running chunkserver)
 };
 
 struct PlacementRequest {
