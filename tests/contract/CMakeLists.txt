@@ -9,7 +9,7 @@ picket_unity(picket_contract)
 # … and run over each implementation.
 picket_test(contract_posix
   SOURCES
-    contract_posix.cc database_env_test.cc frame_codec_test.cc lent_payload_test.cc posix_env_test.cc posix_fs_test.cc relay_test.cc
+    contract_posix.cc database_env_test.cc frame_codec_test.cc lent_payload_test.cc posix_env_test.cc posix_fs_test.cc worker_pool_test.cc
     inbound_conns_test.cc resolver_test.cc solitude_test.cc tcp_net_test.cc timer_heap_test.cc
   LINK picket_contract picket_env_posix)
 picket_test(contract_sim SOURCES sim_fixture.cc LINK picket_contract picket_sim)

@@ -91,24 +91,10 @@ bool Loop::Poll(Mono begun) {
   return found;
 }
 
-Fn Loop::Offered() {
-  if (!offer_) return nullptr;
-  const Running here(this);
-  const bool nothing_else = idle() && solitude_.alone() && io_.poll_one() == 0 && !stopped_;
-  return std::exchange(offer_, nullptr)(nothing_else);
-}
-
-void Loop::CatchUp() {
-  const Running here(this);
-  io_.poll();
-  RunReady();
-}
-
 void Loop::Kill(const std::function<void()>& abandon) {
   const Running here(this);
   dead_ = true;
   timers_.Clear();
-  offer_ = nullptr;
   size_t destroyed = 0;
   do {
     abandon();

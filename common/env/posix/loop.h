@@ -68,19 +68,6 @@ class Loop {
 
   Solitude& solitude() { return solitude_; }
 
-  // ---- blocking calls that the loop's thread makes itself (relay.h)
-  // Asked once for a call that its pool holds back. `here`: it is wanted, to be made at once; else, and when the answer
-  // is nothing, a worker makes it.
-  using Decide = std::move_only_function<Fn(bool here)>;
-  void TakeOffers(bool takes) { takes_offers_ = takes; }
-  bool wants_offer() const { return takes_offers_ && !offer_ && solitude_.alone(); }
-  // REQUIRES: wants_offer().
-  void Offer(Decide decide) { offer_ = std::move(decide); }
-  // After each turn, and after CatchUp: the call to make now. None if anything else has turned up.
-  Fn Offered();
-  // After that call: notes all that has come meanwhile.
-  void CatchUp();
-
   static Mono Now() { return Mono(BootClock::now().time_since_epoch()); }
   TimerId At(Mono when, Fn fn);
   void Cancel(TimerId id) noexcept { timers_.Cancel(id); }
@@ -104,8 +91,6 @@ class Loop {
   std::atomic<bool> stopped_ = false;
   std::deque<Fn> ready_;
   Solitude solitude_;
-  bool takes_offers_ = false;
-  Decide offer_;
 
   std::mutex mutex_;
   std::vector<Fn> foreign_;  // posted by other threads

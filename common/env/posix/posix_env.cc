@@ -8,7 +8,6 @@
 
 #include "common/base/check.h"
 #include "common/base/coding.h"
-#include "common/env/posix/relay.h"
 
 namespace picket {
 namespace {
@@ -38,7 +37,8 @@ PosixEnv::PosixEnv(PosixOptions options)
 PosixEnv::~PosixEnv() { TearDown(); }
 
 void PosixEnv::Run() {
-  posix::RunInRelay(loop_);
+  while (loop_.RunOnce(Nanos::max())) {
+  }
   TearDown();
 }
 

@@ -41,7 +41,7 @@ class PosixEnv final : public Env {
   explicit PosixEnv(PosixOptions options);
   ~PosixEnv() override;
 
-  // Runs the loop until RequestStop, on this thread and another in turn (relay.h), then tears down: waits for running disk
+  // Runs the loop until RequestStop, then tears down: waits for running disk
   // work (of files, not longer than disk_patience), destroys what is suspended. Afterwards the environment is dead.
   void Run();
   // Instead of Run, for a caller with a loop of its own: runs what is ready, waiting at most so long

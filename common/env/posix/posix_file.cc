@@ -19,7 +19,6 @@ constexpr size_t kWritePiece = 128 << 10;
 constexpr size_t kProbeStep = 64 << 10;
 
 // By what a quick disk moves in half a millisecond.
-Takes TakesFor(uint64_t bytes) { return bytes > (512 << 10) ? Takes::kLong : Takes::kUsual; }
 
 struct ReadProgress {
   size_t done = 0;
@@ -63,15 +62,14 @@ Task<Result<size_t>> PosixFile::ReadAt(uint64_t offset, Buffer into) {
     done = cached.done;
   }
   auto work = [handle = handle_, offset, into, done] { return ReadFully(*handle, offset, into, done); };
-  co_return co_await workers_.Run<Result<size_t>>(std::move(work), TakesFor(into.size()));
+  co_return co_await workers_.Run<Result<size_t>>(std::move(work));
 }
 
 Task<Status> PosixFile::WriteAt(uint64_t offset, Buffer data) {
-  unsynced_bytes_ += data.size();
   // The page cache takes it at once, unless the disk hangs.
   if (data.size() <= kInlineMax && !disks_.several()) co_return WriteFully(*handle_, offset, data);
   auto work = [handle = handle_, offset, data] { return WriteFully(*handle, offset, data); };
-  co_return co_await OnWorker(std::move(work), TakesFor(data.size()));
+  co_return co_await OnWorker(std::move(work));
 }
 
 Task<Status> PosixFile::Sync() {
@@ -79,7 +77,7 @@ Task<Status> PosixFile::Sync() {
     if (RetryOnEintr([&] { return ::fdatasync(handle->fd.get()); }) == 0) return {};
     return Fail(FinalErrnoError(errno, "sync", handle->path));
   };
-  return Timed(&syncs_, OnWorker(std::move(sync), TakesFor(std::exchange(unsynced_bytes_, 0))));
+  return Timed(&syncs_, OnWorker(std::move(sync)));
 }
 
 Task<Status> PosixFile::Timed(Durations* syncs, Task<Status> sync) {

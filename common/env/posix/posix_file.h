@@ -41,15 +41,14 @@ class PosixFile final : public File {
   static Result<size_t> ReadFully(const Handle& handle, uint64_t offset, const Buffer& into, size_t done);
   static Status WriteFully(const Handle& handle, uint64_t offset, const Buffer& data);
   static Task<Status> Timed(Durations* syncs, Task<Status> sync);
-  Task<Status> OnWorker(std::move_only_function<Status()> work, Takes takes = Takes::kUsual) {
-    return workers_.Run<Status>(std::move(work), takes);
+  Task<Status> OnWorker(std::move_only_function<Status()> work) {
+    return workers_.Run<Status>(std::move(work));
   }
 
   const DiskThreads& disks_;
   WorkerPool& workers_;
   Durations& syncs_;
   const HandlePtr handle_;
-  uint64_t unsynced_bytes_ = 0;  // written since the last Sync
 };
 
 }  // namespace picket::posix

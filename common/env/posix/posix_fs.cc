@@ -98,8 +98,7 @@ class PosixVolume final : public Volume {
 
   Task<Status> Sync() override {
     return workers_.Run<Status>(
-        [fd = fd_, dir = dir_] { return CheckedSync(::syncfs, fd->get(), "sync the file system of", dir); },
-        Takes::kLong);
+        [fd = fd_, dir = dir_] { return CheckedSync(::syncfs, fd->get(), "sync the file system of", dir); });
   }
 
  private:

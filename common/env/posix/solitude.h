@@ -1,8 +1,8 @@
 // Whether a loop has one thing to do at a time, and what it may do then to answer sooner.
 //
 // To fall asleep and be woken up takes longer than a small request's work, on a virtual machine several times as long.
-// A loop that is alone with one conversation avoids it in two ways: it looks for the next event for a moment before it
-// sleeps, and it makes a short call to the disk itself (relay.h). In a crowd both would hold others up.
+// A loop that is alone with one conversation avoids it: it looks for the next event for a moment before it sleeps.
+// In a crowd that would hold others up.
 // Pure.
 #pragma once
 

@@ -3,12 +3,11 @@
 // 1. Calls that do not return can be given up: whoever waits for one then has an error, what has not begun never does,
 //    and everything else is refused until the last of them has returned. So nothing that comes late meets what was
 //    begun after it.
-// 2. No more calls run at a time than it has threads, also when the loop's thread makes one of them (relay.h).
+// 2. No more calls run at a time than it has threads.
 // 3. What threads and the loop share outlives both: a thread that never returns keeps no process from ending.
 #pragma once
 
 #include <algorithm>
-#include <atomic>
 #include <boost/intrusive/list.hpp>
 #include <condition_variable>
 #include <deque>
@@ -27,12 +26,6 @@
 
 namespace picket::posix {
 
-// What is known of a call beforehand.
-enum class Takes {
-  kUsual,
-  kLong,  // it moves many bytes
-};
-
 class WorkerPool {
  public:
   // `name` is what the system's tools show for the threads, which start with the first work.
@@ -48,8 +41,8 @@ class WorkerPool {
   // Runs `work` on a thread and resumes on the loop with its result. The caller may be destroyed
   // meanwhile, so `work` owns what it needs.
   template <class T>
-  Task<T> Run(std::move_only_function<T()> work, Takes takes = Takes::kUsual) {
-    return RunOn<T>(this, std::move(work), takes);
+  Task<T> Run(std::move_only_function<T()> work) {
+    return RunOn<T>(this, std::move(work));
   }
 
   // How long the call has been running that has been for longest; 0: none is.
@@ -62,17 +55,9 @@ class WorkerPool {
 
  private:
   static constexpr Mono kNothing = Mono::max();
-  static constexpr size_t kGuest = 0;  // the loop's thread among the pool's
-  struct Job {
-    Fn work;
-    Takes takes = Takes::kUsual;
-  };
   struct Shared {
     explicit Shared(size_t threads_max) : calls_max(threads_max) {}
     void Work(size_t thread);
-    // REQUIRES: the mutex, which `Make` gives up meanwhile.
-    void Begin(size_t thread);
-    void Make(size_t thread, Job job, std::unique_lock<std::mutex>& lock);
     std::condition_variable* TakeIdle();
     // Gives `f` to the loop, if that is still there.
     template <class F>
@@ -81,18 +66,16 @@ class WorkerPool {
       if (!left) loop.Post(std::move(f));
     }
 
-    Mono OldestCall() const { return *std::ranges::min_element(begun); }
+    Mono OldestCall() const { return begun.empty() ? kNothing : std::ranges::min(begun); }
 
     const size_t calls_max;
-    std::atomic<int> wary = 0;  // so many more calls must be quick before the loop's thread makes one again
     std::mutex mutex;
-    std::deque<std::condition_variable> called{1};  // by thread
+    std::deque<std::condition_variable> called;  // by thread
     std::condition_variable ended;
-    std::deque<Job> queue;
-    std::vector<Mono> begun{kNothing};  // by thread: when its call did; kNothing: it has none
+    std::deque<Fn> queue;
+    std::vector<Mono> begun;  // by thread: when its call did; kNothing: it has none
     std::vector<size_t> idle;  // threads; the last is called first: its memory is in the processor's cache
     size_t threads = 0;  // that have not ended
-    size_t calls = 0;    // under way
     bool stopping = false;
 
     std::mutex returning;
@@ -124,7 +107,7 @@ class WorkerPool {
   }
 
   template <class T>
-  static Task<T> RunOn(WorkerPool* pool, std::move_only_function<T()> work, Takes takes) {
+  static Task<T> RunOn(WorkerPool* pool, std::move_only_function<T()> work) {
     if (pool->Refuses()) co_return Refusal<T>(*pool->given_up_);
     WaiterFor<T> waiter(pool->env_, pool->loop_.solitude());
     pool->waiters_.push_back(waiter);
@@ -135,16 +118,12 @@ class WorkerPool {
       shared->Return(loop,
                      [done = std::move(done), value = std::move(value)]() mutable { done->Set(std::move(value)); });
     };
-    pool->Place({std::move(job), takes});
+    pool->Enqueue(std::move(job));
     co_return co_await waiter.done->Wait();
   }
   // Given up, and a call has not returned yet.
   bool Refuses();
-  // Holds it back where that may save a hand-over, else queues it.
-  void Place(Job job);
-  void Enqueue(Job job);
-  // What is held back goes to a worker; `here`: to the caller, if no other call is before it.
-  Fn Release(bool here = false);
+  void Enqueue(Fn job);
 
   Env& env_;
   Loop& loop_;
@@ -152,7 +131,6 @@ class WorkerPool {
   const std::shared_ptr<Shared> shared_;
   // Loop thread only:
   std::vector<std::thread> threads_;
-  std::optional<Job> held_;  // offered to the loop, which decides at the end of its turn
   boost::intrusive::list<Waiter, boost::intrusive::constant_time_size<false>> waiters_;
   std::optional<Error> given_up_;
 };
