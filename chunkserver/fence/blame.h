@@ -13,6 +13,7 @@
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
+#include "common/env/net.h"
 #include "proto/common.pb.h"
 
 namespace picket::cs {
@@ -37,7 +38,7 @@ inline Error BlameHop(Error e, const proto::Hop& hop, ServerId self) {
         .WithNextStep("ask the master for a grant");
   }
   if (e.server != 0) return e;
-  if (e.code == Code::kCorrupt) {
+  if (e.code == Code::kCorrupt || IsLocalShortage(e.os_error)) {
     e.server = self.value;
     return e;
   }

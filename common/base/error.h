@@ -80,6 +80,7 @@ struct Error {
   uint64_t server = 0;        // the server that failed or refused, when it is not the one that answers
   std::string next_step;      // what the caller should do
   uint32_t retry_after_ms = 0;
+  int os_error = 0;           // the errno of a failed connect; never sent to a peer
 
   // Not inline: every function that returns a Result would compile its own copies of them.
   Error();

@@ -1,5 +1,6 @@
 #include "common/env/net.h"
 
+#include <cerrno>
 #include <charconv>
 
 #include "common/base/printable.h"
@@ -52,6 +53,12 @@ Buffer Payload::buffer() const {
   PICKET_CHECK(!std::holds_alternative<FileSlice>(data_));
   if (auto* b = std::get_if<Buffer>(&data_)) return *b;
   return Buffer();
+}
+
+bool IsConnectionRefused(const Error& error) { return error.os_error == ECONNREFUSED; }
+
+bool IsLocalShortage(int os_error) {
+  return os_error == EMFILE || os_error == ENFILE || os_error == ENOMEM || os_error == ENOBUFS;
 }
 
 }  // namespace picket

@@ -63,6 +63,11 @@ inline constexpr size_t kMaxFramePayload = 1 << 20;  // no packet above 1 MiB (d
 
 // One connection. FIFO in each direction; a break loses a suffix, never a middle. Owned by its
 // creator, must not outlive the environment.
+// Of a failed Connect: nothing listens at that address. Other failures say nothing about what runs there.
+bool IsConnectionRefused(const Error& error);
+// Of an errno (Error::os_error): this process lacks descriptors or memory, which says nothing about the peer.
+bool IsLocalShortage(int os_error);
+
 class FrameConn {
  public:
   virtual ~FrameConn() = default;  // closes
@@ -70,6 +75,8 @@ class FrameConn {
   virtual bool Send(Frame frame) = 0;
   // The peer has shown that it has read the frame with that receipt, and so all before it.
   virtual void Delivered(uint64_t /*receipt*/) {}
+  // A request that was received will get no response.
+  virtual void Discarded() {}
   // Bytes queued and not yet handed to the kernel: the back-pressure signal.
   virtual size_t QueuedBytes() const = 0;
   // Returns when QueuedBytes() <= limit or the connection is broken. One waiter at a time is enough

@@ -14,9 +14,11 @@ constexpr Nanos kOwnPause = 500ms;
 constexpr int kLatencyFactor = 4;
 constexpr Nanos kLatencyValidFor = 60s;
 
-// A refusal or a closed connection also proves that the process runs.
+// A refusal or a closed connection also proves that the process runs. A probe that this process could not send
+// must not count as silence either.
 bool ProvesLife(const Result<RpcReply>& reply) {
-  return reply || (reply.error().code != Code::kDeadlineExceeded && reply.error().code != Code::kUnavailable);
+  return reply || IsLocalShortage(reply.error().os_error) ||
+         (reply.error().code != Code::kDeadlineExceeded && reply.error().code != Code::kUnavailable);
 }
 
 }  // namespace

@@ -119,7 +119,10 @@ void Responder::Reply(Result<RpcReply> reply) {
 }
 
 void Responder::Drop() {
-  if (auto conn = std::exchange(conn_, {}).lock()) conn->End(bytes_);
+  auto conn = std::exchange(conn_, {}).lock();
+  if (!conn) return;
+  conn->frames->Discarded();
+  conn->End(bytes_);
 }
 
 struct RpcServer::State {

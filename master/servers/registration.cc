@@ -96,7 +96,7 @@ Task<Registration::Probe> Registration::ProbeAt(Endpoint at, ServerId server, In
   probe.at = at;
   Channel channel(env_, std::move(at));
   const auto hello = co_await channel.Call<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), kProbeTimeout);
-  if (hello ? hello->server() != server.value : hello.error().code == Code::kUnavailable) {
+  if (hello ? hello->server() != server.value : IsConnectionRefused(hello.error())) {
     probe.found = Probe::Found::kNobody;
   } else if (hello && hello->incarnation() != newcomer.value) {  // the same boot may be one process with two addresses
     probe.found = Probe::Found::kAnotherProcess;

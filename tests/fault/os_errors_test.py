@@ -42,7 +42,8 @@ class Connections(LoneServerTest):
         master = self.master().address
         server = self.chunkserver(master, "--http=127.0.0.1:0", descriptors=100)
         eventually(lambda: healthy(server.http), "the chunkserver is registered")
-        for kind, says in (("silent", b""), ("preface", PREFACE), ("used", PREFACE + frame(request(100, b"")))):
+        for kind, says in (("silent", b""), ("preface", PREFACE), ("used", PREFACE + frame(request(100, b""))),
+                           ("expired", PREFACE + frame(request(100, b"", timeout_ms=0)))):
             held = [connect(server.address) for _ in range(110)] + [connect(server.http) for _ in range(50)]
             for connection in held:
                 self.addCleanup(connection.close)

@@ -25,6 +25,8 @@ constexpr size_t kFramesPerSend = 32;
 constexpr size_t kBytesPerSend = 512 << 10;
 // So much of a payload, or more, is awaited as a whole: each wake-up costs more than copying 64 KiB.
 constexpr size_t kLargeRest = 128 << 10;
+// Fewer bytes in one read do not keep a connection from counting as idle.
+constexpr size_t kTrickle = 1024;
 constexpr Nanos kPayloadPatience = 50ms;  // for it to come whole
 // What a reader or a writer has under way. The kernel sizes its window by the round trip, which on a short way is far
 // less: the sender then stands still while this side works on a packet.
@@ -74,6 +76,9 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   void Break(Code code, const std::string& why);
 
   bool Busy() const override { return unanswered > 0 || !queue.empty(); }
+  void RequestEnded() {
+    if (inbound != nullptr && unanswered > 0 && --unanswered == 0) inbound->Touch(inbound_handle);
+  }
   void Drop(const std::string& why) override { Break(Code::kConnectionLost, why); }
 
   Env& env;
@@ -106,7 +111,7 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
 bool TcpConn::State::Send(Frame frame) {
   PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
   if (error || loop.dead()) return false;
-  if (inbound != nullptr && unanswered > 0 && --unanswered == 0) inbound->Touch(inbound_handle);
+  RequestEnded();
   if (frame.payload.size() == 0) frame.payload = Payload();
   if (frame.payload.size() >= kLargeRest) loop.solitude().Streams();
   if (const FileSlice* slice = frame.payload.file()) {
@@ -298,6 +303,8 @@ void TcpConn::State::OnRead(const error_code& ec, size_t size) {
     decoder.Filled(size);
     frames_of_read = 0;
     if (accepted) loop.solitude().Asked();
+    // A large request that is still arriving is activity; a trickle of bytes is not.
+    if (inbound != nullptr && size >= kTrickle) inbound->Touch(inbound_handle);
   } else {
     Break(Code::kConnectionLost, ec == asio::error::eof ? "closed by the peer" : ec.message());
   }
@@ -337,6 +344,7 @@ void TcpConn::Track(InboundConns& inbound) {
 
 bool TcpConn::Send(Frame frame) { return state_->Send(std::move(frame)); }
 void TcpConn::Delivered(uint64_t receipt) { state_->queue.Delivered(receipt); }
+void TcpConn::Discarded() { state_->RequestEnded(); }
 size_t TcpConn::QueuedBytes() const { return state_->queue.bytes(); }
 Task<> TcpConn::Drained(size_t limit) { return State::AwaitDrained(state_, limit); }
 Task<Result<Frame>> TcpConn::Recv() { return State::Receive(state_); }

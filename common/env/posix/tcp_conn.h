@@ -26,6 +26,7 @@ class TcpConn final : public FrameConn {
   void Track(InboundConns& inbound);
 
   bool Send(Frame frame) override;
+  void Discarded() override;
   void Delivered(uint64_t receipt) override;
   size_t QueuedBytes() const override;
   Task<> Drained(size_t limit) override;

@@ -45,18 +45,20 @@ class Alarm {
 // Sockets are made and accepted by hand: Asio's would be inherited by child processes.
 constexpr int kSocketFlags = SOCK_NONBLOCK | SOCK_CLOEXEC;
 
+std::unexpected<Error> SocketError(const std::string& what, int os_error) {
+  Error error(Code::kUnavailable, what + ": " + std::generic_category().message(os_error));
+  error.os_error = os_error;
+  return Fail(std::move(error));
+}
+
 Result<tcp::socket> Adopt(Loop& loop, const tcp& protocol, UniqueFd fd) {
-  if (!fd) return Fail(Code::kUnavailable, "cannot make a socket: " + std::generic_category().message(errno));
+  if (const int failed = errno; !fd) return SocketError("cannot make a socket", failed);
   tcp::socket socket(loop.io());
   error_code ec;
   socket.assign(protocol, fd.get(), ec);
-  if (ec) return Fail(Code::kUnavailable, "cannot watch a socket: " + ec.message());
+  if (ec) return SocketError("cannot watch a socket", ec.value());
   fd.release();
   return socket;
-}
-
-bool IsResourceShortage(int error) {
-  return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
 
 class TcpListener final : public Listener {
@@ -133,7 +135,7 @@ Task<Result<std::unique_ptr<FrameConn>>> TcpListener::AcceptOn(std::shared_ptr<S
       continue;
     }
     const int error = errno;
-    const bool shortage = IsResourceShortage(error);
+    const bool shortage = IsLocalShortage(error);
     if (error == EAGAIN || (!shortage && ++failures < kAcceptFailuresMax)) continue;
     state->Warn(fmt::format("cannot accept on {}: {}; new connections wait{}", ToText(from->local),
                             std::generic_category().message(error),
@@ -226,7 +228,7 @@ Task<Result<std::unique_ptr<FrameConn>>> TcpNet::ConnectOne(const Endpoint* to, 
   if (ec == asio::error::timed_out) {
     co_return Fail(Code::kDeadlineExceeded, "no answer from " + to->ToString() + " while connecting");
   }
-  co_return Fail(Code::kUnavailable, "cannot connect to " + to->ToString() + ": " + ec.message());
+  co_return SocketError("cannot connect to " + to->ToString(), ec.value());
 }
 
 }  // namespace picket::posix

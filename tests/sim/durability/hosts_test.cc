@@ -117,7 +117,7 @@ class Hosts : public testing::Test {
   proto::Hop FirstServer() { return Do(fs_->Report())->servers(0).hop(); }
 
   // As a copy of the first server's directory registers, which has counted its own boot.
-  Status RegisterCopyOf(const proto::Hop& original) {
+  Status RegisterCopyOf(const proto::Hop& original, const std::string& host = {}) {
     Channel channel(client_, options_.listen);
     proto::RegisterBeginRequest begin;
     begin.set_cluster(secret_.cluster);
@@ -129,7 +129,7 @@ class Hosts : public testing::Test {
     proto::RegisterCompleteRequest complete;
     complete.set_server(original.server());
     complete.set_incarnation(original.incarnation() + 1);
-    complete.set_host(client_.host());
+    complete.set_host(host.empty() ? client_.host() : host);
     complete.set_port(Cluster::kChunkserverPort);
     complete.set_proof(ChunkserverProof(secret_, challenge->challenge(), begin.nonce(), ServerId(original.server()),
                                         Incarnation(complete.incarnation())));
@@ -237,6 +237,14 @@ TEST_F(Hosts, ACopyOfARunningServerIsRefused) {
   node.Crash(Node::Death::kProcess);
   world_.RunFor(options_.suspect_after);
   EXPECT_TRUE(RegisterCopyOf(FirstServer())) << "the original has stopped for good";
+}
+
+TEST_F(Hosts, AFailedNameLookUpDoesNotAdmitACopy) {
+  AddHost({""}).Crash(Node::Death::kProcess);
+  ASSERT_TRUE(RegisterCopyOf(FirstServer(), "unknown")) << "a move";
+  const Status refused = RegisterCopyOf(FirstServer());
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, testing::HasSubstr("has sent a heartbeat within suspect_after"));
 }
 
 TEST_F(Hosts, ACopyThatReachesARestartedMasterFirstIsRefused) {

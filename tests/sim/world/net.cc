@@ -368,7 +368,9 @@ Task<Result<std::unique_ptr<FrameConn>>> SimNet::Connect(Endpoint to, Nanos time
   }
   if (listener == nullptr) {
     co_await node_.Sleep(Latency(world));
-    co_return Fail(Code::kUnavailable, "connect to " + to.ToString() + ": connection refused");
+    Error refused(Code::kUnavailable, "connect to " + to.ToString() + ": connection refused");
+    refused.os_error = ECONNREFUSED;
+    co_return Fail(std::move(refused));
   }
   auto here = MakeSocket(to.ToString());
   auto there = peer->sim_net().MakeSocket(node_.host() + ":" + std::to_string(kFirstEphemeralPort + here->id() % 20000));
