@@ -275,6 +275,8 @@ Task<Status> Chunkserver::Start() {
   if (!dirs) co_return RefuseStart(std::move(dirs).error());
   auto secret = co_await CheckDirectories(&env_, &*dirs);
   if (!secret) co_return RefuseStart(std::move(secret).error());
+  // A port that is taken must refuse the start before the directory is changed.
+  PICKET_CO_TRY(env_.net().Listen(options_.listen));
   if (Status claimed = co_await cs::ClaimDataDirs(&env_, &*dirs); !claimed) co_return RefuseStart(claimed.error());
   const DataDir& first = dirs->open.front();
   parts_ = std::make_unique<Parts>(env_, options_, *dirs, std::move(*secret));

@@ -179,12 +179,12 @@ Task<Status> DiskKeeper::Add(std::string path) {
   }
   auto ticket = co_await changing_.Lock();
   if (const auto row = rows_.find(path); row != rows_.end() && row->second.disk) co_return Status();
-  auto dir = co_await DataDir::Open(&env_, path, kRole);
+  auto dir = co_await DataDir::Inspect(&env_, path, kRole);
   if (!dir && dir.error().code == Code::kNotFound) {
     std::map<std::string, std::string> files;
     files[kSecretFile] = FormatClusterSecret(secret_);
     PICKET_CO_TRY(co_await InitDataDir(&env_, path, kRole, gate_.self().cluster, gate_.self().server, files));
-    dir = co_await DataDir::Open(&env_, path, kRole);
+    dir = co_await DataDir::Inspect(&env_, path, kRole);
   }
   if (!dir) co_return Fail(dir.error());
   if (dir->identity().server != gate_.self().server || dir->identity().cluster != gate_.self().cluster) {
@@ -192,6 +192,7 @@ Task<Status> DiskKeeper::Add(std::string path) {
                                               " of cluster " + dir->identity().cluster)
                        .WithNextStep("start that server on it, or give an empty directory"));
   }
+  PICKET_CO_TRY(co_await DataDir::Claim(&env_, &*dir));
   PICKET_CO_TRY(co_await state_.AddCopy(StateOf(path)));
   auto came = co_await store_.AddDisk(path, &state_, true);
   if (!came) {

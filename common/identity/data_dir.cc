@@ -97,6 +97,18 @@ std::string WithoutTrailingSlashes(std::string dir) {
   return dir;
 }
 
+// For a disk that has no room for a new file. A write of the same length within one sector is atomic too; for any
+// other, `no_room` is returned.
+Task<Status> RewriteInPlace(Fs* fs, std::string path, std::string content, Error no_room) {
+  constexpr size_t kSectorBytes = 512;
+  auto file = co_await fs->Open(path, OpenMode::kReadWrite);
+  if (!file) co_return Fail(std::move(file).error());
+  const auto size = co_await (*file)->Size();
+  if (!size || *size != content.size() || *size > kSectorBytes) co_return Fail(std::move(no_room));
+  PICKET_CO_TRY(co_await (*file)->WriteAt(0, Buffer::Copy(content)));
+  co_return co_await (*file)->Sync();
+}
+
 }  // namespace
 
 Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::string cluster, ServerId server,
@@ -186,7 +198,11 @@ Task<Status> DataDir::Claim(Env* env, DataDir* dir) {
   DirIdentity& id = dir->identity_;
   if (id.format < DataDirFormat(id.role)) {
     id.format = DataDirFormat(id.role);
-    PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir->Path(kIdentityFile), Format(id)));
+    Status written = co_await WriteFileAtomic(&fs, dir->Path(kIdentityFile), Format(id));
+    if (!written && written.error().code == Code::kNoSpace) {
+      written = co_await RewriteInPlace(&fs, dir->Path(kIdentityFile), Format(id), written.error());
+    }
+    co_return written;
   }
   co_return Status();
 }

@@ -137,12 +137,12 @@ class Sweep(ClusterTest):
         self.cluster.kill(name, how)
 
     @contextlib.contextmanager
-    def started(self, root: pathlib.Path, rule: str, master: str) -> Iterator[Optional[int]]:
+    def started(self, root: pathlib.Path, rule: str, master: str, port: int = 0) -> Iterator[Optional[int]]:
         """The port of a chunkserver on that directory, or None if it refused to start."""
         rules = pathlib.Path(self.scratch, "rules")
         rules.write_text(rule + "\n")
         self.log_path = pathlib.Path(self.scratch, "log")
-        command = [CHUNKSERVER_PROGRAM, f"--dir={root}", "--listen=127.0.0.1:0", f"--master={master}"]
+        command = [CHUNKSERVER_PROGRAM, f"--dir={root}", f"--listen=127.0.0.1:{port}", f"--master={master}"]
         environment = dict(os.environ, LD_PRELOAD=LIBRARY, PICKET_FAILPOINTS=str(rules))
         with self.log_path.open("wb") as log, background(
                 subprocess.Popen(command, env=environment, stdout=log, stderr=log)) as process:
@@ -241,8 +241,13 @@ class Sweep(ClusterTest):
         (root / "LOCK").unlink()
         self.assertFalse(self.check(root, "server_state", "empty", master))
         (root / "server_state").write_bytes(state)
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            with self.started(root, "", master, taken.getsockname()[1]) as port:
+                self.assertIsNone(port)
+        self.assertIn("format = 3", identity.read_text())
         (root / "replicas").rmdir()
-        with self.started(root, "", master) as port:
+        # A disk without room for a new file is converted all the same.
+        with self.started(root, "open */picket.toml.tmp enospc", master) as port:
             self.assertIsNotNone(port, self.log())
         self.assertIn("format = 4", identity.read_text())
         self.assertIn("replicas is missing", self.log())
