@@ -10,15 +10,13 @@
 namespace picket {
 namespace {
 
-// The deepest directory that still exists on the way to where a trashed entry was.
+// The directory that a trashed entry was in, or the one in the trash if that is gone: an ancestor may be less private.
 Result<Entry> FormerDirectory(const Namespace& names, const Entry& trashed) {
-  const auto from = Path::Parse(trashed.inode.trashed_from());
-  if (!from) return names.Get(InodeId(trashed.inode.parent()));
-  for (Path at = from->Parent();; at = at.Parent()) {
-    auto found = names.Find(at);
-    if (!found) return Fail(found.error());
-    if (*found && (*found)->is_directory()) return std::move(**found);
+  if (const auto from = Path::Parse(trashed.inode.trashed_from())) {
+    auto found = names.Find(from->Parent());
+    if (found && *found && (*found)->is_directory()) return std::move(**found);
   }
+  return names.Get(InodeId(trashed.inode.parent()));
 }
 
 // The directory that must be entered to reach the entry. REQUIRES: it has a name, or is about to replace one.

@@ -227,6 +227,15 @@ TEST_F(Overreach, AReaderFinishesAFileThatItsOwnerMovedToTheTrash) {
   }
 }
 
+TEST_F(Overreach, ATrashedFileStaysPrivateWhenItsDirectoryIsGone) {
+  proto::GetFileRequest by_inode;
+  by_inode.mutable_caller()->set_user("bob");
+  by_inode.set_inode(Do(ann_->Stat(kSecret))->inode());
+  ASSERT_TRUE(Do(ann_->Remove(kSecret, false, false)));
+  ASSERT_TRUE(Do(fs_->Remove("/shared/b/ann", true, true)));
+  EXPECT_EQ(AskMaster(proto::GET_FILE, by_inode), kDenied);
+}
+
 TEST_F(Overreach, FsckSkipsWhatItMayNotListOnEveryPage) {
   Put(*bob_, "/shared/b/his");
   proto::FsckRequest request;
