@@ -315,7 +315,8 @@ CreateFileOptions ToCore(const CreateOptions& from) {
           .chunk_size = from.chunk_size,
           .mtime_ns = from.mtime_ns,
           .sync = from.sync_on_close,
-          .session = SessionOf(from.conditions, from.writer_id, from.soft_limit_ms, from.hard_limit_ms)};
+          .session = SessionOf(from.conditions, from.writer_id, from.soft_limit_ms, from.hard_limit_ms),
+          .expected_bytes = from.expected_bytes};
 }
 
 AppendFileOptions ToCore(const AppendOptions& from) {

@@ -62,8 +62,9 @@ WaitMonitor::Scope::~Scope() {
 }
 
 void WaitMonitor::Began(const void* call, const Endpoint& peer, proto::Method method) {
-  // Renewals run in the background: no caller waits for them.
-  if (method != proto::RENEW) calls_.insert_or_assign(call, Call{peer, method, env_->Now()});
+  // No caller waits for renewals, nor for a liveness probe, which outlasts the failover that it causes.
+  if (method == proto::RENEW || (method == proto::HELLO && peer != master_)) return;
+  calls_.insert_or_assign(call, Call{peer, method, env_->Now()});
 }
 
 void WaitMonitor::Ended(const void* call, const picket::Error* error) {

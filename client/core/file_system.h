@@ -78,6 +78,7 @@ struct CreateFileOptions {
   int64_t mtime_ns = 0;             // 0: now, at close
   bool sync = true;                 // seals are durable on every replica before Close returns
   SessionOptions session = {};      // with overwrite, the conditions are judged again by Close
+  uint64_t expected_bytes = 0;      // 0: unknown
 };
 
 struct AppendFileOptions {

@@ -59,7 +59,7 @@ class ExactCopy(ClusterTest):
     def run_in(self, environment, *args, stdout=subprocess.PIPE):
         return subprocess.run([PICKET, *args], env=environment, stdout=stdout, stderr=subprocess.PIPE, text=True)
 
-    def while_paused(self, rule, args, change):
+    def while_paused(self, rule, args, change, code=EXIT_CONFLICT):
         """Runs `change` while the command is stopped in a file operation that matches `rule`."""
         hits = self.write("control/rules.hits", b"")
         process = subprocess.Popen([PICKET, *args], env=self.with_rules(f"{rule} delay:1000 count=1"),
@@ -70,8 +70,8 @@ class ExactCopy(ClusterTest):
             change()
             process.send_signal(signal.SIGCONT)
             err = process.communicate(timeout=120)[1]
-        self.assertEqual(process.returncode, EXIT_CONFLICT, err)
-        self.assertIn("SOURCE_CHANGED", err)
+        self.assertEqual(process.returncode, code, err)
+        self.assertEqual("SOURCE_CHANGED" in err, code == EXIT_CONFLICT, err)
 
     def assert_get_keeps_the_old_file(self, environment, cause):
         self.cluster.ok("put", "-", f"{self.top}/f", stdin=b"new")
@@ -111,6 +111,28 @@ class ExactCopy(ClusterTest):
         self.while_paused("write */.picket-get-*", ["get", path, f"{self.local}/copy"],
                           lambda: self.cluster.ok("write", "-o", "2M", path, stdin=b"y"))
         self.assertEqual(sorted(os.listdir(self.local)), ["control", "source"])
+
+    def test_a_lock_does_not_change_a_remote_source(self):
+        path = f"{self.top}/f"
+        self.cluster.ok("put", self.write("source", b"x" * 3 * MIB), path)
+        self.while_paused("write */.picket-get-*", ["get", path, f"{self.local}/copy"],
+                          lambda: self.cluster.ok("lock", path, "--", "true"), EXIT_OK)
+        self.assertEqual(content_of(f"{self.local}/copy"), b"x" * 3 * MIB)
+
+    @unittest.skipIf(os.geteuid() != 0, "only root runs a command as somebody else")
+    def test_a_known_size_must_fit_a_quota_that_the_user_cannot_read(self):
+        drop = f"{self.top}/drop"
+        self.cluster.ok("mkdir", drop)
+        self.cluster.ok("chmod", "733", drop)
+        self.cluster.ok("quota", "set", "--bytes=1M", drop)
+        nobody = pwd.getpwnam("nobody")
+        with open(self.write("large", b"x" * 5 * MIB), "rb") as large:
+            done = subprocess.run([PICKET, "--master", self.cluster.processes()["master"]["address"], "put", "-",
+                                   f"{drop}/f"], stdin=large, capture_output=True, text=True, cwd="/", env={},
+                                  user=nobody.pw_uid, group=nobody.pw_gid, extra_groups=[])
+        self.assertEqual(done.returncode, EXIT_FAILURE, done)
+        self.assertIn("QUOTA_EXCEEDED", done.stderr)
+        self.assertEqual(self.cluster.ok("ls", drop).out, "")
 
     def test_sources_that_cannot_be_read(self):
         source = self.write("source", b"x" * 2 * MIB)

@@ -36,7 +36,8 @@ Result<uint64_t> CopyFile(Context& context, Client& client, const CpOptions& opt
       .overwrite = options.replace(),
       .replication = status.replication,
       .chunk_size = status.chunk_size,
-      .conditions = options.conditions};
+      .conditions = options.conditions,
+      .expected_bytes = status.length};
   if (options.preserve) {
     create.mode = file.mode;
     create.mtime_ns = file.mtime_ns;

@@ -123,7 +123,9 @@ void PutStandardInput(Context& context, Client& client, const PutOptions& option
   const PlanSteps steps{
       .make_directory = {},
       .copy_file = [&](Progress& progress, const PlannedItem& file) -> Result<uint64_t> {
-        const auto closed = Upload(context, client, progress, source, file.target, options.Create());
+        client::CreateOptions create = options.Create();
+        create.expected_bytes = file.length;
+        const auto closed = Upload(context, client, progress, source, file.target, create);
         if (!closed) return std::unexpected(closed.error());
         return closed->length;
       },
@@ -139,6 +141,7 @@ Result<uint64_t> PutFile(Context& context, Client& client, const PutOptions& opt
   if (!input) return std::unexpected(input.error());
   const ByteSource source = ByteSourceOf(&*input);
   client::CreateOptions create = options.Create();
+  create.expected_bytes = file.length;
   if (options.preserve) {
     create.mode = file.mode;
     create.mtime_ns = file.mtime_ns;

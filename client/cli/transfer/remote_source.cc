@@ -23,7 +23,13 @@ client::Result<> CheckUnchanged(client::Client& client, const client::FileStatus
   }
   if (now->inode != opened.inode) return {};
   if (now->generation == opened.generation && now->length == opened.length) return {};
-  if (growth == Growth::kAllowed && now->length > opened.length) return {};
+  // The length of an open file leaves out its open chunk, so an append that is under way may not show yet.
+  if (growth == Growth::kAllowed && (now->open || now->length > opened.length)) return {};
+  // A lock raises the generation and writes nothing.
+  if (now->mod_revision == opened.mod_revision && now->length == opened.length) {
+    if (!now->open) return {};
+    if (const auto state = client.ShowLease(opened.path); state && state->lease.lock) return {};
+  }
   return std::unexpected(
       client::Error{.kind = ErrorKind::kConflict,
                     .code = "SOURCE_CHANGED",

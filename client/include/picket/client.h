@@ -88,6 +88,7 @@ struct CreateOptions {
   std::string writer_id = {};      // the logical writer: after a restart it takes its own session over at once
   uint32_t soft_limit_ms = 0;      // not renewed for so long, others may claim the file; 0: the cluster's
   uint32_t hard_limit_ms = 0;      // not renewed for so long, the master closes it; 0: the cluster's
+  uint64_t expected_bytes = 0;     // the file's size, if known: kNoSpace at once if that exceeds a quota
 };
 
 struct AppendOptions {
