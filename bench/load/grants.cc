@@ -47,7 +47,7 @@ Task<Status> Open(Env* env, MasterClient* master, uint32_t replication, Writer* 
 
 Task<Status> AskAgain(Env* env, MasterClient* master, uint32_t times, Writer* writer) {
   for (uint32_t i = 0; i < times; ++i) {
-    proto::GrantRequest request = GoOnRequest(writer->grant, 0, {}, Error(Code::kConnectionLost, "picket-load"));
+    proto::GrantRequest request = GoOnRequest(writer->grant, {}, Error(Code::kConnectionLost, "picket-load"));
     request.set_inode(writer->session.inode());
     request.set_generation(writer->session.generation());
     request.set_holder(writer->session.holder());
