@@ -70,41 +70,42 @@ Task<Result<std::string>> Init(Env* env, InitSettings settings) {
 
 void Bind(Config* config, Settings* s) {
   ChunkserverOptions* o = &s->options;
-  config->Text("dir", &o->dir, "The data directory, made by `picket-chunkserver init`.");
+  config->Text("dir", &o->dir, "The data directory, created by `picket-chunkserver init`.");
   config->Required();
   config->List("disks", &s->disks,
-               "Its other data directories, on other disks. `picket disk add` makes\n"
-               "them, and the server remembers them in each; named here they are found without `dir` too.");
+               "Further data directories, on other disks, created by `picket disk add`.\n"
+               "The server remembers them; listing them here lets it start even if `dir` has failed.");
   config->Duration("disk_patience", &s->disk_patience, 1s, 1h,
-                   "A disk that hangs for so long has failed, if the server has others.\n"
-                   "Its replicas are reported lost; the last disk is waited for. Longer than a busy disk\n"
-                   "needs, shorter than the master's `dead_after`.");
-  config->Address("master", &o->master, "Where the master is.", 7400);
+                   "A disk that hangs for this long is marked failed and its replicas are reported lost,\n"
+                   "unless it is the server's last disk. It should be longer than a busy disk needs,\n"
+                   "and shorter than the master's `dead_after`.");
+  config->Address("master", &o->master, "The master's address.", 7400);
   config->Address("listen", &o->listen,
-                  "Where clients, the master and other chunkservers connect.\n"
-                  "Port 0 takes any free one; the master tells the clients.");
+                  "The address on which clients, the master and other chunkservers connect.\n"
+                  "Port 0 picks a free port, which clients learn from the master.");
   config->Address("advertise", &o->advertise,
-                  "The address others are told, when it is not the one listened on.\n"
-                  "Empty, or port 0: as listened on.");
+                  "The address that others use to reach this server, if it differs from `listen`.\n"
+                  "Servers that advertise the same host are one failure domain.\n"
+                  "Empty or port 0: taken from `listen`.");
   BindHttp(config, &s->http);
-  config->Name("rack", &o->rack, "Replicas of a chunk are spread over racks.");
+  config->Name("rack", &o->rack, "This server's rack. A chunk's replicas are spread over racks and hosts.");
   config->Text("rack_script", &s->rack_script,
-               "A command whose first line of output is the rack, asked once at each start.\n"
-               "Empty: the rack is what `rack` says.");
-  config->Size("reserve", &o->reserve_bytes, 0, uint64_t{1} << 50, "Free space of the disk that is not used.");
+               "A command that prints the rack as its first line. It runs once at each start.\n"
+               "Empty: use `rack`.");
+  config->Size("reserve", &o->reserve_bytes, 0, uint64_t{1} << 50, "The space to keep free on each disk.");
   config->Size("capacity", &o->capacity_bytes, 0, uint64_t{1} << 50,
-               "The master places no more replicas here than this, on a disk that others use too.\n"
-               "0B: as the disk has room.");
+               "The maximum space for replicas on this server, for disks shared with other software.\n"
+               "0B: limited only by free space.");
   config->Duration("quarantine", &o->quarantined_for, 0s, 24h * 365,
-                   "How long the bytes of deleted replicas are kept, while their disk has room.");
+                   "How long deleted replicas are kept, unless their disk needs the space.");
   config->Size("clone_bandwidth", &o->clone_bytes_per_second, 0, uint64_t{1} << 40,
-               "Bytes in a second, of all replicas together that are copied to this server, to repair\n"
-               "or to balance. 0B: no limit; the master may order less for a copy.");
+               "The maximum total rate of copies to this server for re-replication and balancing,\n"
+               "in bytes per second. 0B: no limit; the master may still limit each copy.");
   config->Duration("scrub_period", &o->scrub_period, 0s, 24h * 365,
-                   "Once in this time every replica is read again, to find rot while there are good replicas\n"
-                   "to repair it from. 0s: only when `picket scrub now` asks for it.");
+                   "How often every replica is reread, to detect corruption while valid replicas still exist.\n"
+                   "0s: only on `picket scrub now`.");
   config->Size("scrub_bandwidth", &o->scrub_bytes_per_second, 0, uint64_t{1} << 40,
-               "Bytes in a second that this reads at most. 0B: no limit.");
+               "The maximum rate of scrubbing, in bytes per second. 0B: no limit.");
 }
 
 Status CheckSettings(const Config& config, const Settings& s, std::vector<std::string>* warnings) {
@@ -144,9 +145,9 @@ int main(int argc, char** argv) {
   Bind(&config, &settings);
   InitSettings init;
   Config init_config;
-  init_config.Text("dir", &init.dir, "The directory to make; its parent must exist.");
+  init_config.Text("dir", &init.dir, "The directory to create; its parent must exist.");
   init_config.Required();
-  init_config.Text("secret", &init.secret, "The cluster's secret, copied from the master's directory.");
+  init_config.Text("secret", &init.secret, "The cluster secret, copied from the master's directory.");
   init_config.Required();
 
   DaemonSpec spec;

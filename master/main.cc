@@ -36,70 +36,79 @@ struct Settings {
 
 void Bind(Config* config, Settings* s) {
   MasterOptions& o = s->options;
-  config->Text("dir", &o.dir, "Directory of the metadata, made by `picket-master init`. It needs a disk whose "
-                              "fsync is honest; nothing else may be in it.");
+  config->Text("dir", &o.dir,
+               "The metadata directory, created by `picket-master init`. Its disk must honour fsync, and it must "
+               "contain nothing else.");
   config->Required();
-  config->Address("listen", &o.listen, "Where clients and chunkservers connect.", kMasterPort);
+  config->Address("listen", &o.listen, "The address on which clients and chunkservers connect.", kMasterPort);
   config->Address("advertise", &o.advertise,
-                  "The address that reports name, when it is not the one listened on.\n"
-                  "Empty, or port 0: as listened on.");
+                  "The address shown in reports, if it differs from `listen`.\n"
+                  "Empty or port 0: taken from `listen`.");
   BindHttp(config, &s->http);
   config->Size("cache", &o.cache_bytes, 1 << 20, uint64_t{1} << 40,
-               "Memory for hot metadata. The master's memory does not grow with the number of files beyond it, "
-               "except for the locations of chunks.");
+               "Memory for caching metadata. Beyond this, only chunk locations make the master's memory grow with "
+               "the number of files.");
   config->Size("disk_reserve", &o.disk_reserve, 0, uint64_t{1} << 40,
-               "With less room than this on the disk of the metadata, the master changes nothing, until there is room. "
-               "0: it goes on until a write fails.");
+               "The master rejects changes while the metadata disk has less free space than this. 0: it continues "
+               "until a write fails.");
   config->Duration("metadata_scrub_period", &o.metadata_scrub_period, 0s, 24h * 365,
-                   "How often the metadata are read again, to find what the disk has damaged. 0: never.");
+                   "How often the metadata is reread to detect corruption. 0: never.");
   config->Size("metadata_scrub_bandwidth", &o.metadata_scrub_bandwidth, 0, uint64_t{1} << 40,
-               "Bytes per second of that reading. 0: no limit.");
+               "The maximum rate of metadata scrubbing, in bytes per second. 0: no limit.");
   config->Integer("default_replication", &s->default_replication, 1, 16,
-                  "Replicas of each chunk of files that do not say otherwise.");
+                  "The default replication factor of new files.");
   config->Integer("min_write_replicas", &s->min_write_replicas, 1, 16,
-                  "A write goes on with that many replicas when servers fail, and fails with fewer (files with a "
-                  "replication of 1 need 1).");
+                  "The minimum number of replicas with which a write continues when servers fail. Files with "
+                  "replication factor 1 need only 1.");
   config->Size("default_chunk_size", &o.default_chunk_size, 1 << 20, 1 << 30,
-               "Chunk size of files that do not say otherwise: a power of two.");
+               "The default chunk size of new files. It must be a power of two.");
   config->Duration("lease", &o.lease, 1s, 1h,
-                   "Primary lease of a chunk. Heartbeats extend it, so it should be longer than `heartbeat`.");
-  config->Duration("heartbeat", &o.heartbeat, 100ms, 1min, "How often chunkservers report. Shorter than `suspect_after`.");
+                   "The duration of a chunk's primary lease. Heartbeats extend it, so it should be longer than "
+                   "`heartbeat`.");
+  config->Duration("heartbeat", &o.heartbeat, 100ms, 1min,
+                   "The interval between chunkserver heartbeats. It must be shorter than `suspect_after`.");
   config->Duration("suspect_after", &o.suspect_after, 1s, 1h,
-                   "A chunkserver silent for so long gets no new replicas. Shorter than `dead_after`.");
-  config->Duration("dead_after", &o.dead_after, 1s, 24h, "Replicas of a chunkserver silent for so long count as lost.");
+                   "A chunkserver that has sent no heartbeat for this long gets no new replicas. It must be shorter than "
+                   "`dead_after`.");
+  config->Duration("dead_after", &o.dead_after, 1s, 24h,
+                   "A chunkserver that has sent no heartbeat for this long is dead, and its replicas are considered "
+                   "lost.");
   config->Fraction("safemode_threshold", &o.safemode_threshold,
-                   "After a start nothing is deleted or copied until replicas of so many of the chunks that must exist are "
-                   "reported, …");
+                   "After a start, the master deletes and copies no replicas until this fraction of the chunks has a "
+                   "reported replica.");
   config->Duration("safemode_extension", &o.safemode_extension, 0s, 1h,
-                   "… and so much longer, unless every chunk has all its replicas before.");
+                   "How long safe mode continues after `safemode_threshold` is reached, unless every chunk is fully "
+                   "replicated sooner.");
   config->Duration("soft_limit", &o.soft_limit, 1s, 1h,
-                   "Another client may claim a file whose writer was silent for so long. At most `hard_limit`.");
+                   "Another client can take over a file whose lease has not been renewed for this long. It must not "
+                   "exceed `hard_limit`.");
   config->Duration("hard_limit", &o.hard_limit, 1s, 24h,
-                   "The master takes a file back from a writer silent for so long.");
+                   "The master recovers and closes a file whose lease has not been renewed for this long.");
   config->Duration("token_key_rotation", &o.token_key_rotation, 1s, 24h * 365,
-                   "How often a new key signs the tokens of clients. A token, and the sequencer of a lock, is "
-                   "honoured for at least two rotations after it was given.");
+                   "How often the key that signs client tokens is replaced. Tokens and lock sequencers are accepted for "
+                   "at least two rotation periods after they are issued.");
   config->Duration("lock_delay", &o.lock_delay, 0s, 1h,
-                   "Nobody gets a lock for so long after its holder went without releasing it: what it sent to services "
-                   "that check no sequencer may still be on its way.");
+                   "How long a lock stays unavailable after it ends without being released. This protects services that "
+                   "do not check sequencers from the old holder's delayed requests.");
   config->Duration("stale_settle", &o.stale_settle, 1s, 24h,
-                   "Replicas that count for nothing, stale or corrupt ones, go to quarantine after so long.");
+                   "The delay before stale or corrupt replicas are moved to quarantine.");
   config->Duration("orphan_grace", &o.orphan_grace, 1min, 24h * 30,
-                   "Replicas of chunks that the master has no record of go to quarantine after so long.");
+                   "The delay before replicas of chunks that the master has no record of are moved to quarantine.");
   config->Duration("repair_grace", &o.repair_grace, 0s, 24h,
-                   "The chunks of a dead chunkserver are copied elsewhere after so long; it may come back before.");
+                   "How long the master waits for a dead chunkserver to return before it re-replicates its chunks.");
   config->Integer("repair_max_clones", &s->repair_max_clones, 0, 10'000,
-                  "Copies under way at a time, to bring chunks back to their goal. 0: nothing is copied.");
+                  "The maximum number of concurrent re-replication copies in the cluster. 0: nothing is copied.");
   config->Integer("repair_max_clones_per_server", &s->repair_max_clones_per_server, 1, 1000,
-                  "Of these from each chunkserver, and to each.");
+                  "The maximum number of concurrent copies from each chunkserver, and to each.");
   config->Size("repair_bandwidth", &o.repair_bandwidth, 0, uint64_t{1} << 40,
-               "Bytes per second that one copy may move. 0: no limit.");
+               "The maximum rate of one copy, in bytes per second. 0: no limit.");
   config->Duration("excess_settle", &o.excess_settle, 1s, 24h,
-                   "Replicas beyond a chunk's goal, because a chunkserver came back, are removed after so long.");
+                   "The delay before excess replicas are removed, for example after a chunkserver returns.");
   config->Duration("trash_retention", &o.trash_retention, 0s, 24h * 3650,
-                   "How long deleted files can be brought back, where their directory does not say otherwise.");
-  config->Name("supergroup", &o.supergroup, "The members of this group may do everything, as the user may that runs the "
-                                            "master. Users are who they say they are.");
+                   "How long deleted files stay in the trash, unless their directory overrides it.");
+  config->Name("supergroup", &o.supergroup,
+               "Members of this group are superusers, like the user who runs the master. Users and groups are not "
+               "authenticated.");
 }
 
 // The errors are the combinations that Master::Start would refuse, reported here with their values.
@@ -151,12 +160,13 @@ class MasterDaemon final : public Daemon {
 };
 
 void Bind(Config* config, RestoreOptions* o) {
-  config->Text("from", &o->from, "The backup: a directory that `picket admin backup` made.");
+  config->Text("from", &o->from, "The backup directory, created by `picket admin backup`.");
   config->Required();
-  config->Text("dir", &o->dir, "Directory to make; its parent must exist.");
+  config->Text("dir", &o->dir, "The directory to create; its parent must exist.");
   config->Required();
-  config->Text("secret", &o->secret, "The cluster's secret: cluster.secret of the old master's directory, or "
-                                     "cluster-secret.toml of any chunkserver's.");
+  config->Text("secret", &o->secret,
+               "The cluster secret: cluster.secret from the old master's directory, or cluster-secret.toml from any "
+               "chunkserver's.");
   config->Required();
 }
 
@@ -177,7 +187,7 @@ int main(int argc, char** argv) {
   Bind(&config, &settings);
   std::string init_dir;
   Config init_config;
-  init_config.Text("dir", &init_dir, "Directory to make; its parent must exist.");
+  init_config.Text("dir", &init_dir, "The directory to create; its parent must exist.");
   init_config.Required();
   RestoreOptions restore;
   Config restore_config;
@@ -185,7 +195,7 @@ int main(int argc, char** argv) {
 
   DaemonSpec spec;
   spec.name = "picket-master";
-  spec.summary = "The master of a Picket cluster: names, chunks, leases.";
+  spec.summary = "The master of a Picket cluster: manages the namespace, chunks and leases.";
   spec.config = &config;
   spec.listen = &settings.options.listen;
   spec.http = &settings.http;
@@ -194,7 +204,7 @@ int main(int argc, char** argv) {
     return std::make_unique<MasterDaemon>(env, settings.ToOptions());
   };
   spec.tools.push_back({"init", kInitSummary, &init_config, [&](Env& env) { return Init(&env, init_dir); }});
-  spec.tools.push_back({"restore", "Make a master's directory from a backup of its metadata, and exit", &restore_config,
+  spec.tools.push_back({"restore", "Create a master directory from a metadata backup, and exit", &restore_config,
                         [&](Env& env) { return RestoreMaster(&env, restore); }});
   return RunDaemon(argc, argv, spec);
 }

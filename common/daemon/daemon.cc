@@ -271,8 +271,8 @@ int Use(const DaemonTool& tool, const DaemonSpec& spec, const Flags& flags) {
 
 void BindHttp(Config* config, Endpoint* http) {
   config->Address("http", http,
-                  "Where /metrics (for Prometheus) and /healthz are answered; port 0 takes any free one.\n"
-                  "Whoever connects can read figures, and change nothing. Empty: nowhere.");
+                  "The address that serves /metrics (for Prometheus) and /healthz; port 0 picks a free port.\n"
+                  "Access is read-only and not authenticated. Empty: HTTP is off.");
 }
 
 bool IsWildcardHost(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
@@ -283,7 +283,7 @@ int RunDaemon(int argc, char** argv, const DaemonSpec& spec) {
   Flags flags;
   app.set_version_flag("--version", fmt::format("{} {}", spec.name, PICKET_VERSION));
   app.add_option("--config", flags.config_file, "Configuration file (TOML); flags override it")->type_name("FILE");
-  app.add_flag("--check-config", flags.check_config, "Read the configuration, say whether it is good, and exit");
+  app.add_flag("--check-config", flags.check_config, "Validate the configuration and exit");
   app.add_flag("--sample-config", flags.sample_config, "Print a configuration file with every key, and exit");
   app.add_option("--log-level", flags.log_level, "debug, info, warning or error [default info]")
       ->type_name("LEVEL")

@@ -85,7 +85,7 @@ struct CreateOptions {
   int64_t mtime_ns = 0;            // 0: now, at close
   bool sync_on_close = true;       // Close returns only when every replica is durable
   Conditions conditions = {};      // of an overwrite, judged again when Close swaps it in
-  std::string writer_id = {};      // the logical writer: after a restart it takes its own session over at once
+  std::string writer_id = {};      // the logical writer: restarted as the same user, it takes its session over at once
   uint32_t soft_limit_ms = 0;      // not renewed for so long, others may claim the file; 0: the cluster's
   uint32_t hard_limit_ms = 0;      // not renewed for so long, the master closes it; 0: the cluster's
   uint64_t expected_bytes = 0;     // the file's size, if known: kNoSpace at once if that exceeds a quota
@@ -141,7 +141,8 @@ class Writer {
   virtual Result<> Advance(size_t size) = 0;
   // hflush: every byte written so far is applied on every replica, and readers see it whichever replicas fail.
   virtual Result<> Flush() = 0;
-  // hsync: Flush, and on every replica's disk.
+  // hsync: Flush, and on every replica's disk. Exception: for a chunk that was already sealed without a sync, a
+  // replica that stays unreachable for 6 s is skipped if two others are durable.
   virtual Result<> Sync() = 0;
   // Seals the file. Success: the master has the sealed length; an overwrite has been swapped in.
   virtual Result<FileStatus> Close() = 0;
@@ -173,7 +174,8 @@ class RandomWriter {
 };
 
 // A file open for reading: the content it had at Open, and, if it is being written, what becomes
-// visible later. Thread-safe; reads at different offsets may run at once.
+// visible later. Overwrites after Open may not be seen (docs/protocol/reads.md, "Stale reads").
+// Thread-safe; reads at different offsets may run at once.
 class Reader {
  public:
   virtual ~Reader() = default;
@@ -278,7 +280,8 @@ class Client {
   // `to` is the exact new path. With overwrite, an existing file there is replaced atomically.
   virtual Result<> Rename(std::string_view from, std::string_view to, bool overwrite = false,
                           const Conditions& conditions = {}) = 0;
-  // Returns where it went: a path in the trash, or "" with skip_trash.
+  // Returns where it went: a path in the trash, or "" with skip_trash. A recursive removal needs rwx on every
+  // non-empty directory in the tree.
   virtual Result<std::string> Remove(std::string_view path, const RemoveOptions& options) = 0;
   Result<std::string> Remove(std::string_view path, bool recursive, bool skip_trash = false) {
     return Remove(path, RemoveOptions{.recursive = recursive, .skip_trash = skip_trash});
@@ -328,7 +331,7 @@ class Client {
   // changes nothing. `threshold`: how far from the average a server may be, as a part of its space.
   virtual Result<BalanceInfo> Balance(BalanceAction action, double threshold = 0.1, uint64_t bytes_per_second = 0) = 0;
 
-  // The write sessions of files at and below `under`; "": all.
+  // The write sessions of files at and below `under` whose names the user may see; "": all of those.
   virtual Result<std::vector<LeaseInfo>> Leases(std::string_view under = {}) = 0;
   virtual Result<LeaseState> ShowLease(std::string_view path) = 0;
   // Ends the session of a stalled writer, who is fenced when this returns; with `wait` the file is closed too.
@@ -353,6 +356,7 @@ class Client {
                                               std::string_view path = {}, bool force = false) = 0;
 
   // Takes the lock of a path, whose file is made if it is missing. kLeaseHeld: others hold it, after the wait.
+  // Both shared and exclusive locks need write permission.
   virtual Result<std::unique_ptr<Lock>> TakeLock(std::string_view path, const LockOptions& options = {}) = 0;
   // Is this sequencer still good? Of the master, or of the chunkserver at `server` ("host:port"). Only the
   // master knows that one is valid: a chunkserver that can't ask it says kUnavailable.

@@ -36,8 +36,8 @@ struct ScrubInfo {
 
 struct DiskInfo {
   std::string path;
-  std::string state;                // "serving", "failed"
-  std::string reason;               // why it has failed
+  std::string state;                // "serving", "full", "read-only", "failed"
+  std::string reason;               // why it is not serving
   uint64_t total_bytes = 0;
   uint64_t free_bytes = 0;
   uint64_t replica_count = 0;
