@@ -3,7 +3,6 @@
 #include <cstdlib>
 
 #include "common/base/printable.h"
-#include "common/base/utf8.h"
 #include "common/env/posix/config_file.h"
 #include "common/env/posix/os_user.h"
 #include "common/obs/config.h"
@@ -42,13 +41,6 @@ picket::Result<std::string> MasterFromFile(const Options& options) {
   return master;
 }
 
-// The name is sent with every request, in a field that Protobuf requires to be UTF-8.
-picket::Status CheckPrincipal(const std::string& what, const std::string& name) {
-  if (IsUtf8(name) && name.size() <= Config::kMaxValueBytes) return {};
-  return Fail(Code::kInvalidArgument, "the " + what + " name \"" + Printable(Abbreviated(name)) + "\" must be UTF-8 of at most " +
-                                          std::to_string(Config::kMaxValueBytes) + " bytes");
-}
-
 }  // namespace
 
 uint32_t Unmasked(uint32_t mode) {
@@ -76,8 +68,6 @@ picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
     return Fail(Code::kInvalidArgument,
                 "master address \"" + endpoint->ToString() + "\" has port 0; write the port that the master listens on");
   }
-  PICKET_TRY(CheckPrincipal("user", options.user));
-  PICKET_TRY(CheckPrincipal("group", options.group));
   out.master = std::move(*endpoint);
   out.user = options.user.empty() ? OsUser() : options.user;
   // The groups of the operating system are those of its own user.

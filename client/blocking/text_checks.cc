@@ -21,8 +21,8 @@ picket::Status CheckWriterId(std::string_view writer_id) {
 
 picket::Status CheckIdentity(FileSystemOptions* options) {
   std::erase_if(options->groups, [](const std::string& group) { return !IsUtf8(group); });
-  PICKET_TRY(CheckText("user name", options->user));
-  return CheckText("group name", options->group);
+  PICKET_TRY(CheckText("user name", options->user, kMaxPrincipalBytes));
+  return CheckText("group name", options->group, kMaxPrincipalBytes);
 }
 
 }  // namespace picket::client

@@ -10,7 +10,8 @@ namespace picket::client {
 
 // Limit of any string. The master has lower ones for paths and names.
 inline constexpr size_t kMaxTextBytes = 64 << 10;
-inline constexpr size_t kMaxWriterIdBytes = 4096;
+inline constexpr size_t kMaxWriterIdBytes = 256;  // the master's limit
+inline constexpr size_t kMaxPrincipalBytes = 4096;
 
 // kInvalidArgument if `text` is too long or not UTF-8. The message calls it `what` and does not repeat it.
 picket::Status CheckText(std::string_view what, std::string_view text, size_t max_bytes = kMaxTextBytes);

@@ -416,7 +416,8 @@ class CommandLine(unittest.TestCase):
             self.assertIn(part, done.stderr)
 
     def test_missing_programs(self):
-        environment = {"PATH": os.path.dirname(sys.executable) + ":/usr/bin:/bin", "HOME": "/nonexistent"}
+        environment = {"PATH": os.path.dirname(sys.executable) + ":/usr/bin:/bin", "HOME": "/nonexistent",
+                       "PICKET_BUILD_DIR": "/nonexistent"}
         done = self.run_tool("run", "--minutes", "1", env=environment)
         self.assertEqual(done.returncode, 3, done)
         self.assertIn("picket-master", done.stderr)

@@ -147,6 +147,7 @@ class SmallSyncs : public Scene {
     // The first two changes are those of the append.
     if (before > cs::RedoLog::kMaxTailRecords && at > 2) EXPECT_TRUE(world_.marks().contains("tail_renewed"));
   }
+  bool Replayed() { return world_.marks().contains("tail_replayed"); }
 
  private:
   void TestBody() override {}
@@ -164,6 +165,12 @@ TEST(PowerCut, WhileSmallSyncsAreInTheRedoFile) {
     SCOPED_TRACE(seed);
     SmallSyncs(seed).Run(12, 3000, 1 + seed / 4);
   }
+}
+
+TEST(PowerCut, SmallSyncsComeBackFromTheRedoFile) {
+  SmallSyncs scene(1);
+  scene.Run(10, 3000, 1);
+  EXPECT_TRUE(scene.Replayed());
 }
 
 TEST(PowerCut, WhileSmallSyncsBeginTheirRedoFileAgain) {

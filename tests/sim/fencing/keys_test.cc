@@ -18,7 +18,7 @@ class NewKey : public Scene {
   // Until the very moment in which the master takes changes again.
   void MakeRoom() {
     master().disk().faults.full = false;
-    ASSERT_TRUE(world_.RunUntil([&] { return world_.log().back().contains("the metadata go on"); }, 10s));
+    ASSERT_TRUE(world_.RunUntil([&] { return world_.log().back().contains("the metadata store accepts changes again"); }, 10s));
   }
 };
 
