@@ -108,6 +108,13 @@ void ServerTable::NoteRefusal(ServerId id, Code code) {
   if (server != nullptr && IsDiskFailure(code)) server->refused = env_.Now();
 }
 
+void ServerTable::ForgetOldRefusals() {
+  constexpr Nanos kRetryAfter = 4s;  // well within the time for which a writer keeps asking
+  for (auto& [id, server] : servers_) {
+    if (server.refused && env_.Now() - *server.refused >= kRetryAfter) server.refused.reset();
+  }
+}
+
 void ServerTable::NoteSlow(ServerId id) {
   Server* server = Find(id);
   if (server == nullptr || PICKET_MUTANT(slow_noted)) return;

@@ -118,6 +118,8 @@ class ServerTable {
   void NoteCreation(ServerId id);
   // It did not make a replica, with that error: if that is its disk's fault, it has no room for `dead_after`.
   void NoteRefusal(ServerId id, Code code);
+  // When too few other servers have room: those that refused more than a few seconds ago may be tried again.
+  void ForgetOldRefusals();
   // It was much slower than its peers: for kSlowTime new chunks go elsewhere if they can.
   void NoteSlow(ServerId id);
   bool IsSlow(const Server& server) const { return server.slow && env_.Now() - *server.slow < kSlowTime; }

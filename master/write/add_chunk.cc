@@ -164,6 +164,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Make(proto::AddChunkRequest request, E
   NoteReplicas(attempt, replicas.created);
   if (replicas.created.size() < std::min(options_.min_write_replicas, file.inode.replication())) {
     const Error error = NotEnough(file, replicas);
+    servers_.ForgetOldRefusals();
     co_await Discard(attempt, std::move(fresh), replicas.ordered);
     co_return Fail(error);
   }

@@ -117,9 +117,10 @@ void Loop::Arm() {
   if (!next || *next >= armed_) return;
   armed_ = *next;
   // A time of 0 would disarm the timer. Setting it also clears earlier expirations, so it is never read.
-  const Nanos when = std::max(armed_.time_since_epoch(), Nanos(1));
+  // Relative, because libfaketime takes every absolute time for one of the wall clock.
+  const Nanos when = std::max(armed_ - Now(), Nanos(1));
   const itimerspec setting{.it_value = {.tv_sec = when / 1s, .tv_nsec = (when % 1s).count()}};
-  const int set = ::timerfd_settime(timer_.native_handle(), TFD_TIMER_ABSTIME, &setting, nullptr);
+  const int set = ::timerfd_settime(timer_.native_handle(), 0, &setting, nullptr);
   PICKET_CHECK(set == 0);
   if (std::exchange(timer_awaited_, true)) return;
   timer_.async_wait(asio::posix::descriptor_base::wait_read, [this](const boost::system::error_code& ec) {
