@@ -85,7 +85,8 @@ int getgrgid_r(gid_t id, group* entry, char* buffer, size_t size, group** found)
   static bool interrupted = false;
   *found = nullptr;
   if (const int error = LargeEntry("large-group", buffer, size, &interrupted); error != 0) return error;
-  *entry = group{buffer, buffer, id, nullptr};
+  static char* no_members[] = {nullptr};
+  *entry = group{buffer, buffer, id, no_members};
   *found = entry;
   return 0;
 }
