@@ -16,6 +16,9 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   # picket_fault_test(NAME SECONDS): NAME_test.py, with that many seconds at most.
   function(picket_fault_test name seconds)
     add_test(NAME fault_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+    if(PICKET_SANITIZE)
+      math(EXPR seconds "${seconds} * 4")
+    endif()
     # They wait more than they compute: begun first, they end beside the others.
     set_tests_properties(fault_${name} PROPERTIES TIMEOUT ${seconds} COST ${seconds} ENVIRONMENT
       "PICKET=$<TARGET_FILE:picket>;PICKET_MASTER_PROGRAM=$<TARGET_FILE:picket-master>;PICKET_CHUNKSERVER_PROGRAM=$<TARGET_FILE:picket-chunkserver>;PICKET_SOURCE_DIR=${PROJECT_SOURCE_DIR};PICKET_FAILPOINTS_LIBRARY=$<TARGET_FILE:picket-failpoints>;PICKET_TORTURE_WORKER=$<TARGET_FILE:picket-torture-worker>")

@@ -58,9 +58,9 @@ class MasterErrors(unittest.TestCase):
         paths = set(self.targets)
         for number, (rules, cause) in enumerate((
                 (["open */meta/*.ldb emfile"], "raise its limit on open files"),
-                (["open */meta/*.log enfile"], "fs.file-max"),
+                (["open */meta/*.log enfile", "open */trial enfile"], "fs.file-max"),
                 (["write */meta/MANIFEST* edquot"], "Disk quota exceeded"),
-                (["open */meta/*.log enospc", "statfs * noinodes"], "no free inodes"))):
+                (["open */meta/*.log enospc", "open */trial enospc", "statfs * noinodes"], "no free inodes"))):
             master.fail(*rules)
             self.assertIn(cause, self.fill_memtable(master))
             self.assertEqual(master.paths(), paths)
