@@ -14,6 +14,11 @@ add_library(picket_mutation_switch OBJECT mutation_switch.cc)
 target_link_libraries(picket_mutation_switch PRIVATE picket_options)
 target_include_directories(picket_mutation_switch PRIVATE ${CMAKE_SOURCE_DIR})
 
+set(test_seconds 120)
+if(PICKET_SANITIZE)
+  set(test_seconds 480)
+endif()
+
 # picket_test(NAME SOURCES... LINK...): a GoogleTest binary, each of its tests known to ctest.
 function(picket_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
@@ -24,7 +29,7 @@ function(picket_test name)
   target_compile_options(${name} PRIVATE -fPIC -O0)
   target_precompile_headers(${name} REUSE_FROM picket_test_pch)
   picket_unity(${name})
-  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 120)
+  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${test_seconds})
 endfunction()
 
 foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/chunkserver unit/cli unit/client contract fault compat lint)

@@ -50,7 +50,7 @@ class FailoverSweep : public Scene, public testing::WithParamInterface<SweepCase
 
   // One call of the client library: it must succeed within the limit.
   template <class T>
-  Result<T> Timed(Task<Result<T>> task, Nanos limit = StallLimit(std::get<FaultKind>(GetParam()))) {
+  void Timed(Task<Result<T>> task, Nanos limit = StallLimit(std::get<FaultKind>(GetParam()))) {
     ++calls_;
     armed_ = true;
     const Nanos begun = world_.now();
@@ -58,27 +58,26 @@ class FailoverSweep : public Scene, public testing::WithParamInterface<SweepCase
     armed_ = false;
     EXPECT_TRUE(result) << failed_step_ << ": " << result.error().ToString();
     EXPECT_LE((world_.now() - begun) / 1ms, limit / 1ms) << "call " << calls_ << ", failed at " << failed_step_;
-    return result;
   }
 
   void Stream(const std::string& path) {
     Create({.sync = false}, path);
-    (void)Timed(writer_->Write(PatternBuffer(1, 0, 1000)));
-    (void)Timed(writer_->Flush());
-    (void)Timed(writer_->Write(PatternBuffer(1, 1000, kFailoverChunk)));
-    (void)Timed(writer_->Flush());
+    Timed(writer_->Write(PatternBuffer(1, 0, 1000)));
+    Timed(writer_->Flush());
+    Timed(writer_->Write(PatternBuffer(1, 1000, kFailoverChunk)));
+    Timed(writer_->Flush());
     // It also syncs the sealed first chunk, for which a killed server is given time to restart.
-    (void)Timed(writer_->Sync(), 10s);
-    (void)Timed(writer_->Close());
+    Timed(writer_->Sync(), 10s);
+    Timed(writer_->Close());
     ExpectFile(kFailoverChunk + 1000, path);
   }
 
   void AppendToClosed(const std::string& path) {
     ClosedFile(1000, 3, path);
     Append({}, path);
-    (void)Timed(writer_->Write(PatternBuffer(1, 1000, 500)));
-    (void)Timed(writer_->Sync());
-    (void)Timed(writer_->Close());
+    Timed(writer_->Write(PatternBuffer(1, 1000, 500)));
+    Timed(writer_->Sync());
+    Timed(writer_->Close());
     ExpectFile(1500, path);
   }
 
@@ -87,16 +86,16 @@ class FailoverSweep : public Scene, public testing::WithParamInterface<SweepCase
     ASSERT_TRUE(Do(writer_->Write(PatternBuffer(2, 0, 1000))));
     ASSERT_TRUE(Close());
     const auto writer = Do(fs_->OpenForWrite(path, {})).value();
-    (void)Timed(writer->WriteAt(0, PatternBuffer(1, 0, 1200)));
-    (void)Timed(writer->Sync());
-    (void)Timed(writer->Close());
+    Timed(writer->WriteAt(0, PatternBuffer(1, 0, 1200)));
+    Timed(writer->Sync());
+    Timed(writer->Close());
     ExpectFile(1200, path);
   }
 
   void SmallFile(const std::string& path) {
     Create({}, path);
     Write(0, 1000);
-    (void)Timed(writer_->Close());
+    Timed(writer_->Close());
     ExpectFile(1000, path);
   }
 
@@ -105,9 +104,9 @@ class FailoverSweep : public Scene, public testing::WithParamInterface<SweepCase
     constexpr size_t kRecordSize = 220'000;
     const auto appender =
         Do(fs_->AppendRecords(path, {.create = true, .made = {.chunk_size = kFailoverChunk}})).value();
-    for (size_t i = 0; i < kRecords; ++i) (void)Timed(appender->Append(PatternBuffer(i, 0, kRecordSize), i == 1));
-    (void)Timed(appender->Flush());
-    (void)Timed(appender->Close());
+    for (size_t i = 0; i < kRecords; ++i) Timed(appender->Append(PatternBuffer(i, 0, kRecordSize), i == 1));
+    Timed(appender->Flush());
+    Timed(appender->Close());
     const auto reader = Do(fs_->ReadRecords(path)).value();
     for (size_t i = 0; i <= kRecords; ++i) {
       const auto record = Do(reader->Next());
@@ -130,7 +129,7 @@ class FailoverSweep : public Scene, public testing::WithParamInterface<SweepCase
       case Workflow::kRecords:
         return Records(path);
       case Workflow::kWholeFile:
-        (void)Timed(fs_->WriteFile(path, PatternBuffer(1, 0, 1000), {}));
+        Timed(fs_->WriteFile(path, PatternBuffer(1, 0, 1000), {}));
         return ExpectFile(1000, path);
     }
   }

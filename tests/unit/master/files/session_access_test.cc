@@ -16,7 +16,7 @@ class SessionAccessTest : public MetadataTest {
                                    user != nullptr ? &caller : nullptr));
   }
   uint64_t OpenAsAnn(bool in_session_steps) {
-    Mkdir("/d");
+    EXPECT_TRUE(Mkdir("/d"));
     proto::CreateRequest request = CreateRequestFor("/d/f");
     request.mutable_caller()->set_user("ann");
     request.mutable_caller()->add_groups("staff");

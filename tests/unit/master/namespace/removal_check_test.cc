@@ -12,9 +12,9 @@ namespace {
 class RemovalCheckTest : public MetadataTest {
  protected:
   RemovalCheckTest() {
-    Mkdir("/t/a");
+    EXPECT_TRUE(Mkdir("/t/a"));
     Put("/t/a/f");
-    Mkdir("/bob");
+    EXPECT_TRUE(Mkdir("/bob"));
     Put("/bob/f");
     GiveToBob("/bob");
     proto::MkdirManyRequest many;
