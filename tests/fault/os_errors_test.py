@@ -129,7 +129,7 @@ class Suspend(LoneServerTest):
         for name in pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir():
             if name.exists() and "timerfd" in os.path.realpath(name):
                 timers += (name.parent.parent / "fdinfo" / name.name).read_text()
-        self.assertRegex(timers, rf"clockid: {time.CLOCK_BOOTTIME}\n.*\nsettime flags: 01\n")
+        self.assertRegex(timers, rf"clockid: {time.CLOCK_BOOTTIME}\n.*\n.*\nit_value: \((?!0, 0\))")
 
     def test_a_lock_is_lost_after_a_suspend(self) -> None:
         master = self.master()
