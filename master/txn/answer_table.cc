@@ -149,7 +149,9 @@ void AnswerTable::Remember(Batch* batch, const proto::MutationId& mutation, prot
     for (uint64_t s = std::max<uint64_t>(old_mark, 1); s < mark; ++s) batch->Remove(keys::Answer(client, s));
     return;
   }
-  auto rows = store_.Scan(keys::Answers(client), keys::Answer(client, 0), kMaxAnswersPerClient);
+  // From the old mark on: before it, LevelDB would step over every answer that was removed lately.
+  auto rows = store_.Scan(keys::Answers(client), keys::Answer(client, std::max<uint64_t>(old_mark, 1) - 1),
+                          std::min<uint64_t>(mark - old_mark, kMaxAnswersPerClient));
   if (!rows) return;  // they stay until the sweep
   for (const MetaRow& row : *rows) {
     if (keys::LastNumber(row.key) < mark) batch->Remove(row.key);

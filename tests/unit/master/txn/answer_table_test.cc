@@ -141,6 +141,14 @@ TEST_F(AnswerTableTest, RowsPerClientAreBounded) {
   EXPECT_EQ(Rows(9), 2u);
 }
 
+TEST_F(AnswerTableTest, ManyAnswersAreAcknowledgedAtOnce) {
+  for (uint64_t s = 1; s <= 300; ++s) Do(Id(9, s), "a");
+  Do(Id(9, 301, 101), "a");
+  Do(Id(9, 302, 201), "a");
+  EXPECT_EQ(Rows(9), 103u) << "201 to 302, and the mark";
+  EXPECT_EQ(Admit(Id(9, 201))->answer, "a");
+}
+
 TEST_F(AnswerTableTest, TheSweepForgetsIdleClients) {
   for (uint64_t c = 1; c <= 20; ++c) Do(Id(c, 1), "a");
   node.JumpWall(Nanos(AnswerTable::kKeepNanos));
