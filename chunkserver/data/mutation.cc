@@ -28,8 +28,12 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
 }
 
 Task<> MutationService::Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder) {
+  const size_t size = packet.bytes.size();
+  bytes_in_progress_ += size;
   co_await ticket.Wait();
   auto result = co_await Process(std::move(replica), std::move(ticket), std::move(packet));
+  if (result && bytes_in_progress_ > kCongestedBytes) result->set_congested(true);
+  bytes_in_progress_ -= size;
   responder.Reply(result);
 }
 
@@ -200,26 +204,28 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   }
   const Mono done = env_.Now();
   Timing timing{begun, done, applying_};
+  proto::WritePacketResponse response;
   for (int hop = 0; hop < std::ssize(onward) && !PICKET_MUTANT(ack_every_member); ++hop) {
     auto answered = co_await onward[hop]->Wait();
     if (!answered) co_return Fail(BlameHop(std::move(answered).error(), r.chain(hop), self_.server));
-    NotePace(packet, r.chain(hop), answered->body, &timing);
+    proto::WritePacketResponse of_hop;
+    if (!of_hop.ParseFromString(answered->body)) continue;
+    NotePace(packet, r.chain(hop), of_hop, &timing);
+    if (of_hop.congested()) response.set_congested(true);
   }
   // Applied on every member: a later version takes none of it away.
   if (from_client && file == replica->file && file->slot().lineage == lineage) {
     replica->known_acked = std::max(replica->known_acked, length);
     if (r.chain_size() > 0) announcer_.Acked(replica, r.token(), replica->known_acked);
   }
-  proto::WritePacketResponse response;
   response.set_serial(r.serial());
   response.set_length(length);
   response.set_waited_ms(static_cast<uint32_t>((env_.Now() - done) / 1ms));
   co_return response;
 }
 
-void MutationService::NotePace(const Packet& packet, const proto::Hop& hop, const std::string& answer, Timing* timing) {
-  proto::WritePacketResponse response;
-  if (!response.ParseFromString(answer)) return;
+void MutationService::NotePace(const Packet& packet, const proto::Hop& hop, const proto::WritePacketResponse& response,
+                               Timing* timing) {
   // Its answer may have lain here while a slow disk of this server took other packets.
   const Nanos time = env_.Now() - timing->begun - response.waited_ms() * 1ms - (applying_ - timing->applying);
   pace_.Took(ServerId(hop.server()), packet.request.sync(), timing->begun, time, timing->done - timing->begun);

@@ -11,6 +11,7 @@
 //    and whoever is gone, it sees what was flushed (F16).
 // 6. Small records go from the primary to all other members at once, which saves a hop of waiting (design §9). Packets
 //    that are under way together take one route: on another they could overtake each other.
+// 7. An answer says whether this member or a later one is congested (docs/protocol/writes.md, "Congestion").
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -68,6 +69,9 @@ class MutationService {
 
   // The chunk's lock is held meanwhile, and the master's orders wait for it.
   static constexpr Nanos kConnectTimeout = 2s;
+  // Congested: more than this has arrived and is not answered. Four writers with full windows stay within it, and
+  // the buffer pool holds what three times as many send at once.
+  static constexpr size_t kCongestedBytes = 16 << 20;
 
  private:
   Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder);
@@ -81,7 +85,7 @@ class MutationService {
     Nanos applying;  // applying_, when it was done here
   };
   // The hop has answered just now.
-  void NotePace(const Packet& packet, const proto::Hop& hop, const std::string& answer, Timing* timing);
+  void NotePace(const Packet& packet, const proto::Hop& hop, const proto::WritePacketResponse& response, Timing* timing);
   void Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const;
 
   Env& env_;
@@ -94,6 +98,7 @@ class MutationService {
   TokenVerifier& verifier_;
   WritePace& pace_;
   Nanos applying_{};  // what all packets took to be applied here
+  size_t bytes_in_progress_ = 0;
 };
 
 // What the next hop gets of the time that is left here.

@@ -30,6 +30,8 @@ class SessionKeeper : public std::enable_shared_from_this<SessionKeeper> {
   const std::shared_ptr<SpareChannels>& channels() const { return channels_; }
   // How many chunks those that write at offsets have open, all together.
   size_t& random_chunks() { return random_chunks_; }
+  // The last acknowledgement of any sequential writer reported congestion, or there was none yet.
+  bool& congested() { return congested_; }
 
  private:
   struct Session {
@@ -47,6 +49,7 @@ class SessionKeeper : public std::enable_shared_from_this<SessionKeeper> {
   Signal changed_;
   bool running_ = false;
   size_t random_chunks_ = 0;
+  bool congested_ = true;
 };
 
 }  // namespace picket

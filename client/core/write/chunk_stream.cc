@@ -94,6 +94,9 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
     self->news_->NotifyAll();
     co_return;
   }
+  if (proto::WritePacketResponse response; sent.serial != 0 && response.ParseFromString(answer->body)) {
+    self->congested_ = response.congested();
+  }
   self->told_ = std::max(self->told_, sent.acked);
   self->acked_ = std::max(self->acked_, sent.end);
   self->acked_serial_ = std::max(self->acked_serial_, sent.serial);

@@ -78,6 +78,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   uint64_t serial() const { return serial_; }            // of the last packet sent
   uint64_t acked_serial() const { return acked_serial_; }
   uint64_t synced_serial() const { return synced_serial_; }
+  // What the last answer to a packet said; nothing before the first.
+  std::optional<bool> congested() const { return congested_; }
   const std::optional<Error>& broken() const { return broken_; }
   // Broken because the primary does not honour the token's key: nothing that was refused so was applied.
   bool expired() const { return broken_ && broken_->code == Code::kTokenExpired; }
@@ -110,6 +112,7 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   uint64_t sync_asked_ = 0;
   size_t in_flight_ = 0;
   bool reusable_ = true;  // the channel has the usual probe time-out
+  std::optional<bool> congested_;
   std::optional<Error> broken_;
 };
 

@@ -144,8 +144,7 @@ Task<Status> WriteSession::Take(std::shared_ptr<WriteSession> self, Buffer data)
     const size_t size = std::min<uint64_t>(data.size(), room - self->partial_size_);
     const bool fills = self->partial_size_ + size == room;
     if (fills) {
-      PICKET_CO_TRY(co_await Await(
-          self, [](const WriteSession& s, uint64_t) { return s.queue_.size() < kMaxQueued; }, 0));
+      PICKET_CO_TRY(co_await Await(self, [](const WriteSession& s, uint64_t) { return s.QueueHasRoom(); }, 0));
     }
     const Buffer taken = data.Slice(0, size);
     data = data.Slice(size, data.size() - size);

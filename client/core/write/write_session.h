@@ -10,6 +10,7 @@
 // 5. A new file that is closed with everything in one packet is put whole, if its chunk was reserved: nothing is sent
 //    before. When that fails, nothing has happened. An adopted session does the same at its first flush, because an
 //    HDFS client flushes before it closes.
+// 6. Only one packet is unacknowledged while the chunkservers are congested (docs/protocol/writes.md, "Congestion").
 // Runs on one executor. Its tasks keep it alive; Detach lets them end.
 #pragma once
 
@@ -114,6 +115,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   void CutPartial();
   static Task<Status> Await(std::shared_ptr<WriteSession> self, bool (*done)(const WriteSession&, uint64_t),
                             uint64_t target);
+  bool QueueHasRoom() const { return queue_.size() < (congested_ ? 1 : kMaxQueued); }
   uint64_t PacketStart() const { return written_ - partial_size_; }
 
   // ---- the moving task (write_session_steps.cc)
@@ -191,6 +193,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   size_t partial_size_ = 0;
   std::deque<Queued> queue_;    // not acknowledged, in file order
   size_t sent_ = 0;             // so many of them are on the wire
+  bool congested_ = keeper_->congested();
 
   // The open chunk, when stream_ is set.
   uint64_t index_ = 0;          // of the open chunk, or of the next one

@@ -76,6 +76,7 @@ void WriteSession::Absorb() {
   bool news = false;
   if (ChunkStart() + acked > acked_) {
     acked_ = ChunkStart() + acked;
+    keeper_->congested() = congested_ = stream_->congested().value_or(congested_);
     stream_->TraceAcknowledged();
     patience_.Progressed();
     news = true;

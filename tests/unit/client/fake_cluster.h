@@ -527,6 +527,7 @@ class FakeCluster : public testing::Test {
     proto::WritePacketResponse done;
     done.set_serial(request.serial());
     done.set_length(mine.bytes.size());
+    done.set_congested(self.congested);
     return Say(done);
   }
 

@@ -33,6 +33,7 @@ struct FakeChunkserver {
   Endpoint endpoint;
   FakeServer::Script script;
   std::map<uint64_t, FakeReplica> replicas;
+  bool congested = false;         // says so in its answers to packets
   bool forgets_a_member = false;  // its next seal leaves the last member out
 };
 

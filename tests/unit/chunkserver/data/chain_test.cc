@@ -1,4 +1,5 @@
 // Packets, syncs, seals and reads through a chain of real chunkservers.
+#include "chunkserver/data/mutation.h"
 #include "common/rpc/server.h"
 #include "tests/unit/chunkserver/cluster.h"
 
@@ -45,6 +46,34 @@ TEST(Chain, AWindowOfPacketsIsAppliedInTheOrderOfArrival) {
     EXPECT_EQ(good, 16);
     for (size_t i = 0; i < 3; ++i) EXPECT_TRUE(c.DataOn(i) == bytes) << "seed " << seed;
   }
+}
+
+TEST(Chain, AnswersReportCongestionWhileMuchIsInProgress) {
+  Cluster c(2);
+  c.Open({0, 1});
+  const std::string part = RandomBytes(1, 1 << 20);
+  ASSERT_FALSE(c.Write(0, 1, 0, part)->congested());
+  auto channel = c.channels->Get(Endpoint(c.nodes[0]->host(), kPort));
+  // Overwrites, so that they fit the chunk. They pile up at the primary while the last member does not run.
+  c.nodes[1]->Pause();
+  std::vector<std::unique_ptr<PendingCall>> calls;
+  uint64_t serial = 1;
+  while (calls.size() <= MutationService::kCongestedBytes / part.size()) {
+    auto packet = c.Packet(0, ++serial, 0, part);
+    packet.set_overwrite(true);
+    calls.push_back(channel->Start(proto::WRITE_PACKET, packet.SerializeAsString(), Payload(Buffer::Copy(part)), 60s));
+  }
+  c.world.RunFor(1s);
+  c.nodes[1]->Resume();
+  std::vector<bool> congested;
+  for (const auto& call : calls) {
+    const auto answer = *RunTask(c.world, c.outside, call->Wait());
+    proto::WritePacketResponse response;
+    ASSERT_TRUE(answer && response.ParseFromString(answer->body));
+    congested.push_back(response.congested());
+  }
+  EXPECT_TRUE(congested.front());
+  EXPECT_FALSE(congested.back());
 }
 
 TEST(Chain, OnlyTheNextPacketIsTaken) {

@@ -76,17 +76,32 @@ TEST_F(WriteTest, LargeChunksTakeWholePackets) {
   }
 }
 
-TEST_F(WriteTest, TheWindowIsFour) {
+TEST_F(WriteTest, TheWindowIsFourUnlessTheServersAreCongested) {
   chunk_size = 16 * kMiB;
   chunkservers[0]->script.always[proto::WRITE_PACKET] = Twist::Delay(1s);
   auto writer = Create("/f");
-  auto written = Begin(WriteAll(writer.get(), Pattern(10 * kMiB), kMiB));
-  world.RunFor(900ms);
-  EXPECT_EQ(Packets(0).size(), 4u);
-  EXPECT_EQ(writer->bytes_acknowledged(), 0u);
-  EXPECT_EQ(writer->bytes_written(), 4 * kMiB) << "the queue is bounded";
+  auto written = Begin(WriteAll(writer.get(), Pattern(14 * kMiB), kMiB));
+  const auto window_after = [&](Nanos time) {
+    world.RunFor(time);
+    EXPECT_EQ(writer->bytes_written(), Packets(0).size() * kMiB) << "the queue is bounded";
+    return Packets(0).size() - writer->bytes_acknowledged() / kMiB;
+  };
+  EXPECT_EQ(window_after(500ms), 1u) << "nothing is known of the servers";
+  chunkservers[0]->congested = true;
+  EXPECT_EQ(window_after(1s), 4u);
+  EXPECT_EQ(window_after(1s), 1u);
+  chunkservers[0]->congested = false;
+  EXPECT_EQ(window_after(1s), 1u);
+  EXPECT_EQ(window_after(1s), 4u);
   ASSERT_TRUE(Await(written));
   ASSERT_TRUE(**written);
+  ASSERT_TRUE(Run(writer->Close()));
+
+  const size_t before = Packets(0).size();
+  writer = Create("/next");
+  ASSERT_TRUE(Run(WriteAll(writer.get(), Pattern(4 * kMiB), kMiB)));
+  world.RunFor(500ms);
+  EXPECT_EQ(Packets(0).size() - before, 4u) << "the client remembers";
   ASSERT_TRUE(Run(writer->Close()));
 }
 
