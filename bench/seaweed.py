@@ -24,6 +24,7 @@ HOST = "127.0.0.1"
 MASTER, FILER = f"{HOST}:9333", f"{HOST}:8888"
 THREE_REPLICAS = "002"
 CLIENTS = 16
+BATCHED = 128  # files in flight in Client::WriteFiles and ReadFiles
 SMALL_FILES = 20_000
 RUN_SECONDS_MAX = 900
 
@@ -32,15 +33,22 @@ RUN_SECONDS_MAX = 900
 class Row:
     name: str
     place: str
+    workload: str = ""  # of picket-load
     synced: bool = False
     cpu_ratio_min: float = 1
     time_ratio_min: float = 1
 
+    @property
+    def batched(self) -> bool:
+        return self.workload.endswith("-many")
+
 
 ROWS = (
-    Row("files_4k_write", "files", cpu_ratio_min=5),
-    Row("files_4k_read", "files", cpu_ratio_min=5),
-    Row("files_4k_write_synced", "files", synced=True),
+    Row("files_4k_write", "files", "write-whole", cpu_ratio_min=5),
+    Row("files_4k_read", "files", "read-small", cpu_ratio_min=5),
+    Row("files_4k_write_synced", "files", "write-whole", synced=True),
+    Row("files_4k_write_batched", "batched", "write-whole-many"),
+    Row("files_4k_read_batched", "batched", "read-small-many"),
     Row("tree_in", "tree", time_ratio_min=5),
     Row("tree_out", "tree", time_ratio_min=5),
 )
@@ -129,8 +137,7 @@ class PicketRuns:
             return self._copy("put", self.tree, f"/{place}")
         if row.name == "tree_out":
             return copy_out(self.tree, lambda target: self._copy("get", f"/{place}", target))
-        workload = "read-small" if row.name == "files_4k_read" else "write-small"
-        return dict(load(self.cluster, workload, "--path", f"/{place}", "--clients", CLIENTS,
+        return dict(load(self.cluster, row.workload, "--path", f"/{place}", "--clients", 1 if row.batched else CLIENTS,
                          "--operations", SMALL_FILES, *([] if row.synced else ["--no-sync"])))
 
 
@@ -157,9 +164,10 @@ class SeaweedRuns:
             return metered(["weed", "filer.copy", tree, f"http://{FILER}/{place}/"], self.all_servers, trees.FILES)
         if row.name == "tree_out":
             return copy_out(tree, lambda target: self._download(place, target))
-        run = metered(["weed", "benchmark", f"-master={MASTER}", f"-c={CLIENTS}", f"-n={SMALL_FILES}", "-size=4096",
-                       f"-replication={THREE_REPLICAS}", f"-list={self.store.directory / place}.list",
-                       "-readOnly" if row.name == "files_4k_read" else "-writeOnly", f"-fsync={row.synced}"],
+        run = metered(["weed", "benchmark", f"-master={MASTER}", f"-c={BATCHED if row.batched else CLIENTS}",
+                       f"-n={SMALL_FILES}", "-size=4096", f"-replication={THREE_REPLICAS}",
+                       f"-list={self.store.directory / place}.list",
+                       "-readOnly" if row.workload.startswith("read") else "-writeOnly", f"-fsync={row.synced}"],
                       self.store.servers, SMALL_FILES)
         if f"Completed requests: {SMALL_FILES} Failed requests: 0 " not in " ".join(run["said"].split()):
             raise Unavailable(f"weed benchmark did not complete {SMALL_FILES} requests: {run['said'][-1000:]}")

@@ -169,6 +169,23 @@ Result<Step> ReadSmall(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) { return Dropped(client.ReadFile(AnyName(options, number))); }};
 }
 
+Result<Step> WriteManyWhole(Client& client, const WorkloadOptions& options) {
+  const client::NewFile blank{.bytes = std::string(kSmallBytes, 'x'), .options = Replacing(options)};
+  return Step{.run = [&, files = std::vector(kMany, blank)](uint32_t first) mutable -> Result<> {
+                for (uint32_t i = 0; i < kMany; ++i) files[i].path = Name(options, first + i);
+                for (const client::WrittenFile& file : client.WriteFiles(files)) {
+                  if (!file.status) return Dropped(file.status);
+                }
+                return {};
+              },
+              .operations = kMany};
+}
+
+Result<Step> ReadManySmall(Client& client, const WorkloadOptions& options) {
+  return Step{.run = [&](uint32_t first) { return Dropped(client.ReadFiles(ManyNames(options, first), kSmallBytes)); },
+              .operations = kMany};
+}
+
 Result<Step> OpenAndReadSmall(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) -> Result<> {
     auto reader = client.Open(AnyName(options, number));
@@ -244,7 +261,9 @@ std::map<std::string, Workload> SmallWorkloads() {
           {"list", List},
           {"write-small", Repeated(WriteSmall)},
           {"write-whole", Repeated(WriteWhole)},
+          {"write-whole-many", Repeated(WriteManyWhole)},
           {"read-small", Repeated(ReadSmall)},
+          {"read-small-many", Repeated(ReadManySmall)},
           {"open-read-small", Repeated(OpenAndReadSmall)},
           {"append-record", Warmed(Repeated(AppendRecords<1>))},
           {"append-many", Warmed(Repeated(AppendRecords<kMany>))},
