@@ -136,7 +136,7 @@ inline FileService::Options FileOptions(const MasterOptions& o, Env* env, Server
 }
 
 inline UnshareFile UnshareBy(ChunkCopier* copier) {
-  return [copier](InodeId file, Mono deadline) { return copier->Unshare(file, deadline); };
+  return [copier](InodeId file, uint64_t first, Mono deadline) { return copier->Unshare(file, first, deadline); };
 }
 
 inline OpenService::Options OpenOptions(const MasterOptions& o, Env* env, ServerTable* servers, Recoverer* recoverer,

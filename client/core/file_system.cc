@@ -178,10 +178,11 @@ Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(proto::CreateReques
   co_return Writer(OpenedSession::Of(std::move(*created)), std::move(how));
 }
 
-Task<Result<OpenedSession>> FileSystem::OpenExclusive(std::string path, AppendFileOptions options) {
+Task<Result<OpenedSession>> FileSystem::OpenExclusive(std::string path, AppendFileOptions options, bool only_appends) {
   proto::OpenRequest request;
   request.set_path(path);
   request.set_mode(proto::EXCLUSIVE);
+  request.set_only_appends(only_appends);
   request.set_holder(options_.id.value);
   request.set_writer_id(options.session.writer_id);
   *request.mutable_limits() = options.session.limits;
@@ -200,14 +201,14 @@ Task<Result<OpenedSession>> FileSystem::OpenExclusive(std::string path, AppendFi
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> FileSystem::OpenForAppend(std::string path, AppendFileOptions options) {
-  auto opened = co_await OpenExclusive(path, options);
+  auto opened = co_await OpenExclusive(path, options, /*only_appends=*/true);
   if (!opened) co_return Fail(std::move(opened).error());
   co_return Writer(std::move(*opened),
                    {.path = std::move(path), .sync = options.made.sync, .mtime_ns = options.made.mtime_ns});
 }
 
 Task<Result<std::unique_ptr<RandomWriter>>> FileSystem::OpenForWrite(std::string path, AppendFileOptions options) {
-  auto opened = co_await OpenExclusive(path, options);
+  auto opened = co_await OpenExclusive(path, options, /*only_appends=*/false);
   if (!opened) co_return Fail(std::move(opened).error());
   WriteSessionOptions how{.path = std::move(path),
                           .sync = options.made.sync,

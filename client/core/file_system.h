@@ -243,7 +243,7 @@ class FileSystem {
   // server that is to blame, if any is.
   Task<Result<std::optional<proto::FileStatus>>> PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,
                                                           std::optional<ServerId>* failed);
-  Task<Result<OpenedSession>> OpenExclusive(std::string path, AppendFileOptions options);
+  Task<Result<OpenedSession>> OpenExclusive(std::string path, AppendFileOptions options, bool only_appends);
   Result<std::unique_ptr<FileWriter>> Writer(OpenedSession opened, WriteSessionOptions options);
   static constexpr Nanos kCheckTimeout = 10s;  // of one chunkserver
   Mono Deadline() { return env_.Now() + options_.operation_timeout; }

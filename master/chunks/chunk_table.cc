@@ -141,19 +141,23 @@ Result<uint64_t> ChunkTable::References(ChunkId id) const {
   return *row ? keys::DecodeU64(**row) : 0;
 }
 
-Result<std::optional<ChunkRow>> ChunkTable::SharedOf(InodeId file) const {
-  auto first = At(file, 0);
-  if (!first || !*first) return first;
-  const auto references = References((*first)->id);
-  if (!references) return Fail(references.error());
-  if (*references == 0) first->reset();
-  return first;
+Result<std::vector<ChunkRow>> ChunkTable::SharedOf(InodeId file, uint64_t first_index) const {
+  std::vector<ChunkRow> shared;
+  if (first_index >= kMaxSharedChunks) return shared;
+  auto chunks = OfFile(file, first_index, kMaxSharedChunks - first_index);
+  if (!chunks) return chunks;
+  for (ChunkRow& chunk : *chunks) {
+    const auto references = References(chunk.id);
+    if (!references) return Fail(references.error());
+    if (*references > 0) shared.push_back(std::move(chunk));
+  }
+  return shared;
 }
 
-Status ChunkTable::CheckNotShared(InodeId file) const {
-  const auto shared = SharedOf(file);
+Status ChunkTable::CheckNotShared(InodeId file, uint64_t first_index) const {
+  const auto shared = SharedOf(file, first_index);
   if (!shared) return Fail(shared.error());
-  return *shared ? Fail(IsShared((*shared)->id)) : Status();
+  return shared->empty() ? Status() : Fail(IsShared(shared->front().id));
 }
 
 Status ChunkTable::CheckOwn(ChunkId id, const record::Chunk& record) const {

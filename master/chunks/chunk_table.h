@@ -40,7 +40,7 @@ inline void NoteSealedLength(record::Inode* file, const record::Chunk& before, u
 }
 
 // ChunkCopier::Unshare.
-using UnshareFile = std::function<Task<Status>(InodeId file, Mono deadline)>;
+using UnshareFile = std::function<Task<Status>(InodeId file, uint64_t first_index, Mono deadline)>;
 
 class ChunkTable {
  public:
@@ -74,10 +74,12 @@ class ChunkTable {
 
   // Of a chunk that copies share (shared_chunks.h); 0 for any other. At and OfFile give it as that file's.
   Result<uint64_t> References(ChunkId id) const;
-  // The file's first chunk, if it is such a chunk.
-  Result<std::optional<ChunkRow>> SharedOf(InodeId file) const;
-  // kWaitingFor if it has one: it must get its own before it is opened for writing (chunk_copier.h).
-  Status CheckNotShared(InodeId file) const;
+  // Such chunks of the file, from `first_index` on.
+  Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index) const;
+  // kWaitingFor if it has any: it must get its own before they are written (chunk_copier.h).
+  Status CheckNotShared(InodeId file, uint64_t first_index) const;
+  // Files with more chunks share none, so no shared chunk has this index or a higher one.
+  static constexpr size_t kMaxSharedChunks = 4096;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
   Status CheckOwn(ChunkId id, const record::Chunk& record) const;

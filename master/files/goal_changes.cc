@@ -64,14 +64,16 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
       batch.Remove(row.key);
       continue;
     }
-    const auto shared = chunks_.SharedOf(id);
-    if (!shared) co_return Fail(shared.error());
-    if (*shared && (*shared)->record.replication() != file->inode.replication()) {
+    auto chunks = chunks_.OfFile(id, keys::DecodeU64(row.value), left);
+    if (!chunks) co_return Fail(chunks.error());
+    // The other files of a shared chunk keep their replication factor.
+    const auto shared = [&](const ChunkRow& chunk) {
+      return chunk.record.replication() != file->inode.replication() && chunks_.References(chunk.id).value_or(1) > 0;
+    };
+    if (std::ranges::any_of(*chunks, shared)) {
       sharing.push_back(id);
       continue;
     }
-    auto chunks = chunks_.OfFile(id, keys::DecodeU64(row.value), left);
-    if (!chunks) co_return Fail(chunks.error());
     const bool last = chunks->size() < left;
     left -= chunks->size();
     uint64_t next = keys::DecodeU64(row.value);
@@ -97,7 +99,7 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
   if (batch.empty()) {
     size_t copied = 0;
     const auto unshare = [&](size_t i) {
-      return CountSuccess(unshare_(sharing[i], env_.Now() + kUnshareTime), &copied);
+      return CountSuccess(unshare_(sharing[i], 0, env_.Now() + kUnshareTime), &copied);
     };
     co_await InLanes(&env_, kUnsharedAtOnce, sharing.size(), unshare);
     co_return copied > 0 ? Step::kWorked : Step::kWaits;

@@ -4,7 +4,7 @@
 //    the row on, or removes it after the last one. A crash anywhere goes on from there.
 // 2. A chunk that is open, or on its way there, may be written with the goal that it had when that began. So the row
 //    stays until a look at the end of the file finds none.
-// 3. A file that shares its chunk with copies gets its own, since the others keep their goal.
+// 3. A file that shares chunks with copies gets its own, since the others keep their goal.
 // Runs on the master's executor.
 #pragma once
 
@@ -37,7 +37,7 @@ class GoalChanges {
   // Runs as long as the master may change something and its store is well.
   Task<> Run();
   // What one step came to. Durable on return.
-  // kWaits: only files are left whose last chunk is open, or whose shared chunk cannot be copied now.
+  // kWaits: only files are left whose last chunk is open, or whose shared chunks cannot be copied now.
   enum class Step { kNothing, kWorked, kWaits };
   Task<Result<Step>> Take();
 

@@ -358,9 +358,9 @@ Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& reques
   const ChunkId id(asked.chunk());
   auto record = chunks_.Get(id);
   if (!record) return Fail(record.error());
-  const auto shared = chunks_.SharedOf(entry->id);
+  const auto shared = chunks_.SharedOf(entry->id, 0);
   if (!shared) return Fail(shared.error());
-  if (!*record || ((*record)->inode() != asked.inode() && !(*shared && (*shared)->id == id))) {
+  if (!*record || ((*record)->inode() != asked.inode() && std::ranges::find(*shared, id, &ChunkRow::id) == shared->end())) {
     return Fail(Code::kConflict, fmt::format("chunk {} is none of {}", ToString(id), path->Quoted()));
   }
   const ChunkRow row{id, std::move(**record)};

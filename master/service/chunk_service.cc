@@ -103,7 +103,7 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   // What a snapshot shows of the chunk is copied before the chunk changes.
   if (ask.reopen && copier_ != nullptr) {
     PICKET_CO_TRY(sessions_.CheckWriter(ask.writer.inode, ask.writer.generation, ask.writer.holder));
-    // The copier would replace a shared chunk, which the grant refuses. Only a lock's session can have one.
+    // The copier would replace a shared chunk, which the grant refuses. A session that may write it has its own.
     const auto references = chunks_.References(ask.writer.chunk);
     if (!references) co_return Fail(references.error());
     if (*references == 0) PICKET_CO_TRY(co_await copier_->Preserve(ask.writer.chunk, ask.writer.inode, deadline));

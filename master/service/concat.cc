@@ -41,7 +41,7 @@ Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mo
     for (const std::string& source : request.sources()) {
       const auto path = Path::Parse(source);
       const Result<Entry> file = path ? File(*path) : Fail(path.error());
-      if (unshared && file) unshared = co_await unshare_(file->id, deadline);
+      if (unshared && file) unshared = co_await unshare_(file->id, 0, deadline);
     }
   }
   const std::function<Result<proto::ConcatResponse>(const proto::ConcatRequest&, Batch*)> change =

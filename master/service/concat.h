@@ -40,7 +40,7 @@ class Concat {
   static constexpr size_t kMaxSources = 1'000;
 
  private:
-  // A source that shares its chunk with copies gets its own first.
+  // A source that shares chunks with copies gets its own first.
   Task<Result<proto::ConcatResponse>> Run(proto::ConcatRequest request, Mono deadline);
   Result<proto::ConcatResponse> Change(const proto::ConcatRequest& request, Batch* batch);
   // A closed file outside the trash.

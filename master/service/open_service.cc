@@ -17,6 +17,12 @@ namespace {
 
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
 
+// The index of the first chunk that the session can change.
+uint64_t FirstWritable(const proto::OpenRequest& request, const record::Inode& file) {
+  const bool appends = request.only_appends() || request.mode() == proto::RECORD_APPEND;
+  return appends && file.chunk_count() > 0 ? file.chunk_count() - 1 : 0;
+}
+
 }  // namespace
 
 OpenService::OpenService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
@@ -116,7 +122,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   if (!spec.lock) PICKET_TRY(names_.quotas().CheckGrowth(entry.id));
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
-  if (!spec.lock) PICKET_TRY(chunks_.CheckNotShared(entry.id));
+  if (!spec.lock) PICKET_TRY(chunks_.CheckNotShared(entry.id, FirstWritable(request, entry.inode)));
   // One that is about to begin would fence whoever is let in now.
   if (options_.recovery_runs(entry.id) && !PICKET_MUTANT(open_awaits_recovery)) claim->way = Claim::Way::kAwait;
 
@@ -160,7 +166,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
 Task<Status> OpenService::Unshare(proto::OpenRequest request, Path path, Mono deadline) const {
   const auto file = names_.Resolve(path);
   if (!file || !file->is_file() || !CheckAccess(names_, request)) co_return Status();
-  co_return co_await options_.unshare(file->id, deadline);
+  co_return co_await options_.unshare(file->id, FirstWritable(request, file->inode), deadline);
 }
 
 Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, Mono deadline) {

@@ -73,7 +73,7 @@ class OpenService {
   };
   Result<SessionTable::Spec> SpecOf(const proto::OpenRequest& request) const;
   Result<Step> Look(const proto::OpenRequest& request, const Path& path, const SessionTable::Spec& spec);
-  // Gives the file a chunk of its own, if it shares one and the caller may write it.
+  // Gives the file its own copies of the shared chunks that the session can change, if the caller may write it.
   Task<Status> Unshare(proto::OpenRequest request, Path path, Mono deadline) const;
   Result<Step> Make(const proto::OpenRequest& request, const Path& path, const SessionTable::Spec& spec);
   SessionTable::Session OpenIn(Batch* batch, SessionTable::Spec spec, Entry* entry);

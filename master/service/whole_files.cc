@@ -75,32 +75,48 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
   return Link(batch, std::move(*plan), std::move(file));
 }
 
-Result<std::optional<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest& request) const {
+Result<bool> WholeFiles::MayShare(const ChunkRow& chunk, const record::Inode& source) const {
+  const record::Chunk& record = chunk.record;
+  if (!record.sealed() || record.minted() != record.current() || record.integrity()) return false;
+  if (record.replication() != source.replication()) return false;
+  // A copy is as durable, and has as many replicas, as one that was written.
+  const auto unsynced = store_.Get(keys::Unsynced(chunk.id));
+  if (!unsynced) return Fail(unsynced.error());
+  if (*unsynced && !PICKET_MUTANT(copy_synced)) return false;
+  return copier_.LiveReplicas(chunk) >= record.replication();
+}
+
+Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest& request) const {
+  const std::vector<ChunkRow> none;
   proto::GetFileRequest read;
   read.set_path(request.source());
   *read.mutable_caller() = request.caller();
   const auto path = Path::Parse(request.source());
   const Result<Entry> source = path ? names_.Resolve(*path) : Fail(path.error());
-  if (!source || (!CheckAccess(names_, read) && !PICKET_MUTANT(copy_needs_read))) return std::nullopt;
-  if (!source->is_file() || source->inode.chunk_count() != 1) return std::nullopt;
-  if (sessions_.IsOpen(source->id) && !PICKET_MUTANT(copy_closed)) return std::nullopt;
-  auto chunk = chunks_.At(source->id, 0);
-  if (!chunk) return Fail(chunk.error());
-  if (!*chunk || (*chunk)->record.length() != source->inode.length()) return std::nullopt;  // it has holes
-  const record::Chunk& record = (*chunk)->record;
-  if (!record.sealed() || record.minted() != record.current() || record.integrity()) return std::nullopt;
+  if (!source || (!CheckAccess(names_, read) && !PICKET_MUTANT(copy_needs_read))) return none;
+  const record::Inode& file = source->inode;
+  if (!source->is_file() || file.chunk_count() > ChunkTable::kMaxSharedChunks) return none;
+  if (sessions_.IsOpen(source->id) && !PICKET_MUTANT(copy_closed)) return none;
   const proto::CreateRequest& create = request.create();
-  if (record.replication() != source->inode.replication() ||
-      (create.replication() != 0 && create.replication() != record.replication()) ||
-      (create.chunk_size() != 0 && create.chunk_size() != record.chunk_size())) {
-    return std::nullopt;
+  if ((create.replication() != 0 && create.replication() != file.replication()) ||
+      (create.chunk_size() != 0 && create.chunk_size() != file.chunk_size())) {
+    return none;
   }
-  // A copy is as durable, and has as many replicas, as one that was written.
-  const auto unsynced = store_.Get(keys::Unsynced((*chunk)->id));
-  if (!unsynced) return Fail(unsynced.error());
-  if (*unsynced && !PICKET_MUTANT(copy_synced)) return std::nullopt;
-  if (copier_.LiveReplicas(**chunk) < record.replication()) return std::nullopt;
-  return chunk;
+  std::vector<ChunkRow> chunks;
+  uint64_t stored = 0;
+  for (uint64_t index = 0; index < file.chunk_count(); ++index) {
+    auto place = chunks_.At(source->id, index);
+    if (!place) return Fail(place.error());
+    std::optional<ChunkRow>& chunk = *place;
+    if (!chunk) return none;
+    const auto may = MayShare(*chunk, file);
+    if (!may) return Fail(may.error());
+    if (!*may) return none;
+    stored += chunk->record.length();
+    chunks.push_back(std::move(*chunk));
+  }
+  if (stored != file.length()) return none;  // it has holes
+  return chunks;
 }
 
 Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest& request, Batch* batch) {
@@ -110,25 +126,26 @@ Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest&
   const auto shareable = Shareable(request);
   if (!shareable) return Fail(shareable.error());
   // No refusal but a response, which is remembered: the client goes another way, so a late duplicate must do nothing.
-  const std::optional<ChunkRow>& chunk = *shareable;
-  if (!chunk) return proto::CommitFileResponse();
-  create.set_replication(chunk->record.replication());
-  create.set_chunk_size(chunk->record.chunk_size());
-  create.set_expected_bytes(chunk->record.length());
+  if (shareable->empty()) return proto::CommitFileResponse();
+  const record::Chunk& last = shareable->back().record;
+  const uint64_t length = last.index() * last.chunk_size() + last.length();
+  create.set_replication(last.replication());
+  create.set_chunk_size(last.chunk_size());
+  create.set_expected_bytes(length);
   auto plan = Judge(create);
   if (!plan && plan.error().code == Code::kSuperseded) return proto::CommitFileResponse();
   if (!plan) return Fail(plan.error());
   const InodeId id = names_.NewId();
-  PICKET_TRY(shared_.Share(batch, chunk->id, id));
+  PICKET_TRY(shared_.Share(batch, *shareable, id));
 
   // Nothing can fail from here on.
   Entry file = names_.NewInode(batch, kFileInode, plan->spec.as, id);
   file.inode.set_generation(sessions_.NewGeneration(id).value);
-  file.inode.set_replication(chunk->record.replication());
-  file.inode.set_chunk_size(chunk->record.chunk_size());
-  file.inode.set_chunk_count(1);
-  file.inode.set_length(chunk->record.length());
-  file.inode.set_stored_bytes(chunk->record.length());
+  file.inode.set_replication(last.replication());
+  file.inode.set_chunk_size(last.chunk_size());
+  file.inode.set_chunk_count(shareable->size());
+  file.inode.set_length(length);
+  file.inode.set_stored_bytes(length);
   return Link(batch, std::move(*plan), std::move(file));
 }
 

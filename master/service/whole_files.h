@@ -6,7 +6,7 @@
 // 2. A commit ends the reservation, also one that is refused: its writer goes another way, and a copy of the request that
 //    comes late must not make the file a second time.
 //
-// COPY_FILE makes a file in the same way, whose chunk is that of another file (docs/protocol/copies.md).
+// COPY_FILE makes a file in the same way, whose chunks are those of another file (docs/protocol/copies.md).
 // Runs on the master's executor.
 #pragma once
 
@@ -57,8 +57,9 @@ class WholeFiles {
   // `taken`: the record that its chunk had while it was reserved.
   Result<proto::CommitFileResponse> Make(const proto::CommitFileRequest& request, Batch* batch,
                                          std::optional<record::Chunk>* taken);
-  // The only chunk of the source, if the caller may read it and a copy may share it.
-  Result<std::optional<ChunkRow>> Shareable(const proto::CopyFileRequest& request) const;
+  // The chunks of the source, if the caller may read it and a copy may share all of them; else none.
+  Result<std::vector<ChunkRow>> Shareable(const proto::CopyFileRequest& request) const;
+  Result<bool> MayShare(const ChunkRow& chunk, const record::Inode& source) const;
   Result<proto::CommitFileResponse> Copy(const proto::CopyFileRequest& request, Batch* batch);
   // Gives the new file, which has its content, its time and its name.
   proto::CommitFileResponse Link(Batch* batch, Plan plan, Entry file);

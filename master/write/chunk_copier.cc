@@ -44,31 +44,54 @@ Result<std::optional<record::Chunk>> ChunkCopier::Shown(ChunkId chunk) const {
 }
 
 Result<std::optional<record::Chunk>> ChunkCopier::Original(Subject subject) const {
-  const auto [chunk, file] = subject;
-  if (!file) return Shown(chunk);
-  auto shared = chunks_.SharedOf(file);
-  if (!shared) return Fail(shared.error());
-  const auto inode = store_.GetAs<record::Inode>(keys::Inode(file));
+  if (!subject.file) return Shown(subject.chunk);
+  auto place = chunks_.At(subject.file, subject.index);
+  if (!place) return Fail(place.error());
+  std::optional<ChunkRow>& shared = *place;
+  const auto inode = store_.GetAs<record::Inode>(keys::Inode(subject.file));
   if (!inode) return Fail(inode.error());
-  if (!*shared || (*shared)->id != chunk || !*inode) return std::optional<record::Chunk>();
+  if (!shared || shared->id != subject.chunk || !*inode) return std::optional<record::Chunk>();
   // The lower goal: only as many servers as the shared chunk has can copy it. GoalChanges raises the copy's afterwards.
-  (*shared)->record.set_replication(std::min((*shared)->record.replication(), (*inode)->replication()));
-  return std::optional(std::move((*shared)->record));
+  shared->record.set_replication(std::min(shared->record.replication(), (*inode)->replication()));
+  return std::optional(std::move(shared->record));
 }
 
 size_t ChunkCopier::LiveReplicas(const ChunkRow& chunk) const { return HoldersOf(chunk.id, chunk.record, 0).size(); }
 
-Task<Status> ChunkCopier::Unshare(InodeId file, Mono deadline) {
-  const auto shared = chunks_.SharedOf(file);
+Task<Status> ChunkCopier::Unshare(InodeId file, uint64_t first_index, Mono deadline) {
+  const auto shared = chunks_.SharedOf(file, first_index);
   if (!shared) co_return Fail(shared.error());
-  if (!*shared || serving_.quiet()) co_return Status();
-  co_return co_await AwaitJob({(*shared)->id, file}, deadline);
+  if (shared->empty() || serving_.quiet()) co_return Status();
+  Status all;
+  size_t left = shared->size();
+  const auto unshare = [&](size_t i) {
+    return UnshareOne({(*shared)[i].id, file, (*shared)[i].record.index()}, deadline, &all, &left);
+  };
+  co_await InLanes(&env_, kUnsharedAtOnce, shared->size(), unshare);
+  if (!all && all.error().code == Code::kWaitingFor && left > 1) {
+    all.error().message = fmt::format("{} chunks of the file are shared by copies and must be copied first", left);
+    all.error().next_step = "ask again: the chunks that have been copied stay so";
+  }
+  co_return all;
+}
+
+Task<> ChunkCopier::UnshareOne(Subject subject, Mono deadline, Status* all, size_t* left) {
+  if (!*all) co_return;
+  Status copied = co_await AwaitJob(subject, deadline);
+  if (copied) --*left;
+  if (*all) *all = std::move(copied);
 }
 
 Task<Status> ChunkCopier::Preserve(ChunkId chunk, InodeId file, Mono deadline) {
   const auto references = chunks_.References(chunk);
   if (!references) co_return Fail(references.error());
-  if (*references > 0) co_return co_await AwaitJob({chunk, file}, deadline);
+  if (*references > 0) {
+    const auto shared = chunks_.SharedOf(file, 0);
+    if (!shared) co_return Fail(shared.error());
+    const auto found = std::ranges::find(*shared, chunk, &ChunkRow::id);
+    if (found == shared->end()) co_return Status();
+    co_return co_await AwaitJob({chunk, file, found->record.index()}, deadline);
+  }
   auto shown = Shown(chunk);
   if (!shown) co_return Fail(shown.error());
   if (!*shown || (*shown)->inode() != file.value) co_return Status();
@@ -84,8 +107,8 @@ Task<Status> ChunkCopier::AwaitJob(Subject subject, Mono deadline) {
   while (!job->result) {
     const Nanos left = deadline - kAnswerMargin - env_.Now();
     if (left <= Nanos(0)) {
-      Error error(Code::kWaitingFor, fmt::format("chunk {} is being copied, because {}", ToString(subject.first),
-                                                 subject.second ? "copies share it" : "a snapshot shows it"));
+      Error error(Code::kWaitingFor, fmt::format("chunk {} is being copied, because {}", ToString(subject.chunk),
+                                                 subject.file ? "copies share it" : "a snapshot shows it"));
       error.retry_after_ms = 100;
       co_return Fail(std::move(error).WithNextStep("it goes on by itself: ask again"));
     }
@@ -97,8 +120,8 @@ Task<Status> ChunkCopier::AwaitJob(Subject subject, Mono deadline) {
 Task<> ChunkCopier::Run(ChunkCopier* self, Subject subject, std::shared_ptr<Job> job) {
   Status copied = co_await self->Copy(subject);
   if (!copied) {
-    PICKET_LOG(self->env_, kWarning, "chunk {} was not copied for {}: {}", ToString(subject.first),
-               subject.second ? "file " + ToString(subject.second) : "its snapshots", copied.error().ToString());
+    PICKET_LOG(self->env_, kWarning, "chunk {} was not copied for {}: {}", ToString(subject.chunk),
+               subject.file ? "file " + ToString(subject.file) : "its snapshots", copied.error().ToString());
   }
   job->result = std::move(copied);
   self->jobs_.erase(subject);
@@ -123,8 +146,8 @@ std::vector<ChunkCopier::Holder> ChunkCopier::HoldersOf(ChunkId chunk, const rec
 }
 
 Task<Status> ChunkCopier::Copy(Subject subject) {
-  const ChunkId chunk = subject.first;
-  const bool shared = static_cast<bool>(subject.second);
+  const ChunkId chunk = subject.chunk;
+  const bool shared = static_cast<bool>(subject.file);
   PICKET_CO_TRY(serving_.Check());
   PICKET_CO_TRY(store_.CheckWritable());
   auto original = Original(subject);

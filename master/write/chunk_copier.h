@@ -50,12 +50,14 @@ class ChunkCopier {
   // Durable on return. kWaitingFor at the deadline: the copy goes on; kUnavailable: too few of its servers made one.
   Task<Status> Preserve(ChunkId chunk, InodeId file, Mono deadline);
 
-  // Returns when the file shares no chunk, or at once while the master is to begin nothing. Errors as of Preserve.
-  Task<Status> Unshare(InodeId file, Mono deadline);
+  // Returns when the file shares no chunk from `first_index` on, or at once while the master is to begin nothing.
+  // Errors as of Preserve; the chunks that were copied until then stay the file's own.
+  Task<Status> Unshare(InodeId file, uint64_t first_index, Mono deadline);
   // How many live servers have a replica that counts.
   size_t LiveReplicas(const ChunkRow& chunk) const;
 
   static constexpr Nanos kForTheRest = 1s;  // once there are as many copies as a writer needs
+  static constexpr size_t kUnsharedAtOnce = 4;  // chunks of one file
 
  private:
   struct Job {
@@ -76,7 +78,14 @@ class ChunkCopier {
     Signal changed;
   };
   // A chunk that snapshots show, without a file; or a shared chunk, with the file that is to get its own.
-  using Subject = std::pair<ChunkId, InodeId>;
+  struct Subject {
+    ChunkId chunk;
+    InodeId file;
+    uint64_t index = 0;  // in that file
+    auto operator<=>(const Subject&) const = default;
+  };
+  // Unless `*all` is an error already. Counts `*left` down.
+  Task<> UnshareOne(Subject subject, Mono deadline, Status* all, size_t* left);
   Task<Status> AwaitJob(Subject subject, Mono deadline);
   // The record, if the copy is needed. For a file it has that file's goal.
   Result<std::optional<record::Chunk>> Original(Subject subject) const;

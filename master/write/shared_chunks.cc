@@ -30,11 +30,17 @@ SharedChunks::SharedChunks(Env& env, MetaStore& store, const ChunkTable& chunks)
   store_.AddLedger([this](Batch* batch) { Settle(batch); });
 }
 
-Status SharedChunks::Share(Batch* batch, ChunkId chunk, InodeId file) const {
-  const auto references = chunks_.References(chunk);
-  if (!references) return Fail(references.error());
-  batch->Put(keys::Shares(chunk), keys::EncodeU64(std::max<uint64_t>(*references, 1) + 1));
-  batch->Put(keys::FileChunk(file, 0), keys::EncodeU64(chunk.value));
+Status SharedChunks::Share(Batch* batch, const std::vector<ChunkRow>& chunks, InodeId file) const {
+  std::vector<uint64_t> counts;
+  for (const ChunkRow& chunk : chunks) {
+    const auto references = chunks_.References(chunk.id);
+    if (!references) return Fail(references.error());
+    counts.push_back(std::max<uint64_t>(*references, 1) + 1);
+  }
+  for (size_t i = 0; i < chunks.size(); ++i) {
+    batch->Put(keys::Shares(chunks[i].id), keys::EncodeU64(counts[i]));
+    batch->Put(keys::FileChunk(file, chunks[i].record.index()), keys::EncodeU64(chunks[i].id.value));
+  }
   return {};
 }
 

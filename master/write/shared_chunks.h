@@ -1,7 +1,7 @@
 // Counts the references to chunks that copies share (docs/protocol/copies.md).
 //
 // 1. A chunk is shared from its first copy until it becomes garbage, and never changes in that time
-//    (ChunkTable::CheckOwn). It is the first chunk of each of its files.
+//    (ChunkTable::CheckOwn). It has the same index in each of its files.
 // 2. Its row in keys::kShares counts the places in files and the snapshot images that name it.
 // 3. Whoever gives up a reference calls ChunkTable::TurnToGarbage, as for any chunk. This class sees each batch as a
 //    whole, after Snapshots has, and takes that back unless it was the last reference.
@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "common/env/env.h"
 #include "master/chunks/chunk_table.h"
@@ -23,8 +24,8 @@ class SharedChunks {
   SharedChunks(Env& env, MetaStore& store, const ChunkTable& chunks);
   SharedChunks(const SharedChunks&) = delete;
 
-  // Makes `chunk` the first chunk of the new file too. At most once a batch.
-  Status Share(Batch* batch, ChunkId chunk, InodeId file) const;
+  // Makes them the chunks of the new file too. At most once a batch; on failure the batch is unchanged.
+  Status Share(Batch* batch, const std::vector<ChunkRow>& chunks, InodeId file) const;
 
  private:
   void Settle(Batch* batch) const;

@@ -97,6 +97,7 @@ Task<Status> AppendCall(Actor& actor, const hadoop::PathAndText& request, hadoop
   proto::OpenRequest open;
   open.set_path(actor.path);
   open.set_mode(proto::EXCLUSIVE);
+  open.set_only_appends(true);
   open.set_holder(HolderOf(actor.user(), request.text()).value);
   proto::OpenResponse opened;
   PICKET_CO_TRY(AsFileRequest(co_await actor.Change(proto::OPEN_FILE, &open, &opened), actor.path));

@@ -419,9 +419,9 @@ class Client {
   virtual std::vector<WrittenFile> WriteFiles(const std::vector<NewFile>& files);
   // Each status is that at which the file was opened.
   virtual std::vector<Result<FileContent>> ReadFiles(const std::vector<std::string>& paths, uint64_t max_bytes_each);
-  // Copies files without moving data, in the same manner: each copy shares the chunk of its source until one of them is
+  // Copies files without moving data, in the same manner: each copy shares the chunks of its source until one of them is
   // changed, and is durable on return. nullopt: nothing was done, and the file is to be read and written. That is so
-  // unless the source is a closed, synced and fully replicated file of one chunk (docs/protocol/copies.md).
+  // unless the source is a closed, synced and fully replicated file without holes (docs/protocol/copies.md).
   virtual std::vector<Result<std::optional<FileStatus>>> ReflinkFiles(const std::vector<Reflink>& copies);
 };
 

@@ -101,6 +101,22 @@ class Trees(ClusterTest):
         self.assertEqual(self.stored(f"{self.remote}-copy"), tree | {"b": b"B" + tree["b"][1:]})
         self.assertEqual(self.stored(f"{self.remote}-own"), tree)
 
+    def test_a_large_copy_shares_the_chunks_that_an_append_leaves_alone(self) -> None:
+        data, copy = os.urandom((2 << 20) + 5), f"{self.remote}-copy"
+        self.cluster.ok("put", "--chunk-size=1M", "-", self.remote, stdin=data)
+        self.cluster.ok("cp", self.remote, copy)
+
+        def shared() -> list[bool]:
+            pairs = zip(self.cluster.chunks(self.remote), self.cluster.chunks(copy), strict=True)
+            return [first["id"] == second["id"] for first, second in pairs]
+        self.assertEqual(shared(), [True, True, True])
+        self.cluster.ok("append", self.remote, stdin=b"more")
+        self.assertEqual(shared(), [True, True, False])
+        self.cluster.ok("write", copy, stdin=b"B")
+        self.assertEqual(shared(), [False, False, False])
+        self.assertEqual(self.cluster.ok("cat", self.remote).raw, data + b"more")
+        self.assertEqual(self.cluster.ok("cat", copy).raw, b"B" + data[1:])
+
     def test_each_file_of_a_batch_fails_for_itself(self) -> None:
         tree = small_files(40)
         write_tree(self.source, tree)

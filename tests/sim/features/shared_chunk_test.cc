@@ -1,4 +1,4 @@
-// Copies that share the chunk of their source: each file stays as if it had its own.
+// Copies that share the chunks of their source: each file stays as if it had its own.
 #include "proto/trees.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
 
@@ -152,8 +152,10 @@ TEST_F(SharedChunk, SnapshotsAreReferencesToo) {
 
 TEST_F(SharedChunk, OnlyAClosedSyncedAndCompleteSourceIsShared) {
   ASSERT_TRUE(Do(fs_->WriteFile("/unsynced", PatternBuffer(1, 0, kLength), {.sync = false})));
-  ASSERT_TRUE(Do(fs_->WriteFile("/large", PatternBuffer(1, 0, (1 << 20) + 1), {.chunk_size = 1 << 20})));
-  for (const char* source : {"/unsynced", "/large", "/missing", "/d", "no path"}) {
+  ASSERT_TRUE(Do(fs_->WriteFile("/sparse", PatternBuffer(1, 0, kLength), {.chunk_size = 1 << 20})));
+  const auto sparse = Do(fs_->OpenForWrite("/sparse", {}));
+  ASSERT_TRUE(sparse && Do((*sparse)->WriteAt(2 << 20, PatternBuffer(1, 0, 1))) && Do((*sparse)->Close()));
+  for (const char* source : {"/unsynced", "/sparse", "/missing", "/d", "no path"}) {
     EXPECT_FALSE(Reflinks(source, "/copy")) << source;
   }
   EXPECT_FALSE(Reflinks("/d/a", "/copy", {.replication = 2}));
@@ -198,6 +200,96 @@ TEST_F(SharedChunk, ACopyNeedsReadPermissionAndQuota) {
   ASSERT_TRUE(Do(fs_->Quota(quota)));
   EXPECT_TRUE(Reflinks("/d/a", "/d/b"));
   EXPECT_EQ(CodeOf(Do(fs_->Reflink({"/d/a", "/d/c", {}}))), Code::kQuotaExceeded);
+}
+
+class SharedFile : public SharedChunk {
+ protected:
+  static constexpr size_t kChunk = 1 << 20;
+  static constexpr size_t kChunks = 6;  // more than are copied at once
+  static constexpr size_t kSize = (kChunks - 1) * kChunk + kLength;
+
+  SharedFile() {
+    EXPECT_TRUE(Do(fs_->WriteFile("/large", PatternBuffer(1, 0, kSize), {.chunk_size = kChunk})));
+    for (size_t i = 0; i < kChunks; ++i) original_.emplace_back(Chunk(i, "/large").chunk());
+    EXPECT_TRUE(Reflinks("/large", "/copy"));
+  }
+
+  // For each chunk of the file: S if it is the one that was written first, else o.
+  std::string Sharing(const std::string& path) {
+    std::string sharing;
+    const uint64_t count = Do(fs_->Stat(path))->chunk_count();
+    for (size_t i = 0; i < count; ++i) sharing += ChunkId(Chunk(i, path).chunk()) == original_.at(i) ? 'S' : 'o';
+    return sharing;
+  }
+  size_t OriginalsLeft() {
+    world_.RunFor(5min);
+    return std::ranges::count_if(original_, [this](ChunkId id) { return Do(fs_->DescribeChunk(id)).has_value(); });
+  }
+
+  std::vector<ChunkId> original_;
+};
+
+TEST_F(SharedFile, AnAppendOrATruncationCopiesOneChunk) {
+  ASSERT_TRUE(Reflinks("/large", "/cut"));
+  Append({}, "/large");
+  Write(kSize, 100);
+  ASSERT_TRUE(Close());
+  ASSERT_TRUE(Do(fs_->Truncate("/cut", 2 * kChunk + 10, {})));
+  EXPECT_EQ(Sharing("/large") + " " + Sharing("/copy") + " " + Sharing("/cut"), "SSSSSo SSSSSS SSo");
+  ExpectFile(kSize + 100, "/large");
+  Delete("/large");
+  EXPECT_EQ(OriginalsLeft(), kChunks);
+  ExpectFile(kSize, "/copy");
+  Delete("/copy");
+  EXPECT_EQ(OriginalsLeft(), 2U);
+  ExpectFile(2 * kChunk + 10, "/cut");
+  Delete("/cut");
+  EXPECT_EQ(OriginalsLeft(), 0U);
+}
+
+TEST_F(SharedFile, ARandomWriterGetsAllChunksThoughTheMasterRestarts) {
+  Capture(proto::CLONE_REPLICA);
+  const auto opening = Spawn(fs_->OpenForWrite("/copy", {}));
+  ASSERT_TRUE(Arrives(proto::CLONE_REPLICA, 10s));
+  Reboot(master(), Node::Death::kPower);
+  const auto writer = Await(opening);
+  ASSERT_TRUE(writer) << writer.error().ToString();
+  ASSERT_TRUE(Do((*writer)->WriteAt(kChunk, Buffer::Copy("changed"))) && Do((*writer)->Close()));
+  EXPECT_EQ(Sharing("/large") + " " + Sharing("/copy"), "SSSSSS oooooo");
+  ExpectFile(kSize, "/large");
+  Delete("/large");
+  EXPECT_EQ(OriginalsLeft(), 0U);
+  std::string expected(PatternBuffer(1, 0, kSize).view());
+  expected.replace(kChunk, 7, "changed");
+  EXPECT_TRUE(Do(fs_->ReadFile("/copy", kSize))->view() == expected);
+}
+
+TEST_F(SharedFile, AnAppenderCannotReopenAnEarlierChunk) {
+  proto::OpenRequest open;
+  open.set_path("/large");
+  open.set_mode(proto::EXCLUSIVE);
+  open.set_only_appends(true);
+  open.set_holder(7);
+  const auto opened = AnswerOfMaster<proto::OpenResponse>(proto::OPEN_FILE, open);
+  proto::GrantRequest grant;
+  grant.set_inode(opened.status().inode());
+  grant.set_generation(opened.generation());
+  grant.set_holder(7);
+  grant.set_chunk(original_[1].value);
+  grant.set_acked_length(kChunk);
+  grant.set_reopen(true);
+  EXPECT_EQ(CodeName(AskMaster(proto::GRANT, grant)), CodeName(Code::kWaitingFor));
+  EXPECT_TRUE(Chunk(1, "/copy").sealed());
+}
+
+TEST_F(SharedFile, SetrepChangesOneFile) {
+  SetGoal(2, "/copy");
+  EXPECT_EQ(OriginalsLeft(), kChunks);
+  for (size_t i = 0; i < kChunks; ++i) {
+    EXPECT_EQ(Chunk(i, "/large").replicas_size(), 3) << i;
+    EXPECT_EQ(Do(fs_->DescribeChunk(ChunkId(Chunk(i, "/copy").chunk())))->replication(), 2U) << i;
+  }
+  ExpectFile(kSize, "/copy");
 }
 
 }  // namespace
