@@ -10,17 +10,12 @@
 
 #include "common/base/check.h"
 #include "common/base/coding.h"
+#include "common/base/hex.h"
 #include "common/base/mutation.h"
 #include "common/obs/toml.h"
 
 namespace picket {
 namespace {
-
-std::string HexEncode(std::string_view bytes) {
-  std::string out;
-  for (const char c : bytes) out += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  return out;
-}
 
 bool HexDecode(std::string_view hex, std::string* out) {
   if (hex.size() % 2 != 0) return false;
@@ -73,7 +68,7 @@ std::string Proof(const ClusterSecret& secret, std::initializer_list<std::string
 
 ClusterSecret MintClusterSecret(Env& env) {
   ClusterSecret secret;
-  secret.cluster = HexEncode(env.RandomBytes(8));
+  secret.cluster = BytesToHex(env.RandomBytes(8));
   secret.key = env.RandomBytes(kSecretBytes);
   return secret;
 }
@@ -86,7 +81,7 @@ std::string FormatClusterSecret(const ClusterSecret& secret) {
   return fmt::format(
       "# The secret shared by the servers of one cluster. Whoever reads it can pose as any of them.\n"
       "cluster = \"{}\"\nkey = \"{}\"\n",
-      secret.cluster, HexEncode(secret.key));
+      secret.cluster, BytesToHex(secret.key));
 }
 
 Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path) {

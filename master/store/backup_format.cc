@@ -6,6 +6,7 @@
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/base/hex.h"
 #include "common/base/mutation.h"
 #include "common/obs/toml.h"
 
@@ -16,14 +17,8 @@ constexpr uint64_t kFormat = 4;  // as that of the directory whose rows it has
 constexpr std::string_view kProofKey = "proof = ";
 constexpr std::string_view kLabel = "picket metadata backup\n";
 
-std::string Hex(std::string_view bytes) {
-  std::string out;
-  for (const char c : bytes) out += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  return out;
-}
-
 std::string Proof(std::string_view text, const ClusterSecret& secret) {
-  return Hex(HmacSha256(secret.key, std::string(kLabel).append(text)));
+  return BytesToHex(HmacSha256(secret.key, std::string(kLabel).append(text)));
 }
 
 using Values = std::map<std::string, TomlValue>;

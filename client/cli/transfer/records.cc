@@ -8,6 +8,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/hex.h"
 #include "common/base/utf8.h"
 
 namespace picket::cli {
@@ -152,13 +153,6 @@ void Append(Context& context, const Flags& flags, const std::string& argument, c
 
 // ---- cat -------------------------------------------------------------------------------------------
 
-std::string Hex(std::string_view bytes) {
-  std::string out;
-  out.reserve(bytes.size() * 2);
-  for (const char c : bytes) out += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  return out;
-}
-
 // One line for each record: it may be a long stream.
 void PrintFacts(Output& out, const client::Record& record) {
   Json facts = {{"offset", record.offset},
@@ -168,7 +162,7 @@ void PrintFacts(Output& out, const client::Record& record) {
   if (IsUtf8(record.bytes)) {
     facts["text"] = record.bytes;
   } else {
-    facts["hex"] = Hex(record.bytes);
+    facts["hex"] = BytesToHex(record.bytes);
   }
   out.PrintJsonLine(facts);
 }

@@ -5,18 +5,13 @@
 #include "client/gateway/base/actor.h"
 #include "client/gateway/console/queries.h"
 #include "client/gateway/web/http_port.h"
+#include "common/base/hex.h"
 #include "common/identity/cluster_secret.h"
 
 namespace picket::gateway {
 namespace {
 
 constexpr size_t kConsoleKeyBytes = 16;
-
-std::string ConsoleHex(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) text += fmt::format("{:02x}", static_cast<uint8_t>(byte));
-  return text;
-}
 
 bool Presents(const Exchange& http, const std::string& secret) {
   return !secret.empty() && ConstantTimeEqual(http.request().Header("authorization"), "Bearer " + secret);
@@ -33,8 +28,8 @@ LocalConsole::LocalConsole(FileSystem& fs)
     : fs_(fs),
       options_(),
       ports_(fs.env(), kMaxConnections),
-      key_(ConsoleHex(fs.env().RandomBytes(kConsoleKeyBytes))),
-      secret_(ConsoleHex(fs.env().RandomBytes(kConsoleKeyBytes))) {}
+      key_(BytesToHex(fs.env().RandomBytes(kConsoleKeyBytes))),
+      secret_(BytesToHex(fs.env().RandomBytes(kConsoleKeyBytes))) {}
 
 Task<Result<std::string>> LocalConsole::Start(uint16_t port) {
   const auto probe = co_await RunConsoleQuery(&fs_, "activity", Url());
@@ -83,7 +78,7 @@ Status LocalConsole::LogIn(Exchange& http) {
   return {};
 }
 
-std::string LocalConsole::TicketFor(const std::string& path) const { return ConsoleHex(HmacSha256(secret_, path)); }
+std::string LocalConsole::TicketFor(const std::string& path) const { return BytesToHex(HmacSha256(secret_, path)); }
 
 Task<Status> LocalConsole::Download(Exchange& http, Url url) {
   const std::string path = url.Text("path");

@@ -1,18 +1,12 @@
 #include "common/identity/cluster_secret.h"
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "common/base/hex.h"
 #include "tests/sim/world/node.h"
 
 namespace picket {
 namespace {
-
-std::string Hex(std::string_view bytes) {
-  std::string out;
-  for (const char c : bytes) out += fmt::format("{:02x}", static_cast<unsigned char>(c));
-  return out;
-}
 
 class ClusterSecretTest : public testing::Test {
  protected:
@@ -39,11 +33,11 @@ class ClusterSecretTest : public testing::Test {
 
 // RFC 4231, test cases 1, 2 and 6.
 TEST_F(ClusterSecretTest, HmacVectors) {
-  EXPECT_EQ(Hex(HmacSha256(std::string(20, '\x0b'), "Hi There")),
+  EXPECT_EQ(BytesToHex(HmacSha256(std::string(20, '\x0b'), "Hi There")),
             "b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7");
-  EXPECT_EQ(Hex(HmacSha256("Jefe", "what do ya want for nothing?")),
+  EXPECT_EQ(BytesToHex(HmacSha256("Jefe", "what do ya want for nothing?")),
             "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
-  EXPECT_EQ(Hex(HmacSha256(std::string(131, '\xaa'), "Test Using Larger Than Block-Size Key - Hash Key First")),
+  EXPECT_EQ(BytesToHex(HmacSha256(std::string(131, '\xaa'), "Test Using Larger Than Block-Size Key - Hash Key First")),
             "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
 }
 
