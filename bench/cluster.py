@@ -7,6 +7,8 @@ import shutil
 import subprocess
 import tempfile
 
+from scratch import uninterrupted
+
 
 class Cluster:
     def __init__(self, picket, parent, chunkservers, gateways=0, **settings):
@@ -17,24 +19,29 @@ class Cluster:
         if gateways:
             self._settings.append(f"--gateways={gateways}")
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-bench-", dir=parent))
-        self.start(chunkservers)
+        try:
+            self.start(chunkservers)
+        except BaseException:
+            self.__exit__()
+            raise
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        self._dev("down")
-        shutil.rmtree(self.directory, ignore_errors=True)
+        with uninterrupted():
+            self._dev("down")
+            shutil.rmtree(self.directory, ignore_errors=True)
 
     def _dev(self, *words):
         command = [self._picket, "dev", *words, "--dir", str(self.directory / "cluster"), "--json"]
-        return subprocess.run(command, capture_output=True, text=True, env=self.environment)
+        with uninterrupted():  # a `dev up` that is killed may have started a server that `dev down` does not know
+            return subprocess.run(command, capture_output=True, text=True, env=self.environment, start_new_session=True)
 
     def start(self, chunkservers):
         """Also to add chunkservers to those that run."""
         up = self._dev("up", "--chunkservers", str(chunkservers), *self._settings)
         if up.returncode != 0:
-            shutil.rmtree(self.directory, ignore_errors=True)
             raise RuntimeError(f"the cluster does not start: {up.stderr.strip()}")
         status = json.loads(up.stdout)
         self.master = status["master"]

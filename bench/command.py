@@ -8,6 +8,7 @@ import sys
 import tempfile
 
 from programs import FAILURES
+from scratch import STOP_SIGNALS
 
 
 def _rounds(text):
@@ -39,12 +40,17 @@ def parser(description, rounds):
     return made
 
 
+def _stop(*_):
+    for number in STOP_SIGNALS:
+        signal.signal(number, lambda *_: None)  # a second one would interrupt the clean-up
+    sys.exit(130)
+
+
 def run(main):
     """Ends with main's exit code, or with one line about its failure. A signal leaves no servers behind."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(130))
+    for number in STOP_SIGNALS:
+        signal.signal(number, _stop)
     try:
         sys.exit(main())
     except FAILURES as error:
         sys.exit(f"bench/{os.path.basename(sys.argv[0])}: {error}")
-    except KeyboardInterrupt:
-        sys.exit(130)

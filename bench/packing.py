@@ -12,7 +12,6 @@ import signal
 import socket
 import statistics
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -134,14 +133,14 @@ def _packed(scratch: pathlib.Path, count: int, every_slot: float) -> list[Json]:
 
 
 def measure(parent: pathlib.Path, count: int) -> list[Json]:
-    """Needs 22 KiB of disk and two inodes for each replica."""
-    with tempfile.TemporaryDirectory(prefix="picket-packing-", dir=parent) as directory:
-        scratch = pathlib.Path(directory)
-        _run(MASTER, "init", "--dir", scratch / "master")
-        say(f"==> {count:,} replicas with files of their own")
-        rows, every_slot = _with_files(scratch, count)
-        say(f"==> {count:,} packed replicas")
-        return rows + _packed(scratch, count, every_slot)
+    """Needs 22 KiB of disk and two inodes for each replica. The caller removes them, after it has reported."""
+    scratch = parent / "packing"
+    scratch.mkdir()
+    _run(MASTER, "init", "--dir", scratch / "master")
+    say(f"==> {count:,} replicas with files of their own")
+    rows, every_slot = _with_files(scratch, count)
+    say(f"==> {count:,} packed replicas")
+    return rows + _packed(scratch, count, every_slot)
 
 
 def table(results: list[Json]) -> str:

@@ -4,13 +4,14 @@ import json
 import os
 import pathlib
 import runpy
+import signal
 import subprocess
 import sys
 import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from harness import MASTER_PROGRAM, main
+from harness import EXIT_INTERRUPTED, MASTER_PROGRAM, eventually, main
 
 BENCH = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "bench"
 sys.path.insert(0, str(BENCH))
@@ -49,6 +50,23 @@ class Run(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("Skipped: the failover rows, because etcd is not on the PATH", done.stdout)
         self.assertEqual(self.bench("--soak=1", PATH=str(self.dir), PICKET_ETCD_PROGRAM="").returncode, 2)
+
+    def test_a_signal_while_its_cluster_starts_leaves_nothing(self):
+        def uses_directory(process):
+            try:
+                return os.fsencode(self.dir) in (process / "cmdline").read_bytes()
+            except OSError:  # it has ended
+                return False
+        built = {"PICKET_BUILD_DIR": str(pathlib.Path(MASTER_PROGRAM).parent.parent)}
+        for number in (signal.SIGTERM, signal.SIGINT):
+            with subprocess.Popen([sys.executable, BENCH / "run", "--dir=.", "--only=mkdir_1", "--rounds=1000"], cwd=self.dir,
+                                  env=os.environ | built, stdout=subprocess.DEVNULL, start_new_session=True) as run:
+                try:
+                    eventually(lambda: list(self.dir.glob("*/*/cluster/data/master/LOCK")), "its master has started")
+                finally:
+                    os.killpg(run.pid, number)
+            self.assertEqual((run.returncode, os.listdir(self.dir)), (EXIT_INTERRUPTED, []))
+            self.assertEqual(list(filter(uses_directory, pathlib.Path("/proc").glob("[0-9]*"))), [])
 
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
