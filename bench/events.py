@@ -13,6 +13,7 @@ import urllib.request
 import report
 from cluster import Cluster
 from programs import BUILD, PICKET, load
+from scratch import uninterrupted
 
 GIB = 1 << 30
 REPAIR_BYTES = 1 << 30
@@ -129,7 +130,7 @@ class FilledMaster:
             port = probe.getsockname()[1]
         self.master = f"127.0.0.1:{port}"
         begun = time.monotonic()
-        with open(self._scratch / "log", "ab") as log:
+        with open(self._scratch / "log", "ab") as log, uninterrupted():
             self._process = subprocess.Popen([self._program, "--dir", str(self.directory), "--listen", self.master, *settings],
                                              stdout=log, stderr=log)
         self.pids = [self._process.pid]

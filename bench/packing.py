@@ -18,6 +18,7 @@ from typing import Any
 
 import report
 from programs import BUILD, say
+from scratch import uninterrupted
 
 Json = dict[str, Any]
 
@@ -61,20 +62,19 @@ def _started(root: pathlib.Path, count: int, stop: signal.Signals) -> Iterator[t
     os.sync()
     _evict([*root.glob("replica_index"), *root.glob("puts/*")])
     log = root.with_suffix(".log")
-    with socket.socket() as nobody, log.open("wb") as output:
+    with socket.socket() as nobody, log.open("wb") as output, contextlib.ExitStack() as stack:
         nobody.bind(("127.0.0.1", 0))
         began = time.monotonic()
-        process = subprocess.Popen([CHUNKSERVER, f"--dir={root}", "--listen=127.0.0.1:0", "--scrub-period=0s",
-                                    f"--master=127.0.0.1:{nobody.getsockname()[1]}"], stdout=output, stderr=output)
-        try:
-            _wait(lambda: re.search(r"serves \d+ replicas", log.read_text()), "it served", process)
-            seconds = time.monotonic() - began
-            if f"serves {count} replicas" not in log.read_text():
-                raise RuntimeError(f"the chunkserver does not serve {count} replicas: {log.read_text()}")
-            yield seconds, process
-        finally:
-            process.send_signal(stop)
-            process.wait()
+        with uninterrupted():
+            process = stack.enter_context(subprocess.Popen(
+                [CHUNKSERVER, f"--dir={root}", "--listen=127.0.0.1:0", "--scrub-period=0s",
+                 f"--master=127.0.0.1:{nobody.getsockname()[1]}"], stdout=output, stderr=output))
+            stack.callback(process.send_signal, stop)
+        _wait(lambda: re.search(r"serves \d+ replicas", log.read_text()), "it served", process)
+        seconds = time.monotonic() - began
+        if f"serves {count} replicas" not in log.read_text():
+            raise RuntimeError(f"the chunkserver does not serve {count} replicas: {log.read_text()}")
+        yield seconds, process
 
 
 def _restarts(root: pathlib.Path, count: int) -> dict[str, list[float]]:
