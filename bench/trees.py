@@ -5,6 +5,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 import statistics
 import subprocess
 import tempfile
@@ -77,12 +78,15 @@ def _timed(cluster: Cluster, *command: object) -> Run:
     environment = cluster.environment | {"PICKET_MASTER": cluster.master}
     with tempfile.TemporaryFile("w+") as errors:
         cpu, begun = _servers_cpu(cluster), time.monotonic()
-        process = subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=errors, env=environment)
+        process = subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=errors, env=environment,
+                                   start_new_session=True)
         try:
             _, status, usage = os.wait4(process.pid, 0)
             process.returncode = os.waitstatus_to_exitcode(status)
-        finally:
-            process.kill()
+        except BaseException:
+            os.killpg(process.pid, signal.SIGKILL)  # sh and rsync have children
+            process.wait()
+            raise
         seconds = time.monotonic() - begun
         errors.seek(0)
         failures = [line for line in errors if ": skipped: " not in line and ": warning: waiting for " not in line]
