@@ -7,12 +7,14 @@ import shutil
 import subprocess
 import tempfile
 
+from programs import BUILD
 from scratch import uninterrupted
 
 
 class Cluster:
-    def __init__(self, picket, parent, chunkservers, gateways=0, **settings):
-        """settings: master_lease="5s" is the master's setting `lease`."""
+    def __init__(self, picket, parent, chunkservers, gateways=0, build=BUILD, **settings):
+        """settings: master_lease="5s" is the master's setting `lease`. `build` has the picket-load for this cluster."""
+        self.build = build
         self._picket = picket
         self.environment = dict(os.environ)
         self._settings = [f"--set={key.replace('_', '.', 1)}={value}" for key, value in settings.items()]

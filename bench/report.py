@@ -185,6 +185,15 @@ def _tree_table(results):
     return aligned(lines)
 
 
+def _repair_table(results):
+    lines = [["REPAIR", "TIME", "RANGE", "BASELINE", "RATIO", "TARGET", "", "GUARANTEE"]]
+    for result in results:
+        lines.append([result["name"], f"{result['scan_s']:.2f} s", "{:.2f}..{:.2f}".format(*result["scan_s_range"]),
+                      f"full reports {result['reports_s']:.2f} s", f"{result['scan_ratio']:.2f} x", *_verdict(result),
+                      result["guarantee"]])
+    return aligned(lines)
+
+
 def _soak_table(results):
     return aligned([["SOAK", "UNWANTED FAIL-OVERS", "TARGET", "", "TENURE LAPSES"], *(
         [f"{result['seconds']:.0f} s", str(result["unwanted_failovers"]), *_verdict(result), str(result["tenure_lapses"])]
@@ -244,8 +253,10 @@ def table(baselines, results, machine):
     failovers = [result for result in results if "lease_ratio" in result]
     soaks = [result for result in results if "unwanted_failovers" in result]
     trees = [result for result in results if "time_ratio" in result]
+    repairs = [result for result in results if "scan_ratio" in result]
     parts = ((_baseline_table, baselines), (_bulk_table, bulk), (_small_table, small), (_gateway_table, gateway),
-             (_tree_table, trees), (_failover_table, failovers), (_soak_table, soaks), (_event_table, events))
+             (_tree_table, trees), (_repair_table, repairs), (_failover_table, failovers), (_soak_table, soaks),
+             (_event_table, events))
     text = "\n\n".join(make(part) for make, part in parts if part)
     for idle in (result for result in results if "cpu_percent" in result):
         text += f"\n\nA master and five chunkservers that nobody uses take {idle['cpu_percent']:.2f} % of a core."
@@ -261,7 +272,7 @@ def table(baselines, results, machine):
 
 _LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "rate_ratio": "rate", "lease_ratio": "time",
            "time_ratio": "time", "unwanted_failovers": "fail-overs", "start_ratio": "time", "bytes_ratio": "space",
-           "inodes": "inodes"}
+           "inodes": "inodes", "scan_ratio": "time"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 

@@ -1,7 +1,8 @@
 """One run of a row on a cluster, and what must be there before it."""
 
 import rows
-from programs import load
+from events import wait_until
+from programs import RUN_SECONDS_MAX, load, say
 
 
 def prepare(cluster, wanted):
@@ -25,3 +26,32 @@ def run_row(cluster, row, number):
     elif row.workload == "read":
         cluster.fetch_pages("/bench/read")
     return load(cluster, row.workload, *arguments)
+
+
+def _delete_written(cases):
+    for _, cluster, row in cases:
+        if row.workload == "write":
+            cluster.run("rm", "-r", "-skipTrash", f"/bench/{row.name}")
+
+
+def alternate(title, rounds, groups, delete=False):
+    """name → its runs, one of each round after a warm-up. A group has the (name, cluster, row) that are compared: they
+    run one after the other, and take turns at going first. With `delete`, a round's large files go before the next one."""
+    cases = [case for group in groups for case in group]
+
+    def replicas():
+        return {path for _, cluster, _ in cases for path in cluster.directory.glob("cluster/data/*/replicas/*.data")}
+    runs = {}
+    prepared = replicas()
+    for number in range(rounds + 1):
+        say(f"==> {title}: round {number} of {rounds}" if number else f"==> {title}: warming up")
+        for group in groups:
+            first = number % len(group)
+            for name, cluster, row in group[first:] + group[:first]:
+                run = run_row(cluster, row, number)
+                if number > 0:
+                    runs.setdefault(name, []).append(run)
+        if delete and number < rounds:
+            _delete_written(cases)
+            wait_until(lambda: replicas() <= prepared, "the replicas of a round are deleted", RUN_SECONDS_MAX)
+    return runs

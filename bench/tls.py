@@ -9,8 +9,8 @@ from typing import Any
 import report
 import rows
 from cluster import Cluster
-from programs import BUILD, say
-from runs import prepare, run_row
+from programs import BUILD
+from runs import alternate, prepare
 
 Json = dict[str, Any]
 Runs = dict[str, list[Json]]
@@ -44,8 +44,7 @@ class LevelCluster(Cluster):
 
     def __init__(self, parent: pathlib.Path, level: str | None = None, build: pathlib.Path = BUILD) -> None:
         self.level = level
-        self.build = build
-        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS)
+        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS, build=build)
 
     def start(self, chunkservers: int) -> None:
         self.environment["HOME"] = str(self.directory)
@@ -98,7 +97,6 @@ def summarize(runs: Runs) -> list[Json]:
 
 def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Json]:
     """`previous` is the build directory of an earlier release."""
-    runs: Runs = {}
     with contextlib.ExitStack() as stack:
         clusters = [("plain", stack.enter_context(LevelCluster(parent)))]
         for level in ("authenticate", "encrypt"):
@@ -109,13 +107,8 @@ def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) ->
         plain = clusters[0][1]
         for _, cluster in clusters:
             prepare(cluster, [_ROWS[name] for name in _BULK])
-        for number in range(rounds + 1):
-            say(f"==> tls: round {number} of {rounds}" if number else "==> tls: warming up")
-            measured = {baseline.name: run_row(plain, baseline, number) for baseline in _BASELINES}
-            clusters.append(clusters.pop(0))  # none always goes first
-            for name in (*_BULK, *_SMALL):
-                measured |= {f"{kind}_{name}": run_row(cluster, _ROWS[name], number)
-                             for kind, cluster in clusters if name in _names(kind)}
-            for name, run in measured.items() if number else ():
-                runs.setdefault(name, []).append(run)
+        groups = [[(baseline.name, plain, baseline)] for baseline in _BASELINES]
+        groups += [[(f"{kind}_{name}", cluster, _ROWS[name]) for kind, cluster in clusters if name in _names(kind)]
+                   for name in (*_BULK, *_SMALL)]
+        runs = alternate("tls", rounds, groups)
     return summarize(runs)

@@ -16,6 +16,8 @@ from harness import EXIT_INTERRUPTED, MASTER_PROGRAM, eventually, main
 BENCH = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "bench"
 sys.path.insert(0, str(BENCH))
 
+import comparisons  # noqa: E402
+import repair  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
 import tls  # noqa: E402
@@ -70,7 +72,7 @@ class Run(unittest.TestCase):
 
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
-                      "--soak=nan", "--etcd-members=2", "--previous=."):
+                      "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0"):
             done = self.bench(wrong)
             self.assertEqual((done.returncode, done.stdout), (2, ""), wrong)
 
@@ -140,6 +142,26 @@ class Verdicts(unittest.TestCase):
             self.assertIn("off_stat_1, rate", report.chart(results))
             return [result["name"] for result in results if result["missed"]]
         self.assertEqual([missed(11.9), missed(12.1)], [[], ["encrypt_write_r3"]])
+
+    def test_many_streams_and_this_build_are_held_to_their_share_of_the_other_side(self):
+        def runs(cpu, seconds):
+            return [{"bytes": 1, "cpu_s": each * cpu, "seconds": each * seconds} for each in (0.5, 1, 9)]
+
+        def streams(cpu):
+            return report.summarize(comparisons.MANY_STREAMS, {"write_64_streams": runs(cpu, 5), "write_1_stream": runs(1, 1)})
+
+        def previous(cpu, seconds):
+            return comparisons.summarize_previous(rows.BULK[-1], {"read_cold_vs_previous": runs(cpu, seconds),
+                                                                  "previous_read_cold": runs(1, 1)})
+        results = [streams(1.29), streams(1.31), previous(1.04, 1.05), previous(1.06, 1), previous(1, 1.06)]
+        self.assertEqual([result["missed"] for result in results], [False, True, False, True, True])
+
+    def test_the_repair_scan_is_held_to_the_time_of_the_reports(self):
+        results = [repair.summarize([{"scan_s": each, "reports_s": 2} for each in (1, median, 60)], 1000) for median in (1.9, 2.2)]
+        self.assertEqual([result["missed"] for result in results], [False, True])
+        self.assertRegex(report.table([], results, {"cpus": 2, "busy": 0, "stolen": 0, "load": 0}),
+                         r"repair_scan +2.20 s +1.00..60.00 +full reports 2.00 s +1.10 x +≤ 1 +MISSED")
+        self.assertIn("repair_scan, time", report.chart(results))
 
     def test_rows_that_batch_say_so(self):
         names = [row.name for row in rows.SMALL]
