@@ -263,6 +263,9 @@ Task<Status> ReplicaFile::PutSlot(std::shared_ptr<File> meta, Slot* next) {
   // The other slot is about to be overwritten: until the newest one is durable it is all there is.
   if (slot_unsynced_) PICKET_CO_TRY(co_await SyncSlots(meta.get()));
   next->sequence = slot_.sequence + (slot_spare_ ? 2 : 1);
+  // This slot may come from a record that could not be released. If a change of that record had failed, the disk may
+  // still have it with a sequence number 2 higher, and a start must not prefer it.
+  if (MayBeLogged(slot_.state) && !PICKET_MUTANT(put_outranked)) next->sequence += 2;
   Buffer bytes = Buffer::Copy(EncodeSlot(*next));
   Status written = co_await meta->WriteAt(next->sequence % 2 * kSlotSize, bytes);
   slot_in_doubt_ = !written;

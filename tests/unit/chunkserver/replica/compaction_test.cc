@@ -290,6 +290,27 @@ TEST_F(Compaction, AReopenedReplicaDoesNotFallBackToItsRecord) {
   EXPECT_FALSE(rig_.store->Find(Chunk(1)));
 }
 
+TEST_F(Compaction, AFailedChangeOfARecordDoesNotOutrankTheFilesThatReplacedIt) {
+  Do(Put(&rig_, &fates_, 1, 600));
+  ReplicaFile* const file = rig_.store->Find(Chunk(1))->file.get();
+  PackedPtr record = file->packed();
+  disk().faults.fail_syncs = true;
+  ASSERT_FALSE(rig_.Run(Raise(&rig_, &fates_, 1)).value());
+  disk().faults.fail_syncs = false;
+  // The replica gets its files, but the record cannot be released.
+  rig_.node.Spawn([](ReplicaFile* of) -> Task<> { EXPECT_TRUE(co_await of->Own()); }(file));
+  while (record->record.has_marks()) {
+    disk().faults.fail_writes = !file->packed();
+    rig_.world.Step();
+  }
+  disk().faults.fail_writes = false;
+  ASSERT_TRUE(record->segment->stale);
+  record.reset();
+  Do(Raise(&rig_, &fates_, 1, Stage::kReopened));
+  rig_.Restart(Node::Death::kProcess);
+  Check(&rig_, fates_, false);
+}
+
 // ---- the index of a segment ------------------------------------------------------------------------
 
 using SegmentIndex = Compaction;
