@@ -18,10 +18,12 @@
 
 #include "tests/model/chunk_model.h"
 #include "tests/model/features/group_model.h"
+#include "tests/model/features/packing_model.h"
 #include "tests/model/features/put_model.h"
 #include "tests/model/features/record_model.h"
 #include "tests/model/features/refusal_model.h"
 #include "tests/model/features/session_model.h"
+#include "tests/model/features/sharing_model.h"
 #include "tests/model/features/stream_model.h"
 #include "tests/model/features/watch_model.h"
 #include "tests/model/search.h"
@@ -51,6 +53,9 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "refusals")
     return RunSmall<RefusalModel, RefusalConfiguration>(kRefusalRules, assignments, kRefusalBounds);
   if (model == "watch") return RunSmall<WatchModel, WatchRules>(kWatchRules, assignments);
+  if (model == "packing")
+    return RunSmall<PackingModel, PackingConfiguration>(kPackingRules, assignments, kPackingBounds);
+  if (model == "sharing") return RunSmall<SharingModel, SharingRules>(kSharingRules, assignments);
   if (model != "chunk") return std::nullopt;
   Configuration config;
   for (const std::string& assignment : assignments) {
@@ -109,6 +114,8 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("group", std::span(kGroupRules));
   add("refusals", std::span(kRefusalRules));
   add("watch", std::span(kWatchRules));
+  add("packing", std::span(kPackingRules));
+  add("sharing", std::span(kSharingRules));
   for (const Line& line : lines) {
     if (line.holds) continue;
     for (const std::string& assignment : line.assignments) out.erase(line.model + " " + assignment);
@@ -180,7 +187,8 @@ int main(int argc, char** argv) {
   std::vector<std::string> assignments;
   picket::model::Selection selection;
   CLI::App* run = app.add_subcommand("run", "one configuration");
-  run->add_option("MODEL", model, "chunk, puts, records, sessions, streams, group, refusals or watch")->required();
+  run->add_option("MODEL", model, "chunk, puts, packing, sharing, records, sessions, streams, group, refusals or watch")
+      ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");
   suite->add_option("FILE", path)->required();

@@ -1,4 +1,4 @@
-// Parts that the models `group`, `refusals` and `watch` share.
+// Parts that several feature models share.
 #pragma once
 
 #include <array>
