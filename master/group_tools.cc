@@ -110,22 +110,6 @@ Task<bool> UsesTls(Env* env, MasterList masters) {
   co_return false;
 }
 
-// Empties `dir` if it holds nothing but some of `files`, whole or half written: a join was killed before it had written
-// the directory's identity.
-Task<Status> RemoveInterruptedJoin(Fs* fs, std::string dir, std::map<std::string, std::string> files) {
-  const auto names = co_await fs->List(dir);
-  if (!names) co_return Status();
-  dir += '/';
-  for (const std::string& name : *names) {
-    const bool temporary = name.ends_with(".tmp");
-    const auto file = files.find(temporary ? name.substr(0, name.size() - 4) : name);
-    if (name == "picket.toml.tmp" || (temporary && file != files.end())) continue;
-    if (file == files.end() || co_await ReadFile(fs, dir + name) != file->second) co_return Status();
-  }
-  for (const std::string& name : *names) PICKET_CO_TRY(co_await fs->Unlink(dir + name));
-  co_return Status();
-}
-
 // Enough for the first start, which then finds the real state in the metadata.
 Task<Status> SaveMemberSecurity(Env* env, std::string dir, std::vector<pki::Authority> authorities) {
   if (authorities.empty()) co_return Status();
@@ -224,7 +208,6 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
   files[std::string(kSecretFile)] = FormatClusterSecret(*secret);
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
   files[std::string(kGroupFile)] = FormatGroupFile({status->group()});
-  PICKET_CO_TRY(co_await RemoveInterruptedJoin(&env->fs(), dir, files));
   std::function<Task<Status>()> fill = [&] { return SaveMemberSecurity(env, dir, *authorities); };
   const Status made =
       co_await InitDataDir(env, dir, "master", secret->cluster, ServerId(), std::move(files), std::move(fill));

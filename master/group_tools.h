@@ -1,6 +1,5 @@
 // `picket-master group create|join|dissolve`. Each returns what to tell the operator, and can be repeated after a
-// crash. Only a join that was interrupted before its directory had an identity needs an empty one again, as `init`
-// does.
+// crash. Only a join with TLS that was interrupted before its directory had an identity needs an empty one again.
 #pragma once
 
 #include <string>

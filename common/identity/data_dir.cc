@@ -11,6 +11,9 @@ namespace picket {
 namespace {
 
 constexpr char kIdentityFile[] = "picket.toml";
+// The identity while init writes the other files. One rename removes it and makes the directory usable, so no server
+// has ever run in a directory that has it.
+constexpr char kPendingIdentityFile[] = "picket.toml.init";
 constexpr char kLockFile[] = "LOCK";
 
 std::string Format(const DirIdentity& id) {
@@ -87,6 +90,33 @@ bool IsEmpty(const std::vector<std::string>& names) {
   return std::all_of(names.begin(), names.end(), [](const std::string& n) { return n == "lost+found"; });
 }
 
+// Accepts an empty directory, and one in which an interrupted init left nothing but files that this one replaces.
+Status CheckFitForInit(const std::string& dir, const std::vector<std::string>& names,
+                       const std::map<std::string, std::string>& files) {
+  if (IsEmpty(names)) return {};
+  if (!std::ranges::binary_search(names, kPendingIdentityFile)) {
+    return Fail(Error(Code::kNotEmpty, fmt::format("{} is not empty: it holds {}", dir, names.front()))
+                    .WithNextStep("give an empty directory, or move away what is in it"));
+  }
+  for (const std::string& name : names) {
+    const std::string stem = name.ends_with(".tmp") ? name.substr(0, name.rfind('.')) : name;
+    if (name == kPendingIdentityFile || name == "lost+found" || files.contains(stem)) continue;
+    return Fail(Error(Code::kNotEmpty, fmt::format("{} is not empty: its init was interrupted, and it holds {}", dir, name))
+                    .WithNextStep("move away what is in it, and run the command again"));
+  }
+  return {};
+}
+
+// Durable on return, with its name.
+Task<Status> WritePendingIdentity(Fs* fs, std::string dir, std::string text) {
+  auto file = co_await fs->Open(dir + "/" + kPendingIdentityFile, OpenMode::kCreate);
+  if (!file) co_return Fail(std::move(file).error());
+  PICKET_CO_TRY(co_await (*file)->Truncate(0));
+  PICKET_CO_TRY(co_await (*file)->WriteAt(0, Buffer::Copy(text)));
+  PICKET_CO_TRY(co_await (*file)->Sync());
+  co_return co_await fs->SyncDir(dir);
+}
+
 std::string Parent(const std::string& dir) {
   const size_t slash = dir.find_last_of('/');
   return slash == std::string::npos ? "." : slash == 0 ? "/" : dir.substr(0, slash);
@@ -128,19 +158,18 @@ Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::strin
                          fmt::format("{} is already initialised as {} of cluster {}", dir, id->role, id->cluster))
                        .WithNextStep("start the server on it, or give another directory"));
   }
-  if (!IsEmpty(*names)) {
-    co_return Fail(Error(Code::kNotEmpty, fmt::format("{} is not empty: it holds {}", dir, names->front()))
-                       .WithNextStep("give an empty directory, or move away what is in it"));
-  }
+  PICKET_CO_TRY(CheckFitForInit(dir, *names, files));
   if (fill) PICKET_CO_TRY(co_await fill());
-  for (auto& [name, content] : files) PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir + "/" + name, content));
   DirIdentity id;
   id.format = DataDirFormat(role);
   id.role = std::move(role);
   id.cluster = std::move(cluster);
   id.server = server;
   id.created_ns = env->WallNanos();
-  PICKET_CO_TRY(co_await WriteFileAtomic(&fs, identity_path, Format(id)));
+  PICKET_CO_TRY(co_await WritePendingIdentity(&fs, dir, Format(id)));
+  for (auto& [name, content] : files) PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir + "/" + name, content));
+  PICKET_CO_TRY(co_await fs.Rename(dir + "/" + kPendingIdentityFile, identity_path));
+  PICKET_CO_TRY(co_await fs.SyncDir(dir));
   co_return co_await fs.SyncDir(Parent(dir));
 }
 
@@ -166,6 +195,10 @@ Task<Result<DataDir>> DataDir::Inspect(Env* env, std::string dir, std::string ro
   }
   const std::string identity_path = dir + "/" + kIdentityFile;
   if (!std::binary_search(names->begin(), names->end(), kIdentityFile)) {
+    if (std::ranges::binary_search(*names, kPendingIdentityFile)) {
+      co_return Fail(Error(Code::kNotFound, dir + " is incomplete: its init was interrupted")
+                         .WithNextStep("run the command that made it again"));
+    }
     co_return Fail(Error(Code::kInvalidArgument,
                          fmt::format("{} is foreign: it holds {} and no {}", dir, names->front(), kIdentityFile))
                        .WithNextStep(fmt::format("give the directory that {} made", init)));

@@ -32,13 +32,14 @@ struct DirIdentity {
 // directory that has an identity, kNotEmpty for one that holds anything else (other than lost+found).
 // `files` (name → content, such as a copy of the cluster secret) are written before the identity, so
 // that an interrupted init leaves no directory that looks whole; and `fill`, which may put more there, before them.
+// An interrupted init can be repeated, and its `files` are then replaced; what `fill` has made must be removed first.
 Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::string cluster, ServerId server,
                          std::map<std::string, std::string> files = {}, std::function<Task<Status>()> fill = {});
 
 // An opened directory: locked as long as this lives.
 class DataDir {
  public:
-  // kUnavailable: locked by another process. kNotFound: no such directory, or an empty one.
+  // kUnavailable: locked by another process. kNotFound: no such directory, an empty one, or an interrupted init.
   // kInvalidArgument: foreign, or another role's. kUnsupported: a newer format. kIoError: unreadable.
   // One of an older format has the present one from now on.
   static Task<Result<DataDir>> Open(Env* env, std::string dir, std::string role);

@@ -35,14 +35,7 @@ TEST_F(GroupFromSingle, AndBackWithAPowerCutAtEveryStep) {
   CutAtEveryStep(0, [this] { return cluster_.CreateGroup(member(0)); });
   Start(0);
   ASSERT_TRUE(AwaitEpochAfter(0));
-  CutAtEveryStep(1, [this] {
-    if (!member(1).disk().Exists("/picket/picket.toml")) {  // as the message of an interrupted init says
-      for (const std::string& path : member(1).disk().Files()) {
-        if (path.starts_with("/picket/")) EXPECT_TRUE(member(1).disk().Unlink(path));
-      }
-    }
-    return cluster_.JoinGroup(member(1));
-  });
+  CutAtEveryStep(1, [this] { return cluster_.JoinGroup(member(1)); });
   Start(1);
   Rejoin(2);
   Settle();

@@ -71,6 +71,43 @@ TEST_F(DataDirTest, InitRefusesWhatIsNotEmpty) {
   ExpectError(status.error(), Code::kNotEmpty, "photo.jpg", "empty directory");
 }
 
+TEST_F(DataDirTest, InitCanBeRepeatedAfterAPowerCutAtEveryStep) {
+  int with_secret = 0;
+  for (uint64_t step = 1;; ++step) {
+    SCOPED_TRACE(step);
+    const std::string dir = "/d" + std::to_string(step);
+    node.disk().faults.lose_power_at = step;
+    sim::RunTask(world, node, InitDataDir(&node, dir, "master", "ffffffffffffffff", ServerId(), {{"secret", "first"}}));
+    if (node.powered()) break;
+    node.Start();
+    if (const auto opened = Open(dir, "master")) {
+      EXPECT_EQ(Run(ReadFile(&node.fs(), dir + "/secret")), "first");
+      continue;
+    } else {
+      EXPECT_EQ(opened.error().code, Code::kNotFound) << opened.error().ToString();
+    }
+    with_secret += node.disk().Exists(dir + "/secret") ? 1 : 0;
+    const Status again = Init(dir, "master", {{"secret", "2nd"}});
+    ASSERT_TRUE(again) << again.error().ToString();
+    EXPECT_EQ(Run(node.fs().List(dir)), (std::vector<std::string>{"picket.toml", "secret"}));
+    EXPECT_EQ(Run(ReadFile(&node.fs(), dir + "/secret")), "2nd");
+    EXPECT_EQ(Open(dir, "master").value().identity().cluster, kCluster);
+  }
+  EXPECT_GT(with_secret, 0);
+}
+
+TEST_F(DataDirTest, InitReplacesOnlyWhatAnInterruptedInitLeft) {
+  ASSERT_TRUE(Run(node.fs().MakeDir("/d")));
+  Write("/d/secret", "the only copy");
+  ExpectError(Init("/d", "master", {{"secret", "new"}}).error(), Code::kNotEmpty, "holds secret", "empty directory");
+  Write("/d/picket.toml.init", "");
+  Write("/d/photo.jpg", "x");
+  ExpectError(Init("/d", "master", {{"secret", "new"}}).error(), Code::kNotEmpty, "interrupted, and it holds photo.jpg",
+              "move away");
+  ExpectError(Open("/d", "master").error(), Code::kNotFound, "its init was interrupted", "again");
+  EXPECT_EQ(Run(ReadFile(&node.fs(), "/d/secret")), "the only copy");
+}
+
 TEST_F(DataDirTest, InitTakesAFreshDisk) {
   ASSERT_TRUE(Run(node.fs().MakeDir("/d")));
   ASSERT_TRUE(Run(node.fs().MakeDir("/d/lost+found")));
