@@ -53,8 +53,7 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "refusals")
     return RunSmall<RefusalModel, RefusalConfiguration>(kRefusalRules, assignments, kRefusalBounds);
   if (model == "watch") return RunSmall<WatchModel, WatchRules>(kWatchRules, assignments);
-  if (model == "packing")
-    return RunSmall<PackingModel, PackingConfiguration>(kPackingRules, assignments, kPackingBounds);
+  if (model == "packing") return RunSmall<PackingModel, PackingRules>(kPackingRules, assignments, kPackingBounds);
   if (model == "sharing") return RunSmall<SharingModel, SharingRules>(kSharingRules, assignments);
   if (model != "chunk") return std::nullopt;
   Configuration config;

@@ -17,8 +17,8 @@
 
 namespace picket::model {
 
-// The rules have the names of their mutation points.
-struct PackingConfiguration {
+// One bound, and the rules, which have the names of their mutation points.
+struct PackingRules {
   int failures = 2;  // of writes and syncs
 
   int put_change_sync = 1;         // a changed head is synced before the answer
@@ -39,25 +39,25 @@ struct PackingConfiguration {
   int put_newer = 1;               // files with a higher sequence number win
   int put_replay_strays = 1;       // files that lose are removed
 };
-inline constexpr Field<PackingConfiguration> kPackingBounds[] = {{"failures", &PackingConfiguration::failures}};
-inline constexpr Field<PackingConfiguration> kPackingRules[] = {
-    {"put_change_sync", &PackingConfiguration::put_change_sync},
-    {"segment_index_outdated", &PackingConfiguration::segment_index_outdated},
-    {"segment_index_sync", &PackingConfiguration::segment_index_sync},
-    {"compact_index", &PackingConfiguration::compact_index},
-    {"compact_sync", &PackingConfiguration::compact_sync},
-    {"compact_mark_sync", &PackingConfiguration::compact_mark_sync},
-    {"compact_hides", &PackingConfiguration::compact_hides},
-    {"put_own", &PackingConfiguration::put_own},
-    {"put_released", &PackingConfiguration::put_released},
-    {"put_outranked", &PackingConfiguration::put_outranked},
-    {"put_strays", &PackingConfiguration::put_strays},
-    {"put_forget", &PackingConfiguration::put_forget},
-    {"put_replay_sync", &PackingConfiguration::put_replay_sync},
-    {"put_replay_mark", &PackingConfiguration::put_replay_mark},
-    {"put_duplicate", &PackingConfiguration::put_duplicate},
-    {"put_newer", &PackingConfiguration::put_newer},
-    {"put_replay_strays", &PackingConfiguration::put_replay_strays},
+inline constexpr Field<PackingRules> kPackingBounds[] = {{"failures", &PackingRules::failures}};
+inline constexpr Field<PackingRules> kPackingRules[] = {
+    {"put_change_sync", &PackingRules::put_change_sync},
+    {"segment_index_outdated", &PackingRules::segment_index_outdated},
+    {"segment_index_sync", &PackingRules::segment_index_sync},
+    {"compact_index", &PackingRules::compact_index},
+    {"compact_sync", &PackingRules::compact_sync},
+    {"compact_mark_sync", &PackingRules::compact_mark_sync},
+    {"compact_hides", &PackingRules::compact_hides},
+    {"put_own", &PackingRules::put_own},
+    {"put_released", &PackingRules::put_released},
+    {"put_outranked", &PackingRules::put_outranked},
+    {"put_strays", &PackingRules::put_strays},
+    {"put_forget", &PackingRules::put_forget},
+    {"put_replay_sync", &PackingRules::put_replay_sync},
+    {"put_replay_mark", &PackingRules::put_replay_mark},
+    {"put_duplicate", &PackingRules::put_duplicate},
+    {"put_newer", &PackingRules::put_newer},
+    {"put_replay_strays", &PackingRules::put_replay_strays},
 };
 
 struct PackingState {
@@ -132,7 +132,7 @@ class PackingModel {
   using State = PackingState;
   using Step = NamedStep<PackingState>;
 
-  explicit PackingModel(PackingConfiguration rules) : rules_(rules) {}
+  explicit PackingModel(PackingRules rules) : rules_(rules) {}
   State Initial() const;
   void Successors(const State& state, std::vector<Step>* out) const;
   std::string Check(const State&, const Step& step) const { return step.violation; }
@@ -151,7 +151,7 @@ class PackingModel {
   void Restart(const State& state, bool power_cut, std::vector<Step>* out) const;
   Step Resolve(Step step, uint8_t winner) const;
 
-  const PackingConfiguration rules_;
+  const PackingRules rules_;
 };
 
 }  // namespace picket::model
