@@ -12,13 +12,13 @@ import signal
 import socket
 import statistics
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import report
 from programs import BUILD, say
+from scratch import uninterrupted
 
 Json = dict[str, Any]
 
@@ -62,20 +62,19 @@ def _started(root: pathlib.Path, count: int, stop: signal.Signals) -> Iterator[t
     os.sync()
     _evict([*root.glob("replica_index"), *root.glob("puts/*")])
     log = root.with_suffix(".log")
-    with socket.socket() as nobody, log.open("wb") as output:
+    with socket.socket() as nobody, log.open("wb") as output, contextlib.ExitStack() as stack:
         nobody.bind(("127.0.0.1", 0))
         began = time.monotonic()
-        process = subprocess.Popen([CHUNKSERVER, f"--dir={root}", "--listen=127.0.0.1:0", "--scrub-period=0s",
-                                    f"--master=127.0.0.1:{nobody.getsockname()[1]}"], stdout=output, stderr=output)
-        try:
-            _wait(lambda: re.search(r"serves \d+ replicas", log.read_text()), "it served", process)
-            seconds = time.monotonic() - began
-            if f"serves {count} replicas" not in log.read_text():
-                raise RuntimeError(f"the chunkserver does not serve {count} replicas: {log.read_text()}")
-            yield seconds, process
-        finally:
-            process.send_signal(stop)
-            process.wait()
+        with uninterrupted():
+            process = stack.enter_context(subprocess.Popen(
+                [CHUNKSERVER, f"--dir={root}", "--listen=127.0.0.1:0", "--scrub-period=0s",
+                 f"--master=127.0.0.1:{nobody.getsockname()[1]}"], stdout=output, stderr=output))
+            stack.callback(process.send_signal, stop)
+        _wait(lambda: re.search(r"serves \d+ replicas", log.read_text()), "it served", process)
+        seconds = time.monotonic() - began
+        if f"serves {count} replicas" not in log.read_text():
+            raise RuntimeError(f"the chunkserver does not serve {count} replicas: {log.read_text()}")
+        yield seconds, process
 
 
 def _restarts(root: pathlib.Path, count: int) -> dict[str, list[float]]:
@@ -134,14 +133,14 @@ def _packed(scratch: pathlib.Path, count: int, every_slot: float) -> list[Json]:
 
 
 def measure(parent: pathlib.Path, count: int) -> list[Json]:
-    """Needs 22 KiB of disk and two inodes for each replica."""
-    with tempfile.TemporaryDirectory(prefix="picket-packing-", dir=parent) as directory:
-        scratch = pathlib.Path(directory)
-        _run(MASTER, "init", "--dir", scratch / "master")
-        say(f"==> {count:,} replicas with files of their own")
-        rows, every_slot = _with_files(scratch, count)
-        say(f"==> {count:,} packed replicas")
-        return rows + _packed(scratch, count, every_slot)
+    """Needs 22 KiB of disk and two inodes for each replica. The caller removes them, after it has reported."""
+    scratch = parent / "packing"
+    scratch.mkdir()
+    _run(MASTER, "init", "--dir", scratch / "master")
+    say(f"==> {count:,} replicas with files of their own")
+    rows, every_slot = _with_files(scratch, count)
+    say(f"==> {count:,} packed replicas")
+    return rows + _packed(scratch, count, every_slot)
 
 
 def table(results: list[Json]) -> str:
