@@ -20,6 +20,12 @@ constexpr uint64_t kEndMagic = 0x31444e45544b4350;  // "PCKTEND1"
 constexpr size_t kEndMarkSize = 36;
 static_assert(kHeadSize + kSlotFieldBytes == kPutHeadSize && kPutHeadSize < kPutAlign && kEndMarkSize < kHeadSize);
 
+// REQUIRES: at most kPutAlign bytes.
+bool IsZeroBlock(std::string_view block) {
+  static constexpr std::array<char, kPutAlign> kZeros{};
+  return std::memcmp(block.data(), kZeros.data(), block.size()) == 0;
+}
+
 struct Head {
   PutRecord record;
   size_t size = 0;  // up to the data
@@ -114,7 +120,7 @@ PutScan ScanPuts(std::string_view bytes, uint64_t log) {
   const auto torn = std::erase_if(
       scan.found, [&](const PutScan::Found& f) { return !f.whole && f.data_at >= durable && !f.record.changed(); });
   scan.damaged_end = torn > 0 || std::ranges::any_of(broken, [&](uint64_t at) {
-    return at >= durable && bytes.substr(at, kPutAlign).find_first_not_of('\0') != std::string_view::npos;
+    return at >= durable && !IsZeroBlock(bytes.substr(at, kPutAlign));
   });
   scan.lost = kPutAlign * static_cast<uint64_t>(std::ranges::count_if(broken, [&](uint64_t at) { return at < durable; }));
   return scan;
