@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,7 +16,10 @@ namespace picket::cs {
 inline std::string RandomBytes(uint64_t seed, size_t size) {
   Rng rng(seed);
   std::string out(size, '\0');
-  for (char& c : out) c = static_cast<char>(rng.Next());
+  for (size_t at = 0; at < size; at += 8) {
+    const uint64_t word = rng.Next();
+    std::memcpy(out.data() + at, &word, std::min<size_t>(8, size - at));
+  }
   return out;
 }
 

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstring>
 #include <deque>
 #include <functional>
 #include <map>
@@ -567,7 +568,10 @@ class FakeCluster : public testing::Test {
 inline std::string Pattern(size_t size, uint64_t seed = 1) {
   Rng rng(seed);
   std::string bytes(size, '\0');
-  for (size_t i = 0; i < size; ++i) bytes[i] = static_cast<char>(rng.Next() >> 56);
+  for (size_t at = 0; at < size; at += 8) {
+    const uint64_t word = rng.Next();
+    std::memcpy(bytes.data() + at, &word, std::min<size_t>(8, size - at));
+  }
   return bytes;
 }
 
