@@ -69,10 +69,9 @@ _AFTER_CAPTURE = re.compile(r"(?:\s*(?:mutable\b|noexcept\b|->[\s\w:<>,*&]+?))*\
 def _lambdas(code):
     """(start, capture, body start, body end) of each lambda expression."""
     for match in _LAMBDA.finditer(code):
-        before = code[: match.start()].rstrip()[-1:]
-        if before and (before.isalnum() or before in "_)]"):
-            word = re.search(r"(\w+)\s*$", code[: match.start()])
-            if not (word and word.group(1) in {"return", "co_return", "co_await", "co_yield"}):
+        before = code[: match.start()].rstrip()[-16:]  # room for a keyword; a search of all of it is quadratic
+        if before and (before[-1].isalnum() or before[-1] in "_)]"):
+            if not re.search(r"\b(?:return|co_return|co_await|co_yield)$", before):
                 continue  # a subscript
         at = match.end()
         parameters = re.match(r"\s*\(", code[at:])
