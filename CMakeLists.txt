@@ -27,10 +27,12 @@ find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # A precompiled header needs ccache told that its time stamps do not matter.
   # In depend mode it does not run the preprocessor on a miss, which would read all precompiled headers again.
-  set(CMAKE_CXX_COMPILER_LAUNCHER
-    ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 ${CCACHE})
+  # The tunable puts the compiler's heap on huge pages, which saves page faults and TLB misses.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${CCACHE})
 endif()
 
+find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 find_package(Threads REQUIRED)
 find_package(Boost 1.81 REQUIRED COMPONENTS filesystem)
 find_package(Protobuf 3.21 REQUIRED)

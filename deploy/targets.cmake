@@ -1,53 +1,71 @@
 # How Picket's libraries and programs are compiled. Two things keep a clean build short:
 #
-# * The sources of one folder are compiled as one translation unit, so their headers are parsed and their templates
+# * The sources of one target are compiled as one translation unit, so their headers are parsed and their templates
 #   instantiated once.
 # * Code that is not on the path of a request ("cold") is compiled with PICKET_COLD_OPTIONS.
 
-option(PICKET_UNITY "compile the sources of each folder as one translation unit" ON)
+option(PICKET_UNITY "compile the sources of each target as one translation unit" ON)
+option(PICKET_UNITY_BY_FOLDER "one translation unit for each folder: a slower clean build, faster rebuilds" OFF)
 set(PICKET_COLD_OPTIONS -O0 CACHE STRING "compiler options for code that is not on the path of a request")
 
-# Files that define a private name which a neighbour defines too, or that the linker must be able to leave out. Each is
-# compiled alone.
+# Files and folders that are a translation unit of their own.
 set(PICKET_COMPILE_ALONE
-  bench/load/mounted bench/load/small
-  chunkserver/disk/server_state chunkserver/replica/replica_file_read
-  client/blocking/convert client/blocking/inspect client/blocking/upkeep
-  client/cli/admin/disk client/cli/admin/explain client/cli/admin/repair client/cli/admin/safemode
-  client/cli/admin/scrub client/cli/admin/server
-  client/cli/fs/quota client/cli/fs/stat client/cli/fs/trash client/cli/locks/lock client/cli/locks/sequencer
-  client/cli/copy/destination client/cli/copy/download client/cli/transfer/tail client/cli/transfer/write
-  common/base/mutation common/env/posix/asio_impl common/env/posix/worker_pool
-  master/gc/snapshot_sweeper master/health/fsck_service master/leases/grant_plan master/leases/promises
-  master/leases/reconciler master/recovery/recovery_round
-  tests/contract/net_contract tests/contract/tcp_net_test
-  tests/model/features/put_model tests/model/features/session_model
-  tests/sim/checkers/cell_history tests/sim/world/event_text
-  tests/unit/base/token_signer_test tests/unit/chunkserver/fence/fence_test tests/unit/chunkserver/fence/lease_test
-  tests/sim/checkers/name_history tests/sim/fencing/recovery_findings_test tests/sim/runner/scenario
-  tests/unit/chunkserver/replica/overwrite_test tests/unit/chunkserver/replica/put_log_test
-  tests/unit/client/write/write_test tests/unit/master/leases/reopen_test
-  tests/unit/master/recovery/recovery_plan_test tests/unit/master/recovery/recovery_test
-  tests/unit/master/replication/repair_plan_test tests/unit/master/service/shared_append_test)
+  # The linker must be able to leave these out.
+  client/gateway/gateway common/base/mutation common/env/posix/asio_impl
+  # These have a clash of names that unity.py cannot resolve.
+  client/blocking/convert client/cli/admin/fsck_report client/cli/demo client/cli/dev/cluster_secure
+  master/leases/reconciler
+  tests/contract/posix_env_test tests/model/features
+  tests/sim/checkers/cell_history tests/sim/checkers/linearizable_test tests/sim/checkers/name_history
+  tests/sim/world/event_text tests/unit/chunkserver/control tests/unit/chunkserver/replica
+  tests/unit/chunkserver/replica/overwrite_test tests/unit/client/write/write_test
+  tests/unit/master/leases/grant_plan_test tests/unit/master/recovery/recovery_plan_test)
 
-# Folders that share one translation unit with their subfolders, because all of them parse the same large headers.
-set(PICKET_WITH_SUBFOLDERS "common/env/posix|client/blocking")
-
-# picket_unity(TARGET): compiles the target's sources folder by folder.
+# picket_unity(TARGET): replaces the target's sources with translation units that include them.
 function(picket_unity target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${PICKET_UNITY} UNITY_BUILD_MODE GROUP)
+  if(NOT PICKET_UNITY)
+    return()
+  endif()
   get_target_property(sources ${target} SOURCES)
+  set(compiled)
+  set(units)
+  set(outputs)
   foreach(source ${sources})
-    cmake_path(ABSOLUTE_PATH source NORMALIZE OUTPUT_VARIABLE stem)
-    cmake_path(RELATIVE_PATH stem BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    cmake_path(ABSOLUTE_PATH source NORMALIZE)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE stem)
     cmake_path(REMOVE_EXTENSION stem)
-    if(NOT stem IN_LIST PICKET_COMPILE_ALONE)
-      cmake_path(GET stem PARENT_PATH folder)
-      string(REGEX REPLACE "^(${PICKET_WITH_SUBFOLDERS})/.*" "\\1" folder ${folder})
-      string(MAKE_C_IDENTIFIER ${folder} group)
-      set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    get_source_file_property(generated ${source} GENERATED)
+    if(generated OR stem IN_LIST PICKET_COMPILE_ALONE)
+      list(APPEND compiled ${source})
+      continue()
     endif()
+    set(unit ${target})
+    cmake_path(GET stem PARENT_PATH folder)
+    if(PICKET_UNITY_BY_FOLDER OR folder IN_LIST PICKET_COMPILE_ALONE)
+      string(MAKE_C_IDENTIFIER ${target}_${folder} unit)
+    endif()
+    list(APPEND units ${unit})
+    list(APPEND sources_of_${unit} ${source})
   endforeach()
+  list(REMOVE_DUPLICATES units)
+  set(script ${PROJECT_SOURCE_DIR}/deploy/unity.py)
+  file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/Unity)
+  foreach(unit ${units})
+    list(LENGTH sources_of_${unit} count)
+    if(count EQUAL 1)
+      list(APPEND compiled ${sources_of_${unit}})
+      continue()
+    endif()
+    add_custom_command(OUTPUT Unity/${unit}.cc
+      COMMAND Python3::Interpreter ${script} Unity/${unit}.cc ${sources_of_${unit}}
+      DEPENDS ${script} ${sources_of_${unit}}
+      VERBATIM)
+    list(APPEND outputs ${CMAKE_CURRENT_BINARY_DIR}/Unity/${unit}.cc)
+  endforeach()
+  # As commands of the target itself they would wait until all libraries that it links are built.
+  add_custom_target(${target}_units DEPENDS ${outputs})
+  add_dependencies(${target} ${target}_units)
+  set_property(TARGET ${target} PROPERTY SOURCES ${outputs} ${compiled})
 endfunction()
 
 # Clang accepts a precompiled header only at the optimisation level it was made for, so there are two.
@@ -59,6 +77,12 @@ function(picket_compile target cold)
   else()
     target_precompile_headers(${target} REUSE_FROM picket_pch)
   endif()
+endfunction()
+
+# picket_link_first(LIBRARY): puts the objects of an optimised library before all others in each program that links it.
+# The linker keeps the first copy of an inline function, and hot paths must not get the unoptimised one of cold code.
+function(picket_link_first library)
+  target_link_options(${library} INTERFACE "$<FILTER:$<TARGET_OBJECTS:${library}>,EXCLUDE,/base/mutation[.]cc>")
 endfunction()
 
 # picket_library(NAME [COLD] SOURCES files... [COLD_FOLDERS folders...] [LINK libraries...]): a static library.
@@ -80,6 +104,9 @@ function(picket_library name)
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC picket_options ${ARG_LINK})
   picket_compile(${name} ${ARG_COLD})
+  if(NOT ARG_COLD)
+    picket_link_first(${name})
+  endif()
   if(cold_sources)
     add_library(${name}_cold OBJECT ${cold_sources})
     target_link_libraries(${name}_cold PUBLIC picket_options ${ARG_LINK})

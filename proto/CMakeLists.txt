@@ -20,6 +20,7 @@ foreach(p ${protos})
 endforeach()
 
 add_library(picket_proto STATIC ${generated} $<TARGET_OBJECTS:picket_proto_cold>)
+picket_link_first(picket_proto)
 add_library(picket_proto_cold OBJECT ${generated_cold})
 target_compile_options(picket_proto_cold PRIVATE ${PICKET_COLD_OPTIONS})
 # Both wait for all headers, and so does whatever depends on this target.

@@ -1,5 +1,4 @@
 # A program written against the library of release ff9bc61.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 add_executable(released_program released_program.cc released_types.cc)
 target_link_libraries(released_program PRIVATE picket_client)
 target_compile_options(released_program PRIVATE -O0)

@@ -2,15 +2,13 @@
 add_subdirectory(failpoints)
 add_subdirectory(os_shim)
 if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
-  find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
-
   add_subdirectory(torture)
 
   # Servers whose mutation points can be switched off, for runs that must notice.
   foreach(folder master chunkserver client/gateway)
     get_filename_component(role ${folder} NAME)
-    picket_executable(switchable-${role} COLD SOURCES ${CMAKE_SOURCE_DIR}/${folder}/main.cc
-      LINK picket_${role} picket_daemon picket_mutation_switch)
+    add_executable(switchable-${role} $<TARGET_OBJECTS:picket_strings> $<TARGET_OBJECTS:picket-${role}>)
+    target_link_libraries(switchable-${role} PRIVATE picket_${role} picket_daemon picket_mutation_switch)
     set_target_properties(switchable-${role} PROPERTIES OUTPUT_NAME picket-${role} RUNTIME_OUTPUT_DIRECTORY switchable)
   endforeach()
 

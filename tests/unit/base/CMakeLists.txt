@@ -9,7 +9,6 @@ picket_test(unit_identity
   SOURCES cluster_secret_test.cc data_dir_test.cc token_signer_test.cc
   LINK picket_identity picket_sim)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 picket_executable(daemon_example COLD SOURCES daemon_example.cc LINK picket_daemon)
 add_test(NAME unit_daemon
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/daemon_test.py $<TARGET_FILE:daemon_example>)
