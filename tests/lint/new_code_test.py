@@ -52,7 +52,7 @@ class NewCodeTest(unittest.TestCase):
 
     def test_files_that_do_not_compile_together_are_all_checked(self) -> None:
         null = "int* Null() { return 0; }\n"
-        for text, splits in ((f"namespace {{\n{null}}}  // namespace\n", False), (f"static {null}", True)):
+        for text, splits in ((f"namespace {{\n{null}}}  // namespace\n", False), (null, True)):
             with self.subTest(text):
                 code, output = self.lint({"master/a.cc": text, "client/b.cc": text}, [], "--only", "clang-tidy")
                 self.assertEqual(code, 1, output)
