@@ -63,7 +63,8 @@ function(picket_unity target)
     list(APPEND outputs ${CMAKE_CURRENT_BINARY_DIR}/Unity/${unit}.cc)
   endforeach()
   # As commands of the target itself they would wait until all libraries that it links are built.
-  add_custom_target(${target}_units DEPENDS ${outputs})
+  # ALL, because tests/lint/new-code also reads the units of targets that are not built by default.
+  add_custom_target(${target}_units ALL DEPENDS ${outputs})
   add_dependencies(${target} ${target}_units)
   set_property(TARGET ${target} PROPERTY SOURCES ${outputs} ${compiled})
 endfunction()
