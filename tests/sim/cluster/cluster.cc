@@ -495,11 +495,12 @@ std::optional<std::string> Cluster::ReplicaBytes(ServerId server, ChunkId chunk)
 }
 
 std::string Cluster::Tail(ServerId server, ChunkId chunk, uint64_t end, size_t size) const {
-  const auto replicas = ReplicasOf(IndexOf(server));
-  const auto found = replicas.find(chunk);
-  if (found == replicas.end() || !found->second.file) return "(no replica)";
+  // Packets go to a replica's own data file, so the put log need not be scanned for each of them.
+  const std::string path = cs::ReplicaStore::ReplicasDir(kDir) + "/" + cs::ReplicaFile::DataName(chunk);
+  const InodePtr file = servers_[IndexOf(server)]->disk().Find(path);
+  if (!file) return "(no replica)";
   const uint64_t wanted = std::min<uint64_t>(end, size);
-  return found->second.Read(end - wanted, wanted);
+  return DiskReplica{.file = file, .size = file->size()}.Read(end - wanted, wanted);
 }
 
 void Cluster::NoteReplicas() {
