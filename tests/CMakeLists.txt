@@ -22,6 +22,9 @@ if(PICKET_SANITIZE)
   set(batch_seconds 7200)
 endif()
 
+# Tests and simulations allocate and free large buffers all the time. Keeping that memory saves its page faults.
+set(test_heap GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=0x2000000:glibc.malloc.trim_threshold=0x40000000)
+
 # picket_test(NAME SOURCES... LINK...): a GoogleTest binary, each of its tests known to ctest.
 function(picket_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
@@ -32,7 +35,7 @@ function(picket_test name)
   target_compile_options(${name} PRIVATE -fPIC -O0)
   target_precompile_headers(${name} REUSE_FROM picket_test_pch)
   picket_unity(${name})
-  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${test_seconds})
+  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap})
 endfunction()
 
 foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/chunkserver unit/cli unit/client contract fault compat lint)

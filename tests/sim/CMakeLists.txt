@@ -42,17 +42,17 @@ add_test(NAME sim_seeds_fixed
   COMMAND picket-sim --seeds 1..150 --twice --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt)
 add_test(NAME sim_seeds_of_commit
   COMMAND sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..80 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
-set_tests_properties(sim_seeds_fixed sim_seeds_of_commit PROPERTIES TIMEOUT ${batch_seconds} PROCESSORS 2)
+set_tests_properties(sim_seeds_fixed sim_seeds_of_commit PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds} PROCESSORS 2)
 
 # Two of each workload across fail-overs, after the six seeds that every scenario gets.
 add_test(NAME sim_seeds_group COMMAND picket-sim --scenario group --seeds 7..22 --twice)
-set_tests_properties(sim_seeds_group PROPERTIES TIMEOUT ${batch_seconds} PROCESSORS 2)
+set_tests_properties(sim_seeds_group PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds} PROCESSORS 2)
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.scenario)
 foreach(scenario ${scenarios})
   get_filename_component(name ${scenario} NAME_WE)
   add_test(NAME sim_scenario.${name} COMMAND picket-sim --scenario ${name} --seeds 1..6)
-  set_tests_properties(sim_scenario.${name} PROPERTIES TIMEOUT ${batch_seconds})
+  set_tests_properties(sim_scenario.${name} PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
 endforeach()
 
 # Runs that once broke something, as written by picket-sim shrink.
