@@ -40,14 +40,15 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 def eventually(condition, what, seconds=60):
     """The first true value of condition(), asked again and again."""
-    deadline = time.monotonic() + seconds
+    begun = time.monotonic()
+    deadline = begun + seconds
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.05)
+        time.sleep(min(0.05 + (time.monotonic() - begun) / 10, 0.2))  # most conditions start a process
 
 
 def freeze(pid):
