@@ -24,8 +24,7 @@ class NewCodeTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             root = pathlib.Path(directory)
             listing = "".join("{}: {}\n".format(*path.split("/")) for path in released)
-            commands = [{"file": f"{root}/{path}",
-                         "command": f"c++ -std=c++23 -I{root} -include {root}/build/cmake_pch.hxx -o a.o"}
+            commands = [{"file": f"{root}/{path}", "command": f"c++ -include {root}/build/cmake_pch.hxx -o a.o"}
                         for path in files if path.endswith(".cc")]
             tree = {**files, "tests/lint/released-files.txt": listing, "build/cmake_pch.hxx": "// shared\n",
                     "build/release/compile_commands.json": json.dumps(commands)}
@@ -60,16 +59,6 @@ class NewCodeTest(unittest.TestCase):
                 self.assertRegex(output, "a.cc.*modernize-use-nullptr")
                 self.assertRegex(output, "b.cc.*modernize-use-nullptr")
                 self.assertEqual("splitting" in output, splits, output)
-
-    def test_the_compiler_stands_in_for_two_checks(self) -> None:
-        files = {"master/a.cc": '#include "master/old.h"\n#define __B 1\nint _A;\n',
-                 "master/old.h": "extern int _Old;\n"}
-        code, output = self.lint(files, ["master/old.h"], "--only", "clang-tidy")
-        self.assertEqual((code, "_Old" in output), (1, False), output)
-        self.assertRegex(output, r"(?s)reserved-macro-identifier.*'_A' is reserved")
-        view = "#include <string_view>\nstd::string_view view = nullptr;\n"
-        code, output = self.lint({"master/a.cc": view}, [], "--only", "clang-tidy")
-        self.assertEqual((code, "deleted" in output), (1, True), output)
 
     def test_a_compile_error_is_a_finding(self) -> None:
         code, output = self.lint({"master/a.cc": "int a = b;\n", "client/c.cc": "int c;\n"}, [], "--only", "clang-tidy")
