@@ -35,6 +35,20 @@ class SharedChunk : public FenceScene {
     request.set_name(name);
     ASSERT_TRUE(Do(fs_->Snapshot(request)));
   }
+  // Opens an exclusive session, and returns the answer to its request to reopen the chunk.
+  Code OpenAndReopen(proto::OpenRequest open, ChunkId chunk, uint64_t length) {
+    open.set_mode(proto::EXCLUSIVE);
+    open.set_holder(7);
+    const auto opened = AnswerOfMaster<proto::OpenResponse>(proto::OPEN_FILE, open);
+    proto::GrantRequest grant;
+    grant.set_inode(opened.status().inode());
+    grant.set_generation(opened.generation());
+    grant.set_holder(7);
+    grant.set_chunk(chunk.value);
+    grant.set_acked_length(length);
+    grant.set_reopen(true);
+    return AskMaster(proto::GRANT, grant);
+  }
   // After garbage has had the time to go.
   bool Survives() {
     world_.RunFor(5min);
@@ -118,18 +132,8 @@ TEST_F(SharedChunk, TheHolderOfALockCannotReopenIt) {
   ASSERT_TRUE(Reflinks("/d/a", "/d/b"));
   proto::OpenRequest open;
   open.set_path("/d/a");
-  open.set_mode(proto::EXCLUSIVE);
   open.set_lock(true);
-  open.set_holder(7);
-  const auto opened = AnswerOfMaster<proto::OpenResponse>(proto::OPEN_FILE, open);
-  proto::GrantRequest grant;
-  grant.set_inode(opened.status().inode());
-  grant.set_generation(opened.generation());
-  grant.set_holder(7);
-  grant.set_chunk(shared_.value);
-  grant.set_acked_length(kLength);
-  grant.set_reopen(true);
-  EXPECT_EQ(CodeName(AskMaster(proto::GRANT, grant)), CodeName(Code::kWaitingFor));
+  EXPECT_EQ(CodeName(OpenAndReopen(open, shared_, kLength)), CodeName(Code::kWaitingFor));
   EXPECT_TRUE(Chunk(0, "/d/b").sealed());
 }
 
@@ -267,18 +271,8 @@ TEST_F(SharedFile, ARandomWriterGetsAllChunksThoughTheMasterRestarts) {
 TEST_F(SharedFile, AnAppenderCannotReopenAnEarlierChunk) {
   proto::OpenRequest open;
   open.set_path("/large");
-  open.set_mode(proto::EXCLUSIVE);
   open.set_only_appends(true);
-  open.set_holder(7);
-  const auto opened = AnswerOfMaster<proto::OpenResponse>(proto::OPEN_FILE, open);
-  proto::GrantRequest grant;
-  grant.set_inode(opened.status().inode());
-  grant.set_generation(opened.generation());
-  grant.set_holder(7);
-  grant.set_chunk(original_[1].value);
-  grant.set_acked_length(kChunk);
-  grant.set_reopen(true);
-  EXPECT_EQ(CodeName(AskMaster(proto::GRANT, grant)), CodeName(Code::kWaitingFor));
+  EXPECT_EQ(CodeName(OpenAndReopen(open, original_[1], kChunk)), CodeName(Code::kWaitingFor));
   EXPECT_TRUE(Chunk(1, "/copy").sealed());
 }
 
