@@ -69,8 +69,8 @@ class MutationService {
 
   // The chunk's lock is held meanwhile, and the master's orders wait for it.
   static constexpr Nanos kConnectTimeout = 2s;
-  // Congested: more than this has arrived and is not answered. Four writers with full windows stay within it, and
-  // the buffer pool holds what three times as many send at once.
+  // The server is congested while more bytes than this are unanswered. That is four writers with full windows, and a
+  // quarter of what the buffer pool keeps.
   static constexpr size_t kCongestedBytes = 16 << 20;
 
  private:

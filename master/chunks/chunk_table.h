@@ -78,7 +78,7 @@ class ChunkTable {
   Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index) const;
   // kWaitingFor if it has any: it must get its own before they are written (chunk_copier.h).
   Status CheckNotShared(InodeId file, uint64_t first_index) const;
-  // Files with more chunks share none, so no shared chunk has this index or a higher one.
+  // COPY_FILE declines a source with more chunks, so every shared chunk has a lower index.
   static constexpr size_t kMaxSharedChunks = 4096;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
