@@ -37,11 +37,9 @@ void Concat::Register(RpcServer* server) {
 
 Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mono deadline) {
   Status unshared;
-  if (unshare_ && static_cast<size_t>(request.sources_size()) <= kMaxSources && CheckAccess(names_, request)) {
-    for (const std::string& source : request.sources()) {
-      const auto path = Path::Parse(source);
-      const Result<Entry> file = path ? File(*path) : Fail(path.error());
-      if (unshared && file) unshared = co_await unshare_(file->id, 0, deadline);
+  if (const auto plan = Check(request); plan && unshare_) {
+    for (const InodeId file : plan->sharing) {
+      if (unshared) unshared = co_await unshare_(file, 0, deadline);
     }
   }
   const std::function<Result<proto::ConcatResponse>(const proto::ConcatRequest&, Batch*)> change =
@@ -80,7 +78,7 @@ Status Concat::CheckSource(const Path& path, const Entry& source, const Path& ta
   return {};
 }
 
-Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request, Batch* batch) {
+Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
   auto target_path = Path::Parse(request.target());
   if (!target_path) return Fail(target_path.error());
   PICKET_TRY(CheckAccess(names_, request));
@@ -95,14 +93,11 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} sources at once; the limit is {}", request.sources_size(), kMaxSources));
   }
-  struct Source {
-    Path path;
-    Entry entry;
-    std::vector<ChunkRow> chunks;
-  };
   std::vector<Source> sources;
   std::set<InodeId> named{target->id};
   std::vector<Entry> directories;
+  std::set<InodeId> sharing;
+  Status unshared;
   std::map<InodeId, uint64_t> bytes_from;
   size_t moved = 0;
   for (const std::string& text : request.sources()) {
@@ -120,6 +115,11 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     for (const ChunkRow& chunk : *chunks) {
       const Status own = chunks_.CheckOwn(chunk.id, chunk.record);
       if (own || PICKET_MUTANT(concat_snapshot)) continue;
+      if (own.error().code == Code::kWaitingFor) {
+        sharing.insert(file->id);
+        unshared = own;
+        continue;
+      }
       if (own.error().code != Code::kSuperseded) return Fail(own.error());
       return Fail(Error(Code::kConflict, fmt::format("{} is in a snapshot: its chunks stay in their file", path->Quoted()))
                       .WithNextStep("copy its content instead, or remove the snapshot (picket snapshot ls)"));
@@ -138,15 +138,23 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     sources.push_back(Source{std::move(*path), std::move(*file), std::move(*chunks)});
   }
   PICKET_TRY(names_.quotas().CheckRoomForAll(InodeId(target->inode.parent()), bytes_from));
+  return Plan{std::move(*target_path), std::move(*target), std::move(sources),
+              std::move(directories),  std::move(sharing), std::move(unshared)};
+}
+
+Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request, Batch* batch) {
+  auto plan = Check(request);
+  if (!plan) return Fail(plan.error());
+  PICKET_TRY(plan->unshared);
 
   // Nothing can fail from here on.
-  for (Entry& directory : directories) names_.Touch(batch, &directory);
-  record::Inode& end = target->inode;
-  for (Source& source : sources) {
+  for (Entry& directory : plan->directories) names_.Touch(batch, &directory);
+  record::Inode& end = plan->target.inode;
+  for (Source& source : plan->sources) {
     const uint64_t base = (end.length() + end.chunk_size() - 1) / end.chunk_size();
     for (ChunkRow& chunk : source.chunks) {
       chunk.record.set_replication(end.replication());  // it may still be on its way there (goal_changes.h)
-      chunks_.Move(batch, chunk.id, std::move(chunk.record), target->id, base);
+      chunks_.Move(batch, chunk.id, std::move(chunk.record), plan->target.id, base);
     }
     end.set_length(base * end.chunk_size() + source.entry.inode.length());
     if (source.entry.inode.chunk_count() > 0) end.set_chunk_count(base + source.entry.inode.chunk_count());
@@ -155,10 +163,10 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     purge_.Add(batch, std::move(source.entry), "it was concatenated to another file");
   }
   end.set_mtime_ns(env_.WallNanos());
-  names_.PutInode(batch, &*target);
-  NoteEvent(batch, EventOf(EventKind::kClose, *target), *target_path);
+  names_.PutInode(batch, &plan->target);
+  NoteEvent(batch, EventOf(EventKind::kClose, plan->target), plan->target_path);
   proto::ConcatResponse response;
-  *response.mutable_status() = files_.StatusOf(*target);
+  *response.mutable_status() = files_.StatusOf(plan->target);
   return response;
 }
 

@@ -7,6 +7,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "common/rpc/server.h"
@@ -40,8 +41,23 @@ class Concat {
   static constexpr size_t kMaxSources = 1'000;
 
  private:
-  // A source that shares chunks with copies gets its own first.
+  struct Source {
+    Path path;
+    Entry entry;
+    std::vector<ChunkRow> chunks;
+  };
+  // A request that has passed all checks.
+  struct Plan {
+    Path target_path;
+    Entry target;
+    std::vector<Source> sources;
+    std::vector<Entry> directories;  // of the sources
+    std::set<InodeId> sharing;       // sources that share chunks with copies
+    Status unshared;                 // the refusal while there are any
+  };
+  // A source that shares chunks with copies gets its own first, unless the request is refused for another reason.
   Task<Result<proto::ConcatResponse>> Run(proto::ConcatRequest request, Mono deadline);
+  Result<Plan> Check(const proto::ConcatRequest& request) const;
   Result<proto::ConcatResponse> Change(const proto::ConcatRequest& request, Batch* batch);
   // A closed file outside the trash.
   Result<Entry> File(const Path& path) const;

@@ -105,7 +105,7 @@ Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, c
 }
 
 Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, const Path& path,
-                                            const SessionTable::Spec& spec) {
+                                            const SessionTable::Spec& spec, bool may_unshare) {
   PICKET_TRY(CheckAccess(names_, request));
   auto present = names_.Find(path);
   if (!present) return Fail(present.error());
@@ -122,7 +122,10 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   if (!spec.lock) PICKET_TRY(names_.quotas().CheckGrowth(entry.id));
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
-  if (!spec.lock) PICKET_TRY(chunks_.CheckNotShared(entry.id, FirstWritable(request, entry.inode)));
+  if (Status own = spec.lock ? Status() : chunks_.CheckNotShared(entry.id, FirstWritable(request, entry.inode)); !own) {
+    if (!may_unshare || own.error().code != Code::kWaitingFor) return Fail(std::move(own).error());
+    return Step{.entry = std::move(entry), .unshare = true};
+  }
   // One that is about to begin would fence whoever is let in now.
   if (options_.recovery_runs(entry.id) && !PICKET_MUTANT(open_awaits_recovery)) claim->way = Claim::Way::kAwait;
 
@@ -163,20 +166,13 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   return step;
 }
 
-Task<Status> OpenService::Unshare(proto::OpenRequest request, Path path, Mono deadline) const {
-  const auto file = names_.Resolve(path);
-  if (!file || !file->is_file() || !CheckAccess(names_, request)) co_return Status();
-  co_return co_await options_.unshare(file->id, FirstWritable(request, file->inode), deadline);
-}
-
 Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, Mono deadline) {
   auto path = Path::Parse(request.path());
   auto spec = SpecOf(request);
   Status good = path ? Status() : Fail(path.error());
   if (good && !spec) good = Fail(spec.error());
   if (good) good = CheckOutsideTrash(*path);
-  if (good && !spec->lock && options_.unshare) good = co_await Unshare(request, *path, deadline);
-  for (;;) {
+  for (bool may_unshare = options_.unshare != nullptr;;) {
     // At each turn: a recovery that an earlier call of this request began may have opened its session.
     auto admitted = co_await changes_.Admit<proto::OpenResponse>(request.mutation(), proto::OPEN_FILE);
     if (!admitted) co_return Fail(admitted.error());
@@ -185,7 +181,12 @@ Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, 
       co_return again;
     }
     // From here to Stage without a co_await: what is read is what is changed.
-    Result<Step> step = good ? Look(request, *path, *spec) : Fail(good.error());
+    Result<Step> step = good ? Look(request, *path, *spec, may_unshare) : Fail(good.error());
+    if (step && step->unshare) {
+      may_unshare = false;
+      good = co_await options_.unshare(step->entry->id, FirstWritable(request, step->entry->inode), deadline);
+      continue;
+    }
     if (step && step->opened) {
       auto answer = co_await changes_.Commit(std::move(step->batch), request.mutation(), proto::OPEN_FILE,
                                              Answer(*step->entry, *step->opened));

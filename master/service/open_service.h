@@ -68,13 +68,13 @@ class OpenService {
     std::optional<Entry> entry;
     std::string recover;            // not empty: the file is recovered first, for this reason
     bool await = false;             // it is being recovered
+    bool unshare = false;           // it first needs its own copies of shared chunks that the session can change
     bool own_writer = false;
     std::optional<Error> refusal;   // after the batch
   };
   Result<SessionTable::Spec> SpecOf(const proto::OpenRequest& request) const;
-  Result<Step> Look(const proto::OpenRequest& request, const Path& path, const SessionTable::Spec& spec);
-  // Gives the file its own copies of the shared chunks that the session can change, if the caller may write it.
-  Task<Status> Unshare(proto::OpenRequest request, Path path, Mono deadline) const;
+  Result<Step> Look(const proto::OpenRequest& request, const Path& path, const SessionTable::Spec& spec,
+                    bool may_unshare);
   Result<Step> Make(const proto::OpenRequest& request, const Path& path, const SessionTable::Spec& spec);
   SessionTable::Session OpenIn(Batch* batch, SessionTable::Spec spec, Entry* entry);
   // Recovers for a claimant, or awaits a recovery: the answer, if its session was opened in the closing batch.

@@ -251,6 +251,20 @@ TEST_F(SharedFile, AnAppendOrATruncationCopiesOneChunk) {
   EXPECT_EQ(OriginalsLeft(), 0U);
 }
 
+TEST_F(SharedFile, ARefusedRequestCopiesNothing) {
+  EXPECT_EQ(CodeOf(Do(fs_->Concat("/d/a", {"/copy"}, {}))), Code::kInvalidArgument);  // of another chunk size
+  proto::OpenRequest open;
+  open.set_path("/copy");
+  open.set_mode(proto::EXCLUSIVE);
+  open.set_holder(7);
+  open.set_lock(true);
+  ASSERT_EQ(AskMaster(proto::OPEN_FILE, open), Code::kOk);
+  open.set_holder(8);
+  open.set_lock(false);
+  EXPECT_EQ(CodeName(AskMaster(proto::OPEN_FILE, open)), CodeName(Code::kLeaseConflict));
+  EXPECT_EQ(Sharing("/copy"), "SSSSSS");
+}
+
 TEST_F(SharedFile, ARandomWriterGetsAllChunksThoughTheMasterRestarts) {
   Capture(proto::CLONE_REPLICA);
   const auto opening = Spawn(fs_->OpenForWrite("/copy", {}));
