@@ -167,7 +167,8 @@ Status MetaStore::Impl::WatchYoungKeys() {
   const uint64_t first = uint64_t{epoch.number} << 32;
   MetaDatabase::Cursor it = database->Read();
   for (const std::string& frontier : {keys::Dentry(InodeId(first), ""), keys::FileChunks(InodeId(first)),
-                                      keys::Xattrs(InodeId(first)), keys::Chunk(ChunkId(first))}) {
+                                      keys::Xattrs(InodeId(first)), keys::Chunk(ChunkId(first)),
+                                      keys::Shares(ChunkId(first)), keys::Unsynced(ChunkId(first))}) {
     it.Seek(frontier);
     PICKET_TRY(it.status());
     if (!it.valid() || it.key().front() != frontier.front()) young.Watch(frontier);
