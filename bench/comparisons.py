@@ -39,10 +39,16 @@ def summarize_previous(row: rows.Bulk, runs: Runs) -> Json:
 
 
 def previous(parent: pathlib.Path, rounds: int, build: pathlib.Path, wanted: list[rows.Bulk]) -> list[Json]:
-    """Each side runs its own picket-load, and so its own client library."""
-    with _cluster(parent) as new, _cluster(parent, build) as old:
-        for cluster in (new, old):
-            prepare(cluster, wanted)
-        pairs = [[(f"{row.name}_vs_previous", new, row), (f"previous_{row.name}", old, row)] for row in wanted]
-        runs = alternate("earlier build", rounds, pairs, delete=True)
+    """Each side runs its own picket-load, and so its own client library.
+
+    Where a cluster's files lie in memory and on the disk affects all its runs alike. So the rounds are run twice, on
+    new clusters, and each side writes its files first once."""
+    runs: Runs = {}
+    for step in (1, -1):
+        with _cluster(parent) as new, _cluster(parent, build) as old:
+            for cluster in (new, old)[::step]:
+                prepare(cluster, wanted)
+            pairs = [[(f"{row.name}_vs_previous", new, row), (f"previous_{row.name}", old, row)] for row in wanted]
+            for name, measured in alternate("earlier build", rounds, pairs, delete=True).items():
+                runs.setdefault(name, []).extend(measured)
     return [summarize_previous(row, runs) for row in wanted]
