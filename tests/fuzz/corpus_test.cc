@@ -68,7 +68,7 @@ TEST_P(FuzzCorpus, IsTaken) {
   target.run("");
   for (const std::string& input : inputs) target.run(input);
   const char* asked = std::getenv("PICKET_FUZZ_DERIVED");
-  const int derived = asked != nullptr ? std::atoi(asked) : target.derived;
+  const int derived = asked != nullptr ? std::stoi(asked) : target.derived;
   Rng rng(1);
   for (int i = 0; i < derived; ++i) target.run(Derived(inputs[rng.Below(inputs.size())], inputs, &rng));
 }

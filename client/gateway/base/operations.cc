@@ -27,9 +27,8 @@ proto::RenameRequest RenameRequestOf(const Actor& actor, const std::string& to) 
 
 }  // namespace
 
-const std::string& ShownName(const std::string& owner_or_group) {
-  static const std::string kNobody = "-";  // an empty column would break scripts that split listings
-  return owner_or_group.empty() ? kNobody : owner_or_group;
+std::string ShownName(const std::string& owner_or_group) {
+  return owner_or_group.empty() ? "-" : owner_or_group;  // an empty column would break scripts that split listings
 }
 
 std::string RackPath(const std::string& rack) {

@@ -16,7 +16,7 @@ inline constexpr uint32_t kWritePacketBytes = 64 << 10;
 inline constexpr uint32_t kFileBufferBytes = 4096;
 
 // Names, times and modes as HDFS clients expect them.
-const std::string& ShownName(const std::string& owner_or_group);
+std::string ShownName(const std::string& owner_or_group);
 inline uint64_t MillisOf(const proto::FileStatus& status) {
   return static_cast<uint64_t>(status.mtime_ns() / 1'000'000);
 }

@@ -65,7 +65,7 @@ SecureScene::SecureScene(proto::SecurityState::Mode mode, size_t masters)
 }
 
 SecureScene::~SecureScene() {
-  EXPECT_FALSE(world_.failed()) << world_.violation().value().detail;
+  EXPECT_FALSE(world_.failed()) << world_.violation()->detail;
   world_.SetTap({});
   clients_.clear();
   world_.ShutDown();

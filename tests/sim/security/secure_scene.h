@@ -31,8 +31,8 @@ template <class T>
 std::string Said(const Result<T>& result) {
   return result ? "" : result.error().ToString();
 }
-inline const std::string_view kAllowed = CodeName(Code::kOk);
-inline const std::string_view kDenied = CodeName(Code::kPermissionDenied);
+inline constexpr std::string_view kAllowed = "OK";
+inline constexpr std::string_view kDenied = "PERMISSION_DENIED";
 
 // For Cluster::Shape::prepare. The principals are in scene.cc; workload clients get `client_role`.
 std::function<void(Node&, ServerId)> Securing(proto::SecurityState::Mode mode, Role client_role = Role::kUser);

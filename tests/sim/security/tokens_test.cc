@@ -12,8 +12,8 @@
 namespace picket::sim {
 namespace {
 
-const std::string_view kExpired = CodeName(Code::kTokenExpired);
-const std::string_view kForged = CodeName(Code::kTokenForged);
+constexpr std::string_view kExpired = "TOKEN_EXPIRED";
+constexpr std::string_view kForged = "TOKEN_FORGED";
 
 class Tokens : public SecureScene {
  protected:
