@@ -200,7 +200,9 @@ void Chunkserver::Parts::Register() {
       [this](auto request, Mono deadline) { return records.Lookup(std::move(request), deadline); });
   server.Handle<proto::SealRequest, proto::SealResponse>(
       proto::SEAL, [this](auto request, Mono deadline) { return seals.Seal(std::move(request), deadline); });
-  server.Handle(proto::PUT_CHUNK, [this](RpcRequest request) { return puts.Put(std::move(request)); });
+  for (const proto::Method method : {proto::PUT_CHUNK, proto::PUT_CHUNKS}) {
+    server.Handle(method, [this](RpcRequest request) { return puts.Put(std::move(request)); });
+  }
   server.Handle(proto::READ, [this](RpcRequest request) { return reads.Read(std::move(request)); });
   server.Handle(proto::READ_REPLICA, [this](RpcRequest request) { return reads.ReadReplica(std::move(request)); });
   server.Handle<proto::VerifyReplicaRequest, proto::VerifyReplicaResponse>(

@@ -1,6 +1,9 @@
 #include "chunkserver/data/put_service.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "chunkserver/data/agreed_seal.h"
@@ -8,43 +11,90 @@
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
+#include "common/rpc/put_call.h"
 
 namespace picket::cs {
 
 Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
-  proto::PutChunkRequest request;
-  if (!request.ParseFromString(rpc.body)) {
+  const bool one = rpc.method == proto::PUT_CHUNK;
+  const Buffer bytes = rpc.payload.buffer();
+  proto::PutChunksRequest request;
+  if (!(one ? request.add_chunks()->ParseFromString(rpc.body) : request.ParseFromString(rpc.body))) {
     co_return Fail(BlameSelf(Error(Code::kInvalidArgument, "the put's header does not parse"), self_.server));
   }
-  const ChunkId chunk(request.token().chunk());
-  const Buffer bytes = rpc.payload.buffer();
-  PICKET_CO_TRY(Verify(request, bytes));
-  // Nobody has this server send bytes about without the master's word. Each receiver looks again, under its lock.
-  if (Status ordered = verifier_.Verify(request.token()); !ordered && !PICKET_MUTANT(put_passed_on)) {
-    co_return Fail(BlameSelf(std::move(ordered).error(), self_.server));
+  if (one) {
+    request.add_lengths(static_cast<uint32_t>(bytes.size()));
+    request.set_target_incarnation(request.chunks(0).target_incarnation());
+    request.mutable_others()->Swap(request.mutable_chunks(0)->mutable_others());
   }
-  const std::vector<proto::Hop> others(request.others().begin(), request.others().end());
-  request.clear_others();
-  std::vector<Task<Answer>> puts;
-  puts.push_back(PutOwn(request, bytes));  // its failure first: it cannot be somebody else's fault
-  for (const proto::Hop& hop : others) puts.push_back(PutOther(request, bytes, hop, rpc.deadline));
+  const auto contents = Contents(request, bytes);
+  if (!contents) co_return Fail(contents.error());
+  for (proto::PutChunkRequest& chunk : *request.mutable_chunks()) {
+    chunk.clear_target_incarnation();
+    chunk.clear_others();
+  }
+  google::protobuf::RepeatedPtrField<proto::Hop> others;
+  others.Swap(request.mutable_others());
+  std::vector<Task<Answers>> puts;
+  // Its failure first: it cannot be somebody else's fault.
+  puts.push_back(PutAllOwn(&request, &*contents, Incarnation(request.target_incarnation())));
+  for (const proto::Hop& hop : others) puts.push_back(PutOther(&request, bytes, &hop, rpc.deadline));
   const Mono begun = env_.Now();
   std::vector<Mono> ended(puts.size());
   for (size_t i = 0; i < puts.size() && !others.empty(); ++i) puts[i] = Timed(std::move(puts[i]), &ended[i]);
-  const auto answers = co_await WhenAll(&env_, std::move(puts));
-  auto agreed = AgreedSeal(chunk, answers);
-  if (!agreed) co_return Fail(std::move(agreed).error());
-  for (size_t i = 0; i < answers.size() && !others.empty(); ++i) {
-    const ServerId server(answers[i]->sealed_servers(0));
-    pace_.Took(server, request.sync(), begun, ended[i] - begun, std::ranges::min(ended) - begun);
+  auto answers = co_await WhenAll(&env_, std::move(puts));
+  const auto agreed = Agreed(request, &answers);
+  if (!agreed) co_return Fail(agreed.error());
+  for (int i = 0; i <= others.size() && !others.empty(); ++i) {
+    const ServerId server(agreed->sealed(0).sealed_servers(i));
+    pace_.Took(server, request.chunks(0).sync(), begun, ended[i] - begun, std::ranges::min(ended) - begun);
   }
-  co_return RpcReply(agreed->SerializeAsString(), Payload());
+  co_return RpcReply(one ? agreed->sealed(0).SerializeAsString() : agreed->SerializeAsString(), Payload());
 }
 
-Task<PutService::Answer> PutService::Timed(Task<Answer> put, Mono* ended) {
-  Answer answer = co_await std::move(put);
+PutService::Answers PutService::Agreed(const proto::PutChunksRequest& request, std::vector<Answers>* answers) {
+  if (answers->size() == 1) return std::move(answers->front());
+  proto::PutChunksResponse response;
+  for (int i = 0; i < request.chunks_size(); ++i) {
+    std::vector<Answer> of_chunk;
+    of_chunk.reserve(answers->size());
+    for (Answers& answer : *answers) {
+      of_chunk.push_back(answer ? Answer(std::move(*answer->mutable_sealed(i))) : Fail(answer.error()));
+    }
+    auto agreed = AgreedSeal(ChunkId(request.chunks(i).token().chunk()), of_chunk);
+    if (!agreed) return Fail(std::move(agreed).error());
+    *response.add_sealed() = std::move(*agreed);
+  }
+  return response;
+}
+
+Task<PutService::Answers> PutService::Timed(Task<Answers> put, Mono* ended) {
+  Answers answers = co_await std::move(put);
   *ended = env_.Now();
-  co_return answer;
+  co_return answers;
+}
+
+Result<std::vector<Buffer>> PutService::Contents(const proto::PutChunksRequest& request, const Buffer& bytes) {
+  const int count = request.chunks_size();
+  const uint64_t total = std::accumulate(request.lengths().begin(), request.lengths().end(), uint64_t{0});
+  if (count == 0 || count > kMaxChunksInPut || request.lengths_size() != count || total != bytes.size()) {
+    return Fail(BlameSelf(Error(Code::kInvalidArgument,
+                                fmt::format("a put of {} chunks has {} lengths that add up to {}, and {} bytes; it needs "
+                                            "1 to {} chunks, each with its length",
+                                            count, request.lengths_size(), total, bytes.size(), kMaxChunksInPut)),
+                          self_.server));
+  }
+  std::vector<Buffer> contents;
+  size_t offset = 0;
+  for (int i = 0; i < count; offset += request.lengths(i++)) {
+    contents.push_back(bytes.Slice(offset, request.lengths(i)));
+    PICKET_TRY(Verify(request.chunks(i), contents.back()));
+    // Nobody has this server send bytes about without the master's word. Each receiver looks again, under its lock.
+    if (Status ordered = verifier_.Verify(request.chunks(i).token()); !ordered && !PICKET_MUTANT(put_passed_on)) {
+      return Fail(BlameSelf(std::move(ordered).error(), self_.server));
+    }
+  }
+  return contents;
 }
 
 Status PutService::Verify(const proto::PutChunkRequest& request, const Buffer& bytes) const {
@@ -64,23 +114,41 @@ Status PutService::Verify(const proto::PutChunkRequest& request, const Buffer& b
   return {};
 }
 
-Task<PutService::Answer> PutService::PutOwn(proto::PutChunkRequest request, Buffer bytes) {
-  ReplicaPtr replica = store_.FindOrAdd(ChunkId(request.token().chunk()));
+Task<PutService::Answers> PutService::PutAllOwn(const proto::PutChunksRequest* request,
+                                                const std::vector<Buffer>* contents, Incarnation target) {
+  std::vector<Task<Answer>> puts;
+  for (int i = 0; i < request->chunks_size(); ++i) puts.push_back(PutOwn(&request->chunks(i), (*contents)[i], target));
+  std::vector<Answer> answers;
+  if (puts.size() == 1) {
+    answers.push_back(co_await std::move(puts[0]));
+  } else {
+    answers = co_await WhenAll(&env_, std::move(puts));
+  }
+  proto::PutChunksResponse response;
+  for (Answer& answer : answers) {
+    if (!answer) co_return Fail(BlameSelf(std::move(answer).error(), self_.server));
+    *response.add_sealed() = std::move(*answer);
+  }
+  co_return response;
+}
+
+Task<PutService::Answer> PutService::PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target) {
+  ReplicaPtr replica = store_.FindOrAdd(ChunkId(request->token().chunk()));
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();
-  auto put = co_await PutLocked(replica, std::move(request), std::move(bytes));
+  auto put = co_await PutLocked(replica, request, std::move(bytes), target);
   store_.ForgetEmpty(replica);
-  if (!put) co_return Fail(BlameSelf(std::move(put).error(), self_.server));
   co_return put;
 }
 
-Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, proto::PutChunkRequest request, Buffer bytes) {
-  const proto::WriteToken& token = request.token();
+Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::PutChunkRequest* request, Buffer bytes,
+                                               Incarnation target) {
+  const proto::WriteToken& token = request->token();
   PICKET_CO_TRY(verifier_.Verify(token));
   MutationTokens tokens;
   tokens.version = Version(token.version());
   tokens.generation = Generation(token.generation());
-  tokens.target = Incarnation(request.target_incarnation());
+  tokens.target = target;
   PICKET_CO_TRY(FencePut(replica->marks(), self_, tokens));
   auto instance = co_await state_.NextInstance();
   if (!instance) co_return Fail(std::move(instance).error());
@@ -91,11 +159,11 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, proto::PutChu
   whole.slot.generation = tokens.generation;
   whole.slot.raised_in = self_.incarnation;
   whole.slot.instance = *instance;
-  whole.slot.chunk_size = request.chunk_size();
+  whole.slot.chunk_size = request->chunk_size();
   whole.slot.epoch = state_.mark().epoch;
   whole.data = std::move(bytes);
-  whole.crcs.assign(request.block_crcs().begin(), request.block_crcs().end());
-  whole.sync = request.sync() && !PICKET_MUTANT(sync_put);
+  whole.crcs.assign(request->block_crcs().begin(), request->block_crcs().end());
+  whole.sync = request->sync() && !PICKET_MUTANT(sync_put);
   PICKET_CO_TRY(co_await store_.Put(replica, std::move(whole)));
   const uint32_t digest = replica->marks().digest;
   using Kind = ProtocolEvent::Kind;
@@ -109,17 +177,15 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, proto::PutChu
   co_return response;
 }
 
-Task<PutService::Answer> PutService::PutOther(proto::PutChunkRequest request, Buffer bytes, proto::Hop hop,
-                                              Mono deadline) {
-  request.set_target_incarnation(hop.incarnation());
-  auto channel = channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())));
-  auto reply = co_await channel->Call(proto::PUT_CHUNK, request.SerializeAsString(), Payload(std::move(bytes)),
-                                      NextHopTime(deadline - env_.Now()));
-  if (!reply) co_return Fail(BlameHop(std::move(reply).error(), hop, self_.server));
-  proto::SealResponse response;
-  const bool whole = response.ParseFromString(reply->body) && response.sealed_servers_size() == 1;
-  if (!whole) co_return Fail(BlameHop(Error(Code::kInternal, "its answer to a put makes no sense"), hop, self_.server));
-  co_return response;
+Task<PutService::Answers> PutService::PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop,
+                                               Mono deadline) {
+  auto channel = channels_.Get(Endpoint(hop->host(), static_cast<uint16_t>(hop->port())));
+  request->set_target_incarnation(hop->incarnation());  // CallPut has serialised it before the next hop sets its own
+  auto answers = co_await CallPut(channel.get(), *request, std::move(bytes), NextHopTime(deadline - env_.Now()));
+  if (!answers) co_return Fail(BlameHop(std::move(answers).error(), *hop, self_.server));
+  const auto of_one_server = [](const proto::SealResponse& sealed) { return sealed.sealed_servers_size() == 1; };
+  if (std::ranges::all_of(answers->sealed(), of_one_server)) co_return answers;
+  co_return Fail(BlameHop(Error(Code::kInternal, "its answer to a put makes no sense"), *hop, self_.server));
 }
 
 }  // namespace picket::cs

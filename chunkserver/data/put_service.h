@@ -1,4 +1,4 @@
-// PUT_CHUNK: a chunk that comes whole, in one step on every server (docs/protocol/writes.md, "Small files").
+// PUT_CHUNK and PUT_CHUNKS: chunks that come whole, in one step on every server (docs/protocol/writes.md, "Small files").
 //
 // 1. The token is the master's order to make the replica, carried by the client; each server judges it itself, whoever
 //    brings it.
@@ -37,12 +37,19 @@ class PutService {
 
  private:
   using Answer = Result<proto::SealResponse>;
+  using Answers = Result<proto::PutChunksResponse>;  // of one server, or of all
+  // The bytes of each chunk, if all their checksums and tokens are good.
+  Result<std::vector<Buffer>> Contents(const proto::PutChunksRequest& request, const Buffer& bytes);
   // The size and the checksums are those of the bytes.
   Status Verify(const proto::PutChunkRequest& request, const Buffer& bytes) const;
-  Task<Answer> Timed(Task<Answer> put, Mono* ended);
-  Task<Answer> PutOwn(proto::PutChunkRequest request, Buffer bytes);
-  Task<Answer> PutLocked(ReplicaPtr replica, proto::PutChunkRequest request, Buffer bytes);
-  Task<Answer> PutOther(proto::PutChunkRequest request, Buffer bytes, proto::Hop hop, Mono deadline);
+  // AgreedSeal for each chunk. Takes the responses out of `answers`.
+  static Answers Agreed(const proto::PutChunksRequest& request, std::vector<Answers>* answers);
+  // The pointers are into the frame of Put, which waits for all of these.
+  Task<Answers> Timed(Task<Answers> put, Mono* ended);
+  Task<Answers> PutAllOwn(const proto::PutChunksRequest* request, const std::vector<Buffer>* contents, Incarnation target);
+  Task<Answer> PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target);
+  Task<Answer> PutLocked(ReplicaPtr replica, const proto::PutChunkRequest* request, Buffer bytes, Incarnation target);
+  Task<Answers> PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop, Mono deadline);
 
   Env& env_;
   const Self& self_;

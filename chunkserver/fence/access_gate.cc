@@ -69,6 +69,13 @@ Status CheckTokenAccess(const RpcRequest& request, TokenVerifier& verifier, Mono
         return CheckWriteAccess(peer, r.token(), peer.role == Role::kChunkserver && r.others().empty());
       }
       break;
+    case proto::PUT_CHUNKS:
+      if (proto::PutChunksRequest r; r.ParseFromString(request.body)) {
+        const bool forwarded = peer.role == Role::kChunkserver && r.others().empty();
+        for (const auto& chunk : r.chunks()) PICKET_TRY(CheckWriteAccess(peer, chunk.token(), forwarded));
+        return {};
+      }
+      break;
     case proto::APPEND_RECORD:
     case proto::APPEND_RECORDS:
       if (proto::AppendRecordRequest r; r.ParseFromString(request.body))

@@ -16,6 +16,7 @@ bool IsProgress(proto::Method method) {
   switch (method) {
     case proto::WRITE_PACKET:
     case proto::PUT_CHUNK:
+    case proto::PUT_CHUNKS:
     case proto::READ:
     case proto::APPEND_RECORD:
     case proto::APPEND_RECORDS:
@@ -24,6 +25,7 @@ bool IsProgress(proto::Method method) {
     case proto::STAT_MANY:
     case proto::MKDIR:
     case proto::MKDIR_MANY:
+    case proto::FILE_BATCH:
       return true;
     default:
       return false;
@@ -32,8 +34,8 @@ bool IsProgress(proto::Method method) {
 
 // Requests that a chunkserver forwards: its silence may be that of another replica.
 bool IsForwarded(proto::Method method) {
-  return method == proto::WRITE_PACKET || method == proto::PUT_CHUNK || method == proto::SEAL ||
-         method == proto::APPEND_RECORD || method == proto::APPEND_RECORDS;
+  return method == proto::WRITE_PACKET || method == proto::PUT_CHUNK || method == proto::PUT_CHUNKS ||
+         method == proto::SEAL || method == proto::APPEND_RECORD || method == proto::APPEND_RECORDS;
 }
 
 // Final answers about a name. They are never the reason for a wait.

@@ -7,6 +7,7 @@
 #include "client/core/records/record_session.h"
 #include "client/core/session/master_client.h"
 #include "client/core/session/session_keeper.h"
+#include "client/core/write/put_chunk.h"
 #include "client/core/write/random_write_session.h"
 #include "client/core/write/write_session.h"
 
@@ -35,6 +36,7 @@ FileSystem::FileSystem(Env& env, FileSystemOptions options) : env_(env), options
   sessions_ = std::make_shared<SessionKeeper>(env, master_);
   records_ = std::make_shared<RecordSessions>(env, master_, sessions_);
   chunks_ = std::make_shared<ChunkReader>(env, master_, options_.operation_timeout, options_.local_host);
+  puts_ = std::make_unique<ChunkPuts>(env, sessions_->channels());
 }
 
 FileSystem::~FileSystem() = default;

@@ -46,6 +46,7 @@ class FsckResponse;
 class GatewaysResponse;
 }  // namespace proto
 
+class ChunkPuts;
 class ChunkReader;
 class MasterClient;
 class RecordAppender;
@@ -254,6 +255,7 @@ class FileSystem {
   std::shared_ptr<SessionKeeper> sessions_;
   std::shared_ptr<RecordSessions> records_;
   std::shared_ptr<ChunkReader> chunks_;
+  std::unique_ptr<ChunkPuts> puts_;
 };
 
 }  // namespace picket

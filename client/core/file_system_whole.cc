@@ -139,7 +139,7 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
   if (!answer || answer->reserved().chain_size() == 0) co_return std::nullopt;
   const proto::WriteGrant& reserved = answer->reserved();
   const uint64_t length = bytes.size();
-  auto sealed = co_await PutChunk(&env_, sessions_->channels(), reserved, MakePacket(0, std::move(bytes)), sync);
+  auto sealed = co_await puts_->Put({&reserved, MakePacket(0, std::move(bytes)), sync});
   if (!sealed) {
     env_.Reached("whole_not_put");
     PICKET_LOG(env_, kInfo, "writing {}: it was not put whole, and is created and written: {}", create.path(),

@@ -28,6 +28,7 @@ bool IsMonitored(proto::Method method) {
     case proto::WRITE_PACKET:
     case proto::SEAL:
     case proto::PUT_CHUNK:
+    case proto::PUT_CHUNKS:
     case proto::APPEND_RECORD:
     case proto::APPEND_RECORDS:
     case proto::LOOKUP_RECORD:

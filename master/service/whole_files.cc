@@ -18,9 +18,11 @@ Error GoTheOrdinaryWay(std::string why) {
 
 void WholeFiles::Register(RpcServer* server) {
   server->Handle<proto::CreateRequest, proto::ReserveFileResponse>(
-      proto::RESERVE_FILE, [this](auto request, Mono) { return Reserve(std::move(request)); });
+      proto::RESERVE_FILE, [this](auto request, Mono) { return ReserveOne(std::move(request)); });
   server->Handle<proto::CommitFileRequest, proto::CommitFileResponse>(
       proto::COMMIT_FILE, [this](auto request, Mono) { return Commit(std::move(request)); });
+  server->Handle<proto::FileBatchRequest, proto::FileBatchResponse>(
+      proto::FILE_BATCH, [this](auto request, Mono) { return RunBatch(std::move(request)); });
   server->Handle<proto::CopyFileRequest, proto::CommitFileResponse>(proto::COPY_FILE, [this](auto request, Mono) {
     return changes_.Run<proto::CopyFileRequest, proto::CommitFileResponse>(
         std::move(request), proto::COPY_FILE, [this](const auto& r, Batch* batch) { return Copy(r, batch); });
@@ -41,15 +43,20 @@ Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request) 
   return Plan{std::move(*spec), std::move(*site)};
 }
 
-Task<Result<proto::ReserveFileResponse>> WholeFiles::Reserve(proto::CreateRequest request) {
+proto::ReserveFileResponse WholeFiles::Reserve(const proto::CreateRequest& request, ReservedChunks::Placed* last) {
   proto::ReserveFileResponse response;
-  if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) co_return response;
+  if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) return response;
   const auto plan = Judge(request);
-  if (!plan) co_return response;
+  if (!plan) return response;
   auto grant = reserved_.ReserveWhole(&names_, ClientId(request.holder()), plan->site.layout,
-                                      VerifiedUser(request.caller()));
+                                      VerifiedUser(request.caller()), last);
   if (grant) *response.mutable_reserved() = std::move(*grant);
-  co_return response;
+  return response;
+}
+
+Task<Result<proto::ReserveFileResponse>> WholeFiles::ReserveOne(proto::CreateRequest request) {
+  ReservedChunks::Placed none;
+  co_return Reserve(request, &none);
 }
 
 Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileRequest& request, Batch* batch,
@@ -160,20 +167,36 @@ proto::CommitFileResponse WholeFiles::Link(Batch* batch, Plan plan, Entry file) 
   return response;
 }
 
+WholeFiles::Committing WholeFiles::BeginCommit(proto::CommitFileRequest* request) {
+  request->mutable_create()->mutable_caller()->Swap(request->mutable_caller());
+  request->mutable_create()->set_expected_bytes(request->sealed().length());
+  if (request->sealed().drop_empty()) return {{Fail(Code::kInvalidArgument, "an empty file has no chunk to commit")}};
+  std::optional<record::Chunk> taken;
+  const auto make = [this, &taken](const proto::CommitFileRequest& r, Batch* batch) { return Make(r, batch, &taken); };
+  Changes::Made made = changes_.Make(*request, proto::COMMIT_FILE, make);
+  return {std::move(made), std::move(taken)};
+}
+
+Result<std::string> WholeFiles::EndCommit(const proto::CommitFileRequest& request, Committing commit,
+                                          const Status& durable) {
+  auto answer = changes_.End(request.mutation(), std::move(commit.made), durable);
+  if (!answer && !commit.taken) {  // refused before it was looked at
+    reserved_.TakeWhole(ChunkId(request.sealed().chunk()), ClientId(request.create().holder()),
+                        VerifiedUser(request.create().caller()));
+  }
+  if (answer && commit.taken) seals_.Committed(request.sealed(), std::move(*commit.taken), /*put=*/true);
+  return answer;
+}
+
 Task<Result<proto::CommitFileResponse>> WholeFiles::Commit(proto::CommitFileRequest request) {
-  request.mutable_create()->mutable_caller()->Swap(request.mutable_caller());
-  request.mutable_create()->set_expected_bytes(request.sealed().length());
-  if (request.sealed().drop_empty()) co_return Fail(Code::kInvalidArgument, "an empty file has no chunk to commit");
-  const proto::CommitSealRequest sealed = request.sealed();
-  const ClientId holder(request.create().holder());
-  const std::string user = VerifiedUser(request.create().caller());
-  std::optional<record::Chunk> taken;  // not by a request that is answered again
-  const std::function<Result<proto::CommitFileResponse>(const proto::CommitFileRequest&, Batch*)> make =
-      [this, &taken](const proto::CommitFileRequest& r, Batch* batch) { return Make(r, batch, &taken); };
-  auto answer = co_await changes_.Run(std::move(request), proto::COMMIT_FILE, make);
-  if (!answer && !taken) reserved_.TakeWhole(ChunkId(sealed.chunk()), holder, user);  // refused before it was looked at
-  if (answer && taken) seals_.Committed(sealed, std::move(*taken), /*put=*/true);
-  co_return answer;
+  co_await changes_.WhileInProgress(request.mutation());
+  Committing commit = BeginCommit(&request);
+  const Status durable = co_await store_.Durable(commit.made.revision);
+  const auto answer = EndCommit(request, std::move(commit), durable);
+  if (!answer) co_return Fail(answer.error());
+  proto::CommitFileResponse response;
+  if (!response.ParseFromString(*answer)) co_return Fail(Code::kCorrupt, "the remembered answer does not parse");
+  co_return response;
 }
 
 }  // namespace picket

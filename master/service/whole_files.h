@@ -7,6 +7,7 @@
 //    comes late must not make the file a second time.
 //
 // COPY_FILE makes a file in the same way, whose chunks are those of another file (docs/protocol/copies.md).
+// FILE_BATCH carries many of these three requests (whole_files_batch.cc).
 // Runs on the master's executor.
 #pragma once
 
@@ -43,11 +44,23 @@ class WholeFiles {
   // Before server->Start.
   void Register(RpcServer* server);
 
+  static constexpr int kMaxInBatch = 64;
+
  private:
   // It waits for no commit, as it tells of none: whatever speaks against the file, there is just no reservation.
-  Task<Result<proto::ReserveFileResponse>> Reserve(proto::CreateRequest request);
+  proto::ReserveFileResponse Reserve(const proto::CreateRequest& request, ReservedChunks::Placed* last);
+  Task<Result<proto::ReserveFileResponse>> ReserveOne(proto::CreateRequest request);
   // kSuperseded: write it the ordinary way. Else what CREATE and COMMIT_SEAL refuse.
   Task<Result<proto::CommitFileResponse>> Commit(proto::CommitFileRequest request);
+  Task<Result<proto::FileBatchResponse>> RunBatch(proto::FileBatchRequest batch);
+
+  // A commit before and after the wait for `made.revision`. REQUIRES: its mutation is not in progress.
+  struct Committing {
+    Changes::Made made;
+    std::optional<record::Chunk> taken;  // not by a request that is answered again
+  };
+  Committing BeginCommit(proto::CommitFileRequest* request);
+  Result<std::string> EndCommit(const proto::CommitFileRequest& request, Committing commit, const Status& durable);
 
   struct Plan {
     OpenFiles::CreateSpec spec;

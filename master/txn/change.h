@@ -67,6 +67,9 @@ class Changes {
     co_return error;
   }
 
+  bool InProgress(const proto::MutationId& mutation) const { return answers_.InProgress(mutation); }
+  Task<> WhileInProgress(const proto::MutationId& mutation) const { return answers_.WhileInProgress(mutation); }
+
   // A change that is one look and one batch: done without a wait, and not answered yet.
   struct Made {
     Result<std::string> answer;      // the response, serialised

@@ -43,9 +43,10 @@ std::optional<proto::WriteGrant> ReservedChunks::Reserve(const proto::FileStatus
 }
 
 std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, ClientId holder, FileLayout layout,
-                                                              const std::string& user) {
+                                                              const std::string& user, Placed* last) {
   ForgetSome();
-  const std::vector<ServerId> members = Members(layout);
+  if (last->members.empty() || last->layout != layout) *last = {layout, Members(layout)};
+  const std::vector<ServerId>& members = last->members;
   if (members.empty() || reserved_.size() >= kMostForWhole) return std::nullopt;
   const InodeId inode = names->NewId();
   return Keep({ChunkId(), inode, sessions_.NewGeneration(inode), holder, user}, layout, members,

@@ -41,10 +41,15 @@ class ReservedChunks {
   // The record that the chunk begins with when it is committed, open and with its members. Nothing: no reservation of
   // this writer stands for it.
   std::optional<record::Chunk> Find(const ChunkWriter& writer) const;
+  // Where the last file of a batch went. The next one with that layout goes there too, so that one request puts both.
+  struct Placed {
+    FileLayout layout;
+    std::vector<ServerId> members;
+  };
   // The same two for a file that does not exist yet, and gets its id here. What is taken, or asked for too late, is
   // reserved no more. Only the same holder and `user` (see ChunkWriter) can take it.
   std::optional<proto::WriteGrant> ReserveWhole(Namespace* names, ClientId holder, FileLayout layout,
-                                                const std::string& user = {});
+                                                const std::string& user, Placed* last);
   std::optional<record::Chunk> TakeWhole(ChunkId chunk, ClientId holder, const std::string& user = {});
   bool Stands(ChunkId chunk) const;
 

@@ -7,22 +7,6 @@ namespace {
 
 constexpr RetryPolicy kBackoff{.initial = 50ms, .max = 2s};
 
-// Nobody there, no answer, or one that asks to come again with the same request. What a newer attempt
-// overtook (SUPERSEDED) needs another request, which is the caller's to make; how long to wait for an operator
-// (SAFE_MODE) is the caller's to say: writers are patient.
-bool SendAgain(Code code) {
-  switch (code) {
-    case Code::kUnavailable:
-    case Code::kDeadlineExceeded:
-    case Code::kConnectionLost:
-    case Code::kWaitingFor:
-    case Code::kNotActive:
-      return true;
-    default:
-      return false;
-  }
-}
-
 // The transport's own failures: nothing was heard from a master.
 bool Silence(Code code) {
   return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost;
@@ -35,6 +19,22 @@ bool SaidByMaster(const Error& error) {
 }
 
 }  // namespace
+
+// Nobody there, no answer, or one that asks to come again with the same request. What a newer attempt
+// overtook (SUPERSEDED) needs another request, which is the caller's to make; how long to wait for an operator
+// (SAFE_MODE) is the caller's to say: writers are patient.
+bool MasterClient::SendAgain(Code code) {
+  switch (code) {
+    case Code::kUnavailable:
+    case Code::kDeadlineExceeded:
+    case Code::kConnectionLost:
+    case Code::kWaitingFor:
+    case Code::kNotActive:
+      return true;
+    default:
+      return false;
+  }
+}
 
 Error MasterClient::NoMaster(const Error& cause) const {
   if (const Error* refusal = cause.code == Code::kNotActive ? &cause : channel_.last_refusal()) {
@@ -84,7 +84,7 @@ Task<MasterClient::Mutation> MasterClient::NewMutation() {
   co_return Mutation(this, ids_.Next());
 }
 
-Task<Result<std::string>> MasterClient::Send(proto::Method method, std::string body, Mono deadline) {
+Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, std::string body, Mono deadline) {
   if (!reached_) PICKET_CO_TRY(co_await FirstContact(deadline));
   for (int failures = 1;; ++failures) {
     const Nanos timeout = std::min(deadline - env_.Now(), kAttemptTimeout);

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "client/core/session/batcher.h"
 #include "client/core/session/mutation_ids.h"
 #include "common/base/error.h"
 #include "common/env/env.h"
@@ -89,8 +90,16 @@ class MasterClient {
     if constexpr (requires { request.caller(); }) AppendField(Request::kCallerFieldNumber, caller_, &bytes);
     return bytes;
   }
+  static bool SendAgain(Code code);
   Error NoMaster(const Error& cause) const;
+  // Concurrent requests for whole files share a FILE_BATCH (master_client_batch.cc). Others are sent alone.
   Task<Result<std::string>> Send(proto::Method method, std::string body, Mono deadline);
+  Task<Result<std::string>> SendAlone(proto::Method method, std::string body, Mono deadline);
+  struct Queued {
+    std::string body;
+    Mono deadline;
+  };
+  Task<std::vector<Result<std::string>>> SendBatch(proto::Method method, std::vector<Queued> requests);
 
   template <class Response>
   static Task<Result<Response>> Typed(MasterClient* self, proto::Method method, std::string body, Mono deadline) {
@@ -113,6 +122,8 @@ class MasterClient {
   MutationIds ids_;
   Signal done_;
   bool reached_ = false;
+  bool serves_batches_ = true;  // a master of release 0.1.0 does not
+  Batcher<proto::Method, Queued, Result<std::string>> batches_{env_, std::bind_front(&MasterClient::SendBatch, this)};
 };
 
 }  // namespace picket

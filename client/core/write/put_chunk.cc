@@ -1,8 +1,11 @@
 #include "client/core/write/put_chunk.h"
 
+#include <algorithm>
+#include <cstring>
+#include <span>
 #include <utility>
 
-#include "proto/put.pb.h"
+#include "common/rpc/put_call.h"
 
 namespace picket {
 namespace {
@@ -22,21 +25,29 @@ std::shared_ptr<SpareChannels::Shared> WayIn(Env* env, SpareChannels* spares, co
   return own;
 }
 
-}  // namespace
-
-Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChannels> spares, proto::WriteGrant reserved,
-                                           Packet content, bool sync) {
-  const auto way = WayIn(env, spares.get(), reserved, content.data.size() <= kBlockSize);
-  proto::PutChunkRequest request;
-  *request.mutable_token() = reserved.token();
-  request.set_chunk_size(reserved.chunk_size());
-  request.mutable_block_crcs()->Assign(content.crcs.begin(), content.crcs.end());
-  request.set_sync(sync);
+Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spares, std::span<const ReservedPut> puts) {
+  const proto::WriteGrant& reserved = *puts.front().reserved;
+  const auto way = WayIn(env, spares, reserved, puts.front().content.data.size() <= kBlockSize);
+  proto::PutChunksRequest request;
+  size_t total = 0;
+  for (const ReservedPut& put : puts) {
+    proto::PutChunkRequest* const chunk = request.add_chunks();
+    *chunk->mutable_token() = put.reserved->token();
+    chunk->set_chunk_size(put.reserved->chunk_size());
+    chunk->mutable_block_crcs()->Assign(put.content.crcs.begin(), put.content.crcs.end());
+    chunk->set_sync(put.sync);
+    request.add_lengths(static_cast<uint32_t>(put.content.data.size()));
+    total += put.content.data.size();
+  }
+  Buffer bytes = puts.size() == 1 ? puts.front().content.data : env->Allocate(total);
+  for (size_t i = 0, offset = 0; puts.size() > 1 && i < puts.size(); offset += puts[i++].content.data.size()) {
+    std::memcpy(bytes.data() + offset, puts[i].content.data.data(), puts[i].content.data.size());
+  }
   request.set_target_incarnation(way->to.incarnation());
   for (const proto::Hop& member : reserved.chain()) {
     if (member.server() != way->to.server()) *request.add_others() = member;
   }
-  auto reply = co_await way->channel->Call(proto::PUT_CHUNK, request.SerializeAsString(), content.data, kPutTimeout);
+  auto reply = co_await CallPut(way->channel.get(), request, std::move(bytes), kPutTimeout);
   if (!reply) {
     way->failed = true;
     // It would have named another one in time.
@@ -44,9 +55,40 @@ Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChanne
     co_return Fail(std::move(reply).error());
   }
   if (way.use_count() == 1 && !way->failed) spares->Keep(way->to, std::move(way->channel));
-  proto::SealResponse sealed;
-  if (!sealed.ParseFromString(reply->body)) co_return Fail(Code::kInternal, "the answer to a put does not parse");
-  co_return sealed;
+  co_return reply;
+}
+
+}  // namespace
+
+Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChannels> spares, proto::WriteGrant reserved,
+                                           Packet content, bool sync) {
+  const ReservedPut put{&reserved, std::move(content), sync};
+  auto reply = co_await PutTogether(env, spares.get(), {&put, 1});
+  if (!reply) co_return Fail(std::move(reply).error());
+  co_return std::move(*reply->mutable_sealed(0));
+}
+
+Task<Result<proto::SealResponse>> ChunkPuts::Put(ReservedPut put) {
+  const size_t bytes = put.content.data.size();
+  if (bytes > kBlockSize || !served_) return PutChunk(&env_, spares_, *put.reserved, std::move(put.content), put.sync);
+  Route route{put.sync, {}};
+  for (const proto::Hop& member : put.reserved->chain()) route.second.emplace_back(member.server(), member.incarnation());
+  std::ranges::sort(route.second);
+  return batches_.Add(std::move(route), std::move(put), bytes);
+}
+
+Task<std::vector<Result<proto::SealResponse>>> ChunkPuts::Send(Route, std::vector<ReservedPut> puts) {
+  auto reply = co_await PutTogether(&env_, spares_.get(), puts);
+  if (!reply && reply.error().code == Code::kUnsupported && puts.size() > 1) {
+    served_ = false;
+    std::vector<Task<Result<proto::SealResponse>>> alone;
+    for (ReservedPut& put : puts) alone.push_back(Put(std::move(put)));
+    co_return co_await WhenAll(&env_, std::move(alone));
+  }
+  if (!reply) co_return std::vector<Result<proto::SealResponse>>(puts.size(), Fail(reply.error()));
+  auto& sealed = *reply->mutable_sealed();
+  co_return std::vector<Result<proto::SealResponse>>(std::make_move_iterator(sealed.begin()),
+                                                     std::make_move_iterator(sealed.end()));
 }
 
 void TracePut(Env* env, const proto::WriteGrant& reserved, uint64_t length) {

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "client/core/session/batcher.h"
 #include "client/core/session/packet.h"
 #include "client/core/session/spare_channels.h"
 #include "common/env/env.h"
@@ -18,6 +19,31 @@ inline constexpr Nanos kPutTimeout = 10s;
 // may have it: they are orphans then.
 Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChannels> spares, proto::WriteGrant reserved,
                                            Packet content, bool sync);
+
+struct ReservedPut {
+  const proto::WriteGrant* reserved;  // the caller's, until the put returns
+  Packet content;
+  bool sync;
+};
+
+// PutChunk, where concurrent small chunks with the same members share a request, and its failure.
+class ChunkPuts {
+ public:
+  ChunkPuts(Env& env, std::shared_ptr<SpareChannels> spares) : env_(env), spares_(std::move(spares)) {}
+  ChunkPuts(const ChunkPuts&) = delete;
+
+  Task<Result<proto::SealResponse>> Put(ReservedPut put);
+
+ private:
+  using Route = std::pair<bool, std::vector<std::pair<uint64_t, uint64_t>>>;  // sync; servers and their incarnations
+  Task<std::vector<Result<proto::SealResponse>>> Send(Route, std::vector<ReservedPut> puts);
+
+  Env& env_;
+  const std::shared_ptr<SpareChannels> spares_;
+  bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know
+  Batcher<Route, ReservedPut, Result<proto::SealResponse>> batches_{env_, std::bind_front(&ChunkPuts::Send, this)};
+};
+
 // Tells the watchers of the protocol that it is committed.
 void TracePut(Env* env, const proto::WriteGrant& reserved, uint64_t length);
 

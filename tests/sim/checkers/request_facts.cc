@@ -27,6 +27,15 @@ std::optional<RequestFacts> OfWriter(proto::Method method, const std::string& bo
   return f;
 }
 
+// A request that must be refused for one of its chunks must be refused as a whole.
+std::optional<RequestFacts> OfLastPut(const std::string& body) {
+  const auto r = Parse<proto::PutChunksRequest>(body);
+  if (!r || r->chunks().empty()) return std::nullopt;
+  proto::PutChunkRequest last = *r->chunks().rbegin();
+  last.set_target_incarnation(r->target_incarnation());
+  return OfWriter<proto::PutChunkRequest>(proto::PUT_CHUNK, last.SerializeAsString());
+}
+
 RequestFacts OfOrder(proto::Method method, const proto::OrderHeader& header, uint64_t chunk, uint64_t version,
                      uint64_t generation) {
   RequestFacts f;
@@ -73,6 +82,7 @@ std::optional<RequestFacts> FactsOf(proto::Method method, const std::string& bod
     case proto::APPEND_RECORD:
     case proto::APPEND_RECORDS: return OfWriter<proto::AppendRecordRequest>(method, body);
     case proto::PUT_CHUNK: return OfWriter<proto::PutChunkRequest>(method, body);
+    case proto::PUT_CHUNKS: return OfLastPut(body);
     case proto::CREATE_REPLICA: return OfNamingOrder<proto::CreateReplicaRequest>(method, body);
     case proto::GRANT_LEASE: return OfNamingOrder<proto::GrantLeaseRequest>(method, body);
     case proto::FINISH_RECOVERY: return OfNamingOrder<proto::FinishRecoveryRequest>(method, body);
@@ -98,6 +108,7 @@ bool ChangesSomething(proto::Method method) {
     case proto::COMMIT_SEAL:
     case proto::COMMIT_FILE:
     case proto::COPY_FILE:
+    case proto::FILE_BATCH:
     case proto::CLOSE:
     case proto::ABANDON:
     case proto::RENEW:
@@ -124,6 +135,7 @@ bool ChangesSomething(proto::Method method) {
     case proto::APPEND_RECORD:
     case proto::APPEND_RECORDS:
     case proto::PUT_CHUNK:
+    case proto::PUT_CHUNKS:
       return true;
     default:
       return false;  // RECOVER_LEASE too: anybody may fence a writer at any time

@@ -9,6 +9,7 @@
 #include "common/security/method_table.h"
 #include "master/gate/request_shape.h"
 #include "proto/gateways.pb.h"
+#include "proto/trees.pb.h"
 #include "tests/sim/security/secure_scene.h"
 
 namespace picket::sim {
@@ -181,6 +182,24 @@ TEST_F(Callers, ARememberedResponseBelongsToItsUser) {
   const auto again = Ask<proto::MkdirResponse>(User("ann"), proto::MKDIR, mkdir);
   ASSERT_EQ(Said(again), "");
   EXPECT_EQ(again->revision(), first->revision());
+}
+
+TEST_F(Callers, ARememberedResponseInABatchBelongsToItsUser) {
+  world_.RunFor(1min);  // safe mode is over
+  ASSERT_EQ(Said(Do(admin_, admin_.fs->WriteFile("/all/source", Buffer::Copy("x"), {}))), "");
+  auto batch = FromText<proto::FileBatchRequest>("copies { source: '/all/source' create { holder: 7 } }");
+  *batch.mutable_mutation() = NewMutation();
+  proto::CopyFileRequest* const copy = batch.mutable_copies(0);
+  *copy->mutable_mutation() = batch.mutation();
+  const auto name_of_copy = [&](Client& client, const std::string& path) {
+    copy->mutable_create()->set_path(path);
+    proto::CommitFileResponse made;
+    const auto response = Ask<proto::FileBatchResponse>(client, proto::FILE_BATCH, batch);
+    return made.ParseFromString(response.value().outcomes(0).response()) ? made.status().name() : "";
+  };
+  EXPECT_EQ(name_of_copy(ann_, "/all/hers"), "hers");
+  EXPECT_EQ(name_of_copy(bob_, "/all/his"), "his");
+  EXPECT_EQ(Ask<proto::CommitFileResponse>(ann_, proto::COPY_FILE, *copy).value().status().name(), "hers");
 }
 
 }  // namespace

@@ -96,6 +96,11 @@ TEST_F(Tokens, AWriteTokenServesOnlyItsUser) {
   Client& server = Connect(*cluster_.servers()[1]->identity, "");
   EXPECT_EQ(send(server, proto::WRITE_PACKET, proto::WritePacketRequest()), kDenied);
   EXPECT_EQ(send(server, proto::PUT_CHUNK, FromText<proto::PutChunkRequest>("others {}")), kDenied);
+  auto puts = FromText<proto::PutChunksRequest>("chunks { token { user: 'bob' } } chunks {} others {}");
+  *puts.mutable_chunks(1)->mutable_token() = grant.token();
+  for (Client* client : {&bob_, &server}) {
+    EXPECT_EQ(CodeOf(Send(*client, primary, proto::PUT_CHUNKS, puts.SerializeAsString())), kDenied);
+  }
 
   proto::ReadRequest read;
   read.set_chunk(grant.token().chunk());

@@ -47,6 +47,8 @@ class WriteRead final : public Workload {
   uint64_t DrawSize(const File& file);
   Task<> WriteFile(Env* env, FileSystem* fs, File* file);
   Task<Status> WriteAll(Env* env, FileWriter* writer, File* file);
+  // Small files with the layout of `first`, all at once, so that they share requests.
+  Task<> WriteSeveral(Env* env, FileSystem* fs, File* first, CreateFileOptions options);
   Task<> WriteWhole(FileSystem* fs, File* file, CreateFileOptions options);
   void Closed(File* file, const Result<proto::FileStatus>& status);
   // Fails the run when the bytes are wrong, or, with `must`, when they cannot be read.
@@ -115,7 +117,11 @@ Task<> WriteRead::WriteFile(Env* env, FileSystem* fs, File* file) {
   options.replication = file->replication;
   options.chunk_size = file->chunk_size;
   options.sync = file->sync;
-  if (rng_.Chance(0.25)) co_return co_await WriteWhole(fs, file, options);
+  if (rng_.Chance(0.25)) {
+    if (rng_.Chance(0.4)) co_return co_await WriteSeveral(env, fs, file, options);
+    file->issued = file->written = DrawSize(*file);
+    co_return co_await WriteWhole(fs, file, options);
+  }
   auto writer = co_await fs->Create(file->path, options);
   if (!writer) {
     WriterFailed(file, "create", writer.error());
@@ -135,8 +141,18 @@ Task<> WriteRead::WriteFile(Env* env, FileSystem* fs, File* file) {
   Closed(file, co_await (*writer)->Close());
 }
 
+Task<> WriteRead::WriteSeveral(Env* env, FileSystem* fs, File* first, CreateFileOptions options) {
+  std::vector<File*> several{first};
+  for (uint64_t more = rng_.Range(1, 3); more > 0; --more) {
+    several.push_back(&files_.emplace_back(*first));
+    several.back()->path += fmt::format("-{}", more);
+    several.back()->content = rng_.Next();
+  }
+  for (File* file : several) file->issued = file->written = rng_.Range(1, 20'000);
+  co_await InLanes(env, several.size(), several.size(), [&](size_t i) { return WriteWhole(fs, several[i], options); });
+}
+
 Task<> WriteRead::WriteWhole(FileSystem* fs, File* file, CreateFileOptions options) {
-  file->issued = file->written = DrawSize(*file);
   bytes_ += file->written;
   Closed(file, co_await fs->WriteFile(file->path, PatternBuffer(file->content, 0, file->written), options));
 }

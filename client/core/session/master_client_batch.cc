@@ -1,0 +1,69 @@
+// MasterClient: many requests for whole files in one FILE_BATCH (docs/protocol/writes.md, "Batches").
+#include <algorithm>
+#include <utility>
+
+#include "client/core/session/master_client.h"
+#include "common/rpc/error_proto.h"
+#include "proto/trees.pb.h"
+
+namespace picket {
+namespace {
+
+// The field of FileBatchRequest for requests of that method; 0 if there is none.
+int BatchFieldOf(proto::Method method) {
+  switch (method) {
+    case proto::RESERVE_FILE:
+      return proto::FileBatchRequest::kReservationsFieldNumber;
+    case proto::COMMIT_FILE:
+      return proto::FileBatchRequest::kCommitsFieldNumber;
+    case proto::COPY_FILE:
+      return proto::FileBatchRequest::kCopiesFieldNumber;
+    default:
+      return 0;
+  }
+}
+
+}  // namespace
+
+Task<Result<std::string>> MasterClient::Send(proto::Method method, std::string body, Mono deadline) {
+  if (BatchFieldOf(method) == 0 || !serves_batches_) return SendAlone(method, std::move(body), deadline);
+  const size_t bytes = body.size();
+  return batches_.Add(method, {std::move(body), deadline}, bytes);
+}
+
+Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method method, std::vector<Queued> requests) {
+  std::vector<Result<std::string>> answers(requests.size(), Fail(Code::kWaitingFor, ""));
+  if (requests.size() > 1) {
+    proto::FileBatchRequest head;
+    head.mutable_mutation()->set_client(client_.value);
+    std::string body = Serialized(head);
+    for (const Queued& request : requests) AppendField(BatchFieldOf(method), request.body, &body);
+    const Mono deadline = std::ranges::min(requests, {}, &Queued::deadline).deadline;
+    auto reply = co_await SendAlone(proto::FILE_BATCH, std::move(body), deadline);
+    auto response = Parsed<proto::FileBatchResponse>(std::move(reply));
+    if (response && std::cmp_not_equal(response->outcomes_size(), requests.size())) response = Fail(DoesNotParse());
+    if (response) {
+      for (size_t i = 0; auto& outcome : *response->mutable_outcomes()) {
+        answers[i++] = outcome.has_error() ? Result<std::string>(Fail(FromProto(outcome.error())))
+                                           : std::move(*outcome.mutable_response());
+      }
+    } else if (response.error().code == Code::kUnsupported) {
+      serves_batches_ = false;
+    } else if (response.error().code != Code::kInvalidArgument) {  // which may be the fault of a single request
+      co_return std::vector<Result<std::string>>(requests.size(), Fail(response.error()));
+    }
+  }
+  // Whatever has no final answer is sent alone, with the same mutation id.
+  std::vector<size_t> open;
+  std::vector<Task<Result<std::string>>> calls;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    if (answers[i] || !SendAgain(answers[i].error().code)) continue;
+    open.push_back(i);
+    calls.push_back(SendAlone(method, std::move(requests[i].body), requests[i].deadline));
+  }
+  auto alone = co_await WhenAll(&env_, std::move(calls));
+  for (size_t i = 0; i < open.size(); ++i) answers[open[i]] = std::move(alone[i]);
+  co_return answers;
+}
+
+}  // namespace picket

@@ -1,0 +1,75 @@
+// FILE_BATCH (docs/protocol/writes.md, "Batches"). Each change in it has its own mutation id and revision, as if it had
+// come alone. They are staged without a wait in between, so they share a commit.
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "common/base/mutation.h"
+#include "common/rpc/error_proto.h"
+#include "master/service/whole_files.h"
+
+namespace picket {
+namespace {
+
+// The caller gate has verified the batch's caller and client id, not those inside.
+template <class Request>
+void TakeIdentity(const proto::FileBatchRequest& batch, Request* request) {
+  if (PICKET_MUTANT(batch_identity)) return;
+  *request->mutable_caller() = batch.caller();
+  request->mutable_mutation()->set_client(batch.mutation().client());
+}
+
+Changes::Made StillInProgress() { return {Fail(Code::kWaitingFor, "an earlier copy of this request is in progress")}; }
+
+void AddOutcome(Result<std::string> answer, proto::FileBatchResponse* response) {
+  auto* const outcome = response->add_outcomes();
+  if (answer) {
+    outcome->set_response(std::move(*answer));
+  } else {
+    ToProto(answer.error(), outcome->mutable_error());
+  }
+}
+
+}  // namespace
+
+Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequest batch) {
+  const int count = batch.reservations_size() + batch.commits_size() + batch.copies_size();
+  if (count > kMaxInBatch) {
+    co_return Fail(Code::kInvalidArgument, fmt::format("{} files in one request; the limit is {}", count, kMaxInBatch));
+  }
+  proto::FileBatchResponse response;
+  ReservedChunks::Placed last;
+  for (proto::CreateRequest& request : *batch.mutable_reservations()) {
+    TakeIdentity(batch, &request);
+    AddOutcome(Reserve(request, &last).SerializeAsString(), &response);
+  }
+
+  std::vector<std::optional<Committing>> commits;  // nothing: an earlier copy is in progress, and has the reservation
+  for (proto::CommitFileRequest& request : *batch.mutable_commits()) {
+    TakeIdentity(batch, &request);
+    commits.push_back(changes_.InProgress(request.mutation()) ? std::nullopt : std::optional(BeginCommit(&request)));
+  }
+  std::vector<Changes::Made> copies;
+  const auto copy = [this](const proto::CopyFileRequest& request, Batch* rows) { return Copy(request, rows); };
+  for (proto::CopyFileRequest& request : *batch.mutable_copies()) {
+    TakeIdentity(batch, &request);
+    const bool repeated = changes_.InProgress(request.mutation());
+    copies.push_back(repeated ? StillInProgress() : changes_.Make(request, proto::COPY_FILE, copy));
+  }
+
+  // Revisions become durable in order, and a failed commit drops all later ones.
+  Status durable;
+  for (int i = 0; std::optional<Committing> & commit : commits) {
+    const proto::CommitFileRequest& request = batch.commits(i++);
+    if (commit && durable) durable = co_await store_.Durable(commit->made.revision);
+    AddOutcome(commit ? EndCommit(request, std::move(*commit), durable) : StillInProgress().answer, &response);
+  }
+  for (int i = 0; Changes::Made & made : copies) {
+    if (durable) durable = co_await store_.Durable(made.revision);
+    AddOutcome(changes_.End(batch.copies(i++).mutation(), std::move(made), durable), &response);
+  }
+  co_return response;
+}
+
+}  // namespace picket
