@@ -41,8 +41,8 @@ def summarize_previous(row: rows.Bulk, runs: Runs) -> Json:
 def previous(parent: pathlib.Path, rounds: int, build: pathlib.Path, wanted: list[rows.Bulk]) -> list[Json]:
     """Each side runs its own picket-load, and so its own client library.
 
-    Where a cluster's files lie in memory and on the disk affects all its runs alike. So the rounds are run twice, on
-    new clusters, and each side writes its files first once."""
+    All rounds of a read row use one file, whose place in memory and on the disk affects them alike. So the rounds are
+    run on two pairs of clusters, which write that file in opposite order."""
     runs: Runs = {}
     for step in (1, -1):
         with _cluster(parent) as new, _cluster(parent, build) as old:

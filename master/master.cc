@@ -4,6 +4,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/group/group_service.h"
+#include "master/gate/batch_limit.h"
 #include "master/master_parts.h"
 #include "master/member_copy.h"
 #include "master/start_checks.h"
@@ -123,6 +124,7 @@ Status Master::Serve() {
     if (!exempt) PICKET_TRY(p.peers.Admit(r));
     Status tenure = p.store.CheckTenure();
     if (!tenure && !IsAnsweredByAnyMember(r.method) && !PICKET_MUTANT(tenure)) return tenure;
+    PICKET_TRY(CheckBatchLimit(r));
     // Without tenure the rows may be out of date, and a refusal would be final.
     if (!exempt && (tenure || !IsAnsweredByAnyMember(r.method))) PICKET_TRY(p.callers.Admit(r));
     if (!IsReport(r.method)) return Status();

@@ -307,6 +307,8 @@ uint16_t RpcServer::port() const { return state_->listener ? state_->listener->p
 
 const RpcStats& RpcServer::stats() const { return *state_->stats; }
 
+void RpcServer::CountRefusal(proto::Method method, Code code) { ++state_->stats->at(method).refused[code]; }
+
 void RpcServer::Stop() {
   state_->stopped = true;
   if (state_->listener) state_->listener->Close();

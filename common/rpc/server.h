@@ -106,6 +106,8 @@ class RpcServer {
   // Closes those that have sent a request and whose peer is `refused`.
   void CloseConnectionsOf(const std::function<bool(const PeerIdentity&)>& refused);
   const RpcStats& stats() const;
+  // Of a request that came inside another one. REQUIRES: its method has a handler.
+  void CountRefusal(proto::Method method, Code code);
 
   // Bounds, per connection: requests in flight, their bytes, and queued response bytes. Beyond them
   // nothing more is read from the connection, so that the peer's sending stalls.

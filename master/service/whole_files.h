@@ -44,15 +44,14 @@ class WholeFiles {
   // Before server->Start.
   void Register(RpcServer* server);
 
-  static constexpr int kMaxInBatch = 64;
-
  private:
   // It waits for no commit, as it tells of none: whatever speaks against the file, there is just no reservation.
   proto::ReserveFileResponse Reserve(const proto::CreateRequest& request, ReservedChunks::Placed* last);
   Task<Result<proto::ReserveFileResponse>> ReserveOne(proto::CreateRequest request);
   // kSuperseded: write it the ordinary way. Else what CREATE and COMMIT_SEAL refuse.
   Task<Result<proto::CommitFileResponse>> Commit(proto::CommitFileRequest request);
-  Task<Result<proto::FileBatchResponse>> RunBatch(proto::FileBatchRequest batch);
+  // The gate has limited its size. Refusals are counted in `server`.
+  Task<Result<proto::FileBatchResponse>> RunBatch(proto::FileBatchRequest batch, RpcServer* server);
 
   // A commit before and after the wait for `made.revision`. REQUIRES: its mutation is not in progress.
   struct Committing {

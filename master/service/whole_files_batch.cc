@@ -1,10 +1,9 @@
 // FILE_BATCH (docs/protocol/writes.md, "Batches"). Each change in it has its own mutation id and revision, as if it had
 // come alone. They are staged without a wait in between, so they share a commit.
-#include <fmt/format.h>
-
 #include <utility>
 #include <vector>
 
+#include "common/base/block.h"
 #include "common/base/mutation.h"
 #include "common/rpc/error_proto.h"
 #include "master/service/whole_files.h"
@@ -22,27 +21,22 @@ void TakeIdentity(const proto::FileBatchRequest& batch, Request* request) {
 
 Changes::Made StillInProgress() { return {Fail(Code::kWaitingFor, "an earlier copy of this request is in progress")}; }
 
-void AddOutcome(Result<std::string> answer, proto::FileBatchResponse* response) {
-  auto* const outcome = response->add_outcomes();
-  if (answer) {
-    outcome->set_response(std::move(*answer));
-  } else {
-    ToProto(answer.error(), outcome->mutable_error());
-  }
-}
-
 }  // namespace
 
-Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequest batch) {
-  const int count = batch.reservations_size() + batch.commits_size() + batch.copies_size();
-  if (count > kMaxInBatch) {
-    co_return Fail(Code::kInvalidArgument, fmt::format("{} files in one request; the limit is {}", count, kMaxInBatch));
-  }
+Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequest batch, RpcServer* server) {
   proto::FileBatchResponse response;
+  const auto add = [&response, server](proto::Method method, Result<std::string> answer) {
+    auto* const outcome = response.add_outcomes();
+    if (answer) return outcome->set_response(std::move(*answer));
+    ToProto(answer.error(), outcome->mutable_error());
+    server->CountRefusal(method, answer.error().code);
+  };
   ReservedChunks::Placed last;
   for (proto::CreateRequest& request : *batch.mutable_reservations()) {
     TakeIdentity(batch, &request);
-    AddOutcome(Reserve(request, &last).SerializeAsString(), &response);
+    ReservedChunks::Placed own;  // a larger file is put by itself, and gains nothing from sharing its members
+    add(proto::RESERVE_FILE,
+        Reserve(request, request.expected_bytes() <= kBlockSize ? &last : &own).SerializeAsString());
   }
 
   std::vector<std::optional<Committing>> commits;  // nothing: an earlier copy is in progress, and has the reservation
@@ -63,11 +57,11 @@ Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequ
   for (int i = 0; std::optional<Committing> & commit : commits) {
     const proto::CommitFileRequest& request = batch.commits(i++);
     if (commit && durable) durable = co_await store_.Durable(commit->made.revision);
-    AddOutcome(commit ? EndCommit(request, std::move(*commit), durable) : StillInProgress().answer, &response);
+    add(proto::COMMIT_FILE, commit ? EndCommit(request, std::move(*commit), durable) : StillInProgress().answer);
   }
   for (int i = 0; Changes::Made & made : copies) {
     if (durable) durable = co_await store_.Durable(made.revision);
-    AddOutcome(changes_.End(batch.copies(i++).mutation(), std::move(made), durable), &response);
+    add(proto::COPY_FILE, changes_.End(batch.copies(i++).mutation(), std::move(made), durable));
   }
   co_return response;
 }

@@ -9,6 +9,8 @@
 namespace picket {
 namespace {
 
+constexpr Nanos kDeadlineSlack = 1s;
+
 // The field of FileBatchRequest for requests of that method; 0 if there is none.
 int BatchFieldOf(proto::Method method) {
   switch (method) {
@@ -33,6 +35,7 @@ Task<Result<std::string>> MasterClient::Send(proto::Method method, std::string b
 
 Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method method, std::vector<Queued> requests) {
   std::vector<Result<std::string>> answers(requests.size(), Fail(Code::kWaitingFor, ""));
+  std::vector<bool> gave_up(requests.size());
   if (requests.size() > 1) {
     proto::FileBatchRequest head;
     head.mutable_mutation()->set_client(client_.value);
@@ -50,14 +53,18 @@ Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method met
     } else if (response.error().code == Code::kUnsupported) {
       serves_batches_ = false;
     } else if (response.error().code != Code::kInvalidArgument) {  // which may be the fault of a single request
-      co_return std::vector<Result<std::string>>(requests.size(), Fail(response.error()));
+      // A request that has much more time than the batch had is not failed by its deadline.
+      for (size_t i = 0; i < requests.size(); ++i) {
+        gave_up[i] = !SendAgain(response.error().code) || requests[i].deadline < deadline + kDeadlineSlack;
+        if (gave_up[i]) answers[i] = Fail(response.error());
+      }
     }
   }
   // Whatever has no final answer is sent alone, with the same mutation id.
   std::vector<size_t> open;
   std::vector<Task<Result<std::string>>> calls;
   for (size_t i = 0; i < requests.size(); ++i) {
-    if (answers[i] || !SendAgain(answers[i].error().code)) continue;
+    if (answers[i] || gave_up[i] || !SendAgain(answers[i].error().code)) continue;
     open.push_back(i);
     calls.push_back(SendAlone(method, std::move(requests[i].body), requests[i].deadline));
   }

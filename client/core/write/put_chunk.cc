@@ -81,9 +81,12 @@ Task<std::vector<Result<proto::SealResponse>>> ChunkPuts::Send(Route, std::vecto
   auto reply = co_await PutTogether(&env_, spares_.get(), puts);
   if (!reply && reply.error().code == Code::kUnsupported && puts.size() > 1) {
     served_ = false;
-    std::vector<Task<Result<proto::SealResponse>>> alone;
-    for (ReservedPut& put : puts) alone.push_back(Put(std::move(put)));
-    co_return co_await WhenAll(&env_, std::move(alone));
+    // If a later member refused, the first has stored the chunks, and would refuse them now. No server is to blame.
+    if (std::exchange(reply.error().server, 0) == 0) {
+      std::vector<Task<Result<proto::SealResponse>>> alone;
+      for (ReservedPut& put : puts) alone.push_back(Put(std::move(put)));
+      co_return co_await WhenAll(&env_, std::move(alone));
+    }
   }
   if (!reply) co_return std::vector<Result<proto::SealResponse>>(puts.size(), Fail(reply.error()));
   auto& sealed = *reply->mutable_sealed();

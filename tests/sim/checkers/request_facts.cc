@@ -27,7 +27,7 @@ std::optional<RequestFacts> OfWriter(proto::Method method, const std::string& bo
   return f;
 }
 
-// A request that must be refused for one of its chunks must be refused as a whole.
+// The last chunk stands for all: if it must be refused, so must the whole request.
 std::optional<RequestFacts> OfLastPut(const std::string& body) {
   const auto r = Parse<proto::PutChunksRequest>(body);
   if (!r || r->chunks().empty()) return std::nullopt;

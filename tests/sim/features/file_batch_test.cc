@@ -1,7 +1,8 @@
 // FILE_BATCH and PUT_CHUNKS: concurrent small files share requests, and each keeps its own outcome.
 #include <fmt/format.h>
 
-#include "master/service/whole_files.h"
+#include "common/rpc/put_call.h"
+#include "master/gate/batch_limit.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
 
@@ -93,6 +94,52 @@ TEST_F(FileBatch, ALostAnswerIsGivenAgainByTheNextMaster) {
   EXPECT_EQ(Sent(proto::CREATE), 0U);
 }
 
+TEST_F(FileBatch, ACommitThatIsRepeatedWhileInProgressHasOneEffect) {
+  AlterRequests<proto::FileBatchRequest>(proto::FILE_BATCH, [](auto& batch, Message&) {
+    if (batch.commits_size() > 1) *batch.mutable_commits(1) = batch.commits(0);
+  });
+  ExpectAll(Do(WritesAll()));  // the file whose commit was replaced is told to ask again
+  EXPECT_EQ(Sent(proto::CREATE), 0U);
+}
+
+TEST_F(FileBatch, NoFileIsAcknowledgedIfTheCommitFails) {
+  const auto writing = Spawn(WritesAll());
+  ASSERT_TRUE(Arrives(proto::PUT_CHUNKS, 1s));
+  AlterRequests<proto::FileBatchRequest>(proto::FILE_BATCH,
+                                         [this](auto&, Message&) { master().disk().faults.fail_writes = true; });
+  world_.RunFor(1s);
+  NothingIsLostAnyMore();
+  master().disk().faults.fail_writes = false;
+  Reboot(master(), Node::Death::kPower);
+  const Written written = Await(writing);
+  for (size_t i = 0; i < kFiles; ++i) {
+    if (written[i]) ExpectFile(SizeOf(i), NameOf(i));
+  }
+  EXPECT_TRUE(Sent(proto::CREATE) > 0 || !std::ranges::all_of(written, [](const auto& w) { return w.has_value(); }));
+}
+
+TEST_F(FileBatch, LargerFilesAreSpreadOverTheServers) {
+  proto::FileBatchRequest batch;
+  for (size_t i = 0; i < kFiles; ++i) {
+    proto::CreateRequest* const create = batch.add_reservations();
+    create->set_path(NameOf(i));
+    create->set_holder(7);
+  }
+  const auto servers_for = [&](uint64_t bytes) {
+    for (auto& create : *batch.mutable_reservations()) create.set_expected_bytes(bytes);
+    const auto response = AnswerOfMaster<proto::FileBatchResponse>(proto::FILE_BATCH, batch);
+    std::set<uint64_t> servers;
+    for (const auto& outcome : response.outcomes()) {
+      proto::ReserveFileResponse reserved;
+      EXPECT_TRUE(reserved.ParseFromString(outcome.response()));
+      for (const proto::Hop& hop : reserved.reserved().chain()) servers.insert(hop.server());
+    }
+    return servers.size();
+  };
+  EXPECT_EQ(servers_for(kBlockSize + 1), 5U);
+  EXPECT_EQ(servers_for(kBlockSize), 3U);
+}
+
 TEST_F(FileBatch, TheSameMutationTwiceInOneRequestHasOneEffect) {
   ExpectAll(Do(WritesAll()));
   proto::FileBatchRequest batch;
@@ -108,7 +155,7 @@ TEST_F(FileBatch, TheSameMutationTwiceInOneRequestHasOneEffect) {
   EXPECT_TRUE(response.outcomes(1).has_error());
   ExpectFile(SizeOf(0), "/first");
   EXPECT_EQ(CodeOf(Do(fs_->Stat("/second"))), Code::kNotFound);
-  while (batch.copies_size() <= WholeFiles::kMaxInBatch) batch.add_copies();
+  while (batch.copies_size() <= kMaxFilesInBatch) batch.add_copies();
   EXPECT_EQ(AskMaster(proto::FILE_BATCH, batch), Code::kInvalidArgument);
 }
 
@@ -125,6 +172,14 @@ TEST_F(FileBatch, APutIsRefusedAsAWholeBeforeAnythingIsStored) {
   EXPECT_EQ(ask([](auto& r) { r.set_lengths(0, UINT32_MAX); }), "INVALID_ARGUMENT");
   EXPECT_EQ(ask([](auto& r) { r.add_lengths(0); }), "INVALID_ARGUMENT");
   EXPECT_EQ(ask([](auto& r) { r.Clear(); }), "INVALID_ARGUMENT");
+  proto::PutChunksRequest many;
+  while (many.chunks_size() <= kMaxChunksInPut) {
+    *many.add_chunks() = good.chunks(0);
+    many.add_lengths(good.lengths(0));
+  }
+  std::string contents;
+  for (int i = 0; i < many.chunks_size(); ++i) contents += put.payload.substr(0, good.lengths(0));
+  EXPECT_EQ(Ask(IndexOf(put.to), proto::PUT_CHUNKS, many, contents), Code::kInvalidArgument);
   EXPECT_EQ(ReplicasOf(good.chunks(0)), 0U);
 }
 
@@ -151,10 +206,13 @@ TEST_F(FileBatch, OlderChunkserversGetEachChunk) {
   EXPECT_EQ(Sent(proto::CREATE), 0U);
 }
 
-TEST_F(FileBatch, OlderChunkserversBehindANewOneLoseNoFile) {
+TEST_F(FileBatch, NoServerIsBlamedForOlderOnesBehindIt) {
   MakeUnknown<proto::PutChunksRequest>(proto::PUT_CHUNKS, [](const auto& put) { return put.others().empty(); });
+  Capture(proto::ADD_CHUNK);
   ExpectAll(Do(WritesAll()));
-  EXPECT_GT(Sent(proto::CREATE), 0U);
+  const std::vector<Captured> added = TakeCaptured(proto::ADD_CHUNK);
+  EXPECT_FALSE(added.empty());
+  for (const Captured& request : added) EXPECT_EQ(Newest<proto::AddChunkRequest>({request}).exclude_servers_size(), 0);
 }
 
 }  // namespace
