@@ -182,6 +182,7 @@ Task<> FileService::DeleteTree(proto::DeleteRequest request, Responder responder
       }
       if (!done) allowed = Fail(done.error());
       if (!done || *done) break;
+      env_.Reached("tree_check_yields");
       co_await env_.Sleep(Nanos(0));
     }
   }

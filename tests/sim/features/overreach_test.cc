@@ -132,9 +132,9 @@ TEST_F(Overreach, ALargeTreeIsCheckedToItsEnd) {
   EXPECT_EQ(CodeOf(Do(fs_->Stat("/shared/large"))), Code::kNotFound);
 }
 
-// Both requests wait at a paused master, so the second is served between two steps of the check.
+// The master is paused after the first step of the check, and the creation waits for it there.
 TEST_F(Overreach, WhatIsAddedToATreeDuringItsCheckIsChecked) {
-  Fill("/shared/large");
+  for (const char* part : {"/shared/large", "/shared/large/x", "/shared/large/y", "/shared/large/z"}) Fill(part);
   ASSERT_TRUE(Do(ann_->Mkdir("/shared/large/ann", false, 0700)));  // empty when the first step passes it
   proto::DeleteRequest remove;
   remove.mutable_mutation()->set_client(21);
@@ -153,9 +153,9 @@ TEST_F(Overreach, WhatIsAddedToATreeDuringItsCheckIsChecked) {
 
   Channel channel(me(), cluster_.master_endpoint());
   ASSERT_TRUE(Do(channel.Connect(5s)));
-  master().Pause();
   const auto removal = Spawn(channel.Call<proto::DeleteResponse>(proto::DELETE, remove, 30s));
-  world_.RunFor(1s);
+  ASSERT_TRUE(world_.RunUntil([&] { return world_.marks().contains("tree_check_yields"); }, 1s));
+  master().Pause();
   const auto creation = Spawn(channel.Call<proto::OpenResponse>(proto::OPEN_FILE, create, 30s));
   world_.RunFor(1s);
   master().Resume();
