@@ -45,6 +45,9 @@ struct FileSlice {
   std::shared_ptr<File> file;
   uint64_t offset = 0;
   size_t size = 0;
+  // If present and true, the file is about to change: a connection whose peer is not reading copies the bytes into
+  // memory and releases `file`.
+  std::shared_ptr<const bool> recalled = {};
 };
 
 // The raw part of a frame: nothing, a counted buffer, or (sending only) a file slice.
@@ -68,6 +71,7 @@ struct Frame {
   // Not 0: a number that rises from frame to frame, by which the sender will say that the peer has this one
   // (FrameConn::Delivered). Production then sends a large buffer without copying it.
   uint64_t receipt = 0;
+  bool interim = false;  // sent by a server, and not the response that ends a request
   Frame() = default;
   Frame(std::string h, Payload p) : header(std::move(h)), payload(std::move(p)) {}
 };
@@ -93,6 +97,12 @@ class FrameConn {
   virtual void Discarded() {}
   // Bytes queued and not yet handed to the kernel: the back-pressure signal.
   virtual size_t QueuedBytes() const = 0;
+  // Bytes given to Send that have not reached the peer's machine. It may cost a system call.
+  virtual size_t UnacknowledgedBytes() const { return QueuedBytes(); }
+  // All bytes that have arrived, including those of an incomplete frame.
+  virtual uint64_t ReceivedBytes() const { return 0; }
+  // The peer is on this machine. It may cost a system call.
+  virtual bool Local() const { return false; }
   // Returns when QueuedBytes() <= limit or the connection is broken. One waiter at a time is enough
   // for one reader loop; several are allowed.
   virtual Task<> Drained(size_t limit) = 0;

@@ -289,16 +289,18 @@ Task<Status> Channel::Connect(Nanos timeout) {
   return State::Connect(state_, timeout);
 }
 
-std::unique_ptr<PendingCall> Channel::Start(proto::Method method, std::string body, Payload payload, Nanos timeout) {
+std::unique_ptr<PendingCall> Channel::Start(proto::Method method, std::string body, Payload payload, Nanos timeout,
+                                            ProgressReport) {
   return state_->Start(method, std::move(body), std::move(payload), timeout);
 }
 
-Task<Result<RpcReply>> Channel::Call(proto::Method method, std::string body, Payload payload, Nanos timeout) {
-  return CallOn(state_, method, std::move(body), std::move(payload), timeout);
+Task<Result<RpcReply>> Channel::Call(proto::Method method, std::string body, Payload payload, Nanos timeout,
+                                     ProgressReport) {
+  return CallOn(state_, method, std::move(body), std::move(payload), timeout, {});
 }
 
 Task<Result<RpcReply>> Channel::CallOn(std::shared_ptr<State> state, proto::Method method, std::string body,
-                                       Payload payload, Nanos timeout) {
+                                       Payload payload, Nanos timeout, ProgressReport) {
   const Mono deadline = state->env.Now() + timeout;
   if (!state->connected()) {
     // The attempt to connect serves as the probe.

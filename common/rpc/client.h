@@ -4,6 +4,7 @@
 // (the request was not sent), or kDeadlineExceeded / kConnectionLost: then the request may or may not have been executed, and may still be executed later (a request on an old
 // connection can arrive after its retry on a new one). Callers retry with the same mutation id.
 // A call of the write path ends with kDeadlineExceeded before its deadline if the peer answers no probe (liveness.h).
+// The timeout of a call that carries file data counts from its last progress (transfer_watch.h).
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -17,6 +18,7 @@
 #include "common/env/env.h"
 #include "common/env/one_shot.h"
 #include "common/env/sync.h"
+#include "common/rpc/progress.h"
 #include "proto/rpc.pb.h"
 
 namespace picket {
@@ -45,22 +47,27 @@ class Channel {
   const Endpoint& endpoint() const;
 
   // Sends and waits. `timeout` covers connecting too and travels with the request. Ends with
-  // kConnectionLost when the channel is destroyed first.
-  Task<Result<RpcReply>> Call(proto::Method method, std::string body, Payload payload, Nanos timeout);
+  // kConnectionLost when the channel is destroyed first. `progress` is told whenever the deadline is extended.
+  Task<Result<RpcReply>> Call(proto::Method method, std::string body, Payload payload, Nanos timeout,
+                              ProgressReport progress = {});
 
   // Typed: serialises the request, parses the response (a response that does not parse is kCorrupt).
   // `payload_in`, when given, receives the response's payload.
   template <class Response>
-  Task<Result<Response>> Call(proto::Method method, const google::protobuf::MessageLite& request, Nanos timeout) {
-    return CallTyped<Response>(state_, method, request.SerializeAsString(), Payload(), timeout);
+  Task<Result<Response>> Call(proto::Method method, const google::protobuf::MessageLite& request, Nanos timeout,
+                              ProgressReport progress = {}) {
+    return CallTyped<Response>(state_, method, request.SerializeAsString(), Payload(), timeout, std::move(progress));
   }
 
   // Makes sure that a connection exists. From then on the peer also gets `timeout` to answer a liveness probe.
   Task<Status> Connect(Nanos timeout);
   bool connected() const;
+  // Connected to a peer on this machine.
+  bool local() const;
   // Puts the request on the wire now, in call order; the result is awaited later.
   // Fails at once (the PendingCall is done with kConnectionLost) when not connected.
-  std::unique_ptr<PendingCall> Start(proto::Method method, std::string body, Payload payload, Nanos timeout);
+  std::unique_ptr<PendingCall> Start(proto::Method method, std::string body, Payload payload, Nanos timeout,
+                                     ProgressReport progress = {});
   // Closes the connection: every pending call ends with kConnectionLost.
   void Disconnect();
 
@@ -69,12 +76,12 @@ class Channel {
   class Connection;
   struct State;
   static Task<Result<RpcReply>> CallOn(std::shared_ptr<State> state, proto::Method method, std::string body,
-                                       Payload payload, Nanos timeout);
+                                       Payload payload, Nanos timeout, ProgressReport progress);
   static Error DoesNotParse(const State& state);
   template <class Response>
   static Task<Result<Response>> CallTyped(std::shared_ptr<State> state, proto::Method method, std::string body,
-                                          Payload payload, Nanos timeout) {
-    auto reply = co_await CallOn(state, method, std::move(body), std::move(payload), timeout);
+                                          Payload payload, Nanos timeout, ProgressReport progress) {
+    auto reply = co_await CallOn(state, method, std::move(body), std::move(payload), timeout, std::move(progress));
     if (!reply) co_return Fail(reply.error());
     Response response;
     if (!response.ParseFromString(reply->body)) co_return Fail(DoesNotParse(*state));
@@ -85,7 +92,8 @@ class Channel {
 };
 
 inline constexpr int kMaxTimeoutsInRow = 3;
-// Bytes queued for one peer, beyond which a call fails with kUnavailable instead of queueing more.
+// Bytes queued for one peer, beyond which a call fails with kUnavailable instead of queueing more. Forwarded
+// requests are exempt: the limits of the connections on which they arrived bound them.
 inline constexpr size_t kMaxSendQueueBytes = 64 << 20;
 // What an RpcHeader may hold besides its body.
 inline constexpr size_t kRpcHeaderRoom = 64 << 10;

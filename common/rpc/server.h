@@ -25,6 +25,7 @@ struct RpcRequest {
   Mono deadline;         // on this node's clock: receipt + what was left; nested calls get the rest
   std::string peer;      // for messages only
   std::shared_ptr<const PeerIdentity> identity;  // of the connection; null without TLS
+  ProgressReport progress;  // restarts the caller's timeout; empty if the caller does not accept that
   RpcRequest() = default;
   Nanos Left(Env& env) const { return deadline > env.Now() ? deadline - env.Now() : Nanos(0); }
 };
@@ -88,6 +89,14 @@ class RpcServer {
   void Handle(proto::Method method, std::function<Task<Result<Response>>(Request, Mono deadline)> fn) {
     Handle(method, Handler([fn = std::move(fn)](RpcRequest r) { return Typed<Request, Response>(&fn, std::move(r)); }));
   }
+  // The same for a handler that waits for transfers, and passes their progress on to its caller.
+  template <class Request, class Response>
+  void HandleWithProgress(proto::Method method, std::function<Task<Result<Response>>(Request, Mono, ProgressReport)> fn) {
+    Handle(method, Handler([fn = std::move(fn)](RpcRequest r) {
+      ProgressReport progress = std::move(r.progress);
+      return Typed<Request, Response>(&fn, std::move(r), std::move(progress));
+    }));
+  }
 
   // Judges every request before its handler sees it, on the executor, without a wait; a refusal is the answer.
   // It may rewrite the request.
@@ -118,14 +127,14 @@ class RpcServer {
   static constexpr size_t kMaxConnections = 16384;
 
  private:
-  template <class Request, class Response>
-  static Task<Result<RpcReply>> Typed(const std::function<Task<Result<Response>>(Request, Mono)>* fn, RpcRequest r) {
+  template <class Request, class Response, class Function, class... More>
+  static Task<Result<RpcReply>> Typed(const Function* fn, RpcRequest r, More... more) {
     Request request;
     if (!request.ParseFromString(r.body)) {
       co_return Fail(Code::kInvalidArgument, "the request does not parse as its method's message");
     }
     const Mono deadline = r.deadline;
-    auto response = co_await (*fn)(std::move(request), deadline);
+    auto response = co_await (*fn)(std::move(request), deadline, std::move(more)...);
     if (!response) co_return Fail(response.error());
     std::string body = response->SerializeAsString();
     co_return RpcReply(std::move(body), Payload());
