@@ -39,6 +39,7 @@ ErrorKind KindOf(Code code) {
     case Code::kCorrupt:
     case Code::kIntegrity: return ErrorKind::kCorrupt;
     case Code::kStaleEpoch:
+    case Code::kStaleTimeline:
     case Code::kStaleVersion:
     case Code::kStaleGeneration:
     case Code::kNotLeaseHolder: return ErrorKind::kFenced;

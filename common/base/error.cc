@@ -36,6 +36,7 @@ std::string_view CodeName(Code code) {
     case Code::kStaleEpoch: return "STALE_EPOCH";
     case Code::kStaleVersion: return "STALE_VERSION";
     case Code::kStaleGeneration: return "STALE_GENERATION";
+    case Code::kStaleTimeline: return "STALE_TIMELINE";
     case Code::kReplicaBehind: return "REPLICA_BEHIND";
     case Code::kReplicaUnclean: return "REPLICA_UNCLEAN";
     case Code::kNotPrimary: return "NOT_PRIMARY";

@@ -40,6 +40,7 @@ enum class Code : uint16_t {
   kStaleEpoch = 40,
   kStaleVersion = 41,
   kStaleGeneration = 42,
+  kStaleTimeline = 43,      // a restore has replaced this master's history (I230)
   // Fencing: ask the master again; says nothing against the replica (D18).
   kReplicaBehind = 50,
   kReplicaUnclean = 51,

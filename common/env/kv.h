@@ -53,6 +53,7 @@ struct KvTxnResult {
   bool succeeded = false;
   int64_t revision = 0;                  // of the store, after the transaction
   std::vector<std::vector<KvRow>> rows;  // for each read that ran, in key order
+  uint64_t cluster_id = 0;               // of the etcd cluster that answered
 };
 
 // Calls may overlap, and are then applied in any order. A call may outlive this object, and then fails.

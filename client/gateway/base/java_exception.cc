@@ -48,6 +48,7 @@ std::string_view JavaClassOf(const Error& error) {
     case Code::kDeadlineExceeded:
     case Code::kConnectionLost:
     case Code::kStaleEpoch:
+    case Code::kStaleTimeline:
       return "org.apache.hadoop.ipc.StandbyException";
     default:
       return "java.io.IOException";
