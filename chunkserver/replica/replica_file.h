@@ -226,6 +226,7 @@ class ReplicaFile {
     explicit Slices(Env& env) : sent(env) {}
     Signal sent;
     size_t count = 0;
+    bool recalled = false;  // see FileSlice::recalled
   };
 
   std::string DataPath() const { return names_->dir() + "/" + DataName(slot_.chunk); }

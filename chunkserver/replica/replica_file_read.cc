@@ -223,8 +223,11 @@ FileSlice ReplicaFile::Slice(uint64_t offset, size_t size) {
   FileSlice slice;
   const DataPlace data = Data();
   slice.file = std::shared_ptr<File>(data.file.get(), [slices = slices_, data, reading = data.readers.lock()](File*) {
-    if (--slices->count == 0) slices->sent.NotifyAll();
+    if (--slices->count > 0) return;
+    slices->recalled = false;
+    slices->sent.NotifyAll();
   });
+  slice.recalled = std::shared_ptr<const bool>(slices_, &slices_->recalled);
   slice.offset = data.at + offset;
   slice.size = size;
   return slice;
@@ -233,6 +236,7 @@ FileSlice ReplicaFile::Slice(uint64_t offset, size_t size) {
 Task<bool> ReplicaFile::SlicesSent(Mono deadline) {
   auto slices = slices_;
   while (slices && slices->count > 0) {
+    slices->recalled = true;
     const Nanos left = deadline - env_.Now();
     if (left <= 0ns) co_return false;
     (void)co_await slices->sent.WaitFor(left);

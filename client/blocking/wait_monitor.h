@@ -37,6 +37,7 @@ class WaitMonitor final : public CallObserver {
   void Began(const void* call, const Endpoint& peer, proto::Method method) override;
   void Ended(const void* call, const picket::Error* error) override;
   void Cancelled(const void* call) override { calls_.erase(call); }
+  void Progressed() override { progressed_at_ = env_->Now(); }
 
   static constexpr Nanos kFirstReport = 5s;
   static constexpr Nanos kRepeat = 30s;

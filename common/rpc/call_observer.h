@@ -18,6 +18,8 @@ class CallObserver {
   virtual void Ended(const void* call, const Error* error) = 0;
   // The caller no longer wants the answer.
   virtual void Cancelled(const void* call) = 0;
+  // A slow transfer has moved some bytes.
+  virtual void Progressed() {}
 
  protected:
   ~CallObserver() = default;

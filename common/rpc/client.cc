@@ -1,14 +1,16 @@
 #include "common/rpc/client.h"
 
+#include "common/base/mutation.h"
 #include "common/rpc/call_observer.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/liveness.h"
 #include "common/rpc/message_bytes.h"
+#include "common/rpc/transfer_watch.h"
 
 namespace picket {
 
 // One connection and the calls on it. Once closed it stays closed; the channel makes another.
-class Channel::Connection {
+class Channel::Connection : public std::enable_shared_from_this<Connection> {
  public:
   Connection(Env& env, Endpoint to, std::unique_ptr<FrameConn> frames, std::shared_ptr<LivenessMonitor> monitor)
       : env_(env), to_(std::move(to)), frames_(std::move(frames)), monitor_(std::move(monitor)) {
@@ -17,12 +19,13 @@ class Channel::Connection {
   }
 
   bool open() const { return open_; }
+  bool local() const { return frames_->Local(); }
   // It should be made anew with the present credentials, and nothing would be lost by that.
   bool replaceable() const { return pending_.empty() && frames_->Outdated(); }
 
   // Registers `call`, then sends; the call is done at once when that is impossible.
   static void Send(const std::shared_ptr<Connection>& self, PendingCall* call, proto::Method method, std::string body,
-                   Payload payload, Nanos timeout);
+                   Payload payload, Nanos timeout, ProgressReport progress);
   // The call's owner has gone; a reply to it will be late, and dropped.
   void Forget(uint64_t id) {
     auto it = pending_.find(id);
@@ -41,6 +44,10 @@ class Channel::Connection {
     Nanos timeout{};
     Mono sent{};
     bool monitored = false;
+    bool transfer = false;
+    uint64_t request_end = 0;  // see TransferWatch::Sent
+    Mono progressed{};         // the timeout counts from here
+    ProgressReport progress;
   };
 
   void Finish(uint64_t id, Result<RpcReply> result) {
@@ -51,7 +58,12 @@ class Channel::Connection {
     it->second.call->result_.Set(std::move(result));
     pending_.erase(it);
   }
+  TimerId TimeOutAt(Mono when, uint64_t id);
   void TimeOut(uint64_t id);
+  void WatchTransfers();
+  void SampleTransfers();
+  void NoteResponse(const proto::RpcHeader& header);
+  void Extend(Pending* pending, Mono progressed);
   void CountTimeOut();
   std::optional<Mono> OldestMonitored() const;
   void FailMonitored(Nanos silence);
@@ -61,6 +73,8 @@ class Channel::Connection {
   const std::unique_ptr<FrameConn> frames_;
   const std::shared_ptr<LivenessMonitor> monitor_;
   std::map<uint64_t, Pending> pending_;
+  TransferWatch watch_;
+  bool watching_ = false;  // a sample is scheduled
   uint64_t last_id_ = 0;
   int timeouts_in_row_ = 0;
   bool open_ = true;
@@ -89,7 +103,8 @@ struct Channel::State {
   }
   static Task<> Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt> mine, Nanos timeout);
   static Task<Status> Connect(std::shared_ptr<State> self, Nanos timeout);
-  std::unique_ptr<PendingCall> Start(proto::Method method, std::string body, Payload payload, Nanos timeout);
+  std::unique_ptr<PendingCall> Start(proto::Method method, std::string body, Payload payload, Nanos timeout,
+                                     ProgressReport progress);
 
   Env& env;
   const Endpoint to;
@@ -109,7 +124,7 @@ std::string Milliseconds(Nanos d) { return std::to_string(d / 1ms) + " ms"; }
 // ---- Connection ------------------------------------------------------------------------------------
 
 void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingCall* call, proto::Method method,
-                               std::string body, Payload payload, Nanos timeout) {
+                               std::string body, Payload payload, Nanos timeout, ProgressReport progress) {
   if (!self->open_) {
     call->result_.Set(Fail(Code::kConnectionLost, "not connected to " + self->to_.ToString()));
     return;
@@ -120,7 +135,7 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
                                                        std::to_string(payload.size()) + " bytes"));
     return;
   }
-  if (self->frames_->QueuedBytes() > kMaxSendQueueBytes) {
+  if (self->frames_->QueuedBytes() > kMaxSendQueueBytes && progress.sink.expired()) {
     call->result_.Set(Fail(Code::kUnavailable, "the send queue to " + self->to_.ToString() + " is full"));
     return;
   }
@@ -137,22 +152,74 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
 
   const Mono now = self->env_.Now();
   const bool monitored = IsMonitored(method);
-  // One that is due may be on its way when the call ends.
-  const TimerId timer = self->env_.At(now + timeout, [weak = std::weak_ptr(self), id] {
-    if (auto connection = weak.lock()) connection->TimeOut(id);
-  });
-  self->pending_.emplace_hint(self->pending_.end(), id, Pending{call, timer, timeout, now, monitored});
-  if (monitored) self->monitor_->Sent();
+  const bool transfer = IsTransfer(method) && !PICKET_MUTANT(deadline_follows_progress);
+  header.set_accepts_progress(transfer);
   Frame frame(WithBody(header, body), std::move(payload));
+  const uint64_t request_end = self->watch_.Sent(frame.header.size() + frame.payload.size());
+  self->pending_.emplace_hint(self->pending_.end(), id,
+                              Pending{call, self->TimeOutAt(now + timeout, id), timeout, now, monitored, transfer,
+                                      request_end, now, std::move(progress)});
+  if (monitored) self->monitor_->Sent();
+  if (transfer) self->WatchTransfers();
   // A peer that answers without reading would see what the memory holds later. These go only to whom the master names.
   if (method == proto::WRITE_PACKET || method == proto::APPEND_RECORD) frame.receipt = id;
   if (!self->frames_->Send(std::move(frame))) self->Close("the connection broke");
+}
+
+void Channel::Connection::WatchTransfers() {
+  if (std::exchange(watching_, true)) return;
+  env_.At(env_.Now() + TransferWatch::kPeriod, [weak = weak_from_this()] {
+    if (const auto connection = weak.lock()) connection->SampleTransfers();
+  });
+}
+
+void Channel::Connection::SampleTransfers() {
+  watching_ = false;
+  if (pending_.empty()) return;
+  watch_.Sample(env_.Now(), frames_->UnacknowledgedBytes(), frames_->ReceivedBytes());
+  bool oldest = true;
+  for (auto& [id, pending] : pending_) {
+    if (!pending.transfer) continue;
+    if (watch_.Progressed(pending.sent, pending.request_end)) {
+      Extend(&pending, watch_.since());
+      // A full link may lose probes. Later requests prove nothing: the kernel of a stopped peer accepts them too.
+      if (oldest) monitor_->Heard();
+    }
+    oldest = false;
+    WatchTransfers();
+  }
+}
+
+void Channel::Connection::NoteResponse(const proto::RpcHeader& header) {
+  if (!watching_) return;
+  const auto call = pending_.find(header.progress_of() != 0 ? header.progress_of() : header.id());
+  if (call == pending_.end()) return;
+  watch_.Answered(call->second.sent);
+  if (header.progress_of() != 0 && call->second.transfer) Extend(&call->second, env_.Now());
+}
+
+void Channel::Connection::Extend(Pending* pending, Mono progressed) {
+  if (progressed <= pending->progressed) return;
+  pending->progressed = progressed;
+  pending->progress();
+  if (auto* observer = env_.call_observer()) observer->Progressed();
+}
+
+TimerId Channel::Connection::TimeOutAt(Mono when, uint64_t id) {
+  // One that is due may be on its way when the call ends.
+  return env_.At(when, [weak = weak_from_this(), id] {
+    if (auto connection = weak.lock()) connection->TimeOut(id);
+  });
 }
 
 void Channel::Connection::TimeOut(uint64_t id) {
   const auto call = pending_.find(id);
   if (call == pending_.end()) return;
   const Nanos timeout = call->second.timeout;
+  if (const Mono deadline = call->second.progressed + timeout; env_.Now() < deadline) {
+    call->second.timer = TimeOutAt(deadline, id);
+    return;
+  }
   Finish(id, Fail(Code::kDeadlineExceeded, "no answer from " + to_.ToString() + " within " + Milliseconds(timeout)));
   CountTimeOut();
 }
@@ -208,6 +275,8 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
     }
     self->timeouts_in_row_ = 0;
     self->monitor_->Heard();
+    self->NoteResponse(header);
+    if (header.progress_of() != 0) continue;
     self->frames_->Delivered(header.id());
     if (header.has_error()) {
       self->Finish(header.id(), Fail(FromProto(header.error())));
@@ -261,10 +330,10 @@ Task<Status> Channel::State::Connect(std::shared_ptr<State> self, Nanos timeout)
 }
 
 std::unique_ptr<PendingCall> Channel::State::Start(proto::Method method, std::string body, Payload payload,
-                                                   Nanos timeout) {
+                                                   Nanos timeout, ProgressReport progress) {
   auto call = std::unique_ptr<PendingCall>(new PendingCall(env));
   if (connection) {
-    Connection::Send(connection, call.get(), method, std::move(body), std::move(payload), timeout);
+    Connection::Send(connection, call.get(), method, std::move(body), std::move(payload), timeout, std::move(progress));
   } else {
     call->result_.Set(Fail(Code::kConnectionLost, "not connected to " + to.ToString()));
   }
@@ -282,6 +351,7 @@ Channel::~Channel() {
 
 const Endpoint& Channel::endpoint() const { return state_->to; }
 bool Channel::connected() const { return state_->connected(); }
+bool Channel::local() const { return connected() && state_->connection->local(); }
 void Channel::Disconnect() { state_->Disconnect("disconnected"); }
 
 Task<Status> Channel::Connect(Nanos timeout) {
@@ -290,17 +360,17 @@ Task<Status> Channel::Connect(Nanos timeout) {
 }
 
 std::unique_ptr<PendingCall> Channel::Start(proto::Method method, std::string body, Payload payload, Nanos timeout,
-                                            ProgressReport) {
-  return state_->Start(method, std::move(body), std::move(payload), timeout);
+                                            ProgressReport progress) {
+  return state_->Start(method, std::move(body), std::move(payload), timeout, std::move(progress));
 }
 
 Task<Result<RpcReply>> Channel::Call(proto::Method method, std::string body, Payload payload, Nanos timeout,
-                                     ProgressReport) {
-  return CallOn(state_, method, std::move(body), std::move(payload), timeout, {});
+                                     ProgressReport progress) {
+  return CallOn(state_, method, std::move(body), std::move(payload), timeout, std::move(progress));
 }
 
 Task<Result<RpcReply>> Channel::CallOn(std::shared_ptr<State> state, proto::Method method, std::string body,
-                                       Payload payload, Nanos timeout, ProgressReport) {
+                                       Payload payload, Nanos timeout, ProgressReport progress) {
   const Mono deadline = state->env.Now() + timeout;
   if (!state->connected()) {
     // The attempt to connect serves as the probe.
@@ -308,7 +378,7 @@ Task<Result<RpcReply>> Channel::CallOn(std::shared_ptr<State> state, proto::Meth
     PICKET_CO_TRY(co_await State::Connect(state, IsMonitored(method) ? std::min(timeout, silence) : timeout));
   }
   const Nanos left = deadline - state->env.Now();
-  const auto call = state->Start(method, std::move(body), std::move(payload), left);
+  const auto call = state->Start(method, std::move(body), std::move(payload), left, std::move(progress));
   co_return co_await call->result_.Wait();
 }
 

@@ -10,6 +10,6 @@ inline constexpr int kMaxChunksInPut = 64;
 
 // The response has one entry for each chunk. A single chunk is sent as PUT_CHUNK, which every release serves.
 Task<Result<proto::PutChunksResponse>> CallPut(Channel* channel, const proto::PutChunksRequest& request, Buffer bytes,
-                                               Nanos timeout);
+                                               Nanos timeout, ProgressReport progress = {});
 
 }  // namespace picket

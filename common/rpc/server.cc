@@ -8,7 +8,7 @@
 namespace picket {
 
 // One served connection. Kept by its reading task and, until that ends, by the server.
-struct Responder::Conn {
+struct Responder::Conn final : ProgressSink {
   Conn(Env& e, std::unique_ptr<FrameConn> f, std::shared_ptr<RpcStats> s)
       : env(e), frames(std::move(f)), stats(std::move(s)), room(e) {}
 
@@ -27,6 +27,15 @@ struct Responder::Conn {
     const std::string_view body = reply ? std::string_view(reply->body) : std::string_view();
     if (reply) payload = std::move(reply->payload);
     frames->Send(Frame(WithBody(header, body), std::move(payload)));
+  }
+  void OnProgress(uint64_t id) override {
+    if (closed || frames->QueuedBytes() > RpcServer::kMaxQueuedBytes || PICKET_MUTANT(progress_reported)) return;
+    proto::RpcHeader header;
+    header.set_response(true);
+    header.set_progress_of(id);
+    Frame frame(header.SerializeAsString(), Payload());
+    frame.interim = true;
+    frames->Send(std::move(frame));
   }
   void End(size_t request_bytes) {
     const bool full = Full();
@@ -231,6 +240,7 @@ bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::s
   request.body = std::move(*header.mutable_body());
   request.payload = std::move(frame.payload);
   request.deadline = responder.begun_ + std::chrono::milliseconds(header.timeout_ms());
+  if (header.accepts_progress()) request.progress = {conn, header.id()};
   request.peer = conn->frames->Peer();
   if (conn->identity == nullptr) conn->identity = conn->frames->Identity();
   if (conn->identity->role != Role::kPlaintext) request.identity = conn->identity;

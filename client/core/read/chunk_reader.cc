@@ -11,12 +11,8 @@ namespace picket {
 namespace {
 
 constexpr RetryPolicy kRounds{.initial = 200ms, .max = 2s};
-
-// Says something about the server rather than about what was asked.
-bool Disappointing(Code code) {
-  return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost ||
-         code == Code::kCorrupt || code == Code::kIoError;
-}
+// Progress extends only so many rounds: an answer that arrives slowly and is then rejected counts as progress too.
+constexpr int kExtendedRounds = 4;
 
 std::string Label(const ReplicaPlace& replica) {
   return ToString(replica.server) + " (" + replica.endpoint.ToString() + ")";
@@ -138,10 +134,11 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
     if (race->won) co_return std::move(*race->won);
     last = race;
+    if (round <= kExtendedRounds) give_up = deadline = race->Extended(*give_up);
     self->cache_.Forget(file, index);
     if (cached) continue;
     const auto denied = [](const Refusal& r) { return r.error.code == Code::kPermissionDenied; };
-    if (race->running == 0 && !race->refusals.empty() && std::ranges::all_of(race->refusals, denied)) {
+    if (race->running.empty() && !race->refusals.empty() && std::ranges::all_of(race->refusals, denied)) {
       co_return Fail(race->refusals.front().error);
     }
     const Nanos delay = NextDelay(kRounds, round, env.Random());
@@ -151,93 +148,6 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     if (env.Now() + delay >= *give_up || (all_corrupt && round > 2)) co_return Fail(self->Nobody(*race));
     co_await env.Sleep(delay);
   }
-}
-
-Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end) {
-  Env& env = self->env_;
-  const Mono begun = env.Now();
-  // One client keeps to one replica in a lane, different clients to different ones. What is readable of
-  // an open chunk is known best by its primary.
-  const uint64_t spread = race->lane ^ self->master_->client().value;
-  const ServerId preferred = race->place.sealed ? ServerId() : race->place.primary;
-  auto order = self->health_.Order(race->place.replicas, preferred, spread, begun);
-  if (race->place.sealed && !self->local_host_.empty()) {
-    const auto local = std::ranges::find_if(order, [&](const ReplicaPlace& replica) {
-      return replica.endpoint.host == self->local_host_ && !replica.last_choice &&
-             !self->health_.Avoided(replica.server, begun);
-    });
-    if (local != order.end()) std::rotate(order.begin(), local, local + 1);
-  }
-  // Of those that have not disappointed, the slow ones last.
-  const auto disappointed = std::ranges::find_if(order, [&](const ReplicaPlace& replica) {
-    return replica.last_choice || self->health_.Avoided(replica.server, begun);
-  });
-  for (const ServerId slow : self->pace_.Slow(race->place.replicas, race->size, begun)) {
-    const auto at = std::ranges::find(order.begin(), disappointed, slow, &ReplicaPlace::server);
-    if (at != disappointed && !PICKET_MUTANT(client_read_slow_last)) std::rotate(at, at + 1, disappointed);
-  }
-  // How far an open chunk reaches is the primary's word, however it disappointed before: the others hear of what
-  // was acknowledged a little later.
-  const auto primary = std::ranges::find(order, preferred, &ReplicaPlace::server);
-  if (race->size == 0 && primary != order.end()) std::rotate(order.begin(), primary, primary + 1);
-  self->pace_.Read();
-  // Another one than the primary would only know less of how far an open chunk reaches.
-  auto soon = race->size == 0 ? std::nullopt : self->pace_.HedgeAfter(order, race->size, begun);
-  if (PICKET_MUTANT(client_read_hedge)) soon.reset();
-  size_t asked = 0;
-  size_t refused = 0;
-  bool ask_next = true;
-  while (!race->won && env.Now() < end) {
-    if (asked < order.size() && (ask_next || race->running == 0)) {
-      ++race->running;
-      env.Spawn(Ask(self, race, order[asked++], std::min(kReadTimeout, end - env.Now())));
-    } else if (race->running == 0) {
-      co_return;
-    }
-    const bool more = asked < order.size();
-    const Nanos patience = std::min(soon.value_or(kHedgeAfter), kHedgeAfter);
-    const bool news = co_await race->news.WaitFor(more ? std::min(patience, end - env.Now()) : end - env.Now());
-    if (!news && more && patience < kHedgeAfter) {
-      // Once: what two do not answer soon is slow for a reason of its own.
-      soon.reset();
-      // It will take longer than that, and nobody knows how much.
-      self->pace_.Took(order[asked - 1].server, race->size, 2 * patience, env.Now());
-      ask_next = self->pace_.TakeHedge();
-      if (ask_next) env.Reached("read_hedged");
-      continue;
-    }
-    if (!news && more) self->health_.Disappointed(order[asked - 1].server, env.Now());
-    ask_next = !news || race->refusals.size() > refused;
-    refused = race->refusals.size();
-  }
-}
-
-Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica,
-                        Nanos timeout) {
-  proto::ReadRequest request;
-  request.set_chunk(race->place.chunk.value);
-  request.set_version(race->place.version.value);
-  if (race->place.token) *request.mutable_token() = *race->place.token;
-  request.set_offset(race->offset);
-  request.set_length(static_cast<uint32_t>(race->size));
-  const Mono asked_at = self->env_.Now();
-  auto channel = self->channels_.Get(replica.endpoint);
-  auto reply = co_await channel->Call(proto::READ, request.SerializeAsString(), Payload(), timeout);
-  --race->running;
-  const bool answered = reply.has_value();
-  auto bytes = self->Judge(*race, replica.server, std::move(reply));
-  const Mono now = self->env_.Now();
-  if (bytes) {
-    self->pace_.Took(replica.server, race->size, now - asked_at, now);
-    if (now - asked_at < kHedgeAfter) self->health_.Served(replica.server);
-    if (!race->won) race->won = std::move(*bytes);
-  } else {
-    Error error = std::move(bytes).error();
-    if (Disappointing(error.code)) self->health_.Disappointed(replica.server, now);
-    if (answered && error.code == Code::kCorrupt) self->env_.Spawn(Complain(self, race, replica));
-    race->refusals.push_back({replica, std::move(error)});
-  }
-  race->news.NotifyAll();
 }
 
 Result<ChunkBytes> ChunkReader::Judge(const Race& race, ServerId from, Result<RpcReply> reply) const {

@@ -3,8 +3,8 @@
 // One read is a small race: the best replica is asked; when it fails, or has been silent for kHedgeAfter, or for much
 // longer than others would take (read_pace.h), the next one is asked too, and the first good answer wins. Bytes that do not match their checksum are
 // never passed on: another replica is read and the first server is told to look at itself (HDFS-1371).
-// When no replica served, the locations are asked for again, until kGiveUpAfter has passed; the error then
-// names the chunk, the version and what each server said. Shared by the readers of one FileSystem.
+// When no replica served, the locations are asked for again, until kGiveUpAfter has passed without progress; the
+// error then names the chunk, the version and what each server said. Shared by the readers of one FileSystem.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/core/read/read_load.h"
 #include "client/core/read/read_pace.h"
 #include "client/core/session/location_cache.h"
 #include "client/core/session/master_client.h"
@@ -65,15 +66,21 @@ class ChunkReader {
     ReplicaPlace from;
     Error error;
   };
-  struct Race {
-    explicit Race(Env& env) : news(env) {}
+  struct Race final : ProgressSink {
+    explicit Race(Env& e) : env(e), news(e) {}
+    void OnProgress(uint64_t) override { progressed = env.Now(); }
+    bool large() const { return size > ReadPace::kSmallRead; }
+    // That deadline, or a later one if bytes have been arriving.
+    Mono Extended(Mono deadline) const { return progressed ? std::max(deadline, *progressed + kGiveUpAfter) : deadline; }
+    Env& env;
+    std::optional<Mono> progressed;
     ChunkPlace place;
     uint64_t offset = 0;
     uint64_t size = 0;
     uint64_t least = 0;
     uint64_t lane = 0;
     Signal news;
-    size_t running = 0;
+    std::vector<ServerId> running;
     std::optional<ChunkBytes> won;
     std::vector<Refusal> refusals;
   };
@@ -81,8 +88,14 @@ class ChunkReader {
   void Remember(const proto::GetFileResponse& file);
   static Task<Result<ChunkPlace>> Find(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index, Mono deadline,
                                        bool* cached);
+  // ---- one attempt at the known replicas (chunk_reader_race.cc)
+  std::vector<ReplicaPlace> Order(const Race& race) const;
+  // How long a read may take before a second replica is asked too, if the budget allows it.
+  Nanos HedgeAfter(const Race& race) const;
+  void CancelLosers(const Race& race);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);
   static Task<> Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica, Nanos timeout);
+
   static Task<> Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);
   Result<ChunkBytes> Judge(const Race& race, ServerId from, Result<RpcReply> reply) const;
   static bool EndsThere(const Race& race, ServerId from, const proto::ReadResponse& answer);
@@ -96,6 +109,7 @@ class ChunkReader {
   LocationCache cache_;
   ServerHealth health_;
   ReadPace pace_;
+  ReadLoad load_;
   ChannelPool channels_;
 };
 

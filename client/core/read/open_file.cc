@@ -106,13 +106,15 @@ void OpenFile::Seek(uint64_t offset) {
 Task<> OpenFile::Fetch(std::shared_ptr<OpenFile> self, std::shared_ptr<Ahead> piece, uint64_t offset) {
   // A run reads one chunk at a time: with a change of servers it gains nothing, and loses a connection that is up to speed.
   const uint64_t lane = self->status_.inode() + self->run_begin_ / self->status_.chunk_size();
+  const Mono begun = self->env_.Now();
   auto bytes = co_await ReadPiece(self, offset, piece->size, lane);
+  piece->latency = self->env_.Now() - begun;
   piece->arrived.Set(std::move(bytes));
 }
 
 void OpenFile::FillAhead(const std::shared_ptr<OpenFile>& self) {
-  // Several at once: they leave together, and wake the server once.
-  if (self->ahead_.size() > self->ahead_pieces_ / 2) return;
+  // Several at once: they leave together, and wake the server once. Over a slow path, a full window matters more.
+  if (!self->slow_path_ && self->ahead_.size() > self->ahead_pieces_ / 2) return;
   while (self->ahead_.size() < self->ahead_pieces_ && self->ahead_end_ < self->length_) {
     const uint64_t end = self->PieceEnd(self->ahead_end_, self->length_);
     auto piece = std::make_shared<Ahead>(self->env_, end - self->ahead_end_);
@@ -137,7 +139,11 @@ Task<Result<Buffer>> OpenFile::ReadNext(std::shared_ptr<OpenFile> self) {
   }
   self->ahead_.pop_front();
   self->position_ += piece->size;
-  self->ahead_pieces_ = std::min(self->ahead_pieces_ * 2, FileReader::kMaxInFlight);
+  self->slow_path_ = piece->latency >= ReadLoad::kWorthChanging;
+  size_t window = self->ahead_pieces_;
+  if (piece->latency < kLongLatency / 2) window *= 2;
+  if (piece->latency > kLongLatency) --window;
+  self->ahead_pieces_ = std::clamp<size_t>(window, 2, FileReader::kMaxInFlight);
   FillAhead(self);
   co_return std::move(*bytes);
 }

@@ -17,6 +17,8 @@ namespace picket {
 class OpenFile {
  public:
   static constexpr uint64_t kPieceSize = 1 << 20;
+  // The read-ahead shrinks, down to two pieces, while pieces take longer than this. More would only lengthen queues.
+  static constexpr Nanos kLongLatency = 2s;
 
   OpenFile(Env& env, std::shared_ptr<ChunkReader> chunks, proto::FileStatus status);
 
@@ -32,6 +34,7 @@ class OpenFile {
     Ahead(Env& env, uint64_t s) : arrived(env), size(s) {}
     OneShot<Result<Buffer>> arrived;
     uint64_t size;
+    Nanos latency{};
   };
 
   // Where the piece that begins at `offset` ends: at a multiple of kPieceSize, of the chunk size, or `end`.
@@ -57,6 +60,7 @@ class OpenFile {
   uint64_t ahead_end_ = 0;      // what is fetched or being fetched: [position_, ahead_end_)
   std::deque<std::shared_ptr<Ahead>> ahead_;
   size_t ahead_pieces_ = 1;     // grows while reading stays sequential
+  bool slow_path_ = false;      // the last piece took long compared with waking a server
 };
 
 }  // namespace picket

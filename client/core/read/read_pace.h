@@ -41,6 +41,8 @@ class ReadPace {
 
   // For how long to wait for the first of these replicas before another one is asked. nullopt: nothing is known of them.
   std::optional<Nanos> HedgeAfter(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
+  // The lowest latency among these replicas, if any is known.
+  std::optional<Nanos> Quickest(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
   // A read begins.
   void Read() { hedges_ = std::min(hedges_ + 1, kMostHedges * kReadsPerHedge); }
   // False: too many reads asked a second server lately.
@@ -53,7 +55,6 @@ class ReadPace {
   };
   using Key = std::pair<ServerId, bool>;  // and whether it is of large reads
   const Figure* Find(ServerId server, uint64_t size, Mono now) const;
-  std::optional<Nanos> Quickest(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
 
   std::map<Key, Figure> figures_;
   int hedges_ = kMostHedges * kReadsPerHedge;  // in parts of one

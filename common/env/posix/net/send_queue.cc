@@ -44,6 +44,17 @@ void SendQueue::Loaded(uint64_t ticket, Buffer payload) {
   item.loading = false;
 }
 
+std::vector<std::pair<uint64_t, FileSlice>> SendQueue::BeginLoadingRecalled() {
+  std::vector<std::pair<uint64_t, FileSlice>> recalled;
+  for (size_t i = 0; i < items_.size(); ++i) {
+    const FileSlice* slice = items_[i].payload.file();
+    if (slice == nullptr || items_[i].loading || !slice->recalled || !*slice->recalled) continue;
+    items_[i].loading = true;
+    recalled.emplace_back(first_ticket_ + i, *slice);
+  }
+  return recalled;
+}
+
 SendQueue::Batch SendQueue::Next(std::span<iovec, kPiecesMax> pieces) const {
   Batch batch;
   size_t skip = sent_;

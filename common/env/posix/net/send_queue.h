@@ -37,6 +37,8 @@ class SendQueue {
   // returned here.
   uint64_t Push(Frame frame, bool loading, FrameMark mark = FrameMark::kNone);
   void Loaded(uint64_t ticket, Buffer payload);
+  // The queued slices that have been recalled, with their tickets. They now wait for Loaded().
+  std::vector<std::pair<uint64_t, FileSlice>> BeginLoadingRecalled();
 
   Batch Next(std::span<iovec, kPiecesMax> pieces) const;
   // The next batch is a payload that goes outside TLS, and nothing else.

@@ -1,5 +1,7 @@
 #include "common/env/posix/net/tcp_conn.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
@@ -32,22 +34,30 @@ constexpr Nanos kPayloadPatience = 50ms;  // for it to come whole
 // What a reader or a writer has under way. The kernel sizes its window by the round trip, which on a short way is far
 // less: the sender then stands still while this side works on a packet.
 constexpr size_t kBulkWindow = 8 << 20;
+constexpr Nanos kRecallPoll = 50ms;
 
 std::string ErrnoText(int error) { return std::generic_category().message(error); }
 
 }  // namespace
+
+bool IsSameMachine(const asio::ip::tcp::socket& socket) {
+  error_code ec;
+  const auto remote = socket.remote_endpoint(ec).address();
+  return remote.is_loopback() || remote == socket.local_endpoint(ec).address();
+}
 
 // ---- Sending ---------------------------------------------------------------------------------------
 
 bool TcpConn::State::Send(Frame frame) {
   PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
   if (error || loop.dead()) return false;
-  RequestEnded();
+  if (!frame.interim) RequestEnded();
   if (frame.payload.size() == 0) frame.payload = Payload();
   if (frame.payload.size() >= kLargeRest) loop.solitude().Streams();
   const FrameMark mark = MarkFor(frame);
   if (tls && mark != FrameMark::kClearPayload) frame.receipt = 0;
   if (const FileSlice* slice = frame.payload.file()) {
+    if (slice->recalled) WatchRecalls();
     const auto* file = dynamic_cast<const PosixFile*>(slice->file.get());
     if (file == nullptr || !file->Cached(slice->offset, slice->size)) {
       FileSlice copy = *slice;
@@ -121,6 +131,18 @@ void TcpConn::State::AwaitWritable() {
   socket.async_wait(asio::socket_base::wait_write, [self = shared_from_this()](const error_code& ec) {
     self->awaiting_writable = false;
     if (!ec && !self->loop.dead()) self->Flush(Then::kWaitForRoom);
+  });
+}
+
+// A peer that reads slowly, or not at all, must not keep a writer of the file waiting.
+void TcpConn::State::WatchRecalls() {
+  if (std::exchange(watching_recalls, true)) return;
+  loop.At(Loop::Now() + kRecallPoll, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->watching_recalls = false;
+    for (auto& [ticket, slice] : self->queue.BeginLoadingRecalled()) self->env.Spawn(Load(self, ticket, std::move(slice)));
+    if (!self->queue.empty()) self->WatchRecalls();
   });
 }
 
@@ -227,6 +249,7 @@ Task<Result<Frame>> TcpConn::State::ReceiveBytes(std::shared_ptr<State> self) {
   co_await arrived.Wait();
   if (self->error) co_return Fail(*self->error);
   const size_t size = self->bytes_read;
+  self->received_bytes += size;
   if (self->inbound != nullptr) self->inbound->Touch(self->inbound_handle);
   if (size == bytes.size()) self->read_size = std::min(4 * size, kLargeRead);
   if (size < bytes.size() / 16) self->read_size = std::max(bytes.size() / 2, kSmallRead);
@@ -283,6 +306,7 @@ void TcpConn::State::AwaitAtLeast(size_t size) {
 void TcpConn::State::OnRead(const error_code& ec, size_t size) {
   if (!ec) {
     tls ? TlsFilled(*tls, decoder, size) : decoder.Filled(size);
+    received_bytes += size;
     frames_of_read = 0;
     if (accepted) loop.solitude().Asked();
     // A large request that is still arriving is activity; a trickle of bytes is not.
@@ -351,6 +375,18 @@ size_t TcpConn::QueuedBytes() const { return state_->Unsent(); }
 Task<> TcpConn::Drained(size_t limit) { return State::AwaitDrained(state_, limit); }
 void TcpConn::Close() { state_->Close(); }
 std::string TcpConn::Peer() const { return state_->peer; }
+uint64_t TcpConn::ReceivedBytes() const { return state_->received_bytes; }
+
+size_t TcpConn::UnacknowledgedBytes() const {
+  int in_kernel = 0;  // unsent, or sent and not acknowledged
+  if (!state_->error) ::ioctl(state_->socket.native_handle(), SIOCOUTQ, &in_kernel);
+  return state_->Unsent() + static_cast<size_t>(in_kernel);
+}
+
+bool TcpConn::Local() const {
+  if (!state_->local) state_->local = IsSameMachine(state_->socket);
+  return *state_->local;
+}
 
 Task<Result<Frame>> TcpConn::Recv() {
   if (state_->admitting) return State::ReceiveAdmitted(state_);

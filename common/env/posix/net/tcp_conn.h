@@ -17,6 +17,9 @@
 
 namespace picket::posix {
 
+// Whether both ends of a connected socket are on this machine.
+bool IsSameMachine(const asio::ip::tcp::socket& socket);
+
 class TcpConn : public FrameConn {
  public:
   enum class Side { kConnecting, kConnectingBytes, kAccepting, kAcceptingBytes };  // see Net::ListenForBytes
@@ -37,6 +40,9 @@ class TcpConn : public FrameConn {
   void Discarded() override;
   void Delivered(uint64_t receipt) override;
   size_t QueuedBytes() const override;
+  size_t UnacknowledgedBytes() const override;
+  uint64_t ReceivedBytes() const override;
+  bool Local() const override;
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;
   // Offers what is queued to the kernel once more, without waiting.

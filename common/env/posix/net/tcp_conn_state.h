@@ -54,6 +54,7 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   void Flush(Then then);
   ssize_t SendBatch();
   void AwaitWritable();
+  void WatchRecalls();
   void WakeDrained();
   static Task<> Load(std::shared_ptr<State> self, uint64_t ticket, FileSlice slice);
   static Task<> AwaitDrained(std::shared_ptr<State> self, size_t limit);
@@ -92,6 +93,7 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   const bool accepted;  // what comes are requests
   const bool framed;
   std::optional<Error> error;
+  std::optional<bool> local;  // known after the first TcpConn::Local
 
   InboundConns* inbound = nullptr;  // of an accepted connection, while it is open
   InboundConns::Handle inbound_handle;
@@ -107,10 +109,12 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   SendQueue queue;
   bool flush_posted = false;
   bool awaiting_writable = false;
+  bool watching_recalls = false;
   std::deque<std::shared_ptr<Drain>> drains;
 
   SocketRelay relay{env, socket};
   FrameDecoder decoder;
+  uint64_t received_bytes = 0;
   bool decodable = true;          // frames that have come are still handed out after a break
   OneShot<>* receiver = nullptr;  // the Receive that waits for bytes
   size_t at_least = 1;            // the socket is readable when it has so many

@@ -191,11 +191,9 @@ Task<TcpListener::Socket*> TcpListener::Readable(std::shared_ptr<State> state) {
 std::unique_ptr<TcpConn> TcpNet::Wrap(tcp::socket socket, TcpConn::Side side, bool may_use_tls) {
   error_code ec;
   const auto remote = socket.remote_endpoint(ec);
-  const auto local = socket.local_endpoint(ec);
-  const bool same_machine = remote.address().is_loopback() || remote.address() == local.address();
   SetTcpOptions(socket.native_handle());
   if (side == TcpConn::Side::kAcceptingBytes) AllowStalledReader(socket.native_handle());
-  SettleCongestionControl(socket.native_handle(), congestion_control_, same_machine);
+  SettleCongestionControl(socket.native_handle(), congestion_control_, IsSameMachine(socket));
   if (may_use_tls) return std::make_unique<TcpConn>(env_, loop_, splicer_, std::move(socket), side, ToText(remote));
   return std::make_unique<RelayingTcpConn>(env_, loop_, splicer_, std::move(socket), side, ToText(remote));
 }

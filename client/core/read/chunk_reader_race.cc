@@ -1,0 +1,147 @@
+// ChunkReader: which replica is asked for a piece, when another one is asked too, and what becomes of the loser.
+#include <algorithm>
+
+#include "client/core/read/chunk_reader.h"
+#include "common/base/mutation.h"
+
+namespace picket {
+namespace {
+
+// The longest silence after which the next replica is asked, however slow the servers have been.
+constexpr Nanos kLongestSilence = 3s;
+
+// The error is about the server, not about what was asked.
+bool IsServerFailure(Code code) {
+  return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost ||
+         code == Code::kCorrupt || code == Code::kIoError;
+}
+
+}  // namespace
+
+std::vector<ReplicaPlace> ChunkReader::Order(const Race& race) const {
+  const Mono now = env_.Now();
+  // One client keeps to one replica in a lane, different clients to different ones.
+  const uint64_t spread = race.lane ^ master_->client().value;
+  const ServerId preferred = race.place.sealed ? ServerId() : race.place.primary;
+  auto order = health_.Order(race.place.replicas, preferred, spread, now);
+  const auto avoided = std::ranges::find_if(
+      order, [&](const ReplicaPlace& replica) { return replica.last_choice || health_.Avoided(replica.server, now); });
+  const auto to_front = [&](auto replica) { std::rotate(order.begin(), replica, replica + 1); };
+  if (race.place.sealed && !local_host_.empty()) {
+    const auto local = std::find_if(order.begin(), avoided,
+                                    [&](const ReplicaPlace& replica) { return replica.endpoint.host == local_host_; });
+    if (local != avoided) to_front(local);
+  }
+  for (const ServerId slow : pace_.Slow(race.place.replicas, race.size, now)) {
+    const auto at = std::ranges::find(order.begin(), avoided, slow, &ReplicaPlace::server);
+    if (at != avoided && !PICKET_MUTANT(client_read_slow_last)) std::rotate(at, at + 1, avoided);
+  }
+  if (race.place.sealed && race.large() && avoided != order.begin() && !PICKET_MUTANT(client_read_spread)) {
+    const auto expected = [&](const ReplicaPlace& replica) { return load_.Expected(replica.server, now); };
+    const auto soonest = std::ranges::min_element(order.begin(), avoided, {}, expected);
+    if (expected(*soonest) + ReadLoad::kWorthChanging <= expected(order.front())) to_front(soonest);
+  }
+  // Only the primary knows the current length of an open chunk, so it is asked for that even after a failure.
+  const auto primary = std::ranges::find(order, preferred, &ReplicaPlace::server);
+  if (race.size == 0 && primary != order.end()) to_front(primary);
+  return order;
+}
+
+Nanos ChunkReader::HedgeAfter(const Race& race) const {
+  const Nanos late = pace_.HedgeAfter(race.place.replicas, race.size, env_.Now()).value_or(kReadTimeout);
+  // A second request cannot overtake this client's other reads on the client's own link.
+  return race.large() ? std::max(late, 2 * load_.Backlog()) : late;
+}
+
+Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end) {
+  Env& env = self->env_;
+  const std::vector<ReplicaPlace> order = self->Order(*race);
+  self->pace_.Read();
+  bool may_hedge = race->size > 0 && !PICKET_MUTANT(client_read_hedge);
+  size_t asked = 0;
+  size_t refused = 0;
+  bool ask_next = false;
+  Mono asked_at;
+  for (Mono now = env.Now(); !race->won && now < race->Extended(end); now = env.Now()) {
+    Mono wake = race->Extended(end);
+    if (asked < order.size() && (ask_next || race->running.empty() || race->refusals.size() > refused)) {
+      race->running.push_back(order[asked].server);
+      self->load_.Began(order[asked].server, race->large(), now);
+      env.Spawn(Ask(self, race, order[asked++], std::min(kReadTimeout, wake - now)));
+      asked_at = now;
+      refused = race->refusals.size();
+      ask_next = false;
+    }
+    if (race->running.empty()) co_return;
+    if (asked < order.size()) {
+      const ServerId newest = order[asked - 1].server;
+      // Where every replica is slow, silence is normal, and asking all of them would multiply the load.
+      const Nanos usual = self->pace_.Quickest(order, race->size, now).value_or(0s);
+      const Mono silent_at = std::max(asked_at, race->progressed.value_or(asked_at)) +
+                             std::clamp(2 * usual, kHedgeAfter, kLongestSilence);
+      const Mono hedge_at = may_hedge ? asked_at + self->HedgeAfter(*race) : wake;
+      if (now >= silent_at) {
+        self->health_.Disappointed(newest, now);
+        ask_next = true;
+        continue;
+      }
+      if (now >= hedge_at) {
+        may_hedge = false;
+        // Its latency is at least this, and later reads should know that before it answers.
+        self->pace_.Took(newest, race->size, 2 * (now - asked_at), now);
+        ask_next = self->pace_.TakeHedge();
+        if (ask_next) env.Reached("read_hedged");
+        continue;
+      }
+      wake = std::min({wake, silent_at, hedge_at});
+    }
+    co_await race->news.WaitFor(wake - now);
+  }
+}
+
+Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica,
+                        Nanos timeout) {
+  proto::ReadRequest request;
+  request.set_chunk(race->place.chunk.value);
+  request.set_version(race->place.version.value);
+  if (race->place.token) *request.mutable_token() = *race->place.token;
+  request.set_offset(race->offset);
+  request.set_length(static_cast<uint32_t>(race->size));
+  const Mono asked_at = self->env_.Now();
+  auto channel = self->channels_.Get(replica.endpoint);
+  auto reply = co_await channel->Call(proto::READ, request.SerializeAsString(), Payload(), timeout, {race});
+  std::erase(race->running, replica.server);
+  const bool answered = reply.has_value();
+  const bool lost_race = race->won.has_value();
+  auto bytes = self->Judge(*race, replica.server, std::move(reply));
+  const Mono now = self->env_.Now();
+  self->load_.Ended(replica.server, race->large(), {.served = answered, .abandoned = lost_race}, now);
+  if (bytes) {
+    self->pace_.Took(replica.server, race->size, now - asked_at, now);
+    if (now - std::max(asked_at, race->progressed.value_or(asked_at)) < kHedgeAfter) {
+      self->health_.Served(replica.server);
+    }
+    if (!lost_race) {
+      race->won = std::move(*bytes);
+      self->CancelLosers(*race);
+    }
+  } else {
+    Error error = std::move(bytes).error();
+    const bool cancelled = lost_race && error.code == Code::kConnectionLost;
+    if (IsServerFailure(error.code) && !cancelled) self->health_.Disappointed(replica.server, now);
+    if (answered && error.code == Code::kCorrupt) self->env_.Spawn(Complain(self, race, replica));
+    race->refusals.push_back({replica, std::move(error)});
+  }
+  race->news.NotifyAll();
+}
+
+// A response that is already in the server's socket can be stopped only by closing the connection. That is worth a
+// new handshake if the transfer is slow and no other read uses the connection.
+void ChunkReader::CancelLosers(const Race& race) {
+  for (const ServerId loser : race.running) {
+    if (!load_.Abandon(loser) || !race.large() || !race.progressed) continue;
+    channels_.Get(std::ranges::find(race.place.replicas, loser, &ReplicaPlace::server)->endpoint)->Disconnect();
+  }
+}
+
+}  // namespace picket

@@ -1,0 +1,73 @@
+// Decides which calls on one connection are still making progress, from periodic samples of its byte counts.
+//
+// A call progresses while its request, or data queued ahead of it, is reaching the peer. It also progresses while
+// responses are arriving, because its own may be among them or behind them. That ends once the peer answers a much
+// later call: this one is then stuck inside the peer, for example on a hung disk. Pure: the caller passes the time.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "common/env/task.h"
+#include "proto/rpc.pb.h"
+
+namespace picket {
+
+// Calls that carry file data, or wait behind it. Their timeouts count from their last progress.
+inline bool IsTransfer(proto::Method method) {
+  switch (method) {
+    case proto::WRITE_PACKET:
+    case proto::SEAL:
+    case proto::PUT_CHUNK:
+    case proto::PUT_CHUNKS:
+    case proto::APPEND_RECORD:
+    case proto::APPEND_RECORDS:
+    case proto::LOOKUP_RECORD:
+    case proto::READ:
+    case proto::READ_REPLICA:
+    case proto::CLONE_REPLICA:
+      return true;
+    default:
+      return false;
+  }
+}
+
+class TransferWatch {
+ public:
+  // Less than the time by which a forwarded call's timeout is shorter than its caller's.
+  static constexpr Nanos kPeriod = 250ms;
+  static constexpr Nanos kOvertakenAfter = 1s;
+
+  // Returns where the request ends in the stream of requests.
+  uint64_t Sent(uint64_t bytes) { return sent_ += bytes; }
+  // The peer responded to a call that was sent at that time.
+  void Answered(Mono sent) { newest_answered_ = std::max(newest_answered_, sent); }
+
+  void Sample(Mono now, uint64_t unacknowledged_bytes, uint64_t received_bytes) {
+    previous_ = latest_;
+    // Framing and TLS count as unacknowledged but not as sent.
+    latest_ = {now, std::max(previous_.delivered, sent_ - std::min(sent_, unacknowledged_bytes)), received_bytes};
+  }
+  // The start of the interval between the last two samples.
+  Mono since() const { return previous_.at; }
+  // Whether the call progressed in that interval.
+  bool Progressed(Mono sent, uint64_t request_end) const {
+    if (sent >= previous_.at) return false;
+    const bool uploading = previous_.delivered < std::min(request_end, latest_.delivered);
+    const bool downloading = previous_.received < latest_.received && newest_answered_ < sent + kOvertakenAfter;
+    return uploading || downloading;
+  }
+
+ private:
+  struct Counts {
+    Mono at;
+    uint64_t delivered = 0;
+    uint64_t received = 0;
+  };
+  Counts previous_;
+  Counts latest_;
+  uint64_t sent_ = 0;
+  Mono newest_answered_;
+};
+
+}  // namespace picket
