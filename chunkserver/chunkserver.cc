@@ -187,6 +187,7 @@ proto::HelloResponse Chunkserver::Parts::Hello() const {
 }
 
 void Chunkserver::Parts::Register() {
+  mutations.CountTrafficOf(&server.stats());
   server.HandleOrdered(proto::WRITE_PACKET, [this](RpcRequest request, Responder responder) {
     mutations.OnPacket(std::move(request), std::move(responder));
   });
@@ -198,8 +199,8 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::LookupRecordRequest, proto::LookupRecordResponse>(
       proto::LOOKUP_RECORD,
       [this](auto request, Mono deadline) { return records.Lookup(std::move(request), deadline); });
-  server.Handle<proto::SealRequest, proto::SealResponse>(
-      proto::SEAL, [this](auto request, Mono deadline) { return seals.Seal(std::move(request), deadline); });
+  server.HandleWithProgress<proto::SealRequest, proto::SealResponse>(
+      proto::SEAL, std::bind_front(&cs::SealService::Seal, &seals));
   for (const proto::Method method : {proto::PUT_CHUNK, proto::PUT_CHUNKS}) {
     server.Handle(method, [this](RpcRequest request) { return puts.Put(std::move(request)); });
   }
@@ -232,8 +233,8 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::DeleteReplicaRequest, proto::DeleteReplicaResponse>(
       proto::DELETE_REPLICA,
       [this](auto request, Mono deadline) { return orders.Delete(std::move(request), deadline); });
-  server.Handle<proto::CloneReplicaRequest, proto::CloneReplicaResponse>(
-      proto::CLONE_REPLICA, [this](auto request, Mono deadline) { return clones.Clone(std::move(request), deadline); });
+  server.HandleWithProgress<proto::CloneReplicaRequest, proto::CloneReplicaResponse>(
+      proto::CLONE_REPLICA, std::bind_front(&cs::CloneService::Clone, &clones));
   server.Handle<proto::CancelCloneRequest, proto::CancelCloneResponse>(
       proto::CANCEL_CLONE, [this](auto request, Mono deadline) { return clones.Cancel(std::move(request), deadline); });
   server.Handle<proto::ListQuarantineRequest, proto::ListQuarantineResponse>(

@@ -146,6 +146,7 @@ Status Master::Serve() {
   env_.Spawn(p.repairer.Run());
   env_.Spawn(p.excess.Run());
   env_.Spawn(p.departures.Run());
+  env_.Spawn(p.mover.Replenish(&p.serving));
   env_.Spawn(p.balancer.Run());
   env_.Spawn(p.recoverer.Run());
   env_.Spawn(p.keys.Run());

@@ -271,7 +271,7 @@ struct Master::Parts {
         attempts(env, store, chunks, sessions, orders, serving),
         copier(env, store, chunks, servers, locations, orders, names.snapshots(), serving, o.min_write_replicas),
         giver(env, sessions, servers, leases, orders, attempts, keys),
-        reserved(env, sessions, chunks, servers, giver),
+        reserved(env, sessions, chunks, servers, giver, o.min_write_replicas),
         granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o)),
         standing(env, chunks, leases, giver, attempts),
         add_chunk(env, store, Changes(store, answers, serving), names, sessions, chunks, servers, locations, orders,

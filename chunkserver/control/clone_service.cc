@@ -9,16 +9,27 @@
 
 namespace picket::cs {
 
-struct CloneService::Copy {
-  Copy(Env& env, proto::CloneReplicaRequest o, Mono until)
-      : order(std::move(o)), deadline(until), limit(order.bytes_per_second()), stop(env), ended(env) {}
+struct CloneService::Copy final : ProgressSink {
+  Copy(Env& e, proto::CloneReplicaRequest o, Mono until, ProgressReport report)
+      : env(e), order(std::move(o)), deadline(until), timeout(until - e.Now()), master(std::move(report)),
+        limit(order.bytes_per_second()), stop(e), ended(e) {}
 
+  // Bytes have arrived. If half of the time is used up, both the copy and the master start their timeouts again.
+  void OnProgress(uint64_t) override {
+    const Nanos left = deadline - env.Now();
+    if (master.sink.expired() || left <= 0ns || left > timeout / 2) return;
+    deadline = env.Now() + timeout;
+    master();
+  }
   ChunkId chunk() const { return ChunkId(order.chunk()); }
   Version version() const { return Version(order.version()); }
   AttemptId attempt() const { return AttemptId(order.header().attempt()); }
 
+  Env& env;
   const proto::CloneReplicaRequest order;
   Mono deadline;         // of the last order that waits for it
+  const Nanos timeout;
+  const ProgressReport master;
   RateLimiter limit;     // the order's own
   InstanceId instance;   // none: no replica was made for it
   uint64_t length = 0;   // put so far
@@ -36,8 +47,8 @@ namespace {
 
 // A frame is asked for by a task of its own, so that whoever stops the copy need not wait for the source.
 Task<> Ask(std::shared_ptr<Channel> source, proto::ReadReplicaRequest request, Nanos timeout,
-           std::shared_ptr<OneShot<Result<RpcReply>>> to) {
-  auto reply = co_await source->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), timeout);
+           std::shared_ptr<OneShot<Result<RpcReply>>> to, ProgressReport progress) {
+  auto reply = co_await source->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), timeout, std::move(progress));
   to->Set(std::move(reply));
 }
 
@@ -69,7 +80,8 @@ Error CloneService::SourceFailed(const Copy& copy, Error e) const {
 
 // ---- orders ----------------------------------------------------------------------------------------
 
-Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplicaRequest request, Mono deadline) {
+Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplicaRequest request, Mono deadline,
+                                                              ProgressReport progress) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   if (Status sane = CheckOrder(request, gate_.self().server); !sane) co_return Refusal(sane.error());
   const ChunkId chunk(request.chunk());
@@ -96,7 +108,7 @@ Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplic
     e.retry_after_ms = static_cast<uint32_t>(kRetryAfter / 1ms);
     co_return Refusal(std::move(e).WithNextStep("order it later, or at another server"));
   }
-  auto copy = std::make_shared<Copy>(env_, std::move(request), deadline);
+  auto copy = std::make_shared<Copy>(env_, std::move(request), deadline, std::move(progress));
   copies_[chunk] = copy;
   Answer answer = co_await Run(copy);
   copies_.erase(chunk);
@@ -246,6 +258,7 @@ Task<Status> CloneService::Fill(CopyPtr copy) {
     if (!frame) co_return Fail(std::move(frame).error());
     if (env_.Buggify("clone_lingers")) (void)co_await copy->stop.WaitFor(2s);
     PICKET_CO_TRY(co_await Put(copy, std::move(*frame)));
+    copy->OnProgress(0);
   }
   co_return Status();
 }
@@ -272,7 +285,7 @@ Task<Result<CloneService::Frame>> CloneService::Fetch(CopyPtr copy, uint64_t at,
   const Nanos timeout = std::min(kFrameTimeout, copy->deadline - env_.Now());
   auto fetching = copy->fetching = std::make_shared<OneShot<Result<RpcReply>>>(env_);
   env_.Spawn(Ask(channels_.Get(Endpoint(source.host(), static_cast<uint16_t>(source.port()))), request, timeout,
-                 fetching));
+                 fetching, {copy}));
   auto reply = co_await fetching->Wait();
   copy->fetching.reset();
   PICKET_CO_TRY(Wanted(*copy));

@@ -42,7 +42,8 @@ class CloneService {
 
   // Answered when the copy is sealed and durable, or has gone. UNAVAILABLE with kMaxCopies under way; an error
   // of the source names it.
-  Task<Result<proto::CloneReplicaResponse>> Clone(proto::CloneReplicaRequest request, Mono deadline);
+  Task<Result<proto::CloneReplicaResponse>> Clone(proto::CloneReplicaRequest request, Mono deadline,
+                                                  ProgressReport progress);
   // Answered when the copy has ended.
   Task<Result<proto::CancelCloneResponse>> Cancel(proto::CancelCloneRequest request, Mono deadline);
 

@@ -42,9 +42,9 @@ void AckedAnnouncer::OnTimer(ChunkId chunk) {
 }
 
 Task<Status> AckedAnnouncer::Tell(proto::WriteToken token, uint64_t acked, std::vector<proto::Hop> others,
-                                  Nanos timeout) {
+                                  Nanos timeout, ProgressReport progress) {
   std::vector<Task<Status>> calls;
-  for (proto::Hop& hop : others) calls.push_back(Announce(token, acked, std::move(hop), timeout));
+  for (proto::Hop& hop : others) calls.push_back(Announce(token, acked, std::move(hop), timeout, progress));
   for (Status& heard : co_await WhenAll(&env_, std::move(calls))) {
     if (!heard) co_return heard;
   }
@@ -59,7 +59,8 @@ Task<> AckedAnnouncer::AnnounceUnasked(proto::WriteToken token, uint64_t acked, 
   (void)co_await Announce(std::move(token), acked, std::move(hop), kUnaskedTimeout);
 }
 
-Task<Status> AckedAnnouncer::Announce(proto::WriteToken token, uint64_t acked, proto::Hop hop, Nanos timeout) {
+Task<Status> AckedAnnouncer::Announce(proto::WriteToken token, uint64_t acked, proto::Hop hop, Nanos timeout,
+                                      ProgressReport progress) {
   proto::WritePacketRequest request;
   *request.mutable_token() = std::move(token);
   request.set_acked_length(acked);
@@ -68,7 +69,7 @@ Task<Status> AckedAnnouncer::Announce(proto::WriteToken token, uint64_t acked, p
   request.set_forward_proof(
       verifier_.Proof(request.token(), ServerId(hop.server()), Incarnation(hop.incarnation())));
   auto channel = channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())));
-  auto heard = co_await channel->Call<proto::WritePacketResponse>(proto::WRITE_PACKET, request, timeout);
+  auto heard = co_await channel->Call<proto::WritePacketResponse>(proto::WRITE_PACKET, request, timeout, std::move(progress));
   if (!heard) co_return Fail(BlameHop(std::move(heard).error(), hop, self_.server));
   co_return Status();
 }

@@ -26,7 +26,8 @@ class AckedAnnouncer {
   // This much of the chunk is applied on every member.
   void Acked(ReplicaPtr replica, proto::WriteToken token, uint64_t acked);
   // Ok when each of `others` knows that this much is acknowledged; else the first failure, with its server named.
-  Task<Status> Tell(proto::WriteToken token, uint64_t acked, std::vector<proto::Hop> others, Nanos timeout);
+  Task<Status> Tell(proto::WriteToken token, uint64_t acked, std::vector<proto::Hop> others, Nanos timeout,
+                    ProgressReport progress = {});
 
   static constexpr Nanos kSilence = 100ms;
   static constexpr Nanos kUnaskedTimeout = 2s;
@@ -40,7 +41,8 @@ class AckedAnnouncer {
   };
   void Arm(ChunkId chunk, Mono when);
   void OnTimer(ChunkId chunk);
-  Task<Status> Announce(proto::WriteToken token, uint64_t acked, proto::Hop hop, Nanos timeout);
+  Task<Status> Announce(proto::WriteToken token, uint64_t acked, proto::Hop hop, Nanos timeout,
+                        ProgressReport progress = {});
   Task<> AnnounceUnasked(proto::WriteToken token, uint64_t acked, proto::Hop hop);
 
   Env& env_;

@@ -15,6 +15,7 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
   }
   packet.bytes = request.payload.buffer();
   packet.deadline = request.deadline;
+  packet.progress = std::move(request.progress);
   ReplicaPtr replica = store_.Find(packet.chunk());
   if (!replica) {
     // The fence's answer for a chunk without a replica.
@@ -30,10 +31,18 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
 Task<> MutationService::Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder) {
   const size_t size = packet.bytes.size();
   bytes_in_progress_ += size;
+  const Mono arrived = size >= kTimedPacketBytes ? env_.Now() : Mono();
   co_await ticket.Wait();
   auto result = co_await Process(std::move(replica), std::move(ticket), std::move(packet));
   if (result && bytes_in_progress_ > kCongestedBytes) result->set_congested(true);
   bytes_in_progress_ -= size;
+  if (result && result->members_size() > 0) {
+    proto::MemberTiming& own = *result->mutable_members()->rbegin();
+    own.set_held_us(static_cast<uint32_t>((env_.Now() - arrived) / 1us));
+    for (const auto& [method, counted] : *stats_) {
+      own.set_traffic_bytes(own.traffic_bytes() + counted.received_bytes + counted.sent_bytes);
+    }
+  }
   responder.Reply(result);
 }
 
@@ -116,7 +125,19 @@ Task<Result<std::unique_ptr<PendingCall>>> MutationService::Forward(const Packet
   onward.set_forward_proof(verifier_.Proof(onward.token(), ServerId(next.server()), Incarnation(next.incarnation())));
   onward.mutable_chain()->DeleteSubrange(0, route == Route::kStar ? onward.chain_size() : 1);
   const Nanos rest = NextHopTime(packet->deadline - env_.Now());
-  co_return channel->Start(proto::WRITE_PACKET, onward.SerializeAsString(), Payload(packet->bytes), rest);
+  co_return channel->Start(proto::WRITE_PACKET, onward.SerializeAsString(), Payload(packet->bytes), rest, packet->progress);
+}
+
+// The route can change only when no packet is under way, which under load never happens by itself.
+Task<> MutationService::LeaveStar(ReplicaPtr replica) {
+  const Mono limit = env_.Now() + kConnectTimeout;
+  while (!replica->route.expired() && *replica->route.lock() == Route::kStar && env_.Now() < limit) {
+    co_await env_.Sleep(2ms);
+  }
+}
+
+bool MutationService::IsLocal(const proto::Hop& hop) const {
+  return channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())))->local();
 }
 
 Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr replica, FifoLock::Ticket ticket,
@@ -144,8 +165,11 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   std::vector<std::unique_ptr<PendingCall>> onward;  // by hop
   std::shared_ptr<const Route> route;
   if (r.chain_size() > 0 && !packet.announcement()) {
+    const bool link_full = packet.own && routes_.LinkFull(env_.Now()) && !PICKET_MUTANT(records_leave_star);
+    if (link_full) co_await LeaveStar(replica);
     route = replica->route.lock();
-    if (!route) replica->route = route = std::make_shared<Route>(packet.small ? Route::kStar : Route::kChain);
+    if (!route) replica->route = route = std::make_shared<Route>(packet.small && !link_full ? Route::kStar : Route::kChain);
+    packet.position = routes_.Forwarded(packet.bytes.size());
     for (int hop = 0; hop < (*route == Route::kStar ? r.chain_size() : 1); ++hop) {
       auto started = co_await Forward(&packet, acked, hop, *route);
       if (!started) {
@@ -177,7 +201,6 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     co_return Fail(BlameSelf(std::move(applied).error(), self_.server));
   }
   replica->out_of_step = Version();
-  applying_ += env_.Now() - begun;
   const uint64_t length = file->length();
   const uint64_t lineage = file->slot().lineage;
   if (!packet.announcement()) replica->last_serial = r.serial();
@@ -193,6 +216,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   ticket.Release();
   Appended last;
   if (r.sync() && !r.overwrite() && packet.bytes.size() < ReplicaFile::kTailSyncMax) last = {r.offset(), packet.bytes};
+  const bool timed = !packet.own && packet.bytes.size() >= kTimedPacketBytes;
   packet.bytes = Buffer();  // serves the next packet while the answers are awaited
 
   if (r.sync() && !PICKET_MUTANT(sync_packet)) {
@@ -203,14 +227,14 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     }
   }
   const Mono done = env_.Now();
-  Timing timing{begun, done, applying_};
   proto::WritePacketResponse response;
   for (int hop = 0; hop < std::ssize(onward) && !PICKET_MUTANT(ack_every_member); ++hop) {
     auto answered = co_await onward[hop]->Wait();
     if (!answered) co_return Fail(BlameHop(std::move(answered).error(), r.chain(hop), self_.server));
     proto::WritePacketResponse of_hop;
     if (!of_hop.ParseFromString(answered->body)) continue;
-    NotePace(packet, r.chain(hop), of_hop, &timing);
+    NotePace(packet, r.chain(hop), of_hop, begun, done - begun);
+    if (timed) response.mutable_members()->Swap(of_hop.mutable_members());
     if (of_hop.congested()) response.set_congested(true);
   }
   // Applied on every member: a later version takes none of it away.
@@ -220,16 +244,29 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   }
   response.set_serial(r.serial());
   response.set_length(length);
-  response.set_waited_ms(static_cast<uint32_t>((env_.Now() - done) / 1ms));
+  const Nanos waited = env_.Now() - done;
+  response.set_waited_ms(static_cast<uint32_t>(waited / 1ms));
+  response.set_disk_ms(static_cast<uint32_t>((done - begun) / 1ms));
+  if (timed) {
+    proto::MemberTiming* const own = response.add_members();
+    // After a shorter wait, the response may have lain here while this server's disk worked.
+    if (!onward.empty() && waited > (done - begun) / 4) {
+      own->set_forward_us(static_cast<uint32_t>((done - begun + waited) / 1us));
+      own->set_next_is_local(IsLocal(r.chain(0)));
+    }
+  }
   co_return response;
 }
 
 void MutationService::NotePace(const Packet& packet, const proto::Hop& hop, const proto::WritePacketResponse& response,
-                               Timing* timing) {
-  // Its answer may have lain here while a slow disk of this server took other packets.
-  const Nanos time = env_.Now() - timing->begun - response.waited_ms() * 1ms - (applying_ - timing->applying);
-  pace_.Took(ServerId(hop.server()), packet.request.sync(), timing->begun, time, timing->done - timing->begun);
-  timing->done = env_.Now();
+                               Mono begun, Nanos own_time) {
+  // Disks are compared with disks. The round trip also depends on the links, and on how many writers share them.
+  const Nanos disk_time = response.disk_ms() * 1ms;
+  pace_.Took(ServerId(hop.server()), packet.request.sync(), begun, disk_time, own_time);
+  if (!packet.own) return;
+  const Mono now = env_.Now();
+  const Nanos network_time = now - begun - std::max(own_time, disk_time + response.waited_ms() * 1ms);
+  if (routes_.Queued(packet.position, network_time) && !IsLocal(hop)) routes_.NoteLinkFull(now);
 }
 
 Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr replica, FifoLock::Ticket ticket,
@@ -240,7 +277,8 @@ Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr re
   std::vector<proto::Hop> others(r.chain().begin(), r.chain().end());
   if (PICKET_MUTANT(announce_on_flush)) others.clear();
   Status told =
-      co_await announcer_.Tell(r.token(), acked, std::move(others), NextHopTime(packet.deadline - env_.Now()));
+      co_await announcer_.Tell(r.token(), acked, std::move(others), NextHopTime(packet.deadline - env_.Now()),
+                               packet.progress);
   if (!told) co_return Fail(std::move(told).error());
   proto::WritePacketResponse response;
   response.set_length(acked);

@@ -10,7 +10,8 @@
 // 5. A flush is answered when every member knows how much is acknowledged: whichever of them a reader asks then,
 //    and whoever is gone, it sees what was flushed (F16).
 // 6. Small records go from the primary to all other members at once, which saves a hop of waiting (design §9). Packets
-//    that are under way together take one route: on another they could overtake each other.
+//    that are under way together take one route: on another they could overtake each other. While the links are
+//    the bottleneck they take the chain, in which the primary sends each byte once.
 // 7. An answer says whether this member or a later one is congested (docs/protocol/writes.md, "Congestion").
 // Runs on the chunkserver's executor.
 #pragma once
@@ -18,6 +19,7 @@
 #include <functional>
 
 #include "chunkserver/data/acked_announcer.h"
+#include "chunkserver/data/route_choice.h"
 #include "chunkserver/data/write_pace.h"
 #include "chunkserver/fence/lease_holder.h"
 #include "chunkserver/fence/token_verifier.h"
@@ -49,10 +51,12 @@ class MutationService {
     proto::WritePacketRequest request;
     Buffer bytes;
     Mono deadline;
+    ProgressReport progress;  // of forwarding it
     bool own = false;  // made by this server, as primary, in a client's name: a record, padding
     bool small = false;  // records whose appenders wait for each hop more than for the bytes
     // Told the chunk's length when the packet is applied here, before the lock is released.
     std::function<void(uint64_t length)> applied;
+    uint64_t position = 0;  // see RouteChoice::Forwarded
     ChunkId chunk() const { return ChunkId(request.token().chunk()); }
     // Outside the sequence of packets. The primary's: carries the acknowledged length only. A client's: has the
     // primary announce now, and is answered when every member knows.
@@ -72,6 +76,11 @@ class MutationService {
   // The server is congested while more bytes than this are unanswered. That is four writers with full windows, and a
   // quarter of what the buffer pool keeps.
   static constexpr size_t kCongestedBytes = 16 << 20;
+  // The response to a packet of at least this size carries MemberTiming.
+  static constexpr size_t kTimedPacketBytes = 256 << 10;
+
+  // For MemberTiming::traffic_bytes. `stats` must outlive all packets.
+  void CountTrafficOf(const RpcStats* stats) { stats_ = stats; }
 
  private:
   Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder);
@@ -79,13 +88,12 @@ class MutationService {
   // To that hop of the packet's chain.
   Task<Result<std::unique_ptr<PendingCall>>> Forward(const Packet* packet, uint64_t acked, int hop, Route route);
   Status VerifyPieces(const Packet& packet) const;
-  struct Timing {
-    Mono begun;      // the packet has left
-    Mono done;       // here, and at the hops that have answered
-    Nanos applying;  // applying_, when it was done here
-  };
-  // The hop has answered just now.
-  void NotePace(const Packet& packet, const proto::Hop& hop, const proto::WritePacketResponse& response, Timing* timing);
+  // REQUIRES: the chunk's lock.
+  Task<> LeaveStar(ReplicaPtr replica);
+  // The hop has just answered a packet that left at `begun` and took `own_time` here.
+  void NotePace(const Packet& packet, const proto::Hop& hop, const proto::WritePacketResponse& response, Mono begun,
+                Nanos own_time);
+  bool IsLocal(const proto::Hop& hop) const;
   void Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const;
 
   Env& env_;
@@ -97,7 +105,8 @@ class MutationService {
   AckedAnnouncer& announcer_;
   TokenVerifier& verifier_;
   WritePace& pace_;
-  Nanos applying_{};  // what all packets took to be applied here
+  const RpcStats* stats_ = nullptr;
+  RouteChoice routes_;
   size_t bytes_in_progress_ = 0;
 };
 

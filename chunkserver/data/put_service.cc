@@ -38,7 +38,7 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
   std::vector<Task<Answers>> puts;
   // Its failure first: it cannot be somebody else's fault.
   puts.push_back(PutAllOwn(&request, &*contents, Incarnation(request.target_incarnation())));
-  for (const proto::Hop& hop : others) puts.push_back(PutOther(&request, bytes, &hop, rpc.deadline));
+  for (const proto::Hop& hop : others) puts.push_back(PutOther(&request, bytes, &hop, &rpc));
   const Mono begun = env_.Now();
   std::vector<Mono> ended(puts.size());
   for (size_t i = 0; i < puts.size() && !others.empty(); ++i) puts[i] = Timed(std::move(puts[i]), &ended[i]);
@@ -47,7 +47,9 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
   if (!agreed) co_return Fail(agreed.error());
   for (int i = 0; i <= others.size() && !others.empty(); ++i) {
     const ServerId server(agreed->sealed(0).sealed_servers(i));
-    pace_.Took(server, request.chunks(0).sync(), begun, ended[i] - begun, std::ranges::min(ended) - begun);
+    // The others' times include this server's link, so they are compared with each other.
+    const Mono quickest = *std::min_element(ended.begin() + 1, ended.end());
+    pace_.Took(server, request.chunks(0).sync(), begun, ended[i] - begun, quickest - begun);
   }
   co_return RpcReply(one ? agreed->sealed(0).SerializeAsString() : agreed->SerializeAsString(), Payload());
 }
@@ -178,10 +180,11 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::
 }
 
 Task<PutService::Answers> PutService::PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop,
-                                               Mono deadline) {
+                                               const RpcRequest* rpc) {
   auto channel = channels_.Get(Endpoint(hop->host(), static_cast<uint16_t>(hop->port())));
   request->set_target_incarnation(hop->incarnation());  // CallPut has serialised it before the next hop sets its own
-  auto answers = co_await CallPut(channel.get(), *request, std::move(bytes), NextHopTime(deadline - env_.Now()));
+  auto answers = co_await CallPut(channel.get(), *request, std::move(bytes), NextHopTime(rpc->deadline - env_.Now()),
+                                  rpc->progress);
   if (!answers) co_return Fail(BlameHop(std::move(answers).error(), *hop, self_.server));
   const auto of_one_server = [](const proto::SealResponse& sealed) { return sealed.sealed_servers_size() == 1; };
   if (std::ranges::all_of(answers->sealed(), of_one_server)) co_return answers;

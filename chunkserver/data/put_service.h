@@ -49,7 +49,7 @@ class PutService {
   Task<Answers> PutAllOwn(const proto::PutChunksRequest* request, const std::vector<Buffer>* contents, Incarnation target);
   Task<Answer> PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target);
   Task<Answer> PutLocked(ReplicaPtr replica, const proto::PutChunkRequest* request, Buffer bytes, Incarnation target);
-  Task<Answers> PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop, Mono deadline);
+  Task<Answers> PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop, const RpcRequest* rpc);
 
   Env& env_;
   const Self& self_;

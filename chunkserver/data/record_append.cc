@@ -23,6 +23,14 @@ void SetBytes(Buffer bytes, MutationService::Packet* packet) {
   packet->bytes = std::move(bytes);
 }
 
+// Passes the progress of one packet on to every request that is in it.
+struct GroupProgress final : ProgressSink {
+  void OnProgress(uint64_t) override {
+    for (const ProgressReport& report : reports) report();
+  }
+  std::vector<ProgressReport> reports;
+};
+
 }  // namespace
 
 Error RecordAppendService::Blame(Error e) const { return BlameSelf(std::move(e), self_.server); }
@@ -64,6 +72,7 @@ void RecordAppendService::OnAppend(RpcRequest request, Responder responder) {
   // Names nobody, as VerifyRecords.
   if (Status read = ReadHeaders(&append); !read) return responder.Reply(Result<RpcReply>(Fail(read.error())));
   append.deadline = request.deadline;
+  append.progress = std::move(request.progress);
   const ChunkId chunk(append.request.token().chunk());
   ReplicaPtr replica = store_.Find(chunk);
   if (!replica) {
@@ -82,6 +91,7 @@ RecordAppendService::Packet RecordAppendService::NextPacket(const Replica& repli
   packet.own = true;
   packet.small = append.size() <= kSmallFrame;
   packet.deadline = append.deadline;
+  packet.progress = append.progress;
   *packet.request.mutable_token() = append.request.token();
   packet.request.set_target_incarnation(append.request.target_incarnation());
   packet.request.set_serial(replica.last_serial + 1);
@@ -221,6 +231,12 @@ Task<> RecordAppendService::Write(ReplicaPtr replica, FifoLock::Ticket ticket, P
   size_t count = 0;
   for (const Append& append : group) count += append.headers.size();
   packet.small = size / count <= kSmallFrame;
+  const auto progress = group.size() > 1 ? std::make_shared<GroupProgress>() : nullptr;
+  if (progress) {
+    progress->reports.reserve(group.size());
+    for (Append& append : group) progress->reports.push_back(std::move(append.progress));
+    packet.progress = {progress};
+  }
   packet.applied = [&records, &group](uint64_t) {
     for (const Append& append : group) {
       for (const RecordHeader& header : append.headers) records->window.Note(IdOf(header), header.frame_size());

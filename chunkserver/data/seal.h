@@ -26,13 +26,13 @@ class SealService {
         changes_(changes),
         verifier_(verifier) {}
 
-  Task<Result<proto::SealResponse>> Seal(proto::SealRequest request, Mono deadline);
+  Task<Result<proto::SealResponse>> Seal(proto::SealRequest request, Mono deadline, ProgressReport progress);
 
  private:
   using Answer = Result<proto::SealResponse>;
   // Seals the own replica with the lock held by `ticket`.
   Task<Answer> SealOwn(ReplicaPtr replica, FifoLock::Ticket ticket, proto::SealRequest request, SealStep step);
-  Task<Answer> SealOther(proto::SealRequest request, proto::Hop hop, Mono deadline);
+  Task<Answer> SealOther(proto::SealRequest request, proto::Hop hop, Mono deadline, ProgressReport progress);
 
   Env& env_;
   const Self& self_;

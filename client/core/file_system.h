@@ -243,7 +243,7 @@ class FileSystem {
   // Nothing: the file was not made, and never will be by this. `failed` is set when its bytes could not be put: to the
   // server that is to blame, if any is.
   Task<Result<std::optional<proto::FileStatus>>> PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,
-                                                          std::optional<ServerId>* failed);
+                                                          std::optional<ServerId>* failed, std::vector<std::string>* warnings);
   Task<Result<OpenedSession>> OpenExclusive(std::string path, AppendFileOptions options, bool only_appends);
   Result<std::unique_ptr<FileWriter>> Writer(OpenedSession opened, WriteSessionOptions options);
   static constexpr Nanos kCheckTimeout = 10s;  // of one chunkserver

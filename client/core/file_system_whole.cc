@@ -120,7 +120,7 @@ Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer b
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
   if (!bytes.empty() && bytes.size() <= kMaxPacketSize && options.session.writer_id.empty()) {
-    auto put = co_await PutWhole(request, bytes, options.sync, &failed);
+    auto put = co_await PutWhole(request, bytes, options.sync, &failed, warnings);
     if (!put) co_return Fail(std::move(put).error());
     if (*put) co_return std::move(**put);
   }
@@ -133,18 +133,25 @@ Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer b
 }
 
 Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,
-                                                                    std::optional<ServerId>* failed) {
+                                                                    std::optional<ServerId>* failed,
+                                                                    std::vector<std::string>* warnings) {
+  create.set_accepts_fewer_replicas(true);
+  puts_->NameUnreachable(&create);
   auto answer = co_await master_->Read<proto::ReserveFileResponse>(proto::RESERVE_FILE, create, Deadline());
   if (!answer && answer.error().code != Code::kUnsupported) co_return Fail(std::move(answer).error());
   if (!answer || answer->reserved().chain_size() == 0) co_return std::nullopt;
   const proto::WriteGrant& reserved = answer->reserved();
+  // A master of release 0.2.0 offers the failed server again.
+  if (*failed && std::ranges::count(reserved.chain(), (*failed)->value, &proto::Hop::server) > 0) co_return std::nullopt;
   const uint64_t length = bytes.size();
-  auto sealed = co_await puts_->Put({&reserved, MakePacket(0, std::move(bytes)), sync});
+  auto sealed = co_await puts_->Put({&reserved, MakePacket(0, bytes), sync});
   if (!sealed) {
+    const bool again = puts_->NoteFailure(reserved, sealed.error()) && !*failed;
+    *failed = ServerId(sealed.error().server);
+    if (again) co_return co_await PutWhole(std::move(create), std::move(bytes), sync, failed, warnings);
     env_.Reached("whole_not_put");
     PICKET_LOG(env_, kInfo, "writing {}: it was not put whole, and is created and written: {}", create.path(),
                sealed.error().ToString());
-    *failed = ServerId(sealed.error().server);
     co_return std::nullopt;
   }
   proto::CommitFileRequest request;
@@ -157,6 +164,10 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
     co_return std::nullopt;
   }
   TracePut(&env_, reserved, length);
+  if (answer->missing_replicas() > 0 && warnings != nullptr) {
+    *warnings = {fmt::format("{} live servers for a goal of {} replicas", reserved.chain_size(),
+                             reserved.chain_size() + answer->missing_replicas())};
+  }
   co_return std::move(*committed->mutable_status());
 }
 

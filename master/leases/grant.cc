@@ -56,7 +56,19 @@ std::vector<ServerId> Granter::Work::LeftOut() const {
   return out;
 }
 
+void Granter::ReplaceSlowMember(Ask* ask) {
+  const auto record = attempts_.Admit(ask->writer);
+  if (!record || record->members_size() < 2 || !ask->failed.empty()) return;
+  PlacementRequest spare{.count = 1, .chunk_bytes = record->chunk_size()};
+  for (const record::Member& member : record->members()) spare.exclude.emplace_back(member.server());
+  if (!Contains(spare.exclude, ask->slow) || Place(spare, servers_.Candidates()).empty()) return;
+  servers_.NoteSlow(ask->slow);
+  ask->failed.push_back(ask->slow);
+  ask->wanted = spare.exclude.size();
+}
+
 Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
+  if (ask.slow) ReplaceSlowMember(&ask);
   const auto work = std::make_shared<Work>(Work{std::move(ask), {}});
   const std::string chunk = ToString(work->ask.writer.chunk);
   PICKET_LOG(env_, kInfo, "chunk {}: a grant for {}, failed: {} ({})", chunk, ToString(work->ask.writer.holder),
@@ -310,6 +322,8 @@ Task<Result<proto::WriteGrant>> Granter::Commit(std::shared_ptr<Work> work, Form
   if (!committed) co_return Fail(committed.error());
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, writer.chunk, *record, formed.set.size());
   leases_.Void(writer.chunk);  // of the version before, which is fenced
+  servers_.writes().Ended(writer.chunk);
+  for (const Agreed& a : formed.set) servers_.writes().Began(writer.chunk, a.server, env_.Now());
 
   for (const Agreed& a : formed.set) {
     const Server* server = servers_.Find(a.server);

@@ -53,6 +53,7 @@ class Granter {
     ChunkWriter writer;
     uint64_t acked_length = 0;
     std::vector<ServerId> failed;  // named by the writer
+    ServerId slow;                 // named by the writer: replaced if another server can join
     size_t wanted = 0;             // replicas, as far as servers can join; what a write needs in any case
     std::string reason;            // for the log
     Mono deadline;                 // of the caller
@@ -85,6 +86,8 @@ class Granter {
   // Of the participants, those that are not asked first: they failed, or their servers are not in service.
   std::vector<ServerId> LeftOut(const Work& work, const std::vector<record::Member>& participants,
                                 const record::Chunk& record) const;
+  // Counts the slow member as failed, unless the chunk would then have fewer replicas.
+  void ReplaceSlowMember(Ask* ask);
   // Who is asked: the members; of a sealed chunk the replicas that count or are between two sets.
   std::vector<record::Member> Participants(ChunkId chunk, const record::Chunk& record) const;
   // Who must not be given a joiner: who is left out, and of a sealed chunk whoever has a good replica or has not

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 
 namespace picket {
@@ -24,14 +25,49 @@ std::optional<Granter::Ask> OpenMover::Plan(ChunkId chunk) const {
       ++in_service;
     }
   }
-  if (leaving.empty()) return std::nullopt;
+  if (leaving.empty() && !(under_replicated_.contains(chunk) && CanGainReplica(record))) return std::nullopt;
   Granter::Ask ask;
   ask.writer = ChunkWriter{chunk, session->inode, session->generation, session->holder()};
-  ask.reason = "it is to go on without " + leaving;
+  ask.reason = leaving.empty() ? "it is under-replicated" : "it is to go on without " + leaving;
   ask.deadline = env_.Now() + kTime;
   // While nobody in service has the bytes, one that leaves must stay for them, beside those that replace it.
   ask.wanted = record.replication() + (in_service == 0 ? 1 : 0);
   return ask;
+}
+
+bool OpenMover::CanGainReplica(const record::Chunk& record) const {
+  PlacementRequest joiner{.count = 1, .chunk_bytes = record.chunk_size()};
+  for (const record::Member& member : record.members()) {
+    const ServerId id(member.server());
+    const Liveness liveness = servers_.LivenessOf(id);
+    if (liveness == Liveness::kDead && servers_.AbsentAreDead()) continue;
+    if (liveness != Liveness::kLive || !servers_.IsUp(id, Incarnation(member.incarnation()))) return false;
+    joiner.exclude.push_back(id);
+  }
+  const size_t live = joiner.exclude.size();
+  return live > 0 && live < record.replication() && !Place(joiner, servers_.Candidates()).empty();
+}
+
+Task<> OpenMover::Replenish(const Serving* serving) {
+  constexpr size_t kSessionsPerStep = 256;
+  while (serving->Check() && !PICKET_MUTANT(open_chunk_replenished)) {
+    co_await env_.Sleep(kScanPeriod);
+    std::set<ChunkId> found;
+    for (auto page = sessions_.List(InodeId(), kSessionsPerStep); !page.empty();
+         page = sessions_.List(page.back().inode, kSessionsPerStep)) {
+      for (const SessionTable::Session& session : page) {
+        for (const ChunkId chunk : session.open_chunks) {
+          const auto record = chunks_.Get(chunk);
+          if (!record || !*record || !CanGainReplica(**record)) continue;
+          found.insert(chunk);
+          while (in_flight_.size() >= kMaxInFlight) co_await env_.Sleep(100ms);
+          if (serving->Check() && !serving->quiet()) Move(chunk);
+        }
+      }
+      co_await env_.Sleep(Nanos(0));
+    }
+    under_replicated_ = std::move(found);
+  }
 }
 
 void OpenMover::Move(ChunkId chunk) {
@@ -63,7 +99,7 @@ Task<> OpenMover::Run(OpenMover* self, ChunkId chunk) {
   }
   self->in_flight_.erase(chunk);
   if (moved) co_return;
-  PICKET_LOG(self->env_, kInfo, "chunk {} does not go on without its leaving servers yet: {}", ToString(chunk),
+  PICKET_LOG(self->env_, kInfo, "chunk {} has not got its new replica set yet: {}", ToString(chunk),
              moved.error().ToString());
   if (self->not_before_.size() < kMaxRemembered) self->not_before_[chunk] = self->env_.Now() + kRetryAfter;
 }

@@ -1,6 +1,7 @@
 // Has chunks that are being written go on without servers that are to go, or to be away: the master asks for a grant
 // itself, as the writer would. The new set is made of what is in service, filled up with joiners; the writer's old
 // token is refused, it asks for the grant and goes on from there. So also a writer that is idle holds nobody up.
+// In the same way, a chunk that stays open with too few replicas, such as that of a log, gets new ones.
 //
 // 1. Nothing is begun while an attempt on the chunk is under way, or a recovery of its file.
 // 2. Bounded in number; a chunk that failed is left alone for a while, because each attempt fences its writer.
@@ -16,6 +17,7 @@
 #include "master/leases/grant.h"
 #include "master/leases/standing_grant.h"
 #include "master/servers/server_table.h"
+#include "master/txn/serving.h"
 
 namespace picket {
 
@@ -27,7 +29,11 @@ class OpenMover {
 
   // Begins to move that unsealed chunk, in the background, if it may be done now.
   void Move(ChunkId chunk);
+  // Looks at all open chunks every kScanPeriod, and moves those that lacked replicas at the scan before too. Most chunks
+  // are sealed sooner, and are then re-replicated without interrupting a writer.
+  Task<> Replenish(const Serving* serving);
 
+  static constexpr Nanos kScanPeriod = 60s;
   static constexpr size_t kMaxInFlight = 8;
   static constexpr size_t kMaxRemembered = 10'000;
   static constexpr Nanos kRetryAfter = 15s;
@@ -36,6 +42,8 @@ class OpenMover {
  private:
   // What to ask for, if it may be asked for now.
   std::optional<Granter::Ask> Plan(ChunkId chunk) const;
+  // It has fewer live members than its replication factor, all of them are intact, and another server can join.
+  bool CanGainReplica(const record::Chunk& record) const;
   static Task<> Run(OpenMover* self, ChunkId chunk);
 
   Env& env_;
@@ -44,6 +52,7 @@ class OpenMover {
   const ServerTable& servers_;
   StandingGrants& standing_;
   Granter& granter_;
+  std::set<ChunkId> under_replicated_;  // at the last scan
   std::set<ChunkId> in_flight_;
   std::map<ChunkId, Mono> not_before_;
 };

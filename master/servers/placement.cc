@@ -18,11 +18,16 @@ constexpr uint64_t kPerMille = 1000;
 // by a tenth goes first.
 constexpr uint64_t kRecentCreationPerMille = 5;
 constexpr uint64_t kRecentCreationsPerMilleMax = 100;
+// Added to the fill: under load, an empty server gets one and a half times the writes of a full one.
+constexpr uint64_t kBaseWeight = 2 * kPerMille;
+constexpr uint64_t kSlowFactor = 8;
 
 uint64_t Load(const PlacementCandidate& c) {
   const uint64_t used = c.total_bytes - std::min(c.free_bytes, c.total_bytes);
   const uint64_t unit = std::max<uint64_t>(c.total_bytes / kPerMille, 1);
-  return used / unit + std::min(kRecentCreationPerMille * c.recent_creations, kRecentCreationsPerMilleMax);
+  const uint64_t fill = used / unit + std::min(kRecentCreationPerMille * c.recent_creations, kRecentCreationsPerMilleMax);
+  const uint64_t writes = PICKET_MUTANT(place_by_load) ? 0 : c.writes;
+  return (kBaseWeight + fill) * (writes + 1) * (c.slow ? kSlowFactor : 1);
 }
 
 }  // namespace
@@ -53,9 +58,9 @@ std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<P
   std::vector<ServerId> chosen;
   while (chosen.size() < request.count && !left.empty()) {
     const auto best = std::ranges::min_element(left, {}, [&](const Option& o) {
-      const bool remote = chosen.empty() && !request.preferred_host.empty() && o.candidate->host != request.preferred_host;
-      return std::tuple(*o.rack_used > 0, o.host_used, *o.rack_used, o.candidate->slow, remote, o.load, o.tie,
-                        o.candidate->server);
+      const bool preferred = chosen.empty() && !request.preferred_host.empty() && !o.candidate->slow &&
+                             o.candidate->host == request.preferred_host;
+      return std::tuple(*o.rack_used > 0, o.host_used, *o.rack_used, !preferred, o.load, o.tie, o.candidate->server);
     });
     ++*best->rack_used;
     chosen.push_back(best->candidate->server);

@@ -3,8 +3,9 @@
 // 1. Servers are distinct. A rack without a replica goes first, then the host with the fewest, then the rack with the
 //    fewest. A host is the host part of the advertised address.
 // 2. A server that could not take the whole chunk takes none.
-// 3. Among racks used alike the emptier disk goes first; recent creations count as used space, because
-//    heavy writing follows them. Slow servers go behind all others there.
+// 3. Among racks used alike, the server with the fewest writes in progress goes first, weighted by how full it is.
+//    So an idle cluster fills its emptiest disks, and a busy one uses all its links. Recent creations count as used
+//    space, and a slow server counts as several times as loaded.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,7 @@ struct PlacementCandidate {
   bool slow = false;             // much slower than its peers, lately
   std::string host = {};
   std::string no_room = {};      // why free_bytes is 0, if not for lack of bytes
+  uint32_t writes = 0;           // in progress (write_load.h)
 };
 
 struct PlacementRequest {

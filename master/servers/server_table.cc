@@ -91,18 +91,22 @@ Duty ServerTable::DutyOf(ServerId id) const {
 }
 
 std::vector<PlacementCandidate> ServerTable::Candidates() const {
+  // Small files are never open, and count by their rate.
+  constexpr uint32_t kCreationsPerWrite = 64;
   std::vector<PlacementCandidate> out;
   out.reserve(servers_.size());
   for (const auto& [id, s] : servers_) {
     const bool in_service = DutyOf(id) == Duty::kInService || PICKET_MUTANT(place_in_service);
     out.push_back(PlacementCandidate{id, s.rack, LivenessOf(s) == Liveness::kLive && in_service, s.space.total_bytes(),
-                                     RoomOf(s), s.recent_creations, IsSlow(s), s.endpoint.host, s.no_room});
+                                     RoomOf(s), s.recent_creations, IsSlow(s), s.endpoint.host, s.no_room,
+                                     writes_.Of(id) + s.recent_creations / kCreationsPerWrite});
   }
   return out;
 }
 
 void ServerTable::Heard(Server* server, const proto::Space& space) {
   Contact(server);
+  writes_.Expire(env_.Now());
   server->space = space;
   server->recent_creations = server->recent_creations * 3 / 4;
 }

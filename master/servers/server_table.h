@@ -16,6 +16,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/servers/placement.h"
+#include "master/servers/write_load.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket {
@@ -117,11 +118,12 @@ class ServerTable {
   // A heartbeat: it lives; what was created lately counts less.
   void Heard(Server* server, const proto::Space& space);
   void NoteCreation(ServerId id);
+  WriteLoad& writes() { return writes_; }
   // It did not make a replica, with that error: if that is its disk's fault, it has no room for `dead_after`.
   void NoteRefusal(ServerId id, Code code);
   // When too few other servers have room: those that refused more than a few seconds ago may be tried again.
   void ForgetOldRefusals();
-  // It was much slower than its peers: for kSlowTime new chunks go elsewhere if they can.
+  // It was much slower than its peers: for kSlowTime it counts as heavily loaded.
   void NoteSlow(ServerId id);
   bool IsSlow(const Server& server) const { return server.slow && env_.Now() - *server.slow < kSlowTime; }
   // For new replicas, in bytes.
@@ -130,7 +132,7 @@ class ServerTable {
   // Somebody registered.
   Signal& changed() { return changed_; }
 
-  static constexpr Nanos kSlowTime = 5min;
+  static constexpr Nanos kSlowTime = 2min;
   static constexpr size_t kMaxServers = 4096;
   bool full() const { return servers_.size() >= kMaxServers; }
 
@@ -144,6 +146,7 @@ class ServerTable {
   Mono hears_since_;
   std::map<ServerId, Server> servers_;
   std::map<ServerId, Duty> duties_;
+  WriteLoad writes_;
   uint64_t last_session_;
   Signal changed_;
 };

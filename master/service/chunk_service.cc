@@ -83,6 +83,7 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
                            ClientId(request.holder()), VerifiedUser(request.caller())};
   ask.acked_length = request.acked_length();
   for (uint64_t id : request.failed_servers()) ask.failed.push_back(ServerId(id));
+  ask.slow = ServerId(request.slow_server());
   ask.reason = request.reason().substr(0, 200);
   ask.deadline = deadline;
   ask.reopen = request.reopen();

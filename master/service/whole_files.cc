@@ -48,9 +48,10 @@ proto::ReserveFileResponse WholeFiles::Reserve(const proto::CreateRequest& reque
   if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) return response;
   const auto plan = Judge(request);
   if (!plan) return response;
-  auto grant = reserved_.ReserveWhole(&names_, ClientId(request.holder()), plan->site.layout,
-                                      VerifiedUser(request.caller()), last);
-  if (grant) *response.mutable_reserved() = std::move(*grant);
+  auto grant = reserved_.ReserveWhole(&names_, request, plan->site.layout, VerifiedUser(request.caller()), last);
+  if (!grant) return response;
+  response.set_missing_replicas(plan->site.layout.replication - static_cast<uint32_t>(grant->chain_size()));
+  *response.mutable_reserved() = std::move(*grant);
   return response;
 }
 

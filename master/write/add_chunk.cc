@@ -210,6 +210,7 @@ Task<AddChunk::Replicas> AddChunk::CreateReplicas(Attempt attempt, Entry file, s
     std::vector<Task<Result<Created>>> tasks;
     for (ServerId target : targets) {
       servers_.NoteCreation(target);
+      servers_.writes().Began(attempt.writer.chunk, target, env_.Now());
       tasks.push_back(CreateOne(attempt, file, target));
     }
     const Mono begun = env_.Now();
@@ -244,7 +245,9 @@ void AddChunk::NoteSlow(const std::vector<ServerId>& targets, const std::vector<
   for (size_t i = 0; i < targets.size(); ++i) {
     const bool silent = !results[i] && results[i].error().code == Code::kDeadlineExceeded;
     const Nanos time = results[i] ? results[i]->received - begun : Nanos(0);
-    if (silent || (time >= usual * kMuchSlower && time >= usual + kFelt)) servers_.NoteSlow(targets[i]);
+    // On the full link of a server with other writes, one lost TCP segment causes such a delay.
+    const bool busy = servers_.writes().Of(targets[i]) > 1;
+    if (silent || (!busy && time >= usual * kMuchSlower && time >= usual + kFelt)) servers_.NoteSlow(targets[i]);
   }
 }
 
@@ -311,6 +314,7 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
 }
 
 Task<> AddChunk::Discard(Attempt attempt, record::Chunk record, size_t ordered) {
+  servers_.writes().Ended(attempt.writer.chunk);
   // An order without an answer may have been obeyed, or will be.
   if (ordered == 0) co_return;
   Batch batch;

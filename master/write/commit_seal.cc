@@ -171,6 +171,7 @@ void CommitSeal::Committed(const proto::CommitSealRequest& request, record::Chun
     TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, before, static_cast<uint64_t>(before.members_size()));
   }
   leases_.Void(chunk);
+  servers_.writes().Ended(chunk);
   if (request.drop_empty()) return;
   NoteSealed(request, before);
   before.set_length(request.length());

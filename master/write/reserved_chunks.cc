@@ -42,14 +42,14 @@ std::optional<proto::WriteGrant> ReservedChunks::Reserve(const proto::FileStatus
   return Keep(writer, layout, members, std::nullopt);
 }
 
-std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, ClientId holder, FileLayout layout,
-                                                              const std::string& user, Placed* last) {
+std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, const proto::CreateRequest& request,
+                                                              FileLayout layout, const std::string& user, Placed* last) {
   ForgetSome();
-  if (last->members.empty() || last->layout != layout) *last = {layout, Members(layout)};
+  if (last->members.empty() || last->layout != layout) *last = {layout, MembersOfWhole(layout, request)};
   const std::vector<ServerId>& members = last->members;
   if (members.empty() || reserved_.size() >= kMostForWhole) return std::nullopt;
   const InodeId inode = names->NewId();
-  return Keep({ChunkId(), inode, sessions_.NewGeneration(inode), holder, user}, layout, members,
+  return Keep({ChunkId(), inode, sessions_.NewGeneration(inode), ClientId(request.holder()), user}, layout, members,
               env_.Now() + kWholeStands);
 }
 
@@ -61,6 +61,20 @@ std::vector<ServerId> ReservedChunks::Members(FileLayout layout, const std::stri
   place.tie = env_.Random();
   std::vector<ServerId> members = Place(place, servers_.Candidates());
   if (members.size() < place.count) members.clear();
+  return members;
+}
+
+std::vector<ServerId> ReservedChunks::MembersOfWhole(FileLayout layout, const proto::CreateRequest& request) const {
+  if (!request.accepts_fewer_replicas() || PICKET_MUTANT(whole_when_degraded)) return Members(layout);
+  PlacementRequest place{.count = layout.replication, .chunk_bytes = layout.chunk_size, .tie = env_.Random()};
+  for (const proto::Hop& hop : request.unreachable()) {
+    if (place.exclude.size() == servers_.all().size()) break;
+    if (servers_.IsUp(ServerId(hop.server()), Incarnation(hop.incarnation()))) place.exclude.emplace_back(hop.server());
+  }
+  std::vector<ServerId> members = Place(place, servers_.Candidates());
+  // Soon after a start, the missing servers may be about to register. Adding a chunk waits for them.
+  const bool more_expected = members.size() + place.exclude.size() < place.count && env_.Now() < servers_.complete_by();
+  if (more_expected || members.size() < std::min(min_write_replicas_, layout.replication)) members.clear();
   return members;
 }
 

@@ -27,8 +27,10 @@ namespace picket {
 
 class ReservedChunks {
  public:
-  ReservedChunks(Env& env, SessionTable& sessions, ChunkTable& chunks, ServerTable& servers, LeaseGiver& giver)
-      : env_(env), sessions_(sessions), chunks_(chunks), servers_(servers), giver_(giver) {}
+  ReservedChunks(Env& env, SessionTable& sessions, ChunkTable& chunks, ServerTable& servers, LeaseGiver& giver,
+                 uint32_t min_write_replicas)
+      : env_(env), sessions_(sessions), chunks_(chunks), servers_(servers), giver_(giver),
+        min_write_replicas_(min_write_replicas) {}
 
   // The first chunk of the new file `created`, for its writer. Nothing when the session is over, or fewer servers are
   // fit than the file's goal says: then the writer adds a chunk, which waits for them.
@@ -47,8 +49,9 @@ class ReservedChunks {
     std::vector<ServerId> members;
   };
   // The same two for a file that does not exist yet, and gets its id here. What is taken, or asked for too late, is
-  // reserved no more. Only the same holder and `user` (see ChunkWriter) can take it.
-  std::optional<proto::WriteGrant> ReserveWhole(Namespace* names, ClientId holder, FileLayout layout,
+  // reserved no more. Only the same holder and `user` (see ChunkWriter) can take it. If the request accepts it, the
+  // file gets as few as min_write_replicas members when no more servers are available.
+  std::optional<proto::WriteGrant> ReserveWhole(Namespace* names, const proto::CreateRequest& request, FileLayout layout,
                                                 const std::string& user, Placed* last);
   std::optional<record::Chunk> TakeWhole(ChunkId chunk, ClientId holder, const std::string& user = {});
   bool Stands(ChunkId chunk) const;
@@ -65,6 +68,7 @@ class ReservedChunks {
   };
   // None when too few are fit.
   std::vector<ServerId> Members(FileLayout layout, const std::string& preferred_host = "") const;
+  std::vector<ServerId> MembersOfWhole(FileLayout layout, const proto::CreateRequest& request) const;
   proto::WriteGrant Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
                          std::optional<Mono> until);
   bool Stands(const Reserved& reserved) const;
@@ -76,6 +80,7 @@ class ReservedChunks {
   ChunkTable& chunks_;
   ServerTable& servers_;
   LeaseGiver& giver_;
+  const uint32_t min_write_replicas_;
   std::map<ChunkId, Reserved> reserved_;
   ChunkId looked_at_;
 };

@@ -77,6 +77,8 @@ void ChunkStream::Transmit(proto::WritePacketRequest request, Payload payload, S
   request.set_acked_length(acked_);
   request.set_target_incarnation(grant_.chain(0).incarnation());
   request.set_unsynced_seal(!sync_at_seal_);
+  sent.bytes = payload.size();
+  sent.at = env_.Now();
   auto call = channel_->Start(proto::WRITE_PACKET, request.SerializeAsString(), std::move(payload),
                               sent.sync ? kSyncTimeout : kPacketTimeout);
   ++in_flight_;
@@ -96,6 +98,11 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
   }
   if (proto::WritePacketResponse response; sent.serial != 0 && response.ParseFromString(answer->body)) {
     self->congested_ = response.congested();
+    if (response.members_size() == self->grant_.chain_size()) {
+      const Mono now = self->env_.Now();
+      const auto slow = self->detector_.Observe({sent.bytes, now - sent.at, self->channel_->local()}, response, now);
+      if (slow) self->slow_member_ = ServerId(self->grant_.chain(*slow).server());
+    }
   }
   self->told_ = std::max(self->told_, sent.acked);
   self->acked_ = std::max(self->acked_, sent.end);

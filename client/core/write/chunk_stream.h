@@ -15,6 +15,7 @@
 
 #include "client/core/session/packet.h"
 #include "client/core/session/spare_channels.h"
+#include "client/core/write/slow_member.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
@@ -80,6 +81,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   uint64_t synced_serial() const { return synced_serial_; }
   // What the last answer to a packet said; nothing before the first.
   std::optional<bool> congested() const { return congested_; }
+  // The member whose link holds the pipeline back, if one was found.
+  ServerId slow_member() const { return slow_member_; }
   const std::optional<Error>& broken() const { return broken_; }
   // Broken because the primary does not honour the token's key: nothing that was refused so was applied.
   bool expired() const { return broken_ && broken_->code == Code::kTokenExpired; }
@@ -91,6 +94,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
     uint64_t serial = 0;  // 0: outside the sequence
     bool sync = false;
     uint64_t acked = 0;   // when it was sent
+    uint64_t bytes = 0;
+    Mono at = {};
   };
   void TransmitNext(proto::WritePacketRequest request, Payload payload);
   void Transmit(proto::WritePacketRequest request, Payload payload, Sent sent);
@@ -113,6 +118,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   size_t in_flight_ = 0;
   bool reusable_ = true;  // the channel has the usual probe time-out
   std::optional<bool> congested_;
+  SlowMemberDetector detector_;
+  ServerId slow_member_;
   std::optional<Error> broken_;
 };
 

@@ -10,6 +10,11 @@
 namespace picket {
 namespace {
 
+// A lost connection is not enough: the server may have closed an idle one, or restarted.
+bool IsUnreachable(const Error& error) {
+  return (error.code == Code::kDeadlineExceeded || error.code == Code::kUnavailable) && !IsLocalShortage(error.os_error);
+}
+
 // Any member can be the first. A small put takes one to which others are on their way: they share system calls there and
 // on the way on, and a sync on each disk.
 std::shared_ptr<SpareChannels::Shared> WayIn(Env* env, SpareChannels* spares, const proto::WriteGrant& reserved,
@@ -51,7 +56,7 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
   if (!reply) {
     way->failed = true;
     // It would have named another one in time.
-    if (reply.error().code == Code::kDeadlineExceeded && reply.error().server == 0) reply.error().server = way->to.server();
+    if (IsUnreachable(reply.error()) && reply.error().server == 0) reply.error().server = way->to.server();
     co_return Fail(std::move(reply).error());
   }
   if (way.use_count() == 1 && !way->failed) spares->Keep(way->to, std::move(way->channel));
@@ -75,6 +80,23 @@ Task<Result<proto::SealResponse>> ChunkPuts::Put(ReservedPut put) {
   for (const proto::Hop& member : put.reserved->chain()) route.second.emplace_back(member.server(), member.incarnation());
   std::ranges::sort(route.second);
   return batches_.Add(std::move(route), std::move(put), bytes);
+}
+
+bool ChunkPuts::NoteFailure(const proto::WriteGrant& reserved, const Error& error) {
+  const auto member = std::ranges::find(reserved.chain(), error.server, &proto::Hop::server);
+  if (!IsUnreachable(error) || member == reserved.chain().end()) return false;
+  unreachable_[member->server()] = {member->incarnation(), env_.Now() + kUnreachableFor};
+  return true;
+}
+
+void ChunkPuts::NameUnreachable(proto::CreateRequest* request) {
+  std::erase_if(unreachable_, [&](const auto& entry) { return entry.second.until <= env_.Now(); });
+  request->clear_unreachable();
+  for (const auto& [server, entry] : unreachable_) {
+    proto::Hop* const hop = request->add_unreachable();
+    hop->set_server(server);
+    hop->set_incarnation(entry.incarnation);
+  }
 }
 
 Task<std::vector<Result<proto::SealResponse>>> ChunkPuts::Send(Route, std::vector<ReservedPut> puts) {

@@ -34,12 +34,23 @@ class ChunkPuts {
 
   Task<Result<proto::SealResponse>> Put(ReservedPut put);
 
+  // The master takes longer than a client to notice that a server is gone. These two tell it with each reservation.
+  // Returns whether the error says that a member is unreachable.
+  bool NoteFailure(const proto::WriteGrant& reserved, const Error& error);
+  void NameUnreachable(proto::CreateRequest* request);
+  static constexpr Nanos kUnreachableFor = 15s;
+
  private:
   using Route = std::pair<bool, std::vector<std::pair<uint64_t, uint64_t>>>;  // sync; servers and their incarnations
   Task<std::vector<Result<proto::SealResponse>>> Send(Route, std::vector<ReservedPut> puts);
 
   Env& env_;
   const std::shared_ptr<SpareChannels> spares_;
+  struct Unreachable {
+    uint64_t incarnation = 0;
+    Mono until;
+  };
+  std::map<uint64_t, Unreachable> unreachable_;  // by server
   bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know
   Batcher<Route, ReservedPut, Result<proto::SealResponse>> batches_{env_, std::bind_front(&ChunkPuts::Send, this)};
 };

@@ -134,6 +134,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   // The master takes the chunk for sealed; if it is the last, the file is closed with it.
   Task<Result<proto::CommitSealResponse>> Commit(proto::WriteGrant grant, uint64_t length, proto::SealResponse sealed,
                                                  bool sync, bool last);
+  void LeaveSlowMember();
   void SendNext();
   void Absorb();
   // `acked`: so many bytes of the chunk were acknowledged, to this writer or to the one before it.
@@ -206,6 +207,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   WritePatience patience_{env_, options_.patience};
   PipelineRecovery recovery_{env_, master_, health_, patience_};
 
+  Mono keep_members_until_;     // no slow member is replaced before
   bool may_put_ = false;        // its reserved chunk was not tried yet
   bool closing_ = false;
   bool finishing_ = false;      // the closing request is on its way: its answer decides

@@ -12,6 +12,7 @@ namespace picket {
 Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
   while (!self->ended_) {
     self->Absorb();
+    self->LeaveSlowMember();
     const Step step = self->NextStep();
     if (step != Step::kWait) {
       auto done = co_await self->Act(step);
@@ -90,6 +91,18 @@ void WriteSession::Absorb() {
     news = true;
   }
   if (news) news_->NotifyAll();
+}
+
+// Starts a pipeline recovery, in which the master replaces the member.
+void WriteSession::LeaveSlowMember() {
+  constexpr Nanos kBetweenReplacements = 60s;  // in case it does not help
+  if (!stream_ || !stream_->slow_member() || stream_->broken() || PICKET_MUTANT(client_leaves_slow_member)) return;
+  const bool spare = static_cast<int>(opened_.live_servers) > stream_->grant().chain_size();
+  const bool all_sent = stream_->end() == chunk_size_ || (closing_ && sent_ == queue_.size());
+  if (!spare || all_sent || env_.Now() < keep_members_until_) return;
+  keep_members_until_ = env_.Now() + kBetweenReplacements;
+  stream_->Break(Error(Code::kUnavailable, "the link of chunkserver " + ToString(stream_->slow_member()) +
+                                               " is much slower than those of the other replicas"));
 }
 
 void WriteSession::SendNext() {
@@ -220,6 +233,7 @@ Task<Status> WriteSession::Recover() {
              cause.ToString());
   PipelineRecovery::Writer writer{[this] { return Running(); }, [this, old](proto::GrantRequest* request) {
                                     request->set_acked_length(old->acked());
+                                    request->set_slow_server(old->slow_member().value);
                                     Sign(request);
                                   }};
   auto grant = co_await recovery_.Regrant(old->grant(), cause, std::move(writer));
