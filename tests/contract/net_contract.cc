@@ -361,6 +361,28 @@ Task<> FileSlices(EnvFixture* f, std::string dir) {
 }
 TEST_P(NetContract, FileSlicesAreSentInPlace) { RunTask(FileSlices(fixture_.get(), fixture_->dir(0))); }
 
+// More is sent than the sockets hold, and the peer reads nothing until the sender has released the file.
+Task<> RecalledSlices(EnvFixture* f, std::string dir) {
+  constexpr size_t kSlices = 48;
+  Pair p;
+  if (!co_await Connect(f, &p)) co_return;
+  const std::shared_ptr<File> file = (co_await f->env(0).fs().Open(dir + "/f", OpenMode::kCreateNew)).value();
+  const Buffer data = Pattern(kMaxFramePayload, 4);
+  EXPECT_TRUE(co_await file->WriteAt(0, data));
+  const auto recalled = std::make_shared<bool>(false);
+  for (size_t i = 0; i < kSlices; ++i) EXPECT_TRUE(p.client->Send(Frame("slice", FileSlice{file, 0, data.size(), recalled})));
+  co_await f->env(0).Sleep(200ms);
+  EXPECT_GT(p.client->UnacknowledgedBytes(), 0u);
+  *recalled = true;
+  for (int i = 0; i < 400 && recalled.use_count() > 1; ++i) co_await f->env(0).Sleep(25ms);
+  EXPECT_EQ(recalled.use_count(), 1);
+  for (size_t i = 0; i < kSlices; ++i) ExpectFrame(co_await p.server->Recv(), "slice", data.view());
+  EXPECT_GE(p.server->ReceivedBytes(), kSlices * data.size());
+  for (int i = 0; i < 400 && p.client->UnacknowledgedBytes() > 0; ++i) co_await f->env(0).Sleep(25ms);
+  EXPECT_EQ(p.client->UnacknowledgedBytes(), 0u);
+}
+TEST_P(NetContract, RecalledSlicesDoNotWaitForThePeer) { RunTask(RecalledSlices(fixture_.get(), fixture_->dir(0))); }
+
 // The connection's handle dies in the hands of one task while another still receives.
 Task<> DestroyUnderReceiver(EnvFixture* f) {
   Pair p;

@@ -1,6 +1,7 @@
 #include "client/cli/copy/download.h"
 
 #include <atomic>
+#include <chrono>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -34,26 +35,14 @@ Error InterruptedError() {
   return MadeError(ErrorKind::kInternal, "INTERRUPTED", "stopped by a signal", "nothing was left behind");
 }
 
-Result<uint64_t> ReadInOrder(Reader& reader, int fd, Progress& progress) {
-  uint64_t offset = 0;
-  while (true) {
-    if (Interrupted()) return std::unexpected(InterruptedError());
-    const auto bytes = reader.Next();
-    if (!bytes) return std::unexpected(bytes.error());
-    if (bytes->empty()) return offset;
-    if (auto written = WriteLocalAt(fd, offset, *bytes); !written) return std::unexpected(written.error());
-    offset += bytes->size();
-    progress.AddDone(bytes->size());
-  }
-}
-
 // Ranges of one chunk each, taken by whoever is free.
 class RangeReader {
  public:
   RangeReader(Reader& reader, int fd, Progress& progress, uint64_t length, uint64_t range_bytes)
       : reader_(reader), fd_(fd), progress_(progress), length_(length), range_bytes_(range_bytes) {}
 
-  Result<uint64_t> Run(uint32_t streams) {
+  Result<uint64_t> Run(uint32_t streams, uint64_t already_copied = 0) {
+    copied_ = begin_ = already_copied;
     {
       std::vector<std::jthread> workers;
       for (uint32_t i = 0; i < streams; ++i) workers.emplace_back([this] { Work(); });
@@ -69,7 +58,7 @@ class RangeReader {
       const uint64_t from = next_.fetch_add(range_bytes_);
       if (from >= length_) return;
       const uint64_t to = std::min(length_, from + range_bytes_);
-      if (auto done = CopyRange(from, to, block); !done) {
+      if (auto done = CopyRange(std::max(from, begin_), to, block); !done) {
         std::lock_guard lock(mutex_);
         if (!error_) error_ = done.error();
         next_ = length_;
@@ -97,11 +86,41 @@ class RangeReader {
   Progress& progress_;
   const uint64_t length_;
   const uint64_t range_bytes_;
+  uint64_t begin_ = 0;
   std::atomic<uint64_t> next_ = 0;
   std::atomic<uint64_t> copied_ = 0;
   std::mutex mutex_;
   std::optional<Error> error_;
 };
+
+// Reading in order uses only the servers of one chunk at a time. If the first pieces show that these may be the
+// bottleneck, the rest is read from several chunks at once. That costs copies, which only pays below about 400 MB/s,
+// and it gains nothing behind a very slow link.
+Result<uint64_t> ReadInOrder(Reader& reader, int fd, Progress& progress) {
+  constexpr uint64_t kTrialBytes = 16 << 20;
+  constexpr std::chrono::milliseconds kFastTrial(40);
+  constexpr std::chrono::seconds kSlowTrial(8);
+  constexpr uint32_t kChunksAtOnce = 6;
+  const client::FileStatus& status = reader.status();
+  // The change discards up to 8 MiB of read-ahead, which must be a small part of the file.
+  const bool divisible = !status.open && status.length >= std::max(8 * kTrialBytes, 2 * status.chunk_size);
+  std::chrono::nanoseconds waited{};
+  uint64_t offset = 0;
+  while (true) {
+    if (Interrupted()) return std::unexpected(InterruptedError());
+    if (divisible && offset == kTrialBytes && waited > kFastTrial && waited < kSlowTrial) {
+      return RangeReader(reader, fd, progress, status.length, status.chunk_size).Run(kChunksAtOnce, offset);
+    }
+    const auto asked = std::chrono::steady_clock::now();
+    const auto bytes = reader.Next();
+    waited += std::chrono::steady_clock::now() - asked;
+    if (!bytes) return std::unexpected(bytes.error());
+    if (bytes->empty()) return offset;
+    if (auto written = WriteLocalAt(fd, offset, *bytes); !written) return std::unexpected(written.error());
+    offset += bytes->size();
+    progress.AddDone(bytes->size());
+  }
+}
 
 }  // namespace
 

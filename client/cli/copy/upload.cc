@@ -80,7 +80,7 @@ class Warnings {
   Warnings(Context& context, const std::string& path, const Writer& writer)
       : context_(context), path_(path), writer_(writer) {}
   void Pass() {
-    for (; passed_ < writer_.warnings().size(); ++passed_) context_.Warn(path_, writer_.warnings()[passed_]);
+    for (; passed_ < writer_.warnings().size(); ++passed_) context_.WarnOnce(path_, writer_.warnings()[passed_]);
   }
 
  private:
@@ -113,7 +113,7 @@ Result<client::FileStatus> Upload(Context& context, client::Client& client, Prog
   if (head->size() < room) {
     std::vector<std::string> warnings;
     auto written = client.WriteFile(path, *head, options, &warnings);
-    for (const std::string& warning : warnings) context.Warn(path, warning);
+    for (const std::string& warning : warnings) context.WarnOnce(path, warning);
     if (written) progress.AddDone(head->size());
     return written;
   }
@@ -153,7 +153,7 @@ BatchResults UploadBatch::Write(Context& context, client::Client& client, Progre
   if (Interrupted()) return std::move(results_);
   const auto written = client.WriteFiles(files_);
   for (size_t i = 0; i < written.size(); ++i) {
-    for (const std::string& warning : written[i].warnings) context.Warn(files_[i].path, warning);
+    for (const std::string& warning : written[i].warnings) context.WarnOnce(files_[i].path, warning);
     if (written[i].status) {
       progress.AddDone(files_[i].bytes.size());
       results_[indices_[i]] = written[i].status->length;

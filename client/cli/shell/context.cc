@@ -139,6 +139,13 @@ void Context::Fail(std::string_view object, ExitCode code, std::string_view caus
 
 void Context::Warn(std::string_view object, std::string_view text) { Report(object, fmt::format("warning: {}", text)); }
 
+void Context::WarnOnce(std::string_view object, const std::string& text) {
+  std::unique_lock lock(mutex_);
+  if (++repeated_warnings_[text] > 1) return;
+  lock.unlock();
+  Warn(object, text);
+}
+
 void Context::Note(std::string_view text) {
   if (options.verbose) Report("", text);
 }
@@ -153,6 +160,9 @@ int Context::UsageError(std::string_view text) {
 }
 
 int Context::Finish() {
+  for (const auto& [text, count] : std::exchange(repeated_warnings_, {})) {
+    if (count > 1) Warn("", fmt::format("{} files were written with this warning: {}", count, text));
+  }
   out.Flush();
   if (Interrupted()) return InterruptedExitCode();
   return outcome_.exit_code();

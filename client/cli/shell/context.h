@@ -2,6 +2,7 @@
 // and the tally that becomes the exit code. Reports may come from any thread.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -54,6 +55,8 @@ class Context {
   void Fail(std::string_view object, const client::Error& error);
   void Fail(std::string_view object, ExitCode code, std::string_view cause);
   void Warn(std::string_view object, std::string_view text);
+  // For a warning about the cluster that every written file would repeat. Finish prints how many had it.
+  void WarnOnce(std::string_view object, const std::string& text);
   // With -v only.
   void Note(std::string_view text);
   // A warning, "waiting for ...". It leaves standard output alone, so it may be called while another thread prints.
@@ -70,6 +73,7 @@ class Context {
 
   std::mutex mutex_;
   Outcome outcome_;
+  std::map<std::string, uint64_t> repeated_warnings_;
   std::unique_ptr<client::Client> client_;
 };
 

@@ -2,7 +2,7 @@
 // readable later. Every byte returned was verified against its block's CRC32C.
 //
 // Chunk bytes come from readable replicas; a bad, slow, stale or dead one costs a try at another, never
-// an error while one can serve. Bounded: kMaxInFlight pieces of at most 1 MiB per reader.
+// an error while one can serve. Bounded: kMaxInFlight pieces of at most 1 MiB are read ahead.
 // ReadAt and Length may run at once; Read and Seek are for one caller.
 #pragma once
 
@@ -38,6 +38,7 @@ class FileReader {
   const proto::FileStatus& status() const;
 
   static constexpr size_t kMaxInFlight = 8;
+  static constexpr size_t kMaxPieces = 32;  // in flight, with those of concurrent ReadAt calls
 
  private:
   std::shared_ptr<OpenFile> file_;

@@ -51,7 +51,7 @@ Task<Result<uint64_t>> OpenFile::Length(std::shared_ptr<OpenFile> self) {
 
 Task<Result<Buffer>> OpenFile::ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size,
                                          uint64_t lane) {
-  while (self->in_flight_ >= FileReader::kMaxInFlight) co_await self->slot_free_.Wait();
+  while (self->in_flight_ >= FileReader::kMaxPieces) co_await self->slot_free_.Wait();
   ++self->in_flight_;
   const uint64_t chunk_size = self->status_.chunk_size();
   const bool in_open = self->open_end_ > offset && self->open_end_ / chunk_size == offset / chunk_size;
