@@ -23,6 +23,9 @@ struct Config {
   size_t socket_buffer_bytes = 4 << 20;        // unread bytes at a receiver before the sender stalls
   Nanos give_up = 20s;                         // a connection without acknowledgements breaks
   double payload_corruption = 0.0;             // chance that a frame's payload arrives with a bit flipped
+  // Not 0: every node has a link of this rate in each direction (links.h), in place of network_bytes_per_s.
+  uint64_t link_bytes_per_s = 0;
+  Nanos link_queue = 20ms;                     // the delay that a saturated link adds
 
   // Disks.
   Nanos disk_latency_min = 10us;

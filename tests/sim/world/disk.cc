@@ -50,7 +50,7 @@ Status SimDisk::Enter(bool change, bool broken, std::string_view what) {
 }
 
 uint64_t SimDisk::UsedPages() const {
-  uint64_t used = 0;
+  uint64_t used = foreign_bytes / Inode::kPage;
   for (auto& [path, inode] : current_) used += inode->charged_pages();
   return used;
 }
@@ -281,18 +281,44 @@ void SimDisk::StartWriteback(Inode& inode, uint64_t offset, uint64_t size) {
   if (!node_.dying() && !faults.fail_writes) inode.Writeback(offset, size, rng_);
 }
 
+Nanos SimDisk::TransferTime(size_t bytes) const {
+  const uint64_t rate = device ? device->bytes_per_s : node_.world().config().disk_bytes_per_s;
+  return Nanos(static_cast<int64_t>(bytes * 1'000'000'000ull / rate));
+}
+
 Nanos SimDisk::AccessTime(size_t bytes) {
   const Config& c = node_.world().config();
   return faults.extra_latency + Nanos(rng_.Range(c.disk_latency_min.count(), c.disk_latency_max.count())) +
-         Nanos(static_cast<int64_t>(bytes * 1'000'000'000ull / c.disk_bytes_per_s));
+         TransferTime(bytes);
 }
 
 Nanos SimDisk::SyncTime() {
+  if (device) return faults.extra_latency + device->sync_time;
   const Config& c = node_.world().config();
   return faults.extra_latency + Nanos(rng_.Range(c.sync_latency_min.count(), c.sync_latency_max.count()));
 }
 
+Nanos SimDisk::QueueAccess(size_t bytes) {
+  if (!device) return AccessTime(bytes);
+  const Nanos now = node_.world().now();
+  device_free_at_ = std::max(device_free_at_, now) + TransferTime(bytes);
+  last_sync_start_.reset();
+  return device_free_at_ - now + AccessTime(0);
+}
+
+Nanos SimDisk::QueueSync() {
+  if (!device) return SyncTime();
+  const Nanos now = node_.world().now();
+  if (!last_sync_start_ || *last_sync_start_ <= now) {
+    last_sync_start_ = std::max(device_free_at_, now);
+    device_free_at_ = *last_sync_start_ + device->sync_time;
+  }
+  return device_free_at_ - now + faults.extra_latency;
+}
+
 void SimDisk::LosePower() {
+  device_free_at_ = {};
+  last_sync_start_.reset();
   std::set<std::string> broken;
   for (NameOp& op : journal_) {
     const bool kept = rng_.Chance(node_.world().config().name_survival) &&

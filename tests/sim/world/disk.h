@@ -46,9 +46,18 @@ class SimDisk {
     std::optional<uint64_t> lose_power_at;
   };
 
+  // A device that serves one read, write or sync at a time, in order of arrival, with no cache in front of it.
+  struct Device {
+    uint64_t bytes_per_s = 100'000'000;
+    Nanos sync_time = 8ms;
+  };
+
   explicit SimDisk(Node& node);
 
   Faults faults;
+  // May change at any time. Without one, operations take the times of Config and do not wait for each other.
+  std::optional<Device> device;
+  uint64_t foreign_bytes = 0;  // space that other programs use
 
   Result<InodePtr> Open(const std::string& path, OpenMode mode);
   Status Rename(const std::string& from, const std::string& to);
@@ -71,6 +80,10 @@ class SimDisk {
   // Time an operation takes, by its kind and size.
   Nanos AccessTime(size_t bytes);
   Nanos SyncTime();
+  // The same, including the wait for the device, which the operation then occupies. Consecutive syncs that wait
+  // share one flush.
+  Nanos QueueAccess(size_t bytes);
+  Nanos QueueSync();
 
   // For checkers and faults; no time, no errors.
   InodePtr Find(const std::string& path) const;
@@ -107,6 +120,7 @@ class SimDisk {
   void MakeAllDurable();
   static void Apply(Names* names, const NameOp& op);
   uint64_t UsedPages() const;
+  Nanos TransferTime(size_t bytes) const;
 
   Node& node_;
   Rng rng_;
@@ -114,6 +128,8 @@ class SimDisk {
   Names durable_;
   std::vector<NameOp> journal_;
   uint64_t operations_ = 0;
+  Nanos device_free_at_{};
+  std::optional<Nanos> last_sync_start_;  // if a sync is last in the queue
 };
 
 }  // namespace picket::sim

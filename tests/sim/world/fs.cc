@@ -47,7 +47,7 @@ class KernelFile final : public File {
 
 Task<Result<size_t>> SimFile::ReadAt(uint64_t offset, Buffer into) {
   const InodePtr inode = inode_;
-  const Around time(node_, node_.disk().AccessTime(into.size()));
+  const Around time(node_, node_.disk().QueueAccess(into.size()));
   co_await node_.Sleep(time.before);
   auto n = node_.disk().Read(*inode, offset, into.span());
   co_await node_.Sleep(time.after);
@@ -57,7 +57,7 @@ Task<Result<size_t>> SimFile::ReadAt(uint64_t offset, Buffer into) {
 Task<Status> SimFile::WriteAt(uint64_t offset, Buffer data) {
   if (!writable_) co_return Fail(Code::kIoError, "write: the file is open for reading only");
   const InodePtr inode = inode_;
-  const Around time(node_, node_.disk().AccessTime(data.size()));
+  const Around time(node_, node_.disk().QueueAccess(data.size()));
   co_await node_.Sleep(time.before);
   auto status = node_.disk().Write(*inode, offset, data.span());
   co_await node_.Sleep(time.after);
@@ -66,7 +66,7 @@ Task<Status> SimFile::WriteAt(uint64_t offset, Buffer data) {
 
 Task<Status> SimFile::Sync() {
   const InodePtr inode = inode_;
-  const Around time(node_, node_.disk().SyncTime());
+  const Around time(node_, node_.disk().QueueSync());
   co_await node_.Sleep(time.before);
   auto status = node_.disk().SyncInode(*inode, /*with_names=*/false);
   co_await node_.Sleep(time.after);
@@ -127,7 +127,7 @@ Task<Status> SimFs::MakeDir(std::string path) {
 }
 
 Task<Status> SimFs::SyncDir(std::string dir) {
-  const Around time(node_, node_.disk().SyncTime());
+  const Around time(node_, node_.disk().QueueSync());
   co_await node_.Sleep(time.before);
   auto status = node_.disk().SyncDir(dir);
   co_await node_.Sleep(time.after);
@@ -178,7 +178,7 @@ class SimVolume final : public Volume {
  public:
   explicit SimVolume(Node& node) : node_(node) {}
   Task<Status> Sync() override {
-    const Around time(node_, node_.disk().SyncTime());
+    const Around time(node_, node_.disk().QueueSync());
     co_await node_.Sleep(time.before);
     auto status = node_.disk().SyncAll();
     co_await node_.Sleep(time.after);

@@ -77,6 +77,8 @@ size_t Inode::Read(uint64_t offset, std::span<std::byte> into) const {
 }
 
 void Inode::Write(uint64_t offset, std::span<const std::byte> data, double writeback_chance, Rng& rng) {
+  // Shared and copied on write, so that tests can store gigabytes that are mostly zeros.
+  static const auto zeros = std::make_shared<Page>();
   charged_ += NewPages(offset, data.size());
   for (size_t done = 0; done < data.size();) {
     const uint64_t at = offset + done;
@@ -91,7 +93,12 @@ void Inode::Write(uint64_t offset, std::span<const std::byte> data, double write
       }
     }
     dirty |= bits;
-    std::memcpy(Writable(&current_, page).data() + begin, data.data() + done, step);
+    if (step == kPage && std::memcmp(data.data() + done, zeros->data(), kPage) == 0) {
+      if (current_.size() <= page) current_.resize(PagesOf(offset + data.size()));
+      current_[page] = zeros;
+    } else {
+      std::memcpy(Writable(&current_, page).data() + begin, data.data() + done, step);
+    }
     done += step;
   }
   size_ = std::max(size_, offset + data.size());

@@ -9,16 +9,7 @@
 namespace picket::sim {
 namespace {
 
-Nanos Latency(World& world) {
-  const Config& c = world.config();
-  Rng& rng = world.net_rng();
-  Nanos t(rng.Range(c.latency_min.count(), c.latency_max.count()));
-  if (rng.Chance(c.tail_chance)) t += Nanos(rng.Range(0, c.tail_max.count()));
-  if (c.loss > 0) {
-    for (Nanos rto = c.retransmit_min; rng.Chance(c.loss); rto *= 2) t += rto;
-  }
-  return t;
-}
+constexpr uint64_t kMinSendBufferBytes = 64 << 10;
 
 std::string LostTo(const std::string& peer, std::string_view why) {
   return fmt::format("connection to {}: {}", peer, why);
@@ -41,6 +32,54 @@ void Socket::Join(const std::shared_ptr<Socket>& a, const std::shared_ptr<Socket
   a->connection_ = b->connection_ = ++a->world_.connections_;
   a->peer_node_ = &node_b;
   b->peer_node_ = &node_a;
+  a->OpenFlow();
+  b->OpenFlow();
+}
+
+void Socket::OpenFlow() {
+  const std::vector<Link*> path = world_.links().Path(node_, *peer_node_);
+  if (path.empty()) return;
+  flow_.emplace(world_, path, weak_from_this(), [this] {
+    if (!retrying_) Arrive();
+  });
+}
+
+size_t Socket::unacknowledged_bytes() const {
+  if (!flow_) return queued_bytes_;
+  return wire_.empty() ? 0 : wire_.back().end - flow_->acknowledged();
+}
+
+// Linux sizes the buffer at twice the congestion window.
+uint64_t Socket::SendBufferBytes() const {
+  return flow_ ? std::min(std::max(2 * flow_->Window(), kMinSendBufferBytes), world_.config().socket_buffer_bytes) : 0;
+}
+
+size_t Socket::queued_bytes() const {
+  const size_t bytes = unacknowledged_bytes();
+  return bytes - std::min<size_t>(bytes, SendBufferBytes());
+}
+
+void Socket::OfferToFlow(Nanos disk_time) {
+  const Frame& frame = wire_.back().frame;
+  stream_bytes_ += std::max<size_t>(frame.header.size() + frame.payload.size(), 1);  // an empty frame travels too
+  wire_.back().end = stream_bytes_;
+  ready_at_ = std::max(ready_at_, world_.now() + disk_time);
+  // An event even if it is ready now, so that frames sent together share segments.
+  world_.At(ready_at_, [self = shared_from_this(), end = stream_bytes_] {
+    self->ready_bytes_ = self->world_.now() >= self->ready_at_ ? self->stream_bytes_ : end;
+    self->UpdateFlow();
+  });
+}
+
+void Socket::UpdateFlow() { flow_->SendUpTo(wire_.empty() ? 0 : std::min(ready_bytes_, wire_.back().end)); }
+
+void Socket::DropUnbuffered() {
+  if (!flow_) return;
+  while (queued_bytes() > 0) wire_.pop_back();
+  UpdateFlow();
+  if (!wire_.empty()) return;
+  flow_->Cancel();
+  pumping_ = false;
 }
 
 bool Socket::Dead() const { return !node_.alive() || node_.incarnation() != incarnation_; }
@@ -57,7 +96,9 @@ void Socket::WakeDrained() {
 bool Socket::Send(Frame frame) {
   if (!usable() || end_seen_ || node_.dying()) return false;
   PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
+  Nanos disk_time{};
   if (const FileSlice* slice = frame.payload.file()) {
+    if (node_.disk().device) disk_time = node_.disk().QueueAccess(slice->size);
     auto bytes = SimFs::ReadSlice(node_, *slice);
     if (!bytes) {
       Break("cannot read the file to send: " + bytes.error().message);
@@ -67,12 +108,13 @@ bool Socket::Send(Frame frame) {
   }
   for (const auto& observer : world_.send_observers_) observer(node_, *peer_node_, connection_, frame);
   const size_t size = frame.header.size() + frame.payload.size();
-  Nanos arrival = node_.sim_net().Transmit(size) + Latency(world_);
-  arrival = std::max(arrival, last_arrival_ + Nanos(1));
-  last_arrival_ = arrival;
+  if (!flow_) {
+    last_arrival_ = std::max(node_.sim_net().Transmit(size) + disk_time + Latency(world_), last_arrival_ + Nanos(1));
+  }
   queued_bytes_ += size;
   const uint32_t checksum = Crc32c(frame.payload.buffer().view());
-  wire_.push_back({std::move(frame), checksum, arrival});
+  wire_.push_back({std::move(frame), checksum, last_arrival_});
+  if (flow_) OfferToFlow(disk_time);
   if (!pumping_) Pump();
   return true;
 }
@@ -84,10 +126,11 @@ void Socket::Pump() {
     return;
   }
   pumping_ = true;
+  if (flow_) return;  // it calls Arrive
   world_.At(wire_.front().arrival, [self = shared_from_this()] { self->Arrive(); });
 }
 
-// The frame at the head of the wire reaches the other machine, or is lost on the way.
+// The frame at the head of the wire, or a segment of the flow, reaches the other machine, or is lost on the way.
 void Socket::Arrive() {
   if (wire_.empty() || broken_) {
     pumping_ = false;
@@ -122,12 +165,10 @@ void Socket::Arrive() {
     // Try again later; all behind it waits.
     const Nanos again = stalled ? 1ms : std::min(backoff_, Nanos(5s));
     if (lost) backoff_ *= 2;
-    for (Sent& s : wire_) s.arrival = std::max(s.arrival, world_.now() + again);
-    last_arrival_ = std::max(last_arrival_, wire_.back().arrival);
-    Pump();
+    RetryAfter(again);
     return;
   }
-  if (peer && Deliver(*peer)) {
+  if (peer && (flow_ ? DeliverFromFlow(*peer) : Deliver(*peer))) {
     Pump();
     return;
   }
@@ -136,12 +177,39 @@ void Socket::Arrive() {
   if (!world_.IsCut(to, from)) BreakAfter(Latency(world_), "reset by peer");
 }
 
+void Socket::RetryAfter(Nanos delay) {
+  if (flow_) {
+    retrying_ = true;
+    world_.After(delay, [self = shared_from_this()] {
+      self->retrying_ = false;
+      self->Arrive();
+    });
+    return;
+  }
+  for (Sent& s : wire_) s.arrival = std::max(s.arrival, world_.now() + delay);
+  last_arrival_ = std::max(last_arrival_, wire_.back().arrival);
+  Pump();
+}
+
+bool Socket::DeliverFromFlow(Socket& to) {
+  if (!to.Receiving()) return false;
+  to.received_bytes_ += flow_->Acknowledge();
+  while (!wire_.empty() && wire_.front().end <= flow_->acknowledged()) {
+    if (Deliver(to)) continue;
+    wire_.clear();  // a tap has ended the receiver
+    return false;
+  }
+  WakeDrained();
+  return true;
+}
+
 bool Socket::Deliver(Socket& to) {
-  if (to.Dead() || !to.usable() || to.fin_received_) return false;
+  if (!to.Receiving()) return false;
   Sent sent = std::move(wire_.front());
   wire_.pop_front();
   const size_t size = sent.frame.header.size() + sent.frame.payload.size();
   queued_bytes_ -= size;
+  if (!flow_) to.received_bytes_ += size;
   if (Crc32c(sent.frame.payload.buffer().view()) != sent.checksum) {
     world_.Fail("buffer-reuse", "a payload changed after it was sent by " + node_.name() + " to " + peer_name_);
   }
@@ -173,6 +241,7 @@ void Socket::CloseByOwner() {
   Wake();
   if (Dead()) return;  // OnCrash has spoken for it
   node_.sim_net().sockets_.erase(id_);
+  DropUnbuffered();
   if (!broken_ && !pumping_) SendFin();
 }
 
@@ -198,6 +267,7 @@ void Socket::ArriveFin() {
 void Socket::Break(std::string why) {
   if (broken_) return;
   broken_ = LostTo(peer_name_, why);
+  if (flow_) flow_->Cancel();
   wire_.clear();
   queued_bytes_ = 0;
   Wake();
@@ -216,6 +286,7 @@ void Socket::Reset() {
 void Socket::OnCrash(bool power_lost, Rng& rng) {
   reader_ = nullptr;
   drain_waiters_.clear();
+  DropUnbuffered();
   if (power_lost) {
     // What has left the machine travels on; the rest is gone with it.
     while (!wire_.empty() && rng.Chance(0.5)) wire_.pop_back();
@@ -366,7 +437,7 @@ Task<Result<std::unique_ptr<FrameConn>>> SimNet::Connect(Endpoint to, Nanos time
   const Mono deadline = node_.Now() + timeout;
   Nanos retry = 1s;  // of the first packet
   for (;;) {
-    co_await node_.Sleep(std::min(Latency(world), timeout));
+    co_await node_.Sleep(std::min(Latency(world) + world.links().QueueDelay(node_, *peer), timeout));
     const bool reached = peer->powered() && !world.IsCut(node_.index(), peer->index()) &&
                          !world.IsCut(peer->index(), node_.index());
     if (reached && node_.Now() < deadline) break;
@@ -394,7 +465,7 @@ Task<Result<std::unique_ptr<FrameConn>>> SimNet::Connect(Endpoint to, Nanos time
   listener->Offer(std::make_unique<SimConn>(*peer, std::move(there), node_.identity));
   std::unique_ptr<FrameConn> conn =
       std::make_unique<SimConn>(node_, std::move(here), node_.identity ? peer->identity : nullptr);
-  co_await node_.Sleep(Latency(world));
+  co_await node_.Sleep(Latency(world) + world.links().QueueDelay(*peer, node_));
   co_return conn;
 }
 

@@ -6,6 +6,8 @@
 // 2. Closing does not recall what is on the wire: a request on an old connection can arrive after its
 //    retry on a new one.
 // 3. A receiver that does not read stalls its sender at socket_buffer_bytes.
+// 4. Over links of finite bandwidth (links.h) a frame arrives gradually, and closing loses the frames that the
+//    kernel's send buffer had no room for.
 #pragma once
 
 #include <deque>
@@ -39,7 +41,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void OnCrash(bool power_lost, Rng& rng);
 
   bool usable() const { return !closed_ && !broken_; }
-  size_t queued_bytes() const { return queued_bytes_; }
+  size_t queued_bytes() const;
+  size_t unacknowledged_bytes() const;
   uint64_t id() const { return id_; }
   const std::string& peer_name() const { return peer_name_; }
 
@@ -48,9 +51,20 @@ class Socket : public std::enable_shared_from_this<Socket> {
   struct Sent {
     Frame frame;
     uint32_t checksum = 0;  // of the payload, to notice a buffer that changed after it was sent
-    Nanos arrival{};
+    Nanos arrival{};        // without a flow
+    uint64_t end = 0;       // with a flow: the offset in the stream
   };
 
+  void OpenFlow();
+  // Lets the flow send the last frame of the wire, once the disk has read it.
+  void OfferToFlow(Nanos disk_time);
+  // Makes the flow follow the wire, after frames were added or dropped.
+  void UpdateFlow();
+  uint64_t SendBufferBytes() const;
+  void DropUnbuffered();
+  bool DeliverFromFlow(Socket& to);
+  void RetryAfter(Nanos delay);
+  bool Receiving() const { return !Dead() && usable() && !fin_received_; }
   void Pump();
   void Arrive();
   bool Deliver(Socket& to);
@@ -80,6 +94,13 @@ class Socket : public std::enable_shared_from_this<Socket> {
   bool pumping_ = false;
   bool fin_sent_ = false;
 
+  std::optional<Flow> flow_;
+  uint64_t stream_bytes_ = 0;  // given to Send
+  uint64_t ready_bytes_ = 0;   // the prefix of them that does not wait for the disk
+  Nanos ready_at_{};           // of the last frame
+  bool retrying_ = false;
+
+  uint64_t received_bytes_ = 0;
   std::deque<Frame> inbox_;
   size_t inbox_bytes_ = 0;
   bool fin_received_ = false;
@@ -98,6 +119,9 @@ class SimConn final : public FrameConn, public PayloadRelay {
   ~SimConn() override { socket_->CloseByOwner(); }
   bool Send(Frame frame) override { return socket_->Send(std::move(frame)); }
   size_t QueuedBytes() const override { return socket_->queued_bytes(); }
+  size_t UnacknowledgedBytes() const override { return socket_->unacknowledged_bytes(); }
+  uint64_t ReceivedBytes() const override { return socket_->received_bytes_; }
+  bool Local() const override { return socket_->peer_node_ == &node_; }
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;
   void Close() override { socket_->CloseByOwner(); }

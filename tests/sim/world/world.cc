@@ -181,6 +181,7 @@ void World::Note(const Node* node, LogLevel level, std::string_view line) {
       fmt::format("{:>13.6f} {} {:<10} {}", static_cast<double>(now_.count()) * 1e-9,
                   kLetters[static_cast<size_t>(level)], node == nullptr ? std::string("world") : node->name(), line);
   if (config_.print && now_ >= config_.print_from) std::fprintf(stderr, "%s\n", text.c_str());
+  for (const auto& observer : log_observers_) observer(level, text);
   log_.push_back(std::move(text));
   if (log_.size() > config_.log_ring_lines) log_.pop_front();
 }

@@ -23,6 +23,7 @@
 #include "common/env/env.h"
 #include "common/env/net.h"
 #include "tests/sim/world/config.h"
+#include "tests/sim/world/links.h"
 
 namespace picket::sim {
 
@@ -80,6 +81,7 @@ class World {
   void Heal(const Node& from, const Node& to);
   void HealAll();
   bool IsCut(uint32_t from, uint32_t to) const { return cuts_.contains({from, to}); }
+  Links& links() { return links_; }
 
   // Fails the run. `invariant` is a short stable name: shrinking keeps only runs that fail the same way.
   void Fail(std::string invariant, std::string detail);
@@ -113,6 +115,8 @@ class World {
   // The last lines of what happened: logs, faults, protocol events.
   void Note(const Node* node, LogLevel level, std::string_view line);
   const std::deque<std::string>& log() const { return log_; }
+  using LogObserver = std::function<void(LogLevel level, const std::string& line)>;
+  void AddLogObserver(LogObserver observer) { log_observers_.push_back(std::move(observer)); }
 
   void Mix(uint64_t v) {
     hash_ = (hash_ ^ v) * 1099511628211ull;
@@ -163,12 +167,14 @@ class World {
   size_t ready_head_ = 0;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::set<std::pair<uint32_t, uint32_t>> cuts_;
+  Links links_{*this};
   Tap tap_;
   std::vector<FrameObserver> frame_observers_;
   std::vector<SendObserver> send_observers_;
   uint64_t connections_ = 0;
   std::vector<Observer> observers_;
   std::vector<DeathObserver> death_observers_;
+  std::vector<LogObserver> log_observers_;
   std::map<std::string, uint64_t> marks_;
   std::deque<std::string> log_;
   std::optional<Violation> violation_;
