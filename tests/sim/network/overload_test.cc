@@ -1,0 +1,70 @@
+// Links so slow that one packet takes longer than the timeouts for a dead server. Everything must still succeed, and
+// retries must not use up the links.
+#include "tests/sim/network/testbed.h"
+
+namespace picket::sim {
+namespace {
+
+struct Bottleneck {
+  size_t clients = 0;
+  uint64_t client_link = kLink;
+  uint64_t server_link = kLink;
+};
+
+class Overload : public testing::TestWithParam<Bottleneck> {
+ protected:
+  static constexpr double kTarget = 0.6;
+
+  Overload() : bed_({.servers = 3, .clients = GetParam().clients}) {}
+
+  // Each of the three servers receives every byte that is written, and any of them can serve a read.
+  void ExpectWrites(const Testbed::Job& job) { Expect(GetParam().server_link, job); }
+  void ExpectReads(const Testbed::Job& job) { Expect(3 * GetParam().server_link, job); }
+
+  Testbed bed_;
+
+ private:
+  void Expect(uint64_t server_limit, const Testbed::Job& job) {
+    const Bottleneck& links = GetParam();
+    bed_.SetServerLinks(links.server_link);
+    for (size_t i = 0; i < links.clients; ++i) bed_.SetLink(bed_.client_node(i), links.client_link);
+    bed_.ExpectShare(kTarget, std::min(server_limit, links.clients * links.client_link), job);
+    bed_.ExpectUndisturbed();
+  }
+};
+
+void PrintTo(const Bottleneck& links, std::ostream* out) { *out << links.clients << "_clients"; }
+
+INSTANTIATE_TEST_SUITE_P(SlowClient, Overload, testing::Values(Bottleneck{.clients = 1, .client_link = Kbit(256)}));
+INSTANTIATE_TEST_SUITE_P(SlowServers, Overload, testing::Values(Bottleneck{.clients = 3, .server_link = Kbit(512)}));
+
+TEST_P(Overload, WriteStream) {
+  ExpectWrites([](TestClient& c) { return c.Write({c.path(), Scaled(5 * kMiB)}); });
+}
+
+TEST_P(Overload, ReadStream) {
+  const TestFile file{"/f", Scaled(6 * kMiB)};
+  bed_.Store(file);
+  ExpectReads([&](TestClient& c) { return c.Read(file); });
+}
+
+TEST_P(Overload, AppendRecords) {
+  ExpectWrites([](TestClient& c) { return c.AppendRecords("/log", Scaled(64), 64 * kKiB); });
+}
+
+TEST_P(Overload, ReadRecords) {
+  bed_.Prepare([](TestClient& c) { return c.AppendRecords("/log", Scaled(64), 64 * kKiB); });
+  ExpectReads([](TestClient& c) { return c.ReadRecords("/log", Scaled(64), 64 * kKiB); });
+}
+
+TEST_P(Overload, WriteSmallFiles) {
+  ExpectWrites([](TestClient& c) { return c.WriteSmallFiles(c.path(), Scaled(100), 40 * kKiB); });
+}
+
+TEST_P(Overload, ReadSmallFiles) {
+  bed_.Prepare([](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(100), 40 * kKiB); });
+  ExpectReads([](TestClient& c) { return c.ReadSmallFiles("/small", Scaled(100), 40 * kKiB); });
+}
+
+}  // namespace
+}  // namespace picket::sim

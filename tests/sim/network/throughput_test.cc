@@ -1,0 +1,121 @@
+// The scenes of bench/network, with smaller files and chunks: what share of the links do clients get?
+#include "tests/sim/network/testbed.h"
+
+namespace picket::sim {
+namespace {
+
+TestFile ScaledFile(std::string path, uint64_t chunks, uint64_t chunk_mib) {
+  const uint64_t chunk_size = Scaled(chunk_mib * kMiB);
+  return {std::move(path), chunks * chunk_size, std::min(chunk_size, MasterOptions().default_chunk_size)};
+}
+
+// The parameter is the round trip in microseconds.
+class Throughput : public testing::TestWithParam<int> {
+ protected:
+  static Nanos round_trip() { return std::chrono::microseconds(GetParam()); }
+
+  static void AppendToOneFile(size_t count, size_t record_bytes) {
+    Testbed bed({.servers = 4, .clients = 16, .round_trip = round_trip()});
+    bed.ExpectShare(0.75, kLink, [&](TestClient& c) { return c.AppendRecords("/log", count, record_bytes); });
+    bed.ExpectUndisturbed();
+    bed.Prepare([&](TestClient& c) { return c.ReadRecords("/log", 16 * count, record_bytes); });
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(Lan, Throughput, testing::Values(200));
+INSTANTIATE_TEST_SUITE_P(Wan, Throughput, testing::Values(50'000));
+
+TEST_P(Throughput, OneClientWritesAndReads) {
+  Testbed bed({.servers = 16, .round_trip = round_trip()});
+  const TestFile file = ScaledFile("/f", 2, 64);
+  bed.ExpectShare(0.85, kLink, [&](TestClient& c) { return c.Write(file); });
+  bed.ExpectShare(0.85, kLink, [&](TestClient& c) { return c.Read(file); });
+  bed.ExpectUndisturbed();
+}
+
+TEST_P(Throughput, SixteenClientsWriteAndRead) {
+  Testbed bed({.servers = 16, .clients = 16, .trunk = 10 * kLink, .round_trip = round_trip()});
+  bed.ExpectShare(0.70, 16 * kLink / 3, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 2, 16)); });
+  bed.ExpectShare(0.80, 10 * kLink, [](TestClient& c) { return c.Read(ScaledFile(c.path(), 2, 16)); });
+  bed.ExpectUndisturbed();
+}
+
+TEST_P(Throughput, SixteenClientsAppendLargeRecords) { AppendToOneFile(Scaled(24), 256 * kKiB); }
+
+TEST_P(Throughput, SixteenClientsAppendSmallRecords) { AppendToOneFile(Scaled(640), 4 * kKiB); }
+
+TEST_P(Throughput, ManyClientsReadOneChunk) {
+  Testbed bed({.servers = 6, .clients = 24, .round_trip = round_trip()});
+  const TestFile file{"/hot", std::min(Scaled(16), uint64_t{64}) * kMiB};
+  bed.Store(file);
+  bed.ExpectShare(0.80, 3 * kLink, [&](TestClient& c) { return c.Read(file); });
+  bed.ExpectUndisturbed();
+}
+
+TEST_P(Throughput, ClientBehindASlowLink) {
+  Testbed bed({.round_trip = round_trip()});
+  const TestFile file{"/f", Scaled(12 * kMiB)};
+  bed.Store(file);
+  bed.SetLink(bed.client_node(0), Mbit(2));
+  bed.ExpectShare(0.75, Mbit(2), [&](TestClient& c) { return c.Write({c.path(), file.bytes}); });
+  bed.ExpectShare(0.75, Mbit(2), [&](TestClient& c) { return c.Read(file); });
+  bed.ExpectUndisturbed();
+}
+
+TEST_P(Throughput, EmptyServerAmongHalfFullOnes) {
+  Testbed bed({.servers = 12, .clients = 12, .round_trip = round_trip()});
+  for (size_t i = 0; i < 11; ++i) bed.server(i).disk().foreign_bytes = bed.world().config().disk_capacity_bytes / 2;
+  bed.world().RunFor(30s);
+  bed.ExpectShare(0.60, 12 * kLink / 3, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 1, 16)); });
+  bed.ExpectUndisturbed();
+  EXPECT_GE(bed.cluster().ReplicasOf(11).size(), 3U) << "the empty server gets less than the average";
+}
+
+TEST_P(Throughput, WriterLeavesASlowServer) {
+  Testbed bed({.servers = 5, .round_trip = round_trip()});
+  // Slowing the first server that gets a replica keeps the writer from missing it by luck.
+  bed.world().AddObserver([&bed, slowed = false](Node& node, const ProtocolEvent& event) mutable {
+    if (event.kind == ProtocolEvent::Kind::kReplicaCreated && !std::exchange(slowed, true))
+      bed.SetLink(node, kLink / 20);
+  });
+  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.Write(ScaledFile("/f", 5, 64)); });
+}
+
+TEST_P(Throughput, ReaderAvoidsASlowServer) {
+  Testbed bed({.servers = 5, .round_trip = round_trip()});
+  const TestFile file = ScaledFile("/f", 8, 16);
+  bed.Store(file);
+  ASSERT_FALSE(bed.cluster().ReplicasOf(0).empty());
+  bed.SetLink(bed.server(0), kLink / 20);
+  bed.ExpectShare(0.70, kLink, [&](TestClient& c) { return c.Read(file); });
+}
+
+TEST_P(Throughput, FastClientReadsFromManyServers) {
+  Testbed bed({.servers = 9, .round_trip = round_trip()});
+  const TestFile file = ScaledFile("/f", 6, 64);
+  bed.Store(file);
+  bed.SetLink(bed.client_node(0), 10 * kLink);
+  bed.ExpectShare(0.60, 9 * kLink, [&](TestClient& c) { return c.Read(file); });
+  bed.ExpectUndisturbed();
+}
+
+// There are enough servers for every pipeline to have its own. Two that share a server run at half the rate.
+TEST(LargeCluster, WritersAndReadersSpreadOverAllServers) {
+  constexpr size_t kClients = 64;
+  Testbed bed({.servers = 240, .clients = kClients, .link = Mbit(20)});
+  bed.ExpectShare(0.70, kClients * Mbit(20), [](TestClient& c) { return c.Write(ScaledFile(c.path(), 1, 8)); });
+  bed.ExpectShare(0.80, kClients * Mbit(20), [](TestClient& c) { return c.Read(ScaledFile(c.path(), 1, 8)); });
+  bed.ExpectUndisturbed();
+}
+
+TEST(SlowDisks, WritersAndReadersFillThem) {
+  constexpr uint64_t kDisk = 5'000'000;
+  Testbed bed({.servers = 6, .clients = 12, .link = Mbit(1000)});
+  for (Node* server : bed.cluster().servers()) server->disk().device = {.bytes_per_s = kDisk, .sync_time = 20ms};
+  bed.ExpectShare(0.70, 6 * kDisk / 3, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 2, 8)); });
+  bed.ExpectShare(0.70, 6 * kDisk, [](TestClient& c) { return c.Read(ScaledFile(c.path(), 2, 8)); });
+  bed.ExpectUndisturbed();
+}
+
+}  // namespace
+}  // namespace picket::sim
