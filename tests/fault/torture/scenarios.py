@@ -17,6 +17,7 @@ SCENARIOS = {
              lambda fault: fault.name.startswith(("pause-", "partition-", "one-way"))),
     "network": ("links alone", lambda fault: fault.__module__.endswith(".network")),
     "disks": ("disks that fail, fill, are slow and rot", lambda fault: fault.__module__.endswith((".disk", ".rot"))),
+    "slow": ("links and disks are slow, and nothing fails", lambda fault: "slow" in fault.name.split("-")),
     "metadata": ("older metadata, foreign and emptied directories", lambda fault: fault.__module__.endswith(".metadata")),
     "clocks": ("wall clocks that jump", lambda fault: fault.__module__.endswith(".clock")),
 }

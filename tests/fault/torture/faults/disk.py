@@ -68,6 +68,25 @@ class DiskSlow(_Rules):
         return True
 
 
+class SlowSyncs(DiskSlow):
+    name = "slow-fsync"
+    text = "each sync takes 20 to 100 ms longer, on the master and every chunkserver without another fault"
+    hold = (1.0, 4.0)
+
+    def choose(self, world, rng):
+        return world.free([world.cluster.master, *world.cluster.chunkservers])
+
+    def inject(self, world, targets, rng):
+        delay_ms = rng.choice((20, 50, 100))
+        for node in targets:
+            world.set_failpoints(node, [f"fsync {world.cluster.data(node)}* delay:{delay_ms}"])
+        return {"delay_ms": delay_ms}
+
+    def heal(self, world, targets):
+        for node in targets:
+            super().heal(world, [node])
+
+
 class DiskFull(_Rules):
     name = "disk-full"
     text = "a chunkserver's disk is full: a small file system of its own, or ENOSPC where mounting is not allowed"
@@ -171,4 +190,4 @@ class MasterFsync(_Rules):
         return True
 
 
-FAULTS = [DiskFull, DiskEio, FsyncFails, DiskSlow, TornWrite, CrashPoint, MasterFsync]
+FAULTS = [DiskFull, DiskEio, FsyncFails, DiskSlow, SlowSyncs, TornWrite, CrashPoint, MasterFsync]

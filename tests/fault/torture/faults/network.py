@@ -1,6 +1,6 @@
 """Links that are cut, in both directions or one, slow, lossy, late; peers that vanish without a word."""
 
-from ..links.network import Cut, Delay, Loss, Rate, cut_both
+from ..links.network import Cut, Delay, Loss, Rate, SendRate, cut_both
 from .base import Cost, Fault, one_of
 
 
@@ -118,6 +118,28 @@ class SlowLink(_Links):
         return [Rate(targets[0].name, rng.choice((1, 4, 16)) * 1_000_000)]
 
 
+class SlowUplink(SlowLink):
+    name = "slow-uplink"
+    text = "a chunkserver or client sends 0.25 to 4 Mbit/s"
+    needs = SendRate
+    hold = (1.0, 4.0)
+
+    def rules(self, world, targets, rng):
+        return [SendRate(targets[0].name, rng.choice((250_000, 1_000_000, 4_000_000)))]
+
+
+class SlowNetwork(SlowUplink):
+    name = "slow-network"
+    text = "every chunkserver without another fault sends and receives 1 to 16 Mbit/s"
+
+    def choose(self, world, rng):
+        return world.free(world.cluster.chunkservers)
+
+    def rules(self, world, targets, rng):
+        bits = rng.choice((1, 4, 16)) * 1_000_000
+        return [kind(node.name, bits) for node in targets for kind in (Rate, SendRate)]
+
+
 class Lossy(_Links):
     name = "lossy"
     text = "2 to 20 % of the packets of a node are lost"
@@ -168,4 +190,4 @@ class HalfOpen(_Links):
 
 
 FAULTS = [PartitionChunkserver, PartitionMaster, PartitionClient, PartitionFromMaster, PartitionPair, OneWay, SlowLink,
-          Lossy, Late, HalfOpen]
+          SlowUplink, SlowNetwork, Lossy, Late, HalfOpen]

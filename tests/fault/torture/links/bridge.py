@@ -7,7 +7,7 @@ import shutil
 import subprocess
 
 from .late import LateServer, redirect
-from .network import Cut, Delay, Loss, Network, Rate
+from .network import Cut, Delay, Loss, Network, Rate, SendRate
 
 NETNS = "/run/netns"
 SUBNET = "10.77.0"
@@ -26,6 +26,10 @@ def run(*command, stdin=None):
     done = subprocess.run(command, input=stdin, capture_output=True, text=True)
     if done.returncode != 0:
         raise BridgeFailed(f"{' '.join(command)}: {done.stderr.strip() or done.returncode}")
+
+
+def token_bucket(bits: int) -> tuple[str, ...]:
+    return "tbf", "rate", f"{bits}bit", "burst", BURST, "latency", QUEUE
 
 
 def missing_tools():
@@ -50,6 +54,7 @@ class Bridge(Network):
         self._ports = {}
         self._hosts = {}
         self._shaped = set()
+        self._send_rates = {}
         self._late = {}
         self._netem = not self._has("netem", "delay", "1ms")
         self._filter = self._probe_filter()
@@ -77,8 +82,8 @@ class Bridge(Network):
     def supports(self, kind):
         if kind in (Cut, Loss):
             return self._filter
-        if kind is Rate:
-            return self._has("tbf", "rate", "1mbit", "burst", BURST, "latency", QUEUE)
+        if kind in (Rate, SendRate):
+            return self._has(*token_bucket(1_000_000))
         return "" if self._netem else self._redirects()
 
     def _redirects(self):
@@ -115,7 +120,7 @@ class Bridge(Network):
             run("nft", "-f", "-", stdin=self._render(drops, self._hosts))
         shaped = {}
         for rule in self.all_rules(Rate):
-            shaped[rule.node] = ("tbf", "rate", f"{rule.bits}bit", "burst", BURST, "latency", QUEUE)
+            shaped[rule.node] = token_bucket(rule.bits)
         late = {rule.node: rule.ms for rule in self.all_rules(Delay)}
         if self._netem:
             shaped.update({name: ("netem", "delay", f"{ms}ms") for name, ms in late.items()})
@@ -126,6 +131,14 @@ class Bridge(Network):
         for name, qdisc in sorted(shaped.items()):
             run("tc", "qdisc", "replace", "dev", self._ports[name], "root", *qdisc)
         self._shaped = set(shaped)
+        self._set_send_rates(dict(self.all_rules(SendRate)))
+
+    def _set_send_rates(self, rates: dict[str, int]) -> None:
+        for name in sorted(self._send_rates.keys() - rates.keys()):
+            run(*self.wrap(name, ["tc", "qdisc", "del", "dev", "eth0", "root"]))
+        for name, bits in sorted(rates.items() - self._send_rates.items()):
+            run(*self.wrap(name, ["tc", "qdisc", "replace", "dev", "eth0", "root", *token_bucket(bits)]))
+        self._send_rates = rates
 
     def _set_late(self, late):
         for name in sorted(set(self._late) - set(late)):

@@ -29,6 +29,12 @@ class Rate(NamedTuple):
     bits: int
 
 
+class SendRate(NamedTuple):
+    """The node sends at most so many bits a second."""
+    node: str
+    bits: int
+
+
 class Delay(NamedTuple):
     """What the node receives comes so many milliseconds later."""
     node: str

@@ -26,6 +26,7 @@ class Rules:
         self._cuts = set()
         self._losses = {}
         self._rates = {}
+        self._send_rates = {}
         self._delays = {}
 
     def load(self, rules):
@@ -37,6 +38,8 @@ class Rules:
                 self._losses[rest[0], rest[1]] = rest[2]
             elif kind == "Rate":
                 self._rates[rest[0]] = rest[1]
+            elif kind == "SendRate":
+                self._send_rates[rest[0]] = rest[1]
             else:
                 self._delays[rest[0]] = rest[1]
 
@@ -47,9 +50,8 @@ class Rules:
         lost = random.random() < self._losses.get((source, target), 0)
         return self._delays.get(target, 0) / 1000 + (LOST_PACKET_S if lost else 0)
 
-    def transfer_time(self, target, size):
-        rate = self._rates.get(target)
-        return size * 8 / rate if rate else 0
+    def transfer_time(self, target, size, source=""):
+        return max(size * 8 / rate if rate else 0 for rate in (self._rates.get(target), self._send_rates.get(source)))
 
 
 class Proxy:
@@ -116,7 +118,7 @@ class Proxy:
                 if receiver.done() and receiver.exception():
                     raise receiver.exception()
                 due, data = await get
-                await asyncio.sleep(max(0, due - clock()) + self.rules.transfer_time(target, len(data)))
+                await asyncio.sleep(max(0, due - clock()) + self.rules.transfer_time(target, len(data), source))
                 await self._until_open(source, target)
                 if not data:
                     writer.write_eof()
