@@ -1,0 +1,115 @@
+"""One run of a row: the TCP baseline, and then the `picket` command on every client at once."""
+
+import dataclasses
+import filecmp
+import os
+import subprocess
+import time
+
+import host
+
+from . import baseline
+from .deployment import Deployment
+from .scenes import MIB, REPLICATION, Row
+
+SHARE_MIN = 0.1  # slower clients are stopped, and count as failed
+GRACE_SECONDS = 60
+BASELINE_FRACTION = 0.5  # of the row's bytes
+
+
+@dataclasses.dataclass
+class Run:
+    share: float
+    tcp_share: float
+    seconds: float
+    cpu_busy: float  # of the whole machine
+    errors: list[str]
+    warnings: int  # lines on the clients' standard error
+
+
+class Runner:
+    def __init__(self, cluster: Deployment, scale: float) -> None:
+        self._cluster = cluster
+        self._topology = cluster.topology
+        self._scale = scale
+        self._stored: set[str] = set()
+
+    def measure(self, row: Row) -> Run:
+        size = row.size(self._scale)
+        limit = row.limit * self._topology.link_bytes_per_s
+        self._prepare(row)
+        for name, rate in row.links.items():
+            self._topology.shape(name, rate)
+        tcp = baseline.bytes_per_s(self._topology, row.routes, round(row.clients * size * BASELINE_FRACTION))
+        ticks, start = host.ticks(), time.monotonic()
+        errors = self._run_clients(row)
+        seconds, busy = time.monotonic() - start, host.shares_since(ticks)[0]
+        for name in row.links:
+            self._topology.shape(name, 1)
+        self._cluster.check_servers()
+        return Run(share=(row.clients - len(errors)) * size / seconds / limit, tcp_share=tcp / limit, seconds=seconds,
+                   cpu_busy=busy, errors=errors or self._verify(row),
+                   warnings=sum(len(self._cluster.log(f"{row.name}-{client}")) for client in _clients(row)))
+
+    def _input(self, row: Row) -> str:
+        return f"input-{row.size(self._scale)}-{row.record_bytes}"
+
+    def _prepare(self, row: Row) -> None:
+        """Makes the local input, and stores the files that the row reads unless an earlier row has written them."""
+        local, size = self._cluster.directory / self._input(row), row.size(self._scale)
+        if not local.exists():
+            step = row.record_bytes or MIB
+            with open(local, "wb") as file:
+                for offset in range(0, size, step):
+                    file.write(b"x" * (step - 1) + b"\n" if row.record_bytes else os.urandom(min(step, size - offset)))
+                os.fsync(file)
+        if row.action in ("cat", "get") and row.path not in self._stored:
+            put = dataclasses.replace(row, name=f"{row.name}-setup", action="put", clients=len(_paths(row)), limit=1)
+            if errors := self._run_clients(put):
+                raise RuntimeError(f"cannot store the files of {row.name}: {errors[0]}")
+        self._stored.add(row.path)
+
+    def _arguments(self, row: Row, client: str) -> list[str]:
+        path = row.path.format(client)
+        return {"put": ["put", self._input(row), path],
+                "cat": ["cat", path],
+                "get": ["get", path, f"{row.name}-{client}.out"],
+                "append": ["records", "append", "--lines", path, self._input(row)]}[row.action]
+
+    def _run_clients(self, row: Row) -> list[str]:
+        """Returns one error for each client that failed."""
+        ideal_seconds = row.clients * row.size(self._scale) / (row.limit * self._topology.link_bytes_per_s)
+        timeout = GRACE_SECONDS + ideal_seconds / SHARE_MIN
+        deadline = time.monotonic() + timeout
+        running = {client: self._cluster.spawn(client, f"{row.name}-{client}", "picket", *self._arguments(row, client))
+                   for client in _clients(row)}
+        errors = []
+        for client, process in running.items():
+            try:
+                if code := process.wait(max(0, deadline - time.monotonic())):
+                    message = " ".join(self._cluster.log(f"{row.name}-{client}")[-2:])
+                    errors.append(f"{client} exited with {code}: {message}")
+            except subprocess.TimeoutExpired:
+                process.kill()
+                errors.append(f"{client} did not finish within {timeout:.0f} s")
+        return errors
+
+    def _verify(self, row: Row) -> list[str]:
+        directory = self._cluster.directory
+        if row.action == "get":
+            return [f"{client} got wrong bytes" for client in _clients(row) if not filecmp.cmp(
+                directory / self._input(row), directory / f"{row.name}-{client}.out", shallow=False)]
+        if row.action == "cat" or not row.even:
+            return []
+        # Writing fewer replicas would raise the share.
+        return [f"chunk {chunk['id']} of {path} has fewer than {REPLICATION} replicas"
+                for path in _paths(row) for chunk in self._cluster.ask("chunk", "show", path)["chunks"]
+                if sum(replica["counted"] for replica in chunk["replicas"]) < REPLICATION]
+
+
+def _clients(row: Row) -> list[str]:
+    return [f"c{i}" for i in range(row.clients)]
+
+
+def _paths(row: Row) -> list[str]:
+    return sorted({row.path.format(client) for client in _clients(row)})

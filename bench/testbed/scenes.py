@@ -1,0 +1,109 @@
+"""What is measured. Rates and limits are multiples of one link. Servers are s0, s1, ... and clients c0, c1, ..."""
+
+import dataclasses
+from typing import Literal
+
+KIB = 1 << 10
+MIB = 1 << 20
+REPLICATION = 3
+TRUNK = 10  # between the servers' switch and the clients'
+
+Route = tuple[str, ...]  # the hosts that a stream passes through
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    name: str
+    title: str
+    action: Literal["put", "cat", "get", "append"]
+    path: str  # "{}" stands for the client's name
+    clients: int
+    mib: int  # for each client
+    limit: float
+    target: float  # a share of the limit
+    routes: list[Route]  # of the TCP baseline
+    paper: float | None = None  # the share in section 6.1 of the GFS paper
+    every_round: bool = False  # the target applies to the worst round instead of the median
+    record_bytes: int = 0
+    links: dict[str, float] = dataclasses.field(default_factory=dict)  # hosts with another rate
+
+    def size(self, scale: float) -> int:
+        unit = self.record_bytes or KIB
+        return max(1, round(self.mib * MIB * scale / unit)) * unit
+
+    @property
+    def even(self) -> bool:
+        """All servers have equal links, so there is no reason to drop a replica."""
+        return not any(host.startswith("s") for host in self.links)
+
+
+@dataclasses.dataclass(frozen=True)
+class Scene:
+    """Rows that run one after the other on one cluster."""
+    name: str
+    servers: int
+    rows: list[Row]
+    half_full: int = 0  # servers
+
+
+def _pipelines(clients: int, servers: int, first: int = 0) -> list[Route]:
+    return [(f"c{i}", *(f"s{first + (REPLICATION * i + hop) % servers}" for hop in range(REPLICATION)))
+            for i in range(clients)]
+
+
+def _downloads(clients: int, servers: int, first: int = 0) -> list[Route]:
+    return [(f"s{first + i % servers}", f"c{i % clients}") for i in range(max(clients, servers))]
+
+
+SCENES = [
+    Scene("gfs", 16, [
+        Row("write_1", "1 client writes", "put", "/one", clients=1, mib=192,
+            limit=1, target=0.85, paper=0.50, routes=_pipelines(1, 16)),
+        Row("read_1", "1 client reads", "cat", "/one", clients=1, mib=192,
+            limit=1, target=0.85, paper=0.80, routes=_downloads(1, 1)),
+        Row("write_16", "16 clients write", "put", "/{}", clients=16, mib=192,
+            limit=16 / REPLICATION, target=0.70, paper=0.52, routes=_pipelines(16, 16), every_round=True),
+        Row("read_16", "16 clients read", "cat", "/{}", clients=16, mib=192,
+            limit=TRUNK, target=0.80, paper=0.75, routes=_downloads(16, 16)),
+    ]),
+    Scene("append", 4, [
+        Row("append_1", "1 client appends 256 KiB records", "append", "/one", clients=1, mib=64,
+            limit=1, target=0.75, paper=0.48, routes=_pipelines(1, 3), record_bytes=256 * KIB),
+        Row("append_16", "16 clients append 256 KiB records", "append", "/large", clients=16, mib=8,
+            limit=1, target=0.75, paper=0.38, routes=_pipelines(16, 3), record_bytes=256 * KIB),
+        Row("append_4k_16", "16 clients append 4 KiB records", "append", "/small", clients=16, mib=4,
+            limit=1, target=0.75, routes=_pipelines(16, 3), record_bytes=4 * KIB),
+    ]),
+    Scene("hot_file", 6, [
+        Row("hot_file", "24 clients read one file", "cat", "/hot", clients=24, mib=32,
+            limit=REPLICATION, target=0.80, routes=_downloads(24, 3)),
+    ]),
+    Scene("slow_client", 3, [
+        Row("slow_client_put", "A client with 1/50 of a link writes", "put", "/new", clients=1, mib=12,
+            limit=0.02, target=0.75, routes=_pipelines(1, 3), links={"c0": 0.02}),
+        Row("slow_client_get", "A client with 1/50 of a link reads", "get", "/old", clients=1, mib=12,
+            limit=0.02, target=0.75, routes=_downloads(1, 1), links={"c0": 0.02}),
+    ]),
+    Scene("new_server", 12, half_full=11, rows=[
+        Row("new_server", "12 clients write; one server is empty", "put", "/{}", clients=12, mib=64,
+            limit=12 / REPLICATION, target=0.60, routes=_pipelines(12, 12)),
+    ]),
+    Scene("slow_server", 5, [
+        Row("slow_server_read", "1 client reads; one server is slow", "cat", "/old", clients=1, mib=320,
+            limit=1, target=0.70, routes=_downloads(1, 1, first=1), links={"s0": 0.05}),
+        Row("slow_server_write", "1 client writes; one server is slow", "put", "/new", clients=1, mib=320,
+            limit=1, target=0.60, routes=_pipelines(1, 4, first=1), links={"s0": 0.05}),
+    ]),
+    Scene("fast_client", 9, [
+        Row("fast_client", "A client with 10 times a link reads", "get", "/old", clients=1, mib=384,
+            limit=9, target=0.60, routes=_downloads(1, 9), links={"c0": 10}),
+    ]),
+]
+NAMES = sorted({name for scene in SCENES for row in scene.rows for name in (scene.name, row.name)})
+
+
+def select(names: list[str]) -> list[Scene]:
+    """The scenes and rows with these names; all of them if there are no names."""
+    scenes = [scene if not names or scene.name in names else
+              dataclasses.replace(scene, rows=[row for row in scene.rows if row.name in names]) for scene in SCENES]
+    return [scene for scene in scenes if scene.rows]
