@@ -93,7 +93,7 @@ FOLDERS = {
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base hdfs web console".split(),
     "client/cli/": "output shell copy tree transfer fs locks security admin hdfs dev demo".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group security".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group security network".split(),
 }
 
 

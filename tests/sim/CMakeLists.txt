@@ -27,6 +27,10 @@ target_compile_definitions(picket_sim_cluster_cold PRIVATE "PICKET_SCENARIOS=\"$
 picket_executable(picket-sim COLD SOURCES runner/picket_sim.cc LINK picket_sim_cluster CLI11::CLI11 picket_mutation_switch)
 picket_test(sim_cluster SOURCES ${cluster_tests} LINK picket_sim_cluster)
 
+# Clusters whose links or disks are the bottleneck.
+sim_sources(network network)
+picket_test(sim_network SOURCES ${network_sources} ${network_tests} LINK picket_sim_cluster)
+
 # Clusters whose nodes have identities: roles, users and tokens.
 sim_sources(security security)
 picket_test(sim_security SOURCES ${security_tests} LINK picket_sim_cluster)
