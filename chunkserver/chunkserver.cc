@@ -93,15 +93,15 @@ struct Chunkserver::Parts {
         leases(e, o.lease_margin_percent),
         verifier(self, secret),
         announcer(e, self, leases, channels, verifier),
-        mutations(e, self, store, leases, channels, changes, announcer, verifier, pace),
+        mutations(e, self, store, leases, channels, changes, announcer, verifier, pace, traffic),
         records(e, self, store, leases, changes, mutations),
         seals(e, self, store, leases, channels, changes, verifier),
         puts(e, self, state, store, channels, changes, verifier, pace),
-        reads(e, self, store, changes),
+        reads(e, self, store, changes, traffic),
         gate(e, self, state, changes.refusals()),
         retirer(e, gate, store, leases, changes, verifier),
         orders(e, gate, state, store, leases, channels, changes, announcer, retirer),
-        clones(e, gate, state, store, channels, changes, retirer, o.clone_bytes_per_second),
+        clones(e, gate, state, store, channels, changes, retirer, traffic, o.clone_bytes_per_second),
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
         scrubs(gate, scrubber),
@@ -143,6 +143,7 @@ struct Chunkserver::Parts {
   cs::ReplicaStore store;
   cs::ChangeLog changes;
   cs::WritePace pace;
+  cs::TrafficMeter traffic;
   ChannelPool channels;
   cs::LeaseHolder leases;
   cs::TokenVerifier verifier;
@@ -187,7 +188,7 @@ proto::HelloResponse Chunkserver::Parts::Hello() const {
 }
 
 void Chunkserver::Parts::Register() {
-  mutations.CountTrafficOf(&server.stats());
+  traffic.Watch(&server.stats());
   server.HandleOrdered(proto::WRITE_PACKET, [this](RpcRequest request, Responder responder) {
     mutations.OnPacket(std::move(request), std::move(responder));
   });

@@ -63,8 +63,8 @@ struct Settings {
   MasterOptions options;
   int64_t default_replication = 3;
   int64_t min_write_replicas = 2;
-  int64_t repair_max_clones = 32;
-  int64_t repair_max_clones_per_server = 4;
+  int64_t repair_max_clones = 10'000;
+  int64_t repair_max_clones_per_server = 64;
   Endpoint http;
   EtcdSettings etcd;
 
@@ -145,7 +145,7 @@ void Bind(Config* config, Settings* s) {
   config->Integer("repair_max_clones", &s->repair_max_clones, 0, 10'000,
                   "The maximum number of concurrent re-replication copies in the cluster. 0: nothing is copied.");
   config->Integer("repair_max_clones_per_server", &s->repair_max_clones_per_server, 1, 1000,
-                  "The maximum number of concurrent copies from each chunkserver, and to each.");
+                  "The maximum number of concurrent copies from each chunkserver, and to each. At most 4 exceed 64 KiB.");
   config->Size("repair_bandwidth", &o.repair_bandwidth, 0, uint64_t{1} << 40,
                "The maximum rate of one copy, in bytes per second. 0: no limit.");
   config->Duration("excess_settle", &o.excess_settle, 1s, 24h,

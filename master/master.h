@@ -54,8 +54,8 @@ struct MasterOptions {
   Nanos stale_interval = 10s;            // between two looks for replicas that count for nothing
   Nanos stale_settle = 60s;              // they are left alone at least that long
   Nanos orphan_grace = 1h;               // and those of unknown chunks that long
-  uint64_t repair_max_clones = 32;       // copies under way; 0: nothing is copied
-  uint64_t repair_max_clones_per_server = 4;  // from each, and to each
+  uint64_t repair_max_clones = 10'000;   // copies under way; 0: nothing is copied
+  uint64_t repair_max_clones_per_server = 64; // from each, and to each
   uint64_t repair_bandwidth = 64 << 20;  // bytes per second of one copy; 0: no limit
   Nanos repair_grace = 30s;              // after a server is dead, before its chunks are copied
   Nanos excess_settle = 60s;             // replicas beyond the goal are left alone that long

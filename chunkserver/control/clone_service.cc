@@ -58,6 +58,8 @@ bool SameOrder(const proto::CloneReplicaRequest& a, const proto::CloneReplicaReq
          a.of_chunk() == b.of_chunk() && a.of_version() == b.of_version();
 }
 
+bool IsOneBlock(const proto::CloneReplicaRequest& order) { return order.length() > 0 && order.length() <= kBlockSize; }
+
 Status CheckOrder(const proto::CloneReplicaRequest& r, ServerId self) {
   const bool of_another = r.of_chunk() != 0 && r.of_chunk() != r.chunk() && r.of_version() != 0;
   const bool sane = r.chunk() != 0 && r.version() != 0 && ValidChunkSize(r.chunk_size()) &&
@@ -103,7 +105,9 @@ Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplic
     }
     if (same) co_return *other->answer;
   }
-  if (copies_.size() >= kMaxCopies) {
+  const bool small = IsOneBlock(request);
+  const size_t alike = std::ranges::count(copies_, small, [](const auto& entry) { return IsOneBlock(entry.second->order); });
+  if (alike >= (small ? kMaxSmallCopies : kMaxCopies)) {
     Error e(Code::kUnavailable, "this server makes " + std::to_string(copies_.size()) + " copies already");
     e.retry_after_ms = static_cast<uint32_t>(kRetryAfter / 1ms);
     co_return Refusal(std::move(e).WithNextStep("order it later, or at another server"));
@@ -158,6 +162,11 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 // ---- a copy ----------------------------------------------------------------------------------------
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
+  if (IsOneBlock(copy->order) && !store_.Find(copy->chunk())) {
+    const auto stored = co_await CopyWhole(copy);
+    if (!stored) co_return Refusal(stored.error());
+    if (*stored) co_return copy->response;
+  }
   Status status = co_await Begin(copy);
   if (status && !copy->instance) co_return copy->response;
   if (status) status = co_await Fill(copy);
@@ -225,21 +234,74 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
   }
   auto instance = co_await state_.NextInstance();
   if (!instance) co_return Fail(instance.error());
-  Slot slot;
-  slot.inode = InodeId(r.inode());
-  slot.version = tokens.version;
-  slot.generation = tokens.generation;
-  slot.state = ReplicaState::kCreating;
-  slot.raised_in = gate_.self().incarnation;
-  slot.instance = *instance;
-  slot.attempt = tokens.attempt;
-  slot.chunk_size = r.chunk_size();
-  slot.epoch = gate_.epoch();
-  slot.revision = r.header().revision();
-  PICKET_CO_TRY(co_await store_.Create(replica, std::move(slot), *disk));
+  PICKET_CO_TRY(co_await store_.Create(replica, SlotOf(*copy, *instance), *disk));
   copy->instance = *instance;
   TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaCreated, *replica, 0);
   co_return Status();
+}
+
+Slot CloneService::SlotOf(const Copy& copy, InstanceId instance) const {
+  Slot slot;
+  slot.inode = InodeId(copy.order.inode());
+  slot.version = copy.version();
+  slot.generation = Generation(copy.order.generation());
+  slot.state = ReplicaState::kCreating;
+  slot.raised_in = gate_.self().incarnation;
+  slot.instance = instance;
+  slot.attempt = copy.attempt();
+  slot.chunk_size = copy.order.chunk_size();
+  slot.epoch = gate_.epoch();
+  slot.revision = copy.order.header().revision();
+  return slot;
+}
+
+Task<Result<bool>> CloneService::CopyWhole(CopyPtr copy) {
+  PICKET_CO_TRY(gate_.Judge(copy->order.header()));
+  PICKET_CO_TRY(co_await Pace(copy, copy->order.length()));
+  const Mono asked = env_.Now();
+  auto frame = co_await Fetch(copy, 0, copy->order.length());
+  if (!frame) co_return Fail(std::move(frame).error());
+  PICKET_CO_TRY(CheckDigest(*copy, frame->crcs));
+  const Nanos pause = PauseForClients(*copy, *frame, env_.Now() - asked);
+  if (pause > 0ns) (void)co_await copy->stop.WaitFor(pause);
+  const ReplicaPtr replica = store_.FindOrAdd(copy->chunk());
+  FifoLock::Ticket ticket = replica->lock().Enqueue();
+  co_await ticket.Wait();
+  if (replica->marks().state != ReplicaState::kNone) co_return false;
+  const Status stored = co_await StoreWhole(copy, replica, std::move(*frame));
+  store_.ForgetEmpty(replica);
+  PICKET_CO_TRY(stored);
+  co_return true;
+}
+
+Task<Status> CloneService::StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame) {
+  auto instance = co_await state_.NextInstance();
+  if (!instance) co_return Fail(instance.error());
+  PICKET_CO_TRY(Wanted(*copy));
+  if (!PICKET_MUTANT(clone_epoch)) PICKET_CO_TRY(gate_.Judge(copy->order.header()));
+  WholeReplica whole;
+  whole.slot = SlotOf(*copy, *instance);
+  whole.data = std::move(frame.bytes);
+  whole.crcs = std::move(frame.crcs);
+  whole.sync = !PICKET_MUTANT(sync_clone);
+  PICKET_CO_TRY(co_await store_.Put(replica, std::move(whole)));
+  TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaCreated, *replica, 0);
+  copy->response.set_incarnation(gate_.self().incarnation.value);
+  Sealed(copy.get(), replica.get());
+  co_return Status();
+}
+
+// TCP shares a link by connection, so several copies would leave one client a small part of it.
+Nanos CloneService::PauseForClients(const Copy& copy, const Frame& frame, Nanos fetch_time) {
+  constexpr int kPauseFactor = 6;  // kMaxCopies copies then use less than one connection on average
+  constexpr Nanos kMaxPause = 4s;
+  constexpr uint64_t kNegligibleShare = 32;
+  // A writer is waiting for the copy of another chunk's content.
+  if (copy.order.of_chunk() != 0 || PICKET_MUTANT(clone_yields)) return 0ns;
+  const uint64_t client_rate = std::max(frame.client_bytes_per_second, traffic_.ClientBytesPerSecond(env_.Now()));
+  const uint64_t client_bytes = client_rate * static_cast<uint64_t>(fetch_time / 1us) / 1'000'000;
+  if (client_bytes * kNegligibleShare < frame.bytes.size() * copies_.size()) return 0ns;
+  return std::min(kPauseFactor * fetch_time, kMaxPause);
 }
 
 // What is here already is promised as a copy would be.
@@ -254,8 +316,11 @@ Task<Status> CloneService::Fill(CopyPtr copy) {
   while (copy->length < copy->order.length()) {
     const uint64_t size = std::min<uint64_t>(kMaxFramePayload, copy->order.length() - copy->length);
     PICKET_CO_TRY(co_await Pace(copy, size));
+    const Mono asked = env_.Now();
     auto frame = co_await Fetch(copy, copy->length, size);
     if (!frame) co_return Fail(std::move(frame).error());
+    const Nanos pause = PauseForClients(*copy, *frame, env_.Now() - asked);
+    if (pause > 0ns) (void)co_await copy->stop.WaitFor(pause);
     if (env_.Buggify("clone_lingers")) (void)co_await copy->stop.WaitFor(2s);
     PICKET_CO_TRY(co_await Put(copy, std::move(*frame)));
     copy->OnProgress(0);
@@ -310,6 +375,7 @@ Task<Result<CloneService::Frame>> CloneService::Fetch(CopyPtr copy, uint64_t at,
     }
     frame.crcs.push_back(crc);
   }
+  frame.client_bytes_per_second = response.client_bytes_per_second();
   co_return frame;
 }
 
@@ -328,21 +394,25 @@ Task<Status> CloneService::Finish(CopyPtr copy) {
   const ReplicaPtr replica = locked.replica;
   PICKET_CO_TRY(Judge(*copy, locked.marks));
   PICKET_CO_TRY(co_await store_.Use(replica));
-  auto file = replica->file;
-  const std::vector<uint32_t> crcs = file->BlockCrcs();
-  const uint32_t digest = Crc32c(crcs.data(), crcs.size() * 4);
-  if (digest != copy->order.digest() && !PICKET_MUTANT(clone_digest)) {
-    Error e(Code::kCorrupt, "chunk " + ToString(copy->chunk()) + ": its content is not that of the order, by digest");
-    co_return Fail(SourceFailed(*copy, std::move(e)
-                                           .WithTokens(copy->order.digest(), digest)
-                                           .WithNextStep("choose another source")));
-  }
+  PICKET_CO_TRY(CheckDigest(*copy, replica->file->BlockCrcs()));
   PICKET_CO_TRY(co_await store_.SealCopy(replica, Generation(copy->order.generation()), !PICKET_MUTANT(sync_clone)));
+  Sealed(copy.get(), replica.get());
+  co_return Status();
+}
+
+Status CloneService::CheckDigest(const Copy& copy, const std::vector<uint32_t>& crcs) const {
+  const uint32_t digest = Crc32c(crcs.data(), crcs.size() * 4);
+  if (digest == copy.order.digest() || PICKET_MUTANT(clone_digest)) return {};
+  Error e(Code::kCorrupt, "chunk " + ToString(copy.chunk()) + ": its content is not that of the order, by digest");
+  return Fail(SourceFailed(copy, std::move(e).WithTokens(copy.order.digest(), digest).WithNextStep("choose another source")));
+}
+
+void CloneService::Sealed(Copy* copy, Replica* replica) {
   replica->Committed();
   changes_.Changed(copy->chunk());
-  TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaSealed, *replica, file->length(), digest);
+  const Marks marks = replica->marks();
+  TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaSealed, *replica, marks.length, marks.digest);
   *copy->response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
-  co_return Status();
 }
 
 Task<> CloneService::Discard(CopyPtr copy) {

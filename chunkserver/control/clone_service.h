@@ -8,6 +8,8 @@
 //    it ends otherwise it goes for good, and a tombstone with its attempt stays: no late order brings it back.
 // 4. A copy of another chunk's content (of_chunk) is for a chunk of which nothing is here; its source may be this server.
 // 5. One copy of a chunk at a time: a repeat of its order gets its answer, a newer attempt ends it first.
+// 6. A chunk of one block that is unknown here is fetched first, and then judged and stored in one step. That is the
+//    same as an order that arrives later, and it leaves nothing to remove.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -16,6 +18,7 @@
 #include <string>
 
 #include "chunkserver/control/rate_limiter.h"
+#include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/fence/order_gate.h"
 #include "chunkserver/store/change_log.h"
@@ -30,7 +33,7 @@ class CloneService {
  public:
   // `bytes_per_second`: of all copies together; 0 = no limit.
   CloneService(Env& env, OrderGate& gate, ServerState& state, ReplicaStore& store, ChannelPool& channels,
-               ChangeLog& changes, Retirer& retirer, uint64_t bytes_per_second)
+               ChangeLog& changes, Retirer& retirer, TrafficMeter& traffic, uint64_t bytes_per_second)
       : env_(env),
         gate_(gate),
         state_(state),
@@ -38,6 +41,7 @@ class CloneService {
         channels_(channels),
         changes_(changes),
         retirer_(retirer),
+        traffic_(traffic),
         limit_(bytes_per_second) {}
 
   // Answered when the copy is sealed and durable, or has gone. UNAVAILABLE with kMaxCopies under way; an error
@@ -48,6 +52,7 @@ class CloneService {
   Task<Result<proto::CancelCloneResponse>> Cancel(proto::CancelCloneRequest request, Mono deadline);
 
   static constexpr size_t kMaxCopies = 4;
+  static constexpr size_t kMaxSmallCopies = 256;  // of one block; counted separately
   static constexpr Nanos kFrameTimeout = 10s;  // for one frame of the source
   static constexpr Nanos kRetryAfter = 1s;
 
@@ -58,6 +63,7 @@ class CloneService {
   struct Frame {
     Buffer bytes;
     std::vector<uint32_t> crcs;
+    uint64_t client_bytes_per_second = 0;  // at the source
   };
 
   CopyPtr UnderWay(ChunkId chunk) const;
@@ -69,6 +75,14 @@ class CloneService {
   // Makes the place for the copy, or finds that it is there already: then the copy has its response.
   Task<Status> Begin(CopyPtr copy);
   Task<Status> BeginLocked(CopyPtr copy, ReplicaPtr replica);
+  // False: the chunk has appeared here meanwhile, and nothing was stored.
+  Task<Result<bool>> CopyWhole(CopyPtr copy);
+  Task<Status> StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame);
+  Slot SlotOf(const Copy& copy, InstanceId instance) const;
+  Status CheckDigest(const Copy& copy, const std::vector<uint32_t>& crcs) const;
+  void Sealed(Copy* copy, Replica* replica);
+  // How long to pause after a frame that took `fetch_time`, so that clients keep most of the links.
+  Nanos PauseForClients(const Copy& copy, const Frame& frame, Nanos fetch_time);
   Task<Status> KeepSealed(ReplicaPtr replica);
   Task<Status> Fill(CopyPtr copy);
   Task<Status> Pace(CopyPtr copy, uint64_t bytes);
@@ -91,6 +105,7 @@ class CloneService {
   ChannelPool& channels_;
   ChangeLog& changes_;
   Retirer& retirer_;
+  TrafficMeter& traffic_;
   RateLimiter limit_;
   std::map<ChunkId, CopyPtr> copies_;
 };

@@ -39,9 +39,7 @@ Task<> MutationService::Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet 
   if (result && result->members_size() > 0) {
     proto::MemberTiming& own = *result->mutable_members()->rbegin();
     own.set_held_us(static_cast<uint32_t>((env_.Now() - arrived) / 1us));
-    for (const auto& [method, counted] : *stats_) {
-      own.set_traffic_bytes(own.traffic_bytes() + counted.received_bytes + counted.sent_bytes);
-    }
+    own.set_traffic_bytes(traffic_.TotalBytes());
   }
   responder.Reply(result);
 }

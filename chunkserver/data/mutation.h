@@ -20,6 +20,7 @@
 
 #include "chunkserver/data/acked_announcer.h"
 #include "chunkserver/data/route_choice.h"
+#include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/data/write_pace.h"
 #include "chunkserver/fence/lease_holder.h"
 #include "chunkserver/fence/token_verifier.h"
@@ -33,7 +34,8 @@ namespace picket::cs {
 class MutationService {
  public:
   MutationService(Env& env, const Self& self, ReplicaStore& store, LeaseHolder& leases, ChannelPool& channels,
-                  ChangeLog& changes, AckedAnnouncer& announcer, TokenVerifier& verifier, WritePace& pace)
+                  ChangeLog& changes, AckedAnnouncer& announcer, TokenVerifier& verifier, WritePace& pace,
+                  const TrafficMeter& traffic)
       : env_(env),
         self_(self),
         store_(store),
@@ -42,7 +44,8 @@ class MutationService {
         changes_(changes),
         announcer_(announcer),
         verifier_(verifier),
-        pace_(pace) {}
+        pace_(pace),
+        traffic_(traffic) {}
 
   // For RpcServer::HandleOrdered.
   void OnPacket(RpcRequest request, Responder responder);
@@ -79,9 +82,6 @@ class MutationService {
   // The response to a packet of at least this size carries MemberTiming.
   static constexpr size_t kTimedPacketBytes = 256 << 10;
 
-  // For MemberTiming::traffic_bytes. `stats` must outlive all packets.
-  void CountTrafficOf(const RpcStats* stats) { stats_ = stats; }
-
  private:
   Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder);
   Task<Result<proto::WritePacketResponse>> Announce(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet);
@@ -105,7 +105,7 @@ class MutationService {
   AckedAnnouncer& announcer_;
   TokenVerifier& verifier_;
   WritePace& pace_;
-  const RpcStats* stats_ = nullptr;
+  const TrafficMeter& traffic_;
   RouteChoice routes_;
   size_t bytes_in_progress_ = 0;
 };

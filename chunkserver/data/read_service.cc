@@ -113,6 +113,7 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
   }
   const uint64_t size = std::min<uint64_t>(r.length(), file->length() - r.offset());
   proto::ReadReplicaResponse response;
+  response.set_client_bytes_per_second(traffic_.ClientBytesPerSecond(env_.Now()));
   if (size == 0) co_return RpcReply(response.SerializeAsString(), Payload());
   // Whole blocks are read, so that they can be verified.
   const uint64_t whole = std::min(BlocksIn(r.offset() + size) * kBlockSize, file->length()) - r.offset();

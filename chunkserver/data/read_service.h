@@ -8,6 +8,7 @@
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/rpc/server.h"
@@ -17,8 +18,8 @@ namespace picket::cs {
 
 class ReadService {
  public:
-  ReadService(Env& env, const Self& self, ReplicaStore& store, ChangeLog& changes)
-      : env_(env), self_(self), store_(store), changes_(changes) {}
+  ReadService(Env& env, const Self& self, ReplicaStore& store, ChangeLog& changes, TrafficMeter& traffic)
+      : env_(env), self_(self), store_(store), changes_(changes), traffic_(traffic) {}
 
   Task<Result<RpcReply>> Read(RpcRequest request);
   Task<Result<RpcReply>> ReadReplica(RpcRequest request);
@@ -36,6 +37,7 @@ class ReadService {
   const Self& self_;
   ReplicaStore& store_;
   ChangeLog& changes_;
+  TrafficMeter& traffic_;
 };
 
 }  // namespace picket::cs

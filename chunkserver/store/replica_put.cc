@@ -14,7 +14,8 @@ Task<Status> ReplicaStore::Put(ReplicaPtr replica, WholeReplica whole) {
   if (!disk) co_return Fail(disk.error());
   if ((*disk)->puts->Takes(whole.data.size())) co_return co_await PutInLog(std::move(replica), std::move(whole), *disk);
   const Generation generation = whole.slot.generation;
-  whole.slot.state = ReplicaState::kOpen;
+  // A copy, which has an attempt, counts for nothing until it is sealed.
+  whole.slot.state = whole.slot.attempt ? ReplicaState::kCreating : ReplicaState::kOpen;
   PICKET_CO_TRY(co_await Create(replica, std::move(whole.slot), *disk));
   auto file = replica->file;
   Status put = co_await file->Append(std::move(whole.data), std::move(whole.crcs), false);

@@ -42,7 +42,7 @@ std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const
   const bool has = std::ranges::any_of(chunk.replicas, [&](const RepairReplica& r) {
     return r.server == source && r.reported && IsGood(r.worth);
   });
-  if (!has || chunk.servers.at(source).copies_out >= chunk.rules.max_copies_per_server) return std::nullopt;
+  if (!has || !MaySend(chunk, chunk.servers.at(source))) return std::nullopt;
   // The emptiest first.
   for (auto to = weights.servers.rbegin(); to != weights.servers.rend() && to->excess_bytes < 0; ++to) {
     if (from->within && to->within) return std::nullopt;
@@ -50,7 +50,7 @@ std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const
     const int64_t after = std::abs(from->excess_bytes - length) + std::abs(to->excess_bytes + length);
     if (after >= before && !PICKET_MUTANT(balance_improves)) continue;
     const RepairServer& target = chunk.servers.at(to->server);
-    if (target.free_bytes < chunk.record.length() || target.copies_in >= chunk.rules.max_copies_per_server) continue;
+    if (target.free_bytes < chunk.record.length() || !MayReceive(chunk, target)) continue;
     if (std::ranges::find(chunk.replicas, to->server, &RepairReplica::server) != chunk.replicas.end()) continue;
     const auto victim = VictimWith(chunk, to->server);
     if (victim && (*victim == source || PICKET_MUTANT(balance_victim))) return to->server;

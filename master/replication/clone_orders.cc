@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/block.h"
 #include "common/base/check.h"
 #include "common/base/mutation.h"
 
@@ -13,10 +14,19 @@ const Clone* CloneOrders::Find(ChunkId chunk) const {
 }
 
 void CloneOrders::CountInto(RepairServers* servers) const {
-  for (auto& [id, server] : *servers) server.copies_out = server.copies_in = 0;
-  for (const auto& [chunk, clone] : under_way_) {
-    if (const auto source = servers->find(clone.facts.source); source != servers->end()) ++source->second.copies_out;
-    if (const auto target = servers->find(clone.facts.target); target != servers->end()) ++target->second.copies_in;
+  for (auto& [id, server] : *servers) server.copies_out = server.copies_in = server.large_out = server.large_in = 0;
+  for (const auto& [chunk, clone] : under_way_) CountInto(servers, clone.facts);
+}
+
+void CloneOrders::CountInto(RepairServers* servers, const CloneFacts& copy) {
+  const size_t large = copy.length > kBlockSize ? 1 : 0;
+  if (const auto source = servers->find(copy.source); source != servers->end()) {
+    ++source->second.copies_out;
+    source->second.large_out += large;
+  }
+  if (const auto target = servers->find(copy.target); target != servers->end()) {
+    ++target->second.copies_in;
+    target->second.large_in += large;
   }
 }
 

@@ -50,6 +50,8 @@ class CloneOrders {
   const Clone* Find(ChunkId chunk) const;
   // Sets copies_out and copies_in of every server.
   void CountInto(RepairServers* servers) const;
+  // Adds one copy to those counts.
+  static void CountInto(RepairServers* servers, const CloneFacts& copy);
 
  private:
   static Task<> Run(CloneOrders* self, Clone clone, proto::CloneReplicaRequest request, Nanos timeout);

@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "common/base/block.h"
 #include "common/base/mutation.h"
 #include "common/base/rng.h"
 
@@ -153,7 +154,7 @@ RepairPlan Judge(const RepairCase& chunk, const Standing& standing) {
 std::optional<ServerId> PickSource(const RepairCase& chunk, const Standing& standing) {
   std::vector<ServerId> left = standing.sources;
   std::erase_if(left, [&](ServerId id) {
-    return chunk.servers.at(id).copies_out >= chunk.rules.max_copies_per_server && !PICKET_MUTANT(repair_per_source);
+    return !MaySend(chunk, chunk.servers.at(id)) && !PICKET_MUTANT(repair_per_source);
   });
   if (left.empty()) return std::nullopt;
   return *std::ranges::min_element(left, {}, [&](ServerId id) {
@@ -171,7 +172,7 @@ bool IsReplaceable(const RepairReplica& replica, const record::Chunk& record) {
 }
 
 bool IsBusy(const RepairCase& chunk, const RepairServer& server) {
-  return server.copies_in >= chunk.rules.max_copies_per_server && !PICKET_MUTANT(repair_per_target);
+  return !MayReceive(chunk, server) && !PICKET_MUTANT(repair_per_target);
 }
 
 // Of the servers that `may` be the target the best; `busy`: of those that are, but have enough to do.
@@ -188,7 +189,8 @@ std::optional<ServerId> PickAmong(const RepairCase& chunk, const Standing& stand
     if (!may(id, s)) continue;
     // What is under way takes room too.
     const PlacementCandidate candidate{id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes,
-                                       s.recent_creations + static_cast<uint32_t>(s.copies_in), false, s.host};
+                                       s.recent_creations + static_cast<uint32_t>(s.copies_in), false, s.host, "",
+                                       static_cast<uint32_t>(s.large_in)};
     (IsBusy(chunk, s) ? others : free).push_back(candidate);
   }
   for (const bool avoid : {true, false}) {
@@ -201,7 +203,19 @@ std::optional<ServerId> PickAmong(const RepairCase& chunk, const Standing& stand
   return std::nullopt;
 }
 
+bool HasFreeSlot(const RepairCase& chunk, size_t copies, size_t large) {
+  return copies < chunk.rules.max_copies_per_server && (chunk.record.length() <= kBlockSize || large < kMaxLargeCopiesPerServer);
+}
+
 }  // namespace
+
+bool MaySend(const RepairCase& chunk, const RepairServer& server) {
+  return HasFreeSlot(chunk, server.copies_out, server.large_out);
+}
+
+bool MayReceive(const RepairCase& chunk, const RepairServer& server) {
+  return HasFreeSlot(chunk, server.copies_in, server.large_in);
+}
 
 bool IsAtRest(const record::Chunk& record) {
   if (record.inode() == 0 || record.integrity()) return false;

@@ -54,6 +54,8 @@ struct RepairServer {
   uint32_t recent_creations = 0;
   size_t copies_out = 0;  // under way from it
   size_t copies_in = 0;
+  size_t large_out = 0;   // those of them with more than one block
+  size_t large_in = 0;
   bool is_there() const { return liveness == Liveness::kLive && reported; }
   bool in_service() const { return duty == Duty::kInService; }
 };
@@ -73,6 +75,12 @@ struct RepairCase {
   const RepairServers& servers;
   const RepairRules& rules;
 };
+
+// A few large copies fill a link, and a chunkserver accepts no more. Small ones are limited by latency instead.
+inline constexpr size_t kMaxLargeCopiesPerServer = 4;
+// Whether the server may take part in one more copy, of this chunk.
+bool MaySend(const RepairCase& chunk, const RepairServer& server);
+bool MayReceive(const RepairCase& chunk, const RepairServer& server);
 
 struct RepairPlan {
   enum class Step {

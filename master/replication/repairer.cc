@@ -51,15 +51,23 @@ Task<> Repairer::Run() {
       if (store_.failed() || !serving_.Check()) co_return;
       continue;
     }
+    const Mono begun = env_.Now();
+    const uint64_t done = counts_.done;
     auto ok = co_await Tick();
     if (!ok) PICKET_LOG(env_, kWarning, "repair is tried again later: {}", ok.error().ToString());
-    go_on = ok && fast_pass_;
+    // Planning must not take most of the master's time. Copies that end meanwhile are replaced together.
+    if (!fast_pass_ && !clones_.under_way().empty()) co_await env_.Sleep(std::min(2 * (env_.Now() - begun), options_.tick));
+    go_on = ok && (fast_pass_ || counts_.done != done);
   }
 }
 
 Task<Status> Repairer::Tick() {
   WatchServers(view_.Servers());
-  CheckClones();
+  // Every copy that ends causes a tick, and thousands may be under way.
+  if (env_.Now() >= check_clones_at_) {
+    check_clones_at_ = env_.Now() + options_.tick / 4;
+    CheckClones();
+  }
   PICKET_CO_TRY(co_await LookAtHints());
   PICKET_CO_TRY(co_await WalkOn());
   PICKET_CO_TRY(co_await PassOn());
@@ -213,13 +221,13 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
 
 Status Repairer::StartCopies() {
   RepairServers servers = view_.Servers();
+  clones_.CountInto(&servers);
   for (ChunkId chunk : queue_.Ready(kMaxTriedPerTick)) {
     if (clones_.full() && !PICKET_MUTANT(repair_cluster_limit)) break;
     auto found = view_.Record(chunk);
     if (!found) return Fail(found.error());
     const record::Chunk record = *found ? **found : record::Chunk();
     const auto replicas = view_.Replicas(chunk, record);
-    clones_.CountInto(&servers);
     RepairRules rules = options_.rules;
     rules.avoid = queue_.avoid(chunk);
     rules.tie = env_.Random();
@@ -227,6 +235,7 @@ Status Repairer::StartCopies() {
     switch (plan.step) {
       case RepairPlan::Step::kClone:
         if (!clones_.Start(chunk, record, plan)) break;
+        CloneOrders::CountInto(&servers, clones_.Find(chunk)->facts);
         if (plan.in_place) env_.Reached("repair_in_place");
         queue_.Started(chunk);
         break;

@@ -116,6 +116,7 @@ class Repairer {
   Counts counts_;
   std::map<ServerId, Known> known_;  // at most ServerTable::kMaxServers
   std::deque<Walk> walks_;           // one per server at most
+  Mono check_clones_at_;
   ChunkId pass_after_;
   Mono next_pass_;
   bool passed_once_ = false;

@@ -94,16 +94,16 @@ class RangeReader {
 };
 
 // Reading in order uses only the servers of one chunk at a time. If the first pieces show that these may be the
-// bottleneck, the rest is read from several chunks at once. That costs copies, which only pays below about 400 MB/s,
+// bottleneck, the rest is read from several chunks at once. That costs copies, which only pays below about 170 MB/s,
 // and it gains nothing behind a very slow link.
 Result<uint64_t> ReadInOrder(Reader& reader, int fd, Progress& progress) {
-  constexpr uint64_t kTrialBytes = 16 << 20;
-  constexpr std::chrono::milliseconds kFastTrial(40);
-  constexpr std::chrono::seconds kSlowTrial(8);
+  constexpr uint64_t kTrialBytes = 4 << 20;
+  constexpr std::chrono::milliseconds kFastTrial(25);
+  constexpr std::chrono::seconds kSlowTrial(2);
   constexpr uint32_t kChunksAtOnce = 6;
   const client::FileStatus& status = reader.status();
   // The change discards up to 8 MiB of read-ahead, which must be a small part of the file.
-  const bool divisible = !status.open && status.length >= std::max(8 * kTrialBytes, 2 * status.chunk_size);
+  const bool divisible = !status.open && status.length >= std::max(uint64_t{128} << 20, 2 * status.chunk_size);
   std::chrono::nanoseconds waited{};
   uint64_t offset = 0;
   while (true) {

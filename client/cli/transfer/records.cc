@@ -15,6 +15,9 @@ namespace picket::cli {
 namespace {
 
 constexpr size_t kReadBytes = 1 << 20;
+// The pipeline drains after each read, so a read should hold many records.
+constexpr size_t kReadBytesOfLargeRecords = 8 << 20;
+constexpr size_t kFewRecords = 64;
 
 struct Flags {
   bool lines = false;
@@ -97,7 +100,10 @@ client::Result<> AppendFrom(Context& context, LocalSource& source, client::Recor
     const auto n = source.Read(piece.data(), piece.size());
     if (!n) return std::unexpected(n.error());
     if (*n == 0) break;
-    if (auto sent = AppendAll(context, appender, cutter.Add({piece.data(), *n}), flags, done); !sent) return sent;
+    const std::vector<std::string> records = cutter.Add({piece.data(), *n});
+    if (auto sent = AppendAll(context, appender, records, flags, done); !sent) return sent;
+    const bool large = *n >= kReadBytes && records.size() < kFewRecords * (*n / kReadBytes);
+    piece.resize(large ? kReadBytesOfLargeRecords : kReadBytes);
     if (cutter.rest().size() > appender.max_record() + sizeof(uint32_t)) {
       return std::unexpected(client::Error{
           .kind = client::ErrorKind::kInvalidArgument,

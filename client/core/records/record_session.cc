@@ -92,25 +92,27 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
                                                std::to_string(self->max_record()) + " bytes, this one has " +
                                                std::to_string(bytes.size()));
   }
-  PICKET_CO_TRY(co_await self->Admit(1));
+  const auto admitted = co_await self->Admit(1, bytes.size());
+  if (!admitted) co_return Fail(admitted.error());
   auto offset = co_await Deliver(self, self->NewRecord(std::move(bytes), sync));
-  self->Answered(1);
+  self->Answered(*admitted);
   co_return offset;
 }
 
-Task<Status> RecordSession::Admit(size_t records) {
+Task<Result<RecordFlow::Request>> RecordSession::Admit(size_t records, uint64_t bytes) {
   PICKET_CO_TRY(Usable());
   if (closing_) co_return Fail(Code::kInvalidArgument, options_.path + ": the appender is closed");
   unanswered_ += records;
   const FifoLock::Ticket turn = co_await sending_.Lock();
-  while (in_flight_ + records > RecordAppender::kMaxInFlight) co_await news_.Wait();
+  while (in_flight_ + records > RecordAppender::kMaxInFlight || !flow_.HasRoom()) co_await news_.Wait();
   in_flight_ += records;
-  co_return Status();
+  co_return flow_.Sent(records, bytes, env_.Now());
 }
 
-void RecordSession::Answered(size_t records) {
-  in_flight_ -= records;
-  unanswered_ -= records;
+void RecordSession::Answered(const RecordFlow::Request& request) {
+  flow_.Answered(request, env_.Now());
+  in_flight_ -= request.records;
+  unanswered_ -= request.records;
   news_.NotifyAll();
 }
 

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "client/core/records/record_appender.h"
+#include "client/core/records/record_flow.h"
 #include "client/core/session/master_client.h"
 #include "client/core/session/server_health.h"
 #include "client/core/session/session_keeper.h"
@@ -115,8 +116,8 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
 
   // ---- one record (record_session.cc)
   // Returns when so many more may be on their way; they are, until they are Answered.
-  Task<Status> Admit(size_t records);
-  void Answered(size_t records);
+  Task<Result<RecordFlow::Request>> Admit(size_t records, uint64_t bytes);
+  void Answered(const RecordFlow::Request& request);
   Record NewRecord(Buffer bytes, bool sync);
   static Task<Result<uint64_t>> Deliver(std::shared_ptr<RecordSession> self, Record record);
   // Without what only this record has.
@@ -144,7 +145,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   static Task<> AppendRun(std::shared_ptr<RecordSession> self, std::span<const std::string> records, bool sync,
                           Result<uint64_t>* offsets);
   std::vector<Result<uint64_t>> Acknowledged(const Run& run, const PlacePtr& by, uint64_t offset);
-  Run MakeRun(std::span<const std::string> records, bool sync);
+  Run MakeRun(std::span<const std::string> records, uint64_t size, bool sync);
   static Task<Result<std::vector<Result<uint64_t>>>> DeliverRun(std::shared_ptr<RecordSession> self, Run run);
 
   // ---- the place (record_session_place.cc)
@@ -192,6 +193,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   size_t appenders_ = 0;
   size_t unanswered_ = 0;
   size_t in_flight_ = 0;     // of them
+  RecordFlow flow_;
   FifoLock sending_{env_};   // the others wait here, in the order of their calls
   bool closing_ = false;
   std::optional<Error> error_;

@@ -52,18 +52,19 @@ Task<> RecordSession::AppendRun(std::shared_ptr<RecordSession> self, Records rec
     *offsets = co_await Append(self, PooledCopy(self->env_, records.front()), sync);
     co_return;
   }
-  if (const Status admitted = co_await self->Admit(records.size()); !admitted) {
+  uint64_t bytes = 0;
+  for (const std::string& record : records) bytes += kRecordHeaderSize + record.size();
+  const auto admitted = co_await self->Admit(records.size(), bytes);
+  if (!admitted) {
     std::fill_n(offsets, records.size(), Fail(admitted.error()));
     co_return;
   }
-  auto answers = co_await DeliverRun(self, self->MakeRun(records, sync));
-  self->Answered(records.size());
+  auto answers = co_await DeliverRun(self, self->MakeRun(records, bytes, sync));
+  self->Answered(*admitted);
   for (size_t i = 0; i < records.size(); ++i) offsets[i] = answers ? std::move((*answers)[i]) : Fail(answers.error());
 }
 
-RecordSession::Run RecordSession::MakeRun(Records records, bool sync) {
-  size_t size = 0;
-  for (const std::string& bytes : records) size += kRecordHeaderSize + bytes.size();
+RecordSession::Run RecordSession::MakeRun(Records records, uint64_t size, bool sync) {
   Run run{env_.Allocate(size), {}};
   run.records.reserve(records.size());
   size_t at = 0;

@@ -27,6 +27,15 @@ Status CheckContent(const std::string& path, uint64_t offset, size_t size, const
   return Fail(Code::kCorrupt, fmt::format("{}: the {} bytes at {} are not those written", path, size, offset));
 }
 
+Task<> ReadChunkInBlocks(FileReader* reader, const TestFile* file, uint64_t index, Status* outcome) {
+  const uint64_t end = std::min(file->bytes, (index + 1) * file->chunk_size);
+  for (uint64_t offset = index * file->chunk_size; offset < end && *outcome; offset += 4 * kMiB) {
+    const uint64_t size = std::min(4 * kMiB, end - offset);
+    const Status checked = CheckContent(file->path, offset, size, co_await reader->ReadAt(offset, size));
+    if (!checked) *outcome = checked;
+  }
+}
+
 std::string SmallFilePath(const std::string& prefix, size_t i) { return fmt::format("{}-{}", prefix, i); }
 
 }  // namespace
@@ -53,6 +62,16 @@ Task<Result<uint64_t>> TestClient::Read(TestFile file) {
     PICKET_CO_TRY(CheckContent(file.path, offset, piece->size(), piece));
     offset += piece->size();
   }
+  co_return file.bytes;
+}
+
+Task<Result<uint64_t>> TestClient::ReadRanges(TestFile file) {
+  auto reader = co_await fs.Open(file.path);
+  if (!reader) co_return Fail(reader.error());
+  Status outcome;
+  const auto read = [&](size_t index) { return ReadChunkInBlocks(reader->get(), &file, index, &outcome); };
+  co_await InLanes(&env, 6, (file.bytes + file.chunk_size - 1) / file.chunk_size, read);
+  PICKET_CO_TRY(outcome);
   co_return file.bytes;
 }
 

@@ -19,7 +19,7 @@ struct TestFile {
 };
 
 struct TestClient {
-  TestClient(Env& env, FileSystemOptions options, size_t number) : fs(env, std::move(options)), index(number) {}
+  TestClient(Env& e, FileSystemOptions options, size_t number) : env(e), fs(e, std::move(options)), index(number) {}
 
   // A path that no other client uses.
   std::string path() const { return "/client" + std::to_string(index); }
@@ -27,12 +27,15 @@ struct TestClient {
   // These return the number of bytes moved.
   Task<Result<uint64_t>> Write(TestFile file);
   Task<Result<uint64_t>> Read(TestFile file);
+  // Six chunks at once, in blocks of 4 MiB, as `picket get` reads a large file from slow servers.
+  Task<Result<uint64_t>> ReadRanges(TestFile file);
   Task<Result<uint64_t>> AppendRecords(std::string path, size_t count, size_t record_bytes);
   Task<Result<uint64_t>> ReadRecords(std::string path, size_t count, size_t record_bytes);
   // Whole files in batches, as `picket sync` moves them.
   Task<Result<uint64_t>> WriteSmallFiles(std::string prefix, size_t count, size_t file_bytes);
   Task<Result<uint64_t>> ReadSmallFiles(std::string prefix, size_t count, size_t file_bytes);
 
+  Env& env;
   FileSystem fs;
   const size_t index;
   std::vector<std::string> warnings;

@@ -140,9 +140,11 @@ void Testbed::ExpectUndisturbed() {
   EXPECT_EQ(reduced_replica_sets_, 0U);
   EXPECT_FALSE(world_.marks().contains("slow_server_noted"));
   EXPECT_EQ(warnings.size(), 0U) << warnings.front();
-  const auto repair = RunTask(world_, *extra_client_, extra_client_->As<TestClient>()->fs.RepairStatus());
-  ASSERT_TRUE(repair && *repair);
-  EXPECT_EQ((*repair)->clones_done(), 0U);
+  EXPECT_EQ(RepairStatus().clones_done(), 0U);
+}
+
+proto::RepairStatusResponse Testbed::RepairStatus() {
+  return RunTask(world_, *extra_client_, extra_client_->As<TestClient>()->fs.RepairStatus()).value().value();
 }
 
 }  // namespace picket::sim

@@ -58,13 +58,14 @@ class Testbed {
   Outcome ExpectShare(double target, uint64_t limit_bytes_per_s, const Job& job);
   // So far no replica was dropped or copied, no server was marked slow, and nobody warned.
   void ExpectUndisturbed();
+  size_t UnderReplicatedChunks(const std::string& path);
+  proto::RepairStatusResponse RepairStatus();
 
  private:
   static constexpr Nanos kJobLimit = 20min;
   Node& AddClient(size_t index);
   Outcome RunOn(const std::vector<Node*>& nodes, const Job& job);
   uint64_t TrafficOf(const std::vector<Node*>& nodes);
-  size_t UnderReplicatedChunks(const std::string& path);
 
   World world_;
   Cluster cluster_;

@@ -95,7 +95,7 @@ TEST_P(Throughput, FastClientReadsFromManyServers) {
   const TestFile file = ScaledFile("/f", 6, 64);
   bed.Store(file);
   bed.SetLink(bed.client_node(0), 10 * kLink);
-  bed.ExpectShare(0.60, 9 * kLink, [&](TestClient& c) { return c.Read(file); });
+  bed.ExpectShare(0.60, 9 * kLink, [&](TestClient& c) { return c.ReadRanges(file); });
   bed.ExpectUndisturbed();
 }
 

@@ -1,0 +1,127 @@
+// A server is lost: writers stay quick, and re-replication uses idle links without taking them from clients.
+#include "tests/sim/network/testbed.h"
+
+namespace picket::sim {
+namespace {
+
+// Kills the first server, and waits until re-replication begins.
+class LostServer {
+ public:
+  explicit LostServer(Testbed* bed) : bed_(*bed) {
+    bed_.world().AddSendObserver([ordered = ordered_](Node&, Node&, uint64_t, const Frame& frame) {
+      proto::RpcHeader header;
+      if (!*ordered) *ordered = header.ParseFromString(frame.header) && header.method() == proto::CLONE_REPLICA;
+    });
+    bed_.world().AddObserver([copied = copied_](Node&, const ProtocolEvent& event) {
+      if (event.kind == ProtocolEvent::Kind::kReplicaSealed) ++*copied;
+    });
+    bed_.server(0).Crash(Node::Death::kPower);
+    EXPECT_TRUE(bed_.world().RunUntil([&] { return *ordered_; }, 1h));
+    begun_ = bed_.world().now();
+  }
+
+  size_t copied() const { return *copied_; }
+  // The time from the first command until so many replicas have been copied.
+  Nanos AwaitCopies(size_t count) {
+    EXPECT_TRUE(bed_.world().RunUntil([&] { return copied() >= count; }, 20min));
+    const Nanos took = bed_.world().now() - begun_;
+    EXPECT_EQ(bed_.RepairStatus().clones_failed(), 0U);
+    return took;
+  }
+
+ private:
+  Testbed& bed_;
+  const std::shared_ptr<bool> ordered_ = std::make_shared<bool>(false);
+  const std::shared_ptr<size_t> copied_ = std::make_shared<size_t>(0);
+  Nanos begun_{};
+};
+
+// Counts the replicas that the first server seals from now on.
+std::shared_ptr<const size_t> CountSealsOfFirstServer(Testbed* bed) {
+  const auto count = std::make_shared<size_t>(0);
+  bed->world().AddObserver([count, first = &bed->server(0)](Node& node, const ProtocolEvent& event) {
+    if (&node == first && event.kind == ProtocolEvent::Kind::kReplicaSealed) ++*count;
+  });
+  return count;
+}
+
+void UseRotatingDisks(Testbed* bed) {
+  for (Node* server : bed->cluster().servers()) server->disk().device = {.bytes_per_s = 100'000'000, .sync_time = 20ms};
+}
+
+TEST(Degraded, SmallFilesAreWrittenAsQuickly) {
+  Testbed bed({});
+  UseRotatingDisks(&bed);
+  const auto write = [&](const std::string& prefix) {
+    return bed.Run([&](TestClient& c) { return c.WriteSmallFiles(prefix, 600, 4 * kKiB); }).last / 1ms;
+  };
+  const int64_t healthy_ms = write("/healthy");
+  bed.server(1).Crash(Node::Death::kProcess);
+  bed.world().RunFor(100ms);
+  EXPECT_LE(write("/unnoticed"), healthy_ms * 3 / 2);
+  bed.world().RunFor(30s);
+  EXPECT_LE(write("/suspect"), healthy_ms * 3 / 2);
+  EXPECT_EQ(bed.client(0).warnings.size(), 1200U);
+  bed.Run([](TestClient& c) { return c.ReadSmallFiles("/unnoticed", 600, 4 * kKiB); });
+}
+
+TEST(Degraded, SmallFilesAreRepairedAsQuicklyAsTheyWereWritten) {
+  Testbed bed({.servers = 4, .link = Mbit(1000)});
+  UseRotatingDisks(&bed);
+  const auto lost = CountSealsOfFirstServer(&bed);
+  const Nanos writing = bed.Run([](TestClient& c) { return c.WriteSmallFiles("/f", 2000, 4 * kKiB); }).last;
+  ASSERT_GT(*lost, 1000U);
+  EXPECT_LE(LostServer(&bed).AwaitCopies(*lost) / 1ms, writing / 1ms);
+}
+
+TEST(Degraded, RepairFillsIdleLinks) {
+  Testbed bed({.servers = 4});
+  const auto lost = CountSealsOfFirstServer(&bed);
+  bed.Store({"/f", 240 * kMiB, 2 * kMiB});
+  const Nanos took = LostServer(&bed).AwaitCopies(*lost);
+  EXPECT_GE(*lost * 2 * kMiB * 1000 / (took / 1ms), 3 * kLink * 6 / 10);
+}
+
+TEST(Degraded, RepairLeavesClientsHalfOfTheLinks) {
+  Testbed bed({.servers = 4});
+  const auto lost = CountSealsOfFirstServer(&bed);
+  bed.Store({"/f", 400 * kMiB, 4 * kMiB});
+  bed.SetServerLinks(kLink / 4);
+  const LostServer repair(&bed);
+  bed.ExpectShare(0.5, kLink / 4, [](TestClient& c) { return c.Write({"/new", 48 * kMiB}); });
+  EXPECT_GT(repair.copied(), 3U) << "re-replication must not stop";
+  EXPECT_LT(repair.copied(), *lost) << "the writer had the links to itself for a while";
+}
+
+TEST(Degraded, RepairOverVerySlowLinksDoesNotTimeOut) {
+  Testbed bed({.servers = 4});
+  const auto lost = CountSealsOfFirstServer(&bed);
+  bed.Store({"/f", 16 * kMiB, 4 * kMiB});
+  bed.SetServerLinks(Kbit(512));
+  EXPECT_GT(LostServer(&bed).AwaitCopies(*lost), 60s);
+}
+
+Task<Result<uint64_t>> AppendLine(FileWriter* log) {
+  PICKET_CO_TRY(co_await log->Write(Buffer::Copy("line\n")));
+  PICKET_CO_TRY(co_await log->Sync());
+  co_return 5;
+}
+
+TEST(Degraded, AnOpenLogRegainsItsReplica) {
+  Testbed bed({.servers = 4});
+  const auto log = RunTask(bed.world(), bed.client_node(0), bed.client(0).fs.Create("/log", {})).value().value();
+  const auto append = [&](TestClient&) { return AppendLine(log.get()); };
+  bed.Run(append);
+  bed.server(bed.cluster().ReplicasOf(0).empty() ? 1 : 0).Crash(Node::Death::kPower);
+  bed.Run(append);
+  EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 1U);
+  bed.world().RunFor(3min);
+  EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 0U);
+  bed.Run(append);
+  EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 0U);
+  const auto content = RunTask(bed.world(), bed.client_node(0), bed.client(0).fs.ReadFile("/log", kKiB));
+  EXPECT_EQ(content.value().value().view(), "line\nline\nline\n");
+}
+
+}  // namespace
+}  // namespace picket::sim
