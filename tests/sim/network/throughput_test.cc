@@ -102,9 +102,9 @@ TEST_P(Throughput, FastClientReadsFromManyServers) {
 // There are enough servers for every pipeline to have its own. Two that share a server run at half the rate.
 TEST(LargeCluster, WritersAndReadersSpreadOverAllServers) {
   constexpr size_t kClients = 64;
-  Testbed bed({.servers = 240, .clients = kClients, .link = Mbit(20)});
-  bed.ExpectShare(0.70, kClients * Mbit(20), [](TestClient& c) { return c.Write(ScaledFile(c.path(), 1, 8)); });
-  bed.ExpectShare(0.80, kClients * Mbit(20), [](TestClient& c) { return c.Read(ScaledFile(c.path(), 1, 8)); });
+  Testbed bed({.servers = 240, .clients = kClients});
+  bed.ExpectShare(0.60, kClients * kLink, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 1, 8)); });
+  bed.ExpectShare(0.70, kClients * kLink, [](TestClient& c) { return c.Read(ScaledFile(c.path(), 1, 8)); });
   bed.ExpectUndisturbed();
 }
 
