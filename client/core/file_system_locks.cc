@@ -16,10 +16,12 @@ Task<Result<std::shared_ptr<LockSession>>> FileSystem::Lock(std::string path, Lo
   request.set_lock_delay_ms(options.lock_delay_ms);
   request.set_create(true);
   request.set_parents(true);
-  request.set_permissions(0644);
+  request.set_parents_mode(options_.allowed_mode);
+  request.set_permissions(0600 | (0044 & options_.allowed_mode));
   request.set_owner(options_.user);
   request.set_group(options_.group);
-  return LockSession::Acquire(&env_, master_, std::move(request), options.wait, options_.operation_timeout);
+  return LockSession::Acquire(&env_, master_, std::move(request), options.wait, options.renew_period,
+                              options_.operation_timeout);
 }
 
 Task<Result<proto::CheckSequencerResponse>> FileSystem::CheckSequencer(std::string text, Endpoint server) {

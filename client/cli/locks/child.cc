@@ -48,6 +48,15 @@ std::vector<char*> Pointers(std::vector<std::string>& strings) {
   return out;
 }
 
+// Returns the descendants that this process has already.
+std::vector<pid_t> AdoptOrphans() {
+  signal(SIGCHLD, SIG_DFL);  // where it is ignored, children leave no exit status
+  std::vector<pid_t> strangers = Descendants({});
+  // Orphans of children that this process inherited could not be told from the command's.
+  if (strangers.empty()) prctl(PR_SET_CHILD_SUBREAPER, 1);
+  return strangers;
+}
+
 }  // namespace
 
 HeldSignals::HeldSignals() {
@@ -85,9 +94,7 @@ std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
 
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) return std::unexpected(errno);
-  std::vector<pid_t> strangers = Descendants({});
-  // Orphans of children that this process inherited could not be told from the command's.
-  if (strangers.empty()) prctl(PR_SET_CHILD_SUBREAPER, 1);
+  std::vector<pid_t> strangers = AdoptOrphans();
   const pid_t parent = getpid();
   const pid_t pid = fork();
   if (pid == 0) Become(argv.data(), envp.data(), parent, report[1]);
@@ -105,6 +112,14 @@ std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
     return std::unexpected(why);
   }
   return child;
+}
+
+std::expected<Child, int> Child::Fork(const std::function<int()>& run) {
+  std::vector<pid_t> strangers = AdoptOrphans();
+  const pid_t pid = fork();
+  if (pid < 0) return std::unexpected(errno);
+  if (pid == 0) _exit(run());
+  return Child(pid, static_cast<int>(syscall(SYS_pidfd_open, pid, 0)), std::move(strangers));
 }
 
 Child::~Child() {

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <expected>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,6 +34,8 @@ class Child {
   // dies, and what it leaves behind becomes this process's. The error: errno of the exec.
   static std::expected<Child, int> Start(const std::vector<std::string>& command,
                                          const std::vector<std::pair<std::string, std::string>>& variables);
+  // A copy of this process that exits with the result of `run`, and outlives this one. REQUIRES: no other thread runs.
+  static std::expected<Child, int> Fork(const std::function<int()>& run);
   Child(Child&& other) noexcept
       : pid_(std::exchange(other.pid_, 0)), fd_(std::exchange(other.fd_, -1)), strangers_(std::move(other.strangers_)) {}
   Child& operator=(Child&&) = delete;

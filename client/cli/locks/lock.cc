@@ -2,13 +2,12 @@
 // enough to have ended before others may have the lock. Its exit code is the command's; kExitFenced when the
 // lock was lost, also if that is learned only at the command's end; kExitConflict when others hold it.
 #include <fmt/format.h>
-#include <signal.h>
 
 #include <algorithm>
 #include <cstring>
 #include <optional>
 
-#include "client/cli/locks/child.h"
+#include "client/cli/locks/supervisor.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -24,9 +23,8 @@ using client::LockOptions;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr milliseconds kLook{100};        // how often the lock's life is looked at
-constexpr milliseconds kAttempt{500};     // a signal is noticed that soon while others hold the lock
-constexpr milliseconds kLongestGrace{5000};
+constexpr uint32_t kRenewMs = 500;     // a lock that the master has ended is noticed that soon
+constexpr milliseconds kAttempt{500};  // a signal is noticed that soon while others hold the lock
 constexpr int kExitNotExecutable = 126;
 constexpr int kExitNoCommand = 127;
 
@@ -51,32 +49,42 @@ std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& 
   }
 }
 
-struct Ending {
-  int code = 0;
-  bool lost = false;
-};
+// Without an answer the lock's own time counts, as it does while the command runs.
+bool IsOutage(const client::Error& error) {
+  return error.kind == client::ErrorKind::kUnavailable || error.kind == client::ErrorKind::kTimeout;
+}
 
-Ending RunUnder(Lock& lock, Child& child, HeldSignals& signals) {
-  const milliseconds grace = std::min<milliseconds>(kLongestGrace, milliseconds(lock.left_ms() / 4));
-  while (true) {
-    const Child::Wait waited = child.Await(signals, kLook);
-    const milliseconds left(lock.left_ms());
-    if (waited == Child::Wait::kEnded) {
-      const Ending ending{child.Reap(), left.count() == 0};
-      // A shell that a signal has ended leaves the step running that it was waiting for.
-      if (ending.lost || (ending.code > 128 && ending.code <= 128 + SIGRTMAX)) child.StopAll(grace);
-      return ending;
+// Releases the lock after the command. False: it may have been lost before the command ended, which has been reported.
+bool ReleaseHeld(Context& context, Client& client, Lock& lock, bool stopped) {
+  const std::string& path = lock.path();
+  std::string doubt = stopped ? "the lock could not be renewed, and the command was stopped before it ended" : "";
+  if (!stopped && !lock.lost()) {
+    // The file may have been renamed or deleted since the last renewal, and its path locked by somebody else.
+    const auto state = client.CheckSequencer(lock.sequencer());
+    if (!state && IsOutage(state.error())) {
+      context.Warn(path, "the lock was not released: " + state.error().ToString());
+      return true;
     }
-    if (waited == Child::Wait::kSignal) {
-      bool from_terminal = false;
-      const int signal = signals.Take(&from_terminal);
-      if (signal != 0 && !from_terminal) child.Signal(signal);
-    }
-    if (left <= grace) {
-      child.StopAll(grace);
-      return {child.Reap(), true};
+    if (!state) {
+      doubt = "the lock may have been lost before the command ended: " + state.error().ToString();
+    } else if (state->verdict == client::Verdict::kStale) {
+      doubt = "the lock was lost before the command ended: " + state->detail;
     }
   }
+  const auto released = lock.Release();
+  if (!released && released.error().kind == client::ErrorKind::kFenced) {
+    context.Fail(path, released.error());
+    return false;
+  }
+  if (doubt.empty() && !released && !IsOutage(released.error())) {
+    doubt = "the lock may have been lost before the command ended: " + released.error().ToString();
+  }
+  if (!doubt.empty()) {
+    context.Fail(path, kExitFenced, doubt);
+  } else if (!released) {
+    context.Warn(path, "the lock was not released: " + released.error().ToString());
+  }
+  return doubt.empty();
 }
 
 }  // namespace
@@ -85,7 +93,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   const auto dashes = std::find(args.begin(), args.end(), "--");
   const std::vector<std::string> own(args.begin(), dashes);
   const std::vector<std::string> command(dashes == args.end() ? dashes : dashes + 1, args.end());
-  LockOptions options;
+  LockOptions options{.renew_ms = kRenewMs};
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("--shared", options.shared, "Others may hold it too, with --shared; nobody without")
@@ -101,6 +109,11 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
 
   // Before any thread is started, so that all of them leave the signals alone.
   HeldSignals signals;
+  const auto supervisor = Supervisor::Start(command, signals);
+  if (!supervisor) {
+    context.Fail(command[0], kExitFailure, std::strerror(supervisor.error()));
+    return kExitNotExecutable;
+  }
   Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths[0], client->user());
@@ -110,48 +123,14 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   if (!lock) return context.Finish();
   context.Note(fmt::format("{} is locked under generation {}", path, TokenText(lock->generation())));
 
-  auto child = Child::Start(command, {{"PICKET_SEQUENCER", lock->sequencer()},
-                                      {"PICKET_LOCK_PATH", path},
-                                      {"PICKET_LOCK_GENERATION", TokenText(lock->generation())}});
-  Ending ending;
-  if (child) {
-    ending = RunUnder(*lock, *child, signals);
-  } else {
-    const int why = child.error();
-    context.Fail(command[0], kExitFailure, std::strerror(why));
-    ending.code = why == ENOENT ? kExitNoCommand : kExitNotExecutable;
+  Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms));
+  if (ending.start_error != 0) {
+    context.Fail(command[0], kExitFailure, std::strerror(ending.start_error));
+    ending.code = ending.start_error == ENOENT ? kExitNoCommand : kExitNotExecutable;
   }
-  // The file may have been renamed or deleted since the last renewal, and its path locked by somebody else.
-  std::string stale;
-  if (child && !ending.lost) {
-    const auto state = client->CheckSequencer(lock->sequencer());
-    if (state && state->verdict == client::Verdict::kStale) stale = state->detail;
-    if (!state && state.error().kind == client::ErrorKind::kUnavailable) {
-      context.Warn(path, "the lock was not released: " + state.error().ToString());
-      return ending.code;
-    }
-  }
-  auto released = lock->Release();
-  if (ending.lost) {
-    const auto lost = lock->lost();
-    if (lost) {
-      context.Fail(path, *lost);
-    } else {
-      context.Fail(path, kExitFenced, "the lock could not be renewed, and the command was stopped before it ended");
-    }
-    return kExitFenced;
-  }
-  if (!released && released.error().kind == client::ErrorKind::kFenced) {
-    // Nobody can say what of the command's work came after the next holder's.
-    context.Fail(path, released.error());
-    return kExitFenced;
-  }
-  if (!stale.empty()) {
-    context.Fail(path, kExitFenced, "the lock was lost before the command ended: " + stale);
-    return kExitFenced;
-  }
-  if (!released) context.Warn(path, "the lock was not released: " + released.error().ToString());
-  return ending.code;
+  if (ReleaseHeld(context, *client, *lock, ending.lost)) return ending.code;
+  (*supervisor)->StopLeftovers();
+  return kExitFenced;
 }
 
 }  // namespace picket::cli

@@ -22,14 +22,14 @@ Nanos LockSession::Valid() const {
 
 Task<Result<std::shared_ptr<LockSession>>> LockSession::Acquire(Env* env, std::shared_ptr<MasterClient> master,
                                                                 proto::OpenRequest request, Nanos wait,
-                                                                Nanos timeout) {
+                                                                Nanos renew_period, Nanos timeout) {
   const Mono end = env->Now() + wait;
   while (true) {
     const Mono asked = env->Now();
     auto opened = co_await master->Mutate<proto::OpenResponse>(proto::OPEN_FILE, request, asked + timeout);
     if (opened) {
       std::shared_ptr<LockSession> lock(new LockSession(*env, master, std::move(*opened), asked));
-      env->Spawn(Renew(lock));
+      env->Spawn(Renew(lock, renew_period));
       co_return lock;
     }
     if (!Held(opened.error().code) || env->Now() >= end) co_return Fail(std::move(opened).error());
@@ -41,8 +41,9 @@ Task<Result<std::shared_ptr<LockSession>>> LockSession::Acquire(Env* env, std::s
   }
 }
 
-Task<> LockSession::Renew(std::shared_ptr<LockSession> self) {
-  const Nanos period = std::max<Nanos>(std::chrono::milliseconds(self->opened_.soft_limit_ms()) / 3, 10ms);
+Task<> LockSession::Renew(std::shared_ptr<LockSession> self, Nanos max_period) {
+  const Nanos timeout = std::max<Nanos>(std::chrono::milliseconds(self->opened_.soft_limit_ms()) / 3, 10ms);
+  const Nanos period = max_period > Nanos(0) ? std::min(max_period, timeout) : timeout;
   Mono sent = self->valid_until_ - self->Valid();
   while (!self->ended_) {
     self->LoseIfLate();
@@ -58,7 +59,15 @@ Task<> LockSession::Renew(std::shared_ptr<LockSession> self) {
     session->set_inode(self->opened_.status().inode());
     session->set_generation(self->opened_.generation());
     auto answer = co_await self->master_->Read<proto::RenewResponse>(proto::RENEW, request,
-                                                                     std::min(sent + period, self->valid_until_));
+                                                                     std::min(sent + timeout, self->valid_until_));
+    // The master ends the sessions of a user whom it no longer admits, without waiting for their limits.
+    if (!self->ended_ && !answer && answer.error().code == Code::kPermissionDenied && !PICKET_MUTANT(lock_refused)) {
+      self->Lose(Error(Code::kStaleGeneration, self->sequencer().path() +
+                                                   ": the lock is lost, because the master "
+                                                   "refuses to renew it: " +
+                                                   answer.error().message)
+                     .WithNextStep("stop using what it protects"));
+    }
     if (self->ended_ || !answer) continue;
     if (answer->lost_inodes_size() > 0) {
       const bool explained = answer->lost_reasons_size() > 0 && !answer->lost_reasons(0).empty();

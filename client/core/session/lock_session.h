@@ -3,7 +3,8 @@
 //
 // 1. The lock counts as held until valid_until(): the soft limit less a margin for drifting clocks, counted
 //    from before the request that was answered last was sent. The master counts from later.
-// 2. It is lost when the master says so, or when that time comes before a renewal was answered; for good.
+// 2. It is lost when the master says so or refuses this client, or when that time comes before a renewal was answered;
+//    for good.
 //    A clock stands still while its machine sleeps, and a paused process sees nothing: the sequencer is what
 //    others go by.
 // Runs on one executor. The task that renews keeps it alive until it is released, lost or detached.
@@ -27,6 +28,7 @@ struct LockOptions {
   std::string writer_id;        // of the logical holder: after a restart it takes its own lock over at once
   proto::SessionLimits limits;  // 0: the cluster's
   uint32_t lock_delay_ms = 0;   // others are kept out that long after an end that was no release; 0: the cluster's
+  Nanos renew_period{};         // at most; 0: a third of the soft limit
 };
 
 class LockSession : public std::enable_shared_from_this<LockSession> {
@@ -34,7 +36,8 @@ class LockSession : public std::enable_shared_from_this<LockSession> {
   // What OPEN_FILE refuses: kLeaseConflict and kLockDelayed once the wait is over, and every other refusal.
   // The file is made if it is missing, with its directories.
   static Task<Result<std::shared_ptr<LockSession>>> Acquire(Env* env, std::shared_ptr<MasterClient> master,
-                                                            proto::OpenRequest request, Nanos wait, Nanos timeout);
+                                                            proto::OpenRequest request, Nanos wait, Nanos renew_period,
+                                                            Nanos timeout);
 
   // Ends it in order, without a lock-delay. Of a lost lock: what lost it.
   static Task<Status> Release(std::shared_ptr<LockSession> self, Nanos timeout);
@@ -53,7 +56,7 @@ class LockSession : public std::enable_shared_from_this<LockSession> {
 
  private:
   LockSession(Env& env, std::shared_ptr<MasterClient> master, proto::OpenResponse opened, Mono asked);
-  static Task<> Renew(std::shared_ptr<LockSession> self);
+  static Task<> Renew(std::shared_ptr<LockSession> self, Nanos max_period);
   Nanos Valid() const;
   // It ends by this process's clock, whoever looks first.
   void LoseIfLate();

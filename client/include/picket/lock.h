@@ -13,9 +13,10 @@ namespace picket::client {
 struct LockOptions {
   bool shared = false;             // several may hold it at once; else one
   uint32_t wait_ms = 0;            // for its present holders to leave
-  std::string writer_id = {};      // the logical holder: restarted as the same user, it takes its lock over at once
-  uint32_t ttl_ms = 0;             // not renewed for so long, others may claim it; 0: the cluster's soft limit
-  uint32_t lock_delay_ms = 0;      // after an end that was no release others are kept out so long; 0: the cluster's
+  std::string writer_id = {};  // the logical holder: restarted as the same user, it takes its lock over at once
+  uint32_t ttl_ms = 0;         // not renewed for so long, others may claim it; 0: the cluster's soft limit
+  uint32_t lock_delay_ms = 0;  // after an end that was no release others are kept out so long; 0: the cluster's
+  uint32_t renew_ms = 0;       // renew, and so learn of a loss, at least this often; 0: at a third of the TTL
 };
 
 // What a sequencer says of itself.
@@ -51,8 +52,8 @@ class Lock {
   virtual uint64_t generation() const = 0;
   // How long it is certain to be held without another renewal, by this machine's clock; 0 when it is lost.
   virtual uint32_t left_ms() = 0;
-  // What lost it, for good: the master said so, or no renewal was answered in time. Renaming the file or a
-  // directory above it loses the lock at the next renewal.
+  // What lost it, for good: the master said so or refused the user, or no renewal was answered in time. Renaming the
+  // file or a directory above it loses the lock at the next renewal.
   virtual std::optional<Error> lost() = 0;
   // In order: the next holder need not wait. Of a lost lock: what lost it.
   virtual Result<> Release() = 0;

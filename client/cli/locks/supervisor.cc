@@ -1,0 +1,155 @@
+#include "client/cli/locks/supervisor.h"
+
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <new>
+#include <utility>
+
+#include "client/cli/output/text.h"
+#include "common/env/posix/boot_clock.h"
+
+namespace picket::cli {
+namespace {
+
+using posix::BootClock;
+using std::chrono::milliseconds;
+
+constexpr milliseconds kExpiryPoll{50};
+constexpr milliseconds kLongestGrace{5000};
+constexpr std::array kLockVariables = {"PICKET_SEQUENCER", "PICKET_LOCK_PATH", "PICKET_LOCK_GENERATION"};
+
+// Each value ends with a NUL. Fewer than all of them arrive if the lock was not taken.
+std::vector<std::pair<std::string, std::string>> ReceiveVariables(int socket) {
+  std::string text;
+  std::array<char, 4096> buffer{};
+  for (ssize_t size = 1; size > 0;) {
+    size = read(socket, buffer.data(), buffer.size());
+    if (size > 0) text.append(buffer.data(), static_cast<size_t>(size));
+  }
+  std::vector<std::pair<std::string, std::string>> variables;
+  for (const char* name : kLockVariables) {
+    const size_t end = text.find('\0');
+    if (end == std::string::npos) break;
+    variables.emplace_back(name, text.substr(0, end));
+    text.erase(0, end + 1);
+  }
+  return variables;
+}
+
+// Waits a moment and passes a signal on. Returns whether the child has ended.
+bool AwaitEnd(const Child& child, HeldSignals& signals) {
+  const Child::Wait waited = child.Await(signals, kExpiryPoll);
+  if (waited == Child::Wait::kSignal) {
+    bool from_terminal = false;
+    const int signal = signals.Take(&from_terminal);
+    if (signal != 0 && !from_terminal) child.Signal(signal);
+  }
+  return waited == Child::Wait::kEnded;
+}
+
+bool EndedBySignal(int code) { return code > 128 && code <= 128 + SIGRTMAX; }
+
+}  // namespace
+
+struct Supervisor::Shared {
+  std::atomic<BootClock::time_point> expiry;
+  // Between SIGTERM and SIGKILL. Written before the variables are sent.
+  milliseconds grace{};
+  milliseconds grace_after_loss{};
+  // Read after the supervisor has exited.
+  bool lost = false;
+  int start_error = 0;
+
+  milliseconds left() const { return std::chrono::floor<milliseconds>(expiry.load() - BootClock::now()); }
+  milliseconds GraceNow() const {
+    const milliseconds time = left();
+    return time > milliseconds(0) ? std::min(grace, time) : grace_after_loss;
+  }
+};
+
+std::expected<std::unique_ptr<Supervisor>, int> Supervisor::Start(const std::vector<std::string>& command,
+                                                                  HeldSignals& signals) {
+  static_assert(std::atomic<BootClock::time_point>::is_always_lock_free);
+  std::unique_ptr<Supervisor> self(new Supervisor(signals));
+  void* const memory = mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (memory == MAP_FAILED) return std::unexpected(errno);
+  self->shared_ = new (memory) Shared();
+  std::array<int, 2> ends{};
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) return std::unexpected(errno);
+  self->socket_ = ends[0];
+  auto process = Child::Fork([&, parent = getpid()] { return self->Supervise(command, ends[1], parent); });
+  close(ends[1]);
+  if (!process) return std::unexpected(process.error());
+  self->process_.emplace(std::move(*process));
+  return self;
+}
+
+Supervisor::~Supervisor() {
+  if (socket_ >= 0) {
+    close(socket_);
+    if (process_) process_->Reap();
+  }
+  if (shared_ != nullptr) munmap(shared_, sizeof(Shared));
+}
+
+int Supervisor::Supervise(const std::vector<std::string>& command, int socket, pid_t parent) {
+  // What is sent to the process group, or to all processes named picket, must not end this one too.
+  sigset_t all;
+  sigfillset(&all);
+  sigprocmask(SIG_BLOCK, &all, nullptr);
+  prctl(PR_SET_NAME, "lock-supervisor");
+  close(socket_);
+  const auto variables = ReceiveVariables(socket);
+  const auto may_run = [&] { return getppid() == parent && shared_->left() > shared_->grace; };
+  shared_->lost = variables.size() != kLockVariables.size() || !may_run();
+  if (shared_->lost) return 0;
+  auto child = Child::Start(command, variables);
+  if (!child) {
+    shared_->start_error = child.error();
+    return 0;
+  }
+  while (!AwaitEnd(*child, signals_)) {
+    if (may_run()) continue;
+    shared_->lost = true;
+    child->StopAll(shared_->GraceNow());
+    return child->Reap();
+  }
+  shared_->lost = shared_->left() <= milliseconds(0);
+  const int code = child->Reap();
+  // A shell that a signal has ended leaves the step running that it was waiting for.
+  if (shared_->lost || EndedBySignal(code)) child->StopAll(shared_->GraceNow());
+  return code;
+}
+
+void Supervisor::PublishExpiry(client::Lock& lock) {
+  const auto now = BootClock::now();  // first, so that a pause here cannot extend the lock
+  shared_->expiry = now + milliseconds(lock.left_ms());
+}
+
+Supervisor::Ending Supervisor::Run(client::Lock& lock, milliseconds lock_delay) {
+  shared_->grace = std::min(kLongestGrace, milliseconds(lock.left_ms() / 4));
+  shared_->grace_after_loss = lock_delay > milliseconds(0) ? std::min(shared_->grace, lock_delay / 4) : shared_->grace;
+  PublishExpiry(lock);
+  const std::string values = lock.sequencer() + '\0' + lock.path() + '\0' + TokenText(lock.generation()) + '\0';
+  send(socket_, values.data(), values.size(), MSG_NOSIGNAL);  // after a failure the command is not started
+  close(std::exchange(socket_, -1));
+  while (!AwaitEnd(*process_, signals_)) {
+    PublishExpiry(lock);
+    if (shared_->left() <= shared_->grace) process_->Signal(SIGCONT);  // somebody may have suspended the supervisor
+  }
+  const int code = process_->Reap();
+  if (EndedBySignal(code)) StopLeftovers();  // or killed it
+  return {code, shared_->lost, shared_->start_error};
+}
+
+void Supervisor::StopLeftovers() { process_->StopAll(shared_->grace_after_loss); }
+
+}  // namespace picket::cli

@@ -1,0 +1,49 @@
+// The process between `picket lock` and its command. It stops the command and all its descendants before the lock
+// expires, even if the process that renews the lock has been suspended or killed (I229).
+#pragma once
+
+#include <chrono>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cli/locks/child.h"
+#include "picket/lock.h"
+
+namespace picket::cli {
+
+class Supervisor {
+ public:
+  // Forks the process, which waits for Run. The error is an errno. REQUIRES: no other thread runs.
+  static std::expected<std::unique_ptr<Supervisor>, int> Start(const std::vector<std::string>& command,
+                                                               HeldSignals& signals);
+  ~Supervisor();
+  Supervisor(const Supervisor&) = delete;
+  Supervisor& operator=(const Supervisor&) = delete;
+
+  struct Ending {
+    int code = 0;         // the command's exit status, or 128 + signal
+    bool lost = false;    // the lock was not certain to be held until the end
+    int start_error = 0;  // the errno if the command could not be started
+  };
+  // Runs the command to its end. `lock_delay` is the lock's own, or 0. Call it once.
+  Ending Run(client::Lock& lock, std::chrono::milliseconds lock_delay);
+  // After Run: stops the processes that the command has left running.
+  void StopLeftovers();
+
+ private:
+  struct Shared;
+  explicit Supervisor(HeldSignals& signals) : signals_(signals) {}
+  // In the forked process.
+  int Supervise(const std::vector<std::string>& command, int socket, pid_t parent);
+  void PublishExpiry(client::Lock& lock);
+
+  HeldSignals& signals_;
+  Shared* shared_ = nullptr;  // mapped in both processes
+  int socket_ = -1;           // carries the command's variables; closed by Run
+  std::optional<Child> process_;
+};
+
+}  // namespace picket::cli
