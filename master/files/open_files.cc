@@ -10,6 +10,7 @@
 #include "master/files/directory_defaults.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
+#include "master/namespace/quota_limits.h"
 
 namespace picket {
 namespace {
@@ -69,13 +70,21 @@ Result<Entry> OpenFiles::NearestDirectory(const Path& path, const std::optional<
 }
 
 Status OpenFiles::CheckFits(const CreateSpec& spec, const Site& site) const {
-  if (spec.expected_bytes == 0 || names_.quotas().all().empty() || PICKET_MUTANT(quota_known_size)) return {};
+  if (names_.quotas().all().empty()) return {};
   constexpr uint64_t kBeyondAnyFile = uint64_t{1} << 56;  // so that the product does not overflow
-  const uint64_t needed = std::min(spec.expected_bytes, kBeyondAnyFile) * site.layout.replication;
-  const uint64_t freed = site.present ? site.present->inode.stored_bytes() * site.present->inode.replication() : 0;
+  const uint64_t size = PICKET_MUTANT(quota_known_size) ? 0 : std::min(spec.expected_bytes, kBeyondAnyFile);
+  const Entry* replaced = site.present ? &*site.present : nullptr;
+  for (const Entry& leftover : site.leftovers) {
+    if (leftover.inode.parent() != 0) replaced = &leftover;
+  }
   const auto directory = NearestDirectory(spec.path, site.directory);
   if (!directory) return Fail(directory.error());
-  return names_.quotas().CheckRoom(directory->id, {.bytes = needed - std::min(needed, freed)});
+  return QuotaLimits(names_).CheckRoom(directory->id, {1, size * site.layout.replication}, replaced);
+}
+
+Status OpenFiles::CheckQuotaAtClose(const Entry& entry) const {
+  if (names_.quotas().all().empty() || !sessions_.Find(entry.id)->created) return {};
+  return QuotaLimits(names_).CheckNewFile(entry);
 }
 
 Status OpenFiles::CheckMayReplace(InodeId file, const Entry& directory, const Entry& present) const {
@@ -125,7 +134,6 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec) const {
   if (present && !spec.overwrite) return Fail(Exists(spec.path, sessions_.Find(present->id)));
   const auto layout = LayoutOf(spec, *parent);
   if (!layout) return Fail(layout.error());
-  if (*parent && !present) PICKET_TRY(names_.quotas().CheckRoom((*parent)->id, {.names = 1}));
   Site site{std::move(*parent), std::move(present), std::move(leftovers), *layout};
   PICKET_TRY(CheckFits(spec, site));
   return site;
@@ -134,10 +142,13 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec) const {
 Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spec) {
   auto site = Survey(spec);
   if (!site) return Fail(site.error());
+  if (site->present && !spec.replace_now && site->leftovers.empty()) {
+    PICKET_TRY(QuotaLimits(names_).CheckOverwrite(site->directory->id));
+  }
   const Path above = spec.path.Parent();
   if (!site->directory) {
     Namespace::Ownership directories = spec.as;
-    directories.mode = 0755;
+    directories.mode = spec.parents_mode | 0300;
     auto made = spec.parents ? names_.MakeDirectory(batch, above, true, directories, 1) : names_.Resolve(above);
     if (!made) return Fail(made.error());
     site->directory = std::move(*made);

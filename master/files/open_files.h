@@ -32,6 +32,7 @@ class OpenFiles {
     bool overwrite = false;
     bool replace_now = false;   // with overwrite: in the batch of Create instead of that of Close
     bool parents = false;
+    uint32_t parents_mode = 0755;
     Namespace::Ownership as;
     uint32_t replication = 0;   // checked by the caller; 0 = as its directory says, …
     uint64_t chunk_size = 0;
@@ -72,6 +73,8 @@ class OpenFiles {
   Status CheckAlone(InodeId inode) const;
   // kConflict naming a chunk that is open, or that an attempt to open it again left between two sets.
   Status CheckAllSealed(const Entry& entry, ChunkId but = ChunkId()) const;
+  // kQuotaExceeded: the session created the file, which does not fit. Its writer can abandon it. REQUIRES: open.
+  Status CheckQuotaAtClose(const Entry& entry) const;
 
   // Gives the file up. A file that does not exist any more is success; kInvalidArgument: the file was there
   // before the session.
@@ -90,7 +93,7 @@ class OpenFiles {
                                        const std::optional<Entry>& present) const;
   // `parent` if it is set, else the deepest ancestor of the path that exists.
   Result<Entry> NearestDirectory(const Path& path, const std::optional<Entry>& parent) const;
-  // kQuotaExceeded when the expected bytes do not fit. What the file replaces counts as freed.
+  // kQuotaExceeded when the name or the expected bytes do not fit. What the file replaces counts as freed.
   Status CheckFits(const CreateSpec& spec, const Site& site) const;
   // The name may have got another user's file since the overwrite began.
   Status CheckMayReplace(InodeId file, const Entry& directory, const Entry& present) const;

@@ -6,6 +6,7 @@
 
 #include "common/obs/log.h"
 #include "master/files/directory_defaults.h"
+#include "master/files/trashed_parents.h"
 #include "master/namespace/events.h"
 #include "master/store/keys.h"
 
@@ -67,6 +68,7 @@ Result<Path> Trash::Move(Batch* batch, Entry entry, std::string_view user) {
   if (!defaults) return Fail(defaults.error());
   auto from = names_.PathOf(entry.id);
   if (!from) return Fail(from.error());
+  PICKET_TRY(RecordParents(names_, &entry.inode));
   auto root = names_.Get(kRootInode);
   if (!root) return Fail(root.error());
   auto all = DirectoryIn(batch, &*root, kTrashName, Namespace::Ownership{"", "", 01777});
@@ -98,6 +100,7 @@ void Trash::Forget(record::Inode* inode) {
   inode->clear_trashed_at_ns();
   inode->clear_trash_expires_ns();
   inode->clear_trashed_from();
+  inode->clear_trashed_parents();
 }
 
 void Trash::Restored(Batch* batch, Entry* entry) const {

@@ -17,10 +17,6 @@ namespace {
 
 constexpr uint32_t kSticky = 01000;
 
-bool IsMember(const proto::Caller& caller, std::string_view group) {
-  return std::ranges::find(caller.groups(), group) != caller.groups().end();
-}
-
 // One request's caller and what it may do at the paths that the request names.
 class Judge {
  public:
@@ -87,7 +83,7 @@ class Judge {
   }
   // What is made bears the caller's name.
   Status MayBe(const std::string& owner, const std::string& group) const {
-    const bool itself = owner == caller_.user() && (group.empty() || IsMember(caller_, group));
+    const bool itself = owner == caller_.user() && (group.empty() || IsGroupMember(caller_, group));
     if (itself || PICKET_MUTANT(access_claim)) return {};
     return Fail(Error(Code::kPermissionDenied, fmt::format("user {} may not act as user {} of group {}",
                                                            Quoted(caller_.user()), Quoted(owner), Quoted(group)))
@@ -120,9 +116,13 @@ Status AtTarget(const Judge& judge, const std::string& path, Check check) {
 
 }  // namespace
 
+bool IsGroupMember(const proto::Caller& caller, std::string_view group) {
+  return std::ranges::find(caller.groups(), group) != caller.groups().end();
+}
+
 bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& caller) {
   if (caller.verified() && !PICKET_MUTANT(verified_superuser)) return caller.superuser();
-  return caller.user() == superusers.user || (!superusers.group.empty() && IsMember(caller, superusers.group));
+  return caller.user() == superusers.user || (!superusers.group.empty() && IsGroupMember(caller, superusers.group));
 }
 
 bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights) {
@@ -130,7 +130,7 @@ bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t ri
   uint32_t given = mode;
   if (caller.user() == inode.owner()) {
     given = mode >> 6;
-  } else if (IsMember(caller, inode.group())) {
+  } else if (IsGroupMember(caller, inode.group())) {
     given = mode >> 3;
   }
   return (given & rights) == rights;
@@ -197,7 +197,12 @@ Status CheckAccess(const Namespace& names, const proto::RenameRequest& request) 
   PICKET_TRY(judge.MayRemove(*from));
   auto to = judge.Reach(request.to());
   if (!to) return Fail(to.error());
-  return judge.MayRemove(*to);
+  PICKET_TRY(judge.MayRemove(*to));
+  // A new parent gives the tree other defaults, quotas and snapshots. Linux asks for `w` too.
+  const std::optional<Entry>& moved = from->target;
+  if (!moved || !moved->is_directory() || moved->inode.trashed() || from->directory.id == to->directory.id) return {};
+  if (moved->inode.owner() == request.caller().user() || PICKET_MUTANT(access_move_directory)) return {};
+  return judge.Has(*moved, kMayWrite, "move");
 }
 
 Status CheckAccess(const Namespace& names, const proto::DeleteRequest& request) {
@@ -218,7 +223,7 @@ Status CheckAccess(const Namespace& names, const proto::SetAttributesRequest& re
     if (request.has_mode()) PICKET_TRY(judge.Owns(entry, "set its mode"));
     if (request.has_group() && request.group() != entry.inode.group()) {
       PICKET_TRY(judge.Owns(entry, "set its group"));
-      if (!IsMember(judge.caller(), request.group()) && !PICKET_MUTANT(access_group)) {
+      if (!IsGroupMember(judge.caller(), request.group()) && !PICKET_MUTANT(access_group)) {
         return Fail(judge.Denied(entry, fmt::format("give it to group {}, being no member", Quoted(request.group()))));
       }
     }
@@ -226,6 +231,9 @@ Status CheckAccess(const Namespace& names, const proto::SetAttributesRequest& re
     if (judge.caller().user() != entry.inode.owner()) PICKET_TRY(judge.MayWrite(entry));
     const bool others = request.has_replication() || request.has_chunk_size() || request.has_trash_retention_ms() ||
                         request.inherit_trash_retention();
+    if (others && entry.is_directory() && !PICKET_MUTANT(access_defaults)) {
+      return judge.Owns(entry, "set its replication factor, chunk size or trash retention");
+    }
     return others ? judge.MayWrite(entry) : Status();
   });
 }
@@ -254,7 +262,11 @@ Status CheckAccess(const Namespace& names, const proto::XattrRequest& request) {
   const Judge judge(names, request.caller());
   if (judge.superuser()) return {};
   return AtTarget(judge, request.path(), [&](const Entry& entry) {
-    return request.action() == proto::XattrRequest::GET ? judge.MayRead(entry) : judge.MayWrite(entry);
+    if (request.action() == proto::XattrRequest::GET) return judge.MayRead(entry);
+    if (entry.is_directory() && IsStickyFor(entry.inode, request.caller().user())) {
+      return judge.Owns(entry, "change the extended attributes of a directory with the sticky bit");
+    }
+    return judge.MayWrite(entry);
   });
 }
 

@@ -9,8 +9,10 @@
 //      make a name, rename, delete, or replace a file by a new one                             w on the directory
 //        and in one with the sticky bit only the owner's own, or the directory's               (not to make)
 //      set mode or group                                        the owner, of a group that he is in
+//      set a directory's defaults, or a sticky one's attributes  the owner
+//      move a directory to another parent                       also w on it, or its owner
 //      take or remove a snapshot                                the owner
-//        of a file that is not at its path any more (to remove)  the directory's owner
+//        of a file that is not at its path any more (to remove)  the directory's owner, or its creator
 //      set the owner, limit a directory, back up the metadata   superusers
 //    Moving a directory asks nothing of what is in it; for deleting one see removal_check.h. In a snapshot the modes
 //    count that it shows. An answer names only paths that the caller could find by listing (visibility.h).
@@ -52,6 +54,7 @@ enum Right : uint32_t { kMayEnter = 1, kMayWrite = 2, kMayRead = 4 };
 bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& caller);
 // The user to whom tokens and reservations are bound; empty for a caller without TLS.
 inline std::string VerifiedUser(const proto::Caller& caller) { return caller.verified() ? caller.user() : std::string(); }
+bool IsGroupMember(const proto::Caller& caller, std::string_view group);
 // Of the mode alone.
 bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights);
 

@@ -11,6 +11,7 @@
 #include "master/namespace/directory_pages.h"
 #include "master/namespace/events.h"
 #include "master/namespace/locate.h"
+#include "master/namespace/quota_limits.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -68,7 +69,12 @@ proto::FileStatus ToFileStatus(const Entry& entry, bool open, ClientId holder) {
 }
 
 Namespace::Namespace(Env& env, MetaStore& store, Superusers superusers)
-    : env_(env), store_(store), superusers_(std::move(superusers)), quotas_(env, store, *this), snapshots_(env, store) {
+    : env_(env),
+      store_(store),
+      superusers_(std::move(superusers)),
+      quotas_(env, store, *this),
+      snapshots_(env, store),
+      retained_(env, store, quotas_, snapshots_) {
   store_.OnFailure([this] {
     if (auto loaded = LoadCount(); !loaded) PICKET_LOG(env_, kError, "inodes: {}", loaded.error().ToString());
   });
@@ -85,6 +91,7 @@ Task<Status> Namespace::Open() {
   PICKET_CO_TRY(LoadCount());
   PICKET_CO_TRY(quotas_.Load());
   PICKET_CO_TRY(snapshots_.Load());
+  PICKET_CO_TRY(retained_.Load());
   auto root = Get(kRootInode);
   if (root) co_return Status();
   if (root.error().code != Code::kNotFound) co_return Fail(root.error());
@@ -195,7 +202,7 @@ Result<Entry> Namespace::MakeDirectory(Batch* batch, const Path& path, bool pare
   if (missing > 1 && !parents) {
     return Fail(Error(NoSuch(path.Parent())).WithNextStep("make the missing directories too (mkdir -p)"));
   }
-  PICKET_TRY(quotas_.CheckRoom(deepest, {.names = missing + names_to_come}));
+  PICKET_TRY(QuotaLimits(*this).CheckRoom(deepest, {.names = missing + names_to_come}));
   Touch(batch, &*at);
   for (; depth < path.names().size(); ++depth) {
     Ownership ownership = as;
@@ -218,7 +225,7 @@ Result<std::vector<std::optional<Entry>>> Namespace::MakeDirectories(Batch* batc
     if (!taken) return Fail(taken.error());
     const bool twice = std::ranges::any_of(free, [&](size_t earlier) { return names[earlier] == names[i]; });
     if (names[i].empty() || ((*taken || twice) && !PICKET_MUTANT(many_name_taken))) continue;
-    if (quotas_.CheckRoom(directory.id, {.names = free.size() + 1})) free.push_back(i);
+    if (QuotaLimits(*this).CheckRoom(directory.id, {.names = free.size() + 1})) free.push_back(i);
   }
   std::vector<std::optional<Entry>> made(names.size());
   if (free.empty()) return made;
@@ -235,7 +242,7 @@ Result<std::vector<std::optional<Entry>>> Namespace::MakeDirectories(Batch* batc
 }
 
 Result<Namespace::Renamed> Namespace::Rename(Batch* batch, const Path& from, const Path& to, bool overwrite,
-                                             bool replace_empty_directory) {
+                                             bool replace_empty_directory, std::span<const record::Inode> new_parents) {
   PICKET_TRY(CheckChangeable(to));
   if (from.is_root() || to.is_root()) {
     return Fail(Code::kInvalidArgument, "the root directory is neither renamed nor replaced");
@@ -248,12 +255,14 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, const Path& from, con
     return Fail(Code::kInvalidArgument, fmt::format("the directory {} cannot be moved into its own subdirectory {}",
                                                     from.Quoted(), to.Quoted()));
   }
-  auto directory = Resolve(to.Parent());
+  Path existing = to.Parent();
+  for (size_t i = 0; i < new_parents.size(); ++i) existing = existing.Parent();
+  auto directory = Resolve(existing);
   if (!directory) return Fail(directory.error());
   if (!directory->is_directory()) {
-    return Fail(Code::kNotDirectory, fmt::format("{} is a file", to.Parent().Quoted()));
+    return Fail(Code::kNotDirectory, fmt::format("{} is a file", existing.Quoted()));
   }
-  auto present = Lookup(directory->id, to.name());
+  auto present = new_parents.empty() ? Lookup(directory->id, to.name()) : std::optional<Entry>();
   if (!present) return Fail(present.error());
   Renamed renamed;
   if (*present && (*present)->is_directory() && source->is_directory() && replace_empty_directory) {
@@ -272,11 +281,19 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, const Path& from, con
     }
     renamed.replaced = std::move(*present);
   }
-  PICKET_TRY(quotas_.CheckMove(source->id, source->inode, directory->id));
+  const Entry* replaced = renamed.replaced ? &*renamed.replaced : nullptr;
+  PICKET_TRY(QuotaLimits(*this).CheckMove(*source, directory->id, replaced, new_parents.size()));
   auto left = Get(InodeId(source->inode.parent()));
   if (!left) return Fail(left.error());
   Touch(batch, &*left);
   Touch(batch, &*directory);
+  for (size_t depth = existing.names().size(); const record::Inode& attributes : new_parents) {
+    Entry made = NewInode(batch, kDirectoryInode, {});
+    made.inode.MergeFrom(attributes);
+    Link(batch, directory->id, to.names()[depth], &made);
+    NoteEventIn(batch, EventKind::kCreate, made, std::span(to.names()).first(depth++));
+    directory = std::move(made);
+  }
   const std::string new_path = to.ToString();
   NamespaceEvent event = EventOf(EventKind::kRename, *source, renamed.replaced ? kEventOverwrite : 0);
   event.to_parent = directory->id;

@@ -17,6 +17,7 @@
 #include "common/base/ids.h"
 #include "master/namespace/path.h"
 #include "master/namespace/quotas.h"
+#include "master/namespace/retained_usage.h"
 #include "master/namespace/snapshots.h"
 #include "master/store/meta_store.h"
 #include "proto/client_master.pb.h"
@@ -79,6 +80,8 @@ class Namespace {
   Quotas& quotas() { return quotas_; }
   const Snapshots& snapshots() const { return snapshots_; }
   Snapshots& snapshots() { return snapshots_; }
+  const RetainedUsage& retained() const { return retained_; }
+  RetainedUsage& retained() { return retained_; }
 
   // ---- changes, into `batch` ------------------------------------------------------------------------
   struct Ownership {
@@ -99,9 +102,10 @@ class Namespace {
     std::optional<Entry> replaced;  // nameless now: the caller puts it in the purge queue, in the same batch
   };
   // `to` is the exact new path; its parent must exist. kInvalidArgument: into itself, onto itself, the root.
-  // kQuotaExceeded (quotas.h), as for a directory that is made.
+  // kQuotaExceeded (quota_limits.h), as for a directory that is made.
+  // With `new_parents`, that many innermost parents of `to` are missing, and are created with these attributes.
   Result<Renamed> Rename(Batch* batch, const Path& from, const Path& to, bool overwrite,
-                         bool replace_empty_directory = false);
+                         bool replace_empty_directory = false, std::span<const record::Inode> new_parents = {});
 
   // Writes a changed inode: its mod_revision becomes the batch's revision.
   void PutInode(Batch* batch, Entry* entry) const;
@@ -129,6 +133,7 @@ class Namespace {
   const Superusers superusers_;
   Quotas quotas_;
   Snapshots snapshots_;
+  RetainedUsage retained_;
   uint32_t last_inode_ = 0;  // of this epoch
   uint64_t inode_count_ = 0;
 };

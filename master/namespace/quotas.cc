@@ -7,9 +7,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
-#include "common/base/shell_word.h"
 #include "common/obs/log.h"
-#include "common/obs/units.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
 
@@ -18,26 +16,14 @@ namespace {
 
 constexpr size_t kListStep = 1000;
 
-Quotas::Use ChargeOf(const record::Inode& inode) {
+}  // namespace
+
+Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
   return {1, inode.type() == kFileInode ? inode.stored_bytes() * inode.replication() : 0};
 }
 
-// Where an inode counts on: its directory, or what it is charged to.
-uint64_t UpOf(const record::Inode& inode) { return inode.charged() != 0 ? inode.charged() : inode.parent(); }
-
-// Exact modulo 2^64, so that the order of what comes and goes is all one.
-void Add(Quotas::Use* sum, const Quotas::Use& more) {
-  sum->names += more.names;
-  sum->bytes += more.bytes;
-}
-void Subtract(Quotas::Use* sum, const Quotas::Use& less) {
-  sum->names -= less.names;
-  sum->bytes -= less.bytes;
-}
-
-}  // namespace
-
-Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names) : env_(env), store_(store), names_(names) {
+Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
+    : env_(env), store_(store), names_(names), adjustments_(store, names) {
   store_.AddLedger([this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
@@ -45,6 +31,7 @@ Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names) : env_(env), 
 }
 
 Status Quotas::Load() {
+  adjustments_.Invalidate();
   std::map<InodeId, record::Quota> quotas;
   auto rows = store_.Scan(keys::kQuotas, "", 2 * kMaxQuotas);
   if (!rows) return Fail(rows.error());
@@ -107,10 +94,10 @@ Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit
         if (++looked > limit) return std::optional<Use>();
         if (entry.inode.charged() != 0) continue;  // in the trash: it counts elsewhere
         if (const auto own = quotas_.find(entry.id); own != quotas_.end()) {
-          Add(&sum, {own->second.names(), own->second.bytes()});
+          sum += {own->second.names(), own->second.bytes()};
           continue;
         }
-        Add(&sum, ChargeOf(entry.inode));
+        sum += ChargeOf(entry.inode);
         if (entry.is_directory()) waiting.push_back(entry.id);
       }
       if (more) after = page->back().inode.name();
@@ -123,6 +110,7 @@ Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit
 
 void Quotas::Account(Batch* batch) {
   if (quotas_.empty() || PICKET_MUTANT(quota_account)) return;
+  adjustments_.NoteBatch(*batch);
   Changed changed;
   // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
   if (auto counted = Count(batch, &changed); !counted) {
@@ -189,9 +177,10 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     Use moved;
     // What is in a directory comes along. No batch that moves one between quotas changes anything in it.
     if (change.before && change.after && change.before->type() == kDirectoryInode && left != entered) {
+      adjustments_.Invalidate();
       if (own != quotas_.end()) {
         moved = {own->second.names(), own->second.bytes()};
-        Subtract(&moved, ChargeOf(*change.before));
+        moved -= ChargeOf(*change.before);
       } else {
         auto below = Below(id, SIZE_MAX);
         if (!below) return Fail(below.error());
@@ -201,16 +190,16 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     const Use before = change.before ? ChargeOf(*change.before) : Use();
     const Use after = change.after ? ChargeOf(*change.after) : Use();
     for (InodeId quota : left) {
-      Subtract(&deltas[quota], before);
-      Subtract(&deltas[quota], moved);
+      deltas[quota] -= before;
+      deltas[quota] -= moved;
     }
     for (InodeId quota : entered) {
-      Add(&deltas[quota], after);
-      Add(&deltas[quota], moved);
+      deltas[quota] += after;
+      deltas[quota] += moved;
     }
     if (own != quotas_.end()) {
-      Subtract(&deltas[id], before);
-      Add(&deltas[id], after);
+      deltas[id] -= before;
+      deltas[id] += after;
     }
   }
   for (const auto& [id, delta] : deltas) {
@@ -233,7 +222,8 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Us
   const auto [it, made] = quotas_.try_emplace(directory);
   record::Quota& quota = it->second;
   if (made) {
-    Add(&below, ChargeOf(inode));
+    adjustments_.Invalidate();
+    below += ChargeOf(inode);
     quota.set_names(below.names);
     quota.set_bytes(below.bytes);
   }
@@ -244,95 +234,39 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Us
   batch->Put(keys::Quota(directory), quota);
 }
 
-// ---- the limits ------------------------------------------------------------------------------------
-
-Error Quotas::Exceeded(InodeId directory, const record::Quota& quota, bool names, uint64_t more_bytes) const {
-  auto path = names_.PathOf(directory);
-  const std::string name = path && *path ? (*path)->ToString() : "inode " + ToString(directory);
-  const std::string use =
-      names ? fmt::format("{} of {} names are in use", quota.names(), quota.max_names())
-            : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(quota.bytes()),
-                          FormatSizeRounded(quota.max_bytes()));
-  const std::string needed = more_bytes == 0 ? "" : fmt::format(", and {} more are needed", FormatSizeRounded(more_bytes));
-  return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}{}", Quoted(name), use, needed))
-      .WithNextStep(fmt::format("delete something there for good (rm -skipTrash, picket trash empty: the trash counts), or "
-                                "have the quota raised: picket quota set {}",
-                                ShellWord(name)));
+Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
+  const auto adjustments = adjustments_.Of(quota);
+  if (!adjustments) return Fail(adjustments.error());
+  const record::Quota& stored = quotas_.at(quota);
+  Usage usage{{stored.names(), stored.bytes()}, *adjustments};
+  usage.use += adjustments->retained;
+  usage.use -= adjustments->deleted;
+  usage.use -= adjustments->overwrites;
+  usage.shrinking = adjustments->purging > 0 || (adjustments->retained != Use() && names_.retained().MayShrink());
+  return usage;
 }
 
-Status Quotas::CheckRoom(InodeId directory, Use more, InodeId from) const {
-  if (quotas_.empty()) return {};
-  auto quotas = Above(directory.value);
-  if (!quotas) return Fail(quotas.error());
-  auto left = Above(from.value);
-  if (!left) return Fail(left.error());
-  for (InodeId id : *quotas) {
-    if (std::ranges::find(*left, id) != left->end()) continue;
-    const record::Quota& quota = quotas_.at(id);
-    if (more.names > 0 && quota.has_max_names() && quota.names() + more.names > quota.max_names() &&
-        !PICKET_MUTANT(quota_names)) {
-      return Fail(Exceeded(id, quota, true));
-    }
-    if (more.bytes > 0 && quota.has_max_bytes() && quota.bytes() + more.bytes > quota.max_bytes() &&
-        !PICKET_MUTANT(quota_bytes)) {
-      return Fail(Exceeded(id, quota, false, more.bytes));
-    }
-  }
-  return {};
-}
-
-Status Quotas::CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const {
-  if (quotas_.empty() || PICKET_MUTANT(quota_bytes)) return {};
-  auto quotas = Above(directory.value);
-  if (!quotas) return Fail(quotas.error());
-  std::map<InodeId, uint64_t> gains;
-  for (const auto& [from, bytes] : bytes_from) {
-    auto left = Above(from.value);
-    if (!left) return Fail(left.error());
-    for (InodeId id : *quotas) gains[id] += std::ranges::find(*left, id) == left->end() ? bytes : 0;
-  }
-  for (InodeId id : *quotas) {
-    const record::Quota& quota = quotas_.at(id);
-    if (gains[id] > 0 && quota.has_max_bytes() && quota.bytes() + gains[id] > quota.max_bytes()) {
-      return Fail(Exceeded(id, quota, false, gains[id]));
-    }
-  }
-  return {};
-}
-
-Status Quotas::CheckMove(InodeId moved, const record::Inode& inode, InodeId to) const {
-  if (quotas_.empty()) return {};
-  auto left = Above(UpOf(inode));
-  if (!left) return Fail(left.error());
-  auto entered = Above(to.value);
-  if (!entered) return Fail(entered.error());
-  if (*left == *entered) return {};
+Result<Quotas::Use> Quotas::UseOfTree(InodeId id, const record::Inode& inode) const {
+  if (quotas_.contains(id)) return UsageOf(id).transform([](const Usage& usage) { return usage.use; });
   Use use = ChargeOf(inode);
-  if (const auto own = quotas_.find(moved); own != quotas_.end()) {
-    use = {own->second.names(), own->second.bytes()};
-  } else if (inode.type() == kDirectoryInode) {
-    auto below = Below(moved, kCountedAtOnce);
-    if (!below) return Fail(below.error());
-    if (!*below) {
-      return Fail(Error(Code::kInvalidArgument, fmt::format("the directory {} goes from one quota to another and has more "
-                                                            "than {} names, too many to be counted meanwhile",
-                                                            Quoted(inode.name()), kCountedAtOnce))
-                      .WithNextStep("have it counted first ('picket quota set' without a limit), then move it"));
-    }
-    Add(&use, **below);
+  if (inode.type() != kDirectoryInode) return use;
+  auto below = Below(id, kCountedAtOnce);
+  if (!below) return Fail(below.error());
+  if (!*below) {
+    return Fail(
+        Error(Code::kInvalidArgument, fmt::format("the directory {} goes from one quota to another and has more "
+                                                  "than {} names, too many to be counted meanwhile",
+                                                  Quoted(inode.name()), kCountedAtOnce))
+            .WithNextStep("have it counted first ('picket quota set' without a limit), then move it"));
   }
-  return CheckRoom(to, use, InodeId(UpOf(inode)));
-}
-
-Status Quotas::CheckGrowth(InodeId file) const {
-  if (quotas_.empty() || PICKET_MUTANT(quota_growth)) return {};
-  auto quotas = Above(file.value);
-  if (!quotas) return Fail(quotas.error());
-  for (InodeId id : *quotas) {
-    const record::Quota& quota = quotas_.at(id);
-    if (quota.has_max_bytes() && quota.bytes() >= quota.max_bytes()) return Fail(Exceeded(id, quota, false));
+  use += **below;
+  for (const auto& [directory, retained] : names_.retained().all()) {
+    Result<uint64_t> at = directory.value;
+    while (at && *at != 0 && *at != id.value) at = Up(InodeId(*at), nullptr);
+    if (!at) return Fail(at.error());
+    if (*at != 0) use += retained;
   }
-  return {};
+  return use;
 }
 
 }  // namespace picket

@@ -6,8 +6,8 @@
 //    apart: deleting a tree is one row whatever is in it, and what it takes on the disks is still taken.
 // 3. Use changes in the very batch that changes the inodes: the store shows each batch to Account before it is staged.
 //    So whatever writes an inode row, now or later, is counted.
-// 4. Limits are judged before a change (CheckRoom, CheckGrowth), in one go with it. Chunks that are being written may
-//    take the bytes beyond their limit.
+// 4. The usage that is enforced and reported (UsageOf) is that sum, plus what only snapshots retain, less deleted files
+//    and pending overwrites. quota_limits.h checks changes against it.
 // A quota without limits is an account: what is left when the limits go, and what a tree too large to be counted in one
 // go is counted by. Runs on the master's executor.
 #pragma once
@@ -20,6 +20,7 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "master/namespace/quota_adjustments.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
 
@@ -33,22 +34,26 @@ class Quotas {
   // After MetaStore::Open.
   Status Load();
 
-  struct Use {
-    uint64_t names = 0;
-    uint64_t bytes = 0;
-  };
+  using Use = QuotaUse;
+  static Use ChargeOf(const record::Inode& inode);
+  // Where an inode counts on: its directory, or what it is charged to.
+  static uint64_t UpOf(const record::Inode& inode) { return inode.charged() != 0 ? inode.charged() : inode.parent(); }
   // By directory; accounts too.
   const std::map<InodeId, record::Quota>& all() const { return quotas_; }
 
-  // kQuotaExceeded, naming the quota, its use and what frees it, when `more` does not fit into `directory`. Quotas that
-  // `from` (a directory, or none) counts to as well lose what they gain.
-  Status CheckRoom(InodeId directory, Use more, InodeId from = {}) const;
-  // The same for bytes that come from several directories at once: by the directory that they come from.
-  Status CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const;
-  // The same for what moves with everything in it. kInvalidArgument when that is too much to be counted in one go.
-  Status CheckMove(InodeId moved, const record::Inode& inode, InodeId to) const;
-  // May the file get more bytes? Not when a quota it counts to is used up.
-  Status CheckGrowth(InodeId file) const;
+  struct Usage {
+    Use use;
+    QuotaAdjustments::Sum adjustments;  // already applied to `use`
+    bool shrinking = false;             // background work is under way that may lower `use`
+  };
+  // REQUIRES: it is in all().
+  Result<Usage> UsageOf(InodeId quota) const;
+  // The quotas that an inode counts towards, innermost first.
+  Result<std::vector<InodeId>> Covering(InodeId id) const { return Above(id.value); }
+  // What moves with the inode. kInvalidArgument when that is too much to be counted in one go.
+  Result<Use> UseOfTree(InodeId id, const record::Inode& inode) const;
+  // RetainedUsage has changed for this directory.
+  void NoteChanged(InodeId directory) { adjustments_.NoteChanged(directory); }
 
   // Everything below a directory, itself not counted; nothing: more than `limit` rows had to be looked at. What has a
   // quota of its own is one row.
@@ -77,12 +82,12 @@ class Quotas {
   Result<uint64_t> Nearest(uint64_t id) const;
   // Every quota at or above it, innermost first.
   Result<std::vector<InodeId>> Above(uint64_t id, const Changed* changed = nullptr) const;
-  Error Exceeded(InodeId directory, const record::Quota& quota, bool names, uint64_t more_bytes = 0) const;
 
   Env& env_;
   MetaStore& store_;
   const Namespace& names_;
   std::map<InodeId, record::Quota> quotas_;
+  mutable QuotaAdjustments adjustments_;
 };
 
 }  // namespace picket

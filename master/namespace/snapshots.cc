@@ -23,7 +23,7 @@ bool IsOfTree(std::string_view key) {
 
 }  // namespace
 
-Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), removed_(env) {
+Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), sweep_due_(env) {
   store_.AddLedger([this](Batch* batch) { Keep(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "snapshots: {}", loaded.error().ToString());
@@ -60,7 +60,7 @@ void Snapshots::Remove(Batch* batch, uint64_t as_of) {
   snapshots_.erase(as_of);
   batch->Remove(keys::Snapshot(as_of));
   batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
-  removed_.NotifyAll();
+  sweep_due_.NotifyAll();
 }
 
 // ---- what snapshots show ---------------------------------------------------------------------------
@@ -100,14 +100,23 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
 }
 
 Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t until) const {
+  return ShownIn(key, from, until).transform([](const std::vector<InodeId>& inodes) { return !inodes.empty(); });
+}
+
+Result<std::vector<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from, uint64_t until) const {
+  std::vector<InodeId> inodes;
   for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
     auto way = WayUp(key, it->first);
     if (!way) return Fail(way.error());
     for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
-      if (way->Meets(it->second)) return true;
+      if (!way->Meets(it->second)) continue;
+      for (const auto& [id, child] : way->steps) {
+        inodes.push_back(id);
+        if (id.value == it->second.directory()) return inodes;
+      }
     }
   }
-  return false;
+  return inodes;
 }
 
 Result<uint64_t> Snapshots::NewestImage(std::string_view key) const {
@@ -154,13 +163,25 @@ Status Snapshots::KeepRow(Batch* batch, const std::string& key, const std::optio
   if (!before) return Fail(before.error());
   if (*before == after) return {};
   // Whoever cannot tell keeps it.
-  if (auto shown = ShowsNow(key); shown && !*shown) return {};
+  if (auto shown = ShowsNow(key); shown && !*shown) return after ? Status() : DropAbsenceImage(batch, key);
   record::Row image;
   image.set_remove(!*before);
   if (*before) image.set_value(**before);
   batch->Put(keys::Image(key, store_.next_revision()), image);
   if (!*before || !key.starts_with(keys::kFileChunks)) return {};
   return KeepChunk(batch, ChunkId(keys::DecodeU64(**before)));
+}
+
+// A row that was created and removed since the last snapshot needs no image. Otherwise every temporary name would leave
+// one, which no quota bounds.
+Status Snapshots::DropAbsenceImage(Batch* batch, const std::string& key) const {
+  const auto newest = NewestImage(key);
+  if (!newest) return Fail(newest.error());
+  if (*newest == 0) return {};
+  const auto image = store_.GetAs<record::Row>(keys::Image(key, *newest));
+  if (!image) return Fail(image.error());
+  if (*image && (*image)->remove()) batch->Remove(keys::Image(key, *newest));
+  return {};
 }
 
 Status Snapshots::KeepChunk(Batch* batch, ChunkId chunk) const {

@@ -48,11 +48,15 @@ class Snapshots {
   void Add(Batch* batch, record::Snapshot snapshot);
   // What only it shows is given back later (snapshot_sweeper.h).
   void Remove(Batch* batch, uint64_t as_of);
-  // Signalled by Remove, possibly before the batch is staged.
-  Signal& removed() { return removed_; }
+  // Signalled when the sweeper has work, possibly before the batch is staged.
+  Signal& sweep_due() { return sweep_due_; }
 
   // Whether a snapshot of a revision from `from` to below `until` shows the row.
   Result<bool> Shows(std::string_view key, uint64_t from, uint64_t until) const;
+  // Where the oldest of them shows it: the inodes from the row's own up to the snapshot's directory. Empty: none does.
+  Result<std::vector<InodeId>> ShownIn(std::string_view key, uint64_t from, uint64_t until) const;
+  // The revision of the row's newest image; 0 if it has none.
+  Result<uint64_t> NewestImage(std::string_view key) const;
   // Whether one shows the row as it is now.
   Result<bool> ShowsNow(std::string_view key) const;
 
@@ -68,6 +72,7 @@ class Snapshots {
 
   // In all of the cluster: a change of a row that none shows costs a look at each at worst.
   static constexpr size_t kMaxSnapshots = 1000;
+  static constexpr size_t kReservedForSuperusers = 100;
 
  private:
   // From a row up to the root, as it was at a revision: directories, and what is in each of them on the way.
@@ -77,17 +82,17 @@ class Snapshots {
     bool Meets(const record::Snapshot& snapshot) const;
   };
   Result<Way> WayUp(std::string_view key, uint64_t at) const;
-  Result<uint64_t> NewestImage(std::string_view key) const;
 
   void Keep(Batch* batch) const;
   Status KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const;
+  Status DropAbsenceImage(Batch* batch, const std::string& key) const;
   Status KeepChunk(Batch* batch, ChunkId chunk) const;
 
   Env& env_;
   MetaStore& store_;
   std::map<uint64_t, record::Snapshot> snapshots_;
   std::vector<std::pair<record::Snapshot, std::weak_ptr<void>>> held_;
-  Signal removed_;
+  Signal sweep_due_;
 };
 
 }  // namespace picket

@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
+#include "master/namespace/quota_limits.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
@@ -46,6 +47,23 @@ Result<Entry> FileByInode(const Namespace& names, const SessionTable& sessions, 
   }
   if (file && !HasSession(sessions, inode, request.caller())) PICKET_TRY(CheckReachable(names, request.caller(), *file));
   return file;
+}
+
+// REQUIRES: the writer's session is open.
+Status CheckQuotaToReopen(const Namespace& names, const SessionTable& sessions, const ChunkTable& chunks,
+                          const ChunkWriter& writer) {
+  if (names.quotas().all().empty()) return {};
+  const auto found = chunks.Get(writer.chunk);
+  if (!found) return Fail(found.error());
+  const SessionTable::Session session = *sessions.Find(writer.inode);
+  if (!*found || (*found)->inode() != writer.inode.value || session.HasOpen(writer.chunk)) return {};
+  const record::Chunk& chunk = **found;
+  const auto file = names.Get(writer.inode);
+  if (!file) return Fail(file.error());
+  PICKET_TRY(QuotaLimits(names).CheckCopyOnWrite(*file, chunk.index()));
+  // After a takeover, a stream goes on in the chunk that it had open.
+  const bool resumes = session.generation != session.first_generation && chunk.index() + 1 == file->inode.chunk_count();
+  return resumes || chunk.length() == chunk.chunk_size() ? Status() : QuotaLimits(names).CheckRewrite(*file);
 }
 
 }  // namespace
@@ -103,6 +121,7 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   // What a snapshot shows of the chunk is copied before the chunk changes.
   if (ask.reopen && copier_ != nullptr) {
     PICKET_CO_TRY(sessions_.CheckWriter(ask.writer.inode, ask.writer.generation, ask.writer.holder));
+    PICKET_CO_TRY(CheckQuotaToReopen(names_, sessions_, chunks_, ask.writer));
     // The copier would replace a shared chunk, which the grant refuses. A session that may write it has its own.
     const auto references = chunks_.References(ask.writer.chunk);
     if (!references) co_return Fail(references.error());

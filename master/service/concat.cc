@@ -9,9 +9,12 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "master/files/file_limits.h"
+#include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
 #include "master/namespace/events.h"
+#include "master/namespace/quota_limits.h"
+#include "master/namespace/set_id.h"
 
 namespace picket {
 namespace {
@@ -137,7 +140,7 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
     }
     sources.push_back(Source{std::move(*path), std::move(*file), std::move(*chunks)});
   }
-  PICKET_TRY(names_.quotas().CheckRoomForAll(InodeId(target->inode.parent()), bytes_from));
+  PICKET_TRY(QuotaLimits(names_).CheckRoomForAll(InodeId(target->inode.parent()), bytes_from));
   return Plan{std::move(*target_path), std::move(*target), std::move(sources),
               std::move(directories),  std::move(sharing), std::move(unshared)};
 }
@@ -150,6 +153,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
   // Nothing can fail from here on.
   for (Entry& directory : plan->directories) names_.Touch(batch, &directory);
   record::Inode& end = plan->target.inode;
+  ClearSetIdOnWrite(SessionUserOf(names_, request.caller()), &end);
   for (Source& source : plan->sources) {
     const uint64_t base = (end.length() + end.chunk_size() - 1) / end.chunk_size();
     for (ChunkRow& chunk : source.chunks) {

@@ -10,9 +10,12 @@
 #include "common/rpc/message_bytes.h"
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
+#include "master/files/trashed_parents.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
 #include "master/namespace/locate.h"
+#include "master/namespace/quota_limits.h"
+#include "master/namespace/set_id.h"
 
 namespace picket {
 namespace {
@@ -49,6 +52,20 @@ std::string RenameTarget(const Namespace& names, const proto::RenameRequest& req
   if (!from || !to || from->is_root()) return request.to();
   const auto target = names.Find(*to);
   return target && *target && (*target)->is_directory() ? to->Child(from->name()).ToString() : request.to();
+}
+
+void SetOwnership(const Namespace& names, const proto::SetAttributesRequest& request, record::Inode* inode) {
+  if ((request.has_owner() && request.owner() != inode->owner()) ||
+      (request.has_group() && request.group() != inode->group())) {
+    ClearSetId(inode);
+  }
+  if (request.has_owner()) inode->set_owner(request.owner());
+  if (request.has_group()) inode->set_group(request.group());
+  if (!request.has_mode()) return;
+  inode->set_mode(request.mode());
+  const proto::Caller& caller = request.caller();
+  if (!IsSuperuser(names.superusers(), caller) && !IsGroupMember(caller, inode->group()))
+    ClearSetId(inode, kSetGroupId);
 }
 
 }  // namespace
@@ -270,6 +287,7 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   spec.overwrite = request.overwrite();
   spec.replace_now = request.replace_now();
   spec.parents = request.parents();
+  if (request.has_parents_mode()) spec.parents_mode &= request.parents_mode();
   spec.as = Namespace::Ownership{request.owner(), request.group(), request.mode()};
   PICKET_TRY(CheckOwnership(spec.as));
   spec.replication = request.replication();
@@ -322,7 +340,10 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
                             *source && files_.InChange((*source)->id)));
   PICKET_TRY(CheckAbsent(request.conditions(), *to, *target ? &**target : nullptr));
   if (request.into_directory() && *source && *from == *to && !from->is_root()) return proto::RenameResponse();
-  auto renamed = names_.Rename(batch, *from, *to, request.overwrite(), request.replace_empty_directory());
+  Result<std::vector<record::Inode>> parents;
+  if (request.restore_parents()) parents = ParentsToRestore(names_, request.caller(), *from, *to);
+  if (!parents) return Fail(parents.error());
+  auto renamed = names_.Rename(batch, *from, *to, request.overwrite(), request.replace_empty_directory(), *parents);
   if (!renamed) return Fail(renamed.error());
   trash_.Restored(batch, &renamed->entry);
   if (renamed->replaced) purge_.Add(batch, std::move(*renamed->replaced), "it was replaced by a rename");
@@ -382,9 +403,7 @@ Result<proto::SetAttributesResponse> FileService::SetAttributes(const proto::Set
   auto entry = Judged(*path, request.conditions());
   if (!entry) return Fail(entry.error());
   record::Inode& inode = entry->inode;
-  if (request.has_mode()) inode.set_mode(request.mode());
-  if (request.has_owner()) inode.set_owner(request.owner());
-  if (request.has_group()) inode.set_group(request.group());
+  SetOwnership(names_, request, &inode);
   if (request.has_mtime_ns()) inode.set_mtime_ns(request.mtime_ns());
   PICKET_TRY(SetDefaults(request, *path, &*entry));
   if (entry->is_file() && request.has_replication()) PICKET_TRY(SetGoal(request, &*entry, batch));
@@ -405,7 +424,7 @@ Status FileService::SetGoal(const proto::SetAttributesRequest& request, Entry* f
   if (goal == inode.replication()) return {};
   if (goal > inode.replication()) {
     const uint64_t more = inode.stored_bytes() * (goal - inode.replication());
-    PICKET_TRY(names_.quotas().CheckRoom(InodeId(inode.parent()), {.bytes = more}));
+    PICKET_TRY(QuotaLimits(names_).CheckRoom(file->id, {.bytes = more}));
   }
   inode.set_replication(goal);
   goals_.Add(batch, file->id);
@@ -441,6 +460,7 @@ Result<proto::CloseResponse> FileService::Close(const proto::CloseRequest& reque
   if (!entry) return Fail(entry.error());
   PICKET_TRY(files_.CheckAlone(id));
   PICKET_TRY(files_.CheckAllSealed(*entry));
+  PICKET_TRY(files_.CheckQuotaAtClose(*entry));
   auto closed = files_.Close(batch, std::move(*entry), request.mtime_ns());
   if (!closed) return Fail(closed.error());
   proto::CloseResponse response;

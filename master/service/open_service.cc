@@ -11,16 +11,29 @@
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
 #include "master/namespace/events.h"
+#include "master/namespace/quota_limits.h"
+#include "master/namespace/set_id.h"
 
 namespace picket {
 namespace {
 
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
 
+bool OnlyAppends(const proto::OpenRequest& request) {
+  return request.only_appends() || request.mode() == proto::RECORD_APPEND;
+}
+
+// Refuses early what the first write would meet, so that no session is left behind.
+Status CheckQuotaToOpen(const Namespace& names, const proto::OpenRequest& request, const Entry& file) {
+  const QuotaLimits limits(names);
+  if (!OnlyAppends(request)) return limits.CheckRewrite(file);
+  PICKET_TRY(limits.CheckGrowth(file));
+  return limits.CheckCopyOnWrite(file, file.inode.length() / file.inode.chunk_size());
+}
+
 // The index of the first chunk that the session can change.
 uint64_t FirstWritable(const proto::OpenRequest& request, const record::Inode& file) {
-  const bool appends = request.only_appends() || request.mode() == proto::RECORD_APPEND;
-  return appends && file.chunk_count() > 0 ? file.chunk_count() - 1 : 0;
+  return OnlyAppends(request) && file.chunk_count() > 0 ? file.chunk_count() - 1 : 0;
 }
 
 }  // namespace
@@ -78,7 +91,11 @@ SessionTable::Session OpenService::OpenIn(Batch* batch, SessionTable::Spec spec,
   spec.chunk_count = entry->inode.chunk_count();
   SessionTable::Session session = sessions_.Open(batch, spec);
   entry->inode.set_generation(session.generation.value);
-  names_.PutUnchanged(batch, *entry);
+  // The holder of an exclusive lock may write too.
+  if (spec.mode != proto::SHARED_LOCK && ClearSetIdOnWrite(spec.user, &entry->inode))
+    names_.PutInode(batch, entry);
+  else
+    names_.PutUnchanged(batch, *entry);
   return session;
 }
 
@@ -87,6 +104,7 @@ Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, c
   OpenFiles::CreateSpec file;
   file.path = path;
   file.parents = request.parents();
+  if (request.has_parents_mode()) file.parents_mode &= request.parents_mode();
   file.as = Namespace::Ownership{request.owner(), request.group(), request.permissions()};
   PICKET_TRY(CheckOwnership(file.as));
   file.replication = request.replication();
@@ -119,7 +137,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   }
   Entry& entry = **present;
   if (entry.is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", path.Quoted()));
-  if (!spec.lock) PICKET_TRY(names_.quotas().CheckGrowth(entry.id));
+  if (!spec.lock) PICKET_TRY(CheckQuotaToOpen(names_, request, entry));
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
   if (Status own = spec.lock ? Status() : chunks_.CheckNotShared(entry.id, FirstWritable(request, entry.inode)); !own) {
@@ -140,6 +158,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
       joined.inode = entry.id;
       joined.mode = session->mode;
       step.opened = sessions_.Join(&step.batch, joined);
+      if (!spec.lock && ClearSetIdOnWrite(spec.user, &entry.inode)) names_.PutInode(&step.batch, &entry);
       break;
     }
     case Claim::Way::kTakeOver:

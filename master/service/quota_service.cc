@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -15,6 +16,10 @@ namespace {
 
 constexpr size_t kStep = 64;    // entries looked at between two turns
 constexpr size_t kSmall = 100;  // what has no more in it is counted with the directory that it is in
+constexpr Nanos kSettlePoll = 100ms;
+
+// How long a report waits for the usage to settle.
+Mono SettleBy(Mono now, Mono deadline) { return now + std::min<Nanos>(2s, (deadline - now) / 2); }
 
 }  // namespace
 
@@ -23,26 +28,47 @@ void QuotaService::Register(RpcServer* server) {
       proto::QUOTA, [this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
 }
 
-proto::QuotaInfo QuotaService::Describe(std::string path, const record::Quota& quota) {
+Result<proto::QuotaInfo> QuotaService::Describe(std::string path, InodeId directory, bool* settled) const {
+  const record::Quota& quota = names_.quotas().all().at(directory);
+  const auto usage = names_.quotas().UsageOf(directory);
+  if (!usage) return Fail(usage.error());
+  if (usage->shrinking || names_.retained().recount_due()) *settled = false;
   proto::QuotaInfo info;
   info.set_path(std::move(path));
   if (quota.has_max_names()) info.set_max_names(quota.max_names());
   if (quota.has_max_bytes()) info.set_max_bytes(quota.max_bytes());
-  info.set_names(quota.names());
-  info.set_bytes(quota.bytes());
+  info.set_names(usage->use.names);
+  info.set_bytes(usage->use.bytes);
   return info;
+}
+
+Task<proto::QuotaResponse> QuotaService::Recounted(proto::QuotaResponse response, InodeId directory,
+                                                   Mono deadline) const {
+  for (const Mono end = SettleBy(env_.Now(), deadline); names_.quotas().all().contains(directory);) {
+    bool settled = true;
+    if (auto info = Describe(response.quotas(0).path(), directory, &settled)) *response.mutable_quotas(0) = *info;
+    if (settled || env_.Now() >= end) break;
+    co_await env_.Sleep(kSettlePoll);
+  }
+  co_return response;
 }
 
 Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request, Mono deadline) {
   if (request.action() == proto::QuotaRequest::SET) co_return co_await Set(std::move(request), deadline);
-  auto listed = List(request);
+  Result<proto::QuotaResponse> listed;
+  for (const Mono end = SettleBy(env_.Now(), deadline);;) {
+    bool settled = true;
+    listed = List(request, &settled);
+    if (settled || env_.Now() >= end) break;
+    co_await env_.Sleep(kSettlePoll);
+  }
   if (listed) listed->set_revision(store_.revision());
   if (listed) listed->set_default_replication(default_replication_);
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return listed;
 }
 
-Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request) const {
+Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request, bool* settled) const {
   auto path = Path::Parse(request.path());
   if (!path) return Fail(path.error());
   PICKET_TRY(CheckAccess(names_, request));
@@ -61,7 +87,9 @@ Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& reque
                       .WithNextStep("ask for a directory below it"));
     }
     std::string name = (*directory)->ToString();
-    found[name] = Describe(name, quota);
+    auto info = Describe(name, id, settled);
+    if (!info) return Fail(info.error());
+    found[name] = std::move(*info);
   }
   proto::QuotaResponse response;
   for (auto& [name, info] : found) *response.add_quotas() = std::move(info);
@@ -112,9 +140,13 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
     Batch batch;
     quotas.Set(&batch, directory->id, directory->inode, **below, max_names, max_bytes);
     proto::QuotaResponse response;
-    *response.add_quotas() = Describe(request.path(), quotas.all().at(directory->id));
+    names_.retained().RequestRecount();
+    bool settled = true;
+    // The quota exists in memory by now, so a failed read must not keep the batch from being staged.
+    *response.add_quotas() = Describe(request.path(), directory->id, &settled).value_or(proto::QuotaInfo());
     auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::QUOTA, std::move(response));
-    co_return answer;
+    if (!answer || settled) co_return answer;
+    co_return co_await Recounted(std::move(*answer), directory->id, deadline);
   }
 }
 

@@ -75,6 +75,32 @@ Status NoteSnapshotEvent(const Namespace& names, Batch* batch, EventKind kind, c
   return {};
 }
 
+// Snapshots of earlier releases have no creator, and count for the owner that they show.
+std::string CreatorOf(const Namespace& names, uint64_t as_of) {
+  const record::Snapshot& snapshot = names.snapshots().all().at(as_of);
+  if (snapshot.has_creator()) return snapshot.creator();
+  const auto directory = names.Get(InodeId(snapshot.directory()), as_of);
+  if (!directory) return "";
+  if (snapshot.only().empty()) return directory->inode.owner();
+  const auto file = names.Lookup(*directory, snapshot.only());
+  return file && *file ? (*file)->inode.owner() : "";
+}
+
+// A user gets at most half of the snapshots that the others have left (I227).
+Status CheckUserShare(const Namespace& names, const std::string& user) {
+  const auto& all = names.snapshots().all();
+  constexpr size_t kForUsers = Snapshots::kMaxSnapshots - Snapshots::kReservedForSuperusers;
+  const size_t free = kForUsers - std::min(kForUsers, all.size());
+  size_t own = 0;
+  for (const auto& [as_of, snapshot] : all) own += CreatorOf(names, as_of) == user ? 1 : 0;
+  if (own < free || PICKET_MUTANT(snapshot_share)) return {};
+  return Fail(
+      Error(Code::kQuotaExceeded, fmt::format("user {} has {} snapshots, and may not have more than remain free "
+                                              "for other users, which is {}",
+                                              Quoted(user), own, free))
+          .WithNextStep("remove some (picket snapshot ls, picket snapshot rm), or ask a superuser to take it"));
+}
+
 }  // namespace
 
 void SnapshotService::Register(RpcServer* server) {
@@ -132,6 +158,9 @@ Result<record::Snapshot> SnapshotService::Wanted(const proto::SnapshotRequest& r
                       fmt::format("there are {} snapshots already, the limit", Snapshots::kMaxSnapshots))
                     .WithNextStep("remove some (picket snapshot ls, picket snapshot rm)"));
   }
+  const bool superuser = IsSuperuser(names_.superusers(), request.caller());
+  wanted.set_creator(superuser ? "" : request.caller().user());
+  if (!superuser) PICKET_TRY(CheckUserShare(names_, wanted.creator()));
   return wanted;
 }
 
@@ -245,10 +274,11 @@ Result<proto::SnapshotResponse> SnapshotService::Remove(const proto::SnapshotReq
     }
     there = as_of == kNow;
   }
-  // Whoever owns what has the path now need not be who owned that file: its directory's owner decides.
+  // Whoever owns what has the path now need not be who owned that file: its directory's owner decides, or its creator.
   proto::SnapshotRequest judged = request;
   if (!there && !PICKET_MUTANT(access_snapshot)) judged.set_path(path->Parent().ToString());
-  PICKET_TRY(CheckAccess(names_, judged));
+  const std::string& user = request.caller().user();
+  if (there || user.empty() || CreatorOf(names_, as_of) != user) PICKET_TRY(CheckAccess(names_, judged));
   if (as_of == kNow) {
     return Fail(
         Error(Code::kNotFound, fmt::format("there is no snapshot {} of {}", Quoted(request.name()), path->Quoted()))

@@ -9,6 +9,7 @@
 #include "master/files/session_access.h"
 #include "master/files/trash.h"
 #include "master/namespace/access.h"
+#include "master/namespace/quota_limits.h"
 #include "master/service/open_service.h"
 
 namespace picket {
@@ -106,7 +107,7 @@ Result<StreamService::Stream> StreamService::ResolveSettled(const proto::StreamN
 }
 
 Status StreamService::CheckMayGrow(const Entry& file) const {
-  PICKET_TRY(names_.quotas().CheckGrowth(file.id));
+  PICKET_TRY(QuotaLimits(names_).CheckGrowth(file));
   const uint32_t needed = std::min(options_.min_write_replicas, file.inode.replication());
   const uint32_t live = options_.live_servers();
   if (live >= needed) return {};

@@ -9,6 +9,8 @@
 #include "master/files/session_claim.h"
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
+#include "master/namespace/quota_limits.h"
+#include "master/namespace/set_id.h"
 #include "master/service/open_service.h"
 
 namespace picket {
@@ -47,6 +49,8 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
                     .WithNextStep("to make it longer, write beyond its end: picket write --offset"));
   }
   if (request.length() == inode.length()) return step;
+  PICKET_TRY(QuotaLimits(names_).CheckTruncation(step.entry, request.length()));
+  ClearSetIdOnWrite(spec.user, &inode);
   sessions_.NoteEnd(step.entry.id, claim->reason + ", to truncate the file");
   sessions_.Drop(&step.batch, step.entry.id, !claim->own_writer);
   SessionTable::Spec own = spec;

@@ -39,7 +39,6 @@ Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request) 
   if (!site->directory || !site->directory->is_directory()) {
     return Fail(GoTheOrdinaryWay(spec->path.Parent().Quoted() + " is no directory"));
   }
-  PICKET_TRY(names_.quotas().CheckGrowth(site->directory->id));
   return Plan{std::move(*spec), std::move(*site)};
 }
 

@@ -73,7 +73,7 @@ int RunQuota(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments.Text("--names", names, "N", "set: files and directories in it, itself included; \"none\": no limit")
       .Text("--bytes", bytes, "SIZE",
-            "set: bytes of all replicas of what is in it, without what only snapshots hold; \"none\": no limit")
+            "set: bytes of all replicas of what is in it, including its trash and snapshots; \"none\": no limit")
       .Words(words, {"ls", "set", "clear"}, Arguments::kAnyNumber, "ls, set or clear, then directories");
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();

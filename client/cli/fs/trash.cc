@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
@@ -21,17 +22,27 @@ using client::FileStatus;
 constexpr std::string_view kTrash = "/.Trash";
 constexpr const char* kTimeFormat = "%Y-%m-%d %H:%M";
 
+// The rest of `path` below a trashed entry, which it names as it was or as it is in the trash. "": the entry itself.
+std::optional<std::string> PathInside(const FileStatus& entry, const std::string& path) {
+  for (const std::string& top : {entry.trashed_from, entry.path}) {
+    if (!top.empty() && IsWithin(path, top)) return path.substr(top.size());
+  }
+  return std::nullopt;
+}
+
 class TrashCan {
  public:
   TrashCan(Context& context, Client& client, const std::string& user)
       : context_(context), client_(client), directory_(JoinPath(kTrash, user.empty() ? client.user() : user)) {}
 
   // Everything in it, or what was at or below one of the paths; the newest first. False: failed, and reported.
-  bool Load(const std::vector<std::string>& paths) {
+  // With `containing`, also the entries that may have one of the paths inside.
+  bool Load(const std::vector<std::string>& paths, bool containing = false) {
     auto listed = client_.ForEachEntry(directory_, [&](FileStatus&& entry) {
-      const bool wanted = paths.empty() || std::ranges::any_of(paths, [&](const std::string& path) {
-                            return IsWithin(entry.trashed_from, path) || entry.path == path;
-                          });
+      const bool wanted =
+          paths.empty() || std::ranges::any_of(paths, [&](const std::string& path) {
+            return IsWithin(entry.trashed_from, path) || entry.path == path || (containing && PathInside(entry, path));
+          });
       if (wanted) entries_.push_back(std::move(entry));
     });
     // Nobody has deleted anything yet.
@@ -42,11 +53,23 @@ class TrashCan {
   }
   const std::vector<FileStatus>& entries() const { return entries_; }
 
-  // `path` is where it was, or its name in the trash.
-  const FileStatus* Newest(const std::string& path) const {
-    const auto it = std::ranges::find_if(
-        entries_, [&](const FileStatus& entry) { return entry.trashed_from == path || entry.path == path; });
-    return it == entries_.end() ? nullptr : &*it;
+  struct Found {
+    std::string path;         // in the trash
+    std::string former_path;  // "" if that is not known
+  };
+  // What was deleted last of that name, by itself or with a directory above it. `path` is as for PathInside.
+  client::Result<std::optional<Found>> Newest(const std::string& path) const {
+    for (const FileStatus& entry : entries_) {
+      const auto inside = PathInside(entry, path);
+      if (!inside) continue;
+      const auto there = client_.Stat(entry.path + *inside);
+      if (there) return Found{entry.path + *inside, entry.trashed_from.empty() ? "" : entry.trashed_from + *inside};
+      const client::ErrorKind kind = there.error().kind;
+      if (kind != client::ErrorKind::kNotFound && kind != client::ErrorKind::kNotDirectory) {
+        return std::unexpected(there.error());
+      }
+    }
+    return std::nullopt;
   }
 
  private:
@@ -78,19 +101,31 @@ void List(Context& context, const TrashCan& can) {
   context.out.Write(table.Render());
 }
 
+// For --to, and for a master that does not restore parents. Former ones may have been private, and so become private.
+client::Result<FileStatus> MakeParents(Client& client, const std::string& target, const std::string& former_path) {
+  std::string former = ParentPath(target);
+  while (former != "/" && !IsWithin(former_path, former)) former = ParentPath(former);
+  const auto made = client.Mkdir(former, true, 0700);
+  return made ? client.Mkdir(ParentPath(target), true) : made;
+}
+
 void Restore(Context& context, Client& client, const TrashCan& can, const std::string& path, const std::string& to,
              Json* restored) {
-  const FileStatus* entry = can.Newest(path);
-  if (entry == nullptr) {
+  const auto found = can.Newest(path);
+  if (!found) return context.Fail(path, found.error());
+  const std::optional<TrashCan::Found>& entry = *found;
+  if (!entry) {
     return context.Fail(path, kExitNotFound, "NOT_FOUND: nothing of that name is in the trash; see: picket trash ls");
   }
-  std::string target = to.empty() ? entry->trashed_from : to;
+  std::string target = to.empty() ? entry->former_path : to;
   if (target.empty()) return context.Fail(path, kExitFailure, "it is not known where it was; say where to: --to PATH");
-  auto moved = client.Rename(entry->path, target);
-  // The directory it was in may be gone too.
+  auto moved = to.empty() ? client.RestoreFromTrash(entry->path, target) : client.Rename(entry->path, target);
   if (!moved && moved.error().kind == client::ErrorKind::kNotFound) {
-    if (const auto made = client.Mkdir(ParentPath(target), true); !made) return context.Fail(path, made.error());
+    if (const auto made = MakeParents(client, target, entry->former_path); !made) return context.Fail(path, made.error());
     moved = client.Rename(entry->path, target);
+  }
+  if (!moved && moved.error().kind == client::ErrorKind::kAlreadyExists) {
+    moved.error().next_step = "restore it under another name (--to PATH), or restore single paths inside it";
   }
   if (!moved) return context.Fail(path, moved.error());
   context.Succeed();
@@ -136,7 +171,7 @@ int RunTrash(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   const std::vector<std::string> paths = Resolved(*client, words);
   TrashCan can(context, *client, user);
-  if (!can.Load(paths)) return context.Finish();
+  if (!can.Load(paths, verb == "restore")) return context.Finish();
   if (verb == "ls") {
     List(context, can);
   } else if (verb == "empty") {

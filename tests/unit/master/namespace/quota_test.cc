@@ -2,6 +2,7 @@
 #include "master/namespace/quotas.h"
 
 #include "common/base/rng.h"
+#include "master/namespace/quota_limits.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -95,10 +96,15 @@ TEST_F(QuotaTest, NothingGrowsWhenTheBytesAreUsedUp) {
   ASSERT_TRUE(Limit("/q", std::nullopt, 300));
   auto created = Create("/q/g");
   ASSERT_TRUE(created);
-  EXPECT_EQ(CodeOf(half().names.quotas().CheckGrowth(InodeId(created->status().inode()))), Code::kQuotaExceeded);
+  const Entry file = *half().names.Get(InodeId(created->status().inode()));
+  EXPECT_EQ(CodeOf(QuotaLimits(half().names).CheckGrowth(file)), Code::kQuotaExceeded);
+  auto append = OpenRequestFor("/q/f");
+  append.set_only_appends(true);
+  EXPECT_EQ(CodeOf(Open(append)), Code::kQuotaExceeded);
+  ASSERT_TRUE(Limit("/q", std::nullopt, 299));
   EXPECT_EQ(CodeOf(Open(OpenRequestFor("/q/f"))), Code::kQuotaExceeded);
   ASSERT_TRUE(Limit("/q", std::nullopt, 301));
-  EXPECT_EQ(CodeOf(half().names.quotas().CheckGrowth(InodeId(created->status().inode()))), Code::kOk);
+  EXPECT_EQ(CodeOf(QuotaLimits(half().names).CheckGrowth(file)), Code::kOk);
 }
 
 // Deleting a tree is one row: what is in it counts until it is really gone.

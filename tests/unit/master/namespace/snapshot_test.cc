@@ -397,6 +397,96 @@ TEST_P(SnapshotRunTest, ShowsTheTreeAsItWas) {
   EXPECT_THAT(*half().chunks.OfFile(kKeptInode, 0, 10), IsEmpty());
 }
 
+TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
+  const std::vector<std::string> tops{"/", "/a", "/b"};
+  const auto limit = [&](const std::string& path) {
+    proto::QuotaRequest r;
+    Identify(r.mutable_mutation());
+    r.set_action(proto::QuotaRequest::SET);
+    r.set_path(path);
+    r.set_max_names(1'000'000);
+    (void)Call<proto::QuotaResponse>(proto::QUOTA, r);
+  };
+  const auto check = [&] {
+    WaitForReclaim();
+    ASSERT_TRUE(AwaitSwept());
+    ASSERT_TRUE(world.RunUntil([&] { return !half().names.retained().recount_due(); }, 60s));
+    uint64_t bytes = 0;
+    for (const MetaRow& row : AllRows(half().store, keys::kChunks)) {
+      record::Chunk chunk;
+      ASSERT_TRUE(chunk.ParseFromString(row.value));
+      if (chunk.inode() != 0) bytes += chunk.length() * chunk.replication();
+    }
+    std::set<std::string> inodes;
+    for (const MetaRow& row : AllRows(half().store, keys::kInodes)) inodes.insert(row.key);
+    for (const MetaRow& row : AllRows(half().store, "hi")) inodes.emplace(keys::ImageOf(row.key));
+    const QuotaUse use = half().names.quotas().UsageOf(kRootInode)->use;
+    EXPECT_EQ(use.bytes, bytes);
+    EXPECT_EQ(use.names, inodes.size());
+    CheckMetadata(half());
+  };
+  Mkdir("/a");
+  Mkdir("/b");
+  for (int step = 0; step < 500 && !HasFailure(); ++step) {
+    const std::string top = tops[rng.Below(tops.size())];
+    const std::string name = "s" + std::to_string(rng.Below(4));
+    if (step == 99) limit("/");
+    if (rng.Chance(0.1)) (void)Take(top, name);
+    if (rng.Chance(0.03)) (void)Remove(top, name);
+    if (rng.Chance(0.02)) limit(AnyPath());
+    if (rng.Chance(0.005)) DieInTheMiddle();
+    Change();
+    if (step >= 99 && step % 25 == 24) check();
+  }
+  // Metadata of earlier releases lack the table.
+  const RetainedUsage::Table counted = half().names.retained().all();
+  ASSERT_FALSE(counted.empty());
+  Batch batch;
+  for (const auto& [directory, use] : counted) batch.Remove(keys::Retained(directory));
+  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  Restart();
+  check();
+  EXPECT_TRUE(half().names.retained().all() == counted);
+}
+
+TEST_F(SnapshotTest, TemporaryNamesLeaveNoImages) {
+  Mkdir("/d");
+  ASSERT_TRUE(Take("/d", "s"));
+  for (int i = 0; i < 20; ++i) {
+    Put("/d/" + std::to_string(i));
+    ASSERT_TRUE(Delete("/d/" + std::to_string(i), false, true));
+  }
+  EXPECT_EQ(Rows(keys::kImages), 1u) << "that of the directory's inode";
+  EXPECT_THAT(Names("/d/.snapshot/s"), IsEmpty());
+}
+
+TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
+  constexpr uint64_t kFiles = 150;
+  Mkdir("/d");
+  for (uint64_t i = 0; i < kFiles; ++i) WriteFile("/d/" + std::to_string(i), 1);
+  proto::QuotaRequest limit;
+  Identify(limit.mutable_mutation());
+  limit.set_action(proto::QuotaRequest::SET);
+  limit.set_path("/");
+  ASSERT_TRUE(Call<proto::QuotaResponse>(proto::QUOTA, limit));
+  const QuotaUse before = half().names.quotas().UsageOf(kRootInode)->use;
+  ASSERT_TRUE(Take("/d", "s"));
+  // The recount has passed the chunks' images but not the inodes' when the files go.
+  RetainedUsage& retained = half().names.retained();
+  retained.BeginRecount();
+  retained.RecountedThrough(keys::Inode(InodeId()));
+  for (uint64_t i = 0; i < kFiles; ++i) ASSERT_TRUE(Delete("/d/" + std::to_string(i), false, true));
+  WaitForReclaim();
+  Batch batch;
+  retained.FinishRecount(&batch);
+  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  EXPECT_TRUE(retained.all().begin()->second == (QuotaUse{0, before.bytes}));
+  // A whole one takes several steps.
+  Restart();
+  ASSERT_TRUE(world.RunUntil([&] { return !half().names.retained().recount_due(); }, 60s));
+  EXPECT_TRUE(half().names.quotas().UsageOf(kRootInode)->use == before);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, SnapshotRunTest, testing::Range<uint64_t>(1, 7));
 
 }  // namespace

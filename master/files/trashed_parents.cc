@@ -1,0 +1,114 @@
+#include "master/files/trashed_parents.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+
+namespace picket {
+namespace {
+
+constexpr int kMaxRecordedParents = 64;  // bounds the row; deeper ones are restored as private directories
+
+record::Inode AttributesOf(const record::Inode& directory) {
+  record::Inode kept;
+  kept.set_mode(directory.mode());
+  kept.set_owner(directory.owner());
+  kept.set_group(directory.group());
+  kept.set_create_revision(directory.create_revision());
+  kept.set_replication(directory.replication());
+  kept.set_chunk_size(directory.chunk_size());
+  if (directory.has_trash_retention_ms()) kept.set_trash_retention_ms(directory.trash_retention_ms());
+  return kept;
+}
+
+// An ordinary user creates nothing in the name of another user or of a foreign group.
+void AssignTo(const proto::Caller& caller, record::Inode* directory) {
+  if (directory->owner() != caller.user()) directory->set_mode(directory->mode() | 0700);
+  directory->set_owner(caller.user());
+  if (directory->group().empty() || IsGroupMember(caller, directory->group())) return;
+  const uint32_t common = directory->mode() & (directory->mode() >> 3) & 07;
+  directory->set_mode((directory->mode() & 01700) | common << 3 | common);
+  directory->set_group(caller.groups().empty() ? "" : caller.groups(0));
+}
+
+// One for each parent of `to` below the root, outermost first.
+Result<std::vector<record::Inode>> FormerParents(const Namespace& names, const Path& from, const Path& to) {
+  std::vector<record::Inode> parents;
+  std::string inside;
+  auto root = names.Resolve(from);
+  while (root && !root->inode.trashed() && root->id != kRootInode) {
+    inside.insert(0, "/" + root->inode.name());
+    root = names.Get(InodeId(root->inode.parent()));
+    if (root) parents.push_back(AttributesOf(root->inode));
+  }
+  if (!root) return Fail(root.error());
+  const record::Inode& trashed = root->inode;
+  if (trashed.trashed_from().empty() || trashed.trashed_from() + inside != to.ToString()) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} was not deleted from {}", from.Quoted(), to.Quoted()))
+                    .WithNextStep("see where it was: picket trash ls"));
+  }
+  record::Inode unknown;
+  unknown.set_mode(0700);
+  unknown.set_owner(trashed.owner());
+  unknown.set_group(trashed.group());
+  for (int depth = static_cast<int>(to.names().size() - parents.size()) - 2; depth >= 0; --depth) {
+    parents.push_back(depth < trashed.trashed_parents_size() ? trashed.trashed_parents(depth) : unknown);
+  }
+  std::ranges::reverse(parents);
+  return parents;
+}
+
+bool WasTakenOver(const record::Inode& former, const record::Inode& present, const proto::Caller& caller) {
+  const bool replaced = former.create_revision() != 0 && former.create_revision() != present.create_revision();
+  return replaced && (former.mode() & kMayEnter) == 0 && present.owner() != former.owner() &&
+         present.owner() != caller.user();
+}
+
+}  // namespace
+
+Status RecordParents(const Namespace& names, record::Inode* inode) {
+  auto* parents = inode->mutable_trashed_parents();
+  parents->Clear();
+  for (InodeId id(inode->parent()); id != kRootInode;) {
+    const auto directory = names.Get(id);
+    if (!directory) return Fail(directory.error());
+    *parents->Add() = AttributesOf(directory->inode);
+    id = InodeId(directory->inode.parent());
+  }
+  std::reverse(parents->pointer_begin(), parents->pointer_end());
+  while (parents->size() > kMaxRecordedParents) parents->RemoveLast();
+  return {};
+}
+
+Result<std::vector<record::Inode>> ParentsToRestore(const Namespace& names, const proto::Caller& caller,
+                                                    const Path& from, const Path& to) {
+  auto parents = FormerParents(names, from, to);
+  if (!parents) return parents;
+  Path path;
+  InodeId directory = kRootInode;
+  auto missing = parents->begin();
+  for (; missing != parents->end(); ++missing) {
+    path = path.Child(to.names()[path.names().size()]);
+    const auto present = names.Lookup(directory, path.name());
+    if (!present) return Fail(present.error());
+    if (!*present) break;
+    if (WasTakenOver(*missing, (*present)->inode, caller) && !PICKET_MUTANT(restore_foreign_parent)) {
+      return Fail(Error(Code::kConflict, fmt::format("the private directory {} has been replaced by one of user {}",
+                                                     path.Quoted(), Quoted((*present)->inode.owner())))
+                      .WithNextStep("choose the destination: picket trash restore --to PATH"));
+    }
+    directory = (*present)->id;
+  }
+  parents->erase(parents->begin(), missing);
+  for (record::Inode& parent : *parents) {
+    parent.clear_create_revision();
+    if (!IsSuperuser(names.superusers(), caller)) AssignTo(caller, &parent);
+  }
+  return parents;
+}
+
+}  // namespace picket

@@ -1,0 +1,109 @@
+#include "master/namespace/quota_adjustments.h"
+
+#include <utility>
+
+#include "master/namespace/namespace.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kMaxStale = 1024;  // then they are read although nobody has asked
+
+}  // namespace
+
+QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator+=(const Sum& more) {
+  retained += more.retained;
+  deleted += more.deleted;
+  overwrites += more.overwrites;
+  open_bytes += more.open_bytes;
+  purging += more.purging;
+  return *this;
+}
+
+QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator-=(const Sum& less) {
+  retained -= less.retained;
+  deleted -= less.deleted;
+  overwrites -= less.overwrites;
+  open_bytes -= less.open_bytes;
+  purging -= less.purging;
+  return *this;
+}
+
+Result<QuotaAdjustments::Sum> QuotaAdjustments::Of(InodeId quota) {
+  PICKET_TRY(Refresh());
+  const auto found = sums_.find(quota);
+  return found == sums_.end() ? Sum() : found->second;
+}
+
+void QuotaAdjustments::NoteBatch(const Batch& batch) {
+  if (valid_ && stale_.size() > kMaxStale && !Refresh()) Invalidate();
+  if (!valid_) {
+    stale_.clear();
+    return;
+  }
+  for (const Batch::Row& row : batch.rows()) {
+    const bool is_inode = row.key.starts_with(keys::kInodes);
+    if (!is_inode && !row.key.starts_with(keys::kSessions) && !row.key.starts_with(keys::kPurge)) continue;
+    const InodeId id(keys::LastNumber(row.key));
+    if (!is_inode || parts_.contains(id)) stale_.insert(id);
+  }
+}
+
+Status QuotaAdjustments::MarkAll() {
+  parts_.clear();
+  sums_.clear();
+  total_ = {};
+  const auto mark = [this](std::string_view key, std::string_view) { stale_.emplace(keys::LastNumber(key)); };
+  PICKET_TRY(store_.Scan(keys::kSessions, "", SIZE_MAX, mark));
+  PICKET_TRY(store_.Scan(keys::kPurge, "", kMaxDeleted, mark));
+  for (const auto& [directory, use] : names_.retained().all()) stale_.insert(directory);
+  valid_ = true;
+  return {};
+}
+
+Status QuotaAdjustments::Refresh() {
+  if (!valid_) PICKET_TRY(MarkAll());
+  for (; !stale_.empty(); stale_.erase(stale_.begin())) {
+    const InodeId id = *stale_.begin();
+    if (const auto old = parts_.extract(id)) {
+      for (const InodeId quota : old.mapped().quotas) sums_[quota] -= old.mapped().sum;
+      total_ -= old.mapped().sum;
+    }
+    const auto sum = Read(id);
+    if (!sum) return Fail(sum.error());
+    if (*sum == Sum()) continue;
+    auto quotas = names_.quotas().Covering(id);
+    if (!quotas) return Fail(quotas.error());
+    for (const InodeId quota : *quotas) sums_[quota] += *sum;
+    total_ += *sum;
+    parts_[id] = {std::move(*quotas), *sum};
+  }
+  return {};
+}
+
+Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id) const {
+  Sum sum;
+  const RetainedUsage::Table& retained = names_.retained().all();
+  if (const auto found = retained.find(id); found != retained.end()) sum.retained = found->second;
+  const auto row = store_.GetAs<record::Inode>(keys::Inode(id));
+  if (!row) return Fail(row.error());
+  if (!*row || id == kRootInode) return sum;
+  const record::Inode& inode = **row;
+  if (inode.parent() == 0 && inode.replaces() == 0) {
+    if (inode.charged() == 0 || total_.deleted.names + total_.purging >= kMaxDeleted) return sum;
+    const auto shown = names_.snapshots().Shows(keys::Inode(id), 0, kNoEnd);
+    if (!shown) return Fail(shown.error());
+    if (!*shown) sum.deleted = Quotas::ChargeOf(inode);
+    if (*shown || inode.type() == kDirectoryInode) sum.purging = 1;
+    return sum;
+  }
+  if (inode.replaces() != 0) sum.overwrites = Quotas::ChargeOf(inode);
+  const auto session = store_.GetAs<record::Session>(keys::Session(id));
+  if (!session) return Fail(session.error());
+  if (*session)
+    sum.open_bytes = inode.chunk_size() * inode.replication() * static_cast<uint64_t>((*session)->open_chunks_size());
+  return sum;
+}
+
+}  // namespace picket

@@ -1,0 +1,64 @@
+// What distinguishes the usage that a quota enforces from the stored sum over its inodes.
+//
+// A cache, derived from the inodes, the write sessions and RetainedUsage. A batch only marks the inodes that it
+// changes, and they are read again before the next use. Runs on the master's executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "master/namespace/quota_use.h"
+#include "master/store/meta_store.h"
+
+namespace picket {
+
+class Namespace;
+
+class QuotaAdjustments {
+ public:
+  QuotaAdjustments(MetaStore& store, const Namespace& names) : store_(store), names_(names) {}
+
+  struct Sum {
+    QuotaUse retained;        // only by snapshots
+    QuotaUse deleted;         // in the purge queue, and certain to be freed
+    QuotaUse overwrites;      // pending ones, which are checked when they close
+    uint64_t open_bytes = 0;  // the capacity of the open chunks
+    uint64_t purging = 0;     // inodes in the purge queue that may free more than `deleted` says
+
+    Sum& operator+=(const Sum& more);
+    Sum& operator-=(const Sum& less);
+    bool operator==(const Sum&) const = default;
+  };
+  // Not while a batch is being staged.
+  Result<Sum> Of(InodeId quota);
+
+  // Call first when a batch is staged.
+  void NoteBatch(const Batch& batch);
+  void NoteChanged(InodeId id) { stale_.insert(id); }
+  // Any inode may count towards other quotas than before.
+  void Invalidate() { valid_ = false; }
+
+  // Beyond so many, deleted files count until they are purged.
+  static constexpr size_t kMaxDeleted = 16'384;
+
+ private:
+  struct Part {
+    std::vector<InodeId> quotas;
+    Sum sum;
+  };
+  Status Refresh();
+  Status MarkAll();
+  Result<Sum> Read(InodeId id) const;
+
+  MetaStore& store_;
+  const Namespace& names_;
+  bool valid_ = false;
+  std::set<InodeId> stale_;
+  std::map<InodeId, Part> parts_;  // by inode
+  std::map<InodeId, Sum> sums_;    // by quota
+  Sum total_;                      // of all parts
+};
+
+}  // namespace picket

@@ -1,0 +1,213 @@
+#include "master/namespace/quota_limits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+
+#include "common/base/mutation.h"
+#include "common/base/shell_word.h"
+#include "common/obs/units.h"
+
+namespace picket {
+namespace {
+
+constexpr uint32_t kReclaimRetryMs = 100;
+constexpr std::string_view kCloseFiles = "wait until other files there are closed (picket lease ls)";
+
+uint64_t Excess(uint64_t value, uint64_t over) { return value - std::min(value, over); }
+
+}  // namespace
+
+Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(InodeId id) const {
+  std::vector<Limit> limits;
+  if (quotas_.all().empty()) return limits;
+  const auto covering = quotas_.Covering(id);
+  if (!covering) return Fail(covering.error());
+  for (const InodeId directory : *covering) {
+    const record::Quota& quota = quotas_.all().at(directory);
+    if (!quota.has_max_names() && !quota.has_max_bytes()) continue;
+    const auto usage = quotas_.UsageOf(directory);
+    if (!usage) return Fail(usage.error());
+    const QuotaUse max{quota.has_max_names() ? quota.max_names() : UINT64_MAX,
+                       quota.has_max_bytes() ? quota.max_bytes() : UINT64_MAX};
+    limits.push_back({directory, max, *usage});
+  }
+  return limits;
+}
+
+Result<QuotaUse> QuotaLimits::FreedBy(const Entry* replaced) const {
+  if (replaced == nullptr || PICKET_MUTANT(quota_replaced)) return QuotaUse();
+  return names_.retained().FreedBy(replaced->id, replaced->inode);
+}
+
+Result<QuotaUse> QuotaLimits::FreedByClose(const Entry& file) const {
+  if (file.inode.replaces() == 0) return QuotaUse();
+  const auto present = names_.Lookup(InodeId(file.inode.replaces()), file.inode.replaces_name());
+  if (!present) return Fail(present.error());
+  return FreedBy(*present ? &**present : nullptr);
+}
+
+Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const {
+  const auto path = names_.PathOf(limit.directory);
+  const std::string name = path && *path ? (*path)->ToString() : "inode " + ToString(limit.directory);
+  return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}", Quoted(name), cause))
+      .WithNextStep(fmt::format("{}, or have the quota raised: picket quota set {}", remedy, ShellWord(name)));
+}
+
+Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const {
+  const QuotaUse& use = limit.usage.use;
+  const QuotaUse& retained = limit.usage.adjustments.retained;
+  std::string cause = names ? fmt::format("{} of {} names are in use", use.names, limit.max.names)
+                            : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(use.bytes),
+                                          FormatSizeRounded(limit.max.bytes));
+  std::string remedy = "delete something there for good (rm -skipTrash, picket trash empty: the trash counts)";
+  if (more_bytes > 0) cause += fmt::format(", and {} more are needed", FormatSizeRounded(more_bytes));
+  if ((names ? retained.names : retained.bytes) > 0) {
+    cause += "; snapshots retain " + (names ? std::to_string(retained.names) : FormatSizeRounded(retained.bytes));
+  }
+  if (!names_.snapshots().all().empty()) remedy += ", remove snapshots that keep old data (picket snapshot ls)";
+  if (!limit.usage.shrinking) return Refusal(limit, cause, remedy);
+  Error error = Refusal(limit, cause, "try again when deleted files and removed snapshots have been reclaimed");
+  error.code = Code::kWaitingFor;
+  error.retry_after_ms = kReclaimRetryMs;
+  return error;
+}
+
+Status QuotaLimits::Check(const Limit& limit, QuotaUse more, QuotaUse freed) const {
+  const QuotaUse& use = limit.usage.use;
+  if (Excess(more.names, freed.names) > Excess(limit.max.names, use.names) && !PICKET_MUTANT(quota_names)) {
+    return Fail(Exceeded(limit, true, 0));
+  }
+  const uint64_t bytes = Excess(more.bytes, freed.bytes);
+  if (bytes > Excess(limit.max.bytes, use.bytes) && !PICKET_MUTANT(quota_bytes)) {
+    return Fail(Exceeded(limit, false, bytes));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckRoom(InodeId at, QuotaUse more, const Entry* replaced) const {
+  const auto limits = LimitsOf(at);
+  if (!limits) return Fail(limits.error());
+  if (limits->empty()) return {};
+  const auto freed = FreedBy(replaced);
+  if (!freed) return Fail(freed.error());
+  for (const Limit& limit : *limits) PICKET_TRY(Check(limit, more, *freed));
+  return {};
+}
+
+Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const {
+  const auto limits = LimitsOf(directory);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    QuotaUse more;
+    for (const auto& [from, bytes] : bytes_from) {
+      const auto left = quotas_.Covering(from);
+      if (!left) return Fail(left.error());
+      if (std::ranges::count(*left, limit.directory) == 0) more.bytes += bytes;
+    }
+    PICKET_TRY(Check(limit, more, {}));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const {
+  if (quotas_.all().empty()) return {};
+  const auto left = quotas_.Covering(InodeId(Quotas::UpOf(moved.inode)));
+  if (!left) return Fail(left.error());
+  const auto entered = quotas_.Covering(to);
+  if (!entered) return Fail(entered.error());
+  if (*left == *entered) return CheckRoom(to, {.names = new_directories});
+  const auto tree = quotas_.UseOfTree(moved.id, moved.inode);
+  if (!tree) return Fail(tree.error());
+  const auto freed = FreedBy(replaced);
+  if (!freed) return Fail(freed.error());
+  const auto limits = LimitsOf(to);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    QuotaUse more{.names = new_directories};
+    if (std::ranges::count(*left, limit.directory) == 0) more += *tree;
+    PICKET_TRY(Check(limit, more, *freed));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckOverwrite(InodeId directory) const {
+  const auto limits = LimitsOf(directory);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    const uint64_t pending = limit.usage.adjustments.overwrites.names;
+    if (pending < std::max(limit.max.names, limit.usage.use.names)) continue;
+    return Fail(Refusal(limit, fmt::format("{} names are in use by unfinished overwrites", pending), kCloseFiles));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
+  if (PICKET_MUTANT(quota_growth)) return {};
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  if (limits->empty()) return {};
+  const auto freed = FreedByClose(file);
+  if (!freed) return Fail(freed.error());
+  const bool pending = file.inode.replaces() != 0;
+  const uint64_t written = pending ? Quotas::ChargeOf(file.inode).bytes : 0;
+  const uint64_t more = Excess(written + min_bytes, freed->bytes);
+  for (const Limit& limit : *limits) {
+    const uint64_t used = limit.usage.use.bytes;
+    if ((!pending || more > 0) && used + more > limit.max.bytes) {
+      return Fail(Exceeded(limit, false, Excess(more, min_bytes)));
+    }
+    const QuotaAdjustments::Sum& unfinished = limit.usage.adjustments;
+    if (pending && unfinished.overwrites.bytes - written >= std::max(limit.max.bytes, used)) {
+      return Fail(
+          Refusal(limit, "unfinished overwrites hold " + FormatSizeRounded(unfinished.overwrites.bytes), kCloseFiles));
+    }
+    if (Excess(unfinished.open_bytes, Excess(limit.max.bytes, used)) >= kMaxOvercommitBytes &&
+        !PICKET_MUTANT(quota_open_chunks)) {
+      return Fail(Refusal(limit,
+                          "the chunks that are being written can grow to " + FormatSizeRounded(unfinished.open_bytes),
+                          kCloseFiles));
+    }
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckCopyOnWrite(const Entry& file, uint64_t index) const {
+  if (quotas_.all().empty()) return {};
+  const auto copied = names_.retained().RetainedByChange(file.id, index);
+  if (!copied) return Fail(copied.error());
+  return CheckRoom(file.id, {.bytes = *copied});
+}
+
+Status QuotaLimits::CheckTruncation(const Entry& file, uint64_t length) const {
+  if (quotas_.all().empty()) return {};
+  const uint64_t index = length / file.inode.chunk_size();
+  const uint64_t kept = length % file.inode.chunk_size() * file.inode.replication();
+  const auto copied = names_.retained().RetainedByChange(file.id, index);
+  if (!copied) return Fail(copied.error());
+  if (*copied <= kept) return {};  // no snapshot shows the chunk, or it is not cut
+  const auto freed = names_.retained().UnretainedBytes(file.id, index);
+  if (!freed) return Fail(freed.error());
+  return CheckRoom(file.id, {.bytes = Excess(kept, *freed)});
+}
+
+Status QuotaLimits::CheckNewFile(const Entry& file) const {
+  if (PICKET_MUTANT(quota_close)) return {};
+  const bool pending = file.inode.replaces() != 0;
+  auto limits = LimitsOf(pending ? InodeId(file.inode.replaces()) : file.id);
+  if (!limits) return Fail(limits.error());
+  if (limits->empty()) return {};
+  const auto freed = FreedByClose(file);
+  if (!freed) return Fail(freed.error());
+  const auto counted = names_.Get(file.id);
+  if (!counted) return Fail(counted.error());
+  const QuotaUse more{pending ? 1U : 0U, Quotas::ChargeOf(file.inode).bytes};
+  for (Limit& limit : *limits) {
+    if (!pending) limit.usage.use.bytes -= Quotas::ChargeOf(counted->inode).bytes;
+    PICKET_TRY(Check(limit, more, *freed));
+  }
+  return {};
+}
+
+}  // namespace picket

@@ -1,0 +1,61 @@
+// Checks a change against the quotas, in the same turn that makes it (I225, I226).
+//
+// A change is refused only if it raises the usage and ends above the limit. The error is kQuotaExceeded, or kWaitingFor
+// while deleted trees or removed snapshots are being reclaimed, which may make room. Runs on the master's executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "master/namespace/namespace.h"
+
+namespace picket {
+
+class QuotaLimits {
+ public:
+  explicit QuotaLimits(const Namespace& names) : names_(names), quotas_(names.quotas()) {}
+
+  // `more` is added to a directory or a file, and `replaced` is deleted there.
+  Status CheckRoom(InodeId at, QuotaUse more, const Entry* replaced = nullptr) const;
+  // Bytes move into `directory` from several others.
+  Status CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const;
+  // A tree moves into the directory `to`, or below `new_directories` that are created in it.
+  Status CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const;
+  // One more pending overwrite begins in the directory.
+  Status CheckOverwrite(InodeId directory) const;
+
+  // The file is about to grow by an unknown amount.
+  Status CheckGrowth(const Entry& file) const { return CheckWrite(file, 1); }
+  // The file is about to be written, possibly in place, which a quota that is exactly full allows.
+  Status CheckRewrite(const Entry& file) const { return CheckWrite(file, 0); }
+  // A sealed chunk is about to change, and snapshots keep a copy if they show it.
+  Status CheckCopyOnWrite(const Entry& file, uint64_t index) const;
+  Status CheckTruncation(const Entry& file, uint64_t length) const;
+  // A new file is complete. `file` is as the batch leaves it.
+  Status CheckNewFile(const Entry& file) const;
+
+  // The master does not know how full an open chunk is. Their capacity may exceed a quota's free space by this much.
+  static constexpr uint64_t kMaxOvercommitBytes = uint64_t{16} << 30;
+
+ private:
+  struct Limit {
+    InodeId directory;
+    QuotaUse max;  // UINT64_MAX where there is no limit
+    Quotas::Usage usage;
+  };
+  Result<std::vector<Limit>> LimitsOf(InodeId id) const;
+  Result<QuotaUse> FreedBy(const Entry* replaced) const;
+  // What the file frees when it closes: nothing unless it is a pending overwrite.
+  Result<QuotaUse> FreedByClose(const Entry& file) const;
+  Status CheckWrite(const Entry& file, uint64_t min_bytes) const;
+  Status Check(const Limit& limit, QuotaUse more, QuotaUse freed) const;
+  Error Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const;
+  Error Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const;
+
+  const Namespace& names_;
+  const Quotas& quotas_;
+};
+
+}  // namespace picket

@@ -1,0 +1,26 @@
+// The two quantities that a quota limits.
+#pragma once
+
+#include <cstdint>
+
+namespace picket {
+
+// Sums are exact modulo 2^64, so additions and subtractions may come in any order.
+struct QuotaUse {
+  uint64_t names = 0;
+  uint64_t bytes = 0;  // of all replicas
+
+  QuotaUse& operator+=(const QuotaUse& more) {
+    names += more.names;
+    bytes += more.bytes;
+    return *this;
+  }
+  QuotaUse& operator-=(const QuotaUse& less) {
+    names -= less.names;
+    bytes -= less.bytes;
+    return *this;
+  }
+  bool operator==(const QuotaUse&) const = default;
+};
+
+}  // namespace picket

@@ -1,0 +1,258 @@
+// What one user cannot do to another, and what quotas bound (I224 to I229).
+#include <gmock/gmock.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/core/session/lock_session.h"
+#include "client/core/write/random_writer.h"
+#include "tests/sim/cluster/scene.h"
+
+namespace picket::sim {
+namespace {
+
+class Isolation : public Scene {
+ protected:
+  static constexpr Code kOk = Code::kOk;
+  static constexpr Code kDenied = Code::kPermissionDenied;
+  static constexpr Code kFull = Code::kQuotaExceeded;
+  static constexpr uint64_t kMiB = 1 << 20;
+
+  Isolation()
+      : ann_(me(), {.master = cluster_.master_endpoint(), .user = "ann", .group = "anns"}),
+        bob_(me(), {.master = cluster_.master_endpoint(), .user = "bob", .group = "bobs"}) {
+    EXPECT_TRUE(Do(fs_->SetMode("/", 0777)));
+    EXPECT_TRUE(Do(ann_.Mkdir("/q", false, 0755)));
+  }
+
+  // Files have one replica, so that their sizes are what a quota counts.
+  static CreateFileOptions Overwrite() {
+    return {.overwrite = true, .parents = true, .replication = 1, .chunk_size = kMiB};
+  }
+  Code Put(const std::string& path, size_t size) {
+    return CodeOf(Do(ann_.WriteFile(path, PatternBuffer(1, 0, size), Overwrite())));
+  }
+  // Of unknown size, and left open.
+  std::unique_ptr<FileWriter> Stream(const std::string& path, size_t size) {
+    std::unique_ptr<FileWriter> writer = Do(ann_.Create(path, Overwrite())).value();
+    EXPECT_TRUE(Do(writer->Write(PatternBuffer(1, 0, size))));
+    EXPECT_TRUE(Do(writer->Flush()));
+    return writer;
+  }
+  Code WriteInPlace(const std::string& path) {
+    auto writer = Do(ann_.OpenForWrite(path, {}));
+    if (!writer) return CodeOf(writer);
+    const Status written = Do((*writer)->WriteAt(0, PatternBuffer(1, 0, 10)));
+    return written ? CodeOf(Do((*writer)->Close())) : CodeOf(written);
+  }
+  void Purge(const std::string& path) { EXPECT_TRUE(Do(ann_.Remove(path, true, true))); }
+  void Limit(const std::string& path, uint64_t names, uint64_t bytes) {
+    proto::QuotaRequest request;
+    request.set_action(proto::QuotaRequest::SET);
+    request.set_path(path);
+    request.set_max_names(names);
+    request.set_max_bytes(bytes);
+    EXPECT_TRUE(Do(fs_->Quota(request)));
+  }
+  uint64_t BytesUsed(const std::string& path) {
+    proto::QuotaRequest request;
+    request.set_path(path);
+    return Do(fs_->Quota(request)).value().quotas(0).bytes();
+  }
+  Code Snapshot(FileSystem& who, const std::string& path, const std::string& name = "s",
+                proto::SnapshotRequest::Action action = proto::SnapshotRequest::CREATE) {
+    proto::SnapshotRequest request;
+    request.set_action(action);
+    request.set_path(path);
+    request.set_name(name);
+    return CodeOf(Do(who.Snapshot(request)));
+  }
+  Code SetReplication(FileSystem& who, const std::string& path, uint32_t replication) {
+    proto::SetAttributesRequest request;
+    request.set_path(path);
+    request.set_replication(replication);
+    return CodeOf(Do(who.SetAttributes(request)));
+  }
+  proto::FileStatus Stat(const std::string& path) { return Do(fs_->Stat(path)).value(); }
+  Code Restore(FileSystem& who, const std::string& from, const std::string& to) {
+    return CodeOf(Do(who.Rename(from, to, false, {}, true)));
+  }
+
+  FileSystem ann_;
+  FileSystem bob_;
+};
+
+TEST_F(Isolation, OnlyItsOwnerConfiguresASharedDirectory) {
+  ASSERT_TRUE(Do(ann_.SetMode("/q", 01777)));
+  EXPECT_EQ(SetReplication(bob_, "/q", 1), kDenied);
+  EXPECT_EQ(SetReplication(ann_, "/q", 1), kOk);
+  proto::XattrRequest xattr;
+  xattr.set_action(proto::XattrRequest::SET);
+  xattr.set_path("/q");
+  xattr.mutable_xattr()->set_name("user.a");
+  EXPECT_EQ(CodeOf(Do(bob_.Xattr(xattr))), kDenied);
+  EXPECT_EQ(CodeOf(Do(ann_.Xattr(xattr))), kOk);
+}
+
+TEST_F(Isolation, AnotherUsersDirectoryGetsNoNewParent) {
+  ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0777)));
+  EXPECT_EQ(CodeOf(Do(bob_.Rename("/q", "/bob/q", false))), kDenied);
+  EXPECT_EQ(CodeOf(Do(bob_.Rename("/q", "/r", false))), kOk);
+  EXPECT_EQ(CodeOf(Do(ann_.Rename("/r", "/bob/q", false))), kOk);
+}
+
+TEST_F(Isolation, SetIdBitsSurviveNeitherANewOwnerNorAWrite) {
+  const auto mode_after = [&](auto change) {
+    EXPECT_EQ(Put("/f", kMiB), kOk);
+    EXPECT_EQ(Do(ann_.SetMode("/f", 06777)).value().mode(), 06777U);
+    EXPECT_TRUE(Do(std::move(change)));
+    return Stat("/f").mode();
+  };
+  ASSERT_EQ(Put("/g", 1), kOk);
+  EXPECT_EQ(mode_after(fs_->SetOwner("/f", "bob", "")), 0777U);
+  EXPECT_EQ(mode_after(fs_->SetOwner("/f", "", "bobs")), 0777U);
+  EXPECT_EQ(Do(ann_.SetMode("/f", 06777)).value().mode(), 04777U) << "she is not in its group";
+  EXPECT_EQ(mode_after(bob_.Truncate("/f", 1, {})), 0777U);
+  EXPECT_EQ(mode_after(bob_.Concat("/f", {"/g"}, {})), 0777U);
+  EXPECT_EQ(mode_after(fs_->Truncate("/f", 1, {})), 06777U);
+  EXPECT_EQ(mode_after(bob_.OpenForAppend("/f", {})), 0777U);
+}
+
+TEST_F(Isolation, ARestoreKeepsOutOfAnotherUsersDirectory) {
+  ASSERT_TRUE(Do(ann_.SetMode("/q", 0700)));
+  ASSERT_EQ(Put("/q/f", 1), kOk);
+  const std::string trashed = Do(ann_.Remove("/q/f", false, false)).value();
+  Purge("/q");
+  ASSERT_TRUE(Do(bob_.Mkdir("/q", false, 0777)));
+  ASSERT_EQ(Restore(ann_, trashed, "/q/f"), Code::kConflict);
+  EXPECT_EQ(Restore(ann_, trashed, "/other/f"), Code::kInvalidArgument);
+  EXPECT_EQ(Restore(bob_, trashed, "/q/f"), kDenied);
+  ASSERT_TRUE(Do(bob_.Remove("/q", true, true)));
+  ASSERT_EQ(Restore(ann_, trashed, "/q/f"), kOk);
+  EXPECT_EQ(Stat("/q").mode(), 0700U);
+}
+
+TEST_F(Isolation, RestoredParentsNeedQuotaAndGetNoForeignGroup) {
+  ASSERT_EQ(Put("/q/a/b/f", 1), kOk);
+  ASSERT_TRUE(Do(fs_->SetOwner("/q/a", "", "bobs")));
+  ASSERT_TRUE(Do(fs_->SetMode("/q/a", 0771)));
+  Limit("/q", 5, 1);
+  const std::string trashed = Do(ann_.Remove("/q/a", true, false)).value();
+  EXPECT_EQ(Restore(ann_, trashed + "/b/f", "/q/a/b/f"), kFull);
+  Limit("/q", 6, 1);
+  ASSERT_EQ(Restore(ann_, trashed + "/b/f", "/q/a/b/f"), kOk);
+  EXPECT_EQ(Stat("/q/a").group(), "anns");
+  EXPECT_EQ(Stat("/q/a").mode(), 0711U);
+}
+
+TEST_F(Isolation, WhatSnapshotsRetainCounts) {
+  Limit("/q", 100, 700);
+  ASSERT_EQ(Put("/q/f", 600), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/q"), kOk);
+  EXPECT_EQ(Put("/q/f", 600), kFull);
+  EXPECT_EQ(CodeOf(Do(ann_.Truncate("/q/f", 599, {}))), kFull);
+  EXPECT_EQ(CodeOf(Do(ann_.OpenForAppend("/q/f", {}))), kFull);
+  ASSERT_TRUE(Do(ann_.Truncate("/q/f", 100, {})));
+  EXPECT_EQ(BytesUsed("/q"), 700U);
+  Purge("/q/f");
+  EXPECT_EQ(Put("/q/f", 600), kFull);
+  Reboot(master());
+  EXPECT_EQ(BytesUsed("/q"), 600U);
+  ASSERT_EQ(Snapshot(ann_, "/q", "s", proto::SnapshotRequest::REMOVE), kOk);
+  EXPECT_EQ(Put("/q/f", 700), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/q/f"), kOk);
+  EXPECT_EQ(WriteInPlace("/q/f"), kFull);
+}
+
+TEST_F(Isolation, RetainedDataCountsWhereTheSnapshotShowsIt) {
+  ASSERT_EQ(Put("/q/d/f", 600), kOk);
+  ASSERT_TRUE(Do(ann_.Mkdir("/r", false, 0755)));
+  Limit("/r", 100, 600);
+  ASSERT_EQ(Snapshot(ann_, "/q/d"), kOk);
+  ASSERT_TRUE(Do(ann_.Rename("/q/d/f", "/r/f", false)));
+  Purge("/r/f");
+  EXPECT_EQ(Put("/r/f", 1), kOk);
+  Limit("/q", 100, 700);
+  EXPECT_EQ(BytesUsed("/q"), 600U);
+  EXPECT_EQ(CodeOf(Do(ann_.Rename("/q/d", "/r/d", false))), kFull);
+  Purge("/r/f");
+  ASSERT_TRUE(Do(ann_.Rename("/q/d", "/r/d", false)));
+  EXPECT_EQ(BytesUsed("/q"), 0U);
+  EXPECT_EQ(BytesUsed("/r"), 600U);
+}
+
+TEST_F(Isolation, AChangeThatEndsWithinTheQuotaIsAccepted) {
+  Limit("/q", 4, 4 * kMiB);
+  for (const char* path : {"/q/d/f", "/q/d/g", "/outside"}) ASSERT_EQ(Put(path, 2 * kMiB), kOk);
+  ASSERT_EQ(CodeOf(Do(ann_.Rename("/outside", "/q/d/f", true))), kOk);
+  EXPECT_EQ(WriteInPlace("/q/d/f"), kOk);
+  const auto first = Stream("/q/d/f", 2 * kMiB);
+  const auto second = Stream("/q/d/g", 2 * kMiB);
+  EXPECT_TRUE(Do(first->Close()));
+  EXPECT_TRUE(Do(second->Close()));
+  Purge("/q/d");
+  EXPECT_EQ(Put("/q/d/f", 4 * kMiB), kOk);
+  Limit("/q", 1, 1);
+  EXPECT_EQ(Put("/q/d/f", 2 * kMiB), kOk) << "above the limit, but less than before";
+}
+
+TEST_F(Isolation, ANewFileMustFitWhenItCloses) {
+  Limit("/q", 3, 700);
+  const auto first = Stream("/q/f", 400);
+  const auto second = Stream("/q/g", 400);
+  EXPECT_TRUE(Do(first->Close()));
+  ASSERT_EQ(CodeOf(Do(second->Close())), kFull);
+  EXPECT_TRUE(Do(second->Abandon()));
+  Limit("/q", 2, 700);
+  const auto overwrite = Stream("/q/f", 1);
+  const auto another = Stream("/q/f", 1);
+  EXPECT_EQ(CodeOf(Do(ann_.Create("/q/f", Overwrite()))), kFull) << "pending overwrites are bounded";
+  ASSERT_TRUE(Do(ann_.Rename("/q/f", "/q/g", false)));
+  EXPECT_EQ(CodeOf(Do(overwrite->Close())), kFull) << "it no longer replaces anything";
+}
+
+TEST_F(Isolation, AFileInTheTrashGetsNoReplicasBeyondItsQuota) {
+  Limit("/q", 100, 700);
+  ASSERT_EQ(Put("/q/f", 600), kOk);
+  EXPECT_EQ(SetReplication(ann_, Do(ann_.Remove("/q/f", false, false)).value(), 3), kFull);
+}
+
+TEST_F(Isolation, OpenChunksAreBounded) {
+  Limit("/q", 1000, 700);
+  std::vector<std::unique_ptr<FileWriter>> writers;
+  Status flushed;
+  while (flushed && writers.size() < 20) {
+    const std::string path = "/q/" + std::to_string(writers.size());
+    writers.push_back(Do(ann_.Create(path, {.replication = 16, .chunk_size = 64 * kMiB})).value());
+    flushed = Do(writers.back()->Write(PatternBuffer(1, 0, 1)));
+    if (flushed) flushed = Do(writers.back()->Flush());
+  }
+  EXPECT_EQ(CodeOf(flushed), kFull);
+  EXPECT_EQ(writers.size(), 18U) << "17 GiB exceed the free space by more than 16 GiB";
+}
+
+TEST_F(Isolation, NoUserTakesAllSnapshots) {
+  int taken = 0;
+  while (taken < 460 && Snapshot(ann_, "/q", std::to_string(taken)) == kOk) ++taken;
+  EXPECT_EQ(taken, 450);
+  EXPECT_EQ(Snapshot(ann_, "/q"), kFull);
+  ASSERT_TRUE(Do(bob_.WriteFile("/f", Buffer::Copy("x"), {})));
+  EXPECT_EQ(Snapshot(bob_, "/f"), kOk);
+  EXPECT_EQ(Snapshot(*fs_, "/q"), kOk);
+  ASSERT_TRUE(Do(bob_.Remove("/f", false, true)));
+  EXPECT_EQ(Snapshot(ann_, "/f", "s", proto::SnapshotRequest::REMOVE), kDenied);
+  EXPECT_EQ(Snapshot(bob_, "/f", "s", proto::SnapshotRequest::REMOVE), kOk);
+}
+
+TEST_F(Isolation, ARefusedRenewalLosesTheLock) {
+  const auto lock = Do(ann_.Lock("/lock", {.renew_period = 500ms})).value();
+  AlterRequests<proto::RenewRequest>(proto::RENEW, [](auto& r, Message&) { r.mutable_caller()->set_user("bob"); });
+  world_.RunFor(1s);
+  ASSERT_TRUE(lock->lost());
+  EXPECT_THAT(lock->lost()->message, testing::HasSubstr("refuses to renew"));
+  EXPECT_EQ(lock->left(), Nanos(0));
+}
+
+}  // namespace
+}  // namespace picket::sim
