@@ -99,7 +99,8 @@ class BlockingClient final : public NameCalls {
     picket::LockOptions lock{.shared = options.shared,
                              .wait = std::chrono::milliseconds(options.wait_ms),
                              .writer_id = options.writer_id,
-                             .lock_delay_ms = options.lock_delay_ms};
+                             .lock_delay_ms = options.lock_delay_ms,
+                             .renew_period = std::chrono::milliseconds(options.renew_ms)};
     lock.limits.set_soft_ms(options.ttl_ms);
     auto taken = Run<std::shared_ptr<LockSession>>(
         path, [path = std::string(path), lock](FileSystem& files) { return files.Lock(path, lock); });
@@ -186,6 +187,15 @@ class BlockingClient final : public NameCalls {
     auto done = Run<void>(from, [from = std::string(from), to = std::string(to), overwrite,
                                  c = ToProto(conditions)](FileSystem& files) {
       return files.Rename(from, to, overwrite, c);
+    });
+    if (!done) return PublicFailure(done.error());
+    return {};
+  }
+
+  Result<> RestoreFromTrash(std::string_view trash_path, std::string_view path) override {
+    if (auto good = CheckText("new path", path); !good) return PublicFailure(good.error());
+    auto done = Run<void>(trash_path, [from = std::string(trash_path), to = std::string(path)](FileSystem& files) {
+      return files.Rename(from, to, /*overwrite=*/false, {}, /*restore_parents=*/true);
     });
     if (!done) return PublicFailure(done.error());
     return {};

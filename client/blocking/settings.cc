@@ -52,6 +52,7 @@ uint32_t Unmasked(uint32_t mode) {
 
 picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
   FileSystemOptions out;
+  out.allowed_mode = Unmasked(0777);
   std::string master = options.master.empty() ? Variable("PICKET_MASTER") : options.master;
   if (master.empty()) {
     auto from_file = MasterFromFile(options);

@@ -81,11 +81,13 @@ Task<Result<proto::FileStatus>> FileSystem::Mkdir(std::string path, bool parents
   co_return std::move(*answer->mutable_status());
 }
 
-Task<Status> FileSystem::Rename(std::string from, std::string to, bool overwrite, proto::Conditions conditions) {
+Task<Status> FileSystem::Rename(std::string from, std::string to, bool overwrite, proto::Conditions conditions,
+                                bool restore_parents) {
   proto::RenameRequest request;
   request.set_from(std::move(from));
   request.set_to(std::move(to));
   request.set_overwrite(overwrite);
+  request.set_restore_parents(restore_parents);
   *request.mutable_conditions() = std::move(conditions);
   auto answer = co_await master_->Mutate<proto::RenameResponse>(proto::RENAME, std::move(request), Deadline());
   if (!answer) co_return Fail(std::move(answer).error());
@@ -154,6 +156,7 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_path(std::move(path));
   request.set_overwrite(options.overwrite);
   request.set_parents(options.parents);
+  if (options.parents) request.set_parents_mode(options_.allowed_mode);
   request.set_mode(options.mode);
   request.set_owner(options_.user);
   request.set_group(options_.group);
@@ -191,6 +194,7 @@ Task<Result<OpenedSession>> FileSystem::OpenExclusive(std::string path, AppendFi
   *request.mutable_conditions() = options.session.conditions;
   request.set_create(options.create);
   request.set_parents(options.made.parents);
+  request.set_parents_mode(options_.allowed_mode);
   request.set_permissions(options.made.mode);
   request.set_owner(options_.user);
   request.set_group(options_.group);

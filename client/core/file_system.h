@@ -66,6 +66,7 @@ struct FileSystemOptions {
   Nanos connect_timeout = 4s;       // for the very first contact with the master
   Nanos operation_timeout = 90s;    // for one operation; for a writer: without any progress
   std::string local_host = {};      // replicas on this host are preferred for reads and new chunks; "": none are
+  uint32_t allowed_mode = 0777;     // what the umask leaves, for implicit parents and lock files
 };
 
 // How a write session is asked for, whatever it is for.
@@ -151,7 +152,8 @@ class FileSystem {
   using TakeStatus = std::function<void(size_t index, const Result<proto::FileStatus>& status)>;
   Task<> StatMany(std::span<const std::string> paths, TakeStatus take);
   Task<> MkdirMany(std::span<const std::string> paths, bool parents, uint32_t mode, TakeStatus take);
-  Task<Status> Rename(std::string from, std::string to, bool overwrite, proto::Conditions conditions = {});
+  Task<Status> Rename(std::string from, std::string to, bool overwrite, proto::Conditions conditions = {},
+                      bool restore_parents = false);
   // Returns the path in the trash, "" with skip_trash.
   Task<Result<std::string>> Remove(std::string path, RemoveOptions options);
   Task<Result<std::string>> Remove(std::string path, bool recursive, bool skip_trash, InodeId only_inode = {});

@@ -15,6 +15,7 @@ Task<Result<std::unique_ptr<RecordAppender>>> FileSystem::AppendRecords(std::str
   *request.mutable_conditions() = options.session.conditions;
   request.set_create(true);
   request.set_parents(options.made.parents);
+  request.set_parents_mode(options_.allowed_mode);
   request.set_permissions(options.made.mode);
   request.set_owner(options_.user);
   request.set_group(options_.group);

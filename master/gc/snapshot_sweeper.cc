@@ -24,7 +24,7 @@ Task<> SnapshotSweeper::Run() {
       co_await env_.Sleep(kPauseAfterError);
     } else if (!*swept) {
       // Nothing ran between the look at the mark and here, so no removal is missed.
-      co_await snapshots_.removed().Wait();
+      co_await snapshots_.sweep_due().Wait();
     }
   }
 }
@@ -33,16 +33,17 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
   const std::string mark = keys::Counter(keys::kSnapshotSweep);
   auto asked = store_.Get(mark);
   if (!asked) co_return Fail(asked.error());
-  if (!*asked) co_return false;
+  if (!*asked && !retained_.recount_due()) co_return false;
+  retained_.BeginRecount();
   std::string after;
-  uint64_t before = 0;
   for (bool more = true; more;) {
     PICKET_CO_TRY(serving_.Check());
-    auto stepped = co_await Step(&after, &before);
+    auto stepped = co_await Step(&after);
     if (!stepped) co_return Fail(stepped.error());
     more = *stepped;
     co_await env_.Sleep(Nanos(0));
   }
+  if (!*asked) co_return true;
   auto now = store_.Get(mark);
   if (!now) co_return Fail(now.error());
   if (*now != *asked) co_return true;  // another one has been removed since: once more
@@ -53,24 +54,36 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
   co_return true;
 }
 
-Task<Result<bool>> SnapshotSweeper::Step(std::string* after, uint64_t* before) {
+Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
   PICKET_CO_TRY(store_.CheckWritable());
   // From here to Stage without a wait.
   auto images = store_.Scan(keys::kImages, *after, kStep);
   if (!images) co_return Fail(images.error());
+  const bool more = images->size() == kStep;
+  if (more) {
+    const std::string last(keys::ImageOf(images->back().key));
+    const auto rest = store_.Scan(keys::Images(last), images->back().key, SIZE_MAX);
+    if (!rest) co_return Fail(rest.error());
+    images->insert(images->end(), rest->begin(), rest->end());
+    *after = keys::Image(last, kNoEnd);
+    retained_.RecountedThrough(last);
+  }
   Batch batch;
+  std::string_view previous;
   for (const MetaRow& row : *images) {
     const std::string_view key = keys::ImageOf(row.key);
     // It is what snapshots from the image before it on show.
-    const uint64_t from = !after->empty() && keys::ImageOf(*after) == key ? *before : 0;
-    *before = keys::LastNumber(row.key);
-    *after = row.key;
-    auto shown = snapshots_.Shows(key, from, *before);
-    if (!shown) co_return Fail(shown.error());
-    if (*shown && !PICKET_MUTANT(snapshot_sweep_needed)) continue;
-    batch.Remove(row.key);
+    const uint64_t from = !previous.empty() && keys::ImageOf(previous) == key ? keys::LastNumber(previous) : 0;
+    previous = row.key;
     record::Row image;
     if (!image.ParseFromString(row.value)) co_return Fail(Code::kCorrupt, "the image of a metadata row does not parse");
+    const auto shown_in = snapshots_.ShownIn(key, from, keys::LastNumber(row.key));
+    if (!shown_in) co_return Fail(shown_in.error());
+    if (!shown_in->empty() && !PICKET_MUTANT(snapshot_sweep_needed)) {
+      PICKET_CO_TRY(retained_.Recount(key, image, *shown_in));
+      continue;
+    }
+    batch.Remove(row.key);
     if (!key.starts_with(keys::kFileChunks) || image.remove()) continue;
     const ChunkId id(keys::DecodeU64(image.value()));
     auto chunk = chunks_.Get(id);
@@ -83,11 +96,12 @@ Task<Result<bool>> SnapshotSweeper::Step(std::string* after, uint64_t* before) {
     }
     if (*chunk && (*chunk)->inode() == kKeptInode.value) chunks_.TurnToGarbage(&batch, id, std::move(**chunk));
   }
+  if (!more) retained_.FinishRecount(&batch);
   if (!batch.empty()) {
     auto committed = co_await store_.Commit(std::move(batch));
     if (!committed) co_return Fail(committed.error());
   }
-  co_return images->size() == kStep;
+  co_return more;
 }
 
 }  // namespace picket

@@ -4,36 +4,44 @@
 // 1. Bounded steps, each one durable batch. A removal leaves a mark that stays until all images have been looked at
 //    after it: a crash anywhere means that they are looked at again.
 // 2. Whether an image is needed is judged in the batch that removes it, by the snapshots that there are then.
+// 3. The same pass recounts what the remaining images retain (retained_usage.h).
 // Runs on the master's executor.
 #pragma once
 
 #include "common/env/env.h"
 #include "master/chunks/chunk_table.h"
-#include "master/namespace/snapshots.h"
+#include "master/namespace/namespace.h"
 #include "master/txn/serving.h"
 
 namespace picket {
 
 class SnapshotSweeper {
  public:
-  SnapshotSweeper(Env& env, MetaStore& store, const Serving& serving, Snapshots& snapshots, ChunkTable& chunks)
-      : env_(env), store_(store), serving_(serving), snapshots_(snapshots), chunks_(chunks) {}
+  SnapshotSweeper(Env& env, MetaStore& store, const Serving& serving, Namespace& names, ChunkTable& chunks)
+      : env_(env),
+        store_(store),
+        serving_(serving),
+        snapshots_(names.snapshots()),
+        retained_(names.retained()),
+        chunks_(chunks) {}
 
   // Runs as long as the master may delete and its store is well.
   Task<> Run();
-  // Looks at every image, if a snapshot has been removed since that was done; false: none has. Durable on return.
+  // Looks at every image, if a snapshot has been removed or a recount is due; false otherwise. Durable on return.
   Task<Result<bool>> Sweep();
 
   static constexpr size_t kStep = 128;  // images looked at between two turns
 
  private:
-  // One page of them behind `after`, which moves on; false: it was the last one.
-  Task<Result<bool>> Step(std::string* after, uint64_t* before);
+  // One page of them behind `after`, which moves on; false: it was the last one. The images of one row are
+  // never split between pages.
+  Task<Result<bool>> Step(std::string* after);
 
   Env& env_;
   MetaStore& store_;
   const Serving& serving_;
   Snapshots& snapshots_;
+  RetainedUsage& retained_;
   ChunkTable& chunks_;
 };
 

@@ -8,6 +8,7 @@
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
 #include "master/namespace/access.h"
+#include "master/namespace/quota_limits.h"
 
 namespace picket {
 namespace {
@@ -123,7 +124,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mo
     auto spot = Check(request);
     if (!spot) co_return Fail(spot.error());
     if (!spot->present) {
-      PICKET_CO_TRY(names_.quotas().CheckGrowth(inode));
+      PICKET_CO_TRY(QuotaLimits(names_).CheckGrowth(spot->file));
       auto made = co_await Make(request, std::move(spot->file), deadline);
       co_return made;
     }
@@ -284,6 +285,7 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
   }
   auto file = names_.Get(attempt.writer.inode);
   if (!file) return Fail(file.error());
+  PICKET_TRY(QuotaLimits(names_).CheckGrowth(*file));  // other files may have got chunks meanwhile
   record::Chunk record;
   record.set_inode(file->id.value);
   record.set_index(request.index());

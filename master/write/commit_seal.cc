@@ -6,6 +6,7 @@
 #include "common/base/mutation.h"
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
+#include "master/namespace/quota_limits.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -62,7 +63,7 @@ Result<CommitSeal::Before> CommitSeal::CheckReserved(const proto::CommitSealRequ
                      std::to_string(file->inode.chunk_count()) + " by now");
   }
   PICKET_TRY(names_.snapshots().CheckMayOpen(writer.inode));
-  PICKET_TRY(names_.quotas().CheckGrowth(writer.inode));
+  PICKET_TRY(QuotaLimits(names_).CheckGrowth(*file));
   PICKET_TRY(CheckPut(request, *record));
   return Before{std::move(*record), false, true};
 }
@@ -135,6 +136,7 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
   proto::CommitSealResponse response;
   if (request.close()) {
     PICKET_TRY(files_.CheckAllSealed(*file, /*but=*/changes ? chunk : ChunkId()));
+    PICKET_TRY(files_.CheckQuotaAtClose(*file));
     // Ends the session, its open chunk with it; what fails here has changed nothing in memory.
     auto closed = files_.Close(batch, std::move(*file), request.mtime_ns());
     if (!closed) return Fail(closed.error());

@@ -57,7 +57,8 @@ std::unexpected<client::Error> QuotaExceeded(const client::Quota& quota, Replica
                              "counted; nothing was written",
                              quota.path, FormatSizeRounded(quota.bytes), FormatSizeRounded(quota.max_bytes.value_or(0)),
                              FormatSizeRounded(static_cast<uint64_t>(std::min<ReplicaBytes>(more, UINT64_MAX)))),
-      .next_step = "delete something there for good (the trash counts), or have the quota raised: picket quota set " +
+      .next_step = "delete something there for good (the trash and snapshots count), or have the quota raised: "
+                   "picket quota set " +
                    ShellQuoted(quota.path)});
 }
 

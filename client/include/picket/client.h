@@ -412,6 +412,13 @@ class Client {
   // kCursorExpired: the events after the cursor are not known; start again. kUnsupported: the master is of release 0.1.0.
   virtual Result<WatchPage> Watch(std::string_view path, const WatchOptions& options);
 
+  // Moves an entry of the trash, or something inside one, back to `path`, where it was. Missing parents are created in
+  // the same step with the mode, owner, group and defaults that they had; a master before release 0.3.0 answers
+  // kNotFound instead. kConflict: another user has replaced a private parent.
+  virtual Result<> RestoreFromTrash(std::string_view trash_path, std::string_view path) {
+    return Rename(trash_path, path);
+  }
+
   // WriteFile and ReadFile of many files, kFilesInFlight of them under way at a time, so that they share system calls
   // and syncs. Each succeeds or fails for itself, in no promised order; the results are in the order of the arguments.
   // Once the master, or for a write the cluster, is unavailable, what was not begun fails with the same error.

@@ -45,6 +45,9 @@ inline void CheckQuotas(MetadataHalf& m, const std::map<InodeId, record::Inode>&
     EXPECT_EQ(quota.bytes(), use[id].bytes) << ToHex(id);
     EXPECT_EQ(quota.gone(), !inodes.contains(InodeId(id))) << ToHex(id);
     EXPECT_EQ(m.names.quotas().all().at(InodeId(id)).SerializeAsString(), quota.SerializeAsString());
+    EXPECT_TRUE(m.names.quotas().UsageOf(InodeId(id))->adjustments ==
+                *QuotaAdjustments(m.store, m.names).Of(InodeId(id)))
+        << "the cached adjustments of " << ToHex(id);
   }
   EXPECT_EQ(m.names.quotas().all().size(), quotas.size());
 }
