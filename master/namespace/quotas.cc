@@ -247,7 +247,11 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
 }
 
 Result<Quotas::Use> Quotas::UseOfTree(InodeId id, const record::Inode& inode) const {
-  if (quotas_.contains(id)) return UsageOf(id).transform([](const Usage& usage) { return usage.use; });
+  if (quotas_.contains(id)) {
+    const auto usage = UsageOf(id);
+    if (!usage) return Fail(usage.error());
+    return usage->use;
+  }
   Use use = ChargeOf(inode);
   if (inode.type() != kDirectoryInode) return use;
   auto below = Below(id, kCountedAtOnce);

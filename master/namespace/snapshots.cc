@@ -100,7 +100,9 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
 }
 
 Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t until) const {
-  return ShownIn(key, from, until).transform([](const std::vector<InodeId>& inodes) { return !inodes.empty(); });
+  const auto inodes = ShownIn(key, from, until);
+  if (!inodes) return Fail(inodes.error());
+  return !inodes->empty();
 }
 
 Result<std::vector<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from, uint64_t until) const {
