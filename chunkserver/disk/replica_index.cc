@@ -67,7 +67,8 @@ Task<> ReplicaIndex::WriteLater(std::shared_ptr<ReplicaIndex> self) {
     auto ticket = co_await self->lock_.Lock();
     const Status written = co_await self->WriteAdded();
     if (written) continue;
-    if (IsResourceShortage(written.error())) break;  // until the next Add
+    // Until the next Add. An entry that is missing only makes a start read that meta file.
+    if (IsResourceShortage(written.error()) || written.error().code == Code::kNoSpace) break;
     (void)co_await self->Drop(written.error());
   }
   self->writing_ = false;

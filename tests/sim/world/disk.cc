@@ -77,8 +77,12 @@ bool SimDisk::DirExists(const std::string& dir) const {
 
 void SimDisk::Apply(Names* names, const NameOp& op) {
   switch (op.kind) {
-    case NameOp::Kind::kLink: (*names)[op.path] = op.inode; return;
-    case NameOp::Kind::kUnlink: names->erase(op.path); return;
+    case NameOp::Kind::kLink:
+      (*names)[op.path] = op.inode;
+      return;
+    case NameOp::Kind::kUnlink:
+      names->erase(op.path);
+      return;
     case NameOp::Kind::kRename: {
       auto it = names->find(op.path);
       if (it == names->end()) return;
@@ -230,6 +234,7 @@ Result<size_t> SimDisk::Read(const Inode& inode, uint64_t offset, std::span<std:
 
 Status SimDisk::Write(Inode& inode, uint64_t offset, std::span<const std::byte> data) {
   PICKET_TRY(Enter(true, faults.fail_writes, "write"));
+  if (faults.full_overwrites) return Fail(Code::kNoSpace, "no space left on the device");
   PICKET_TRY(NeedPages(inode.NewPages(offset, data.size())));
   node_.world().Mix(offset);
   node_.world().Mix(std::string_view(reinterpret_cast<const char*>(data.data()), data.size()));

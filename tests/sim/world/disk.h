@@ -33,15 +33,16 @@ class SimDisk {
  public:
   // What is wrong with the disk now; set and cleared at will.
   struct Faults {
-    bool fail_reads = false;    // EIO
-    bool fail_writes = false;   // EIO, also of name operations
-    bool fail_syncs = false;    // EIO, and what was dirty is forgotten
-    bool full = false;          // ENOSPC for whatever needs a new page
+    bool fail_reads = false;            // EIO
+    bool fail_writes = false;           // EIO, also of name operations
+    bool fail_syncs = false;            // EIO, and what was dirty is forgotten
+    bool full = false;                  // ENOSPC for whatever needs a new page
+    bool full_overwrites = false;       // ENOSPC for every write, as on a full copy-on-write file system
     uint64_t free_inodes = UINT64_MAX;  // as reported; with 0, creating a file fails with ENOSPC
     // So many more calls that need a descriptor succeed; all later ones fail with EMFILE.
     std::optional<uint64_t> descriptors_left;
-    Nanos extra_latency{};      // of every operation
-    bool hung = false;          // offloaded work, which is all that LevelDB writes, does not begin
+    Nanos extra_latency{};  // of every operation
+    bool hung = false;      // offloaded work, which is all that LevelDB writes, does not begin
     // The node loses power at the n-th change of the disk from now (1: at the next).
     std::optional<uint64_t> lose_power_at;
   };
