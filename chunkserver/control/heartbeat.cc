@@ -124,7 +124,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   beat.set_session(session->number);
   beat.set_security(registrar_.options().security_number());
   beat.set_key_ring(verifier_.ring_number());
-  *beat.mutable_space() = co_await registrar_.Space();
+  *beat.mutable_space() = co_await housekeeper_.Space();
   const auto extensions = leases_.TakeExtensions();
   for (const auto& e : extensions) *beat.add_extensions() = e;
   ChangeLog::Changes changes = changes_.Take(kMaxChanges);
@@ -134,19 +134,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
     *beat.add_changed() = store_.Report(*replica, self_.incarnation);
   }
   for (ChunkId chunk : changes.removed) beat.add_removed(chunk.value);
-  const std::set<ChunkId> tombstones = tombstones_.Offer();
-  for (ChunkId chunk : tombstones) {
-    ReplicaPtr replica = store_.Find(chunk);
-    auto* offered = beat.add_tombstones();
-    offered->set_chunk(chunk.value);
-    offered->set_version(replica->marks().version.value);
-  }
-  const std::vector<Leaver> leavers = store_.quarantine().Offer(kMaxExpired);
-  for (const Leaver& leaver : leavers) {
-    auto* offered = beat.add_expired_quarantine();
-    offered->set_name(leaver.name);
-    offered->set_chunk(leaver.chunk.value);
-  }
+  housekeeper_.Offer(&beat);
   for (ServerId server : pace_.TakeSlow()) beat.add_slow_servers(server.value);
   beat.set_activity(DescribeActivity(served_, store_, &changes_.refusals(), env_.Now()));
   beat.set_beat(++beats_);
@@ -164,28 +152,8 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   for (const auto& e : answer->extended()) {
     leases_.Extend(ChunkId(e.chunk()), Version(e.version()), sent, std::chrono::milliseconds(answer->lease_ms()));
   }
-  // Only what this beat offered: nothing else was judged.
-  for (uint64_t chunk : answer->forget()) {
-    if (!tombstones.contains(ChunkId(chunk))) continue;
-    if (Status gone = co_await tombstones_.Agreed(ChunkId(chunk), answer->revision()); !gone) {
-      PICKET_LOG(env_, kWarning, "chunk {}: its tombstone stays: {}", ToHex(chunk), gone.error().ToString());
-    }
-  }
-  if (Status gone = co_await tombstones_.ForgetAgreed(); !gone) {
-    PICKET_LOG(env_, kWarning, "a tombstone stays: {}", gone.error().ToString());
-  }
-  for (const std::string& name : answer->purge_quarantine()) {
-    const auto leaver = std::ranges::find(leavers, name, &Leaver::name);
-    if (leaver == leavers.end()) continue;
-    auto removed = co_await store_.Purge(name);
-    if (removed) {
-      PICKET_LOG(env_, kInfo, "{} left the quarantine: {}, and the master agrees", name,
-                 leaver->early ? "its disk needs the room" : "its time is over");
-    } else if (removed.error().code != Code::kNotFound) {
-      PICKET_LOG(env_, kWarning, "{} stays in quarantine: {}", name, removed.error().ToString());
-    }
-    if (env_.Now() - sent > timeout) break;  // the next beat must not be late: the rest is offered again
-  }
+  housekeeper_.Accept(beat, *answer, sent);
+  if (std::max(changes.changed.size(), changes.removed.size()) == kMaxChanges) BeatSoon();
   co_return answer;
 }
 

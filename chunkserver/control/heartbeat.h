@@ -5,13 +5,13 @@
 
 #include <string>
 
+#include "chunkserver/control/housekeeper.h"
 #include "chunkserver/control/registrar.h"
 #include "chunkserver/control/standby_reports.h"
 #include "chunkserver/data/write_pace.h"
 #include "chunkserver/fence/lease_holder.h"
 #include "chunkserver/fence/token_verifier.h"
 #include "chunkserver/store/change_log.h"
-#include "chunkserver/store/tombstones.h"
 #include "common/env/sync.h"
 #include "common/rpc/stats.h"
 
@@ -34,7 +34,7 @@ class Heartbeat {
         verifier_(verifier),
         pace_(pace),
         served_(served),
-        tombstones_(env, self, state, store, verifier),
+        housekeeper_(env, self, state, store, verifier, registrar, [this] { BeatSoon(); }),
         stopping_(env) {
     verifier_.OnUnknownKey([this] { BeatSoon(); });
     master_.WatchAlways(self.cluster, [this] {
@@ -47,6 +47,7 @@ class Heartbeat {
   Task<> Run();
   void Stop() {
     stopped_ = true;
+    housekeeper_.Stop();
     stopping_.NotifyAll();
   }
   bool registered() const { return registered_; }
@@ -59,7 +60,6 @@ class Heartbeat {
   }
 
   static constexpr size_t kMaxChanges = 5000;  // in one heartbeat
-  static constexpr size_t kMaxExpired = 200;   // of quarantine, in one heartbeat
   static constexpr Nanos kSoonest = 200ms;     // between two beats
   static constexpr Nanos kFirstPause = 200ms;
   static constexpr Nanos kLongestPause = 10s;
@@ -85,7 +85,7 @@ class Heartbeat {
   TokenVerifier& verifier_;
   WritePace& pace_;
   const RpcStats& served_;
-  Tombstones tombstones_;
+  Housekeeper housekeeper_;
   uint64_t beats_ = 0;  // rises over sessions too
   Signal stopping_;
   bool stopped_ = false;

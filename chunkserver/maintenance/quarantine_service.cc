@@ -1,11 +1,22 @@
 #include "chunkserver/maintenance/quarantine_service.h"
 
 #include "chunkserver/fence/blame.h"
+#include "chunkserver/store/removal_batches.h"
 #include "common/obs/log.h"
 #include "proto/quarantine.pb.h"
 
 namespace picket::cs {
 namespace {
+
+constexpr Nanos kListPageTime = 2s;
+
+Task<Status> PurgeInto(ReplicaStore* store, std::string name, proto::PurgeQuarantineResponse* response) {
+  const auto removed = co_await store->Purge(name);
+  if (!removed) co_return removed.error().code == Code::kNotFound ? Status() : Fail(removed.error());
+  response->add_purged(name);
+  response->set_bytes(response->bytes() + *removed);
+  co_return Status();
+}
 
 std::string Reason(const Quarantined& entry) {
   if (!entry.slot) return "its meta file could not be kept: it cannot be restored";
@@ -16,7 +27,8 @@ std::string Reason(const Quarantined& entry) {
     case Retired::kDeleted:
       return "deleted by order of the master (" + state + ")";
     case Retired::kReplaced:
-      return (entry.slot->state == ReplicaState::kCorrupt ? "" : "stale: ") + ("a newer replica was created (" + state + ")");
+      return (entry.slot->state == ReplicaState::kCorrupt ? "" : "stale: ") +
+             ("a newer replica was created (" + state + ")");
     case Retired::kUnfinished:
     case Retired::kUnknown:
       break;
@@ -30,12 +42,20 @@ std::unexpected<Error> QuarantineService::Refusal(Error e) const {
   return Fail(BlameSelf(std::move(e), gate_.self().server));
 }
 
-Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQuarantineRequest r, Mono) {
+Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQuarantineRequest r, Mono deadline) {
   if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
-  auto all = co_await store_.quarantine().List();
-  if (!all) co_return Refusal(all.error());
+  QuarantineQuery query{.after = r.after()};
+  for (const uint64_t chunk : r.chunks()) query.chunks.emplace(chunk);
+  Mono until = Mono::max();
+  if (r.limit() > 0) {  // else the master may not ask for another page
+    query.limit = r.limit();
+    until = env_.Now() + std::min<Nanos>((deadline - env_.Now()) / 2, kListPageTime);
+  }
+  auto page = co_await store_.quarantine().List(std::move(query), until);
+  if (!page) co_return Refusal(page.error());
   proto::ListQuarantineResponse response;
-  for (const Quarantined& entry : *all) {
+  response.set_next(page->next);
+  for (const Quarantined& entry : page->entries) {
     proto::QuarantinedReplica* out = response.add_replicas();
     out->set_name(entry.name);
     out->set_chunk(entry.chunk.value);
@@ -100,15 +120,14 @@ Task<Status> QuarantineService::RestoreLocked(ReplicaPtr replica, proto::Restore
 Task<Result<proto::PurgeQuarantineResponse>> QuarantineService::Purge(proto::PurgeQuarantineRequest r, Mono) {
   if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
   proto::PurgeQuarantineResponse response;
-  for (const std::string& name : r.names()) {
-    if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
-    auto removed = co_await store_.Purge(name);
-    if (!removed && removed.error().code == Code::kNotFound) continue;
-    if (!removed) co_return Refusal(removed.error());
-    response.add_purged(name);
-    response.set_bytes(response.bytes() + *removed);
+  const auto purge = [&](size_t i) { return PurgeInto(&store_, r.names(static_cast<int>(i)), &response); };
+  const auto in_force = [&] { return gate_.Judge(r.header()).has_value(); };
+  const Removals purged = co_await RemoveInBatches(&env_, static_cast<size_t>(r.names_size()), purge, in_force);
+  for (const std::string& name : response.purged()) {
     PICKET_LOG(env_, kInfo, "{} left the quarantine for good, by order", name);
   }
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
+  if (!purged.status) co_return Refusal(purged.status.error());
   co_return response;
 }
 

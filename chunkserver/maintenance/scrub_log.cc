@@ -108,6 +108,9 @@ void ScrubLog::Report(proto::ScrubStatus* status) const {
     to->set_healed_ns(from.healed_ns());
     to->set_healed_by(from.healed_by());
   }
+  if (status->corrupt() >= kMaxFindings) {
+    status->mutable_state()->append("; more replicas may be corrupt than are counted here: see 'picket fsck /'");
+  }
 }
 
 uint64_t ScrubRate(uint64_t left, Nanos time_left, uint64_t limit) {

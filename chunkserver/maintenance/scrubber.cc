@@ -29,8 +29,9 @@ Task<> Scrubber::Save() {
   if (saved) {
     complained_ = false;
   } else if (!std::exchange(complained_, true)) {
-    PICKET_LOG(env_, kWarning, "{} cannot be written ({}): after a restart scrubbing goes on from where it was last saved",
-               File(), saved.error().message);
+    PICKET_LOG(env_, kWarning,
+               "{} cannot be written ({}): after a restart scrubbing goes on from where it was last saved", File(),
+               saved.error().message);
   }
 }
 
@@ -219,8 +220,8 @@ void Scrubber::CheckHealed() {
     std::string by;
     if (state == ReplicaState::kSealed || state == ReplicaState::kOpen) {
       by = "copied anew from a good replica";
-    } else if (state == ReplicaState::kNone || (state == ReplicaState::kTombstone &&
-                                                replica->file->slot().retired == Retired::kDeleted)) {
+    } else if (state == ReplicaState::kNone ||
+               (state == ReplicaState::kTombstone && replica->file->slot().retired == Retired::kDeleted)) {
       by = "taken away by the master: enough others count, or its file is gone";
     } else if (state == ReplicaState::kTombstone && replica->disk->gone) {
       by = "its disk is not served any more";
@@ -247,8 +248,8 @@ std::string Scrubber::State() const {
 
 proto::ScrubStatus Scrubber::Describe() const {
   proto::ScrubStatus status;
-  log_.Report(&status);
   status.set_state(State());
+  log_.Report(&status);
   if (log_.under_way()) {
     status.set_left_bytes(left_);
     status.set_bytes_per_second(Rate() == UINT64_MAX ? 0 : Rate());

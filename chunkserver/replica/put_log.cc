@@ -77,9 +77,8 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   const bool sync = std::ranges::any_of(group, [](const EntryPtr& e) { return e->sync; });
   if (done && sync && !PICKET_MUTANT(put_sync)) done = co_await segment->writing->Sync();
   if (!done) {
-    PICKET_LOG(env_, kError, "{} failed ({}): small replicas get files of their own from now on; check the disk", dir_,
-               done.error().message);
-    failed_ = segment->sync_failed = true;
+    Pause(done.error());
+    segment->sync_failed = true;
     Cut(segment);
     co_return done;
   }
@@ -91,7 +90,8 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
     packed.at = static_cast<uint32_t>(segment->end);
     packed.head = kPutHeadSize;
     Set(&packed, std::move(entry->record));
-    if (const auto place = packed.place.lock()) *place = {segment->writing, segment->end + packed.head, segment->readers};
+    if (const auto place = packed.place.lock())
+      *place = {segment->writing, segment->end + packed.head, segment->readers};
     segment->records.push_back(entry->packed);
     segment->end += PutExtent(kPutHeadSize, entry->data.size());
   }
@@ -99,9 +99,20 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   co_return Status();
 }
 
+// A copy-on-write file system, such as Btrfs, can report ENOSPC for any write or sync, even of allocated bytes.
+void PutLog::Pause(const Error& cause) {
+  const bool full = cause.code == Code::kNoSpace;
+  const Nanos pause = full ? kPauseWhenFull : kRetryAfter;
+  paused_until_ = PICKET_MUTANT(put_log_resumes) ? Mono::max() : env_.Now() + pause;
+  pause_cause_ = cause;
+  PICKET_LOG(env_, kError, "{} failed ({}): small replicas get files of their own for {} s; {}", dir_, cause.message,
+             pause / 1s, full ? "free some space" : "check the disk");
+}
+
 // For `size` bytes after the last record, on the disk already: what is written there needs no new space.
 Task<Status> PutLog::MakeRoom(uint64_t size) {
-  if (failed_ || closed_) co_return Fail(Code::kIoError, dir_ + " takes nothing more");
+  PICKET_CO_TRY(Serving());
+  if (paused()) co_return Fail(pause_cause_);
   if (current_ && current_->end > 0 && current_->end + size > limits_.segment_bytes) Roll();
   if (!current_) PICKET_CO_TRY(co_await Begin(false));
   co_return co_await Fill(size);
@@ -138,11 +149,8 @@ Task<Status> PutLog::Begin(bool from_spare) {
   segment->file = segment->writing;
   if (!PICKET_MUTANT(put_name)) {
     if (Status named = co_await env_.fs().SyncDir(dir_); !named) {
-      if (IsResourceShortage(named.error())) {
-        (void)co_await env_.fs().Unlink(segment->path);
-      } else {
-        failed_ = true;  // else each further put would leave a file
-      }
+      (void)co_await env_.fs().Unlink(segment->path);
+      if (!IsResourceShortage(named.error())) Pause(named.error());
       co_return named;
     }
   }
@@ -195,7 +203,8 @@ Task<Status> PutLog::End(SegmentPtr segment) {
     }
     segment->durable = segment->end;
   }
-  const Buffer mark = Buffer::Copy(EncodeEndMark(segment->number, segment->end, std::min(segment->durable, segment->end)));
+  const Buffer mark =
+      Buffer::Copy(EncodeEndMark(segment->number, segment->end, std::min(segment->durable, segment->end)));
   PICKET_CO_TRY(co_await (*file)->WriteAt(segment->end, mark));
   if (!PICKET_MUTANT(compact_mark_sync)) PICKET_CO_TRY(co_await (*file)->Sync());
   segment->writing.reset();
@@ -215,6 +224,9 @@ Slot PutLog::SlotOf(const Packed& packed) const {
 }
 
 Task<Result<std::shared_ptr<File>>> PutLog::OpenFile(SegmentPtr segment) {
+  if (auto open = segment->file.lock()) co_return open;
+  if (!segment->opening) segment->opening.emplace(env_);
+  auto turn = co_await segment->opening->Lock();
   if (auto open = segment->file.lock()) co_return open;
   auto file = co_await env_.fs().Open(segment->path, OpenMode::kReadWrite);
   const bool writable = file.has_value();
@@ -293,43 +305,6 @@ void PutLog::Set(Packed* packed, PutRecord record) {
   if (packed->needed() >= before) return;
   packed->segment->changed = env_.Now();
   Wake();
-}
-
-Task<Status> PutLog::Change(PackedPtr packed, uint16_t flags, std::optional<Slot> slot) {
-  if (Status confirmed = co_await Confirm(packed); !confirmed) {
-    // A record that has only its data left can be purged unread.
-    if (packed->record.has_marks() || IsResourceShortage(confirmed.error())) co_return confirmed;
-    GiveUp(packed.get());
-  }
-  auto turn = co_await turns_.Lock();
-  PICKET_CO_TRY(co_await FinishCuts());
-  if (packed->segment == nullptr) co_return Status();
-  PutRecord next = packed->record;
-  next.slot = slot ? *std::move(slot) : SlotOf(*packed);
-  next.flags |= flags;
-  co_return co_await Rewrite(std::move(packed), std::move(next));
-}
-
-Task<Status> PutLog::Rewrite(PackedPtr packed, PutRecord next) {
-  const SegmentPtr segment = packed->segment->shared_from_this();
-  if (packed->head != kPutHeadSize) co_return Fail(Code::kUnavailable, segment->path + " is being converted");
-  auto file = co_await OpenFile(segment);
-  if (!file) co_return Fail(file.error());
-  if (!PICKET_MUTANT(segment_index_outdated)) PICKET_CO_TRY(co_await WriteEntry(packed, true));
-  const Buffer head = Buffer::Copy(EncodePut(next, segment->number, packed->at));
-  Status done = co_await (*file)->WriteAt(packed->at, head);
-  if (done && !PICKET_MUTANT(put_change_sync)) done = co_await (*file)->Sync();
-  if (!done) {
-    // The sector may be bad for good. Compaction writes the record elsewhere, where the next attempt finds it.
-    segment->draining = segment->sync_failed = true;
-    if (packed->record.quarantined() && !next.quarantined()) packed->record.flags |= PutRecord::kWasCorrupt;
-    if (segment->writing) Cut(segment);
-    Wake();
-    co_return done;
-  }
-  Set(packed.get(), std::move(next));
-  (void)co_await WriteEntry(packed, false);
-  co_return Status();
 }
 
 Task<> PutLog::Release(PackedPtr packed, uint16_t flags, std::optional<Slot> slot) {

@@ -4,7 +4,8 @@
 // head is overwritten in place when the slot changes, so a deletion needs no space. A replica leaves for files of its
 // own only when it is reopened. Compaction copies what is still needed of a segment to the newest one.
 //
-// 1. A record is durable before Add returns, if a sync is asked for. After a failed sync the log takes no new records.
+// 1. A record is durable before Add returns, if a sync is asked for. A failed write or sync ends its segment, and the
+//    log goes on in a new one after a pause (I244).
 // 2. No record changes while a second copy of it can be found (I208). Compaction works backwards from a segment's end:
 //    it syncs the copies and then hides the originals with an end mark. A start discards one of two copies.
 // 3. An entry of a segment's index is durably marked as outdated before its record changes (I209).
@@ -32,7 +33,7 @@ struct PutLogLimits {
 class PutLog : public std::enable_shared_from_this<PutLog> {
  public:
   PutLog(Env& env, std::string dir, std::string cluster, PutLogLimits limits)
-      : env_(env), dir_(std::move(dir)), cluster_(std::move(cluster)), limits_(limits), turns_(env) {}
+      : env_(env), dir_(std::move(dir)), cluster_(std::move(cluster)), limits_(limits), turns_(env), changers_(env) {}
   PutLog(const PutLog&) = delete;
 
   // Reads what earlier processes left, and returns the records that are needed, all durable. A chunk may have several.
@@ -43,7 +44,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   void Close() { closed_ = true; }
   Task<> Idle();
 
-  bool Takes(uint64_t size) const { return !failed_ && !closed_ && size > 0 && size <= kMaxPutData; }
+  bool Takes(uint64_t size) const { return !paused() && !closed_ && size > 0 && size <= kMaxPutData; }
   // A new record with these bytes: `crc` is theirs. kNoSpace: nothing has changed.
   Task<Result<PackedPtr>> Add(Slot slot, Buffer data, uint32_t crc, bool sync);
 
@@ -55,7 +56,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Result<Buffer>> Read(PackedPtr packed);
 
   // Adds these flags to the record, and replaces its slot if there is one. Durable on return, with the record's data,
-  // and needs no free space. After a failure a start may find the old head or the new one.
+  // and needs no free space. After a failure a start may find the old head or the new one. Concurrent changes in one
+  // segment share their syncs.
   Task<Status> Change(PackedPtr packed, uint16_t flags, std::optional<Slot> slot = std::nullopt);
   // The same for a record that has lost its marks to something newer. If the disk refuses, the change is made in
   // memory, and MayForget fails until compaction has caught up.
@@ -72,17 +74,19 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
     uint64_t segments = 0;
     uint64_t bytes = 0;
     uint64_t garbage = 0;
-    uint64_t due = 0;  // of the garbage, what compaction is about to free
+    uint64_t due = 0;        // of the garbage, what compaction is about to free
     uint64_t compacted = 0;  // bytes copied since the start
   };
   Totals totals() const;
 
   static constexpr size_t kMaxGroup = 4 << 20;     // shares one sync
+  static constexpr size_t kMaxChanges = 256;       // that share their syncs
   static constexpr size_t kMaxTransfer = 1 << 20;  // in one read or write
   static constexpr uint64_t kFillAhead = 1 << 20;  // zeros: a sync of bytes within the file has no new length to write
   static constexpr Nanos kTidyEvery = 1s;
   static constexpr Nanos kQuietFor = 10s;  // before a compaction, because deletions come in runs
   static constexpr Nanos kRetryAfter = 30s;
+  static constexpr Nanos kPauseWhenFull = 1s;
   static constexpr size_t kMaxSmall = 8;  // segments of less than 1/64 of the limit; every start leaves one
 
  private:
@@ -96,6 +100,16 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
     std::optional<Status> result;
   };
   using EntryPtr = std::shared_ptr<Entry>;
+  struct HeadChange {
+    PackedPtr packed;
+    uint16_t flags = 0;
+    std::optional<Slot> slot;
+    std::optional<Status> result;
+  };
+  using ChangeGroup = std::vector<std::shared_ptr<HeadChange>>;
+
+  bool paused() const { return env_.Now() < paused_until_; }
+  void Pause(const Error& cause);
 
   // put_log.cc. Those that write REQUIRE a turn.
   Task<> WriteGroup();
@@ -109,12 +123,17 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Status> FinishCuts();
   // Writes the end mark, or removes a segment that is empty.
   Task<Status> End(SegmentPtr segment);
-  Task<Status> Rewrite(PackedPtr packed, PutRecord next);
   void Set(Packed* packed, PutRecord record);
   // `head`: what was read at the record's offset.
   void Believe(Packed* packed, std::string_view head);
   Task<Result<std::shared_ptr<File>>> OpenFile(SegmentPtr segment);
   Status Serving() const;
+
+  // put_log_change.cc
+  // The oldest waiting change, and others of different records in the same segment.
+  ChangeGroup TakeChanges();
+  // Returns the result of those changes that it has not given a result of their own. REQUIRES: a turn.
+  Task<Status> Rewrite(ChangeGroup group);
 
   // put_log_start.cc
   Task<Status> TakeOver(uint64_t number, bool has_index);
@@ -125,8 +144,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // kCorrupt if the index does not fit the segment. Adds records only if it succeeds.
   Task<Status> LoadIndex(SegmentPtr segment, File* file, uint64_t size);
   Task<Status> WriteIndex(SegmentPtr segment);
-  // An entry that is `outdated` is durable on return, or else the index is gone.
-  Task<Status> WriteEntry(PackedPtr packed, bool outdated);
+  // Entries that are `outdated` are durable on return, or else the index is gone.
+  Task<Status> WriteEntries(SegmentPtr segment, ChangeGroup group, bool outdated);
   Task<Status> RemoveIndex(SegmentPtr segment);
 
   // put_log_compaction.cc
@@ -147,7 +166,11 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   const std::string cluster_;
   const PutLogLimits limits_;
   FifoLock turns_;
+  FifoLock changers_;  // only one waits for a turn, so new records wait for at most one group of changes
   std::deque<EntryPtr> waiting_;
+  ChangeGroup changes_;              // waiting, the oldest first
+  Mono paused_until_ = Mono::min();  // no records are added before
+  Error pause_cause_;
   std::map<uint64_t, SegmentPtr> segments_;
   SegmentPtr current_;
   std::deque<SegmentPtr> cuts_;
@@ -158,7 +181,6 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   bool woken_ = false;
   bool tight_ = false;
   bool has_spare_ = false;
-  bool failed_ = false;  // no more records are added
   bool kept_ = false;
   bool closed_ = false;
 };

@@ -44,7 +44,7 @@ bool PutLog::Due(const Segment& segment) const {
 }
 
 Task<bool> PutLog::TidyOnce() {
-  if (!has_spare_ && !failed_) co_await MakeSpare();
+  if (!has_spare_ && !paused()) co_await MakeSpare();
   bool more = false;
   std::vector<SegmentPtr> unfinished;
   std::vector<SegmentPtr> due;
@@ -55,9 +55,9 @@ Task<bool> PutLog::TidyOnce() {
       segment->draining = true;
     const bool quiet = env_.Now() >= segment->changed + kQuietFor || segment->needed <= segment->end / 4;
     const bool is_due = Due(*segment);
-    const bool compact = is_due && (quiet || tight_ || segment->draining) && (!failed_ || segment->needed == 0);
+    const bool compact = is_due && (quiet || tight_ || segment->draining) && (!paused() || segment->needed == 0);
     const bool finish = segment != current_ && (segment->writing || segment->index != Segment::Index::kValid);
-    more = more || (is_due && !failed_);
+    more = more || is_due;
     if (!compact && (!finish || (segment->draining && !segment->writing))) continue;
     more = true;
     if (env_.Now() >= segment->retry_at) (compact ? due : unfinished).push_back(segment);
@@ -133,7 +133,7 @@ Task<Status> PutLog::CompactStep(SegmentPtr segment) {
   if (!PICKET_MUTANT(compact_index)) PICKET_CO_TRY(co_await RemoveIndex(segment));
   if (!copies.empty()) {
     Status room = co_await MakeRoom(bytes);
-    if (!room && room.error().code == Code::kNoSpace && !PICKET_MUTANT(compact_spare)) {
+    if (!room && room.error().code == Code::kNoSpace && !paused() && !PICKET_MUTANT(compact_spare)) {
       Roll();
       const Status begun = co_await Begin(true);
       if (begun) room = co_await Fill(bytes);
@@ -185,7 +185,7 @@ PutLog::Totals PutLog::totals() const {
   for (const auto& [number, segment] : segments_) {
     totals.bytes += segment->end;
     totals.garbage += segment->garbage();
-    if (Due(*segment) && !failed_ && env_.Now() >= segment->retry_at) totals.due += segment->garbage();
+    if (Due(*segment) && !paused() && env_.Now() >= segment->retry_at) totals.due += segment->garbage();
   }
   return totals;
 }

@@ -105,16 +105,21 @@ Task<Status> PutLog::WriteIndex(SegmentPtr segment) {
   co_return Status();
 }
 
-Task<Status> PutLog::WriteEntry(PackedPtr packed, bool outdated) {
-  const SegmentPtr segment = packed->segment->shared_from_this();
+Task<Status> PutLog::WriteEntries(SegmentPtr segment, ChangeGroup group, bool outdated) {
   if (segment->index != Segment::Index::kValid) co_return co_await RemoveIndex(segment);
-  if (packed->entry == kNoEntry) co_return Status();
-  IndexEntry entry = EntryOf(*packed);
-  entry.outdated = outdated;
-  const Buffer bytes = Buffer::Copy(EncodeIndexEntry(entry, IndexSeed(cluster_, segment->number), packed->entry));
+  std::erase_if(group, [](const auto& change) { return change->packed->entry == kNoEntry; });
+  if (group.empty()) co_return Status();
+  const uint32_t seed = IndexSeed(cluster_, segment->number);
   auto file = co_await env_.fs().Open(segment->index_path(), OpenMode::kReadWrite);
   if (file) {
-    Status done = co_await (*file)->WriteAt(uint64_t{packed->entry} * kIndexEntrySize, bytes);
+    Status done;
+    for (size_t i = 0; i < group.size() && done; ++i) {
+      const Packed& packed = *group[i]->packed;
+      IndexEntry entry = EntryOf(packed);
+      entry.outdated = outdated;
+      const Buffer bytes = Buffer::Copy(EncodeIndexEntry(entry, seed, packed.entry));
+      done = co_await (*file)->WriteAt(uint64_t{packed.entry} * kIndexEntrySize, bytes);
+    }
     if (done && outdated && !PICKET_MUTANT(segment_index_sync)) done = co_await (*file)->Sync();
     if (done) co_return done;
   }

@@ -9,6 +9,7 @@
 
 #include "chunkserver/replica/put_record.h"
 #include "common/env/env.h"
+#include "common/env/sync.h"
 
 namespace picket::cs {
 
@@ -48,8 +49,9 @@ struct PutSegment : std::enable_shared_from_this<PutSegment> {
   uint64_t filled = 0;  // zeros are written up to here
   uint64_t durable = 0;
 
-  std::shared_ptr<File> writing;  // until its end mark is durable
-  std::weak_ptr<File> file;       // open while somebody uses it
+  std::shared_ptr<File> writing;    // until its end mark is durable
+  std::weak_ptr<File> file;         // open while somebody uses it
+  std::optional<FifoLock> opening;  // so that concurrent users share one descriptor
   const std::shared_ptr<const void> readers = std::make_shared<char>();
 
   Index index = Index::kNone;

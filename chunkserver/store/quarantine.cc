@@ -1,6 +1,6 @@
 #include "chunkserver/store/quarantine.h"
 
-#include <ranges>
+#include <algorithm>
 
 #include "common/obs/log.h"
 
@@ -94,14 +94,17 @@ Task<Result<uint64_t>> Quarantine::SizeOf(std::string path) {
   co_return size;
 }
 
-Task<Result<std::set<std::string>>> Quarantine::Names() {
+Task<Result<std::set<std::string>>> Quarantine::FileNames(QuarantineQuery query) {
   auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
   std::set<std::string> names;
   for (std::string& file : *files) {
     if (!file.ends_with(".meta") && !file.ends_with(".data")) continue;
     file.resize(file.size() - 5);
-    if (ChunkId chunk; ParseName(file, &chunk)) names.insert(names.end(), std::move(file));
+    ChunkId chunk;
+    if (file <= query.after || !ParseName(file, &chunk)) continue;
+    if (query.chunks.empty() || query.chunks.contains(chunk)) names.insert(names.end(), std::move(file));
+    if (names.size() == query.limit) break;  // the listing is sorted
   }
   co_return names;
 }
@@ -125,18 +128,18 @@ Task<Result<Quarantined>> Quarantine::Read(std::string name) {
   co_return entry;
 }
 
-Task<Result<std::vector<Quarantined>>> Quarantine::List() {
-  auto names = co_await Names();
-  if (!names) co_return Fail(names.error());
-  for (const auto& [name, packed] : packed_ | std::views::take(kMaxListed)) names->insert(name);
-  std::vector<Quarantined> out;
-  for (const std::string& name : *names) {
-    if (out.size() == kMaxListed) break;
-    auto entry = co_await Read(name);
-    if (!entry) co_return Fail(entry.error());
-    out.push_back(std::move(*entry));
-  }
-  co_return out;
+Task<Result<std::set<std::string>>> Quarantine::Names(QuarantineQuery query) {
+  auto names = co_await FileNames(query);
+  if (!names) co_return names;
+  size_t left = query.limit;
+  const auto add_packed = [&](const std::string& prefix) {
+    auto it = packed_.upper_bound(std::max(prefix, query.after));
+    for (; left > 0 && it != packed_.end() && it->first.starts_with(prefix); ++it, --left) names->insert(it->first);
+  };
+  if (query.chunks.empty()) add_packed("");
+  for (const ChunkId chunk : query.chunks) add_packed(ToString(chunk));
+  while (names->size() > query.limit) names->erase(std::prev(names->end()));
+  co_return names;
 }
 
 Task<Result<uint64_t>> Quarantine::Count() {
@@ -173,22 +176,26 @@ Task<Status> Quarantine::TakeData(std::string name, ChunkId chunk) {
 Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   PackedPtr packed;
   if (const auto found = packed_.find(name); found != packed_.end()) packed = found->second;
-  const uint64_t packed_bytes = packed ? packed->record.size : 0;
+  std::optional<uint64_t> size;
+  if (packed) size = packed->record.size;
   if (packed) PICKET_CO_TRY(co_await puts_->Change(packed, PutRecord::kPurged));
   packed_.erase(name);
-  if (const auto noted = since_ns_.extract(name)) bytes_.erase({noted.mapped(), name});
-  // Before format 5 it may have had files too.
-  auto size = co_await SizeOf(dir_ + "/" + name + ".data");
+  if (const auto noted = since_ns_.extract(name)) {
+    const uint64_t with_meta = bytes_.extract({noted.mapped(), name}).mapped();
+    if (!size) size = with_meta - kMetaBytes;
+  }
+  if (!size) size = (co_await SizeOf(dir_ + "/" + name + ".data")).value_or(0);
+  // Before format 5 a packed one may have had files too.
   bool any = false;
   for (const char* part : {".data", ".meta"}) {
     Status gone = co_await env_.fs().Unlink(dir_ + "/" + name + part);
     if (!gone && gone.error().code != Code::kNotFound) co_return Fail(gone.error());
     any = any || gone;
   }
-  if (!any && packed) co_return packed_bytes;
+  if (!any && packed) co_return *size;
   if (!any) co_return Fail(Code::kNotFound, name + " is not in quarantine");
-  PICKET_CO_TRY(co_await env_.fs().SyncDir(dir_));
-  co_return size ? *size : 0;
+  PICKET_CO_TRY(co_await DirSync::Run(names_));
+  co_return *size;
 }
 
 void Quarantine::Note(std::string name, int64_t since_ns, uint64_t bytes) {
@@ -198,12 +205,13 @@ void Quarantine::Note(std::string name, int64_t since_ns, uint64_t bytes) {
 }
 
 Task<Status> Quarantine::Look() {
-  auto names = co_await Names();
+  auto names = co_await FileNames({});
   if (!names) co_return Fail(names.error());
   for (const std::string& name : *names) {
     if (since_ns_.contains(name)) continue;
     const auto entry = co_await Read(name);
     if (!entry) co_return Fail(entry.error());
+    if (!entry->slot && !co_await Has(name)) continue;  // purged since it was listed
     if (since_ns_.contains(name)) continue;
     if (!entry->slot || entry->bytes < entry->slot->length) {
       PICKET_LOG(env_, kWarning, "{}/{} cannot be restored: its {} file is missing, damaged or unreadable", dir_, name,

@@ -3,10 +3,10 @@
 // meta file is a whole replica's, its slot saying when and why: restored, it can be served again. A replica of the
 // put log waits there instead, as the data of a record whose slot is a tombstone.
 //
-// Nothing leaves by itself. What has waited for kept_for is offered to the master, and on a disk that lacks room as much
-// more as it lacks, the oldest first. It goes when the master says that nobody will miss it (design §5, D16), or when an
-// operator orders it.
-// Runs on the chunkserver's executor. Whoever removes or restores an entry holds its chunk's lock.
+// Nothing leaves by itself. What has waited for kept_for is offered to the master, and on a disk that lacks room as
+// much more as it lacks, the oldest first. It goes when the master says that nobody will miss it (design §5, D16), or
+// when an operator orders it. Runs on the chunkserver's executor. Whoever removes or restores an entry holds its
+// chunk's lock.
 #pragma once
 
 #include <map>
@@ -29,6 +29,12 @@ struct Quarantined {
   ChunkId chunk;
   std::optional<Slot> slot;  // none: its meta file could not be kept, or cannot be read
   uint64_t bytes = 0;        // of the data file
+};
+
+struct QuarantineQuery {
+  std::string after = {};         // only greater names
+  std::set<ChunkId> chunks = {};  // only entries of these; empty: of all
+  size_t limit = SIZE_MAX;
 };
 
 // An entry that could go.
@@ -60,8 +66,10 @@ class Quarantine {
   // Makes an entry of the record, if its data is in quarantine.
   void AddPacked(const PackedPtr& packed);
 
-  // In the order of names, at most kMaxListed.
-  Task<Result<std::vector<Quarantined>>> List();
+  // The first names that match.
+  Task<Result<std::set<std::string>>> Names(QuarantineQuery query);
+  // Fails only for a resource shortage.
+  Task<Result<Quarantined>> Read(std::string name);
   // How many there are, without looking into them.
   Task<Result<uint64_t>> Count();
   // The slot, and what follows the slots in the meta file. kNotFound.
@@ -86,17 +94,14 @@ class Quarantine {
   // False for anything else than a name of an entry: no path is ever made of it.
   static bool ParseName(std::string_view name, ChunkId* chunk);
 
-  static constexpr size_t kMaxListed = 20000;
-
  private:
   static std::string NameOf(const Slot& slot) { return ToString(slot.chunk) + "." + ToHex(slot.instance.value); }
   std::string Stem(const Slot& slot) const { return dir_ + "/" + NameOf(slot); }
   // An unsealed replica may have the whole chunk reserved; what was never written is freed. Only space is at stake.
   Task<> GiveBackReserved(std::string path);
   Task<Result<uint64_t>> SizeOf(std::string path);
-  Task<Result<std::set<std::string>>> Names();
-  // Fails only for a resource shortage.
-  Task<Result<Quarantined>> Read(std::string name);
+  // Of the entries that have files.
+  Task<Result<std::set<std::string>>> FileNames(QuarantineQuery query);
   // As it was before the deletion, with its time and reason.
   Slot SlotOf(const Packed& packed) const;
   void Note(std::string name, int64_t since_ns, uint64_t bytes);

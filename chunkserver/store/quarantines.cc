@@ -2,20 +2,30 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
+
 namespace picket::cs {
 
-Task<Result<std::vector<Quarantined>>> Quarantines::List() {
-  std::vector<Quarantined> out;
+Task<Result<Quarantines::Page>> Quarantines::List(QuarantineQuery query, Mono until) {
+  const size_t limit = std::min(query.limit, kMaxListed);
+  query.limit = limit + 1;  // shows whether another page follows
+  std::map<std::string, DiskPtr> found;
   for (const DiskPtr& disk : std::vector(disks_)) {
-    auto some = co_await disk->quarantine.List();
-    if (!some) co_return Fail(some.error());
-    out.insert(out.end(), std::make_move_iterator(some->begin()), std::make_move_iterator(some->end()));
+    const auto names = co_await disk->quarantine.Names(query);
+    if (!names) co_return Fail(names.error());
+    for (const std::string& name : *names) found.emplace_hint(found.end(), name, disk);
   }
-  if (disks_.size() > 1) {
-    std::ranges::sort(out, {}, &Quarantined::name);
-    if (out.size() > Quarantine::kMaxListed) out.resize(Quarantine::kMaxListed);
+  Page page;
+  for (const auto& [name, disk] : found) {
+    if (!page.entries.empty() && (page.entries.size() == limit || env_.Now() >= until)) {
+      if (!PICKET_MUTANT(quarantine_cursor)) page.next = page.entries.back().name;
+      break;
+    }
+    auto entry = co_await disk->quarantine.Read(name);
+    if (!entry) co_return Fail(entry.error());
+    page.entries.push_back(std::move(*entry));
   }
-  co_return out;
+  co_return page;
 }
 
 Task<Result<uint64_t>> Quarantines::Count() {
@@ -65,7 +75,8 @@ std::vector<Leaver> Quarantines::Offer(size_t limit) {
     disk->puts->SetTight(lacking > 0);
     // What was purged from the put log is not free before it is compacted.
     if (lacking > 0) lacking -= std::min(lacking, disk->puts->totals().due);
-    std::ranges::move(disk->quarantine.Offer(lacking, std::max<size_t>(limit / disks_.size(), 1)), std::back_inserter(out));
+    std::ranges::move(disk->quarantine.Offer(lacking, std::max<size_t>(limit / disks_.size(), 1)),
+                      std::back_inserter(out));
   }
   return out;
 }

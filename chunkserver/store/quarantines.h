@@ -11,8 +11,15 @@ namespace picket::cs {
 
 class Quarantines {
  public:
+  struct Page {
+    std::vector<Quarantined> entries;  // in the order of names
+    std::string next;                  // `after` for the next page; empty on the last
+  };
+  // At most kMaxListed entries. The page ends early at `until`, but not before its first entry.
+  Task<Result<Page>> List(QuarantineQuery query = {}, Mono until = Mono::max());
+  static constexpr size_t kMaxListed = 20000;
+
   // As those of one (quarantine.h); a directory that has gone is left out.
-  Task<Result<std::vector<Quarantined>>> List();
   Task<Result<uint64_t>> Count();
   Task<Result<Quarantine::Meta>> ReadMeta(std::string name);
   Task<Result<uint64_t>> Remove(std::string name);
@@ -25,8 +32,10 @@ class Quarantines {
 
  private:
   friend class ReplicaStore;
-  Quarantines(const std::vector<DiskPtr>& disks, uint64_t reserve_bytes) : disks_(disks), reserve_bytes_(reserve_bytes) {}
+  Quarantines(Env& env, const std::vector<DiskPtr>& disks, uint64_t reserve_bytes)
+      : env_(env), disks_(disks), reserve_bytes_(reserve_bytes) {}
 
+  Env& env_;
   const std::vector<DiskPtr>& disks_;  // the store's
   const uint64_t reserve_bytes_;
 };

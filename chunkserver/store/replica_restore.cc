@@ -79,8 +79,8 @@ Task<Status> ReplicaStore::RestorePacked(ReplicaPtr replica, DiskPtr disk, Quara
   if (!data) co_return Fail(data.error());
   const uint32_t crc = meta.packed->record.crc;
   if (Crc32c(data->view()) != crc) {
-    co_return Fail(Error(Code::kCorrupt, "chunk " + ToString(replica->chunk) +
-                                             ": its bytes in quarantine do not match their checksum")
+    co_return Fail(Error(Code::kCorrupt,
+                         "chunk " + ToString(replica->chunk) + ": its bytes in quarantine do not match their checksum")
                        .WithNextStep("restore it on another server"));
   }
   Slot slot = std::move(meta.slot);
@@ -124,7 +124,7 @@ Task<Status> ReplicaStore::ForgetTombstone(ReplicaPtr replica) {
     PICKET_CO_TRY(co_await disk->quarantine.MoveData(replica->file->slot()));
     Status gone = co_await env_.fs().Unlink(disk->replicas + "/" + ReplicaFile::MetaName(replica->chunk));
     if (!gone && gone.error().code != Code::kNotFound) co_return gone;
-    PICKET_CO_TRY(co_await env_.fs().SyncDir(disk->replicas));
+    PICKET_CO_TRY(co_await DirSync::Run(disk->names));
   }
   replica->file.reset();
   ForgetEmpty(replica);

@@ -32,7 +32,7 @@ ReplicaStore::ReplicaStore(Env& env, Options options)
     : env_(env),
       options_(std::move(options)),
       disks_{std::make_shared<Disk>(env, options_.dir, options_.cluster, options_.quarantined_for, options_.puts)},
-      quarantine_(disks_, options_.reserve_bytes) {}
+      quarantine_(env, disks_, options_.reserve_bytes) {}
 
 Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
   for (const std::string& name : {ReplicasDir(dir), PutsDir(dir), QuarantineDir(dir), AsideDir(dir)}) {
@@ -168,8 +168,8 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   if (!placed && IsResourceShortage(placed.error())) co_return placed;
   Slot slot = file->slot();
   if (!placed) {
-    PICKET_LOG(env_, kWarning, "chunk {}: its last writes may not go to quarantine with it: {}", ToString(replica->chunk),
-               placed.error().message);
+    PICKET_LOG(env_, kWarning, "chunk {}: its last writes may not go to quarantine with it: {}",
+               ToString(replica->chunk), placed.error().message);
     if (file->pending()) slot.state = ReplicaState::kCorrupt;  // some may have been synced
   }
   slot.deleted_ns = retirement.wall_ns;

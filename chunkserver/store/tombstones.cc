@@ -21,39 +21,47 @@ TombstoneGate Tombstones::Gate() {
   return TombstoneGate{self_.incarnation, state_.mark().epoch, keys_.oldest_key(), first_newest_key_};
 }
 
-std::set<ChunkId> Tombstones::Offer() {
+std::set<ChunkId> Tombstones::Offer(size_t limit) {
   std::set<ChunkId> out;
   const TombstoneGate gate = Gate();
-  if (agreed_.size() >= kMaxAgreed) return out;
+  if (agreed_.size() >= store_.inventory().totals().tombstones) return out;
   for (const ReplicaPtr& replica : store_.Tombstones(&after_, kMaxLookedAt)) {
-    if (out.size() == kMaxOffered) {
+    if (out.size() == limit) {
       after_ = *out.rbegin();
       break;
     }
-    if (!agreed_.contains(replica->chunk) && MayBeOffered(replica->file->slot(), gate)) out.insert(replica->chunk);
+    if (MayBeOffered(replica->file->slot(), gate) && !agreed_.contains(replica->chunk)) out.insert(replica->chunk);
   }
   return out;
 }
 
-Task<Status> Tombstones::Agreed(ChunkId chunk, uint64_t revision) {
+void Tombstones::Agreed(ChunkId chunk, uint64_t revision) {
   const ReplicaPtr replica = store_.Find(chunk);
-  if (!replica || !replica->file) co_return Status();
-  if (IsOfEarlierSession(replica->file->slot(), Gate())) co_return co_await Forget(chunk);
-  if (agreed_.emplace(chunk, Waiting{env_.Now(), state_.mark().epoch, revision}).second) order_.push_back(chunk);
-  co_return Status();
+  if (!replica || !replica->file || !agreed_.insert(chunk).second) return;
+  if (IsOfEarlierSession(replica->file->slot(), Gate())) return due_.push_back(chunk);
+  waiting_.push_back({chunk, env_.Now(), state_.mark().epoch, revision});
 }
 
-Task<Status> Tombstones::ForgetAgreed() {
-  for (size_t n = 0; n < kMaxOffered && !order_.empty(); ++n) {
-    const ChunkId chunk = order_.front();
-    const Waiting waiting = agreed_.at(chunk);
-    if (env_.Now() - waiting.since < kOrdersEnd) break;
-    order_.pop_front();
-    agreed_.erase(chunk);
-    state_.RefuseOrdersBefore(waiting.epoch, waiting.revision);
-    PICKET_CO_TRY(co_await Forget(chunk));
+bool Tombstones::AnyDue() const {
+  return !due_.empty() || (!waiting_.empty() && env_.Now() - waiting_.front().since >= kOrdersEnd);
+}
+
+Task<Removals> Tombstones::ForgetDue() {
+  std::vector<ChunkId> chunks;
+  while (chunks.size() < kMaxOffered && AnyDue()) {
+    if (due_.empty()) {
+      state_.RefuseOrdersBefore(waiting_.front().epoch, waiting_.front().revision);
+      chunks.push_back(waiting_.front().chunk);
+      waiting_.pop_front();
+    } else {
+      chunks.push_back(due_.front());
+      due_.pop_front();
+    }
   }
-  co_return Status();
+  const auto forget = [&](size_t i) { return Forget(chunks[i]); };
+  const Removals removals = co_await RemoveInBatches(&env_, chunks.size(), forget);
+  for (const ChunkId chunk : chunks) agreed_.erase(chunk);
+  co_return removals;
 }
 
 Task<Status> Tombstones::Forget(ChunkId chunk) {

@@ -10,11 +10,11 @@
 #pragma once
 
 #include <deque>
-#include <map>
 #include <set>
 
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/fence/token_verifier.h"
+#include "chunkserver/store/removal_batches.h"
 #include "chunkserver/store/replica_store.h"
 
 namespace picket::cs {
@@ -38,19 +38,20 @@ class Tombstones {
       : env_(env), self_(self), state_(state), store_(store), keys_(keys) {}
 
   // Those that may go as far as this server knows; a part of all in turn.
-  std::set<ChunkId> Offer();
-  // The master agreed, at that revision. It goes now, or when its session is over: with one of the next calls of
-  // ForgetAgreed.
-  Task<Status> Agreed(ChunkId chunk, uint64_t revision);
-  Task<Status> ForgetAgreed();
+  std::set<ChunkId> Offer(size_t limit = kMaxOffered);
+  // The master agreed, at that revision. It is due now, or when its session is over. Does no I/O.
+  void Agreed(ChunkId chunk, uint64_t revision);
+  bool AnyDue() const;
+  // Removes up to kMaxOffered that are due. Those that fail are offered again.
+  Task<Removals> ForgetDue();
 
   static constexpr Nanos kOrdersEnd = 1h;
-  static constexpr size_t kMaxAgreed = 100'000;  // that wait for it
-  static constexpr size_t kMaxOffered = 500;     // in one heartbeat
-  static constexpr size_t kMaxLookedAt = 5000;
+  static constexpr size_t kMaxOffered = 2000;  // in one heartbeat
+  static constexpr size_t kMaxLookedAt = 10'000;
 
  private:
   struct Waiting {
+    ChunkId chunk;
     Mono since;
     Epoch epoch;
     uint64_t revision = 0;
@@ -64,8 +65,9 @@ class Tombstones {
   ReplicaStore& store_;
   TokenVerifier& keys_;
   ChunkId after_;
-  std::map<ChunkId, Waiting> agreed_;
-  std::deque<ChunkId> order_;  // of them, the oldest first
+  std::set<ChunkId> agreed_;     // bounded by the tombstones in the store
+  std::deque<ChunkId> due_;      // those of earlier sessions
+  std::deque<Waiting> waiting_;  // the others, the oldest first
   uint64_t first_newest_key_ = 0;
 };
 

@@ -33,6 +33,9 @@ TEST(ScrubLog, ForgetsWhatHasHealedFirst) {
   EXPECT_EQ(log.Open().size(), static_cast<size_t>(ScrubLog::kMaxFindings));
   EXPECT_EQ(log.Open().front(), ChunkId(1));
   EXPECT_EQ(log.now().healed(), 1u);
+  proto::ScrubStatus status;
+  log.Report(&status);
+  EXPECT_TRUE(status.state().contains("more replicas may be corrupt"));
 }
 
 TEST(ScrubRate, EndsInTimeAndStaysBelowTheLimit) {

@@ -35,7 +35,7 @@ class SmallSegments : public Rig {
     Check(this, *fates, false);
     ASSERT_TRUE(Run(Erase(this, fates, 1, kLast)).value());  // puts that failed, and were found now
     const auto left = Run(store->quarantine().List()).value();
-    for (const Quarantined& entry : left.value()) ASSERT_TRUE(Run(store->Purge(entry.name)).value());
+    for (const Quarantined& entry : left.value().entries) ASSERT_TRUE(Run(store->Purge(entry.name)).value());
     world.RunFor(kCompacted);
     EXPECT_EQ(Segments(this).size() + Segments(this, ".index").size(), 0u);
     EXPECT_EQ(FilesIn(this, "replicas").size(), 0u);

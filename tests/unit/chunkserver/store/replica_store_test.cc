@@ -303,7 +303,7 @@ TEST_F(ReplicaStoreTest, WhatWasDeletedWithoutRoomForItsMarksLeavesTheQuarantine
   ASSERT_TRUE(*Run(store_->Delete(replica, {})));
   node_.disk().faults.full = false;
   Boot();
-  ASSERT_FALSE((*Run(store_->quarantine().List()))->at(0).slot);
+  ASSERT_FALSE((*Run(store_->quarantine().List()))->entries.at(0).slot);
   ASSERT_TRUE(*Run(store_->quarantine().Look()));
   EXPECT_THAT(Offered(), IsEmpty());
   world_.RunFor(61min);
@@ -332,7 +332,8 @@ TEST_F(ReplicaStoreTest, TheInventoryIsWhatAWalkWouldFind) {
       ASSERT_TRUE(*Run(store_->ForgetTombstone(replica)));
     } else {
       const std::string name = ToHex(chunk) + "." + ToHex(chunk * 10);
-      ASSERT_TRUE(*Run(store_->Restore(replica, name, **Run(store_->quarantine().ReadMeta(name)), InstanceId(chunk * 10))));
+      ASSERT_TRUE(
+          *Run(store_->Restore(replica, name, **Run(store_->quarantine().ReadMeta(name)), InstanceId(chunk * 10))));
     }
     if (step % 7 != 0) continue;
     const Inventory& inventory = store_->inventory();

@@ -133,6 +133,11 @@ class TombstoneTest : public testing::Test {
 };
 
 // Else the next start of this server would tell of a revision that its master never had: HISTORY_LOST for everybody.
+Task<Status> Agree(Tombstones* tombstones, ChunkId chunk, uint64_t revision) {
+  tombstones->Agreed(chunk, revision);
+  co_return (co_await tombstones->ForgetDue()).status;
+}
+
 TEST_F(TombstoneTest, HasNoRevisionOfAnEpochBefore) {
   const Epoch now{8, 2};
   ASSERT_TRUE(*Run(state_->RaiseEpoch(now)));
@@ -157,7 +162,7 @@ TEST_F(TombstoneTest, IsOfferedWhenItsTimeIsOverAndGoesDurably) {
   EXPECT_TRUE(tombstones_->Offer().empty());
   KeysAre({101});
   EXPECT_EQ(tombstones_->Offer(), (std::set<ChunkId>{ChunkId(1), ChunkId(2)}));
-  ASSERT_TRUE(*Run(tombstones_->Agreed(ChunkId(1), 50)));
+  ASSERT_TRUE(*Run(Agree(tombstones_.get(), ChunkId(1), 50)));
   EXPECT_FALSE(store_->Find(ChunkId(1)));
   EXPECT_TRUE(store_->Find(ChunkId(2)));
   EXPECT_EQ(tombstones_->Offer(), std::set<ChunkId>{ChunkId(2)});
@@ -174,13 +179,13 @@ TEST_F(TombstoneTest, OfTheRunningSessionGoesWhenEveryOrderOfItsTimeIsRefused) {
   DeletedReplica(1);
   KeysAre({101});
   EXPECT_EQ(tombstones_->Offer(), std::set<ChunkId>{ChunkId(1)});
-  ASSERT_TRUE(*Run(tombstones_->Agreed(ChunkId(1), 50)));
+  ASSERT_TRUE(*Run(Agree(tombstones_.get(), ChunkId(1), 50)));
   EXPECT_TRUE(tombstones_->Offer().empty());  // agreed is agreed
-  ASSERT_TRUE(*Run(tombstones_->ForgetAgreed()));
+  ASSERT_TRUE(Run(tombstones_->ForgetDue())->status);
   EXPECT_TRUE(store_->Find(ChunkId(1)));
   EXPECT_EQ(state_->oldest_order(), 0u);
   world_.RunFor(Tombstones::kOrdersEnd + 1min);
-  ASSERT_TRUE(*Run(tombstones_->ForgetAgreed()));
+  ASSERT_TRUE(Run(tombstones_->ForgetDue())->status);
   EXPECT_FALSE(store_->Find(ChunkId(1)));
   EXPECT_EQ(state_->oldest_order(), 50u);
   // Revisions of another epoch are not compared with it.
@@ -195,7 +200,7 @@ TEST_F(TombstoneTest, LeavesNothingBehindAmongTheLoaded) {
   DeletedReplica(1);
   ASSERT_TRUE(*Run(state_->RaiseEpoch(kEpochNow)));
   KeysAre({101});
-  ASSERT_TRUE(*Run(tombstones_->Agreed(ChunkId(1), 50)));
+  ASSERT_TRUE(*Run(Agree(tombstones_.get(), ChunkId(1), 50)));
   ASSERT_FALSE(store_->Find(ChunkId(1)));
   for (uint64_t chunk = 2; chunk <= 6; ++chunk) NewReplica(chunk);
   size_t loaded = 0;
@@ -206,22 +211,22 @@ TEST_F(TombstoneTest, LeavesNothingBehindAmongTheLoaded) {
 TEST_F(TombstoneTest, IsJudgedAgainWhenTheMasterAgrees) {
   KeysAre({100});
   DeletedReplica(1);
-  ASSERT_TRUE(*Run(tombstones_->Agreed(ChunkId(1), 50)));  // of this session still
+  ASSERT_TRUE(*Run(Agree(tombstones_.get(), ChunkId(1), 50)));  // of this session still
   EXPECT_TRUE(store_->Find(ChunkId(1)));
-  ASSERT_TRUE(*Run(tombstones_->Agreed(ChunkId(99), 50)));
+  ASSERT_TRUE(*Run(Agree(tombstones_.get(), ChunkId(99), 50)));
 }
 
 TEST_F(TombstoneTest, ALotOfThemIsOfferedInTurn) {
   KeysAre({100});
-  const uint64_t count = Tombstones::kMaxOffered + 20;
-  for (uint64_t c = 1; c <= count; ++c) DeletedReplica(c);
+  const size_t limit = 50;
+  for (uint64_t c = 1; c <= limit + 20; ++c) DeletedReplica(c);
   Boot(Node::Death::kProcess);
   KeysAre({101});
-  const auto first = tombstones_->Offer();
-  const auto second = tombstones_->Offer();
-  EXPECT_EQ(first.size(), Tombstones::kMaxOffered);
+  const auto first = tombstones_->Offer(limit);
+  const auto second = tombstones_->Offer(limit);
+  EXPECT_EQ(first.size(), limit);
   EXPECT_EQ(second.size(), 20u);
-  EXPECT_EQ(*second.begin(), ChunkId(Tombstones::kMaxOffered + 1));
+  EXPECT_EQ(*second.begin(), ChunkId(limit + 1));
 }
 
 TEST_F(TombstoneTest, ForgettingHappensWhollyOrNotWhereverPowerIsLost) {
@@ -231,7 +236,7 @@ TEST_F(TombstoneTest, ForgettingHappensWhollyOrNotWhereverPowerIsLost) {
     Boot(Node::Death::kPower);
     KeysAre({200 + at});
     node_.disk().faults.lose_power_at = at;
-    auto forgotten = Run(tombstones_->Agreed(ChunkId(at), 50));
+    auto forgotten = Run(Agree(tombstones_.get(), ChunkId(at), 50));
     node_.disk().faults.lose_power_at.reset();
     Boot(Node::Death::kPower);
     KeysAre({200 + at});
