@@ -1,6 +1,7 @@
 #include "master/admin/adopt_service.h"
 
 #include <algorithm>
+#include <set>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -27,17 +28,22 @@ std::vector<Replica> AdoptService::AheadOf(ChunkId chunk, const record::Chunk* r
   return out;
 }
 
-Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(std::vector<uint64_t> only) {
+Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest request,
+                                                           proto::AdoptResponse* response) {
+  const std::set<uint64_t> only(request.chunks().begin(), request.chunks().end());
+  const size_t limit = request.has_after() ? kPageChunks : kMaxChunksPerCall;
   std::vector<ChunkId> out;
-  ChunkId after;
+  ChunkId after(request.after());
   for (;;) {
     const std::vector<ChunkId> step = locations_.Next(after, kStep);
     for (ChunkId chunk : step) {
-      if (!only.empty() && std::ranges::find(only, chunk.value) == only.end()) continue;
+      if (!only.empty() && !only.contains(chunk.value)) continue;
       auto record = chunks_.Get(chunk);
       if (!record) co_return Fail(record.error());
       if (!AheadOf(chunk, *record ? &**record : nullptr).empty()) out.push_back(chunk);
-      if (out.size() == kMaxChunksPerCall) co_return out;
+      if (out.size() < limit) continue;
+      response->set_next(chunk.value);
+      co_return out;
     }
     if (step.size() < kStep) co_return out;
     after = step.back();
@@ -82,13 +88,13 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
     co_return Fail(Error(Code::kHistoryLost, "nothing is deleted by a master that chunkservers refuse")
                        .WithNextStep("'picket admin adopt' first, then start the master again"));
   }
-  auto chunks = co_await FindAhead({request.chunks().begin(), request.chunks().end()});
+  auto chunks = co_await FindAhead(request, &response);
   if (!chunks) co_return Fail(chunks.error());
   // From here to Stage without a wait: no mark is passed over.
   const uint32_t epoch = EpochAboveMarks();
   response.set_epoch(epoch);
   for (const auto& [server, mark] : registration_.marks()) {
-    if (JudgeHistory(store_.activations(), store_.durable_revision(), mark)) continue;
+    if (request.after() != 0 || JudgeHistory(store_.activations(), store_.durable_revision(), mark)) continue;
     proto::AdoptResponse::Item* item = response.add_replicas();
     item->set_server(server.value);
     item->set_action("the server has seen epoch " + std::to_string(mark.epoch.number) + " up to revision " +
@@ -105,7 +111,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
       *response.add_replicas() = std::move(item);
     }
   }
-  if (!request.dry_run()) {
+  if (!request.dry_run() && (response.next() == 0 || !request.has_after())) {
     Batch batch;
     MetaStore::AdoptAt(&batch, epoch);
     auto committed = co_await store_.Commit(std::move(batch));
@@ -153,7 +159,8 @@ Status AdoptService::AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptRespons
   chunks_.Put(batch, chunk, plan.record);
   leases_.Void(chunk);
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, plan.record);
-  PICKET_LOG(env_, kWarning, "chunk {}: by an operator's decision version {} of another history is taken over, "
+  PICKET_LOG(env_, kWarning,
+             "chunk {}: by an operator's decision version {} of another history is taken over, "
              "minted here were {}",
              ToString(chunk), plan.version.ToString(), Version(record->minted()).ToString());
   return {};
@@ -196,8 +203,10 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
     *response->add_replicas() = std::move(item);
   }
   if (dry_run) return {};
-  PICKET_LOG(env_, kWarning, "chunk {}: by an operator's decision it goes on with the most that is left, {} bytes as "
-             "reported", ToString(chunk), most);
+  PICKET_LOG(env_, kWarning,
+             "chunk {}: by an operator's decision it goes on with the most that is left, {} bytes as "
+             "reported",
+             ToString(chunk), most);
   recoverer_.AcceptLoss(InodeId((*record)->inode()), chunk);
   return {};
 }
@@ -210,9 +219,10 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
     co_return adopted;
   }
   if (request.discard() && !request.dry_run() && !deletes_.Allowed()) {
-    co_return Fail(Error(Code::kSafeMode, "nothing is discarded in safe mode")
-                       .WithNextStep("see what it waits for: picket admin safemode get; to end it: picket admin safemode "
-                                     "force-exit"));
+    co_return Fail(
+        Error(Code::kSafeMode, "nothing is discarded in safe mode")
+            .WithNextStep("see what it waits for: picket admin safemode get; to end it: picket admin safemode "
+                          "force-exit"));
   }
   AnswerTable::InFlight guard;
   if (!request.dry_run()) {
@@ -221,23 +231,29 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
     if (admitted->answer) co_return std::move(*admitted->answer);
     guard = std::move(admitted->guard);
   }
-  auto chunks = co_await FindAhead({request.chunks().begin(), request.chunks().end()});
+  proto::AdoptResponse response;
+  auto chunks = co_await FindAhead(request, &response);
   if (!chunks) co_return Fail(chunks.error());
   PICKET_CO_TRY(serving_.Check());
-  proto::AdoptResponse response;
   response.set_epoch(store_.epoch().number);
   // Adoptions are planned and staged without a wait in between: what is read is what is changed.
   Batch batch;
+  const Mono until = env_.Now() + kPageTime;
   for (ChunkId chunk : *chunks) {
     if (request.discard()) {
       PICKET_CO_TRY(serving_.Check());
       PICKET_CO_TRY(co_await DiscardChunk(chunk, request.dry_run(), &response));
+      if (request.has_after() && env_.Now() >= until) {
+        response.set_next(chunk.value);
+        break;
+      }
     } else {
       PICKET_CO_TRY(AdoptChunk(chunk, request.dry_run() ? nullptr : &batch, &response));
     }
   }
   for (uint64_t chunk : request.chunks()) {
-    if (!request.discard()) PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), request.dry_run(), &response));
+    if (request.discard() || request.after() != 0) break;
+    PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), request.dry_run(), &response));
   }
   if (request.dry_run()) {
     HidePaths(names_, request.caller(), response.mutable_replicas());

@@ -35,9 +35,9 @@ namespace picket {
 
 class AdoptService {
  public:
-  AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks,
-               ServerTable& servers, LocationMap& locations, LeaseTable& leases, DeleteOrders& deletes,
-               Recoverer& recoverer, const Registration& registration, const Serving& serving)
+  AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ServerTable& servers,
+               LocationMap& locations, LeaseTable& leases, DeleteOrders& deletes, Recoverer& recoverer,
+               const Registration& registration, const Serving& serving)
       : env_(env),
         changes_(changes),
         store_(store),
@@ -55,12 +55,14 @@ class AdoptService {
   void Register(RpcServer* server);
   Task<Result<proto::AdoptResponse>> Serve(proto::AdoptRequest request);
 
-  static constexpr size_t kStep = 256;              // chunks looked at between two turns
-  static constexpr size_t kMaxChunksPerCall = 5000;  // with replicas ahead; the call is repeated for more
+  static constexpr size_t kStep = 256;               // chunks looked at between two turns
+  static constexpr size_t kMaxChunksPerCall = 5000;  // with replicas ahead, for a client that sends no cursor
+  static constexpr size_t kPageChunks = 500;
+  static constexpr Nanos kPageTime = 5s;  // of discarding
 
  private:
-  // The chunks that have replicas ahead, of those asked for.
-  Task<Result<std::vector<ChunkId>>> FindAhead(std::vector<uint64_t> only);
+  // One page of the chunks that have replicas ahead, of those asked for. Sets the response's cursor.
+  Task<Result<std::vector<ChunkId>>> FindAhead(proto::AdoptRequest request, proto::AdoptResponse* response);
   std::vector<Replica> AheadOf(ChunkId chunk, const record::Chunk* record) const;
   // One line of the answer for each replica ahead of the chunk, without the action.
   Result<std::vector<proto::AdoptResponse::Item>> Describe(ChunkId chunk, const record::Chunk* record,

@@ -5,6 +5,7 @@
 
 #include "common/obs/log.h"
 #include "master/chunks/consent.h"
+#include "master/health/quarantine_page.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 
@@ -35,16 +36,21 @@ Status QuarantineService::Annotate(proto::QuarantineEntry* entry) const {
   return {};
 }
 
-Task<Result<std::vector<proto::QuarantineEntry>>> QuarantineService::List(ServerId server) {
+Task<Result<proto::QuarantineResponse>> QuarantineService::ListPage(ServerId server,
+                                                                    proto::ListQuarantineRequest order) {
   auto boot = BootOf(server);
   if (!boot) co_return Fail(boot.error());
-  auto listed = co_await orders_.Send<proto::ListQuarantineResponse>(
-      proto::LIST_QUARANTINE, server, *boot, orders_.NewAttempt(), proto::ListQuarantineRequest(), kOrderTimeout);
+  auto listed = co_await ReadQuarantinePage(&orders_, server, *boot, order, kOrderTimeout);
   if (!listed) co_return Fail(listed.error());
-  std::vector<proto::QuarantineEntry> entries;
-  entries.reserve(static_cast<size_t>(listed->replicas_size()));
+  proto::QuarantineResponse page;
+  page.set_next(listed->next());
+  size_t bytes = 0;
   for (const proto::QuarantinedReplica& replica : listed->replicas()) {
-    proto::QuarantineEntry& entry = entries.emplace_back();
+    if (order.limit() > 0 && bytes >= kMaxPageBytes) {
+      page.set_next(page.entries().rbegin()->name());
+      break;
+    }
+    proto::QuarantineEntry& entry = *page.add_entries();
     entry.set_name(replica.name());
     entry.set_chunk(replica.chunk());
     entry.set_version(replica.version());
@@ -53,17 +59,49 @@ Task<Result<std::vector<proto::QuarantineEntry>>> QuarantineService::List(Server
     entry.set_since_ns(replica.since_ns());
     entry.set_reason(replica.reason());
     PICKET_CO_TRY(Annotate(&entry));
+    bytes += entry.ByteSizeLong();
   }
-  co_return entries;
+  co_return page;
+}
+
+Task<Result<proto::QuarantineResponse>> QuarantineService::Select(proto::QuarantineRequest request) {
+  const ServerId server(request.server());
+  const bool lists = request.action() == proto::QuarantineRequest::LIST;
+  proto::ListQuarantineRequest order;
+  if (lists || request.entries().empty()) {
+    order.set_after(request.after());
+    if (request.has_after()) order.set_limit(lists ? kListPage : kMaxPerCall);
+    co_return co_await ListPage(server, std::move(order));
+  }
+  const std::set<std::string> names(request.entries().begin(), request.entries().end());
+  for (const std::string& name : names) {
+    if (uint64_t chunk = 0; FromHex(name.substr(0, name.find('.')), &chunk)) order.add_chunks(chunk);
+  }
+  if (order.chunks().empty()) order.add_chunks(0);  // matches nothing
+  order.set_limit(kListPage);
+  proto::QuarantineResponse named;
+  do {
+    auto page = co_await ListPage(server, order);
+    if (!page) co_return page;
+    for (proto::QuarantineEntry& entry : *page->mutable_entries()) {
+      if (names.contains(entry.name())) *named.add_entries() = std::move(entry);
+    }
+    order.set_after(page->next());
+  } while (!order.after().empty() && order.after() < *names.rbegin());
+  co_return named;
 }
 
 Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::QuarantineRequest request) {
   PICKET_CO_TRY(CheckAccess(names_, request));
   if (request.action() == proto::QuarantineRequest::LIST) {
-    auto entries = co_await List(ServerId(request.server()));
-    if (!entries) co_return Fail(entries.error());
-    proto::QuarantineResponse response;
-    for (auto& entry : *entries) *response.add_entries() = std::move(entry);
+    auto page = co_await Select(request);
+    if (!page) co_return page;
+    if (!request.has_after() && !page->next().empty()) {
+      co_return Fail(Error(Code::kUnsupported, "this client can list only the first " +
+                                                   std::to_string(page->entries_size()) + " entries of the quarantine")
+                         .WithNextStep("upgrade the client"));
+    }
+    proto::QuarantineResponse response = std::move(*page);
     HidePaths(names_, request.caller(), response.mutable_entries());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
@@ -90,14 +128,11 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
 Task<Result<proto::QuarantineResponse>> QuarantineService::Act(proto::QuarantineRequest request) {
   const ServerId server(request.server());
   const bool restore = request.action() == proto::QuarantineRequest::RESTORE;
-  auto listed = co_await List(server);
-  if (!listed) co_return Fail(listed.error());
-  proto::QuarantineResponse response;
+  auto selected = co_await Select(request);
+  if (!selected) co_return selected;
+  proto::QuarantineResponse response = std::move(*selected);
   std::set<std::string> wanted(request.entries().begin(), request.entries().end());
-  const bool all = wanted.empty();
-  for (auto& entry : *listed) {
-    if (wanted.erase(entry.name()) > 0 || all) *response.add_entries() = std::move(entry);
-  }
+  for (const auto& entry : response.entries()) wanted.erase(entry.name());
   std::vector<proto::QuarantineEntry*> found;
   for (auto& entry : *response.mutable_entries()) found.push_back(&entry);
   if (restore) {

@@ -45,12 +45,16 @@ class QuarantineService {
   // says why; one that is gone already counts as purged.
   Task<Result<proto::QuarantineResponse>> Serve(proto::QuarantineRequest request);
 
-  static constexpr int kMaxPerCall = 1000;  // entries named in a request
+  static constexpr int kMaxPerCall = 1000;  // entries that one request names or purges
+  static constexpr uint32_t kListPage = 5000;
+  static constexpr size_t kMaxPageBytes = 1 << 20;  // and one entry more
   static constexpr Nanos kOrderTimeout = 30s;
 
  private:
-  // Every entry that the server lists, with what this master knows of its chunk.
-  Task<Result<std::vector<proto::QuarantineEntry>>> List(ServerId server);
+  // One page of the server's entries, with what this master knows of their chunks.
+  Task<Result<proto::QuarantineResponse>> ListPage(ServerId server, proto::ListQuarantineRequest order);
+  // The entries that the request is about: those it names, or one page of all.
+  Task<Result<proto::QuarantineResponse>> Select(proto::QuarantineRequest request);
   Status Annotate(proto::QuarantineEntry* entry) const;
   Task<Result<proto::QuarantineResponse>> Act(proto::QuarantineRequest request);
   Task<> Restore(ServerId server, std::vector<proto::QuarantineEntry*> entries);

@@ -60,6 +60,8 @@ Task<Result<proto::ScrubResponse>> ScrubService::Serve(proto::ScrubRequest reque
   for (proto::ServerScrub& server : co_await WhenAll(&env_, std::move(asks))) {
     auto* findings = server.mutable_status()->mutable_findings();
     if (static_cast<size_t>(findings->size()) > each) {
+      server.mutable_status()->mutable_state()->append("; only its newest " + std::to_string(each) +
+                                                       " findings are listed: ask for this server alone");
       findings->DeleteSubrange(static_cast<int>(each), findings->size() - static_cast<int>(each));
     }
     for (auto& finding : *findings) PICKET_CO_TRY(Annotate(&finding));

@@ -10,20 +10,16 @@ namespace picket {
 namespace {
 
 constexpr Nanos kPauseAfterError = 10s;
-constexpr Nanos kPause = 1s;  // while files are open, or an operator wants quiet
-constexpr size_t kMaxFilesPerStep = 64;
-constexpr size_t kUnsharedAtOnce = 4;
-constexpr Nanos kUnshareTime = 30s;  // then the step ends, and the copy goes on
-
-Task<> CountSuccess(Task<Status> task, size_t* successes) {
-  const Status status = co_await std::move(task);
-  if (status) ++*successes;
-}
+constexpr Nanos kPause = 1s;   // while files are open, or an operator wants quiet
+constexpr Nanos kYield = 1ms;  // after a step that found nothing to change
 
 }  // namespace
 
 void GoalChanges::Add(Batch* batch, InodeId file) {
   batch->Put(keys::GoalChange(file), keys::EncodeU64(0));
+  sharing_.Forget(file);
+  resume_at_.erase(file);
+  again_ = true;
   added_.NotifyAll();
 }
 
@@ -48,66 +44,96 @@ Task<> GoalChanges::Run() {
 
 Task<Result<GoalChanges::Step>> GoalChanges::Take() {
   PICKET_CO_TRY(store_.CheckWritable());
-  auto rows = store_.Scan(keys::kGoalChanges, "", kMaxFilesPerStep);
+  if (PICKET_MUTANT(goal_rounds)) after_.clear();
+  if (after_.empty()) again_ = false;
+  auto rows = store_.Scan(keys::kGoalChanges, after_, kMaxFilesPerStep);
   if (!rows) co_return Fail(rows.error());
-  if (rows->empty()) co_return Step::kNothing;
-  Batch batch;
-  std::vector<ChunkId> changed;
-  std::vector<InodeId> sharing;
-  size_t left = kMaxChunksPerStep;
+  if (rows->empty() && after_.empty()) co_return Step::kNothing;
+  Work work;
   for (const MetaRow& row : *rows) {
-    if (left == 0) break;
-    const InodeId id(keys::LastNumber(row.key));
-    auto file = names_.Get(id);
-    if (!file) {
-      if (file.error().code != Code::kNotFound) co_return Fail(file.error());
-      batch.Remove(row.key);
-      continue;
-    }
-    auto chunks = chunks_.OfFile(id, keys::DecodeU64(row.value), left);
-    if (!chunks) co_return Fail(chunks.error());
-    // The other files of a shared chunk keep their replication factor.
-    const auto shared = [&](const ChunkRow& chunk) {
-      return chunk.record.replication() != file->inode.replication() && chunks_.References(chunk.id).value_or(1) > 0;
-    };
-    if (std::ranges::any_of(*chunks, shared)) {
-      sharing.push_back(id);
-      continue;
-    }
-    const bool last = chunks->size() < left;
-    left -= chunks->size();
-    uint64_t next = keys::DecodeU64(row.value);
-    for (ChunkRow& chunk : *chunks) {
-      next = chunk.record.index() + 1;
-      if (chunk.record.replication() == file->inode.replication()) continue;
-      chunk.record.set_replication(file->inode.replication());
-      chunks_.Put(&batch, chunk.id, chunk.record);
-      changed.push_back(chunk.id);
-    }
-    const auto session = sessions_.Find(id);
-    if (last && (!session || session->open_chunks.empty() || PICKET_MUTANT(goal_open_chunk))) {
-      batch.Remove(row.key);
-      continue;
-    }
-    for (size_t i = 0; last && i < session->open_chunks.size(); ++i) {
-      auto record = chunks_.Get(session->open_chunks[i]);
-      if (!record) co_return Fail(record.error());
-      next = std::min(next, *record ? (*record)->index() : 0);
-    }
-    if (next != keys::DecodeU64(row.value)) batch.Put(row.key, keys::EncodeU64(next));
+    if (work.chunks_left == 0) break;
+    after_ = row.key;
+    PICKET_CO_TRY(TakeFile(row, &work));
   }
-  if (batch.empty()) {
-    size_t copied = 0;
-    const auto unshare = [&](size_t i) {
-      return CountSuccess(unshare_(sharing[i], 0, env_.Now() + kUnshareTime), &copied);
-    };
-    co_await InLanes(&env_, kUnsharedAtOnce, sharing.size(), unshare);
-    co_return copied > 0 ? Step::kWorked : Step::kWaits;
+  if (rows->size() < kMaxFilesPerStep && (rows->empty() || after_ == rows->back().key)) after_.clear();
+  if (work.batch.empty()) {
+    co_await env_.Sleep(kYield);
+  } else {
+    auto committed = co_await store_.Commit(std::move(work.batch));
+    if (!committed) co_return Fail(committed.error());
+    for (const auto& [chunk, goal] : work.goals) attention_.Add(chunk);
   }
-  auto committed = co_await store_.Commit(std::move(batch));
-  if (!committed) co_return Fail(committed.error());
-  for (ChunkId chunk : changed) attention_.Add(chunk);
-  co_return Step::kWorked;
+  co_return again_ || !after_.empty() ? Step::kWorked : Step::kWaits;
+}
+
+Status GoalChanges::TakeFile(const MetaRow& row, Work* work) {
+  const InodeId id(keys::LastNumber(row.key));
+  if (sharing_.IsDeferred(id)) return {};
+  const uint64_t stored = keys::DecodeU64(row.value);
+  const auto resumed = resume_at_.extract(id);
+  auto file = names_.Get(id);
+  if (!file) {
+    if (file.error().code != Code::kNotFound) return Fail(file.error());
+    work->batch.Remove(row.key);
+    sharing_.Forget(id);
+    return {};
+  }
+  uint64_t next = resumed ? resumed.mapped() : stored;
+  auto chunks = chunks_.OfFile(id, next, work->chunks_left);
+  if (!chunks) return Fail(chunks.error());
+  const bool last = chunks->size() < work->chunks_left;
+  work->chunks_left -= chunks->size();
+  std::optional<uint64_t> first_left;
+  if (resumed) first_left = stored;
+  for (ChunkRow& chunk : *chunks) {
+    const uint64_t index = chunk.record.index();
+    next = index + 1;
+    const auto taken = TakeChunk(*file, std::move(chunk), work);
+    if (!taken) return Fail(taken.error());
+    if (!*taken && !first_left) first_left = index;
+  }
+  if (!last) again_ = true;
+  if (!first_left) sharing_.Forget(id);
+  if (first_left && !last) resume_at_[id] = next;
+  if (first_left && last) sharing_.Defer(id);
+
+  const auto session = sessions_.Find(id);
+  const bool open = session && !session->open_chunks.empty() && !PICKET_MUTANT(goal_open_chunk);
+  if (last && !open && !first_left) {
+    work->batch.Remove(row.key);
+    return {};
+  }
+  next = first_left.value_or(next);
+  for (size_t i = 0; last && open && i < session->open_chunks.size(); ++i) {
+    auto record = chunks_.Get(session->open_chunks[i]);
+    if (!record) return Fail(record.error());
+    next = std::min(next, *record ? (*record)->index() : 0);
+  }
+  if (next != stored) work->batch.Put(row.key, keys::EncodeU64(next));
+  return {};
+}
+
+Result<bool> GoalChanges::TakeChunk(const Entry& file, ChunkRow chunk, Work* work) {
+  const uint32_t wanted = file.inode.replication();
+  if (const auto set = work->goals.find(chunk.id); set != work->goals.end()) return set->second == wanted;
+  if (chunk.record.replication() == wanted) return true;
+  const auto references = chunks_.References(chunk.id);
+  if (!references) return Fail(references.error());
+  uint32_t goal = wanted;
+  if (*references > 0) {
+    const auto agreed = sharing_.Agree(file.id, chunk, *references);
+    if (!agreed) return Fail(agreed.error());
+    if (*agreed == chunk.record.replication()) return false;
+    goal = *agreed;
+    // The stored record may name another file.
+    auto record = chunks_.Get(chunk.id);
+    if (!record) return Fail(record.error());
+    chunk.record = std::move(**record);
+  }
+  chunk.record.set_replication(goal);
+  chunks_.Put(&work->batch, chunk.id, chunk.record);
+  work->goals[chunk.id] = goal;
+  return goal == wanted;
 }
 
 }  // namespace picket

@@ -1,10 +1,12 @@
 // Brings a file's new goal to its chunks, whose records bear it too: repair and the removal of excess go by those.
 //
-// 1. The batch that changes the file's goal adds a row here; each later batch takes a bounded number of chunks and moves
+// 1. The batch that changes the file's goal adds a row here; each later batch takes a bounded number of chunks and
+// moves
 //    the row on, or removes it after the last one. A crash anywhere goes on from there.
 // 2. A chunk that is open, or on its way there, may be written with the goal that it had when that began. So the row
 //    stays until a look at the end of the file finds none.
-// 3. A file that shares chunks with copies gets its own, since the others keep their goal.
+// 3. The row also stays at the first chunk that copies share and want at another goal (sharing_files.h).
+// 4. Steps go round all rows, so a file that waits, or a large one, holds up no other.
 // Runs on the master's executor.
 #pragma once
 
@@ -13,6 +15,7 @@
 #include "master/chunks/attention.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/session_table.h"
+#include "master/files/sharing_files.h"
 #include "master/namespace/namespace.h"
 #include "master/txn/serving.h"
 
@@ -29,7 +32,7 @@ class GoalChanges {
         sessions_(sessions),
         chunks_(chunks),
         attention_(attention),
-        unshare_(std::move(unshare)),
+        sharing_(env, names, chunks, std::move(unshare)),
         added_(env) {}
 
   // The file's goal becomes another one in this batch.
@@ -42,8 +45,18 @@ class GoalChanges {
   Task<Result<Step>> Take();
 
   static constexpr size_t kMaxChunksPerStep = 512;
+  static constexpr size_t kMaxFilesPerStep = 64;
 
  private:
+  struct Work {
+    Batch batch;
+    std::map<ChunkId, uint32_t> goals;  // that the batch sets
+    size_t chunks_left = kMaxChunksPerStep;
+  };
+  Status TakeFile(const MetaRow& row, Work* work);
+  // False if the chunk keeps another goal, for the other files that share it.
+  Result<bool> TakeChunk(const Entry& file, ChunkRow chunk, Work* work);
+
   Env& env_;
   MetaStore& store_;
   const Serving& serving_;
@@ -51,7 +64,10 @@ class GoalChanges {
   const SessionTable& sessions_;
   ChunkTable& chunks_;
   Attention& attention_;
-  const UnshareFile unshare_;  // without: no file shares a chunk
+  SharingFiles sharing_;
+  std::map<InodeId, uint64_t> resume_at_;  // the next index of files whose row stays at a shared chunk
+  std::string after_;                      // the last row of this round
+  bool again_ = false;                     // the next round has work to do at once
   Signal added_;
 };
 

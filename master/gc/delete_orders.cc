@@ -16,10 +16,13 @@ std::optional<Victim> DeleteOrders::Name(ChunkId chunk, const Replica& replica) 
   return Victim{chunk, replica, servers_.Find(replica.server)->incarnation};
 }
 
-Task<> DeleteOrders::Room(ServerId server) {
-  while (in_flight_.size() >= kMaxInFlight || in_flight_at_[server] >= kMaxInFlightPerServer) {
-    co_await ended_.Wait();
+Task<bool> DeleteOrders::Room(ServerId server) {
+  while (in_flight_at_[server] >= kMaxInFlightPerServer) {
+    const Nanos left = unanswered_since_.at(server) + kStalledAfter - env_.Now();
+    if (left <= Nanos(0) && !PICKET_MUTANT(delete_skips_stalled)) co_return false;
+    co_await ended_.WaitFor(left > Nanos(0) ? left : kStalledAfter);
   }
+  co_return true;
 }
 
 bool DeleteOrders::StillThere(const Victim& victim) const {
@@ -58,10 +61,15 @@ Task<Status> DeleteOrders::Delete(Victim victim) {
     co_return Fail(Code::kSuperseded, "its server reports another replica by now, or it is being deleted");
   }
   ++in_flight_at_[at];
+  unanswered_since_.try_emplace(at, env_.Now());
   locations_.SetLeaving(victim.chunk, at, victim.replica.instance, Leaving::kOrdered);
   auto response = co_await Send(victim);
   in_flight_.erase(key);
   --in_flight_at_[at];
+  if (response || response.error().code != Code::kDeadlineExceeded) {
+    unanswered_since_[at] = env_.Now();
+    if (in_flight_at_[at] == 0) unanswered_since_.erase(at);
+  }
   ended_.NotifyAll();
   if (response) {
     locations_.Remove(victim.chunk, at, victim.replica.instance);

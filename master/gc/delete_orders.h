@@ -49,15 +49,17 @@ class DeleteOrders {
   // The replica as a victim, if it may be named in an order.
   std::optional<Victim> Name(ChunkId chunk, const Replica& replica) const;
 
-  // Returns when one more order may leave to that server. Its victim is looked at again after it.
-  Task<> Room(ServerId server);
+  // Returns when more orders may leave to that server. A victim is looked at again after it. False if the server has
+  // not answered for kStalledAfter: the caller leaves its replicas to a later pass and goes on with other servers.
+  Task<bool> Room(ServerId server);
   // Sends the order in the background, unless one is under way or its server says something else by now.
   void Start(const Victim& victim);
   // The same, to its end. kSafeMode; kSuperseded when the server says something else by now.
   Task<Status> Delete(Victim victim);
 
-  static constexpr size_t kMaxInFlight = 64;
+  // Orders that are started in one turn of the executor leave together, beyond this, and share the server's syncs.
   static constexpr size_t kMaxInFlightPerServer = 8;
+  static constexpr Nanos kStalledAfter = 2s;
 
  private:
   static Task<> Run(DeleteOrders* self, Victim victim);
@@ -72,7 +74,8 @@ class DeleteOrders {
   const SafeMode& safe_mode_;
   std::set<std::pair<ChunkId, ServerId>> in_flight_;
   std::map<ServerId, size_t> in_flight_at_;
-  Signal ended_;  // an order
+  std::map<ServerId, Mono> unanswered_since_;  // of every server with orders in flight or timed out
+  Signal ended_;                               // an order
 };
 
 }  // namespace picket

@@ -57,7 +57,7 @@ Task<Status> GarbageCollector::Pass() {
     // Before any wait: a server that reports one of them meanwhile would be left with an orphan.
     if (!gone.empty()) PICKET_CO_TRY(co_await Forget(std::move(gone)));
     for (const Victim& victim : due) {
-      co_await deletes_.Room(victim.replica.server);
+      if (!co_await deletes_.Room(victim.replica.server)) continue;
       PICKET_CO_TRY(serving_.Check());
       deletes_.Start(victim);
     }

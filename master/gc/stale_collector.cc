@@ -34,7 +34,7 @@ Task<Status> StaleCollector::Pass() {
     suspects_.merge(now);
     after_ = last ? ChunkId() : chunks.back();
     for (const Victim& victim : due) {
-      co_await deletes_.Room(victim.replica.server);
+      if (!co_await deletes_.Room(victim.replica.server)) continue;
       PICKET_CO_TRY(serving_.Check());
       auto record = chunks_.Get(victim.chunk);
       if (!record) co_return Fail(record.error());
@@ -102,8 +102,10 @@ bool StaleCollector::MayGo(ChunkId chunk, const record::Chunk* record, const Rep
   switch (Judge(record, replica)) {
     case Worth::kOrphan:
       return chunks_.MayBeOurs(chunk) && (!reserved_.Stands(chunk) || PICKET_MUTANT(reserved_is_no_orphan));
-    case Worth::kStale: return EnoughWithout(chunk, *record);
-    default: return false;
+    case Worth::kStale:
+      return EnoughWithout(chunk, *record);
+    default:
+      return false;
   }
 }
 

@@ -113,13 +113,18 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
     worst = Health::BEING_WRITTEN;
     AddSession(path, *session, &page);
   }
-  uint64_t index = 0, chunks = 0, bad = 0;
+  uint64_t index = 0, chunks = 0, bad = 0, pending = 0, pending_shared = 0;
   for (;;) {
     auto rows = chunks_.OfFile(entry.id, index, kStep);
     if (!rows) co_return Fail(rows.error());
     const ServersNow servers = health_.Servers();
-    for (const ChunkRow& row : *rows) {
+    for (ChunkRow& row : *rows) {
       ++chunks;
+      if (entry.as_of == kNow && row.record.replication() != entry.inode.replication()) {
+        ++pending;
+        if (chunks_.References(row.id).value_or(0) > 1) ++pending_shared;
+        row.record.set_replication(entry.inode.replication());
+      }
       const ChunkFinding finding = health_.Judge(row, servers);
       worst = std::max(worst, finding.state);
       if ((finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts) || ++bad > kMaxReasons) continue;
@@ -145,6 +150,17 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
   AddFact(&page, "goal", fmt::format("{} replicas", entry.inode.replication()));
   AddFact(&page, "generation", Generation(entry.inode.generation()).ToString());
   if (bad > kMaxReasons) page.add_reasons(fmt::format("and {} chunks more", bad - kMaxReasons));
+  if (pending > 0) {
+    page.add_reasons(fmt::format("its replication factor of {} has not reached {} of its chunks yet",
+                                 entry.inode.replication(), pending));
+  }
+  if (pending_shared > 0) {
+    page.add_reasons(fmt::format(
+        "{} of them are shared with copies, which may be in the trash or in a snapshot. Unless all copies get this "
+        "factor or are deleted, the file needs chunks of its own, which takes live replicas and free space",
+        pending_shared));
+    AddStep(&page, "picket admin report", "shows which servers are down or full");
+  }
   co_return page;
 }
 
@@ -221,8 +237,8 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
   }
 }
 
-Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const record::Chunk& record,
-                                                            std::string path, const proto::Caller& caller) const {
+Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const record::Chunk& record, std::string path,
+                                                            const proto::Caller& caller) const {
   const std::string shown = VisiblePath(names_, caller, path);
   if (shown != path) path.clear();  // no step names it
   Page page;

@@ -47,7 +47,8 @@ struct FsckService::Page {
     response.mutable_totals()->mutable_chunks()->Resize(kHealthStates, 0);
   }
   bool IsFull(Mono now) const {
-    const size_t most = request.max_bytes() == 0 ? kMaxAnswerBytes : std::min<size_t>(request.max_bytes(), kMaxAnswerBytes);
+    const size_t most =
+        request.max_bytes() == 0 ? kMaxAnswerBytes : std::min<size_t>(request.max_bytes(), kMaxAnswerBytes);
     return bytes >= most || now >= until;
   }
   bool Names(const proto::FsckFile& file) const {
@@ -129,8 +130,9 @@ Task<Result<proto::FsckResponse>> FsckService::Serve(proto::FsckRequest request,
   if (response) {
     response->set_revision(store_.revision());
     if (safe_mode_.starting()) {
-      response->set_warning(fmt::format("the master may not have heard of all replicas yet: {}{}{}", safe_mode_.Describe(),
-                                        response->warning().empty() ? "" : "; ", response->warning()));
+      response->set_warning(fmt::format("the master may not have heard of all replicas yet: {}{}{}",
+                                        safe_mode_.Describe(), response->warning().empty() ? "" : "; ",
+                                        response->warning()));
     }
   }
   // A refusal too may have seen what is not durable yet.
@@ -155,7 +157,10 @@ Result<std::vector<ChunkRow>> FsckService::LookAtChunks(Page* page, proto::FsckF
                                                         uint64_t index) const {
   auto rows = chunks_.OfFile(InodeId(file->inode()), index, kStep, as_of);
   if (!rows) return rows;
-  for (const ChunkRow& row : *rows) LookAtChunk(page, file, row);
+  for (ChunkRow& row : *rows) {
+    if (as_of == kNow) row.record.set_replication(file->replication());  // it may not have reached the chunk yet
+    LookAtChunk(page, file, row);
+  }
   return rows;
 }
 
@@ -169,7 +174,8 @@ void FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow&
   if (finding.readable > row.record.replication()) totals.set_chunks_above_goal(totals.chunks_above_goal() + 1);
   if (finding.in_one_rack) totals.set_chunks_in_one_rack(totals.chunks_in_one_rack() + 1);
   if (finding.on_one_host) totals.set_chunks_on_one_host(totals.chunks_on_one_host() + 1);
-  if (finding.in_one_rack || finding.on_too_few_hosts) totals.set_chunks_misreplicated(totals.chunks_misreplicated() + 1);
+  if (finding.in_one_rack || finding.on_too_few_hosts)
+    totals.set_chunks_misreplicated(totals.chunks_misreplicated() + 1);
   if (finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts && !page->request.all_chunks()) return;
   proto::FsckChunk* chunk = file->add_chunks();
   *chunk->mutable_location() = view_.Describe(row, true);
@@ -327,8 +333,11 @@ Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, 
   for (const uint64_t chunk : request.find()) wanted.insert(ChunkId(chunk));
   const QuarantineSearch::Found found = co_await search_.Find(std::move(wanted), deadline - kAnswerMargin);
   proto::FsckResponse response;
+  // The response is bounded for each chunk, so that no chunk is left out.
+  const int most_of_one = kMaxSetAside / request.find_size();
+  std::map<ChunkId, int> named;
   for (const QuarantineSearch::Entry& entry : found.entries) {
-    if (response.set_aside_size() == kMaxFound) break;
+    if (++named[entry.chunk] > most_of_one) continue;
     auto* out = response.add_set_aside();
     out->set_chunk(entry.chunk.value);
     out->set_server(entry.server.value);
@@ -360,7 +369,8 @@ Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& reques
   if (!record) return Fail(record.error());
   const auto shared = chunks_.SharedOf(entry->id, 0);
   if (!shared) return Fail(shared.error());
-  if (!*record || ((*record)->inode() != asked.inode() && std::ranges::find(*shared, id, &ChunkRow::id) == shared->end())) {
+  if (!*record ||
+      ((*record)->inode() != asked.inode() && std::ranges::find(*shared, id, &ChunkRow::id) == shared->end())) {
     return Fail(Code::kConflict, fmt::format("chunk {} is none of {}", ToString(id), path->Quoted()));
   }
   const ChunkRow row{id, std::move(**record)};

@@ -55,6 +55,7 @@ class FsckService {
   static constexpr size_t kMaxAnswerBytes = 1 << 20;  // and one step more
   static constexpr Nanos kMaxTime = 2s;               // of one answer
   static constexpr int kMaxFound = 10'000;            // chunks that one request looks for in quarantine
+  static constexpr int kMaxSetAside = 5 * kMaxFound;  // replicas in its response
 
  private:
   struct Page;  // one answer in the making
@@ -62,8 +63,7 @@ class FsckService {
   Task<Result<proto::FsckResponse>> Look(proto::FsckRequest request, Mono deadline);
   // Goes on with the chunks of a file (in a snapshot: as_of) from `index` on; false: the answer is full before its end.
   Task<Result<bool>> LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index);
-  Result<std::vector<ChunkRow>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of,
-                                             uint64_t index) const;
+  Result<std::vector<ChunkRow>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of, uint64_t index) const;
   void LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row) const;
   // A file whose old content only snapshots show, by its paths there.
   using KeptFile = std::map<std::string, proto::FsckFile>;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/env/sync.h"
-#include "proto/quarantine.pb.h"
+#include "master/health/quarantine_page.h"
 
 namespace picket {
 
@@ -14,6 +14,7 @@ struct QuarantineSearch::Search {
   explicit Search(Env& env) : ended(env) {}
   std::set<ChunkId> wanted;
   std::deque<std::pair<ServerId, Incarnation>> left;
+  Mono end;
   size_t asking = 0;
   size_t answered = 0;
   std::vector<Entry> entries;
@@ -24,14 +25,20 @@ Task<> QuarantineSearch::Ask(QuarantineSearch* self, std::shared_ptr<Search> sea
   while (!search->left.empty()) {
     const auto [server, incarnation] = search->left.front();
     search->left.pop_front();
-    auto listed = co_await self->orders_.Send<proto::ListQuarantineResponse>(proto::LIST_QUARANTINE, server,
-                                                                             incarnation, self->orders_.NewAttempt(),
-                                                                             proto::ListQuarantineRequest(), kTimeout);
-    if (!listed) continue;
-    ++search->answered;
-    for (const proto::QuarantinedReplica& replica : listed->replicas()) {
-      const ChunkId chunk(replica.chunk());
-      if (search->wanted.contains(chunk)) search->entries.push_back({chunk, server, replica.name()});
+    proto::ListQuarantineRequest request;
+    request.set_limit(kPage);
+    for (const ChunkId chunk : search->wanted) request.add_chunks(chunk.value);
+    while (self->env_.Now() < search->end) {
+      const auto page = co_await ReadQuarantinePage(&self->orders_, server, incarnation, request, kTimeout);
+      if (!page) break;
+      for (const proto::QuarantinedReplica& replica : page->replicas()) {
+        search->entries.push_back({ChunkId(replica.chunk()), server, replica.name()});
+      }
+      if (page->next().empty()) {
+        ++search->answered;
+        break;
+      }
+      request.set_after(page->next());
     }
   }
   --search->asking;
@@ -47,7 +54,7 @@ Task<QuarantineSearch::Found> QuarantineSearch::Find(std::set<ChunkId> wanted, M
   const size_t servers = search->left.size();
   search->asking = std::min(servers, kAtOnce);
   for (size_t i = search->asking; i > 0; --i) env_.Spawn(Ask(this, search));
-  const Mono end = std::min(deadline, env_.Now() + kMaxTime);
+  const Mono end = search->end = std::min(deadline, env_.Now() + kMaxTime);
   while (search->asking > 0 && env_.Now() < end) (void)co_await search->ended.WaitFor(end - env_.Now());
   search->left.clear();
   Found found{search->entries, servers - search->answered};

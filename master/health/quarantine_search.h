@@ -25,12 +25,13 @@ class QuarantineSearch {
   };
   struct Found {
     std::vector<Entry> entries;
-    size_t not_searched = 0;  // servers that are not dead, and did not answer in time
+    size_t not_searched = 0;  // servers that are not dead, and were not searched completely
   };
   Task<Found> Find(std::set<ChunkId> wanted, Mono deadline);
 
   static constexpr size_t kAtOnce = 16;
-  static constexpr Nanos kTimeout = 5s;   // of one server
+  static constexpr uint32_t kPage = 5000;
+  static constexpr Nanos kTimeout = 5s;   // of one page
   static constexpr Nanos kMaxTime = 20s;  // of all
 
  private:

@@ -50,7 +50,7 @@ std::optional<Victim> ExcessRemover::Choose(ChunkId chunk) const {
 Task<> ExcessRemover::Remove(ChunkId chunk) {
   auto victim = Choose(chunk);
   if (victim) {
-    co_await deletes_.Room(victim->replica.server);
+    if (!co_await deletes_.Room(victim->replica.server)) co_return;
     victim = MayDelete() ? Choose(chunk) : std::nullopt;
   }
   since_.erase(chunk);

@@ -9,12 +9,18 @@ namespace picket {
 
 std::string_view RepairPriorityName(RepairPriority priority) {
   switch (priority) {
-    case RepairPriority::kLastCopy: return "one replica left";
-    case RepairPriority::kBelowMin: return "too few to write";
-    case RepairPriority::kBelowGoal: return "below the goal";
-    case RepairPriority::kSpread: return "all in one rack";
-    case RepairPriority::kSpreadHosts: return "on too few hosts";
-    case RepairPriority::kBalance: return "to balance servers";
+    case RepairPriority::kLastCopy:
+      return "one replica left";
+    case RepairPriority::kBelowMin:
+      return "too few to write";
+    case RepairPriority::kBelowGoal:
+      return "below the goal";
+    case RepairPriority::kSpread:
+      return "all in one rack";
+    case RepairPriority::kSpreadHosts:
+      return "on too few hosts";
+    case RepairPriority::kBalance:
+      return "to balance servers";
   }
   return "?";
 }
@@ -26,7 +32,7 @@ RepairQueue::Rank RepairQueue::RankOf(ChunkId chunk, const Entry& entry) {
 
 void RepairQueue::Unlink(ChunkId chunk, const Entry& entry) {
   if (entry.state == State::kReady) ready_.erase(RankOf(chunk, entry));
-  if (entry.state == State::kLater) later_.erase({entry.when, chunk});
+  if (entry.state == State::kLater) (entry.reason.empty() ? later_ : blocked_later_).erase({entry.when, chunk});
   if (entry.state == State::kCopied) return;
   if (entry.reason.empty()) {
     --waiting_[static_cast<size_t>(entry.urgency.priority)];
@@ -37,7 +43,7 @@ void RepairQueue::Unlink(ChunkId chunk, const Entry& entry) {
 
 void RepairQueue::Link(ChunkId chunk, const Entry& entry) {
   if (entry.state == State::kReady) ready_.insert(RankOf(chunk, entry));
-  if (entry.state == State::kLater) later_.insert({entry.when, chunk});
+  if (entry.state == State::kLater) (entry.reason.empty() ? later_ : blocked_later_).insert({entry.when, chunk});
   if (entry.state == State::kCopied) return;
   if (entry.reason.empty()) {
     ++waiting_[static_cast<size_t>(entry.urgency.priority)];
@@ -61,8 +67,8 @@ void RepairQueue::Put(ChunkId chunk, RepairUrgency urgency, Mono now) {
   entry.since = now;
   if (entries_.size() >= capacity_) {
     overflowed_ = true;
-    if (ready_.empty() || *ready_.rbegin() < RankOf(chunk, entry)) return;
-    Remove(std::get<ChunkId>(*ready_.rbegin()));
+    if (blocked_.empty() && (ready_.empty() || *ready_.rbegin() < RankOf(chunk, entry))) return;
+    Remove(blocked_.empty() ? std::get<ChunkId>(*ready_.rbegin()) : *blocked_.rbegin());
   }
   Link(chunk, entries_.emplace(chunk, std::move(entry)).first->second);
 }
@@ -107,12 +113,14 @@ void RepairQueue::Remove(ChunkId chunk) {
 }
 
 void RepairQueue::Wake(Mono now, size_t limit) {
-  for (size_t i = 0; i < limit && !later_.empty() && later_.begin()->first <= now; ++i) {
-    const ChunkId chunk = later_.begin()->second;
-    Entry& entry = entries_.at(chunk);
-    Unlink(chunk, entry);
-    entry.state = State::kReady;
-    Link(chunk, entry);
+  for (const auto* later : {&later_, &blocked_later_}) {
+    for (size_t i = 0; i < limit && !later->empty() && later->begin()->first <= now; ++i) {
+      const ChunkId chunk = later->begin()->second;
+      Entry& entry = entries_.at(chunk);
+      Unlink(chunk, entry);
+      entry.state = State::kReady;
+      Link(chunk, entry);
+    }
   }
 }
 
@@ -131,6 +139,19 @@ std::vector<ChunkId> RepairQueue::Ready(size_t limit) const {
   for (const Rank& rank : ready_) {
     if (out.size() >= limit) break;
     out.push_back(std::get<ChunkId>(rank));
+  }
+  return out;
+}
+
+std::vector<ChunkId> RepairQueue::ReadyBehindHead(size_t limit) {
+  std::vector<ChunkId> out;
+  if (ready_.size() <= limit) return out;
+  auto at = std::next(ready_.begin(), static_cast<std::ptrdiff_t>(limit));
+  if (looked_until_ && *looked_until_ >= *at && *looked_until_ < *ready_.rbegin())
+    at = ready_.upper_bound(*looked_until_);
+  for (; at != ready_.end() && out.size() < limit; ++at) {
+    out.push_back(std::get<ChunkId>(*at));
+    looked_until_ = *at;
   }
   return out;
 }

@@ -4,8 +4,8 @@
 // 1. A chunk that blocks a client comes first, then by how much is left of it, then live files before trash,
 //    then the one that has waited longest.
 // 2. An entry is ready, waits for a time (after a failure, or because nothing fits it), or is being copied.
-// 3. Bounded: when it is full the least urgent ready entry makes room for a more urgent one; what is turned away
-//    is found again by the next pass.
+// 3. Bounded: when it is full, a blocked entry makes room, or else the least urgent ready one does for a more urgent
+//    one; what is turned away is found again by the next pass.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,9 @@ enum class RepairPriority {
   kLastCopy,  // one counted replica is left
   kBelowMin,  // fewer than a write needs
   kBelowGoal,
-  kSpread,    // enough, all of them in one rack
+  kSpread,       // enough, all of them in one rack
   kSpreadHosts,  // enough, on fewer hosts than they could be
-  kBalance,   // nothing lacks: its server has more than others
+  kBalance,      // nothing lacks: its server has more than others
 };
 inline constexpr size_t kRepairPriorities = 5;  // of what waits here: the balancer asks for itself
 std::string_view RepairPriorityName(RepairPriority priority);
@@ -55,12 +55,15 @@ class RepairQueue {
   void Retry(ChunkId chunk, Mono when, ServerId avoid);
   void Remove(ChunkId chunk);
 
-  // Makes at most `limit` entries ready whose time has come.
+  // Makes at most `limit` blocked entries, and as many others, ready whose time has come.
   void Wake(Mono now, size_t limit);
   // At most `limit` blocked entries are tried again at once.
   void WakeBlocked(Mono now, size_t limit);
   // The most urgent ready ones, at most `limit`.
   std::vector<ChunkId> Ready(size_t limit) const;
+  // The next `limit` ready ones behind the first `limit`. It goes on where it stopped last, and begins again at the
+  // end.
+  std::vector<ChunkId> ReadyBehindHead(size_t limit);
   // How many ready ones come before the chunk, counted up to `limit`; nothing: it is not ready.
   std::optional<size_t> Before(ChunkId chunk, size_t limit) const;
   bool Contains(ChunkId chunk) const { return entries_.contains(chunk); }
@@ -87,7 +90,7 @@ class RepairQueue {
     RepairUrgency urgency;
     Mono since;
     State state = State::kReady;
-    Mono when;           // of kLater
+    Mono when;  // of kLater
     uint32_t failures = 0;
     ServerId avoid;
     std::string reason;  // why it is blocked; empty: it is not
@@ -103,7 +106,9 @@ class RepairQueue {
   bool overflowed_ = false;
   std::map<ChunkId, Entry> entries_;
   std::set<Rank> ready_;
+  std::optional<Rank> looked_until_;  // by ReadyBehindHead
   std::set<std::pair<Mono, ChunkId>> later_;
+  std::set<std::pair<Mono, ChunkId>> blocked_later_;  // apart, so that they delay no retry
   std::set<ChunkId> blocked_;
   size_t waiting_[kRepairPriorities] = {};
 };

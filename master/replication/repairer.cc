@@ -21,9 +21,8 @@ Repairer::Repairer(Env& env, MetaStore& store, const Serving& serving, RepairVie
       options_(std::move(options)),
       started_(env.Now()),
       wake_(env) {
-  clones_.OnEnd([this](const Clone& clone, Result<proto::CloneReplicaResponse> answer) {
-    OnEnd(clone, std::move(answer));
-  });
+  clones_.OnEnd(
+      [this](const Clone& clone, Result<proto::CloneReplicaResponse> answer) { OnEnd(clone, std::move(answer)); });
 }
 
 bool Repairer::MayRepair() const {
@@ -213,7 +212,13 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
 
 Status Repairer::StartCopies() {
   RepairServers servers = view_.Servers();
-  for (ChunkId chunk : queue_.Ready(kMaxTriedPerTick)) {
+  // The most urgent chunks may all be blocked, or wait for one busy server, while other servers are idle.
+  std::vector<ChunkId> candidates = queue_.Ready(kMaxTriedPerTick);
+  if (!clones_.full() && env_.Now() >= look_behind_at_ && !PICKET_MUTANT(repair_behind_head)) {
+    look_behind_at_ = env_.Now() + kLookBehindEvery;
+    std::ranges::copy(queue_.ReadyBehindHead(kMaxTriedPerTick), std::back_inserter(candidates));
+  }
+  for (ChunkId chunk : candidates) {
     if (clones_.full() && !PICKET_MUTANT(repair_cluster_limit)) break;
     auto found = view_.Record(chunk);
     if (!found) return Fail(found.error());
@@ -256,7 +261,8 @@ Status Repairer::Complete(const Clone& clone, const proto::CloneReplicaResponse&
   const proto::ReplicaReport& report = answer.replica();
   if (report.state() != proto::SEALED || report.version() != facts.version.value || report.length() != facts.length ||
       report.digest() != facts.digest) {
-    Error error(Code::kInternal, "chunkserver " + ToString(facts.target) + " answers with another replica than was ordered");
+    Error error(Code::kInternal,
+                "chunkserver " + ToString(facts.target) + " answers with another replica than was ordered");
     error.server = facts.target.value;
     return Fail(std::move(error));
   }
@@ -287,7 +293,8 @@ void Repairer::OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> ans
     PICKET_LOG(env_, kWarning, "chunk {} was not copied from {} to {}: {}", ToString(clone.chunk),
                ToString(clone.facts.source), ToString(clone.facts.target), ended.error().ToString());
     const uint32_t failures = queue_.Contains(clone.chunk) ? queue_.failures(clone.chunk) : 0;
-    queue_.Retry(clone.chunk, env_.Now() + std::min(kMaxBackoff, kFirstBackoff * (1u << std::min(failures, 6u))), failed);
+    queue_.Retry(clone.chunk, env_.Now() + std::min(kMaxBackoff, kFirstBackoff * (1u << std::min(failures, 6u))),
+                 failed);
   }
   // It may lack another one; and who waited for these servers may go on.
   locations_.attention().Add(clone.chunk);

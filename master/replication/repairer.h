@@ -35,8 +35,8 @@ class Repairer {
  public:
   struct Options {
     Nanos tick = 1s;
-    Nanos pass_pause = 10s;          // between two passes over all records
-    Nanos first_after = 90s;         // since the start: a server not seen by then counts as missed
+    Nanos pass_pause = 10s;   // between two passes over all records
+    Nanos first_after = 90s;  // since the start: a server not seen by then counts as missed
     RepairRules rules;
     std::function<bool()> may_repair;  // not in safe mode; unset: always
   };
@@ -60,10 +60,11 @@ class Repairer {
   // What is left of the time that servers have to register, during which nothing is copied.
   Nanos StartsIn() const;
 
-  static constexpr size_t kStep = 256;            // chunks looked at between two turns of the executor
+  static constexpr size_t kStep = 256;  // chunks looked at between two turns of the executor
   static constexpr size_t kMaxPassPerTick = 4096;
   static constexpr size_t kMaxWalkPerTick = 65'536;
   static constexpr size_t kMaxTriedPerTick = 256;
+  static constexpr Nanos kLookBehindEvery = 20ms;  // at most, at as many more of the queue
   static constexpr Nanos kBlockedRetry = 10s;
   static constexpr Nanos kFirstBackoff = 1s;
   static constexpr Nanos kMaxBackoff = 60s;
@@ -118,6 +119,7 @@ class Repairer {
   std::deque<Walk> walks_;           // one per server at most
   ChunkId pass_after_;
   Mono next_pass_;
+  Mono look_behind_at_;
   bool passed_once_ = false;
   std::optional<FastPass> fast_pass_;
   Signal wake_;  // a copy has ended

@@ -129,7 +129,7 @@ Task<> ChunkCopier::Run(ChunkCopier* self, Subject subject, std::shared_ptr<Job>
 }
 
 std::vector<ChunkCopier::Holder> ChunkCopier::HoldersOf(ChunkId chunk, const record::Chunk& record,
-                                                         size_t wanted) const {
+                                                        size_t wanted) const {
   std::vector<Holder> holders;
   for (const Replica& replica : locations_.Of(chunk)) {
     const Server* server = servers_.Find(replica.server);
@@ -145,6 +145,21 @@ std::vector<ChunkCopier::Holder> ChunkCopier::HoldersOf(ChunkId chunk, const rec
   return holders;
 }
 
+void ChunkCopier::ReplaceFull(std::vector<Holder>* holders, uint64_t bytes) {
+  PlacementRequest request;
+  request.count = 1;
+  request.chunk_bytes = bytes;
+  for (const Holder& holder : *holders) request.exclude.push_back(holder.server);
+  for (Holder& holder : *holders) {
+    if (servers_.RoomOf(*servers_.Find(holder.server)) >= bytes) continue;
+    request.tie = env_.Random();
+    const std::vector<ServerId> other = Place(request, servers_.Candidates());
+    if (other.empty()) return;
+    request.exclude.push_back(other.front());
+    holder = {other.front(), servers_.Find(other.front())->incarnation, true, holder.server};
+  }
+}
+
 Task<Status> ChunkCopier::Copy(Subject subject) {
   const ChunkId chunk = subject.chunk;
   const bool shared = static_cast<bool>(subject.file);
@@ -155,7 +170,8 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
   if (!*original) co_return Status();
   // No fewer than a writer needs: the snapshot is no worse off than the file.
   const size_t wanted = std::min(min_write_replicas_, std::max((*original)->replication(), 1U));
-  const std::vector<Holder> holders = HoldersOf(chunk, **original, wanted);
+  std::vector<Holder> holders = HoldersOf(chunk, **original, wanted);
+  ReplaceFull(&holders, (*original)->chunk_size());
   if (holders.size() < wanted) co_return Fail(TooFew(chunk, shared, holders.size(), wanted, ""));
   const ChunkId id = chunks_.NewId();
   const std::shared_ptr<void> making = chunks_.BeginMaking(id);
@@ -218,7 +234,7 @@ Task<> ChunkCopier::Await(std::shared_ptr<Copies> copies, size_t wanted) {
 }
 
 Task<Status> ChunkCopier::CopyAt(Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy) {
-  const Server* server = servers_.Find(holder.server);
+  const Server* server = servers_.Find(holder.source ? holder.source : holder.server);
   if (server == nullptr) co_return Fail(Code::kUnavailable, "it has gone");
   proto::CloneReplicaRequest request = Orders::Request(to, copy, *server);
   request.set_of_chunk(from.value);
@@ -227,8 +243,8 @@ Task<Status> ChunkCopier::CopyAt(Holder holder, ChunkId from, Version version, C
   const Mono end = env_.Now() + Orders::TimeFor(copy.length(), 0);
   Result<proto::CloneReplicaResponse> answer = Fail(Code::kDeadlineExceeded, "");
   for (;;) {
-    answer = co_await orders_.Send<proto::CloneReplicaResponse>(
-        proto::CLONE_REPLICA, holder.server, holder.incarnation, orders_.NewAttempt(), request, end - env_.Now());
+    answer = co_await orders_.Send<proto::CloneReplicaResponse>(proto::CLONE_REPLICA, holder.server, holder.incarnation,
+                                                                orders_.NewAttempt(), request, end - env_.Now());
     if (answer) break;
     // It makes as many copies as it may at once.
     const Nanos pause = std::chrono::milliseconds(answer.error().retry_after_ms);

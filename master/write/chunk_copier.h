@@ -56,7 +56,7 @@ class ChunkCopier {
   // How many live servers have a replica that counts.
   size_t LiveReplicas(const ChunkRow& chunk) const;
 
-  static constexpr Nanos kForTheRest = 1s;  // once there are as many copies as a writer needs
+  static constexpr Nanos kForTheRest = 1s;      // once there are as many copies as a writer needs
   static constexpr size_t kUnsharedAtOnce = 4;  // chunks of one file
 
  private:
@@ -68,7 +68,8 @@ class ChunkCopier {
   struct Holder {
     ServerId server;
     Incarnation incarnation;
-    bool live;  // else it is silent, and may answer late or never
+    bool live;             // else it is silent, and may answer late or never
+    ServerId source = {};  // if it has no replica itself
   };
   struct Copies {
     explicit Copies(Env& env) : changed(env) {}
@@ -93,6 +94,8 @@ class ChunkCopier {
   Result<std::optional<record::Chunk>> Shown(ChunkId chunk) const;
   // Without the silent ones, if there are `wanted` others.
   std::vector<Holder> HoldersOf(ChunkId chunk, const record::Chunk& record, size_t wanted) const;
+  // Replaces holders that have no room for the copy by other servers that have, which read from them.
+  void ReplaceFull(std::vector<Holder>* holders, uint64_t bytes);
   static Task<> Run(ChunkCopier* self, Subject subject, std::shared_ptr<Job> job);
   Task<Status> Copy(Subject subject);
   static Task<> Count(std::shared_ptr<Copies> copies, Task<Status> copying);

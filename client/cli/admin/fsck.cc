@@ -46,7 +46,9 @@ bool FindSetAside(Context& context, Client& client, FsckReport& report) {
   report.AddSetAside(std::move(all));
   if (not_searched == 0) return true;
   context.Warn("",
-               fmt::format("the quarantines of {} chunkservers were not searched: they do not answer", not_searched));
+               fmt::format("the quarantines of {} chunkservers were not searched: they do not answer, or their release "
+                           "cannot list that many entries",
+                           not_searched));
   return false;
 }
 

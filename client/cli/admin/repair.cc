@@ -43,6 +43,9 @@ void Print(Output& out, const client::RepairInfo& repair) {
       blocked.Add({HexId(chunk.chunk), out.Name(chunk.reason), out.Name(chunk.path)});
     }
     out.Write(blocked.Render());
+    if (repair.blocked_count > repair.blocked.size()) {
+      out.Print("and {} more; 'picket fsck /' lists them all\n", repair.blocked_count - repair.blocked.size());
+    }
   }
 }
 
