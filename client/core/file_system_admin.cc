@@ -31,8 +31,7 @@ Task<Result<proto::RecoverLeaseResponse>> FileSystem::RecoverLease(std::string p
   proto::RecoverLeaseRequest request;
   request.set_path(std::move(path));
   request.set_wait(wait);
-  co_return co_await master_->Mutate<proto::RecoverLeaseResponse>(proto::RECOVER_LEASE, std::move(request),
-                                                                  Deadline());
+  co_return co_await master_->Mutate<proto::RecoverLeaseResponse>(proto::RECOVER_LEASE, std::move(request), Deadline());
 }
 
 // ---- what the cluster says of itself ---------------------------------------------------------------
@@ -62,8 +61,8 @@ Task<Result<proto::DescribeChunkResponse>> FileSystem::DescribeChunk(ChunkId chu
 }
 
 Task<Result<proto::ClusterReportResponse>> FileSystem::Report() {
-  co_return co_await master_->Read<proto::ClusterReportResponse>(proto::CLUSTER_REPORT,
-                                                                 proto::ClusterReportRequest(), Deadline());
+  co_return co_await master_->Read<proto::ClusterReportResponse>(proto::CLUSTER_REPORT, proto::ClusterReportRequest(),
+                                                                 Deadline());
 }
 
 Task<Result<proto::RepairStatusResponse>> FileSystem::RepairStatus() {
@@ -92,7 +91,20 @@ Task<Result<proto::BalanceResponse>> FileSystem::Balance(proto::BalanceRequest r
 }
 
 Task<Result<proto::QuarantineResponse>> FileSystem::Quarantine(proto::QuarantineRequest request) {
-  return master_->Mutate<proto::QuarantineResponse>(proto::QUARANTINE, std::move(request), Deadline());
+  constexpr int kUnpagedLimit = 20'000;  // where a master up to release 0.2.0 ends the list
+  proto::QuarantineResponse all;
+  do {
+    request.set_after(all.next());
+    auto page = co_await master_->Mutate<proto::QuarantineResponse>(proto::QUARANTINE, request, Deadline());
+    if (!page) co_return page;
+    if (!page->has_next() && page->entries_size() >= kUnpagedLimit) {
+      co_return Fail(Error(Code::kUnsupported, "this master handles only the first 20000 entries of a quarantine")
+                         .WithNextStep("upgrade the master, or repeat 'picket quarantine purge' until fewer are left"));
+    }
+    all.clear_next();
+    all.MergeFrom(*page);
+  } while (!all.next().empty());
+  co_return all;
 }
 
 // Asking again changes nothing more: no answer need be remembered.
@@ -105,7 +117,15 @@ Task<Result<proto::DisksResponse>> FileSystem::Disks(proto::DisksRequest request
 }
 
 Task<Result<proto::AdoptResponse>> FileSystem::Adopt(proto::AdoptRequest request) {
-  return master_->Mutate<proto::AdoptResponse>(proto::ADOPT, std::move(request), Deadline());
+  proto::AdoptResponse all;
+  do {
+    request.set_after(all.next());
+    auto page = co_await master_->Mutate<proto::AdoptResponse>(proto::ADOPT, request, Deadline());
+    if (!page) co_return page;
+    all.clear_next();
+    all.MergeFrom(*page);
+  } while (all.next() != 0);
+  co_return all;
 }
 
 }  // namespace picket
