@@ -24,7 +24,8 @@ TEST(RepairQueue, LittleLeftComesFirstThenLiveFilesThenTheOldest) {
   queue.Put(ChunkId(5), Live(kBelowMin), At(3));
   queue.Put(ChunkId(6), Live(kLastCopy), At(3));
   queue.Put(ChunkId(7), RepairUrgency{true, kBelowMin, false}, At(4));
-  EXPECT_THAT(queue.Ready(10), ElementsAre(ChunkId(7), ChunkId(6), ChunkId(5), ChunkId(3), ChunkId(2), ChunkId(4), ChunkId(1)));
+  EXPECT_THAT(queue.Ready(10),
+              ElementsAre(ChunkId(7), ChunkId(6), ChunkId(5), ChunkId(3), ChunkId(2), ChunkId(4), ChunkId(1)));
   EXPECT_THAT(queue.Ready(2), ElementsAre(ChunkId(7), ChunkId(6)));
   EXPECT_EQ(queue.waiting(kBelowGoal), 3u);
   EXPECT_EQ(queue.Before(ChunkId(7), 10), 0u);
@@ -112,6 +113,28 @@ TEST(RepairQueue, WhenFullTheLeastUrgentMakesRoom) {
   queue.Put(ChunkId(4), Live(kLastCopy), At(1));
   EXPECT_THAT(queue.Ready(10), ElementsAre(ChunkId(4), ChunkId(1)));
   EXPECT_EQ(queue.waiting(kSpread), 0u);
+}
+
+TEST(RepairQueue, BlockedEntriesKeepNoOtherOutAndDelayNoRetry) {
+  RepairQueue queue(4);
+  for (uint64_t id = 1; id <= 4; ++id) {
+    queue.Put(ChunkId(id), Live(kLastCopy), At(0));
+    queue.Block(ChunkId(id), "no room", At(1));
+  }
+  queue.Put(ChunkId(5), Live(kBelowGoal), At(0));
+  EXPECT_THAT(queue.Ready(10), ElementsAre(ChunkId(5)));
+  queue.Retry(ChunkId(5), At(2), ServerId());
+  queue.Wake(At(3), 1);
+  EXPECT_THAT(queue.Ready(10), ElementsAre(ChunkId(1), ChunkId(5)));
+}
+
+TEST(RepairQueue, EntriesBehindTheHeadComeInTurn) {
+  RepairQueue queue;
+  for (uint64_t id = 1; id <= 5; ++id) queue.Put(ChunkId(id), Live(kBelowGoal), At(0));
+  EXPECT_THAT(queue.ReadyBehindHead(2), ElementsAre(ChunkId(3), ChunkId(4)));
+  EXPECT_THAT(queue.ReadyBehindHead(2), ElementsAre(ChunkId(5)));
+  EXPECT_THAT(queue.ReadyBehindHead(2), ElementsAre(ChunkId(3), ChunkId(4)));
+  EXPECT_TRUE(queue.ReadyBehindHead(5).empty());
 }
 
 TEST(RepairQueue, AnOverflowIsReportedOnceWhenThereIsRoomAgain) {
