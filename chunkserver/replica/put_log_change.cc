@@ -32,10 +32,10 @@ PutLog::ChangeGroup PutLog::TakeChanges() {
   const Segment* segment = changes_.front()->packed->segment;
   const size_t most = PICKET_MUTANT(put_changes_grouped) ? 1 : kMaxChanges;
   ChangeGroup group;
-  std::set<const Packed*> taken;
+  std::set<uint32_t> taken;  // offsets
   for (auto& change : std::exchange(changes_, {})) {
     const Packed* packed = change->packed.get();
-    const bool joins = group.size() < most && packed->segment == segment && taken.insert(packed).second;
+    const bool joins = group.size() < most && packed->segment == segment && taken.insert(packed->at).second;
     (joins ? group : changes_).push_back(std::move(change));
   }
   return group;
