@@ -316,7 +316,8 @@ CreateFileOptions ToCore(const CreateOptions& from) {
           .mtime_ns = from.mtime_ns,
           .sync = from.sync_on_close,
           .session = SessionOf(from.conditions, from.writer_id, from.soft_limit_ms, from.hard_limit_ms),
-          .expected_bytes = from.expected_bytes};
+          .expected_bytes = from.expected_bytes,
+          .keep_attributes = from.keep_attributes};
 }
 
 AppendFileOptions ToCore(const AppendOptions& from) {

@@ -164,6 +164,7 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_writer_id(options.session.writer_id);
   request.set_reserve(true);
   request.set_expected_bytes(options.expected_bytes);
+  request.set_keep_attributes(options.keep_attributes);
   *request.mutable_limits() = options.session.limits;
   *request.mutable_conditions() = options.session.conditions;
   return request;

@@ -85,6 +85,7 @@ struct CreateFileOptions {
   bool sync = true;                 // seals are durable on every replica before Close returns
   SessionOptions session = {};      // with overwrite, the conditions are judged again by Close
   uint64_t expected_bytes = 0;      // 0: unknown
+  bool keep_attributes = false;     // of the file that an overwrite replaces
 };
 
 struct AppendFileOptions {

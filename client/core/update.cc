@@ -55,6 +55,7 @@ CreateFileOptions InPlaceOf(const FileContent& read, CreateFileOptions create) {
   if (!PICKET_MUTANT(client_update_condition)) {
     create.session.conditions.set_if_version(read.status.mod_revision());
   }
+  create.keep_attributes = true;
   create.mode = read.status.mode();
   if (create.replication == 0) create.replication = read.status.replication();
   if (create.chunk_size == 0) create.chunk_size = read.status.chunk_size();

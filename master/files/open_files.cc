@@ -10,6 +10,7 @@
 #include "master/files/directory_defaults.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
+#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -153,7 +154,7 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
     purge_.Add(batch, std::move(leftover), "a writer with the same writer id began it again");
   }
   Created created;
-  created.entry = names_.NewInode(batch, kFileInode, spec.as);
+  created.entry = NewFile(batch, spec);
   SessionTable::Spec session = spec.session;
   session.inode = created.entry.id;
   created.session = sessions_.Open(batch, session);
@@ -172,6 +173,15 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
     NoteEvent(batch, EventOf(EventKind::kCreate, created.entry, overwrites ? kEventOverwrite : 0), spec.path);
   }
   return created;
+}
+
+Entry OpenFiles::NewFile(Batch* batch, const CreateSpec& spec, InodeId id) {
+  Entry file = names_.NewInode(batch, kFileInode, spec.as, id);
+  if (spec.xattrs) {
+    batch->Put(keys::Xattrs(file.id), *spec.xattrs);
+    file.inode.set_has_xattrs(true);
+  }
+  return file;
 }
 
 void OpenFiles::SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file) {

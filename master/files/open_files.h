@@ -39,6 +39,7 @@ class OpenFiles {
     uint64_t default_chunk_size = 0;
     int64_t mtime_ns = 0;       // 0 = now
     uint64_t expected_bytes = 0;  // its size, if known: it must fit into the quotas
+    std::optional<record::Xattrs> xattrs;
     proto::Conditions conditions;
     SessionTable::Spec session;  // checked by the caller; `inode` is filled in
   };
@@ -65,6 +66,8 @@ class OpenFiles {
   // kConflict when a condition does not hold any more.
   Result<Entry> Close(Batch* batch, Entry entry, int64_t mtime_ns, EventKind event = EventKind::kClose);
 
+  // The inode of a new file, with the ownership and extended attributes of `spec`. It has no name yet.
+  Entry NewFile(Batch* batch, const CreateSpec& spec, InodeId id = {});
   // Gives `file`, which has no name, that of `present`, which goes to the purge queue; or a new one.
   void SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file);
 

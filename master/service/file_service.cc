@@ -13,6 +13,7 @@
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
 #include "master/namespace/locate.h"
+#include "master/service/kept_attributes.h"
 
 namespace picket {
 namespace {
@@ -286,6 +287,9 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   PICKET_TRY(sessions_.CheckSpec(spec.session));
   spec.conditions = request.conditions();
   spec.mtime_ns = request.mtime_ns();
+  if (request.overwrite() && request.keep_attributes()) {
+    PICKET_TRY(KeepReplacedAttributes(names_, store_, request.caller(), &spec));
+  }
   return spec;
 }
 

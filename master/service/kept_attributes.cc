@@ -1,0 +1,29 @@
+#include "master/service/kept_attributes.h"
+
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+#include "master/store/keys.h"
+
+namespace picket {
+
+Status KeepReplacedAttributes(const Namespace& names, MetaStore& store, const proto::Caller& caller,
+                              OpenFiles::CreateSpec* spec) {
+  const auto found = names.Find(spec->path);
+  if (!found) return Fail(found.error());
+  const std::optional<Entry>& old = *found;
+  if (!old || !old->is_file()) return {};
+  // As write(2) does, a change by another user clears the set-ID bits.
+  const bool privileged = caller.user() == old->inode.owner() || IsSuperuser(names.superusers(), caller);
+  const uint32_t allowed =
+      PICKET_MUTANT(overwrite_mode_limit) ? 07777 : old->inode.mode() & (privileged ? 07777 : 01777);
+  spec->as = {old->inode.owner(), old->inode.group(), spec->as.mode & allowed};
+  if (!old->inode.has_xattrs()) return {};
+  auto xattrs = store.GetAs<record::Xattrs>(keys::Xattrs(old->id));
+  if (!xattrs) return Fail(xattrs.error());
+  spec->xattrs = std::move(*xattrs);
+  return {};
+}
+
+}  // namespace picket
