@@ -191,6 +191,20 @@ Task<Status> BlockLocationsOp(WebCall& call) {
   co_return call.Json(fmt::format(R"({{"BlockLocations":{{"BlockLocation":[{}]}}}})", fmt::join(items, ",")));
 }
 
+// Refuses a body that is not simply the bytes to store. RFC 9110 §14.5 requires 400 for a partial PUT.
+Status CheckPlainBody(WebCall& call) {
+  const HttpRequest& request = call.http.request();
+  if (request.headers.contains("content-range")) {
+    return Fail(Error(Code::kInvalidArgument, "an upload with Content-Range is not supported")
+                    .WithNextStep("send the whole file, or the rest with op=APPEND, without that header"));
+  }
+  if (const std::string coding = Lowered(request.Header("content-encoding")); !coding.empty() && coding != "identity") {
+    return Fail(Error(Code::kInvalidArgument, "an upload with Content-Encoding is not supported")
+                    .WithNextStep("send the bytes that the file is to have, without that header"));
+  }
+  return {};
+}
+
 Task<Status> CopyBody(WebCall& call, FileWriter* writer) {
   for (;;) {
     auto piece = co_await call.http.ReadBody();
@@ -229,6 +243,11 @@ Task<Result<proto::FileStatus>> Upload(WebCall& call, CreateFileOptions options)
 }
 
 Task<Status> CreateOp(WebCall& call) {
+  PICKET_CO_TRY(CheckPlainBody(call));
+  if (call.url.Number("offset", 0, 0) != 0) {
+    co_return Fail(Error(Code::kInvalidArgument, "op=CREATE cannot write at an offset")
+                       .WithNextStep("send the whole file, or the rest with op=APPEND"));
+  }
   CreateFileOptions options;
   options.overwrite =
       call.url.Boolean("overwrite", false) || Lowered(call.url.Text("createflag")).contains("overwrite");
@@ -253,6 +272,7 @@ Task<Status> CreateOp(WebCall& call) {
 
 // What arrived of a body that breaks off stays, as in HDFS.
 Task<Status> AppendOp(WebCall& call) {
+  PICKET_CO_TRY(CheckPlainBody(call));
   if (!IsSecondStep(call)) {
     proto::FileStatus status;
     PICKET_CO_TRY(co_await Stat(call.actor, &status));
