@@ -9,7 +9,6 @@
 #include "client/cli/copy/local_file.h"
 #include "client/cli/copy/remote_source.h"
 #include "client/cli/shell/interrupt.h"
-#include "client/cli/shell/wait_notice.h"
 
 namespace picket::cli {
 namespace {
@@ -105,31 +104,13 @@ class RangeReader {
 
 }  // namespace
 
-Result<> KeepAttributes(PendingFile& file, const client::FileStatus& source, const DownloadOptions& options) {
-  if (options.preserve) return file.SetAttributes({.mode = source.mode, .mtime_ns = source.mtime_ns});
-  return options.keep_time ? file.SetAttributes({.mode = std::nullopt, .mtime_ns = source.mtime_ns}) : Result<>();
-}
-
-Result<uint64_t> Download(Context& context, client::Client& client, Progress& progress, const std::string& path,
-                          const std::string& local_path, const DownloadOptions& options) {
-  const Deferral deferral;
-  if (Interrupted()) return std::unexpected(InterruptedError());
-  auto reader = client.Open(path);
-  if (!reader) return std::unexpected(reader.error());
-  const client::FileStatus& status = (*reader)->status();
-  WarnIfOpen(context, status);
-
-  auto file = PendingFile::Create(local_path);
-  if (!file) return std::unexpected(file.error());
-  const bool in_ranges = options.streams > 1 && !status.open && status.length > status.chunk_size;
-  const auto copied =
-      in_ranges ? RangeReader(**reader, file->fd(), progress, status.length, status.chunk_size).Run(options.streams)
-                : ReadInOrder(**reader, file->fd(), progress);
+Result<uint64_t> Download(client::Client& client, Reader& reader, int fd, Progress& progress, uint32_t streams) {
+  const client::FileStatus& status = reader.status();
+  const bool in_ranges = streams > 1 && !status.open && status.length > status.chunk_size;
+  const auto copied = in_ranges ? RangeReader(reader, fd, progress, status.length, status.chunk_size).Run(streams)
+                                : ReadInOrder(reader, fd, progress);
   if (!copied) return std::unexpected(copied.error());
   if (auto same = CheckUnchanged(client, status, *copied); !same) return std::unexpected(same.error());
-  if (auto set = KeepAttributes(*file, status, options); !set) return std::unexpected(set.error());
-  const WaitNotice notice(context, "the local file system to sync " + local_path);
-  if (auto committed = file->Commit(options.replace); !committed) return std::unexpected(committed.error());
   return *copied;
 }
 

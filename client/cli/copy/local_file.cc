@@ -15,9 +15,10 @@
 #include <cstring>
 #include <map>
 #include <memory>
+#include <random>
 
-#include "client/cli/copy/accounts.h"
-#include "common/env/posix/process/os_user.h"
+#include "common/base/crc32c.h"
+#include "common/base/mutation.h"
 
 namespace picket::cli {
 namespace {
@@ -33,9 +34,13 @@ std::unexpected<Error> Failed(int error_number, std::string_view subject) {
   return std::unexpected(LocalError(error_number, subject));
 }
 
-timespec ToTimespec(int64_t ns) {
-  const int64_t nanos = (ns % kNsPerSecond + kNsPerSecond) % kNsPerSecond;
-  return {.tv_sec = (ns - nanos) / kNsPerSecond, .tv_nsec = nanos};
+constexpr size_t kRandomDigits = 16;
+
+std::string HiddenName(std::string_view random) { return fmt::format("{}{}{:08x}", kHiddenPrefix, random, Crc32c(random)); }
+
+bool IsHiddenName(std::string_view name) {
+  if (!name.starts_with(kHiddenPrefix)) return false;
+  return name == HiddenName(name.substr(kHiddenPrefix.size(), kRandomDigits)) || PICKET_MUTANT(copy_own_temporary);
 }
 
 // Syncs each file system once, for all the files on it.
@@ -203,26 +208,21 @@ Result<> WriteLocalAt(int fd, uint64_t offset, std::span<const char> bytes, bool
   return {};
 }
 
-Result<PendingFile> PendingFile::Create(const std::string& path) {
+Result<PendingFile> PendingFile::Create(const std::string& path, uint32_t mode) {
+  thread_local std::mt19937_64 random(std::random_device{}());
   const size_t slash = path.rfind('/');
   const std::string directory = slash == std::string::npos ? "" : path.substr(0, slash + 1);
   std::string hidden;
   LocalFd fd;
   while (true) {
-    hidden = fmt::format("{}{}XXXXXX", directory, kHiddenPrefix);
-    fd = LocalFd(mkostemp(hidden.data(), O_CLOEXEC));
+    hidden = directory + HiddenName(fmt::format("{:0{}x}", random(), kRandomDigits));
+    fd = LocalFd(open(hidden.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
+    if (!fd && errno == EEXIST) continue;
     if (!fd) return Failed(errno, path);
     // Somebody who is tidying up may have found it before it was locked: then it has gone, or is about to.
     if (flock(fd.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) continue;
     struct stat st{};
     if (fstat(fd.get(), &st) != 0 || st.st_nlink > 0) break;
-  }
-  // mkostemp makes it private; the final file has the rights that a plain creation would give.
-  static const mode_t mask = OsUmask();
-  if (fchmod(fd.get(), 0666 & ~mask) != 0) {
-    const int error = errno;
-    unlink(hidden.c_str());
-    return Failed(error, path);
   }
   return PendingFile(path, std::move(hidden), std::move(fd));
 }
@@ -231,7 +231,7 @@ void PendingFile::RemoveAbandoned(const std::string& directory) {
   const auto names = ListLocal(directory.empty() ? "." : directory);
   if (!names) return;
   for (const std::string& name : *names) {
-    if (!name.starts_with(kHiddenPrefix)) continue;
+    if (!IsHiddenName(name)) continue;
     const std::string path = directory.empty() ? name : directory + "/" + name;
     const LocalFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
     struct stat st{};
@@ -242,15 +242,6 @@ void PendingFile::RemoveAbandoned(const std::string& directory) {
 
 PendingFile::~PendingFile() {
   if (fd_ && !hidden_.empty()) unlink(hidden_.c_str());
-}
-
-Result<> PendingFile::SetAttributes(const Attributes& attributes) {
-  const timespec times[2] = {ToTimespec(attributes.mtime_ns), ToTimespec(attributes.mtime_ns)};
-  if (attributes.mode && fchmod(fd_.get(), *attributes.mode & 07777) != 0) {
-    return Failed(errno, "setting the mode of " + path_);
-  }
-  if (futimens(fd_.get(), times) != 0) return Failed(errno, "setting the times of " + path_);
-  return {};
 }
 
 Result<> PendingFile::Commit(bool replace) {
@@ -305,44 +296,16 @@ Result<> RemoveLocalUnchanged(const std::string& path, uint64_t length, int64_t 
   return {};
 }
 
-Result<> MakeLocalDirectory(const std::string& path) {
-  if (mkdir(path.c_str(), 0777) == 0) return {};
+Result<bool> MakeLocalDirectory(const std::string& path, uint32_t mode) {
+  if (mkdir(path.c_str(), mode) == 0) return true;
   const int error = errno;
   struct stat st{};
-  if (error == EEXIST && stat(path.c_str(), &st) == 0 && S_ISDIR(st.st_mode)) return {};
+  if (error == EEXIST && lstat(path.c_str(), &st) == 0 && S_ISDIR(st.st_mode)) return false;
   auto failed = Failed(error, path);
   // -f replaces files by files only.
   if (error == EEXIST) failed.error().next_step = "a directory is to come here: move the file away";
+  if (S_ISLNK(st.st_mode)) failed.error().next_step = "it is a symbolic link; remove it, or name it as the destination";
   return failed;
-}
-
-Result<> SetLocalAttributes(const std::string& path, std::optional<uint32_t> mode, int64_t mtime_ns) {
-  const timespec times[2] = {ToTimespec(mtime_ns), ToTimespec(mtime_ns)};
-  if (mode && chmod(path.c_str(), *mode & 07777) != 0) return Failed(errno, "setting the mode of " + path);
-  if (utimensat(AT_FDCWD, path.c_str(), times, 0) != 0) return Failed(errno, "setting the times of " + path);
-  return {};
-}
-
-Result<> SetLocalOwner(const std::string& path, const std::string& owner, const std::string& group) {
-  const auto unknown = [](std::string_view what, const std::string& name) {
-    return std::unexpected(Error{.code = "LOCAL", .message = fmt::format("this machine has no {} '{}'", what, name)});
-  };
-  struct stat st{};
-  if (lstat(path.c_str(), &st) != 0) return Failed(errno, path);
-  const auto uid = owner.empty() ? std::optional(st.st_uid) : LocalUserId(owner);
-  const auto gid = group.empty() ? std::optional(st.st_gid) : LocalGroupId(group);
-  // Each on its own: a user may be allowed to set the group but not the owner.
-  Result<> result;
-  if (!gid) {
-    result = unknown("group", group);
-  } else if (*gid != st.st_gid && lchown(path.c_str(), static_cast<uid_t>(-1), *gid) != 0) {
-    result = Failed(errno, "setting the group");
-  }
-  if (!uid) return unknown("user", owner);
-  if (*uid != st.st_uid && lchown(path.c_str(), *uid, static_cast<gid_t>(-1)) != 0) {
-    return Failed(errno, "setting the owner");
-  }
-  return result;
 }
 
 Result<> SyncLocalDirectory(const std::string& directory) {

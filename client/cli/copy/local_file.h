@@ -67,24 +67,21 @@ client::Result<> WriteLocalAt(int fd, uint64_t offset, std::span<const char> byt
 // process left behind is told from what another one is writing.
 class PendingFile {
  public:
-  static client::Result<PendingFile> Create(const std::string& path);
+  // The umask, or the default ACL of the directory, applies to `mode`.
+  static client::Result<PendingFile> Create(const std::string& path, uint32_t mode = 0600);
   PendingFile(PendingFile&&) noexcept = default;
   PendingFile& operator=(PendingFile&&) = delete;
   ~PendingFile();
 
   int fd() const { return fd_.get(); }
-  struct Attributes {
-    std::optional<uint32_t> mode;
-    int64_t mtime_ns = 0;
-  };
-  client::Result<> SetAttributes(const Attributes& attributes);
   // Syncs and closes it, and only then gives it its name. Without `replace` an existing file is left alone:
   // kAlreadyExists.
   client::Result<> Commit(bool replace);
   // Commit of each. Many files share one sync of their file system, where that is as good as a sync of each.
   static std::vector<client::Result<>> CommitAll(std::span<PendingFile> files, bool replace);
 
-  // Removes the hidden files that nobody is writing any more ("": the current directory).
+  // Removes the hidden files that nobody is writing any more ("": the current directory). Their names contain a
+  // checksum, which tells them from a user's files (I222).
   static void RemoveAbandoned(const std::string& directory);
 
  private:
@@ -100,11 +97,8 @@ class PendingFile {
 // Removes an empty directory, or a file that still has this length and modification time (otherwise kConflict).
 client::Result<> RemoveLocalUnchanged(const std::string& path, uint64_t length, int64_t mtime_ns);
 
-// An existing directory is success.
-client::Result<> MakeLocalDirectory(const std::string& path);
-client::Result<> SetLocalAttributes(const std::string& path, std::optional<uint32_t> mode, int64_t mtime_ns);
-// By name; an empty one is left as it is. Does not follow a symbolic link.
-client::Result<> SetLocalOwner(const std::string& path, const std::string& owner, const std::string& group);
+// False: it exists already. A symbolic link does not count as a directory, unless the path ends with a slash.
+client::Result<bool> MakeLocalDirectory(const std::string& path, uint32_t mode);
 // Makes the names in a directory durable ("": the current one).
 client::Result<> SyncLocalDirectory(const std::string& directory);
 // The same for each of them. Returns the failures.

@@ -82,6 +82,7 @@ class Copier {
     } else if (!walked && !Interrupted()) {
       context_.Warn("", "the rest of the source was not tried");
     }
+    if (steps_.files_done) steps_.files_done();
     for (const PlannedItem& directory : made_ | std::views::reverse) {
       if (Interrupted()) break;
       const auto finished = FinishItem(steps_.finish_directory, steps_.remove_source, directory);
@@ -121,6 +122,7 @@ class Copier {
   void MakeDirectories() {
     std::map<ptrdiff_t, Items> by_depth;
     for (const PlannedItem& item : window_) {
+      if (item.directory && item.present && steps_.enter_directory && !stopped()) steps_.enter_directory(item);
       if (!item.directory || item.present) continue;
       const std::string_view path(item.target.data(), item.target.find_last_not_of('/') + 1);
       by_depth[std::ranges::count(path, '/')].push_back(&item);

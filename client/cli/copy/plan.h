@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/copy/attributes.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/shell/context.h"
 
@@ -24,6 +25,9 @@ struct PlannedItem {
   uint32_t replication = 0;  // of a file written into the store; 0: inherited
   bool directory = false;
   bool present = false;  // the target is such a directory, or a file of this length (see PlanSteps::up_to_date)
+  std::optional<Attributes> existing = {};  // of the target, if the walk has seen one of the same type
+
+  Attributes attributes() const { return {mode, mtime_ns, owner, group, directory}; }
 };
 using Items = std::vector<const PlannedItem*>;
 
@@ -58,6 +62,8 @@ using BatchResults = std::vector<std::optional<client::Result<uint64_t>>>;
 struct PlanSteps {
   // None of the directories is below another.
   std::function<std::vector<client::Result<>>(const Items&)> make_directories = {};
+  // Optional: for each directory that is `present`, before anything in it changes.
+  std::function<void(const PlannedItem&)> enter_directory = {};
   // The steps for files run on several threads at once. Returns how many bytes were copied.
   std::function<client::Result<uint64_t>(Progress&, const PlannedItem&)> copy_file;
   // Optional: copies up to `batch_files` small files together.
@@ -74,8 +80,10 @@ struct PlanSteps {
   // Optional, for a move: runs for each file and directory that was copied and finished without a failure, children
   // before parents.
   std::function<client::Result<>(const PlannedItem&)> remove_source = {};
-  // Optional, on the thread of the walk: after each file that was copied, in the walk's order, and after everything.
+  // Optional, on the thread of the walk: after each file that was copied, in the walk's order; after all files,
+  // before the directories are finished; and after everything. The last two also run after an interruption.
   std::function<void(const PlannedItem&)> copied = {};
+  std::function<void()> files_done = {};
   std::function<void()> end = {};
 };
 

@@ -71,9 +71,11 @@ client::Result<> CheckQuotaForCopy(client::Client& client, const Destination& de
   std::vector<ReplicaBytes> more(quotas.size());
   std::vector<std::string> targets;
   std::vector<ReplicaBytes> sizes;
+  std::vector<uint64_t> inheriting;  // the length, if the file keeps the replication factor of one that it replaces
   const auto count = [&] {
     const auto existing = client.StatMany(targets);
     for (size_t i = 0; i < targets.size(); ++i) {
+      if (existing[i] && inheriting[i] != 0) sizes[i] = ReplicaBytes{inheriting[i]} * existing[i]->replication;
       if (existing[i])
         sizes[i] -= replace ? ReplicaBytes{existing[i]->stored_bytes} * existing[i]->replication : sizes[i];
       for (size_t q = 0; q < quotas.size(); ++q) {
@@ -82,11 +84,13 @@ client::Result<> CheckQuotaForCopy(client::Client& client, const Destination& de
     }
     targets.clear();
     sizes.clear();
+    inheriting.clear();
   };
   walk({.add = [&](PlannedItem&& item) {
     if (item.directory) return true;
     const uint32_t replication = item.replication != 0 ? item.replication : inherited.In(ParentPath(item.target));
     sizes.push_back(ReplicaBytes{item.length} * replication);
+    inheriting.push_back(item.replication == 0 ? item.length : 0);
     targets.push_back(std::move(item.target));
     if (targets.size() == kCountedAtOnce) count();
     return true;

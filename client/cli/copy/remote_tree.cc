@@ -58,44 +58,4 @@ Walk RemoteWalk(client::Client& client, std::vector<RemoteRoot> roots) {
   });
 }
 
-std::vector<client::Result<>> EnsureDirectories(client::Client& client, const Items& directories) {
-  std::vector<std::string> paths;
-  for (const PlannedItem* directory : directories) paths.push_back(directory->target);
-  const auto made = client.MkdirMany(paths, /*parents=*/false);
-  std::vector<client::Result<>> results(paths.size());
-  for (size_t i = 0; i < paths.size(); ++i) {
-    if (made[i]) continue;
-    if (made[i].error().kind == client::ErrorKind::kAlreadyExists) {
-      const auto there = client.Stat(paths[i]);
-      if (there && there->type == client::FileType::kDirectory) continue;
-    }
-    results[i] = std::unexpected(made[i].error());
-  }
-  return results;
-}
-
-client::Result<> SetAttributes(client::Client& client, const PlannedItem& item, const Preserved& preserved) {
-  const auto now = client.Stat(item.target);
-  if (!now) return std::unexpected(now.error());
-  const client::Conditions same{.if_revision = now->create_revision};
-  client::Result<> result;
-  // One at a time, so that whatever the user may set is set.
-  const auto note = [&result](const auto& set) {
-    if (result && !set) result = std::unexpected(set.error());
-  };
-  if (preserved.xattrs) {
-    const auto xattrs = client.Xattrs(item.source);
-    note(xattrs);
-    for (const client::Xattr& xattr : xattrs.value_or(std::vector<client::Xattr>())) {
-      note(client.SetXattr(item.target, xattr));
-    }
-  }
-  if (preserved.time && now->mtime_ns != item.mtime_ns) note(client.SetTimes(item.target, item.mtime_ns, same));
-  if (preserved.mode && now->mode != item.mode) note(client.SetMode(item.target, item.mode, same));
-  if (!preserved.owner) return result;
-  if (!item.group.empty() && now->group != item.group) note(client.SetOwner(item.target, "", item.group, same));
-  if (!item.owner.empty() && now->owner != item.owner) note(client.SetOwner(item.target, item.owner, "", same));
-  return result;
-}
-
 }  // namespace picket::cli

@@ -1,4 +1,4 @@
-// Trees of the store in a plan: the source of get and cp, the target of put and cp.
+// Trees of the store in a plan: the source of get and cp.
 #pragma once
 
 #include <string>
@@ -21,17 +21,5 @@ struct RemoteRoot {
 };
 // Directories that cannot be listed are reported and left out.
 Walk RemoteWalk(client::Client& client, std::vector<RemoteRoot> roots);
-
-// PlanSteps::make_directories in the store. A directory that is there already is filled up.
-std::vector<client::Result<>> EnsureDirectories(client::Client& client, const Items& directories);
-
-struct Preserved {
-  bool time = true;
-  bool mode = true;
-  bool owner = true;    // and group
-  bool xattrs = false;  // of a source in the store
-};
-// Gives a file or directory in the store these attributes of its source.
-client::Result<> SetAttributes(client::Client& client, const PlannedItem& item, const Preserved& preserved = {});
 
 }  // namespace picket::cli

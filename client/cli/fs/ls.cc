@@ -26,6 +26,8 @@ struct LsOptions {
   bool reverse = false;
   bool hide_unprintable = false;
   bool access_time = false;
+  bool long_format = false;
+  bool all = false;
 };
 
 class Lister {
@@ -121,6 +123,8 @@ int RunLs(Context& context, const std::vector<std::string>& args) {
   arguments.Flag("-R,--recursive", options.recursive, "Directories with everything below them")
       .Flag("-h,--human-readable", options.human, "Sizes in K, M, G: powers of 1024")
       .Flag("-d,--directory", options.directory, "Directories themselves, not what is in them")
+      .Flag("-l", options.long_format, "No effect; the long format is the default")
+      .Flag("-a", options.all, "No effect; names that begin with a dot are always listed")
       .Flag("-C", options.paths_only, "Paths only")
       .Flag("--null", options.null_terminated, "Paths only, each ended by a NUL byte, as for xargs -0")
       .Flag("-t", options.by_time, "Newest first")

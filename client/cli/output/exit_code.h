@@ -30,6 +30,7 @@ class Outcome {
   void Skipped() { ++skipped_; }
   void Failed(int exit_code);
   int exit_code() const;
+  bool has_failures() const { return failed_ > 0; }
 
  private:
   int succeeded_ = 0;

@@ -90,6 +90,8 @@ std::string PermissionText(uint32_t mode) {
   for (int bit = 0; bit < 9; ++bit) {
     if ((mode >> (8 - bit) & 1) == 0) text[static_cast<size_t>(bit)] = '-';
   }
+  if (mode & 04000) text[2] = text[2] == 'x' ? 's' : 'S';
+  if (mode & 02000) text[5] = text[5] == 'x' ? 's' : 'S';
   if (mode & 01000) text[8] = text[8] == 'x' ? 't' : 'T';
   return text;
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 #include "client/cli/output/text.h"
@@ -11,6 +12,9 @@ namespace picket::cli {
 namespace {
 
 constexpr size_t kQuotedArgumentBytes = 120;
+
+// For these, which change nothing at the path, SCHEME://HOST stands for the root of that cluster.
+constexpr std::string_view kClusterQueries[] = {"count", "df", "du", "expunge", "find", "ls", "stat", "test", "watch"};
 
 struct SubcommandOption {
   std::string_view command;
@@ -56,11 +60,17 @@ std::string LengthMistake(std::string_view argument, size_t max_bytes) {
                      argument.size(), max_bytes);
 }
 
-std::string PathMistake(std::string_view word, WordKind kind) {
+std::string PathMistake(std::string_view command, std::string_view word, WordKind kind) {
   if (kind == WordKind::kText) return "";
   if (word.empty()) return "an argument is empty";
   if (word.size() > kMaxPathArgumentBytes) return LengthMistake(word, kMaxPathArgumentBytes);
   const auto uri = ParseUri(word);
+  // "picket://$UNSET" must not name a root.
+  if (uri && !uri->has_path && (uri->in_store() || uri->is_file()) &&
+      (uri->authority.empty() || std::ranges::count(kClusterQueries, command) == 0)) {
+    return fmt::format("{}: the URI has no path; write {}:///PATH, with three slashes, or put the path after the host",
+                       Abbreviated(word, kQuotedArgumentBytes), uri->scheme);
+  }
   if (!uri || (uri->in_store() && kind == WordKind::kRemotePath)) return "";
   if (uri->is_file()) {
     if (kind == WordKind::kLocalPath && LocalPathOfUri(word)) return "";

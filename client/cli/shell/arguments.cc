@@ -269,7 +269,7 @@ std::string Arguments::TakePaths() {
     }
   }
   for (auto& [path, kind] : paths) {
-    if (std::string mistake = PathMistake(*path, kind); !mistake.empty()) return mistake;
+    if (std::string mistake = PathMistake(context_.command.name, *path, kind); !mistake.empty()) return mistake;
     if (kind == WordKind::kRemotePath) context_.remote_paths.push_back(*path);
     if (kind != WordKind::kLocalPath) continue;
     if (auto local = LocalPathOfUri(*path)) *path = std::move(*local);

@@ -152,6 +152,11 @@ int Context::UsageError(std::string_view text) {
   return kExitUsage;
 }
 
+bool Context::HasFailed() {
+  std::lock_guard lock(mutex_);
+  return outcome_.has_failures();
+}
+
 int Context::Finish() {
   out.Flush();
   if (Interrupted()) return InterruptedExitCode();

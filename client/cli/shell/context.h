@@ -23,6 +23,7 @@ struct GlobalOptions {
   bool json = false;
   bool verbose = false;
   bool no_glob = false;
+  bool hadoop_shell = false;  // the command line began with "dfs" or "fs"
   // From Hadoop's generic options.
   std::vector<std::string> file_systems = {};  // URIs that must name the cluster in use
   uint32_t replication = 0;                    // of new files; 0: the command's default
@@ -61,6 +62,8 @@ class Context {
   // The command line makes no sense: kExitUsage.
   int UsageError(std::string_view text);
 
+  // Whether Fail has been called.
+  bool HasFailed();
   // The exit code of all that was reported. An interruption wins.
   int Finish();
 

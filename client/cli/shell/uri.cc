@@ -100,6 +100,7 @@ std::optional<Uri> ParseUri(std::string_view text) {
     uri.authority = text.substr(2, slash - 2);
     text.remove_prefix(slash);
   }
+  uri.has_path = !text.empty();
   uri.path = text.empty() ? "/" : text;
   return uri;
 }

@@ -14,6 +14,7 @@ struct Uri {
   std::string scheme;          // in lower case
   std::string_view authority;  // may be empty
   std::string_view path;       // begins with a slash
+  bool has_path = false;       // if not, `path` is "/"
 
   bool is_picket() const { return scheme == "picket"; }
   bool is_gateway() const { return scheme == "hdfs" || scheme == "webhdfs"; }

@@ -14,6 +14,11 @@ bool FitConditions(Context& context, const client::Conditions& conditions, size_
   return false;
 }
 
+void AddRecursive(Arguments& arguments) {
+  static bool unused = false;
+  arguments.Flag("-r,-R,--recursive", unused, "No effect; directories are always copied with their contents");
+}
+
 void AddHdfsDirect(Arguments& arguments) {
   static bool unused = false;
   arguments.Flag("-d", unused, "As in hdfs; a file is always written under its final name");

@@ -19,6 +19,9 @@ inline client::Conditions OfObject(client::Conditions conditions, const client::
   return conditions;
 }
 
+// -r and -R of cp(1), which have no effect.
+void AddRecursive(Arguments& arguments);
+
 // Options of hdfs that have no effect here, for the reasons that their help texts give.
 void AddHdfsDirect(Arguments& arguments);     // -d
 void AddHdfsQueueSize(Arguments& arguments);  // -q N

@@ -1,3 +1,4 @@
+#include "client/cli/copy/copy_rules.h"
 #include "client/cli/copy/local_source.h"
 #include "client/cli/copy/quota_check.h"
 #include "client/cli/copy/upload.h"
@@ -56,8 +57,10 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
   }
   std::vector<ByteSource> sources;
   uint64_t known_bytes = 0;
+  uint32_t common_mode = 0666;
   for (LocalSource& input : inputs) {
     sources.push_back(ByteSourceOf(&input));
+    common_mode &= input.mode();
     known_bytes += input.known_bytes();
   }
   client::Client* client = context.ConnectForWriting();
@@ -68,6 +71,7 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
     return context.Finish();
   }
   client::AppendOptions options = flags.Options();
+  options.made.mode = WithoutUmask(NewCopyMode(context.options, {.mode = common_mode}));
   options.made.replication = context.options.replication;
   options.made.chunk_size = context.options.chunk_size;
   client::Result<client::FileStatus> appended;

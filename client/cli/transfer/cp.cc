@@ -6,6 +6,7 @@
 #include "client/cli/copy/plan.h"
 #include "client/cli/copy/quota_check.h"
 #include "client/cli/copy/remote_source.h"
+#include "client/cli/copy/remote_target.h"
 #include "client/cli/copy/remote_tree.h"
 #include "client/cli/copy/upload.h"
 #include "client/cli/shell/arguments.h"
@@ -38,27 +39,33 @@ struct CpOptions {
   }
 };
 
-client::CreateOptions OptionsOfCopy(const Context& context, const CpOptions& options, const PlannedItem& file,
-                                    const FileStatus& status) {
-  client::CreateOptions create{
-      .overwrite = options.replace(),
-      .replication = context.options.replication != 0 ? context.options.replication : status.replication,
-      .chunk_size = context.options.chunk_size != 0 ? context.options.chunk_size : status.chunk_size,
-      .conditions = options.conditions,
-      .expected_bytes = status.length};
-  if (options.preserved().mode) create.mode = file.mode;
-  if (options.preserved().time) create.mtime_ns = file.mtime_ns;
+// Replication factor and chunk size are 0 where those of the source apply.
+Result<std::vector<client::CreateOptions>> OptionsOfCopies(const Context& context, Client& client,
+                                                           const CpOptions& options, const Items& files) {
+  const client::CreateOptions base{.overwrite = options.replace(), .conditions = options.conditions};
+  std::vector<client::CreateOptions> all;
+  for (auto& create : OptionsForCopies(context, client, {options.preserved()}, base, files)) {
+    if (!create) return std::unexpected(create.error());
+    create->replication = context.options.replication;
+    create->chunk_size = context.options.chunk_size;
+    all.push_back(std::move(*create));
+  }
+  return all;
+}
+
+client::CreateOptions WithLayoutOf(const FileStatus& source, client::CreateOptions create) {
+  if (create.replication == 0) create.replication = source.replication;
+  if (create.chunk_size == 0) create.chunk_size = source.chunk_size;
+  create.expected_bytes = source.length;
   return create;
 }
 
-BatchResults ReflinkBatch(Context& context, Client& client, const CpOptions& options, Progress& progress,
-                          const Items& files) {
+BatchResults ReflinkBatch(Client& client, const CpOptions& options, Progress& progress, const Items& files,
+                          const std::vector<client::CreateOptions>& creates) {
   BatchResults results(files.size());
   if (options.no_reflink) return results;
   std::vector<client::Reflink> copies;
-  for (const PlannedItem* file : files) {
-    copies.push_back({file->source, file->target, OptionsOfCopy(context, options, *file, FileStatus())});
-  }
+  for (size_t i = 0; i < files.size(); ++i) copies.push_back({files[i]->source, files[i]->target, creates[i]});
   const Deferral deferral;
   const auto made = client.ReflinkFiles(copies);
   for (size_t i = 0; i < files.size(); ++i) {
@@ -74,10 +81,15 @@ BatchResults ReflinkBatch(Context& context, Client& client, const CpOptions& opt
 
 BatchResults CopyBatch(Context& context, Client& client, const CpOptions& options, Progress& progress,
                        const Items& files) {
-  BatchResults results = ReflinkBatch(context, client, options, progress, files);
+  const auto creates = OptionsOfCopies(context, client, options, files);
+  if (!creates) return BatchResults(files.size());  // each file then succeeds or fails alone
+  BatchResults results = ReflinkBatch(client, options, progress, files, *creates);
   Items rest;
+  std::vector<client::CreateOptions> rest_creates;
   for (size_t i = 0; i < files.size(); ++i) {
-    if (!results[i]) rest.push_back(files[i]);
+    if (results[i]) continue;
+    rest.push_back(files[i]);
+    rest_creates.push_back((*creates)[i]);
   }
   if (rest.empty()) return results;
   auto contents = ReadUnchanged(client, rest);
@@ -85,8 +97,7 @@ BatchResults CopyBatch(Context& context, Client& client, const CpOptions& option
   for (size_t i = 0; i < rest.size(); ++i) {
     if (!contents[i]) continue;
     if (Result<client::FileContent>& content = *contents[i]; content) {
-      batch.Add(
-          i, {rest[i]->target, std::move(content->bytes), OptionsOfCopy(context, options, *rest[i], content->status)});
+      batch.Add(i, {rest[i]->target, std::move(content->bytes), WithLayoutOf(content->status, rest_creates[i])});
     } else {
       batch.Fail(i, content.error());
     }
@@ -100,11 +111,13 @@ BatchResults CopyBatch(Context& context, Client& client, const CpOptions& option
 
 Result<uint64_t> CopyFile(Context& context, Client& client, const CpOptions& options, Progress& progress,
                           const PlannedItem& file) {
-  if (auto linked = ReflinkBatch(context, client, options, progress, {&file}).front()) return *linked;
+  const auto creates = OptionsOfCopies(context, client, options, {&file});
+  if (!creates) return std::unexpected(creates.error());
+  if (auto linked = ReflinkBatch(client, options, progress, {&file}, *creates).front()) return *linked;
   auto reader = client.Open(file.source);
   if (!reader) return std::unexpected(reader.error());
   const FileStatus& status = (*reader)->status();
-  const client::CreateOptions create = OptionsOfCopy(context, options, file, status);
+  const client::CreateOptions create = WithLayoutOf(status, creates->front());
   WarnIfOpen(context, status);
   uint64_t copied = 0;
   const auto read = [&](void* into, size_t size) -> Result<size_t> {
@@ -120,6 +133,11 @@ Result<uint64_t> CopyFile(Context& context, Client& client, const CpOptions& opt
   return closed->length;
 }
 
+// A copy of /a/a to /a would write /a/a/a over the source itself.
+bool CopiesOverItself(Client& client, const std::string& source, const std::string& target) {
+  return IsWithin(source, target) && client.Stat(JoinPath(source, source.substr(JoinPath(target, "").size())));
+}
+
 void AddSources(Context& context, Client& client, const std::string& argument, const Destination& destination,
                 std::vector<RemoteRoot>* roots) {
   const auto found = Expand(client, argument, context.options.no_glob);
@@ -129,7 +147,7 @@ void AddSources(Context& context, Client& client, const std::string& argument, c
   }
   for (const FileStatus& source : *found) {
     const std::string target = destination.For(BaseName(source.path));
-    if (IsWithin(target, source.path)) {
+    if (IsWithin(target, source.path) || CopiesOverItself(client, source.path, target)) {
       context.Fail(source.path, kExitUsage, fmt::format("cannot be copied onto or into itself ({})", target));
     } else {
       roots->push_back({source, target});
@@ -186,6 +204,7 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
       .Rewrite(RespellPreserve)
       .Number("-t,--threads", options.threads, 1, 64,
               "Copy up to N large files, or batches of small ones, at once (4)");
+  AddRecursive(arguments);
   AddHdfsDirect(arguments);
   AddHdfsQueueSize(arguments);
   AddConditions(arguments, options.conditions);
@@ -221,17 +240,13 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
     context.Fail(destination->path, fits.error());
     return context.Finish();
   }
-  PlanSteps steps{
-      .make_directories = [&](const Items& directories) { return EnsureDirectories(*client, directories); },
-      .copy_file = [&](Progress& progress,
-                       const PlannedItem& file) { return CopyFile(context, *client, options, progress, file); },
-      .copy_batch = [&](Progress& progress,
-                        const Items& files) { return CopyBatch(context, *client, options, progress, files); },
+  PlanSteps steps = RemoteTargetSteps(context, *client, {options.preserved()});
+  steps.copy_file = [&](Progress& progress, const PlannedItem& file) {
+    return CopyFile(context, *client, options, progress, file);
   };
-  if (options.preserve || !options.attributes.empty()) {
-    steps.finish_directory = [&](const PlannedItem& item) { return SetAttributes(*client, item, options.preserved()); };
-    steps.finish_file = steps.finish_directory;
-  }
+  steps.copy_batch = [&](Progress& progress, const Items& files) {
+    return CopyBatch(context, *client, options, progress, files);
+  };
   PrintCopied(context, RunPlan(context, walk, steps, options.threads));
   return context.Finish();
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "client/cli/copy/destination.h"
-#include "client/cli/copy/download.h"
 #include "client/cli/copy/plan.h"
 #include "client/cli/copy/remote_tree.h"
 #include "client/cli/shell/arguments.h"
@@ -41,9 +40,13 @@ std::vector<client::FileStatus> ExpandAll(Context& context, Client& client, cons
 void GetFiles(Context& context, Client& client, const GetOptions& options,
               const std::vector<client::FileStatus>& sources, const Destination& destination) {
   std::vector<RemoteRoot> roots;
-  for (const client::FileStatus& source : sources) roots.push_back({source, destination.For(BaseName(source.path))});
+  for (const client::FileStatus& source : sources) {
+    // The store's root goes to the destination itself. With a slash, that may be a symbolic link.
+    const bool itself = source.path == "/" && destination.is_directory;
+    roots.push_back({source, itself ? JoinPath(destination.path, "") : destination.For(BaseName(source.path))});
+  }
   const Walk walk = RemoteWalk(client, std::move(roots));
-  DownloadOptions download{.replace = options.force, .preserve = options.preserve};
+  DownloadOptions download{.replace = options.force, .rules = {options.preserve ? kPreserveAll : Preserved()}};
   if (options.threads > 1) {
     // Threads that have no file of their own help with the others' ranges.
     uint32_t files = 0;
@@ -65,6 +68,7 @@ int RunGet(Context& context, const std::vector<std::string>& args) {
               "Read up to N large files, batches of small ones (4), or ranges of one file (1) at once")
       .Positionals("paths", paths, 1, Arguments::kAnyNumber,
                    "Sources, then the destination: . if there is only one path, - is standard output");
+  AddRecursive(arguments);
   AddHdfsIgnoreCrc(arguments);
   AddHdfsQueueSize(arguments);
   arguments.Refuse("-crc", "no .crc files are written; every byte is verified, and picket checksum prints a checksum");

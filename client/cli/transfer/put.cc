@@ -7,6 +7,7 @@
 #include "client/cli/copy/local_source.h"
 #include "client/cli/copy/plan.h"
 #include "client/cli/copy/quota_check.h"
+#include "client/cli/copy/remote_target.h"
 #include "client/cli/copy/upload.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -66,17 +67,20 @@ void PutStandardInput(Context& context, Client& client, const PutOptions& option
   auto input = LocalSource::StandardInput();
   if (!input) return context.Fail("", input.error());
   const ByteSource source = ByteSourceOf(&*input);
-  const PlannedItem item{
-      .source = "-", .target = destination.path, .length = input->known_bytes(), .replication = options.replication};
+  const PlannedItem item{.source = "-",
+                         .target = destination.path,
+                         .length = input->known_bytes(),
+                         .mode = input->mode(),
+                         .replication = options.replication};
   const Walk walk = [&item](const Sink& sink) { return sink.add(PlannedItem(item)); };
   if (auto fits = CheckQuotaForCopy(client, destination, walk, options.Create().overwrite); !fits) {
     return context.Fail(destination.path, fits.error());
   }
   const PlanSteps steps{
       .copy_file = [&](Progress& progress, const PlannedItem& file) -> Result<uint64_t> {
-        client::CreateOptions create = options.Create();
-        create.expected_bytes = file.length;
-        const auto closed = Upload(context, client, progress, source, file.target, create);
+        const auto create = OptionsForCopies(context, client, {}, options.Create(), {&file}).front();
+        if (!create) return std::unexpected(create.error());
+        const auto closed = Upload(context, client, progress, source, file.target, *create);
         if (!closed) return std::unexpected(closed.error());
         return closed->length;
       },
@@ -114,7 +118,8 @@ void PutFiles(Context& context, Client& client, const PutOptions& options, const
   if (auto fits = CheckQuotaForCopy(client, destination, walk, options.Create().overwrite); !fits) {
     return context.Fail(destination.path, fits.error());
   }
-  PlanSteps steps = PutSteps(context, client, {.create = options.Create(), .preserve = options.preserve});
+  const CopyRules rules{.preserved = options.preserve ? kPreserveAll : Preserved(), .keep_existing = !options.move};
+  PlanSteps steps = PutSteps(context, client, {.create = options.Create(), .rules = rules});
   if (options.move) {
     steps.remove_source = [](const PlannedItem& item) {
       return RemoveLocalUnchanged(item.source, item.length, item.mtime_ns);
@@ -139,6 +144,7 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
       .Bytes("--chunk-size", options.chunk_size, "Bytes of a chunk: a power of two from 1M to 1G")
       .Flag("-l", lazy, move ? "As in hdfs: one replica" : "As in hdfs: one replica, and --no-sync");
   if (!move) {
+    AddRecursive(arguments);
     arguments.Flag("-L,--dereference", options.follow, "Follow symbolic links, which are skipped otherwise")
         .Flag("--no-sync", options.no_sync, "Close files when their bytes are on every replica, not yet on its disk");
   }

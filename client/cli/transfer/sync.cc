@@ -1,21 +1,26 @@
 // sync: makes a destination tree the same as a source tree, one local and one in the store.
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <mutex>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/copy/accounts.h"
+#include "client/cli/copy/local_target.h"
 #include "client/cli/copy/plan.h"
 #include "client/cli/copy/remote_tree.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/uri.h"
+#include "client/cli/shell/write_options.h"
 #include "client/cli/tree/differences.h"
 #include "client/cli/tree/get_steps.h"
 #include "client/cli/tree/local_removal.h"
 #include "client/cli/tree/put_steps.h"
+#include "client/cli/tree/remote_removal.h"
 #include "client/cli/tree/same_content.h"
 
 namespace picket::cli {
@@ -39,14 +44,22 @@ std::optional<size_t> LocalSide(const std::vector<std::string>& paths) {
   return locality(paths[0]) > locality(paths[1]) ? 0 : 1;
 }
 
+// Under any name: "/tmp/..", a symbolic link, a bind mount.
+bool IsLocalRoot(const std::string& path) {
+  const auto root = StatLocal("/", /*follow_symlink=*/true);
+  const auto status = StatLocal(path, /*follow_symlink=*/true);
+  return root && status && root->identity == status->identity;
+}
+
 class TreeSync {
  public:
   TreeSync(Context& context, client::Client& client, const SyncOptions& options, bool upload)
-      : context_(context), client_(client), options_(options), upload_(upload) {}
+      : context_(context), client_(client), options_(options), upload_(upload), removals_(context) {}
 
   void Run(const std::string& source_argument, const std::string& target_argument) {
     TreeEntry source = Look(upload_, PathOf(upload_, source_argument));
     if (source.error) return context_.Fail(source.item.source, *source.error);
+    whole_store_ = !upload_ && source.item.source == "/";
     root_ = PathOf(!upload_, target_argument);
     TreeEntry target = Look(!upload_, root_);
     // As with cp, a file goes into a directory.
@@ -54,21 +67,36 @@ class TreeSync {
       root_ = JoinPath(root_, BaseName(source.item.source));
       target = upload_ ? Look(false, root_) : LocalEntry(root_, /*follow_symlink=*/false, options_.preserve);
     }
+    // The slash lets the steps follow this one symbolic link.
+    if (!upload_ && target.item.directory && LocalEntry(root_, /*follow_symlink=*/false, false).other_type != nullptr) {
+      root_ += '/';
+    }
     std::optional<TreeEntry> existing;
     if (!target.error || target.error->kind != client::ErrorKind::kNotFound) existing = std::move(target);
 
     const Walk walk = DifferenceWalk(std::move(source), root_, std::move(existing), Differences());
     Json copied = RunPlan(context_, walk, options_.dry_run ? DrySteps() : Steps(), options_.threads);
-    SyncDeletions();
-    if (!context_.options.json) return;
-    context_.out.PrintJson({{"dry_run", options_.dry_run},
-                            {"created", std::move(created_)},
-                            {"copied", std::move(copied)},
-                            {"deleted", std::move(deleted_)}});
+    if (context_.options.json) PrintChanges(std::move(copied));
   }
 
  private:
-  static constexpr size_t kMaxUnsynced = 4096;
+  void PrintChanges(Json copies) {
+    Json created = Json::array();
+    for (const std::string& directory : created_) {
+      if (const auto path = removals_.FinalPath(directory)) created.push_back(*path);
+    }
+    Json copied = Json::array();
+    for (Json& copy : copies) {
+      const auto path = removals_.FinalPath(copy["target"].get<std::string>());
+      if (!path) continue;
+      copy["target"] = *path;
+      copied.push_back(std::move(copy));
+    }
+    context_.out.PrintJson({{"dry_run", options_.dry_run},
+                            {"created", std::move(created)},
+                            {"copied", std::move(copied)},
+                            {"deleted", deleted_}});
+  }
 
   std::string PathOf(bool local, std::string argument) const {
     if (!local) return ResolvePath(argument, client_.user());
@@ -90,38 +118,52 @@ class TreeSync {
                                   .list_target = upload_ ? remote : local,
                                   .checksum = options_.checksum,
                                   .attributes = options_.preserve};
-    if (options_.remove) differences.remove = [this](const std::string& path) { return Delete(path); };
+    if (!options_.remove) return differences;
+    differences.obsolete = [this](const TreeEntry& entry) {
+      // The store's trash is left out of the source, which is no reason to delete a local copy of it.
+      if (whole_store_ && entry.item.source == JoinPath(root_, ".Trash")) return;
+      removals_.Add(entry.item.source, entry.identity);
+    };
+    differences.replaced = [this](const TreeEntry& entry) {
+      if (!options_.dry_run) return removals_.AddReplaced(entry.item.source, entry.identity);
+      removals_.Add(entry.item.source, entry.identity);
+      return entry.item.source;
+    };
     return differences;
   }
 
-  client::Result<> Delete(const std::string& path) {
-    if (options_.dry_run) {
-      Announce("delete", path);
-    } else if (upload_) {
-      const auto removed = client_.Remove(path, /*recursive=*/true);
-      if (!removed && removed.error().kind != client::ErrorKind::kNotFound) return std::unexpected(removed.error());
-    } else {
-      if (auto removed = RemoveLocalBelow(root_, path.substr(JoinPath(root_, "").size())); !removed) return removed;
-      unsynced_.insert(ParentPath(path));
-      if (unsynced_.size() >= kMaxUnsynced) SyncDeletions();
-    }
-    context_.Succeed();
-    if (!options_.dry_run) context_.Note("deleted " + path);
-    if (context_.options.json) deleted_.push_back(path);
-    return {};
-  }
-
-  void SyncDeletions() {
-    for (const client::Error& error : SyncLocalDirectories(unsynced_)) context_.Fail("", error);
-    unsynced_.clear();
+  // Asks the master once. Thread-safe.
+  const client::Result<std::set<std::string>>& LiveServers() {
+    std::call_once(asked_for_servers_, [this] {
+      const auto cluster = client_.Report();
+      if (!cluster) {
+        live_servers_ = std::unexpected(cluster.error());
+        return;
+      }
+      for (const client::ServerInfo& server : cluster->servers) {
+        if (server.state == "live") live_servers_->insert(server.id);
+      }
+    });
+    return live_servers_;
   }
 
   // A file of the same content gets the time of its source, so that the next run need not read it.
-  client::Result<bool> UpToDate(const PlannedItem& file) const {
+  client::Result<bool> UpToDate(const PlannedItem& file) {
+    const Attributes& old = *file.existing;
+    if (options_.preserve && !upload_) {
+      const bool differs = old.mode != file.mode || old.owner != file.owner || old.group != file.group;
+      // Root makes only bytes that it has written itself a set-ID program. Others can change only their own files.
+      if (differs && (geteuid() == 0 ? (file.mode & kSetIdBits) != 0 : old.owner != LocalUserName(geteuid())))
+        return false;
+    }
+    if (!options_.checksum && old.mtime_ns == file.mtime_ns) return true;
+    if (upload_ && !LiveServers()) return std::unexpected(LiveServers().error());
     const auto remote = client_.Stat(upload_ ? file.target : file.source);
     if (!remote && remote.error().kind == client::ErrorKind::kNotFound) return false;
     if (!remote) return std::unexpected(remote.error());
-    auto same = HasSameContent(client_, upload_ ? file.source : file.target, *remote);
+    auto same =
+        HasSameContent(client_, upload_ ? file.source : file.target, *remote, upload_ ? &*LiveServers() : nullptr);
+    if (!same && !upload_ && same.error().kind == client::ErrorKind::kPermissionDenied) return false;
     if (!same || !*same || options_.dry_run) return same;
     client::Result<> set;
     if (upload_) {
@@ -129,11 +171,10 @@ class TreeSync {
       const auto timed = client_.SetTimes(file.target, file.mtime_ns, {.if_version = remote->mod_revision});
       if (!timed && timed.error().kind == client::ErrorKind::kConflict) return false;
       if (!timed) set = std::unexpected(timed.error());
-    } else if (const auto now = StatLocal(file.target, /*follow_symlink=*/false);
-               !now || now->type != LocalStatus::Type::kFile) {
+    } else if (const auto local = OpenLocalTarget(file.target, /*directory=*/false); !local) {
       return false;
-    } else if (now->mtime_ns != file.mtime_ns || (options_.preserve && now->mode != file.mode)) {
-      set = SetLocalAttributes(file.target, options_.preserve ? std::optional(file.mode) : std::nullopt, file.mtime_ns);
+    } else if ((*local)->initial.mtime_ns != file.mtime_ns) {
+      set = (*local)->SetTime(file.mtime_ns);
     }
     // A user who may not set the time of a file may still be allowed to replace it.
     if (!set && set.error().kind == client::ErrorKind::kPermissionDenied) return false;
@@ -141,22 +182,40 @@ class TreeSync {
     return true;
   }
 
+  // On a file system that ignores case, a "new" directory may be one that is going to be deleted under another
+  // spelling.
+  void ReportAliases(const Items& new_directories) {
+    for (const PlannedItem* directory : new_directories) {
+      if (!StatLocal(directory->target, /*follow_symlink=*/false)) continue;
+      context_.Fail(directory->target, kExitConflict,
+                    "CONFLICT: it exists under another spelling, or was created meanwhile; give it this exact name");
+    }
+  }
+
   PlanSteps Steps() {
+    const CopyRules rules{.preserved = options_.preserve ? kPreserveAll : Preserved{.time = true},
+                          .mirror = true,
+                          .final_path = [this](const std::string& path) { return removals_.FinalPath(path); }};
     const UploadOptions upload{.create = {.overwrite = true,
                                           .replication = context_.options.replication,
                                           .chunk_size = context_.options.chunk_size},
-                               .preserve = options_.preserve,
-                               .keep_time = true};
-    const DownloadOptions download{.replace = true, .preserve = options_.preserve, .keep_time = true};
+                               .rules = rules};
+    const DownloadOptions download{.replace = true, .rules = rules};
     PlanSteps steps =
         upload_ ? PutSteps(context_, client_, upload) : GetSteps(context_, client_, download, options_.threads);
     steps.up_to_date = [this](const PlannedItem& file) { return UpToDate(file); };
     steps.make_directories = [this, make = std::move(steps.make_directories)](const Items& directories) {
+      if (options_.remove && !upload_) ReportAliases(directories);
       auto results = make(directories);
       for (size_t i = 0; i < results.size(); ++i) {
         if (results[i] && context_.options.json) created_.push_back(directories[i]->target);
       }
       return results;
+    };
+    steps.files_done = [this, make_durable = std::move(steps.files_done)] {
+      if (make_durable) make_durable();
+      deleted_ = removals_.Run(upload_ ? RemoteRemovalSteps(context_, client_) : LocalRemovalSteps(context_, root_));
+      for (const std::string& path : deleted_) context_.Note("deleted " + path);
     };
     return steps;
   }
@@ -177,6 +236,10 @@ class TreeSync {
     steps.failures_name_source = !upload_;
     steps.up_to_date = [this](const PlannedItem& file) { return UpToDate(file); };
     steps.copied = [this](const PlannedItem& file) { Announce("copy", file.target); };
+    steps.files_done = [this] {
+      deleted_ = removals_.Run({.remove = [](const std::string&, uint64_t) { return client::Result<>(); }});
+      for (const std::string& path : deleted_) Announce("delete", path);
+    };
     return steps;
   }
 
@@ -188,10 +251,13 @@ class TreeSync {
   client::Client& client_;
   const SyncOptions options_;
   const bool upload_;
-  std::string root_;                // of the destination
-  std::set<std::string> unsynced_;  // local directories from which something was deleted
-  Json created_ = Json::array();
-  Json deleted_ = Json::array();
+  std::string root_;          // of the destination
+  bool whole_store_ = false;  // is the source
+  DeferredRemovals removals_;
+  std::vector<std::string> created_;
+  std::vector<std::string> deleted_;
+  std::once_flag asked_for_servers_;
+  client::Result<std::set<std::string>> live_servers_;
 };
 
 }  // namespace
@@ -207,6 +273,7 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
       .Number("-t,--threads", options.threads, 1, 64, "Copy up to N large files, or batches of small ones, at once (4)")
       .Positionals("paths", paths, 2, 2,
                    "Source and destination; mark the local one with ./ or file:, or the other one with picket:");
+  AddRecursive(arguments);
   // Parse replaces a file: URI by its path, so the first answer is kept.
   std::optional<size_t> local;
   arguments.Kinds([&local](size_t index, const std::vector<std::string>& words) {
@@ -221,6 +288,10 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
         "picket:///DIR");
   }
   const bool upload = *local == 0;
+  if (options.remove && !upload && IsLocalRoot(paths[1])) {
+    return context.UsageError(fmt::format(
+        "{} is the root directory of this machine, where --delete is refused; name a directory below it", paths[1]));
+  }
   client::Client* client = upload && !options.dry_run ? context.ConnectForWriting() : context.Connect();
   if (client != nullptr) TreeSync(context, *client, options, upload).Run(paths[0], paths[1]);
   return context.Finish();

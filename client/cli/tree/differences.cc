@@ -28,7 +28,7 @@ class DifferenceWalker {
     return VisitAs(source, JoinPath(directory, BaseName(source.item.source)), existing, /*root=*/false);
   }
 
-  bool VisitAs(TreeEntry& source, const std::string& target, const TreeEntry* existing, bool root) {
+  bool VisitAs(TreeEntry& source, std::string target, const TreeEntry* existing, bool root) {
     PlannedItem& item = source.item;
     if (source.error) return sink_.Fail(item.source, *source.error);
     if (source.other_type != nullptr) return sink_.Skip(item.source, source.other_type);
@@ -37,10 +37,12 @@ class DifferenceWalker {
     if (item.directory) entries = options_.list_source(item.source);
     if (!entries) return sink_.Fail(item.source, entries.error());
     if (existing != nullptr && (existing->other_type != nullptr || existing->item.directory != item.directory)) {
-      if (const auto removed = Replace(source, *existing, root); !removed) return sink_.Fail(target, removed.error());
+      if (!options_.replaced || root) return sink_.Fail(target, TypeConflict(source, *existing, root));
+      if (sink_.context != nullptr) target = options_.replaced(*existing);
       existing = nullptr;
     }
     item.target = target;
+    if (existing != nullptr) item.existing = existing->item.attributes();
     if (!item.directory) {
       if (existing != nullptr && IsUnchanged(source, *existing)) return true;
       item.present = existing != nullptr && MayBeSame(source, *existing);
@@ -88,21 +90,15 @@ class DifferenceWalker {
   // The source has nothing of that name.
   bool Drop(const TreeEntry& entry) {
     if (Interrupted()) return false;
-    if (!options_.remove || sink_.context == nullptr) return true;
-    const auto removed = options_.remove(entry.item.source);
-    return removed || sink_.Fail(entry.item.source, removed.error());
+    if (options_.obsolete && sink_.context != nullptr) options_.obsolete(entry);
+    return true;
   }
 
-  // Makes room for a source of another type.
-  client::Result<> Replace(const TreeEntry& source, const TreeEntry& existing, bool root) {
-    if (options_.remove && !root) {
-      return sink_.context != nullptr ? options_.remove(existing.item.source) : client::Result<>();
-    }
-    return std::unexpected(client::Error{
-        .kind = client::ErrorKind::kConflict,
-        .code = "CONFLICT",
-        .message = fmt::format("it is {}, and {} is {}", TypeOf(existing), source.item.source, TypeOf(source)),
-        .next_step = root ? "move it away" : "move it away, or replace it with --delete"});
+  static client::Error TypeConflict(const TreeEntry& source, const TreeEntry& existing, bool root) {
+    return {.kind = client::ErrorKind::kConflict,
+            .code = "CONFLICT",
+            .message = fmt::format("it is {}, and {} is {}", TypeOf(existing), source.item.source, TypeOf(source)),
+            .next_step = root ? "move it away" : "move it away, or replace it with --delete"};
   }
 
   const DifferenceOptions& options_;
@@ -114,7 +110,7 @@ class DifferenceWalker {
 TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners) {
   const auto status = StatLocal(path, follow_symlink);
   if (!status) return {.item = {path, ""}, .error = status.error()};
-  TreeEntry entry{.item = ItemOf(*status, path, "", owners)};
+  TreeEntry entry{.item = ItemOf(*status, path, "", owners), .identity = status->identity.second};
   if (status->type == LocalStatus::Type::kSymlink) entry.other_type = "a symbolic link";
   if (status->type == LocalStatus::Type::kSpecial) entry.other_type = status->type_name;
   return entry;
@@ -131,7 +127,9 @@ client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& direc
   return entries;
 }
 
-TreeEntry RemoteEntry(const client::FileStatus& status) { return {.item = ItemOf(status, ""), .open = status.open}; }
+TreeEntry RemoteEntry(const client::FileStatus& status) {
+  return {.item = ItemOf(status, ""), .open = status.open, .identity = status.create_revision};
+}
 
 client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory) {
   const auto statuses = ListRemote(client, directory);

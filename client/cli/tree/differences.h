@@ -1,6 +1,6 @@
 // The walk of sync: it lists a source tree and a destination tree side by side, and gives what is to be copied.
 //
-// 1. An entry of the destination is deleted only if the listing of the source's directory was complete and does not
+// 1. An entry of the destination is obsolete only if the listing of the source's directory was complete and does not
 //    have that name, or has a file where the destination has none, or a directory where it has none.
 // 2. A name that the source has but cannot give (a symbolic link, a special file, an error) is left alone.
 // 3. Symbolic links below the two roots are never followed.
@@ -23,6 +23,7 @@ struct TreeEntry {
   const char* other_type = nullptr;         // it is neither: "a symbolic link", …
   bool open = false;                        // being written, so its length says nothing
   std::optional<client::Error> error = {};  // nothing but its name is known
+  uint64_t identity = 0;                    // the local inode number, or the revision of its creation
 };
 
 // In the order of names.
@@ -40,8 +41,10 @@ struct DifferenceOptions {
   ListTree list_target;
   bool checksum = false;    // equal lengths and times are not enough
   bool attributes = false;  // nor if mode, owner or group differ
-  // Deletes an entry below the destination's root, with everything in it. Empty: nothing is deleted.
-  std::function<client::Result<>(const std::string& path)> remove = {};
+  // For --delete, both or neither. `obsolete` gets the entries that the source does not have. `replaced` gets those
+  // that it has with another type, and returns the path to which that source is copied.
+  std::function<void(const TreeEntry&)> obsolete = {};
+  std::function<std::string(const TreeEntry&)> replaced = {};
 };
 
 // `existing` is what is at `target`, if anything. Files that may be the same, and directories that exist, are given as

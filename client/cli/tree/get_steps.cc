@@ -1,15 +1,21 @@
 #include "client/cli/tree/get_steps.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <utility>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/copy/accounts.h"
+#include "client/cli/copy/directory_steps.h"
+#include "client/cli/copy/download.h"
+#include "client/cli/copy/local_target.h"
 #include "client/cli/copy/remote_source.h"
+#include "client/cli/copy/remote_tree.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/wait_notice.h"
@@ -33,12 +39,25 @@ std::string LocalParent(const std::string& path) { return path.contains('/') ? P
 
 class Getter {
  public:
-  Getter(Context& context, client::Client& client, const DownloadOptions& options)
-      : context_(context), client_(client), options_(options) {}
+  Getter(Context& context, client::Client& client, DownloadOptions options, std::shared_ptr<Preserver> preserver)
+      : context_(context), client_(client), options_(std::move(options)), preserver_(std::move(preserver)) {}
 
-  client::Result<uint64_t> GetFile(Progress& progress, const PlannedItem& file) {
-    Tidy(file);
-    return Download(context_, client_, progress, file.source, file.target, options_);
+  client::Result<uint64_t> GetFile(Progress& progress, const PlannedItem& item) {
+    const Deferral deferral;
+    auto reader = client_.Open(item.source);
+    if (!reader) return std::unexpected(reader.error());
+    WarnIfOpen(context_, (*reader)->status());
+    client::Result<uint64_t> copied;
+    auto file = Write(item, (*reader)->status(), [&](int fd) {
+      copied = Download(client_, **reader, fd, progress, options_.streams);
+      return copied ? client::Result<>() : std::unexpected(copied.error());
+    });
+    if (!file) return std::unexpected(file.error());
+    const WaitNotice notice(context_, "the local file system to sync " + item.target);
+    if (auto committed = Committed(item, file->Commit(options_.replace)); !committed) {
+      return std::unexpected(committed.error());
+    }
+    return copied;
   }
 
   BatchResults GetBatch(Progress& progress, const Items& files) {
@@ -50,7 +69,8 @@ class Getter {
     for (size_t i = 0; i < files.size() && !Interrupted(); ++i) {
       const auto content = std::exchange(contents[i], std::nullopt);
       if (!content) continue;
-      auto file = *content ? Write(*files[i], **content) : std::unexpected(content->error());
+      const auto fill = [&](int fd) { return WriteLocalAt(fd, 0, (*content)->bytes, /*write_back=*/false); };
+      auto file = *content ? Write(*files[i], (*content)->status, fill) : std::unexpected(content->error());
       if (!file) {
         results[i] = std::unexpected(file.error());
         continue;
@@ -63,14 +83,25 @@ class Getter {
     const WaitNotice notice(context_, "the local file system to sync " + files.front()->target);
     const auto committed = PendingFile::CommitAll(pending, options_.replace);
     for (size_t i = 0; i < committed.size(); ++i) {
-      if (!committed[i]) results[indices[i]] = std::unexpected(committed[i].error());
+      if (!Committed(*files[indices[i]], committed[i])) results[indices[i]] = std::unexpected(committed[i].error());
     }
     return results;
   }
 
+  // A file that was copied got its attributes before its name. One that was up to date gets them now.
+  client::Result<> Finish(const PlannedItem& item) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (const auto written = preserved_.extract(&item)) return written.mapped();
+    }
+    const auto target = OpenLocalTarget(item.target, /*directory=*/false);
+    if (!target) return std::unexpected(target.error());
+    return preserver_->Apply(**target, item.target, item.attributes());
+  }
+
   // These two run on the thread of the walk.
-  void NoteName(const PlannedItem& item) {
-    unsynced_.insert(LocalParent(item.target));
+  void NoteName(const std::string& path) {
+    unsynced_.insert(LocalParent(path));
     if (unsynced_.size() >= kMaxUnsyncedDirectories) SyncNames();
   }
   void SyncNames() {
@@ -87,51 +118,68 @@ class Getter {
     if (tidied_.insert(directory).second) PendingFile::RemoveAbandoned(directory);
   }
 
-  client::Result<PendingFile> Write(const PlannedItem& item, const client::FileContent& content) {
+  client::Result<PendingFile> Write(const PlannedItem& item, const client::FileStatus& status,
+                                    const std::function<client::Result<>(int fd)>& fill) {
     Tidy(item);
-    auto file = PendingFile::Create(item.target);
+    const Preserved& preserved = options_.rules.preserved;
+    const Attributes source = ItemOf(status, "").attributes();
+    auto file = BeginLocalCopy(item.target, preserved.mode ? 0600 : preserver_->NewMode(source));
     if (!file) return file;
-    auto written = WriteLocalAt(file->fd(), 0, content.bytes, /*write_back=*/false);
-    if (written) written = KeepAttributes(*file, content.status, options_);
+    auto written = fill(file->fd());
+    if (written && options_.replace) written = InheritLocalAttributes(file->fd(), item.target, !preserved.mode);
     if (!written) return std::unexpected(written.error());
+    if (!preserved.time) return file;
+    const auto target = LocalTargetOf(file->fd());
+    if (!target) return std::unexpected(target.error());
+    auto applied = preserver_->Apply(**target, item.target, source);
+    if (preserved.mode) {
+      const std::lock_guard lock(mutex_);
+      preserved_[&item] = std::move(applied);
+    } else if (!applied) {
+      return std::unexpected(applied.error());
+    }
     return file;
+  }
+
+  client::Result<> Committed(const PlannedItem& item, client::Result<> result) {
+    const std::lock_guard lock(mutex_);
+    if (!result) preserved_.erase(&item);
+    return result;
   }
 
   Context& context_;
   client::Client& client_;
   const DownloadOptions options_;
+  const std::shared_ptr<Preserver> preserver_;
   std::set<std::string> unsynced_;  // directories that have new names
   std::mutex mutex_;
   std::set<std::string> tidied_;
+  std::map<const PlannedItem*, client::Result<>> preserved_;  // of files that are written and not yet finished
 };
 
 }  // namespace
 
 PlanSteps GetSteps(Context& context, client::Client& client, const DownloadOptions& options, uint32_t workers) {
-  const auto getter = std::make_shared<Getter>(context, client, options);
-  PlanSteps steps;
-  steps.make_directories = [getter](const Items& directories) {
-    std::vector<client::Result<>> results;
-    for (const PlannedItem* directory : directories) {
-      results.push_back(MakeLocalDirectory(directory->target));
-      getter->NoteName(*directory);
+  const auto preserver = std::make_shared<Preserver>(context, options.rules, client.user());
+  const auto getter = std::make_shared<Getter>(context, client, options, preserver);
+  const auto make = [getter](const std::vector<std::string>& paths, uint32_t mode) {
+    std::vector<client::Result<bool>> results;
+    for (const std::string& path : paths) {
+      results.push_back(MakeLocalDirectory(path, mode));
+      getter->NoteName(path);
     }
     return results;
   };
+  const auto open = [](const std::string& path) { return OpenLocalTarget(path, /*directory=*/true); };
+  PlanSteps steps = DirectorySteps(context, {make, open, LocalUserName(geteuid())}, preserver);
   steps.copy_file = [getter](Progress& progress, const PlannedItem& file) { return getter->GetFile(progress, file); };
   steps.copy_batch = [getter](Progress& progress, const Items& files) { return getter->GetBatch(progress, files); };
   steps.batch_files = BatchFilesFor(workers);
   steps.failures_name_source = true;
-  steps.copied = [getter](const PlannedItem& file) { getter->NoteName(file); };
-  steps.end = [getter] { getter->SyncNames(); };
-  if (options.preserve) {
-    steps.finish_directory = [](const PlannedItem& directory) {
-      // Through "/." a destination that is a symbolic link to a directory is followed.
-      const client::Result<> owned = SetLocalOwner(directory.target + "/.", directory.owner, directory.group);
-      const client::Result<> set = SetLocalAttributes(directory.target, directory.mode, directory.mtime_ns);
-      return set ? owned : set;
-    };
-    steps.finish_file = [](const PlannedItem& file) { return SetLocalOwner(file.target, file.owner, file.group); };
+  steps.copied = [getter](const PlannedItem& file) { getter->NoteName(file.target); };
+  steps.files_done = [getter] { getter->SyncNames(); };
+  if (options.rules.preserved.mode) {
+    steps.finish_file = [getter](const PlannedItem& file) { return getter->Finish(file); };
   }
   return steps;
 }

@@ -1,14 +1,20 @@
 // How get and sync copy files out of the store. A file is durable before it gets its name, and the names are durable
-// when the plan ends.
+// after PlanSteps::files_done.
 #pragma once
 
 #include <cstdint>
 
-#include "client/cli/copy/download.h"
+#include "client/cli/copy/copy_rules.h"
 #include "client/cli/copy/plan.h"
 #include "picket/client.h"
 
 namespace picket::cli {
+
+struct DownloadOptions {
+  bool replace = false;
+  CopyRules rules = {};
+  uint32_t streams = 1;  // ranges of one file that are read at once
+};
 
 // `workers` as for RunPlan. Raises the process's limit of open files, since a batch keeps its files open.
 PlanSteps GetSteps(Context& context, client::Client& client, const DownloadOptions& options, uint32_t workers);

@@ -2,10 +2,13 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -36,17 +39,20 @@ client::Result<> RemoveAt(int parent, const std::string& name, const std::string
   while (const dirent* entry = readdir(directory.get())) {
     if (IsPlainName(entry->d_name)) names.emplace_back(entry->d_name);
   }
+  struct stat st{};
+  const bool made_writable =
+      fstat(fd, &st) == 0 && (st.st_mode & S_IRWXU) != S_IRWXU && fchmod(fd, st.st_mode | S_IRWXU) == 0;
+  client::Result<> removed;
   for (const std::string& below : names) {
-    if (auto removed = RemoveAt(fd, below, JoinPath(path, below)); !removed) return removed;
+    if (removed) removed = RemoveAt(fd, below, JoinPath(path, below));
   }
-  if (unlinkat(parent, name.c_str(), AT_REMOVEDIR) != 0) return failed();
-  return {};
+  if (removed && unlinkat(parent, name.c_str(), AT_REMOVEDIR) != 0) removed = failed();
+  if (!removed && made_writable) fchmod(fd, st.st_mode);
+  return removed;
 }
 
-}  // namespace
-
-client::Result<> RemoveLocalBelow(const std::string& root, const std::string& relative) {
-  const std::string path = JoinPath(root, relative);
+client::Result<> RemoveLocalBelow(const std::string& root, const std::string& path) {
+  const std::string relative = path.substr(JoinPath(root, "").size());
   LocalFd parent(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   for (std::string_view rest = relative; parent;) {
     const std::string name(rest.substr(0, rest.find('/')));
@@ -59,6 +65,31 @@ client::Result<> RemoveLocalBelow(const std::string& root, const std::string& re
   }
   if (errno == ENOENT) return {};
   return std::unexpected(LocalError(errno, path));
+}
+
+}  // namespace
+
+RemovalSteps LocalRemovalSteps(Context& context, const std::string& root) {
+  const auto changed = std::make_shared<std::set<std::string>>();
+  RemovalSteps steps;
+  steps.remove = [root, changed](const std::string& path, uint64_t identity) -> client::Result<> {
+    if (const auto now = StatLocal(path, /*follow_symlink=*/false); now && now->identity.second != identity) {
+      return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
+                                           .code = "CONFLICT",
+                                           .message = "not deleted, because it was replaced during the copy",
+                                           .next_step = "run the command again"});
+    }
+    changed->insert(ParentPath(path));
+    return RemoveLocalBelow(root, path);
+  };
+  steps.discard = [root](const std::string& path) { return RemoveLocalBelow(root, path); };
+  steps.rename = [](const std::string& from, const std::string& to) {
+    return std::rename(from.c_str(), to.c_str()) == 0 ? client::Result<>() : std::unexpected(LocalError(errno, to));
+  };
+  steps.end = [&context, changed] {
+    for (const client::Error& error : SyncLocalDirectories(*changed)) context.Fail("", error);
+  };
+  return steps;
 }
 
 }  // namespace picket::cli

@@ -3,12 +3,12 @@
 
 #include <string>
 
-#include "picket/status.h"
+#include "client/cli/tree/deferred_removals.h"
 
 namespace picket::cli {
 
-// Removes root/relative with everything in it. A symbolic link below `root` is removed itself, and never followed.
-// What does not exist counts as removed. The removal is not synced.
-client::Result<> RemoveLocalBelow(const std::string& root, const std::string& relative);
+// For paths below `root`. A symbolic link is removed itself, and never followed. As with rsync, the user's own
+// read-only directories are removed too.
+RemovalSteps LocalRemovalSteps(Context& context, const std::string& root);
 
 }  // namespace picket::cli

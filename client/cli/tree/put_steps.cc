@@ -3,26 +3,42 @@
 #include <utility>
 
 #include "client/cli/copy/local_source.h"
-#include "client/cli/copy/remote_tree.h"
+#include "client/cli/copy/remote_target.h"
 #include "client/cli/copy/upload.h"
+#include "client/cli/shell/interrupt.h"
 
 namespace picket::cli {
 namespace {
 
-client::CreateOptions CreateOptionsFor(const UploadOptions& options, const PlannedItem& file) {
-  client::CreateOptions create = options.create;
-  create.expected_bytes = file.length;
-  if (options.preserve) create.mode = file.mode;
-  if (options.preserve || options.keep_time) create.mtime_ns = file.mtime_ns;
-  return create;
+constexpr uint32_t kOwnerWrite = 0200;
+
+// rsync replaces such a file, but the master wants write permission for that.
+bool ReplacesOwnReadOnlyFile(const client::Client& client, const PlannedItem& file) {
+  return file.existing && (file.existing->mode & kOwnerWrite) == 0 && file.existing->owner == client.user();
+}
+
+// Runs `replace` while the owner may write to `path`.
+client::Result<client::FileStatus> WhileWritable(Context& context, client::Client& client, const std::string& path,
+                                                 const std::function<client::Result<client::FileStatus>()>& replace) {
+  const Deferral deferral;
+  auto old = client.Stat(path);
+  if (!old) return old;
+  const client::Conditions same{.if_revision = old->create_revision};
+  if (auto writable = client.SetMode(path, old->mode | kOwnerWrite, same); !writable) return writable;
+  auto replaced = replace();
+  if (!replaced && !client.SetMode(path, old->mode, same)) context.Warn(path, "it may still be writable for its owner");
+  return replaced;
 }
 
 client::Result<uint64_t> PutFile(Context& context, client::Client& client, const UploadOptions& options,
                                  Progress& progress, const PlannedItem& file) {
   auto input = LocalSource::Open(file.source);
   if (!input) return std::unexpected(input.error());
+  const auto create = OptionsForCopies(context, client, options.rules, options.create, {&file}).front();
+  if (!create) return std::unexpected(create.error());
+  const auto upload = [&] { return Upload(context, client, progress, ByteSourceOf(&*input), file.target, *create); };
   const auto closed =
-      Upload(context, client, progress, ByteSourceOf(&*input), file.target, CreateOptionsFor(options, file));
+      ReplacesOwnReadOnlyFile(client, file) ? WhileWritable(context, client, file.target, upload) : upload();
   if (!closed) return std::unexpected(closed.error());
   return closed->length;
 }
@@ -45,13 +61,15 @@ client::Result<std::string> ReadSmallFile(const PlannedItem& file) {
 
 BatchResults PutBatch(Context& context, client::Client& client, const UploadOptions& options, Progress& progress,
                       const Items& files) {
+  auto creates = OptionsForCopies(context, client, options.rules, options.create, files);
   UploadBatch batch(files.size());
   for (size_t i = 0; i < files.size(); ++i) {
-    auto bytes = ReadSmallFile(*files[i]);
+    if (ReplacesOwnReadOnlyFile(client, *files[i])) continue;
+    auto bytes = creates[i] ? ReadSmallFile(*files[i]) : std::unexpected(creates[i].error());
     if (!bytes) {
       batch.Fail(i, bytes.error());
     } else if (bytes->size() <= files[i]->length) {
-      batch.Add(i, {files[i]->target, std::move(*bytes), CreateOptionsFor(options, *files[i])});
+      batch.Add(i, {files[i]->target, std::move(*bytes), std::move(*creates[i])});
     }
   }
   return std::move(batch).Write(context, client, progress);
@@ -60,18 +78,13 @@ BatchResults PutBatch(Context& context, client::Client& client, const UploadOpti
 }  // namespace
 
 PlanSteps PutSteps(Context& context, client::Client& client, const UploadOptions& options) {
-  PlanSteps steps;
-  steps.make_directories = [&client](const Items& directories) { return EnsureDirectories(client, directories); };
+  PlanSteps steps = RemoteTargetSteps(context, client, options.rules);
   steps.copy_file = [&context, &client, options](Progress& progress, const PlannedItem& file) {
     return PutFile(context, client, options, progress, file);
   };
   steps.copy_batch = [&context, &client, options](Progress& progress, const Items& files) {
     return PutBatch(context, client, options, progress, files);
   };
-  if (options.preserve) {
-    steps.finish_directory = [&client](const PlannedItem& item) { return SetAttributes(client, item); };
-    steps.finish_file = steps.finish_directory;
-  }
   return steps;
 }
 

@@ -1,6 +1,7 @@
 // How put and sync copy local files into the store.
 #pragma once
 
+#include "client/cli/copy/copy_rules.h"
 #include "client/cli/copy/plan.h"
 #include "picket/client.h"
 
@@ -8,8 +9,7 @@ namespace picket::cli {
 
 struct UploadOptions {
   client::CreateOptions create;
-  bool preserve = false;  // mode, modification time, owner and group
-  bool keep_time = false;
+  CopyRules rules = {};
 };
 
 PlanSteps PutSteps(Context& context, client::Client& client, const UploadOptions& options);

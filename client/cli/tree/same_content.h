@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "picket/client.h"
@@ -9,7 +10,8 @@
 namespace picket::cli {
 
 // False also if the file in the store is open, or either is missing. The digests are CRC32C: they detect accidents, not
-// forgeries.
-client::Result<bool> HasSameContent(client::Client& client, const std::string& local, const client::FileStatus& remote);
+// forgeries. With `live_servers`, also false if a chunk has no good replica on any of them.
+client::Result<bool> HasSameContent(client::Client& client, const std::string& local, const client::FileStatus& remote,
+                                    const std::set<std::string>* live_servers);
 
 }  // namespace picket::cli

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "client/cli/copy/local_target.h"
+
 namespace picket::cli {
 namespace {
 
@@ -40,7 +42,7 @@ TEST_F(LocalFileTest, PendingFileAppearsWhenItIsComplete) {
     ASSERT_TRUE(WriteLocalAt(file->fd(), 3, {"def", 3}));
     ASSERT_TRUE(WriteLocalAt(file->fd(), 0, {"abc", 3}));
     EXPECT_FALSE(fs::exists(Path("out")));
-    ASSERT_TRUE(file->SetAttributes({.mode = 0600, .mtime_ns = 1'700'000'000'000'000'005}));
+    ASSERT_TRUE(LocalTargetOf(file->fd()).value()->SetTime(1'700'000'000'000'000'005));
     ASSERT_TRUE(file->Commit(false));
   }
   EXPECT_EQ(Read("out"), "abcdef");
@@ -76,15 +78,22 @@ TEST_F(LocalFileTest, PendingFileReplacesOnlyWhenAsked) {
 }
 
 TEST_F(LocalFileTest, WhatAKilledProcessLeftBehindIsTidiedUp) {
-  Write(".picket-get-abandon", "half");
-  Write(".picket-gets", "mine");
+  std::string abandoned;
+  {
+    const auto killed = PendingFile::Create(Path("out"));
+    abandoned = ListLocal(dir_)->front();
+  }
+  Write(abandoned, "half");
+  for (const char* name : {".picket-gets", ".picket-get-", ".picket-get-notes1", ".picket-get-0123456789abcdef01234567"}) {
+    Write(name, "mine");
+  }
   auto file = PendingFile::Create(Path("out"));
   ASSERT_TRUE(file);
   PendingFile::RemoveAbandoned(dir_);
-  EXPECT_FALSE(fs::exists(Path(".picket-get-abandon")));
+  EXPECT_FALSE(fs::exists(Path(abandoned)));
   EXPECT_TRUE(fs::exists(Path(".picket-gets")));
   ASSERT_TRUE(file->Commit(false)) << "what is being written was left alone";
-  EXPECT_EQ(Entries(), 2u);
+  EXPECT_EQ(Entries(), 5u);
 }
 
 TEST_F(LocalFileTest, TellsTypesApart) {

@@ -1,0 +1,128 @@
+#include "client/cli/copy/local_target.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/limits.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "client/cli/copy/accounts.h"
+
+namespace picket::cli {
+namespace {
+
+constexpr int64_t kSecondNs = 1'000'000'000;
+constexpr const char* kAclAttribute = "system.posix_acl_access";
+constexpr auto kUnchangedId = static_cast<uid_t>(-1);
+
+client::Result<> ResultOfCall(int returned, std::string_view action) {
+  if (returned == 0) return {};
+  return std::unexpected(LocalError(errno, action));
+}
+
+class LocalTarget final : public AttributeTarget {
+ public:
+  LocalTarget(int fd, LocalFd owned) : fd_(fd), owned_(std::move(owned)) {}
+
+  static client::Result<std::unique_ptr<AttributeTarget>> Of(int fd, LocalFd owned) {
+    struct stat st{};
+    if (fstat(fd, &st) != 0) return std::unexpected(LocalError(errno, "reading the attributes"));
+    auto target = std::make_unique<LocalTarget>(fd, std::move(owned));
+    target->initial = {st.st_mode & 07777, st.st_mtim.tv_sec * kSecondNs + st.st_mtim.tv_nsec, LocalUserName(st.st_uid),
+                       LocalGroupName(st.st_gid), S_ISDIR(st.st_mode)};
+    return target;
+  }
+
+  client::Result<> SetMode(uint32_t mode) override { return ResultOfCall(fchmod(fd_, mode), "setting the mode"); }
+  client::Result<> SetTime(int64_t mtime_ns) override {
+    const int64_t nanos = (mtime_ns % kSecondNs + kSecondNs) % kSecondNs;
+    const timespec time{.tv_sec = (mtime_ns - nanos) / kSecondNs, .tv_nsec = nanos};
+    const timespec times[2] = {time, time};
+    return ResultOfCall(futimens(fd_, times), "setting the times");
+  }
+  client::Result<> SetOwner(const std::string& owner) override {
+    const auto id = LocalUserId(owner);
+    return id ? ResultOfCall(fchown(fd_, *id, kUnchangedId), "setting the owner") : Unknown("user", owner);
+  }
+  client::Result<> SetGroup(const std::string& group) override {
+    const auto id = LocalGroupId(group);
+    return id ? ResultOfCall(fchown(fd_, kUnchangedId, *id), "setting the group") : Unknown("group", group);
+  }
+
+ private:
+  static client::Result<> Unknown(std::string_view what, const std::string& name) {
+    // An ordinary user could not set it if it existed.
+    return std::unexpected(
+        client::Error{.kind = geteuid() == 0 ? client::ErrorKind::kInternal : client::ErrorKind::kPermissionDenied,
+                      .code = "LOCAL",
+                      .message = fmt::format("this machine has no {} '{}'", what, name)});
+  }
+
+  const int fd_;
+  const LocalFd owned_;
+};
+
+bool CopyLocalXattr(const std::string& from, int to, const char* name) {
+  std::string value(XATTR_SIZE_MAX, '\0');
+  const ssize_t size = lgetxattr(from.c_str(), name, value.data(), value.size());
+  return size >= 0 && fsetxattr(to, name, value.data(), static_cast<size_t>(size), 0) == 0;
+}
+
+client::Result<> CopyUserXattrs(const std::string& from, int to) {
+  if (llistxattr(from.c_str(), nullptr, 0) <= 0) return {};
+  std::string names(XATTR_LIST_MAX, '\0');
+  const ssize_t size = llistxattr(from.c_str(), names.data(), names.size());
+  for (size_t at = 0; std::cmp_less(at, size); at = names.find('\0', at) + 1) {
+    const char* const name = &names[at];
+    // A user may replace a file without being allowed to read it.
+    if (std::string_view(name).starts_with("user.") && !CopyLocalXattr(from, to, name) && errno != EACCES) {
+      return std::unexpected(LocalError(errno, "keeping the extended attributes"));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+client::Result<std::unique_ptr<AttributeTarget>> LocalTargetOf(int fd) { return LocalTarget::Of(fd, LocalFd()); }
+
+client::Result<std::unique_ptr<AttributeTarget>> OpenLocalTarget(const std::string& path, bool directory) {
+  const int fd =
+      open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC | (directory ? O_DIRECTORY : O_NONBLOCK));
+  if (fd < 0) return std::unexpected(LocalError(errno, path));
+  return LocalTarget::Of(fd, LocalFd(fd));
+}
+
+client::Result<PendingFile> BeginLocalCopy(const std::string& path, uint32_t new_mode) {
+  const auto old = StatLocal(path, /*follow_symlink=*/false);
+  if (old && old->type == LocalStatus::Type::kSpecial) {
+    return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
+                                         .code = "CONFLICT",
+                                         .message = fmt::format("{} is {}", path, old->type_name),
+                                         .next_step = "move it away"});
+  }
+  return PendingFile::Create(path, old && old->type == LocalStatus::Type::kFile ? 0600 : new_mode);
+}
+
+client::Result<> InheritLocalAttributes(int fd, const std::string& path, bool permissions) {
+  struct stat old{};
+  if (lstat(path.c_str(), &old) != 0 || !S_ISREG(old.st_mode)) return {};
+  if (auto copied = CopyUserXattrs(path, fd); !copied || !permissions) return copied;
+  uint32_t mode = old.st_mode & 07777;
+  const bool has_group = fchown(fd, kUnchangedId, old.st_gid) == 0;
+  if (!has_group) mode = ModeForAnyGroup(mode);
+  if (fchown(fd, old.st_uid, kUnchangedId) != 0) mode &= ~kSetIdBits;
+  // With an ACL, the mode's group bits are its mask (acl(5)), so they are right only together with the same ACL.
+  if (lgetxattr(path.c_str(), kAclAttribute, nullptr, 0) <= 0) {
+    fremovexattr(fd, kAclAttribute);
+  } else if (!has_group || !CopyLocalXattr(path, fd, kAclAttribute)) {
+    mode &= 0700;
+  }
+  return ResultOfCall(fchmod(fd, mode), "setting the mode");
+}
+
+}  // namespace picket::cli

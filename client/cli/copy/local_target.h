@@ -1,0 +1,25 @@
+// Local files and directories as the destination of a copy.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/cli/copy/attributes.h"
+#include "client/cli/copy/local_file.h"
+
+namespace picket::cli {
+
+// `fd` must outlive the result.
+client::Result<std::unique_ptr<AttributeTarget>> LocalTargetOf(int fd);
+// A symbolic link is refused, unless the path ends with a slash.
+client::Result<std::unique_ptr<AttributeTarget>> OpenLocalTarget(const std::string& path, bool directory);
+
+// Begins a copy at `path`. It has `new_mode` less the umask, or is private if it is going to replace a file. A device,
+// pipe or socket is not replaced.
+client::Result<PendingFile> BeginLocalCopy(const std::string& path, uint32_t new_mode);
+
+// If `path` is a regular file, gives `fd` its user attributes, and with `permissions` its owner, group, mode and ACL.
+// If the group cannot be kept, the new one gets no more rights than the others.
+client::Result<> InheritLocalAttributes(int fd, const std::string& path, bool permissions);
+
+}  // namespace picket::cli

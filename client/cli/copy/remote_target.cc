@@ -1,0 +1,129 @@
+#include "client/cli/copy/remote_target.h"
+
+#include <memory>
+#include <utility>
+
+#include "client/cli/copy/directory_steps.h"
+
+namespace picket::cli {
+namespace {
+
+class RemoteTarget final : public AttributeTarget {
+ public:
+  RemoteTarget(client::Client& client, const client::FileStatus& status)
+      : client_(client), path_(status.path), same_{.if_revision = status.create_revision} {
+    initial = {status.mode, status.mtime_ns, status.owner, status.group, status.type == client::FileType::kDirectory};
+  }
+
+  static client::Result<std::unique_ptr<AttributeTarget>> Open(client::Client& client, const std::string& path) {
+    const auto status = client.Stat(path);
+    if (!status) return std::unexpected(status.error());
+    return std::make_unique<RemoteTarget>(client, *status);
+  }
+
+  client::Result<> SetMode(uint32_t mode) override { return Done(client_.SetMode(path_, mode, same_)); }
+  client::Result<> SetTime(int64_t mtime_ns) override { return Done(client_.SetTimes(path_, mtime_ns, same_)); }
+  client::Result<> SetOwner(const std::string& name) override { return Done(client_.SetOwner(path_, name, "", same_)); }
+  client::Result<> SetGroup(const std::string& name) override { return Done(client_.SetOwner(path_, "", name, same_)); }
+
+ private:
+  static client::Result<> Done(const client::Result<client::FileStatus>& changed) {
+    return changed ? client::Result<>() : std::unexpected(changed.error());
+  }
+
+  client::Client& client_;
+  const std::string path_;
+  const client::Conditions same_;
+};
+
+std::vector<client::Result<bool>> MakeRemoteDirectories(client::Client& client, const std::vector<std::string>& paths,
+                                                        uint32_t mode) {
+  const auto made = client.MkdirMany(paths, /*parents=*/false, WithoutUmask(mode));
+  std::vector<client::Result<bool>> results(paths.size(), true);
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (made[i]) continue;
+    results[i] = std::unexpected(made[i].error());
+    if (made[i].error().kind != client::ErrorKind::kAlreadyExists) continue;
+    const auto there = client.Stat(paths[i]);
+    if (there && there->type == client::FileType::kDirectory) results[i] = false;
+  }
+  return results;
+}
+
+client::Result<> CopyRemoteXattrs(client::Client& client, const PlannedItem& item) {
+  const auto xattrs = client.Xattrs(item.source);
+  if (!xattrs) return std::unexpected(xattrs.error());
+  for (const client::Xattr& xattr : *xattrs) {
+    if (auto set = client.SetXattr(item.target, xattr); !set) return set;
+  }
+  return {};
+}
+
+}  // namespace
+
+PlanSteps RemoteTargetSteps(Context& context, client::Client& client, const CopyRules& rules) {
+  const auto preserver = std::make_shared<Preserver>(context, rules, client.user());
+  PlanSteps steps = DirectorySteps(context,
+                                   {.make = std::bind_front(MakeRemoteDirectories, std::ref(client)),
+                                    .open = std::bind_front(RemoteTarget::Open, std::ref(client)),
+                                    .user = client.user()},
+                                   preserver);
+  const bool all_files = steps.finish_directory != nullptr;
+  if (all_files || rules.preserved.time) {
+    steps.finish_file = [&client, preserver, all_files](const PlannedItem& file) -> client::Result<> {
+      // A file is created with its time, but there 0 means "now".
+      if (!all_files && file.mtime_ns != 0) return {};
+      const auto target = RemoteTarget::Open(client, file.target);
+      if (!target) return std::unexpected(target.error());
+      return preserver->Apply(**target, file.target, file.attributes());
+    };
+  }
+  if (!rules.preserved.xattrs) return steps;
+  for (auto* step : {&steps.finish_file, &steps.finish_directory}) {
+    *step = [&client, rest = *step](const PlannedItem& item) {
+      const auto copied = CopyRemoteXattrs(client, item);
+      const auto finished = rest ? rest(item) : client::Result<>();
+      return copied ? finished : copied;
+    };
+  }
+  return steps;
+}
+
+std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Context& context, client::Client& client,
+                                                                    const CopyRules& rules,
+                                                                    const client::CreateOptions& base,
+                                                                    const Items& files) {
+  const Preserved& preserved = rules.preserved;
+  std::vector<client::Result<client::CreateOptions>> results(files.size(), base);
+  std::vector<std::string> paths;
+  std::vector<size_t> indices;
+  for (size_t i = 0; i < files.size(); ++i) {
+    const PlannedItem& file = *files[i];
+    client::CreateOptions& create = *results[i];
+    create.expected_bytes = file.length;
+    // Setting an extended attribute needs write permission.
+    create.mode = preserved.mode ? ModeForAnyGroup(file.mode) | (preserved.xattrs ? 0200 : 0)
+                                 : WithoutUmask(NewCopyMode(context.options, file.attributes(), rules.mirror));
+    if (preserved.time) create.mtime_ns = file.mtime_ns;
+    if (!base.overwrite || (rules.mirror && !file.existing)) continue;
+    paths.push_back(file.target);
+    indices.push_back(i);
+  }
+  if (paths.empty()) return results;
+  const auto statuses = client.StatMany(paths);
+  for (size_t k = 0; k < indices.size(); ++k) {
+    const auto& old = statuses[k];
+    if (!old && old.error().kind != client::ErrorKind::kNotFound) results[indices[k]] = std::unexpected(old.error());
+    if (!old || old->type != client::FileType::kFile) continue;
+    client::CreateOptions& create = *results[indices[k]];
+    if (create.replication == 0) create.replication = old->replication;
+    if (create.chunk_size == 0) create.chunk_size = old->chunk_size;
+    if (!rules.keep_existing) continue;
+    if (!preserved.mode) create.mode = preserved.owner ? old->mode & ~kSetIdBits : old->mode;
+    // An owner who is about to lose the file must not see the new content.
+    create.keep_attributes = !preserved.owner || old->owner == files[indices[k]]->owner || old->owner == client.user();
+  }
+  return results;
+}
+
+}  // namespace picket::cli

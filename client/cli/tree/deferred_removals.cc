@@ -1,0 +1,63 @@
+#include "client/cli/tree/deferred_removals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <random>
+
+#include "common/base/mutation.h"
+
+namespace picket::cli {
+
+DeferredRemovals::DeferredRemovals(Context& context)
+    : context_(context), marker_(fmt::format("/.picket-sync-{:08x}-", std::random_device{}())) {}
+
+void DeferredRemovals::Add(const std::string& path, uint64_t identity) { removals_.push_back({path, identity}); }
+
+std::string DeferredRemovals::AddReplaced(const std::string& path, uint64_t identity) {
+  if (!deferral_) deferral_.emplace();
+  std::string temporary = fmt::format("{}{}{}", path.substr(0, path.rfind('/')), marker_, removals_.size());
+  removals_.push_back({path, identity, temporary});
+  return temporary;
+}
+
+std::vector<std::string> DeferredRemovals::Run(const RemovalSteps& steps) {
+  const bool copied_all = !context_.HasFailed() || PICKET_MUTANT(sync_deletes_after_success);
+  if (!copied_all && !removals_.empty()) {
+    context_.Warn("", "nothing was deleted, because of the errors above; correct them and run it again");
+  }
+  bool available = true;
+  const auto succeeded = [&](const std::string& path, const client::Result<>& result) {
+    if (result) return true;
+    context_.Fail(path, result.error());
+    available = ExitCodeOf(result.error().kind) != kExitUnavailable;
+    return false;
+  };
+  std::vector<std::string> removed;
+  for (const auto& [path, identity, replacement] : removals_) {
+    if (!available) break;
+    if (copied_all && !Interrupted() && succeeded(path, steps.remove(path, identity))) {
+      context_.Succeed();
+      removed.push_back(path);
+      if (replacement.empty()) continue;
+      renamed_[replacement] = succeeded(replacement, steps.rename(replacement, path)) ? path : replacement;
+    } else if (!replacement.empty() && available) {
+      context_.Warn(path, "it was not replaced");
+      succeeded(replacement, steps.discard(replacement));
+    }
+  }
+  if (steps.end) steps.end();
+  deferral_.reset();
+  return removed;
+}
+
+std::optional<std::string> DeferredRemovals::FinalPath(const std::string& target) const {
+  const size_t begin = target.find(marker_);
+  if (begin == std::string::npos) return target;
+  const size_t end = std::min(target.find('/', begin + 1), target.size());
+  const auto renamed = renamed_.find(target.substr(0, end));
+  if (renamed == renamed_.end()) return std::nullopt;
+  return renamed->second + target.substr(end);
+}
+
+}  // namespace picket::cli

@@ -1,0 +1,208 @@
+"""A copy never destroys what it cannot replace, and never widens access."""
+
+import errno
+import http.client
+import os
+import pathlib
+import signal
+import socket
+import stat
+import struct
+import unittest
+
+from copy_fixture import IS_ROOT, ME, ORDINARY, CopyTest, contents, local_state
+from harness import EXIT_CONFLICT, EXIT_PARTIAL, EXIT_USAGE, MIB, eventually, main
+
+needs_root = unittest.skipUnless(IS_ROOT, "needs root")
+
+
+class SafetyTest(CopyTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.begin(self._testMethodName, ME)
+        self.top = f"{self.remote}/s"
+
+    def write(self, name: str, content: bytes = b"x", mode: int = 0o644) -> pathlib.Path:
+        path = self.local / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(content)
+        path.chmod(mode)
+        return path
+
+    def mode(self, name: str) -> int:
+        if name.startswith("/"):
+            return self.stored_state(name)["."].mode
+        return stat.S_IMODE((self.local / name).stat().st_mode)
+
+
+class Safety(SafetyTest):
+    settings = CopyTest.settings | {"gateways": 1}
+
+    def test_a_root_is_not_named_by_accident(self) -> None:
+        for uri in ("file://", "FILE://localhost"):
+            self.assertIn("no path", self.picket("sync", "--dry-run", "--delete", self.remote, uri, code=EXIT_USAGE))
+        for uri in ("picket://", "hdfs://", f"picket://{self.master}"):
+            for args in (["sync", "--dry-run", "--delete", "."], ["cp", self.remote], ["mv", self.remote], ["mkdir"]):
+                self.assertIn("no path", self.picket(*args, uri, code=EXIT_USAGE))
+        self.assertIn(self.remote, self.picket("ls", "-la", f"picket://{self.master}"))
+        (self.local / "link").symlink_to("/")
+        for root in ("/", "//", "/usr/..", "file:///", "file:/%2e", "./link", "../" * 30):
+            said = self.picket("sync", "--dry-run", "--delete", f"picket:{self.remote}", root, code=EXIT_USAGE)
+            self.assertIn("root directory", said)
+
+    def test_nothing_is_deleted_or_replaced_after_an_error(self) -> None:
+        for name in ("s/old", "s/to-file/f", "s/to-directory", "new/to-file", "new/to-directory/f", "new/unreadable"):
+            self.write(name)
+        self.picket("sync", "./s", self.top)
+        before = self.stored_state(self.top).keys()
+        said = self.picket("sync", "--delete", "./new", self.top, rule="read */unreadable eio", code=EXIT_PARTIAL)
+        self.assertIn("nothing was deleted", said)
+        self.assertEqual(self.stored_state(self.top).keys(), before)
+        self.picket("sync", "--delete", "./new", self.top)
+        self.picket("sync", "--delete", self.top, "./s", rule="write */.picket-get-* enospc", code=EXIT_PARTIAL)
+        self.assertEqual(local_state(self.local / "s").keys(), before)
+
+    def test_get_leaves_other_files_links_and_pipes_alone(self) -> None:
+        for name in ("s/d/f", "s/g", "s/pipe"):
+            self.write(name)
+        self.picket("put", "s", self.top)
+        own = [self.write(name, b"mine") for name in ("into/s/.picket-get-notes", "outside/f")]
+        (self.local / "outside").chmod(0o700)
+        (self.local / "into/s/d").symlink_to(self.local / "outside")
+        os.mkfifo(self.local / "into/s/pipe")
+        self.picket("get", "-fp", self.top, "into", code=EXIT_PARTIAL)
+        self.assertEqual(([path.read_bytes() for path in own], self.mode("outside")), ([b"mine"] * 2, 0o700))
+        self.assertTrue((self.local / "into/s/pipe").is_fifo())
+        self.picket("get", "-f", f"{self.top}/pipe", "into/s", code=EXIT_CONFLICT)
+        self.picket("sync", "-p", "--delete", self.top, "./into/s/d")
+        self.assertEqual(local_state(self.local / "outside"), self.stored_state(self.top))
+
+    def test_cp_does_not_overwrite_its_own_source(self) -> None:
+        self.write("s/s/f", b"outer")
+        self.write("s/s/s/f", b"inner")
+        self.picket("put", "s", self.top)
+        self.picket("cp", "-f", f"{self.top}/s", self.remote, code=EXIT_USAGE)
+        self.assertEqual(self.cluster.ok("cat", f"{self.top}/s/f").out, "outer")
+
+    def test_webhdfs_stores_only_whole_and_plain_bodies(self) -> None:
+        self.picket("put", self.write("s", b"old"), self.top)
+        address = self.cluster.status()["webhdfs"].removeprefix("http://")
+        url = f"/webhdfs/v1{self.top}?user.name={ME.pw_name}&overwrite=true&op="
+        requests = [(method, op + step, header) for method, op in (("PUT", "CREATE"), ("POST", "APPEND"))
+                    for step in ("", "&datanode=true")
+                    for header in ({"Content-Range": "bytes 3-6/7"}, {"Content-Encoding": "gzip"})]
+        for method, op, headers in [*requests, ("PUT", "CREATE&datanode=true&offset=3", {})]:
+            connection = http.client.HTTPConnection(address, timeout=60)
+            self.addCleanup(connection.close)
+            connection.request(method, url + op, b"tail", headers)
+            self.assertEqual(connection.getresponse().status, 400, (op, headers))
+        for framing in ("Content-Length: 99", f"Content-Length: {2 * MIB}", "Transfer-Encoding: chunked"):
+            with socket.create_connection(("127.0.0.1", int(address.rpartition(":")[2])), 60) as peer:
+                peer.sendall(f"PUT {url}CREATE&datanode=true HTTP/1.1\r\nHost: {address}\r\n{framing}\r\n\r\n"
+                             "4\r\npart\r\n".encode())
+                peer.shutdown(socket.SHUT_WR)
+                self.assertFalse(peer.recv(4096).startswith(b"HTTP/1.1 2"))
+        eventually(lambda: self.top not in self.cluster.ok("lease", "ls").out, "the uploads are abandoned")
+        self.assertEqual(self.cluster.ok("cat", self.top).out, "old")
+
+    @needs_root
+    def test_set_id_bits_need_the_owner(self) -> None:
+        self.picket("put", "-p", self.write("s", mode=0o6745), self.top)
+        self.assertIn("-rwsr-Sr-x", self.picket("ls", "-l", self.top))
+        self.picket("chown", "no-such-user", self.top)
+        self.picket("chmod", "6755", self.top)
+        self.picket("get", "-p", self.top, "got", code=EXIT_PARTIAL)
+        self.picket("sync", "-p", self.top, "./s", code=EXIT_PARTIAL)
+        self.picket("cp", "--attributes=p", self.top, f"{self.top}2")
+        self.assertEqual([self.mode(name) for name in ("got", "s", f"{self.top}2")], [0o755] * 3)
+
+    def test_a_replaced_file_keeps_its_attributes(self) -> None:
+        self.picket("put", "--replication=2", "--chunk-size=2M", self.write("s", mode=0o750), self.top)
+        self.picket("chown", "ann:staff", self.top)
+        self.picket("setfattr", "-n", "user.k", "-v", "kept", self.top)
+        self.picket("put", self.write("other"), self.remote)
+        for size, args in ((5, ["sync", "./s"]), (MIB + 1, ["sync", "./s"]), (0, ["put", "-f", "s"]),
+                           (0, ["put", "-f", "-"]), (1, ["cp", "-f", f"{self.remote}/other"])):
+            self.write("s", bytes(size))
+            self.picket(*args, self.top)
+            self.assertEqual(self.cluster.ok("stat", "%a %u:%g %b", self.top).out, f"750 ann:staff {size}\n")
+            self.assertIn("kept", self.picket("getfattr", "-d", self.top))
+            if args[0] != "cp":
+                self.assertEqual(self.cluster.ok("stat", "%r %o", self.top).out, f"2 {2 * MIB}\n")
+
+    def test_a_replaced_local_file_keeps_its_acl(self) -> None:
+        self.picket("put", self.write("s"), self.top)
+        # Version 2, then user::rw-, user:12345:rw-, group::---, mask::rw-, other::---.
+        entries = ((1, 6, -1), (2, 6, 12345), (4, 0, -1), (16, 6, -1), (32, 0, -1))
+        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+        xattrs = {"system.posix_acl_access": acl, "user.k": b"kept"}
+        for args in (["get", "-f"], ["sync"], ["getmerge"]):
+            path = self.write("old", b"old")
+            try:
+                for name, value in xattrs.items():
+                    os.setxattr(path, name, value)
+            except OSError as error:
+                self.assertEqual(error.errno, errno.ENOTSUP)
+                self.skipTest("the file system has no ACLs")
+            self.picket(*args, self.top, "./old")
+            self.assertEqual(({name: os.getxattr(path, name) for name in xattrs}, path.read_bytes()), (xattrs, b"x"))
+
+    def test_copies_of_a_private_file_are_private(self) -> None:
+        self.picket("put", self.write("public"), self.top)
+        self.write("secret", mode=0o600)
+        self.picket("dfs", "-put", "secret", f"{self.top}-hadoop")
+        self.assertEqual(self.mode(f"{self.top}-hadoop"), 0o644)
+        self.picket("appendToFile", "public", "secret", f"{self.top}2")
+        self.picket("getmerge", self.top, f"{self.top}2", "merged")
+        self.picket("moveFromLocal", "-f", "secret", self.top)
+        self.assertEqual([self.mode(name) for name in (f"{self.top}2", "merged", self.top)], [0o600] * 3)
+
+    def test_an_unfinished_copy_is_private(self) -> None:
+        self.write("s/f", mode=0o600).parent.chmod(0o700)
+        self.picket("put", "-p", "s", self.remote, rule="read */s/f kill", code=-signal.SIGKILL)
+        self.assertEqual(self.mode(self.top), 0o700)
+        self.picket("chmod", "755", self.top)
+        self.interrupt("put", "-p", "s", self.remote, call="read */s/f")
+        self.assertEqual(self.mode(self.top), 0o700)
+        self.picket("sync", "-p", "./s", self.top)
+        for flag in ("-p", "-r"):
+            self.picket("get", flag, self.top, f"got{flag}", rule="write */.picket-get-* kill", code=-signal.SIGKILL)
+            self.assertEqual([entry.mode for entry in local_state(self.local / f"got{flag}").values()], [0o700, 0o600])
+
+    @needs_root
+    def test_a_group_that_the_user_cannot_set_is_one_warning(self) -> None:
+        self.begin("foreign-group", ORDINARY)
+        for name in "abc":
+            os.chown(self.write(f"s/{name}"), ORDINARY.pw_uid, 54321)
+        self.give(self.local / "s")
+        top = f"{self.remote}/s"
+        for args in (["put", "-p", "s", f"{top}2"], ["sync", "-p", "./s", top], ["sync", "-p", "./s", top]):
+            self.assertEqual(self.picket(*args).count("may not set"), 1)
+        self.cluster.ok("chown", "-R", "no-such-user:no-such-group", top)
+        self.assertEqual(self.picket("sync", "-p", top, "./got").count("may not set"), 1)
+        self.assertEqual(contents(self.local / "got"), contents(self.local / "s"))
+
+
+class LostServer(SafetyTest):
+    chunkservers = 2
+    settings = CopyTest.settings | {"master_heartbeat": "300ms", "master_suspect_after": "4s",
+                                    "master_dead_after": "5s"}
+
+    def test_the_last_copy_is_kept_and_sent_again(self) -> None:
+        for i in range(20):
+            self.write(f"s/d/f{i}", b"%d" % i)
+        files = contents(self.local / "s/d")
+        self.picket("sync", "./s", self.top)
+        self.picket("mv", f"{self.top}/d", f"{self.top}/renamed")
+        lost = f"{self.top}/renamed/f0"
+        self.cluster.kill(self.cluster.server_name(self.cluster.chunks(lost)[0]["replicas"][0]["server"]))
+        eventually(lambda: any(each["state"] == "dead" for each in self.cluster.report()["servers"]), "it is dead")
+        self.picket("sync", "--delete", self.top, "./s", code=EXIT_PARTIAL)
+        self.assertEqual(contents(self.local / "s/d"), files)
+        self.picket("sync", "--checksum", "./s/d", f"{self.top}/renamed")
+        self.picket("get", f"{self.top}/renamed", "got")
+        self.assertEqual(contents(self.local / "got"), files)
+
+
+if __name__ == "__main__":
+    main()
