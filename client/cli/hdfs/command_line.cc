@@ -67,7 +67,10 @@ std::optional<uint32_t> NumberInBase(const std::string& text, int base) {
 }  // namespace
 
 std::string HdfsPrefix::Take(std::vector<std::string>& args) {
-  if (!args.empty() && (args.front() == "dfs" || args.front() == "fs")) args.erase(args.begin());
+  if (!args.empty() && (args.front() == "dfs" || args.front() == "fs")) {
+    options_.hadoop_shell = true;
+    args.erase(args.begin());
+  }
   if (std::string mistake = TakeGenericOptions(args, 0); !mistake.empty() || args.empty()) return mistake;
   if (args.front() == "dfsadmin" || args.front() == "fsck") return TakeGenericOptions(args, 1);
   for (const auto& [word, command, option] : kDeprecatedCommands) {

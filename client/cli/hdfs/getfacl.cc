@@ -21,7 +21,10 @@ int RunGetfacl(Context& context, const std::vector<std::string>& args) {
     if (context.options.json) return FactsOf(entry);
     out.Print("# file: {}\n# owner: {}\n# group: {}\n", out.Name(entry.path), out.Name(entry.owner),
               out.Name(entry.group));
-    if ((entry.mode & 01000) != 0) out.Print("# flags: --{}\n", PermissionText(entry.mode).back());
+    if ((entry.mode & 07000) != 0) {
+      out.Print("# flags: {}{}{}\n", (entry.mode & 04000) != 0 ? 's' : '-', (entry.mode & 02000) != 0 ? 's' : '-',
+                (entry.mode & 01000) != 0 ? PermissionText(entry.mode).back() : '-');
+    }
     const std::string bits = PermissionText(entry.mode & 0777);
     out.Print("user::{}\ngroup::{}\nother::{}\n\n", bits.substr(0, 3), bits.substr(3, 3), bits.substr(6));
     return Json();

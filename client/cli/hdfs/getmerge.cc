@@ -1,8 +1,9 @@
 #include <filesystem>
 #include <optional>
 
+#include "client/cli/copy/copy_rules.h"
 #include "client/cli/copy/destination.h"
-#include "client/cli/copy/local_file.h"
+#include "client/cli/copy/local_target.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -75,7 +76,9 @@ Result<> MergeIntoFile(Context& context, Client& client, const Merge& merge, con
   PendingFile::RemoveAbandoned(directory);
 
   const Deferral deferral;
-  auto local = PendingFile::Create(target);
+  uint32_t common_mode = 0666;
+  for (const FileStatus& file : merge.files) common_mode &= file.mode;
+  auto local = BeginLocalCopy(target, NewCopyMode(context.options, {.mode = common_mode}));
   if (!local) return std::unexpected(local.error());
   Progress progress(context.diagnostics);
   progress.SetName(target);
@@ -87,6 +90,7 @@ Result<> MergeIntoFile(Context& context, Client& client, const Merge& merge, con
     return WriteLocalAt(local->fd(), std::exchange(length, length + bytes.size()), bytes);
   });
   if (!complete) return {};
+  if (auto kept = InheritLocalAttributes(local->fd(), target, /*permissions=*/true); !kept) return kept;
   if (auto committed = local->Commit(/*replace=*/true); !committed) return committed;
   if (context.options.json) {
     context.out.PrintJson({{"target", target}, {"files", merge.files.size()}, {"bytes", length}});
