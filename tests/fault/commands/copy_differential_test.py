@@ -154,6 +154,8 @@ class Differential(CopyTest):
         self.picket("mkdir", *stored)
         self.assertEqual(self.execute("mkdir", "got", *(each.parent for each in expected[1:])), (0, ""))
         self.create(source, 0)
+        if not self.preserve:  # rsync can fail in a read-only top directory
+            source.chmod(source.stat().st_mode | stat.S_IWUSR)
         for _ in range(ROUNDS):
             for i in range(1, len(places)):
                 self.copy(places[i - 1], places[i], expected[i - 1], expected[i])
