@@ -16,6 +16,7 @@
 #include "master/namespace/locate.h"
 #include "master/namespace/quota_limits.h"
 #include "master/namespace/set_id.h"
+#include "master/service/kept_attributes.h"
 
 namespace picket {
 namespace {
@@ -304,6 +305,9 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   PICKET_TRY(sessions_.CheckSpec(spec.session));
   spec.conditions = request.conditions();
   spec.mtime_ns = request.mtime_ns();
+  if (request.overwrite() && request.keep_attributes()) {
+    PICKET_TRY(KeepReplacedAttributes(names_, store_, request.caller(), &spec));
+  }
   return spec;
 }
 

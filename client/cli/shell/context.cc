@@ -159,6 +159,11 @@ int Context::UsageError(std::string_view text) {
   return kExitUsage;
 }
 
+bool Context::HasFailed() {
+  std::lock_guard lock(mutex_);
+  return outcome_.has_failures();
+}
+
 int Context::Finish() {
   for (const auto& [text, count] : std::exchange(repeated_warnings_, {})) {
     if (count > 1) Warn("", fmt::format("{} files were written with this warning: {}", count, text));
