@@ -264,7 +264,7 @@ void MutationService::NotePace(const Packet& packet, const proto::Hop& hop, cons
   if (!packet.own) return;
   const Mono now = env_.Now();
   const Nanos network_time = now - begun - std::max(own_time, disk_time + response.waited_ms() * 1ms);
-  if (routes_.Queued(packet.position, network_time) && !IsLocal(hop)) routes_.NoteLinkFull(now);
+  if (routes_.Queued(packet.position, network_time) && !IsLocal(hop)) routes_.NoteLinkFull(now, network_time);
 }
 
 Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr replica, FifoLock::Ticket ticket,

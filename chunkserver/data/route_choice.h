@@ -21,7 +21,7 @@ class RouteChoice {
   bool Queued(uint64_t position, Nanos network_time) const {
     return network_time >= kQueueingDelay && forwarded_ - position >= kQueuedBytes;
   }
-  void NoteLinkFull(Mono now) { full_until_ = now + kRemember; }
+  void NoteLinkFull(Mono now, Nanos network_time) { full_until_ = now + kRemember + 4 * network_time; }
   bool LinkFull(Mono now) const { return now < full_until_; }
 
  private:

@@ -98,6 +98,7 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
   }
   if (proto::WritePacketResponse response; sent.serial != 0 && response.ParseFromString(answer->body)) {
     self->congested_ = response.congested();
+    if (sent.bytes == kMaxPacketSize && !sent.sync) self->window_.Acknowledged(self->env_.Now() - sent.at);
     if (response.members_size() == self->grant_.chain_size()) {
       const Mono now = self->env_.Now();
       const auto slow = self->detector_.Observe({sent.bytes, now - sent.at, self->channel_->local()}, response, now);

@@ -16,6 +16,7 @@
 #include "client/core/session/packet.h"
 #include "client/core/session/spare_channels.h"
 #include "client/core/write/slow_member.h"
+#include "client/core/write/write_window.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
@@ -28,7 +29,6 @@ namespace picket {
 
 class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
  public:
-  static constexpr size_t kWindow = 4;             // packets on the wire
   static constexpr Nanos kPacketTimeout = 15s;
   static constexpr Nanos kSyncTimeout = 40s;       // a packet or seal that waits for disks
 
@@ -69,7 +69,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
     return Endpoint(grant_.chain(0).host(), static_cast<uint16_t>(grant_.chain(0).port()));
   }
   size_t in_flight() const { return in_flight_; }
-  bool room() const { return in_flight_ < kWindow; }
+  size_t window() const { return window_.packets(); }
+  bool room() const { return in_flight_ < window(); }
   uint64_t end() const { return end_; }
   uint64_t acked() const { return acked_; }
   uint64_t told() const { return grant_.chain_size() > 1 ? told_ : acked_; }
@@ -118,6 +119,7 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   size_t in_flight_ = 0;
   bool reusable_ = true;  // the channel has the usual probe time-out
   std::optional<bool> congested_;
+  WriteWindow window_;
   SlowMemberDetector detector_;
   ServerId slow_member_;
   std::optional<Error> broken_;

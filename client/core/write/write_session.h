@@ -65,7 +65,7 @@ struct WriteSessionOptions {
 
 class WriteSession : public std::enable_shared_from_this<WriteSession> {
  public:
-  static constexpr size_t kMaxQueued = ChunkStream::kWindow;  // packets not yet acknowledged
+  static constexpr size_t kMaxQueued = WriteWindow::kMin;  // packets not yet acknowledged, without a stream
 
   WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                OpenedSession opened, WriteSessionOptions options);
@@ -115,7 +115,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   void CutPartial();
   static Task<Status> Await(std::shared_ptr<WriteSession> self, bool (*done)(const WriteSession&, uint64_t),
                             uint64_t target);
-  bool QueueHasRoom() const { return queue_.size() < (congested_ ? 1 : kMaxQueued); }
+  bool QueueHasRoom() const { return queue_.size() < (congested_ ? 1 : stream_ ? stream_->window() : kMaxQueued); }
   uint64_t PacketStart() const { return written_ - partial_size_; }
 
   // ---- the moving task (write_session_steps.cc)

@@ -38,6 +38,7 @@ class Cluster {
     // Called for each node before its first start, when its directory exists; with its id if it is a chunkserver.
     std::function<void(Node&, ServerId)> prepare = {};
     MasterOptions master = {};  // its timers; where it is, is set here
+    size_t racks = 3;
     bool gateways = false;      // one in each client's process
     size_t masters = 1;         // more than one: a group on a simulated etcd
     bool form_group = true;     // false: m0 starts as a single master, and the other masters stay off

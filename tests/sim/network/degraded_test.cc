@@ -15,7 +15,7 @@ class LostServer {
     bed_.world().AddObserver([copied = copied_](Node&, const ProtocolEvent& event) {
       if (event.kind == ProtocolEvent::Kind::kReplicaSealed) ++*copied;
     });
-    bed_.server(0).Crash(Node::Death::kPower);
+    bed_.cluster().Stop(bed_.server(0));
     EXPECT_TRUE(bed_.world().RunUntil([&] { return *ordered_; }, 1h));
     begun_ = bed_.world().now();
   }
@@ -56,7 +56,7 @@ TEST(Degraded, SmallFilesAreWrittenAsQuickly) {
     return bed.Run([&](TestClient& c) { return c.WriteSmallFiles(prefix, 600, 4 * kKiB); }).last / 1ms;
   };
   const int64_t healthy_ms = write("/healthy");
-  bed.server(1).Crash(Node::Death::kProcess);
+  bed.cluster().Stop(bed.server(1));
   bed.world().RunFor(100ms);
   EXPECT_LE(write("/unnoticed"), healthy_ms * 3 / 2);
   bed.world().RunFor(30s);
@@ -112,7 +112,7 @@ TEST(Degraded, AnOpenLogRegainsItsReplica) {
   const auto log = RunTask(bed.world(), bed.client_node(0), bed.client(0).fs.Create("/log", {})).value().value();
   const auto append = [&](TestClient&) { return AppendLine(log.get()); };
   bed.Run(append);
-  bed.server(bed.cluster().ReplicasOf(0).empty() ? 1 : 0).Crash(Node::Death::kPower);
+  bed.cluster().Stop(bed.server(bed.cluster().ReplicasOf(0).empty() ? 1 : 0));
   bed.Run(append);
   EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 1U);
   bed.world().RunFor(3min);

@@ -47,7 +47,7 @@ uint64_t Scaled(uint64_t amount) { return amount * FromEnvironment("PICKET_SIM_S
 
 Testbed::Testbed(const Topology& topology)
     : world_(ConfigOf(topology), FromEnvironment("PICKET_SIM_SEED", 1)),
-      cluster_(world_, {.chunkservers = topology.servers, .clients = 0}) {
+      cluster_(world_, {.chunkservers = topology.servers, .clients = 0, .racks = 1}) {
   cluster_.Start();
   for (size_t i = 0; i < topology.clients; ++i) client_nodes_.push_back(&AddClient(i));
   extra_client_ = &AddClient(topology.clients);

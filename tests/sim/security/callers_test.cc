@@ -34,7 +34,7 @@ void VisitCallers(google::protobuf::Message* message, const std::function<void(p
   if (auto* caller = dynamic_cast<proto::Caller*>(message)) return visit(caller);
   for (int i = 0; i < message->GetDescriptor()->field_count(); ++i) {
     const FieldDescriptor* field = message->GetDescriptor()->field(i);
-    if (field->message_type() == nullptr) continue;
+    if (field->message_type() == nullptr || field->message_type() == message->GetDescriptor()) continue;
     const auto* reflection = message->GetReflection();
     if (field->is_repeated() && reflection->FieldSize(*message, field) == 0) reflection->AddMessage(message, field);
     VisitCallers(field->is_repeated() ? reflection->MutableRepeatedMessage(message, field, 0)
