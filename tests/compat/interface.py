@@ -1,4 +1,4 @@
-"""Compares the command line of a build with the one recorded from ff9bc61. Additions are allowed, removals are not."""
+"""Compares the command line of a build with that of a release. Additions are allowed, removals are not."""
 
 import json
 import pathlib
@@ -9,9 +9,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from local_cluster import LocalCluster, Programs
+from secure_group import SecureGroup
 
 HERE = pathlib.Path(__file__).resolve().parent
-RECORDED = HERE / "ff9bc61-interface.json"
+SCRIPTS = {"ff9bc61": ("released-cli.sh", LocalCluster), "3cc0c08": ("released-cli-3cc0c08.sh", SecureGroup)}
 SCRIPT_SECONDS_MAX = 400
 
 
@@ -33,19 +34,22 @@ def missing_keys(recorded: list[str], found: set[str]) -> Iterator[str]:
             yield entry
 
 
-def run_script(client: Programs, servers: Programs) -> dict[str, set[str]]:
-    """Runs released-cli.sh on a new cluster. Returns the keys of each JSON document that it saved."""
+def run_script(release: str, client: Programs, servers: Programs) -> dict[str, set[str]]:
+    """Runs the release's script on a new cluster. Returns the keys of each JSON document that it saved."""
+    script, cluster_class = SCRIPTS[release]
+    # The script expects no fail-over but its own, even on a busy machine.
+    flags = ("--lease-duration=30s", "--renew-deadline=20s") if cluster_class is SecureGroup else ()
     with tempfile.TemporaryDirectory(prefix="picket-compat-") as name:
         scratch = pathlib.Path(name)
         (scratch / "work").mkdir()
-        with LocalCluster(scratch, client) as cluster:
+        with cluster_class(scratch, client, *flags) as cluster:
             cluster.create(servers, [f"chunkserver-{i}" for i in (1, 2, 3)])
             done = subprocess.run(
-                [str(HERE / "released-cli.sh"), str(client.picket), cluster.addresses["chunkserver-1"]],
+                [str(HERE / script), str(client.picket), cluster.addresses["chunkserver-1"]],
                 cwd=scratch / "work", env=cluster.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, text=True, timeout=SCRIPT_SECONDS_MAX)
         if done.returncode != 0:
-            raise RuntimeError(f"released-cli.sh failed:\n{done.stdout}")
+            raise RuntimeError(f"{script} failed:\n{done.stdout}")
         return {path.stem: key_types(json.loads(path.read_text())) for path in sorted(scratch.glob("work/*.json"))}
 
 
@@ -59,33 +63,45 @@ def _options(text: str) -> list[str]:
                    for option in re.findall(r"-[-\w]+", names)})
 
 
+def _server_options(program: pathlib.Path, *words: str) -> dict[str, list[str]]:
+    text = _output(program, *words, "--help")
+    found = {" ".join((program.name, *words)): _options(text)}
+    for subcommand in re.findall(r"^  ([a-z][-a-z]+)", text.partition("Subcommands:")[2], re.M):
+        found |= _server_options(program, *words, subcommand)
+    return found
+
+
 def options(programs: Programs) -> dict[str, list[str]]:
     """The options of each command and server, and the servers' configuration keys."""
     commands = re.findall(r"^  ([a-z]\w+)", _output(programs.picket, "help"), re.M)
     found = {f"picket {command}": _options(_output(programs.picket, "help", command)) for command in commands}
-    for program, subcommands in ((programs.master, ["init", "restore"]), (programs.chunkserver, ["init"])):
-        found[program.name] = _options(_output(program, "--help"))
-        for subcommand in subcommands:
-            found[f"{program.name} {subcommand}"] = _options(_output(program, subcommand, "--help"))
+    gateway = programs.picket.parents[1] / "gateway/picket-gateway"  # ff9bc61 has none
+    for program in filter(pathlib.Path.exists, (programs.master, programs.chunkserver, gateway)):
+        found |= _server_options(program)
         found[f"{program.name} configuration"] = re.findall(
             r"^(?:# )?([a-z_]+) = ", _output(program, "--sample-config"), re.M)
     return found
 
 
-def record(programs: Programs) -> None:
+def record(release: str, programs: Programs) -> None:
     sections: dict[str, Mapping[str, Iterable[str]]] = {
-        "options": options(programs), "json": run_script(programs, programs)}
-    RECORDED.write_text(json.dumps({section: {name: " ".join(sorted(entries)) for name, entries in items.items()}
-                                    for section, items in sections.items()}, indent=1) + "\n")
+        "options": options(programs), "json": run_script(release, programs, programs)}
+    recorded = {section: {name: " ".join(sorted(entries)) for name, entries in items.items()}
+                for section, items in sections.items()}
+    (HERE / f"{release}-interface.json").write_text(json.dumps(recorded, indent=1) + "\n")
+
+
+def _recorded(release: str, section: str) -> Any:
+    return json.loads((HERE / f"{release}-interface.json").read_text())[section].items()
 
 
 def lost_options(programs: Programs) -> list[str]:
     found = options(programs)
-    return [f"{command}: {option}" for command, recorded in json.loads(RECORDED.read_text())["options"].items()
+    return [f"{command}: {option}" for release in SCRIPTS for command, recorded in _recorded(release, "options")
             for option in recorded.split() if option not in found.get(command, [])]
 
 
-def lost_json_keys(client: Programs, servers: Programs) -> list[str]:
-    found = run_script(client, servers)
-    return [f"{name}: {entry}" for name, recorded in json.loads(RECORDED.read_text())["json"].items()
+def lost_json_keys(release: str, client: Programs, servers: Programs) -> list[str]:
+    found = run_script(release, client, servers)
+    return [f"{name}: {entry}" for name, recorded in _recorded(release, "json")
             for entry in missing_keys(recorded.split(), found[name])]

@@ -1,4 +1,4 @@
-"""A program written against the library of ff9bc61, built with today's library, passes on today's servers."""
+"""Programs written against the released libraries, built with today's library, pass on today's servers."""
 
 import os
 import pathlib
@@ -10,11 +10,17 @@ from local_cluster import LocalCluster, Programs
 
 
 class Library(unittest.TestCase):
-    def test_the_released_program_passes(self) -> None:
+    def test_the_program_for_ff9bc61_passes(self) -> None:
+        self.passes(os.environ["PICKET_RELEASED_PROGRAM"])
+
+    def test_the_program_for_3cc0c08_passes(self) -> None:
+        self.passes(os.environ["PICKET_RELEASED_PROGRAM_3CC0C08"])
+
+    def passes(self, program: str) -> None:
         scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-")))
         cluster = self.enterContext(LocalCluster(scratch, Programs.under_test()))
         cluster.create(cluster.client, ["chunkserver-1", "chunkserver-2", "chunkserver-3"])
-        done = subprocess.run([os.environ["PICKET_RELEASED_PROGRAM"]], env=cluster.environment, capture_output=True,
+        done = subprocess.run([program], cwd=scratch, env=cluster.environment, capture_output=True,
                               text=True, timeout=200)
         self.assertEqual((done.returncode, done.stdout), (0, "passed\n"), done.stderr)
 

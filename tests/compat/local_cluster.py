@@ -16,6 +16,7 @@ T = TypeVar("T")
 
 MASTER = "master"
 COMMAND_SECONDS_MAX = 180
+RELEASES = {"0.1.0": "ff9bc61", "0.2.0": "3cc0c08"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,6 +40,13 @@ class Programs:
         """The programs that ctest names in the environment."""
         variables = ("PICKET", "PICKET_MASTER_PROGRAM", "PICKET_CHUNKSERVER_PROGRAM")
         return cls(*(pathlib.Path(os.environ[variable]).resolve() for variable in variables))
+
+    def release(self) -> str:
+        """The commit of the release whose version these programs have."""
+        version = subprocess.run([self.picket, "version"], check=True, capture_output=True, text=True).stdout.split()[1]
+        if version not in RELEASES:
+            raise RuntimeError(f"{self.picket} has version {version}; name a build of {' or '.join(RELEASES.values())}")
+        return RELEASES[version]
 
 
 def eventually(condition: Callable[[], T], what: str, seconds: float = 90) -> T:
@@ -86,23 +94,26 @@ class LocalCluster:
 
     def create(self, programs: Programs, chunkservers: list[str]) -> None:
         """Initialises and starts a new cluster."""
-        self._check([programs.master, "init", "--dir", self.directory / MASTER])
+        self.tool(programs.master, "init", "--dir", self.directory / MASTER)
         self.start(MASTER, programs)
         for name in chunkservers:
-            self._check([programs.chunkserver, "init", "--dir", self.directory / name,
-                         "--secret", self.directory / MASTER / "cluster.secret"])
+            self.tool(programs.chunkserver, "init", "--dir", self.directory / name,
+                      "--secret", self.directory / MASTER / "cluster.secret")
             self.start(name, programs)
         self.wait_until_serving()
 
-    def start(self, name: str, programs: Programs) -> None:
+    def address(self, name: str) -> str:
         while name not in self.addresses:
             if (address := free_address()) not in self.addresses.values():
                 self.addresses[name] = address
-        command = [str(programs.master), *self._master_flags] if name == MASTER else [
-            str(programs.chunkserver), "--master", self.addresses[MASTER], "--reserve=0B"]
+        return self.addresses[name]
+
+    def start(self, name: str, programs: Programs) -> None:
+        command = [str(programs.master), *self._master_flags] if name.startswith(MASTER) else [
+            str(programs.chunkserver), "--master", self.environment["PICKET_MASTER"], "--reserve=0B"]
         with open(self.directory / f"{name}.log", "ab") as log:
             self._servers[name] = subprocess.Popen(
-                [*command, "--dir", str(self.directory / name), "--listen", self.addresses[name]],
+                [*command, "--dir", str(self.directory / name), "--listen", self.address(name)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment)
 
     def stop(self, name: str, how: signal.Signals = signal.SIGTERM) -> None:
@@ -110,17 +121,20 @@ class LocalCluster:
         self._servers[name].wait(COMMAND_SECONDS_MAX)
         del self._servers[name]
 
+    def check_running(self) -> None:
+        for name, process in self._servers.items():
+            if process.poll() is not None:
+                raise RuntimeError(f"{name} exited: {(self.directory / f'{name}.log').read_text()[-2000:]}")
+
     def wait_until_serving(self) -> None:
         """Waits until the master has left safe mode and every started chunkserver is live."""
         def serving() -> bool:
-            for name, process in self._servers.items():
-                if process.poll() is not None:
-                    raise RuntimeError(f"{name} exited: {(self.directory / f'{name}.log').read_text()[-2000:]}")
+            self.check_running()
             report = self.attempt("admin", "report", "--json")
             if report.returncode != 0:
                 return False
             live = {server["address"] for server in json.loads(report.stdout)["servers"] if server["state"] == "live"}
-            return all(self.addresses[name] in live for name in self._servers if name != MASTER)
+            return all(self.addresses[name] in live for name in self._servers if name.startswith("chunkserver"))
         eventually(serving, "every chunkserver is live")
         if "manual" not in self.json("admin", "safemode", "get")["mode"]:
             self.run("admin", "safemode", "wait", "--timeout=90s")
@@ -152,7 +166,10 @@ class LocalCluster:
             with self._clients.pop() as process:
                 process.kill()
 
-    def _check(self, command: list[str | pathlib.Path]) -> None:
-        done = subprocess.run(command, capture_output=True, text=True, env=self.environment)
+    def tool(self, *command: str | pathlib.Path, stdin: str = "") -> str:
+        """Runs another program than the client, which must succeed, and returns its standard output."""
+        done = subprocess.run(command, input=stdin, capture_output=True, text=True, env=self.environment,
+                              timeout=COMMAND_SECONDS_MAX)
         if done.returncode != 0:
             raise RuntimeError(f"{command[0]}: {done.stderr.strip()}")
+        return done.stdout

@@ -12,7 +12,9 @@ from concurrent.futures import Future, ThreadPoolExecutor
 
 import interface
 from local_cluster import MASTER, LocalCluster, Programs, eventually
+from secure_group import MASTERS, SecureGroup
 
+MASTER_FLAGS = ("--suspect-after=8s", "--dead-after=15s", "--repair-grace=0s")
 CHUNKSERVERS = [f"chunkserver-{i}" for i in (1, 2, 3, 4)]
 FILE_SIZES = (1000, 100_000, 2_500_000)  # through the put log, one chunk, several chunks
 ROUNDS_MAX = 2000
@@ -129,9 +131,10 @@ class Load:
 
 
 def require_security(cluster: LocalCluster, old: Programs, new: Programs) -> None:
-    """The last step ends the old client's access, and the new one does not notice it."""
+    """The last step ends the access of a client without credentials, and one that has them does not notice it."""
     say("requiring security under load")
     cluster.client = new
+    cluster.environment["PICKET_CREDENTIALS"] = str(cluster.directory / "superuser")
     cluster.run("mkdir", "/secure")
     with Load(cluster, "/secure") as load:
         load.wait_for_progress()
@@ -140,33 +143,49 @@ def require_security(cluster: LocalCluster, old: Programs, new: Programs) -> Non
         load.wait_for_progress()
         load.finish()
     load.verify(new)
+    credentials = cluster.environment.pop("PICKET_CREDENTIALS")
     refused = cluster.attempt("cat", "/overwritten", client=old)
+    cluster.environment["PICKET_CREDENTIALS"] = credentials
     if refused.returncode != EXIT_PERMISSION or refused.stdout or len(refused.stderr.splitlines()) != 1:
         raise RuntimeError(f"the old client was not refused with one line and exit code 4: {refused!r}")
 
 
+def upgrade_chunkservers(cluster: LocalCluster, load: Load, new: Programs) -> None:
+    for name in CHUNKSERVERS:
+        say(f"upgrading {name} under load")
+        cluster.run("server", "maintenance", "--wait", "--timeout=2m", cluster.addresses[name])
+        cluster.stop(name)
+        load.wait_for_progress()
+        cluster.start(name, new)
+        cluster.wait_until_serving()
+        cluster.run("server", "recommission", cluster.addresses[name])
+        load.wait_for_progress()
+
+
+def upgrade_master(cluster: LocalCluster, load: Load, name: str, new: Programs) -> None:
+    say(f"upgrading {name} under load")
+    cluster.stop(name)
+    cluster.start(name, new)
+    cluster.wait_until_serving()
+    load.wait_for_progress()
+
+
 def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> None:
     """Follows docs/upgrading.md: one chunkserver at a time, in maintenance, then the master. Then security."""
-    with LocalCluster(directory, old, "--suspect-after=8s", "--dead-after=15s", "--repair-grace=0s") as cluster:
+    with LocalCluster(directory, old, *MASTER_FLAGS) as cluster:
         cluster.create(old, CHUNKSERVERS)
         with Load(cluster) as load:
             load.wait_for_progress()
-            for name in (*CHUNKSERVERS, MASTER):
-                say(f"upgrading {name} under load")
-                if name != MASTER:
-                    cluster.run("server", "maintenance", "--wait", "--timeout=2m", cluster.addresses[name])
-                cluster.stop(name)
-                if name != MASTER:
-                    load.wait_for_progress()
-                cluster.start(name, new)
-                cluster.wait_until_serving()
-                if name != MASTER:
-                    cluster.run("server", "recommission", cluster.addresses[name])
-                load.wait_for_progress()
+            upgrade_chunkservers(cluster, load, new)
+            upgrade_master(cluster, load, MASTER, new)
             say("enabling security under load")
-            cluster.run("admin", "security", "enable", f"--secret={directory / MASTER}/cluster.secret", client=new)
+            cluster.run("admin", "security", "enable", f"--secret={directory / MASTER}/cluster.secret",
+                        f"--out={directory / 'superuser'}", client=new)
             load.wait_for_progress()
-            if cluster.attempt("admin", "security", "require", client=new).returncode != EXIT_CONFLICT:
+            required = subprocess.run([new.picket, "admin", "security", "require"], capture_output=True,
+                                      env=cluster.environment | {"PICKET_CREDENTIALS": str(directory / "superuser")},
+                                      timeout=STALL_SECONDS_MAX)
+            if required.returncode != EXIT_CONFLICT:
                 raise RuntimeError("security was required although old clients are at work")
             load.wait_for_progress()
             load.finish()
@@ -178,17 +197,50 @@ def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> No
         eventually(lambda: cluster.attempt("fsck", "/", client=new).returncode == 0, "fsck reports HEALTHY", 180)
 
 
+def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.Path) -> None:
+    """The standbys go first. In between, each release leads the other, as after an unplanned fail-over."""
+    say("a secure group")
+    directory.mkdir()
+    group = SecureGroup(directory, old, *MASTER_FLAGS)
+    with group:
+        group.create(old, CHUNKSERVERS)
+        with Load(group) as load:
+            load.wait_for_progress()
+            upgrade_chunkservers(group, load, new)
+            active = group.wait_for_group()
+            first, second = (name for name in MASTERS if name != active)
+            for upgraded, leaders in ((first, (first, active)), (second, (second,)), (active, (active,))):
+                upgrade_master(group, load, upgraded, new)
+                for leader in leaders:
+                    say(f"failing over to {leader}")
+                    group.wait_for_group()
+                    group.fail_over(leader)
+                    load.wait_for_progress()
+            say("rotating the CA under load")
+            group.run("admin", "security", "rotate-ca", client=new)
+            load.wait_for_progress()
+            load.finish()
+        say(f"verifying with both clients; rounds of load: {load.rounds}")
+        load.verify(old)
+        load.verify(new)
+        eventually(lambda: group.attempt("fsck", "/", client=new).returncode == 0, "fsck reports HEALTHY", 180)
+
+
 def main() -> None:
     directory = None
     try:
         old, new = (Programs.of_build(pathlib.Path(build)) for build in sys.argv[1:])
+        release = old.release()
+        say(f"from release {release}")
         for what, client, servers in (("the old client against the new servers", old, new),
                                       ("the new client against the old servers", new, old)):
             say(what)
-            if lost := interface.lost_json_keys(client, servers):
+            if lost := interface.lost_json_keys(release, client, servers):
                 raise RuntimeError(f"JSON keys are missing: {', '.join(lost)}")
         directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-upgrade-"))
         rolling_upgrade(old, new, directory)
+        if release != "ff9bc61":
+            rolling_upgrade_of_a_group(old, new, directory / "group")
     except (RuntimeError, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"tests/upgrade: {error}" + (f"\nThe servers' logs and data are in {directory}" if directory else ""))
     shutil.rmtree(directory)

@@ -1,4 +1,4 @@
-"""Scripts written against the command line of ff9bc61 keep working: flags, output, JSON keys and exit codes."""
+"""Scripts written against a released command line keep working: flags, output, JSON keys and exit codes."""
 
 import os
 import sys
@@ -10,11 +10,16 @@ sys.path.insert(0, os.environ["PICKET_SOURCE_DIR"] + "/tests/compat")
 
 import interface  # noqa: E402
 from local_cluster import Programs  # noqa: E402
+from secure_group import ETCD  # noqa: E402
 
 
 class CommandLine(unittest.TestCase):
-    def test_the_released_script_passes_and_finds_its_json_keys(self) -> None:
-        self.assertEqual(interface.lost_json_keys(Programs.under_test(), Programs.under_test()), [])
+    def test_the_script_for_ff9bc61_passes_and_finds_its_json_keys(self) -> None:
+        self.assertEqual(interface.lost_json_keys("ff9bc61", Programs.under_test(), Programs.under_test()), [])
+
+    @unittest.skipUnless(ETCD, "etcd is not installed (Debian: etcd-server)")
+    def test_the_script_for_3cc0c08_passes_and_finds_its_json_keys(self) -> None:
+        self.assertEqual(interface.lost_json_keys("3cc0c08", Programs.under_test(), Programs.under_test()), [])
 
     def test_every_released_option_and_configuration_key_exists(self) -> None:
         self.assertEqual(interface.lost_options(Programs.under_test()), [])

@@ -1,0 +1,113 @@
+"""Today's programs continue the secure group that 3cc0c08 left: its directories, journal, backup and credentials.
+
+They run with the clock set relative to the day on which the fixture was made, so its certificates never age.
+"""
+
+import hashlib
+import json
+import os
+import pathlib
+import shutil
+import sys
+import tarfile
+import tempfile
+import time
+import unittest
+
+from local_cluster import MASTER, LocalCluster, Programs
+from secure_group import ETCD, MASTERS, SUPERUSER, SecureGroup
+
+HOUR = 3600
+EXIT_PERMISSION = 4
+EXIT_SKIPPED = 77
+
+
+class ReleasedGroup(unittest.TestCase):
+    def setUp(self) -> None:
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-")))
+        with tarfile.open(pathlib.Path(__file__).with_name("3cc0c08-group.tar.xz")) as archive:
+            archive.extractall(self.directory)
+        self.manifest = json.loads((self.directory / "manifest.json").read_text())
+        self.programs = Programs.under_test()
+
+    def move(self, cluster: LocalCluster, now: float) -> None:
+        """Sets the clock of later processes, and gives the credentials the masters' new addresses."""
+        cluster.environment.update(LD_PRELOAD=os.environ["PICKET_CLOCK_SHIM"],
+                                   CLOCK_SHIM_SECONDS=str(int(now - time.time())))
+        cluster.environment.setdefault("ASAN_OPTIONS", "verify_asan_link_order=0")
+        for masters in self.directory.rglob("masters"):
+            masters.write_text(cluster.environment["PICKET_MASTER"] + "\n")
+
+    def group(self, age_seconds: int) -> SecureGroup:
+        group = SecureGroup(self.directory, self.programs)
+        self.enterContext(group)
+        self.move(group, min(time.time(), self.manifest["made"]) - HOUR)  # etcd's certificates must suit both clocks
+        group.start_etcd()
+        group.load_journal(self.manifest["journal"])
+        self.move(group, self.manifest["made"] + age_seconds)
+        return group
+
+    def start(self, cluster: LocalCluster, master: str) -> None:
+        for name in (master, *self.manifest["chunkservers"]):
+            cluster.start(name, self.programs)
+        cluster.wait_until_serving()
+
+    def check_files(self, cluster: LocalCluster) -> None:
+        for path, recorded in self.manifest["files"].items():
+            self.assertEqual(hashlib.sha256(cluster.run("cat", path)).hexdigest(), recorded["sha256"], path)
+
+    def refused(self, group: SecureGroup, user: str, path: str, cause: bytes) -> None:
+        group.act_as(user)
+        done = group.attempt("cat", path)
+        self.assertEqual(done.returncode, EXIT_PERMISSION, done)
+        self.assertIn(cause, done.stderr)
+
+    def test_the_lagging_member_catches_up_from_the_journal_and_the_users_keep_their_rights(self) -> None:
+        group = self.group(60)
+        self.start(group, MASTERS[2])
+        self.check_files(group)
+        events = group.run("watch", "--json", "--no-follow", "--from", self.manifest["cursor"], "/home/ann")
+        self.assertEqual(json.loads(events.splitlines()[0])["path"], "/home/ann/small")
+        for name in MASTERS[:2]:
+            group.start(name, self.programs)
+        self.refused(group, "bob", "/home/ann/small", b"revoked")
+        self.refused(group, "ann", "/private", b"/private")
+        group.run("put", "-", "/home/ann/new", stdin=b"new")
+        self.assertEqual(group.run("stat", "%u %g", "/home/ann/new"), b"ann staff\n")
+        group.act_as("carl")
+        group.run("login", "--master", group.masters, stdin=self.manifest["invitation"].encode())
+        self.assertIn(b"carl", group.run("whoami"))
+        group.act_as(SUPERUSER)
+        group.wait_for_group()
+        group.fail_over(MASTER)
+        self.check_files(group)
+        self.assertEqual(group.run("cat", "/home/ann/new"), b"new")
+
+    def test_after_a_year_the_servers_renew_their_expired_certificates(self) -> None:
+        group = self.group(365 * 24 * HOUR)
+        group.tool(self.programs.master, "credentials", "--dir", self.directory / MASTER, "--user", SUPERUSER,
+                   "--out", self.directory / "renewed", "--address", group.masters)
+        group.act_as("renewed")
+        self.start(group, MASTER)
+        self.check_files(group)
+        self.refused(group, "ann", "/home/ann/small", b"expired")
+
+    def test_the_backup_is_restored_as_a_single_master(self) -> None:
+        cluster = self.enterContext(LocalCluster(self.directory, self.programs))
+        cluster.environment["PICKET_CREDENTIALS"] = str(self.directory / SUPERUSER)
+        self.move(cluster, self.manifest["made"] + HOUR)
+        restored, other = self.directory / MASTER, self.directory / MASTERS[1]
+        shutil.rmtree(restored)
+        cluster.tool(self.programs.master, "restore", "--from", self.directory / "backup", "--dir", restored,
+                     "--secret", other / "cluster.secret")
+        (restored / "security").mkdir(0o700, exist_ok=True)
+        shutil.copy(other / "security/authority.pem", restored / "security")
+        self.start(cluster, MASTER)
+        self.check_files(cluster)
+
+
+if __name__ == "__main__":
+    if not ETCD:
+        print("SKIPPED: etcd is not installed (Debian: etcd-server)")
+        sys.exit(EXIT_SKIPPED)
+    unittest.main(verbosity=2)
