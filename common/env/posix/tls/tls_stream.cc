@@ -20,6 +20,16 @@ constexpr size_t kMaxAsideBytes = 64 << 10;
 // worth of data.
 constexpr uint64_t kFreeKeyUpdates = 64;
 
+// For servers that are other programs: etcd 3.5.7, for one, has no TLS 1.3. These are the suites that HTTP/2
+// allows with TLS 1.2 (RFC 9113, section 9.2). A system that lacks them stays at TLS 1.3.
+void AllowTls12(SSL* ssl) {
+  SSL_set_options(ssl, SSL_OP_NO_RENEGOTIATION);
+  if (SSL_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1 ||
+      SSL_set_min_proto_version(ssl, TLS1_2_VERSION) != 1) {
+    ERR_clear_error();
+  }
+}
+
 // The alert that ended the connection, if this thread's first OpenSSL error is one.
 std::optional<int> ReceivedAlert() {
   const auto error = ERR_peek_error();
@@ -140,6 +150,7 @@ TlsStream::TlsStream(std::shared_ptr<const TlsContext> context, Options options,
     return;
   }
   SSL_set_connect_state(ssl);
+  if (options_.foreign) AllowTls12(ssl);
   std::string offered;
   for (const std::string& protocol : options_.protocols) offered += static_cast<char>(protocol.size()) + protocol;
   PICKET_CHECK(SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char*>(offered.data()),
@@ -174,7 +185,7 @@ Result<bool> TlsStream::Handshake() {
   const int result = SSL_do_handshake(ssl_.get());
   if (result == 1) {
     if (peer_ != nullptr) return true;
-    PICKET_CHECK(server());  // TLS 1.3 has no anonymous servers, and nothing is resumed
+    PICKET_CHECK(server());  // no suite has anonymous servers, and nothing is resumed
     peer_ = std::make_shared<const PeerIdentity>(
         PeerIdentity{.role = Role::kUnverified, .problem = "no certificate was presented"});
     return true;
@@ -195,7 +206,9 @@ Error TlsStream::HandshakeError() const {
     return {Code::kUnavailable, "the peer gave up; it may have too many handshakes in progress"};
   }
   if (alert == SSL_AD_PROTOCOL_VERSION || reason == SSL_R_UNSUPPORTED_PROTOCOL) {
-    return refused("the peer does not speak TLS 1.3", "check the address; older versions of TLS are not accepted");
+    const bool tls12 = options_.foreign && !server();
+    return refused(tls12 ? "the peer speaks neither TLS 1.2 nor 1.3" : "the peer does not speak TLS 1.3",
+                   "check the address; older versions of TLS are not accepted");
   }
   if (alert == SSL_AD_ACCESS_DENIED && !server() && !options_.foreign) {
     return refused("that server has no TLS: security is not enabled there",
@@ -269,6 +282,7 @@ Status TlsStream::Write(std::span<const std::byte> bytes) {
   aside_.clear();
   // This fails while a message of the peer has arrived in part, and is then tried again with the next write.
   if (bytes_under_key_ >= options_.bytes_per_key && !PICKET_MUTANT(tls_key_update)) {
+    if (SSL_version(ssl_.get()) < TLS1_3_VERSION) return Fail(Code::kConnectionLost, "TLS 1.2 cannot update its keys");
     if (SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1) bytes_under_key_ = 0;
     ERR_clear_error();
   }
