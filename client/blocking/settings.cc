@@ -24,7 +24,7 @@ picket::Result<std::string> MasterFromFile(const Options& options) {
   }
   std::string master;
   Config config;
-  config.Text("master", &master, "Address of the master, host:port.");
+  config.AddressText("master", &master, "Address of the master, host:port.");
   PICKET_TRY(config.ParseToml(*text, file));
   if (master.empty() && asked_for) {
     return Fail(Code::kInvalidArgument, Printable(Abbreviated(file)) + " does not name a master: no key `master`");

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "common/base/printable.h"
+#include "common/env/address_list.h"
 
 namespace picket {
 
@@ -32,18 +33,16 @@ std::string MasterList::ToString() const {
 
 Result<MasterList> ParseMasterList(std::string_view text, uint16_t default_port) {
   std::vector<Endpoint> all;
-  for (size_t begin = 0; begin <= text.size();) {
-    const size_t end = std::min(text.find(',', begin), text.size());
-    std::string_view item = text.substr(begin, end - begin);
-    while (begin > 0 && item.starts_with(' ')) item.remove_prefix(1);
+  for (std::string_view item : SplitAddressList(text)) {
+    RemoveScheme(&item, "picket://");
     auto address = ParseEndpoint(item, default_port);
     if (!address) return Fail(std::move(address).error());
     if (std::ranges::find(all, *address) == all.end()) all.push_back(std::move(*address));
     if (all.size() > MasterList::kMax) {
       return Fail(Code::kInvalidArgument, "list has more than " + std::to_string(MasterList::kMax) + " entries");
     }
-    begin = end + 1;
   }
+  if (all.empty()) return Fail(ParseEndpoint("").error());
   MasterList list(all.front());
   list.others.assign(all.begin() + 1, all.end());
   return list;
@@ -53,6 +52,7 @@ Result<Endpoint> ParseEndpoint(std::string_view text, uint16_t default_port) {
   auto bad = [&](const char* why) {
     return Fail(Code::kInvalidArgument, "\"" + Printable(Abbreviated(text)) + "\" is not HOST:PORT: " + why);
   };
+  if (text.contains("://")) return bad("write it without a scheme");
   std::string_view host = text;
   std::string_view port;
   if (text.starts_with('[')) {

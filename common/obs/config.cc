@@ -1,6 +1,7 @@
 #include "common/obs/config.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
@@ -14,6 +15,8 @@
 
 namespace picket {
 namespace {
+
+constexpr char kAcceptedAddresses[] = "an address as \"HOST:PORT\", or up to 16 separated by commas";
 
 std::string Joined(const std::vector<std::string>& words) {
   std::string out;
@@ -233,7 +236,8 @@ void Config::Address(std::string name, Endpoint* field, std::string doc, uint16_
 
 void Config::Addresses(std::string name, MasterList* field, std::string doc, uint16_t default_port) {
   Key key;
-  key.accepts = "an address as \"HOST:PORT\", or up to 16 separated by commas";
+  key.kind = Key::Kind::kAddresses;
+  key.accepts = kAcceptedAddresses;
   key.initial = TomlQuote(field->host.empty() ? "" : field->ToString());
   key.assign = [field, default_port, may_be_empty = field->host.empty()](std::string_view text) {
     auto value = text.empty() && may_be_empty ? Result<MasterList>() : ParseMasterList(text, default_port);
@@ -244,6 +248,12 @@ void Config::Addresses(std::string name, MasterList* field, std::string doc, uin
   key.name = std::move(name);
   key.doc = std::move(doc);
   Add(std::move(key));
+}
+
+void Config::AddressText(std::string name, std::string* field, std::string doc) {
+  Text(std::move(name), field, std::move(doc));
+  keys_.back().kind = Key::Kind::kAddresses;
+  keys_.back().accepts = kAcceptedAddresses;
 }
 
 void Config::Required() {
@@ -275,6 +285,7 @@ bool Config::Fits(const Key& key, const TomlValue& value) {
     case Key::Kind::kSize:
     case Key::Kind::kDuration: return string || integer;
     case Key::Kind::kFraction: return string || integer || value.kind == Kind::kFloat;
+    case Key::Kind::kAddresses:
     case Key::Kind::kList: return string || value.kind == Kind::kStrings;
   }
   return false;
@@ -287,8 +298,13 @@ Status Config::Assign(Key* key, const TomlValue& value, bool fits, std::string_v
     problem = ListProblem(elements);
     if (problem.empty()) *key->list = std::move(elements);
   } else {
-    problem = TextProblem(value.text);
-    if (problem.empty() && !(fits && key->assign(value.text))) {
+    std::string text = value.text;
+    if (fits && key->kind == Key::Kind::kAddresses) {
+      if (value.kind == TomlValue::Kind::kStrings) text = fmt::format("{}", fmt::join(value.strings, ","));
+      fits = !(key->required && text.empty());
+    }
+    problem = TextProblem(text);
+    if (problem.empty() && !(fits && key->assign(text))) {
       const bool number = fits && value.kind == TomlValue::Kind::kFloat;
       problem = fmt::format("= {} is not accepted; write {}", number ? value.text : ShownValue(value), key->accepts);
     }

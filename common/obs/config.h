@@ -52,8 +52,10 @@ class Config {
   void Bool(std::string name, bool* field, std::string doc);
   // default_port 0: the port must be written. If the default is empty, "" is accepted too.
   void Address(std::string name, Endpoint* field, std::string doc, uint16_t default_port = 0);
-  // One address, or several with commas between them.
+  // One address, or several with commas between them or in an array.
   void Addresses(std::string name, MasterList* field, std::string doc, uint16_t default_port);
+  // The same for a caller that parses the addresses itself. An array arrives with commas between its elements.
+  void AddressText(std::string name, std::string* field, std::string doc);
   // The key declared last has no usable default: Check fails while it was never set.
   void Required();
 
@@ -81,7 +83,7 @@ class Config {
 
    private:
     friend class Config;
-    enum class Kind { kText, kInteger, kSize, kDuration, kBool, kFraction, kList };
+    enum class Kind { kText, kInteger, kSize, kDuration, kBool, kFraction, kList, kAddresses };
     Kind kind = Kind::kText;
     std::function<bool(std::string_view)> assign;  // false: not accepted
     std::vector<std::string>* list = nullptr;      // instead, for kList
