@@ -54,6 +54,7 @@ struct KvTxnResult {
   int64_t revision = 0;                  // of the store, after the transaction
   std::vector<std::vector<KvRow>> rows;  // for each read that ran, in key order
   uint64_t cluster_id = 0;               // of the etcd cluster that answered
+  uint64_t raft_term = 0;                // rises with every election in that cluster
 };
 
 // Calls may overlap, and are then applied in any order. A call may outlive this object, and then fails.
@@ -66,6 +67,8 @@ class Kv {
   virtual Task<Status> Compact(int64_t revision, Nanos timeout) = 0;
   // The bytes of this endpoint's database that are in use.
   virtual Task<Result<uint64_t>> UsedBytes(Nanos timeout) = 0;
+  // The number of members in this endpoint's cluster; 0 if it does not tell this client.
+  virtual Task<Result<uint64_t>> MemberCount(Nanos timeout) = 0;
 };
 
 // Connects when it is first used, and again after a failure.

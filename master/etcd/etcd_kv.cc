@@ -60,7 +60,10 @@ struct ReadCounts {
 Result<KvTxnResult> DecodeTxn(const std::string& bytes, ReadCounts reads) {
   etcd::TxnResponse response;
   if (!response.ParseFromString(bytes) || response.header().revision() <= 0) return MalformedResponse();
-  KvTxnResult result{.succeeded = response.succeeded(), .revision = response.header().revision()};
+  KvTxnResult result{.succeeded = response.succeeded(),
+                     .revision = response.header().revision(),
+                     .cluster_id = response.header().cluster_id(),
+                     .raft_term = response.header().raft_term()};
   const size_t expected = result.succeeded ? reads.on_success : reads.on_failure;
   for (etcd::ResponseOp& op : *response.mutable_responses()) {
     if (!op.has_range() || result.rows.size() == expected) continue;
@@ -124,6 +127,17 @@ Task<Result<uint64_t>> AwaitUsedBytes(Task<Result<GrpcResponse>> call) {
   co_return static_cast<uint64_t>(status.db_size_in_use());
 }
 
+Task<Result<uint64_t>> AwaitMemberCount(Task<Result<GrpcResponse>> call) {
+  const auto response = co_await std::move(call);
+  if (!response) co_return Fail(response.error());
+  // A proxy, or etcd's access control, may allow only the KV service.
+  if (response->status == GrpcStatus::kUnimplemented || response->status == GrpcStatus::kPermissionDenied) co_return 0;
+  if (response->status != GrpcStatus::kOk) co_return Fail(EtcdError(*response));
+  etcd::MemberListResponse list;
+  if (!list.ParseFromString(response->body)) co_return MalformedResponse();
+  co_return static_cast<uint64_t>(list.members_size());
+}
+
 class EtcdKv final : public Kv {
  public:
   EtcdKv(Env& env, const Endpoint& endpoint, std::shared_ptr<const TlsCredentials> tls)
@@ -140,6 +154,9 @@ class EtcdKv final : public Kv {
   }
   Task<Result<uint64_t>> UsedBytes(Nanos timeout) override {
     return AwaitUsedBytes(channel_.Call("/etcdserverpb.Maintenance/Status", "", timeout));
+  }
+  Task<Result<uint64_t>> MemberCount(Nanos timeout) override {
+    return AwaitMemberCount(channel_.Call("/etcdserverpb.Cluster/MemberList", "", timeout));
   }
 
  private:

@@ -13,7 +13,7 @@ namespace picket {
 // large reads a limit. A member without a leader refuses calls at once. A compaction at a future revision and a
 // transaction beyond etcd's limits (by default 128 operations and 1.5 MiB) are kInvalidArgument.
 std::unique_ptr<Kv> ConnectEtcd(Env& env, const Endpoint& endpoint);
-// The same over TLS 1.3. etcd's certificate must name the endpoint's host; a refused handshake is kUnavailable.
+// The same over TLS 1.2 or 1.3. etcd's certificate must name the endpoint's host; a refused handshake is kUnavailable.
 KvFactory EtcdOverTls(const TlsCredentials& credentials);
 
 }  // namespace picket

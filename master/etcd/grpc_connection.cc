@@ -32,7 +32,7 @@ std::string NetworkCause(const Error& error) {
 
 Error TlsFailure(const std::string& cause) {
   return Error(Code::kUnavailable, "TLS failed: " + cause)
-      .WithNextStep("check `etcd_ca` and `etcd_identity`, and that etcd serves TLS 1.3 at this address");
+      .WithNextStep("check `etcd_ca` and `etcd_identity`, and that etcd serves TLS at this address");
 }
 
 Error ConnectFailure(Error error) {

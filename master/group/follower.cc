@@ -33,15 +33,24 @@ Status CheckJournalReaches(const JournalView& view, LogPosition position, std::s
                                       view.head.revision(), position.revision, whose)));
 }
 
+// Once the lease has ended, only one more slow read counts. Otherwise an etcd that is always slow would put the
+// takeover off for ever.
+void Follower::NoteRead(bool succeeded, Nanos latency) {
+  const bool after_failure = std::exchange(read_failed_, !succeeded);
+  const bool counted = !after_failure && view_ && troubled_at_ >= view_->lease_end();
+  if (!succeeded || (latency >= EtcdEndpoints::kResendAfter && !counted)) troubled_at_ = env_.Now();
+}
+
 Task<Result<std::vector<KvRow>>> Follower::Read(std::optional<KvRange> log) {
   KvTxn txn;
   txn.reads = {{journal_.SeatKey()}, {journal_.HeadKey()}};
   if (log) txn.reads.push_back(std::move(*log));
   const Mono sent = env_.Now();
   auto read = co_await journal_.Txn(std::move(txn), kJournalReadTimeout);
-  if (!read || env_.Now() - sent >= JournalClient::kResendAfter) troubled_at_ = env_.Now();
+  NoteRead(read.has_value(), env_.Now() - sent);
   if (!read) co_return Fail(read.error());
   if (read->rows[1].empty()) {
+    PICKET_CO_TRY(journal_.endpoints().CheckConfirmed());
     view_.reset();
     co_return Fail(JournalLost(fmt::format("{} has no key {}", journal_.name(), journal_.HeadKey())));
   }
@@ -79,7 +88,10 @@ Task<Status> Follower::CatchUp() {
         co_await Read(KvRange{from, journal_.LogKey(start.revision + 1 + kRevisionsPerRead), kPiecesPerRead});
     if (!rows) co_return Fail(rows.error());
     const JournalView view = view_.value_or(JournalView());
-    PICKET_CO_TRY(CheckJournalReaches(view, start, "this master"));
+    if (const Status reached = CheckJournalReaches(view, start, "this master"); !reached) {
+      PICKET_CO_TRY(journal_.endpoints().CheckConfirmed());
+      co_return reached;
+    }
     if (start.revision >= view.head.revision()) co_return Status();
 
     std::vector<std::string> entries;

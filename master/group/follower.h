@@ -41,12 +41,14 @@ class Follower {
 
  private:
   Task<Result<std::vector<KvRow>>> Read(std::optional<KvRange> log);
+  void NoteRead(bool succeeded, Nanos latency);
 
   Env& env_;
   JournalClient& journal_;
   MetaStore& store_;
   std::optional<JournalView> view_;
   std::optional<Mono> troubled_at_;
+  bool read_failed_ = false;
 };
 
 }  // namespace picket

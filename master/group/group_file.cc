@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <sstream>
+
 #include "common/identity/cluster_secret.h"
 
 namespace picket {
@@ -12,11 +14,21 @@ std::string FormatGroupFile(const GroupFile& file) {
 
 Task<Result<std::optional<GroupFile>>> ReadGroupFile(Fs* fs, std::string master_dir) {
   const std::string path = master_dir + "/" + std::string(kGroupFile);
-  const auto text = co_await ReadFile(fs, path);
-  if (!text && text.error().code == Code::kNotFound) co_return std::nullopt;
-  if (!text) co_return Fail(text.error());
-  const GroupFile file{text->substr(0, text->find('\n')), text->ends_with("pending\n")};
-  if (IsClusterId(file.id) && FormatGroupFile(file) == *text) co_return file;
+  constexpr size_t kMaxBytes = 1 << 10;
+  const auto file = co_await fs->Open(path, OpenMode::kReadOnly);
+  if (!file && file.error().code == Code::kNotFound) co_return std::nullopt;
+  if (!file) co_return Fail(file.error());
+  const Buffer buffer = Buffer::Allocate(kMaxBytes + 1);
+  const auto size = co_await (*file)->ReadAt(0, buffer);
+  if (!size) co_return Fail(size.error());
+  // An operator may have copied it through an editor or a terminal.
+  std::string_view text = buffer.view().substr(0, *size);
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  std::string id, state, rest;
+  std::istringstream(std::string(text)) >> id >> state >> rest;
+  if (*size <= kMaxBytes && IsClusterId(id) && (state == "pending" || state == "member") && rest.empty()) {
+    co_return GroupFile{id, state == "pending"};
+  }
   co_return Fail(Error(Code::kCorrupt, path + " does not name a group of masters")
                      .WithNextStep("copy that file from another member's directory"));
 }

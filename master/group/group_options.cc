@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/obs/units.h"
 
 namespace picket {
+
+void FitRenewDeadline(GroupOptions* o) { o->renew_deadline = std::max(o->renew_deadline, o->lease_duration * 3 / 4); }
 
 Status CheckGroupTimes(const GroupOptions& o) {
   if (o.renew_deadline * 5 > o.lease_duration * 4) {

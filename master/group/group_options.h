@@ -21,6 +21,8 @@ struct GroupOptions {
   Nanos member_patience = 10min;  // a silent member holds trimming back for this long
 };
 
+// For a renew_deadline that was not set: a longer lease alone would not let the active master wait longer for etcd.
+void FitRenewDeadline(GroupOptions* options);
 // kInvalidArgument unless the three times leave room for retries and for clocks that differ in rate.
 Status CheckGroupTimes(const GroupOptions& options);
 

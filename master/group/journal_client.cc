@@ -5,72 +5,20 @@
 #include "common/base/coding.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
-#include "common/env/sync.h"
 
 namespace picket {
 namespace {
 
 constexpr size_t kJournalMacBytes = 32;
 constexpr size_t kHexDigits = 16;
-constexpr Nanos kPauseAfterEveryEndpoint = 100ms;
 
 }  // namespace
 
-struct JournalClient::Race {
-  explicit Race(Env& env) : changed(env) {}
-  Signal changed;
-  std::optional<KvTxnResult> answer;
-  size_t endpoint = 0;  // that answered
-  std::optional<Error> error;
-};
-
 JournalClient::JournalClient(Env& env, const GroupOptions& options, ClusterSecret secret, const std::string& group)
-    : env_(env), secret_(std::move(secret)), prefix_(fmt::format("/picket/{}/{}/", secret_.cluster, group)) {
-  for (const Endpoint& at : options.etcd) {
-    name_ += (name_.empty() ? "etcd at " : ", ") + at.ToString();
-    endpoints_.push_back(options.connect(env, at));
-  }
-}
-
-Task<> JournalClient::Attempt(std::shared_ptr<Race> race, size_t endpoint, Task<Result<KvTxnResult>> call) {
-  auto result = co_await std::move(call);
-  if (race->answer) co_return;
-  if (result) {
-    race->answer = std::move(*result);
-    race->endpoint = endpoint;
-  } else if (!race->error || (race->error->code != Code::kNoSpace && result.error().code != Code::kDeadlineExceeded)) {
-    race->error = std::move(result).error();
-  }
-  race->changed.NotifyAll();
-}
-
-Task<Result<KvTxnResult>> JournalClient::Txn(KvTxn txn, Nanos timeout) {
-  const Mono end = env_.Now() + timeout;
-  const auto race = std::make_shared<Race>(env_);
-  const size_t first = current_;
-  for (size_t sent = 0; !race->answer && env_.Now() < end;) {
-    const size_t endpoint = (first + sent++) % endpoints_.size();
-    env_.Spawn(Attempt(race, endpoint, endpoints_[endpoint]->Txn(txn, end - env_.Now())));
-    const bool ended = race->answer || co_await race->changed.WaitFor(std::min(kResendAfter, end - env_.Now()));
-    if (race->error && race->error->code == Code::kNoSpace) break;
-    if (ended && !race->answer && sent % endpoints_.size() == 0) {
-      (void)co_await race->changed.WaitFor(kPauseAfterEveryEndpoint);
-    }
-  }
-  current_ = race->answer ? race->endpoint : (first + 1) % endpoints_.size();
-  if (race->answer) co_return std::move(*race->answer);
-  if (race->error && race->error->code == Code::kNoSpace) {
-    co_return Fail(
-        Error(Code::kNoSpace, name_ + " has reached its space quota")
-            .WithNextStep("run etcdctl compact, defrag and alarm disarm; the masters then resume by themselves"));
-  }
-  const bool advised = race->error && !race->error->next_step.empty();
-  co_return Fail(Error(Code::kUnavailable, fmt::format("{} is unreachable or has no quorum: {}", name_,
-                                                       race->error ? race->error->message : "no answer"))
-                     .WithNextStep(advised
-                                       ? race->error->next_step
-                                       : "check etcd with etcdctl endpoint health; the masters resume by themselves"));
-}
+    : secret_(std::move(secret)),
+      prefix_(fmt::format("/picket/{}/{}/", secret_.cluster, group)),
+      endpoints_(std::make_shared<EtcdEndpoints>(env, options, HeadKey())),
+      name_(endpoints_->name()) {}
 
 std::string JournalClient::LogKey(uint64_t revision) const { return fmt::format("{}log/{:016x}/", prefix_, revision); }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/identity/cluster_secret.h"
-#include "master/group/group_options.h"
+#include "master/group/etcd_endpoints.h"
 #include "master/store/journal.h"
 #include "proto/group.pb.h"
 
@@ -16,16 +16,16 @@ namespace picket {
 class JournalClient {
  public:
   static constexpr size_t kPieceBytes = 64 << 10;
-  // A request that has not been answered after this long is also sent to the next endpoint.
-  static constexpr Nanos kResendAfter = 500ms;
 
   JournalClient(Env& env, const GroupOptions& options, ClusterSecret secret, const std::string& group);
+  ~JournalClient() { endpoints_->Close(); }
+  JournalClient(const JournalClient&) = delete;
+  JournalClient& operator=(const JournalClient&) = delete;
 
-  // The first answer of any endpoint. The transaction may be applied several times, also after an error, which names
-  // etcd and is kNoSpace or kUnavailable.
-  Task<Result<KvTxnResult>> Txn(KvTxn txn, Nanos timeout);
-  // The endpoint that answered last.
-  Kv& current() { return *endpoints_[current_]; }
+  // The first answer of the group's etcd. The transaction may be applied several times, also after an error, which
+  // names etcd and is kNoSpace or kUnavailable.
+  Task<Result<KvTxnResult>> Txn(KvTxn txn, Nanos timeout) { return endpoints_->Txn(std::move(txn), timeout); }
+  EtcdEndpoints& endpoints() const { return *endpoints_; }
   const std::string& name() const { return name_; }  // "etcd at A, B, C"
 
   std::string SeatKey() const { return prefix_ + "seat"; }
@@ -53,16 +53,12 @@ class JournalClient {
   Result<PieceView> ParsePiece(const KvRow& row) const;
 
  private:
-  struct Race;
-  static Task<> Attempt(std::shared_ptr<Race> race, size_t endpoint, Task<Result<KvTxnResult>> call);
   std::string Mac(std::string_view key, std::string_view content) const;
 
-  Env& env_;
   const ClusterSecret secret_;
   const std::string prefix_;
-  std::string name_;
-  std::vector<std::unique_ptr<Kv>> endpoints_;
-  size_t current_ = 0;
+  const std::shared_ptr<EtcdEndpoints> endpoints_;
+  const std::string name_;
 };
 
 }  // namespace picket

@@ -93,6 +93,9 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   status.set_cluster(secret_.cluster);
   status.set_crc(store_.applied().crc);
   for (const Endpoint& at : options_.group.etcd) status.add_etcd(at.ToString());
+  for (const std::string& warning : journal_.endpoints().warnings()) status.add_warnings(warning);
+  if (elected_ && term_->slowness())
+    status.add_warnings(term_->slowness()->message + "; " + term_->slowness()->next_step);
   const auto describe = [this](proto::GroupStatusResponse::Member* out, const std::string& address, uint64_t applied) {
     out->set_address(address);
     out->set_applied(applied);
@@ -181,6 +184,8 @@ void Member::Measure(MetricsPage* page) const {
   }
   page->Gauge("picket_group_hot_replicas", "Replicas that chunkservers have reported to this master as a standby.",
               static_cast<double>(hot_.replica_count()));
+  page->Gauge("picket_group_etcd_ignored_members", "Addresses in `etcd` that belong to a separate etcd cluster.",
+              static_cast<double>(journal_.endpoints().warnings().size()));
   if (trimmer_ == nullptr) return;
   page->Gauge("picket_group_unapplied_bytes", "Bytes that are in the journal and not yet in the local database.",
               static_cast<double>(store_.unapplied_bytes()));

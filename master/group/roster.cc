@@ -4,6 +4,7 @@ namespace picket {
 
 Task<Status> MemberRoster::Exchange(proto::GroupMember own) {
   // Nothing is written to an etcd that does not know the group. That etcd refuses a write says nothing about the read.
+  const Mono begun = env_.Now();
   KvTxn read;
   read.reads = {journal_.Members(), {journal_.HeadKey()}};
   const auto result = co_await journal_.Txn(std::move(read), kPeriod);
@@ -29,6 +30,7 @@ Task<Status> MemberRoster::Exchange(proto::GroupMember own) {
   others_ = std::move(found);
   read_before_ = true;
   PICKET_CO_TRY(co_await journal_.Txn(std::move(write), kPeriod));
+  exchange_time_ = env_.Now() - begun;
   co_return Status();
 }
 
@@ -42,7 +44,7 @@ std::vector<std::string> MemberRoster::OtherAddresses() const {
 std::vector<std::string> MemberRoster::WithoutSecurityState(uint64_t number) const {
   std::vector<std::string> addresses;
   for (const auto& [address, entry] : others_) {
-    if (env_.Now() - entry.heard < kLiveFor && entry.row.security() != number) addresses.push_back(address);
+    if (env_.Now() - entry.heard < live_for() && entry.row.security() != number) addresses.push_back(address);
   }
   return addresses;
 }

@@ -33,7 +33,9 @@ class MemberRoster {
   bool known() const { return read_before_; }
   const std::map<std::string, Entry>& others() const { return others_; }
   std::vector<std::string> OtherAddresses() const;
-  bool IsLive(const Entry& entry) const { return entry.changed && env_.Now() - entry.heard < kLiveFor; }
+  // For how long the row of a running member may stay unchanged. A slow etcd delays both its writer and its reader.
+  Nanos live_for() const { return kLiveFor + 2 * exchange_time_; }
+  bool IsLive(const Entry& entry) const { return entry.changed && env_.Now() - entry.heard < live_for(); }
   bool IsFit(const Entry& entry) const { return IsLive(entry) && !entry.row.has_problem(); }
   // The live members that do not have the SecurityState of that number.
   std::vector<std::string> WithoutSecurityState(uint64_t number) const;
@@ -46,6 +48,7 @@ class MemberRoster {
   const std::string self_;
   std::map<std::string, Entry> others_;
   bool read_before_ = false;
+  Nanos exchange_time_{};  // of the last Exchange that succeeded
 };
 
 }  // namespace picket

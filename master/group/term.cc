@@ -165,8 +165,24 @@ Task<> Term::Resign(std::string successor) {
   (void)co_await Write(std::move(next), std::nullopt);
 }
 
+// The tenure from one write must last until the next one is confirmed. A single slow write is no pattern.
+void Term::NoteLatency(Nanos latency) {
+  const Nanos usual = std::min(latency, std::exchange(last_latency_, latency));
+  if (2 * usual < options_.renew_deadline) return slowness_.reset();
+  const bool known = slowness_.has_value();
+  const Nanos deadline = std::chrono::ceil<std::chrono::seconds>(4 * usual);
+  slowness_ = Error(Code::kUnavailable,
+                    fmt::format("{} is too slow: a write takes {} ms, and two must fit into renew_deadline ({})",
+                                journal_.name(), usual / 1ms, FormatDuration(options_.renew_deadline)))
+                  .WithNextStep(fmt::format("give etcd a faster disk or network, or set renew_deadline to {} and "
+                                            "lease_duration to {} on every master",
+                                            FormatDuration(deadline), FormatDuration(deadline * 3 / 2)));
+  if (!known) PICKET_LOG(env_, kWarning, "{}", slowness_->ToString());
+}
+
 void Term::Extend(Mono sent) {
   const Mono now = env_.Now();
+  NoteLatency(now - sent);
   const bool had = tenure_end_ == Mono() || now < tenure_end_;
   tenure_end_ = sent + options_.renew_deadline;
   if (ended_) return;
@@ -202,6 +218,7 @@ Status Term::CheckTenure() const {
       trouble_.value_or(Error(Code::kNotActive, fmt::format("{} has not confirmed its term within {}", journal_.name(),
                                                             FormatDuration(options_.renew_deadline)))
                             .WithNextStep("check etcd with etcdctl endpoint health; the masters resume by themselves"));
+  if (slowness_ && !trouble_) error = *slowness_;
   error.code = Code::kNotActive;
   error.message = "this master does not serve: " + error.message;
   return Fail(std::move(error));

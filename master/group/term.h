@@ -36,6 +36,8 @@ class Term final : public Journal, public ReplyGuard {
   const std::optional<Error>& ended() const { return ended_; }
   // Why the write in flight has had no answer.
   const std::optional<Error>& trouble() const { return trouble_; }
+  // Set while etcd answers, but too slowly for an unbroken tenure.
+  const std::optional<Error>& slowness() const { return slowness_; }
   // The tenure has been restored, or the term is over.
   Signal& changed() { return changed_; }
 
@@ -70,6 +72,7 @@ class Term final : public Journal, public ReplyGuard {
   Task<Result<KvTxnResult>> Send(KvTxn txn, Mono* sent);
   Error Refusal(const KvTxnResult& result) const;
   void Extend(Mono sent);
+  void NoteLatency(Nanos latency);
   void WatchLapse();
 
   Env& env_;
@@ -86,6 +89,8 @@ class Term final : public Journal, public ReplyGuard {
   bool watching_ = false;  // a timer is set for the end of the tenure
   bool lapsed_ = false;
   std::optional<Error> trouble_;
+  Nanos last_latency_{};
+  std::optional<Error> slowness_;
   std::optional<Error> ended_;
   Status room_;
   std::vector<Fn> held_;  // responses that wait for the next write

@@ -30,7 +30,7 @@ uint64_t JournalTrimmer::Bound(bool pressed) const {
     // Under pressure, only a member that is fit, or may yet turn out to be, is waited for.
     const Nanos silence = env_.Now() - member.heard;
     const bool counts =
-        pressed ? !member.row.has_problem() && silence < MemberRoster::kLiveFor : silence < options_.member_patience;
+        pressed ? !member.row.has_problem() && silence < roster_.live_for() : silence < options_.member_patience;
     if (counts) bound = std::min(bound, member.row.applied());
   }
   return bound;
@@ -54,7 +54,8 @@ Task<Status> JournalTrimmer::Trim(uint64_t bound) {
       env_.Reached("journal_trimmed");
     }
   }
-  co_return co_await journal_.current().Compact(result->revision, kTrimTimeout);
+  EtcdEndpoints& etcd = journal_.endpoints();
+  co_return co_await etcd.current().Compact(result->revision, std::max(kTrimTimeout, etcd.call_timeout()));
 }
 
 Task<> JournalTrimmer::Run() {
@@ -62,7 +63,8 @@ Task<> JournalTrimmer::Run() {
   uint64_t trimmed_bytes = 0;
   bool warned = false;
   for (co_await env_.Sleep(kTrimLook); !term_.ended(); co_await env_.Sleep(kTrimLook)) {
-    used_bytes_ = (co_await journal_.current().UsedBytes(kTrimLook)).value_or(used_bytes_);
+    EtcdEndpoints& etcd = journal_.endpoints();
+    used_bytes_ = (co_await etcd.current().UsedBytes(etcd.call_timeout())).value_or(used_bytes_);
     if (used_bytes_ < options_.etcd_quota / 4 * 3) {
       term_.SetRoom({});
     } else {

@@ -12,7 +12,7 @@ constexpr Nanos kEtcdRequestTimeout = 7s;
 }  // namespace
 
 struct SimEtcd::Call {
-  enum class Kind : uint8_t { kTxn, kCompact, kStatus };
+  enum class Kind : uint8_t { kTxn, kCompact, kStatus, kMemberList };
 
   // In the caller's frame, and so null once the caller has its result or has died.
   using Waiter = OneShot<Result<KvTxnResult>>;
@@ -29,7 +29,7 @@ struct SimEtcd::Call {
   bool closed = false;  // its Kv is gone
   EtcdFault fault = EtcdFault::kNone;
   Nanos leader_wait{};
-  uint64_t used_bytes = 0;  // the result of kStatus
+  uint64_t number = 0;  // the result of kStatus and kMemberList
   Waiter* waiter = nullptr;
 };
 
@@ -57,6 +57,9 @@ class SimEtcd::Client final : public Kv {
   }
   Task<Result<uint64_t>> UsedBytes(Nanos timeout) override {
     return RunStatus(&etcd_, NewCall(Call::Kind::kStatus, timeout));
+  }
+  Task<Result<uint64_t>> MemberCount(Nanos timeout) override {
+    return RunStatus(&etcd_, NewCall(Call::Kind::kMemberList, timeout));
   }
 
  private:
@@ -89,7 +92,7 @@ class SimEtcd::Client final : public Kv {
   }
   static Task<Result<uint64_t>> RunStatus(SimEtcd* etcd, std::shared_ptr<Call> call) {
     PICKET_CO_TRY(co_await Run(etcd, call));
-    co_return call->used_bytes;
+    co_return call->number;
   }
 
   SimEtcd& etcd_;
@@ -133,6 +136,7 @@ void SimEtcd::Arrive(const std::shared_ptr<Call>& call) {
   if (call->endpoint == kEndpoints || down_[call->endpoint]) {
     return Respond(call, Fail(Code::kUnavailable, "cannot connect: Connection refused"));
   }
+  if (auto& cluster = separated_[call->endpoint]) return LandSeparately(call, *cluster);
   if (HasLeader() && rng_.Chance(config_.leader_loss)) LoseLeader(Between(config_.election_min, config_.election_max));
   // A member refuses calls only once it has noticed that the leader is gone.
   if (!HasLeader() && rng_.Chance(0.5)) return Respond(call, Fail(Code::kUnavailable, "etcdserver: no leader"));
@@ -152,17 +156,29 @@ void SimEtcd::Land(const std::shared_ptr<Call>& call) {
     const bool alarm = store_.alarm();
     result = store_.Txn(call->txn, /*late_quota_check=*/rng_.Chance(0.5));
     if (result) {
+      result->cluster_id = cluster_id_;
+      result->raft_term = raft_term_;
       for (const Observer& observer : observers_) observer(*call->from, call->txn, *result);
     }
     if (!alarm && store_.alarm()) result = Fail(EtcdStore::NoSpace());
   } else if (call->kind == Call::Kind::kCompact) {
     if (const Status compacted = store_.Compact(call->compact_revision); !compacted) result = Fail(compacted.error());
   } else {
-    call->used_bytes = store_.used_bytes();
+    call->number = call->kind == Call::Kind::kStatus ? store_.used_bytes() : kEndpoints;
   }
   world_.Mix(static_cast<uint64_t>(store_.revision()));
   if (call->fault == EtcdFault::kLostResponse || call->fault == EtcdFault::kFailedThenLate) return;
   if (call->fault == EtcdFault::kAppliedButFailed || down_[call->endpoint]) result = Fail(UnknownOutcome());
+  Respond(call, std::move(result));
+}
+
+void SimEtcd::LandSeparately(const std::shared_ptr<Call>& call, Separated& cluster) {
+  call->number = call->kind == Call::Kind::kStatus ? cluster.store.used_bytes() : 1;
+  auto result = cluster.store.Txn(call->txn, /*late_quota_check=*/false);
+  if (result) {
+    result->cluster_id = cluster.cluster_id;
+    result->raft_term = raft_term_;
+  }
   Respond(call, std::move(result));
 }
 
@@ -172,7 +188,11 @@ void SimEtcd::Respond(const std::shared_ptr<Call>& call, Result<KvTxnResult> res
   });
 }
 
-bool SimEtcd::HasLeader() const { return world_.now() >= leaderless_until_ && std::ranges::count(down_, true) < 2; }
+bool SimEtcd::HasLeader() const {
+  size_t missing = 0;
+  for (size_t i = 0; i < kEndpoints; ++i) missing += down_[i] || separated_[i] ? 1 : 0;
+  return world_.now() >= leaderless_until_ && missing < 2;
+}
 
 Error SimEtcd::UnknownOutcome() {
   if (rng_.Chance(0.5)) return {Code::kUnavailable, "etcdserver: request timed out"};
@@ -189,6 +209,7 @@ void SimEtcd::FailNextWrites(const Node& from, EtcdFault fault, size_t count) {
 
 void SimEtcd::LoseLeader(Nanos duration) {
   world_.Note(nullptr, LogLevel::kInfo, fmt::format("etcd has no leader for {} ms", duration / 1ms));
+  ++raft_term_;
   leaderless_until_ = std::max(leaderless_until_, world_.now() + duration);
 }
 
@@ -220,6 +241,17 @@ void SimEtcd::HealAll() {
   down_ = {};
   cuts_.clear();
   store_.set_alarm(false);
+}
+
+void SimEtcd::Separate(size_t endpoint, EtcdStore store, uint64_t cluster_id) {
+  world_.Note(nullptr, LogLevel::kInfo, fmt::format("etcd-{} runs on its own", endpoint));
+  separated_.at(endpoint) = Separated{std::move(store), cluster_id};
+  ++raft_term_;
+}
+
+void SimEtcd::Reunite(size_t endpoint) {
+  world_.Note(nullptr, LogLevel::kInfo, fmt::format("etcd-{} joins the others again", endpoint));
+  separated_.at(endpoint).reset();
 }
 
 void SimEtcd::Restore(EtcdStore snapshot) {

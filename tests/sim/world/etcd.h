@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -50,6 +51,7 @@ struct EtcdConfig {
 class SimEtcd {
  public:
   static constexpr size_t kEndpoints = 3;
+  static constexpr uint64_t kClusterId = 0xe7cd;
 
   explicit SimEtcd(World& world, const EtcdConfig& config = {});
   SimEtcd(const SimEtcd&) = delete;
@@ -88,15 +90,24 @@ class SimEtcd {
   EtcdStore Snapshot() const { return store_; }
   void Restore(EtcdStore snapshot);
   void Empty() { Restore(EtcdStore()); }
+  void SetClusterId(uint64_t id) { cluster_id_ = id; }
+  // The endpoint becomes a cluster of one member, with a store of its own that observers do not see; and joins again.
+  void Separate(size_t endpoint, EtcdStore store, uint64_t cluster_id);
+  void Reunite(size_t endpoint);
 
  private:
   class Client;
   struct Call;
+  struct Separated {
+    EtcdStore store;
+    uint64_t cluster_id = 0;
+  };
 
   void Send(const std::shared_ptr<Call>& call);
   EtcdFault ChooseFault(const Call& call);
   void Arrive(const std::shared_ptr<Call>& call);
   void Land(const std::shared_ptr<Call>& call);
+  void LandSeparately(const std::shared_ptr<Call>& call, Separated& cluster);
   void Respond(const std::shared_ptr<Call>& call, Result<KvTxnResult> result);
   bool HasLeader() const;
   Error UnknownOutcome();
@@ -110,6 +121,9 @@ class SimEtcd {
   std::vector<Observer> observers_;
   Nanos leaderless_until_{};
   std::array<bool, kEndpoints> down_{};
+  std::array<std::optional<Separated>, kEndpoints> separated_;
+  uint64_t cluster_id_ = kClusterId;
+  uint64_t raft_term_ = 1;
   std::set<std::pair<uint32_t, size_t>> cuts_;  // node and endpoint
 };
 
