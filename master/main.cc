@@ -10,6 +10,7 @@
 #include "common/obs/config.h"
 #include "common/obs/units.h"
 #include "common/security/monitor_gate.h"
+#include "master/etcd/etcd_addresses.h"
 #include "master/etcd/etcd_kv.h"
 #include "master/group_tools.h"
 #include "master/master.h"
@@ -19,8 +20,7 @@
 namespace picket {
 namespace {
 
-constexpr uint16_t kEtcdPort = 2379;
-constexpr char kEtcdDoc[] = "The client addresses of etcd's members, separated by commas.";
+constexpr char kEtcdDoc[] = "The client addresses or URLs of etcd's members, separated by commas.";
 
 // How etcd is reached.
 struct EtcdSettings {
@@ -33,26 +33,33 @@ struct EtcdSettings {
 
   // Reads the files. `dir` is the master's.
   Status Load(const std::string& dir) {
-    if (!ca.empty() && addresses.host.empty()) return Fail(Code::kInvalidArgument, "`etcd_ca` is set without `etcd`");
+    auto parsed = ParseEtcdAddresses(addresses, /*tls=*/!ca.empty());
+    if (!parsed) return Fail(parsed.error());
+    endpoints = std::move(*parsed);
+    if (!ca.empty() && addresses.empty()) return Fail(Code::kInvalidArgument, "`etcd_ca` is set without `etcd`");
     if (!identity.empty() && ca.empty()) return Fail(Code::kInvalidArgument, "`etcd_identity` is set without `etcd_ca`");
     if (!ca.empty()) {
       const auto credentials = posix::LoadTlsFiles(ca, identity);
       if (!credentials) return Fail(credentials.error());
       connect = EtcdOverTls(*credentials);
     }
-    if (addresses.host.empty() || Into({}).etcd_tls || !HasSecurityState(dir)) return {};
+    if (addresses.empty() || Into({}).etcd_tls || !HasSecurityState(dir)) return {};
     return Fail(Code::kInvalidArgument, "this cluster uses TLS, so its journal in etcd needs TLS too; set `etcd_ca` and "
                                         "`etcd_identity`, and start etcd with --client-cert-auth");
   }
 
   GroupOptions Into(GroupOptions group) const {
-    if (!addresses.host.empty()) group.etcd = addresses.all();
+    group.etcd = endpoints;
     group.connect = connect;
     group.etcd_tls = !identity.empty();
     return group;
   }
 
-  MasterList addresses;
+  // A command does not know the masters' settings, so it allows for a slow etcd.
+  GroupOptions ForTool() const { return Into({.renew_deadline = 10s}); }
+
+  std::string addresses;
+  std::vector<Endpoint> endpoints;
   std::string ca;
   std::string identity;
   KvFactory connect = ConnectEtcd;
@@ -160,14 +167,14 @@ void Bind(Config* config, Settings* s) {
                "Without TLS, members of this group are superusers, like the user who runs the master.");
   config->Duration("certificate_lifetime", &o.certificate_lifetime, 4s, 24h * 3650,
                    "How long a certificate is valid. It is renewed after half of that.");
-  config->Addresses("etcd", &s->etcd.addresses,
-                    std::string(kEtcdDoc) + " Required for a member of a group of masters. Empty: a single master.", kEtcdPort);
+  config->AddressText("etcd", &s->etcd.addresses,
+                      std::string(kEtcdDoc) + " Required for a member of a group of masters. Empty: a single master.");
   s->etcd.BindTls(config);
   config->Duration("lease_duration", &o.group.lease_duration, 100ms, 10min,
                    "A standby takes over when the active master has not written to etcd for this long.");
   config->Duration("renew_deadline", &o.group.renew_deadline, 50ms, 10min,
                    "The active master stops serving when etcd has confirmed none of its writes for this long. At most "
-                   "0.8 of `lease_duration`.");
+                   "0.8 of `lease_duration`. If only `lease_duration` is raised, 0.75 of it.");
   config->Duration("retry_period", &o.group.retry_period, 10ms, 1min,
                    "How often an idle active master renews its term. At most half of `renew_deadline`.");
   config->Bool("strict_reads", &o.group.strict_reads,
@@ -198,7 +205,7 @@ Status CheckSettings(const Config& config, const Settings& s, std::vector<std::s
                             FormatSize(std::bit_floor(o.default_chunk_size))));
   }
   PICKET_TRY(CheckGroupTimes(o.group));
-  if (!s.etcd.addresses.host.empty()) {
+  if (!s.etcd.addresses.empty()) {
     if (o.listen.port == 0) return Fail(Code::kInvalidArgument, "a member of a group needs a fixed port; set one in `listen`");
     if (const Endpoint& told = o.advertise.host.empty() ? o.listen : o.advertise; IsWildcardHost(told.host)) {
       return Fail(Code::kInvalidArgument,
@@ -262,7 +269,7 @@ struct GroupTools {
     for (Config* config : {&create, &dissolve}) {
       config->Text("dir", &dir, "The directory of a stopped master.");
       config->Required();
-      config->Addresses("etcd", &etcd.addresses, kEtcdDoc, kEtcdPort);
+      config->AddressText("etcd", &etcd.addresses, kEtcdDoc);
       config->Required();
       etcd.BindTls(config);
     }
@@ -280,11 +287,11 @@ struct GroupTools {
     const auto load = [this] { return etcd.Load(dir); };
     spec->tool_groups["group"] = "Create, join or dissolve a group of masters";
     spec->tools.push_back({"group create", "Make a single master the first member of a new group, and exit", &create,
-                           [this](Env& env) { return CreateGroup(&env, dir, etcd.Into({}), anew); }, load});
+                           [this](Env& env) { return CreateGroup(&env, dir, etcd.ForTool(), anew); }, load});
     spec->tools.push_back({"group join", "Create a further member's directory from a running group, and exit", &join,
                            [this](Env& env) { return JoinGroup(&env, dir, secret, masters, ca); }});
     spec->tools.push_back({"group dissolve", "End the group, make this member a single master, and exit", &dissolve,
-                           [this](Env& env) { return DissolveGroup(&env, dir, etcd.Into({})); }, load});
+                           [this](Env& env) { return DissolveGroup(&env, dir, etcd.ForTool()); }, load});
   }
 
   std::string dir;
@@ -378,6 +385,7 @@ int main(int argc, char** argv) {
   spec.listen = &settings.options.listen;
   spec.http = &settings.http;
   spec.check = [&](std::vector<std::string>* warnings) -> Status {
+    if (!config.IsSet("renew_deadline")) FitRenewDeadline(&settings.options.group);
     PICKET_TRY(CheckSettings(config, settings, warnings));
     return settings.etcd.Load(settings.options.dir);
   };

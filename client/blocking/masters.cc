@@ -159,6 +159,11 @@ MastersInfo MergeAnswers(const GroupAnswers& answers, const GroupStatus& best) {
   MastersInfo info{.cluster_id = best.cluster(), .group = best.group()};
   if (IsActiveMaster(best)) info.active = best.self().address();
   info.etcd.assign(best.etcd().begin(), best.etcd().end());
+  std::set<std::string> warnings;
+  for (const auto& [address, answer] : answers) {
+    if (answer) warnings.insert(answer->warnings().begin(), answer->warnings().end());
+  }
+  info.warnings.assign(warnings.begin(), warnings.end());
   for (auto& [address, master] : masters) {
     master.address = address;
     info.masters.push_back(std::move(master));
@@ -221,8 +226,11 @@ Result<FailoverResult> Failover(const Options& options, std::string_view to) {
   proto::FailoverRequest request;
   if (!to.empty()) {
     if (auto good = CheckText("address", to); !good) return PublicFailure(good.error());
-    const auto successor = ParseEndpoint(to, kDefaultMasterPort);
+    const auto successor = ParseMasterList(to, kDefaultMasterPort);
     if (!successor) return PublicFailure(successor.error());
+    if (!successor->others.empty()) {
+      return PublicFailure(picket::Error(Code::kInvalidArgument, "only one master can take over; give one address"));
+    }
     request.set_to(successor->ToString());
   }
   const auto loop = StartGroupLoop(options);

@@ -25,11 +25,9 @@ Json MastersAsJson(const client::MastersInfo& info) {
                        {"software", TextOrNull(master.software)},
                        {"problem", TextOrNull(master.problem)}});
   }
-  return {{"cluster_id", info.cluster_id},
-          {"group", TextOrNull(info.group)},
-          {"active", TextOrNull(info.active)},
-          {"etcd", info.etcd},
-          {"masters", std::move(masters)}};
+  return {{"cluster_id", info.cluster_id},     {"group", TextOrNull(info.group)},
+          {"active", TextOrNull(info.active)}, {"etcd", info.etcd},
+          {"warnings", info.warnings},         {"masters", std::move(masters)}};
 }
 
 void PrintMasters(Output& out, const client::MastersInfo& info) {
@@ -47,6 +45,7 @@ void PrintMasters(Output& out, const client::MastersInfo& info) {
                NumberOrDash(master.lag), text(master.software), text(master.problem)});
   }
   out.Write(table.Render());
+  for (const std::string& warning : info.warnings) out.Print("Warning: {}\n", text(warning));
   if (info.active.empty()) out.Write("No master is active\n");
 }
 

@@ -27,6 +27,8 @@ struct MastersInfo {
   std::string active;               // the address of the active master; empty if none is active
   std::vector<std::string> etcd;    // the group's etcd endpoints
   std::vector<MasterInfo> masters;  // sorted by address
+  // What the masters report about etcd, such as a member that they ignore.
+  std::vector<std::string> warnings = {};
 };
 
 // Asks every master in the options, and every member that one of them names. A master that does not answer within
