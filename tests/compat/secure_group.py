@@ -51,7 +51,7 @@ class SecureGroup(LocalCluster):
                  f"--advertise-client-urls={url}", f"--listen-peer-urls={peer}",
                  f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}", "--client-cert-auth",
                  f"--trusted-ca-file={ca}", f"--cert-file={identity}", f"--key-file={identity}"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={})
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"TZ": "UTC"})
 
         def ready() -> bool:
             self.check_running()
