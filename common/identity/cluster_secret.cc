@@ -12,10 +12,13 @@
 #include "common/base/coding.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
+#include "common/obs/text_file.h"
 #include "common/obs/toml.h"
 
 namespace picket {
 namespace {
+
+constexpr uint64_t kMaxSecretFileBytes = 64 << 10;
 
 bool HexDecode(std::string_view hex, std::string* out) {
   if (hex.size() % 2 != 0) return false;
@@ -28,21 +31,17 @@ bool HexDecode(std::string_view hex, std::string* out) {
   return true;
 }
 
-Task<Result<std::string>> ReadSecretFile(Fs* fs, std::string path) {
-  constexpr uint64_t kMaxBytes = 64 << 10;
-  auto file = co_await fs->Open(std::move(path), OpenMode::kReadOnly);
-  if (!file) co_return Fail(file.error());
-  auto size = co_await (*file)->Size();
-  if (!size) co_return Fail(size.error());
-  // A directory has a size too; the read names that cause.
-  const Buffer buffer = Buffer::Allocate(std::min(*size, kMaxBytes + 1));
-  auto read = co_await (*file)->ReadAt(0, buffer);
-  if (!read) co_return Fail(read.error());
-  if (*read > kMaxBytes) {
-    co_return Fail(Error(Code::kInvalidArgument, fmt::format("it is larger than the limit of {} KiB", kMaxBytes >> 10))
-                       .WithNextStep("copy it again from the directory of the master"));
+// Undoes what a chat or a mail does to the file. Its values contain none of these characters.
+std::string WithoutPasteMarks(std::string_view text) {
+  std::string clean;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+    if (line.contains("```")) continue;
+    for (const char c : line) clean += c == '>' || c == '\xc2' || c == '\xa0' ? ' ' : c;  // with the no-break space
+    clean += '\n';
   }
-  co_return std::string(buffer.view().substr(0, *read));
+  return clean;
 }
 
 std::string Number(uint64_t v) {
@@ -85,7 +84,7 @@ std::string FormatClusterSecret(const ClusterSecret& secret) {
 }
 
 Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path) {
-  auto text = co_await ReadSecretFile(fs, path);
+  auto text = co_await ReadTextFile(fs, path, kMaxSecretFileBytes);
   if (!text) {
     Error e = std::move(text).error();
     e.message = fmt::format("cannot read the cluster secret {}: {}", path, e.message);
@@ -95,11 +94,13 @@ Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path) {
   }
   ClusterSecret secret;
   auto values = ParseToml(*text, path);
+  if (!values) values = ParseToml(WithoutPasteMarks(*text), path);
   const bool well_formed = values && values->size() == 2 && values->contains("cluster") && values->contains("key") &&
                            IsClusterId(values->at("cluster").text) &&
                            HexDecode(values->at("key").text, &secret.key) && secret.key.size() == kSecretBytes;
   if (!well_formed) {
-    co_return Fail(Error(Code::kInvalidArgument, path + " is not a cluster secret")
+    co_return Fail(Error(Code::kInvalidArgument, path + " is not a cluster secret: it needs a line `cluster` with 16 hex digits "
+                                                        "and a line `key` with 64")
                        .WithNextStep("copy it again from the directory of the master"));
   }
   secret.cluster = values->at("cluster").text;

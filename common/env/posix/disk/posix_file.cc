@@ -28,7 +28,8 @@ struct ReadProgress {
 ReadProgress Read(int fd, uint64_t offset, std::span<std::byte> into, size_t done, int flags) {
   while (done < into.size()) {
     const iovec piece{into.data() + done, into.size() - done};
-    const ssize_t n = ::preadv2(fd, &piece, 1, static_cast<off_t>(offset + done), flags);
+    ssize_t n = ::preadv2(fd, &piece, 1, static_cast<off_t>(offset + done), flags);
+    if (n < 0 && errno == ESPIPE && offset == 0) n = ::preadv2(fd, &piece, 1, -1, flags);  // a pipe, as in --ca <(...)
     if (n == 0) break;
     if (n > 0) {
       done += static_cast<size_t>(n);

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "common/base/printable.h"
+#include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/tls/tls_context.h"
 
@@ -14,10 +15,11 @@ namespace {
 Status AddTlsFile(const std::string& path, std::string& text, const TlsCredentials& credentials) {
   auto content = ReadConfigFile(path);
   if (!content) return Fail(Code::kInvalidArgument, content.error().message);
-  text = std::move(*content);
+  text = NormalizePem(DecodeText(*content));
   const auto context = TlsContext::Make(credentials);
   if (context && !text.empty()) return {};
-  return Fail(Code::kInvalidArgument, Printable(path) + ": " + (context ? "it is empty" : context.error().message));
+  return Fail(Code::kInvalidArgument,
+              Printable(path) + ": " + (context ? "it is empty or not in PEM format" : context.error().message));
 }
 
 }  // namespace

@@ -1,0 +1,25 @@
+// Undoes what editors, shells and clipboards do to text. std only.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace picket {
+
+// UTF-8 without a byte order mark. UTF-16 is recognised by its mark; other bytes are returned unchanged.
+std::string DecodeText(std::string_view bytes);
+
+// Without leading and trailing white space, which includes no-break spaces and byte order marks.
+std::string_view TrimSpace(std::string_view text);
+
+// The trimmed elements between commas or line breaks. A trailing comma is ignored; other empty elements are returned.
+std::vector<std::string> SplitNameList(std::string_view text);
+// The same for hosts and networks. Semicolons separate too, and so do spaces between words that all contain '.' or ':'.
+std::vector<std::string> SplitHostList(std::string_view text);
+
+// The PEM blocks of `text` in the strict form of RFC 7468, whatever their indentation and line breaks were. A damaged
+// or encrypted block is kept, so that its reader reports it.
+std::string NormalizePem(std::string_view text);
+
+}  // namespace picket
