@@ -8,15 +8,15 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
-#include "common/identity/sequencer_text.h"
+#include "common/base/text_input.h"
 #include "common/identity/server_proof.h"
+#include "common/obs/text_file.h"
 #include "common/rpc/retry.h"
 
 namespace picket {
 namespace {
 
-constexpr std::string_view kInvitationPrefix = "picket-invitation1.";
-constexpr size_t kMaxInvitationText = 16 << 10;
+constexpr uint64_t kMaxMastersFileBytes = 64 << 10;
 constexpr Nanos kEnrolAttempt = 5s;
 constexpr Nanos kEnrolPatience = 8s;  // longer than a fail-over
 
@@ -63,6 +63,11 @@ Task<Result<Enrolment>> Certify(Env* env, std::vector<MasterChannel*> masters, p
   }
   auto credentials = MakeCredentials(key, enrolment.response);
   if (!credentials) co_return Fail(credentials.error());
+  if (const Status verified = credentials->Verify(); !verified) {
+    co_return Fail(
+        Error(Code::kIntegrity, "the master issued a certificate that does not verify: " + verified.error().message)
+            .WithNextStep("no credentials were replaced; ask an administrator to check the cluster's CA"));
+  }
   enrolment.credentials = std::move(*credentials);
   co_return enrolment;
 }
@@ -83,6 +88,11 @@ Result<Credentials> MakeCredentials(const std::string& key, const proto::Certifi
   return ParseCredentials(key + response.chain(), response.trusted(), response.masters());
 }
 
+Status Credentials::Verify() const {
+  return PICKET_MUTANT(credentials_verified) ? Status()
+                                             : pki::VerifyIdentity(tls.identity, tls.trusted, facts.issued_ns);
+}
+
 Status AppliedCredentials::Apply(Net& net, TlsCredentials credentials, TlsPolicy policy) {
   if (credentials.identity == credentials_.identity && credentials.trusted == credentials_.trusted &&
       policy.connect == policy_.connect && policy.clear_payloads == policy_.clear_payloads) {
@@ -92,6 +102,12 @@ Status AppliedCredentials::Apply(Net& net, TlsCredentials credentials, TlsPolicy
   credentials_ = std::move(credentials);
   policy_ = policy;
   return {};
+}
+
+Task<Result<std::string>> ReadPemFile(Fs* fs, std::string path) {
+  const auto text = co_await ReadTextFile(fs, std::move(path), kMaxPemFileBytes);
+  if (!text) co_return Fail(text.error());
+  co_return NormalizePem(*text);
 }
 
 Status CheckPrivate(Fs* fs, const std::string& path) {
@@ -113,14 +129,16 @@ Task<Result<Credentials>> LoadCredentials(Fs* fs, std::string dir) {
     return Fail(Error(Code::kPermissionDenied, std::move(why)).WithNextStep(std::move(step)));
   };
   const char* const invite = "ask an administrator for a new invitation";
-  auto identity = co_await ReadFile(fs, path);
+  auto identity = co_await ReadPemFile(fs, path);
   if (!identity && identity.error().code == Code::kNotFound) co_return Fail(identity.error());
-  if (!identity) co_return unusable(identity.error().message, "check the file's owner and mode");
+  if (!identity) co_return unusable(identity.error().message, "check the file, its owner and its mode");
   PICKET_CO_TRY(CheckPrivate(fs, path));
-  auto trusted = co_await ReadFile(fs, PathIn(dir, kTrustedPem));
+  auto trusted = co_await ReadPemFile(fs, PathIn(dir, kTrustedPem));
   if (!trusted) co_return unusable(trusted.error().message, invite);
-  std::string masters = (co_await ReadFile(fs, PathIn(dir, kMastersFile))).value_or("");
-  if (masters.ends_with('\n')) masters.pop_back();
+  const auto listed = co_await ReadTextFile(fs, PathIn(dir, kMastersFile), kMaxMastersFileBytes);
+  if (!listed && listed.error().code == Code::kInvalidArgument)
+    co_return unusable(listed.error().message, "write the masters' addresses into that file");
+  std::string masters(TrimSpace(listed.value_or("")));
   auto credentials = ParseCredentials(std::move(*identity), std::move(*trusted), std::move(masters));
   if (!credentials) co_return unusable(path + ": " + credentials.error().message, invite);
   co_return credentials;
@@ -150,30 +168,12 @@ Task<Status> SaveSecurityState(Fs* fs, std::string dir, proto::SecurityState sta
   co_return co_await WriteFileAtomic(fs, PathIn(dir, kSecurityStateFile), WithCrc(state.SerializeAsString()));
 }
 
-std::string FormatInvitation(const proto::Invitation& invitation) {
-  return std::string(kInvitationPrefix) + Base64Url(WithCrc(invitation.SerializeAsString()));
-}
-
-Result<proto::Invitation> ParseInvitation(std::string_view text) {
-  std::string compact;  // mail and terminals break long lines
-  for (const char c : text.substr(0, kMaxInvitationText)) {
-    if (!std::string_view(" \t\r\n").contains(c)) compact += c;
-  }
-  const bool prefixed = compact.starts_with(kInvitationPrefix);
-  const auto bytes =
-      prefixed ? FromBase64Url(std::string_view(compact).substr(kInvitationPrefix.size())) : std::nullopt;
-  proto::Invitation invitation;
-  if (bytes && ParseWithCrc(*bytes, &invitation) && IsClusterId(invitation.cluster())) return invitation;
-  return Fail(Error(Code::kInvalidArgument,
-                    prefixed ? "the invitation is incomplete or has been changed" : "this is not an invitation")
-                  .WithNextStep(fmt::format("pass the whole text that begins with '{}'", kInvitationPrefix)));
-}
-
 Task<Result<Enrolment>> Enrol(Env* env, proto::Invitation invitation, proto::CertificateRequest request) {
   const auto masters = ParseMasterList(invitation.masters());
   if (!masters) co_return Fail(Code::kInvalidArgument, "master address " + masters.error().message);
-  const auto trusted = pki::FromDer(invitation.authority());
+  auto trusted = pki::FromDer(invitation.authority());
   if (!trusted) co_return Fail(Code::kInvalidArgument, "the invitation holds no CA certificate");
+  *trusted += pki::FromDer(invitation.next_authority()).value_or("");
   PICKET_CO_TRY(env->net().SetCredentials({"", *trusted, invitation.cluster()}, {}));
   request.set_secret(invitation.secret());
   // Without a certificate, no member of a group says which one is active.

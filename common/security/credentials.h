@@ -12,6 +12,7 @@
 
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/master_channel.h"
+#include "common/security/invitation.h"
 #include "common/security/pki.h"
 #include "proto/security.pb.h"
 
@@ -33,6 +34,8 @@ struct Credentials {
   bool IsDue(int64_t now_ns) const {
     return now_ns >= facts.issued_ns + (facts.identity.expires_ns - facts.issued_ns) / 2;
   }
+  // Whether key, certificate and CAs fit together (I236). The local clock has no say. kInvalidArgument.
+  Status Verify() const;
 };
 // From a private key and what the master answered. kInvalidArgument.
 Result<Credentials> MakeCredentials(const std::string& key, const proto::CertificateResponse& response);
@@ -47,6 +50,9 @@ class AppliedCredentials {
   TlsPolicy policy_;
 };
 
+inline constexpr uint64_t kMaxPemFileBytes = 1 << 20;
+// The file's PEM blocks, normalised. The errors of ReadTextFile.
+Task<Result<std::string>> ReadPemFile(Fs* fs, std::string path);
 // kPermissionDenied if other users can read or change the file, which holds a private key.
 Status CheckPrivate(Fs* fs, const std::string& path);
 Task<Status> MakeDirDurably(Fs* fs, std::string dir);
@@ -59,10 +65,6 @@ Task<Status> SaveCredentials(Fs* fs, std::string dir, Credentials credentials);
 // Mode OFF without the file. kCorrupt.
 Task<Result<proto::SecurityState>> LoadSecurityState(Fs* fs, std::string dir);
 Task<Status> SaveSecurityState(Fs* fs, std::string dir, proto::SecurityState state);
-
-std::string FormatInvitation(const proto::Invitation& invitation);
-// White space is ignored. kInvalidArgument; the message does not repeat the text.
-Result<proto::Invitation> ParseInvitation(std::string_view text);
 
 struct Enrolment {
   Credentials credentials;

@@ -12,87 +12,14 @@
 
 #include "common/base/check.h"
 #include "common/base/printable.h"
+#include "common/security/pki_internal.h"
 
 namespace picket::pki {
 namespace {
 
-constexpr int64_t kNanosPerSecond = 1'000'000'000;
 constexpr int64_t kBackdateSeconds = 3600;  // for peers whose clocks are behind
 constexpr Nanos kAuthorityLifetime = 24h * 365 * 20;
 constexpr size_t kMaxCommonName = 64;  // RFC 5280
-
-template <auto kFree>
-struct Freed {
-  template <class T>
-  void operator()(T* object) const {
-    kFree(object);
-  }
-};
-using Bio = std::unique_ptr<BIO, Freed<BIO_free>>;
-using Key = std::unique_ptr<EVP_PKEY, Freed<EVP_PKEY_free>>;
-using Certificate = std::unique_ptr<X509, Freed<X509_free>>;
-using AltNames = std::unique_ptr<GENERAL_NAMES, Freed<GENERAL_NAMES_free>>;
-
-const unsigned char* Octets(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
-Bio Reading(std::string_view text) {
-  // OpenSSL's clean-up at exit would come before the end of a global client, whose thread still uses TLS.
-  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
-  return Bio(BIO_new_mem_buf(text.empty() ? "" : text.data(), static_cast<int>(text.size())));
-}
-// OpenSSL would otherwise ask for the password of an encrypted key on the terminal.
-int NoPassword(char*, int, int, void*) { return -1; }
-
-// OpenSSL's error queue must be empty for the thread's next TLS call.
-std::unexpected<Error> Invalid(std::string what) {
-  ERR_clear_error();
-  return Fail(Code::kInvalidArgument, std::move(what));
-}
-
-Key ReadKey(const Bio& bio) {
-  Key key(PEM_read_bio_PrivateKey(bio.get(), nullptr, NoPassword, nullptr));
-  ERR_clear_error();
-  return key;
-}
-
-Certificate ReadCertificate(const Bio& bio) {
-  Certificate certificate(PEM_read_bio_X509(bio.get(), nullptr, NoPassword, nullptr));
-  ERR_clear_error();
-  return certificate;
-}
-
-std::string Written(const std::function<int(BIO*)>& write) {
-  const Bio bio(BIO_new(BIO_s_mem()));
-  PICKET_CHECK(bio && write(bio.get()) == 1);
-  char* data = nullptr;
-  const auto size = static_cast<size_t>(BIO_get_mem_data(bio.get(), &data));
-  return {data, size};
-}
-
-std::string Pem(const Certificate& certificate) {
-  return Written([&](BIO* bio) { return PEM_write_bio_X509(bio, certificate.get()); });
-}
-
-std::string Pem(const Key& key) {
-  return Written(
-      [&](BIO* bio) { return PEM_write_bio_PrivateKey(bio, key.get(), nullptr, nullptr, 0, nullptr, nullptr); });
-}
-
-std::string KeyId(const Certificate& certificate) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  PICKET_CHECK(X509_pubkey_digest(certificate.get(), EVP_sha256(), digest.data(), &size) == 1);
-  std::string id;
-  for (unsigned i = 0; i < size; ++i) id += fmt::format("{:02x}", digest[i]);
-  return id;
-}
-
-int64_t WallNanosOf(const ASN1_TIME* time) {
-  const std::unique_ptr<ASN1_TIME, Freed<ASN1_TIME_free>> origin(ASN1_TIME_set(nullptr, 0));
-  int days = 0;
-  int seconds = 0;
-  ASN1_TIME_diff(&days, &seconds, origin.get(), time);
-  return std::clamp<int64_t>(int64_t{days} * 86'400 + seconds, 0, INT64_MAX / kNanosPerSecond) * kNanosPerSecond;
-}
 
 Certificate Unsigned(EVP_PKEY* key, uint64_t serial, int64_t now_ns, Nanos lifetime) {
   Certificate certificate(X509_new());
@@ -121,13 +48,14 @@ Result<std::string> Signed(const Certificate& certificate, X509* issuer, EVP_PKE
     return extension && X509_add_ext(certificate.get(), extension.get(), -1) == 1;
   };
   const bool has_key_id = X509_get_ext_by_NID(certificate.get(), NID_subject_key_identifier, -1) >= 0;
+  const bool edwards = EVP_PKEY_is_a(key, "ED25519") == 1 || EVP_PKEY_is_a(key, "ED448") == 1;
   const bool done = X509_set_issuer_name(certificate.get(), X509_get_subject_name(issuer)) == 1 &&
                     extend(NID_basic_constraints, authority ? "critical,CA:TRUE" : "critical,CA:FALSE") &&
                     extend(NID_key_usage, authority ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature") &&
                     (authority || extend(NID_ext_key_usage, "serverAuth,clientAuth")) &&
                     (has_key_id || extend(NID_subject_key_identifier, "hash")) &&
                     (issuer == certificate.get() || extend(NID_authority_key_identifier, "keyid,issuer")) &&
-                    X509_sign(certificate.get(), key, EVP_PKEY_is_a(key, "ED25519") == 1 ? nullptr : EVP_sha256()) > 0;
+                    X509_sign(certificate.get(), key, edwards ? nullptr : EVP_sha256()) > 0;
   if (!done) return Invalid("the CA's key cannot sign a certificate");
   return Pem(certificate);
 }
@@ -176,22 +104,6 @@ Authority NewAuthority(const std::string& common_name, int64_t now_ns) {
   SetCommonName(certificate, common_name + " " + authority.id.substr(0, 8));
   authority.certificate = Signed(certificate, certificate.get(), key.get(), /*authority=*/true).value();
   return authority;
-}
-
-Result<std::vector<Authority>> ParseAuthorities(std::string_view pem) {
-  std::vector<Authority> found;
-  const Bio keys = Reading(pem);
-  while (const Key key = ReadKey(keys)) {
-    const Bio certificates = Reading(pem);
-    while (const Certificate certificate = ReadCertificate(certificates)) {
-      if (X509_check_ca(certificate.get()) != 1 || X509_check_private_key(certificate.get(), key.get()) != 1) continue;
-      found.push_back({Pem(key), Pem(certificate), KeyId(certificate)});
-      break;
-    }
-  }
-  ERR_clear_error();
-  if (found.empty()) return Invalid("it holds no CA certificate together with its unencrypted private key");
-  return found;
 }
 
 Result<std::string> CrossSign(const Authority& issuer, const Authority& subject, int64_t now_ns) {

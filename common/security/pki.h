@@ -18,11 +18,12 @@ Result<std::string> PublicKeyOf(std::string_view pem);
 struct Authority {
   std::string key;
   std::string certificate;
-  std::string id;  // PeerIdentity::issuer of what it signs
+  std::string id;            // PeerIdentity::issuer of what it signs
+  std::string parents = {};  // the certificates above an intermediate CA, as far as known, its issuer first
 };
 // Self-signed, valid for twenty years.
 Authority NewAuthority(const std::string& common_name, int64_t now_ns);
-// Every CA certificate in `pem` whose key is in it too. kInvalidArgument if there is none.
+// For every key in `pem`, its CA certificate that expires last. kInvalidArgument, with the cause, if there is none.
 Result<std::vector<Authority>> ParseAuthorities(std::string_view pem);
 // A certificate for the key and the name of `subject`, signed by `issuer`.
 Result<std::string> CrossSign(const Authority& issuer, const Authority& subject, int64_t now_ns);
@@ -51,6 +52,22 @@ Result<CertificateFacts> Inspect(std::string_view pem);
 bool Names(std::string_view pem, const std::string& address);
 // Whether the first certificate in `pem` is signed with the key of the first in `authority`.
 bool IsIssuedBy(std::string_view pem, std::string_view authority);
+// Of the first certificate in `pem`.
+bool IsSelfSigned(std::string_view pem);
+// Of any certificate in `pem`.
+bool HasNameConstraints(std::string_view pem);
+
+// Whether a peer with these trust anchors accepts the first certificate of `chain`, both from a client and from a
+// server. kInvalidArgument, with the cause.
+Status Verify(std::string_view chain, std::string_view trusted, int64_t now_ns);
+// The same, and `identity` must hold that certificate's key.
+Status VerifyIdentity(std::string_view identity, std::string_view trusted, int64_t now_ns);
+
+// The part of a CA's chain that is sent after a leaf. It ends before the root, and before what TLS would refuse.
+std::string Intermediates(std::string_view chain);
+std::string LastCertificate(std::string_view pem);
+// As TRUSTED CERTIFICATE blocks, which Picket skips but OpenSSL's clients, such as Python, load from a CA file.
+std::string ForOtherClients(std::string_view pem);
 
 Result<std::string> ToDer(std::string_view certificate);
 Result<std::string> FromDer(std::string_view der);

@@ -6,11 +6,16 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/security/pki.h"
 
 namespace picket {
 
 void SecurityView::Set(proto::SecurityState state) {
   state_ = std::move(state);
+  trusted_.clear();
+  for (const auto& authority : state_.authorities()) {
+    trusted_ += authority.certificate() + pki::ForOtherClients(authority.parents());
+  }
   revoked_.clear();
   for (int i = 0; i < state_.revoked_size(); ++i) revoked_.emplace(state_.revoked(i).name(), i);
   for (const auto& observer : observers_) observer();
@@ -36,10 +41,6 @@ Status SecurityView::CheckNotRevoked(const PeerIdentity& peer) const {
   return {};
 }
 
-std::string SecurityView::Trusted() const {
-  std::string trusted;
-  for (const auto& authority : state_.authorities()) trusted += authority.certificate();
-  return trusted;
-}
+std::string SecurityView::Trusted() const { return trusted_; }
 
 }  // namespace picket

@@ -12,6 +12,13 @@
 
 namespace picket {
 
+// Whether the role never accepts connections.
+inline bool IsClientRole(Role role) { return role == Role::kUser || role == Role::kMonitor; }
+// The id of the CA that issues certificates of that role.
+inline const std::string& SigningAuthority(const proto::SecurityState& state, Role role) {
+  return IsClientRole(role) && !state.signing_for_clients().empty() ? state.signing_for_clients() : state.signing();
+}
+
 class SecurityView {
  public:
   // Replaces the state, and then calls the observers.
@@ -30,6 +37,7 @@ class SecurityView {
 
  private:
   proto::SecurityState state_;
+  std::string trusted_;
   std::multimap<std::string, int, std::less<>> revoked_;  // by name: the index in state_.revoked()
   std::vector<std::function<void()>> observers_;
 };

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/database/meta_database.h"
+#include "master/security/ca_trial.h"
 #include "master/security/principals.h"
 
 namespace picket {
@@ -16,27 +18,26 @@ constexpr Nanos kAuthorityRetry = 2s;
 
 std::string Concatenated(const std::vector<pki::Authority>& authorities, bool with_keys) {
   std::string text;
-  for (const pki::Authority& authority : authorities) text += (with_keys ? authority.key : "") + authority.certificate;
+  for (const pki::Authority& authority : authorities) {
+    text += with_keys ? authority.key + authority.certificate + authority.parents : authority.certificate;
+  }
   return text;
+}
+
+bool HasExpired(const std::string& certificate, int64_t now_ns) {
+  return pki::Inspect(certificate).value_or(pki::CertificateFacts()).identity.expires_ns <= now_ns;
 }
 
 }  // namespace
 
 Task<Result<std::vector<pki::Authority>>> LoadAuthorities(Env* env, std::string path) {
-  const auto text = co_await ReadFile(&env->fs(), path);
+  const auto text = co_await ReadPemFile(&env->fs(), path);
   if (!text) co_return Fail(text.error());
   PICKET_CO_TRY(CheckPrivate(&env->fs(), path));
   auto authorities = pki::ParseAuthorities(*text);
   if (!authorities) {
     co_return Fail(Error(Code::kInvalidArgument, path + ": " + authorities.error().message)
                        .WithNextStep("put the CA's certificate and key, both as PEM, into that one file"));
-  }
-  const auto expired = [now = env->WallNanos()](const pki::Authority& authority) {
-    return pki::Inspect(authority.certificate).value().identity.expires_ns <= now;
-  };
-  if (std::ranges::all_of(*authorities, expired)) {
-    co_return Fail(
-        Error(Code::kInvalidArgument, "the CA certificate in " + path + " has expired").WithNextStep("use another CA"));
   }
   co_return authorities;
 }
@@ -45,24 +46,36 @@ std::string FormatAuthorities(const std::vector<pki::Authority>& authorities) {
   return Concatenated(authorities, /*with_keys=*/true);
 }
 
+void SetCertificates(const pki::Authority& authority, proto::SecurityState::Authority* entry) {
+  entry->set_id(authority.id);
+  entry->set_certificate(authority.certificate);
+  entry->set_parents(authority.parents);
+}
+
+bool HasSameCertificates(const proto::SecurityState::Authority& entry, const pki::Authority& authority) {
+  return entry.certificate() == authority.certificate && entry.parents() == authority.parents;
+}
+
+bool IsAboutToExpire(const std::string& certificate, int64_t now_ns) {
+  return HasExpired(certificate, now_ns + Nanos(1h).count());
+}
+
 void SetOnlyAuthority(const pki::Authority& authority, proto::SecurityState* state) {
   state->clear_authorities();
-  proto::SecurityState::Authority* const only = state->add_authorities();
-  only->set_certificate(authority.certificate);
-  only->set_id(authority.id);
+  SetCertificates(authority, state->add_authorities());
   state->set_signing(authority.id);
 }
 
 Status ActAsMaster(Env* env, const std::string& cluster, const std::vector<pki::Authority>& authorities) {
   const std::string key = pki::NewKey();
   const int64_t now = env->WallNanos();
-  const auto certificate =
-      pki::Issue(authorities.front(), {.public_key = pki::PublicKeyOf(key).value(),
-                                       .common_name = "master",
-                                       .uri = PeerIdentity{Role::kMaster, cluster, "joining"}.Uri(),
-                                       .serial = static_cast<uint64_t>(now),
-                                       .now_ns = now,
-                                       .lifetime = 24h});
+  // A copy that was made during a rotation also holds the old CA, which may have been retired since.
+  const auto certificate = pki::Issue(authorities.back(), {.public_key = pki::PublicKeyOf(key).value(),
+                                                           .common_name = "master",
+                                                           .uri = PeerIdentity{Role::kMaster, cluster, "joining"}.Uri(),
+                                                           .serial = static_cast<uint64_t>(now),
+                                                           .now_ns = now,
+                                                           .lifetime = 24h});
   if (!certificate) return Fail(certificate.error());
   return env->net().SetCredentials({key + *certificate, Concatenated(authorities, /*with_keys=*/false), cluster}, {});
 }
@@ -88,7 +101,8 @@ Status CertificateAuthority::CheckKeys(const proto::SecurityState& state) const 
   if (state.authorities().empty() || std::ranges::any_of(state.authorities(), has_key)) return {};
   return Fail(Error(Code::kNotFound, fmt::format("this cluster uses TLS, but {} does not hold the key of its CA {}",
                                                  Path(kAuthorityPem), state.signing().substr(0, 16)))
-                  .WithNextStep("put your copy of that file there; if it is lost or newer than the metadata, see "
+                  .WithNextStep("put your copy of that file there, or another master's, and restart; if it is lost or "
+                                "newer than the metadata, see "
                                 "'picket-master new-ca --help'"));
 }
 
@@ -101,24 +115,45 @@ uint64_t CertificateAuthority::NextSerial() {
   return last_serial_ = std::max(last_serial_ + 1, static_cast<uint64_t>(env_.WallNanos()));
 }
 
+Result<pki::Authority> CertificateAuthority::WithKey(const proto::SecurityState::Authority& entry) const {
+  if (const pki::Authority* const found = Find(entry.id())) {
+    return pki::Authority{found->key, entry.certificate(), entry.id(), entry.parents()};
+  }
+  return Fail(Error(Code::kUnavailable, "this master does not have the key of the CA " + entry.id().substr(0, 16))
+                  .WithNextStep("start the master that has it, or copy its " + std::string(kAuthorityPem) + " here"));
+}
+
+proto::Principal CertificateAuthority::Self() const { return MasterPrincipal(options_.address.ToString()); }
+
+Status CertificateAuthority::CheckNames(const proto::Principal& principal) const {
+  if (view_.state().authorities().empty()) return {};
+  const auto newest = WithKey(*view_.state().authorities().rbegin());
+  if (!newest || !pki::HasNameConstraints(newest->certificate + newest->parents)) return {};
+  return CaTrial(cluster(), env_.WallNanos()).Check(*newest, principal);
+}
+
 Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::SecurityState::Authority& issuer,
                                                                    const proto::Principal& principal,
                                                                    std::string public_key) {
-  const pki::Authority* const authority = Find(issuer.id());
-  if (authority == nullptr) {
-    return Fail(Error(Code::kUnavailable, "this master does not have the key of the CA " + issuer.id().substr(0, 16))
-                    .WithNextStep("start the master that has it, or copy its " + std::string(kAuthorityPem) + " here"));
-  }
-  const pki::Subject subject{.public_key = std::move(public_key),
-                             .common_name = principal.name(),
-                             .uri = PeerIdentity{RoleOf(principal.role()), options_.cluster, principal.name()}.Uri(),
-                             .addresses = {principal.addresses().begin(), principal.addresses().end()},
-                             .serial = NextSerial(),
-                             .now_ns = env_.WallNanos(),
-                             .lifetime = options_.lifetime};
+  const auto authority = WithKey(issuer);
+  if (!authority) return Fail(authority.error());
+  last_serial_ = std::max(last_serial_, issuer.renewed_serial());  // which another master's clock may have set
+  pki::Subject subject = SubjectFor(cluster(), principal);
+  subject.public_key = std::move(public_key);
+  subject.serial = NextSerial();
+  subject.now_ns = env_.WallNanos();
+  subject.lifetime = options_.lifetime;
   const auto certificate = pki::Issue(*authority, subject);
   if (!certificate) return Fail(certificate.error());
-  Issued issued{*certificate + issuer.cross_certificate(), {}};
+  if (const Status verified = pki::Verify(*certificate, issuer.certificate(), subject.now_ns);
+      !verified && !PICKET_MUTANT(issued_verifies)) {
+    return Fail(
+        Error(Code::kInvalidArgument, "the cluster's CA cannot issue a valid certificate: " + verified.error().message)
+            .WithNextStep("check the master's clock and the advertised address, or replace the CA with 'picket admin "
+                          "security rotate-ca' or 'picket-master new-ca'"));
+  }
+  Issued issued{*certificate + issuer.cross_certificate() + pki::Intermediates(issuer.certificate() + issuer.parents()),
+                {}};
   issued.record.set_serial(subject.serial);
   issued.record.set_expires_ns(subject.now_ns + subject.lifetime.count());
   issued.record.set_issuer(issuer.id());
@@ -128,37 +163,49 @@ Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::
 Result<CertificateAuthority::Issued> CertificateAuthority::Issue(const proto::SecurityState& state,
                                                                  const proto::Principal& principal,
                                                                  std::string public_key) {
-  const auto issuer = std::ranges::find(state.authorities(), state.signing(), &proto::SecurityState::Authority::id);
+  const auto issuer = std::ranges::find(state.authorities(), SigningAuthority(state, RoleOf(principal.role())),
+                                        &proto::SecurityState::Authority::id);
   if (issuer == state.authorities().end()) return Fail(Code::kUnsupported, "this cluster has no CA");
   return IssueBy(*issuer, principal, std::move(public_key));
 }
 
-Status CertificateAuthority::UpdateOwnCertificate() {
-  const proto::SecurityState& state = view_.state();
+// A peer that knows only the old CA must be able to reach a master, because that is where it learns of the new one.
+const proto::SecurityState::Authority* CertificateAuthority::OwnIssuer() const {
   const proto::SecurityState::Authority* issuer = nullptr;
-  for (const auto& authority : state.authorities()) {
-    if (Find(authority.id()) != nullptr && (issuer == nullptr || authority.id() == state.signing()))
+  for (const auto& authority : view_.state().authorities()) {
+    if (Find(authority.id()) == nullptr) continue;
+    if (issuer != nullptr && authority.id() != view_.state().signing()) continue;
+    if (issuer == nullptr || !authority.cross_certificate().empty() ||
+        HasExpired(issuer->certificate(), env_.WallNanos())) {
       issuer = &authority;
+    }
   }
-  if (issuer == nullptr) return CheckKeys(state);
-  TlsCredentials tls = own_ ? own_->tls : TlsCredentials();
-  if (!own_ || own_issuer_ != issuer->id() || own_->IsDue(env_.WallNanos())) {
-    proto::Principal self;
-    self.set_role(proto::Principal::MASTER);
-    self.set_name(options_.address.ToString());
-    if (pki::IsAddress(options_.address.host)) self.add_addresses(options_.address.host);
-    const std::string key = pki::NewKey();
-    const auto issued = IssueBy(*issuer, self, pki::PublicKeyOf(key).value());
-    if (!issued) return Fail(issued.error());
-    proto::CertificateResponse response;
-    response.set_chain(issued->chain);
-    auto credentials = MakeCredentials(key, response);
-    if (!credentials) return Fail(credentials.error());
-    tls = own_.emplace(std::move(*credentials)).tls;
-    own_issuer_ = issuer->id();
-  }
-  tls.trusted = view_.Trusted();
-  return applied_.Apply(env_.net(), std::move(tls), view_.Policy());
+  return issuer;
+}
+
+Status CertificateAuthority::RenewOwnCertificate(const proto::SecurityState::Authority& issuer) {
+  const std::string key = pki::NewKey();
+  const auto issued = IssueBy(issuer, Self(), pki::PublicKeyOf(key).value());
+  if (!issued) return Fail(issued.error());
+  proto::CertificateResponse response;
+  response.set_chain(issued->chain);
+  auto credentials = MakeCredentials(key, response);
+  if (!credentials) return Fail(credentials.error());
+  own_ = std::move(*credentials);
+  own_issuer_ = issuer.id();
+  return {};
+}
+
+Status CertificateAuthority::UpdateOwnCertificate() {
+  const proto::SecurityState::Authority* const issuer = OwnIssuer();
+  if (issuer == nullptr) return CheckKeys();
+  const bool due = !own_ || own_issuer_ != issuer->id() || own_->IsDue(env_.WallNanos()) ||
+                   own_->facts.identity.serial < issuer->renewed_serial();
+  Status renewed = due ? RenewOwnCertificate(*issuer) : Status();
+  if (!own_) return renewed;
+  own_->tls.trusted = view_.Trusted();
+  PICKET_TRY(applied_.Apply(env_.net(), own_->tls, view_.Policy()));
+  return renewed;
 }
 
 Status CertificateAuthority::Adopt(proto::SecurityState state) {
@@ -171,21 +218,13 @@ Task<Status> CertificateAuthority::SaveKeys(std::vector<pki::Authority> added, s
   std::vector<pki::Authority> keys = keys_;
   std::erase_if(keys, [&](const pki::Authority& key) { return std::ranges::count(removed, key.id) > 0; });
   for (pki::Authority& key : added) {
-    if (Find(key.id) == nullptr) keys.push_back(std::move(key));
+    const auto known = std::ranges::find(keys, key.id, &pki::Authority::id);
+    (known != keys.end() ? *known : keys.emplace_back()) = std::move(key);
   }
   PICKET_CO_TRY(co_await MakeDirDurably(&env_.fs(), options_.dir));
   PICKET_CO_TRY(co_await WriteFileAtomic(&env_.fs(), Path(kAuthorityPem), FormatAuthorities(keys)));
   keys_ = std::move(keys);
   co_return Status();
-}
-
-Task<Result<pki::Authority>> CertificateAuthority::AddAuthority() {
-  auto next = co_await LoadAuthorities(&env_, Path(kNextAuthorityPem));
-  if (!next && next.error().code != Code::kNotFound) co_return Fail(next.error());
-  const pki::Authority authority =
-      next ? next->back() : pki::NewAuthority("Picket " + options_.cluster, env_.WallNanos());
-  PICKET_CO_TRY(co_await SaveKeys(std::vector{authority}, {}));
-  co_return authority;
 }
 
 Task<Status> CertificateAuthority::SaveState() {
@@ -197,12 +236,17 @@ Task<Status> CertificateAuthority::SaveState() {
       retired.push_back(old.id());
   }
   if (!retired.empty() && complete_state() != 0) PICKET_CO_TRY(co_await SaveKeys({}, std::move(retired)));
+  for (const auto& entry : state.authorities()) {
+    const pki::Authority* const key = Find(entry.id());
+    if (key == nullptr || entry.renewed_serial() == 0 || HasSameCertificates(entry, *key)) continue;
+    PICKET_CO_TRY(co_await SaveKey(WithKey(entry).value()));
+  }
   PICKET_CO_TRY(co_await SaveSecurityState(&env_.fs(), options_.dir, state));
   PICKET_CO_TRY(co_await WriteFileAtomic(&env_.fs(), Path(kTrustedPem), trusted));
   // The operator's CA is in authority.pem by now.
-  if (const auto next = co_await LoadAuthorities(&env_, Path(kNextAuthorityPem));
-      next && std::ranges::count(state.authorities(), next->back().id, &proto::SecurityState::Authority::id) > 0 &&
-      Find(next->back().id) != nullptr) {
+  const auto next = co_await LoadAuthorities(&env_, Path(kNextAuthorityPem));
+  const auto is_next = [&next](const auto& entry) { return HasSameCertificates(entry, next->back()); };
+  if (next && std::ranges::any_of(state.authorities(), is_next) && Find(next->back().id) != nullptr) {
     PICKET_CO_TRY(co_await env_.fs().Unlink(Path(kNextAuthorityPem)));
   }
   saved_ = state;

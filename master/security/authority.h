@@ -20,10 +20,15 @@ namespace picket {
 inline constexpr std::string_view kAuthorityPem = "authority.pem";
 inline constexpr std::string_view kNextAuthorityPem = "next-authority.pem";  // the operator's own CA, to be used next
 inline constexpr std::string_view kBootstrapFile = "bootstrap";
+inline constexpr std::string_view kSuperuserGrantFile = "superuser-grant";  // a Principal, for the active master
 
-// kNotFound; kPermissionDenied if others can read the file; kInvalidArgument if it holds no usable CA.
+// kNotFound; kPermissionDenied if others can read the file; kInvalidArgument if it holds no CA with its key.
 Task<Result<std::vector<pki::Authority>>> LoadAuthorities(Env* env, std::string path);
 std::string FormatAuthorities(const std::vector<pki::Authority>& authorities);
+void SetCertificates(const pki::Authority& authority, proto::SecurityState::Authority* entry);
+bool HasSameCertificates(const proto::SecurityState::Authority& entry, const pki::Authority& authority);
+// Whether less than an hour is left, which is how much clocks may differ.
+bool IsAboutToExpire(const std::string& certificate, int64_t now_ns);
 // `state` with this as its only CA.
 void SetOnlyAuthority(const pki::Authority& authority, proto::SecurityState* state);
 
@@ -56,16 +61,23 @@ class CertificateAuthority {
   void Register(RpcServer* server);
   void Measure(MetricsPage* page) const;
 
-  // The operator's next CA, or else a new one. Its key is durable on return.
-  Task<Result<pki::Authority>> AddAuthority();
+  // Adds the CA to authority.pem, or replaces its certificates there. Durable on return.
+  Task<Status> SaveKey(pki::Authority authority) { return SaveKeys({std::move(authority)}, {}); }
   Task<bool> HasNextAuthority() { return env_.fs().Exists(Path(kNextAuthorityPem)); }
   const pki::Authority* Find(const std::string& id) const;
+  // The entry's certificates and their key. kUnavailable if this master lacks it.
+  Result<pki::Authority> WithKey(const proto::SecurityState::Authority& entry) const;
+  // kInvalidArgument if the name constraints of the newest CA exclude `principal`.
+  Status CheckNames(const proto::Principal& principal) const;
+  proto::Principal Self() const;
+  const std::string& cluster() const { return options_.cluster; }
 
   struct Issued {
     std::string chain;
     proto::Principal::Certificate record;
   };
-  // Signed by the CA that `state` names. kUnavailable if this master lacks its key.
+  // Signed by the CA that `state` names. kUnavailable if this master lacks its key; kInvalidArgument if the
+  // certificate would not verify.
   Result<Issued> Issue(const proto::SecurityState& state, const proto::Principal& principal, std::string public_key);
   // Above that of every certificate issued so far, unless the clock was set back between two starts.
   uint64_t NextSerial();
@@ -76,6 +88,8 @@ class CertificateAuthority {
  private:
   Result<Issued> IssueBy(const proto::SecurityState::Authority& issuer, const proto::Principal& principal,
                          std::string public_key);
+  const proto::SecurityState::Authority* OwnIssuer() const;
+  Status RenewOwnCertificate(const proto::SecurityState::Authority& issuer);
   Status UpdateOwnCertificate();
   Task<Status> SaveKeys(std::vector<pki::Authority> added, std::vector<std::string> removed);
   Task<Status> SaveState();

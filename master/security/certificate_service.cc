@@ -203,7 +203,10 @@ proto::WhoAmIResponse CertificateService::WhoAmI(const PeerIdentity* peer) const
   response.mutable_principal()->set_name(peer->name);
   // A serial is the time of issue.
   const auto issued_ns = static_cast<int64_t>(std::min<uint64_t>(peer->serial, INT64_MAX));
-  response.set_renew(peer->issuer != view_.state().signing() ||
+  const bool ca_renewed = std::ranges::any_of(view_.state().authorities(), [peer](const auto& authority) {
+    return authority.id() == peer->issuer && peer->serial < authority.renewed_serial();
+  });
+  response.set_renew(ca_renewed || peer->issuer != SigningAuthority(view_.state(), peer->role) ||
                      env_.WallNanos() >= issued_ns + (peer->expires_ns - issued_ns) / 2);
   if (peer->role == Role::kHost) *response.mutable_state() = view_.state();
   return response;

@@ -14,16 +14,7 @@ namespace {
 
 using SecurityMode = proto::SecurityState;
 
-constexpr Nanos kSecurityLook = 250ms;
-constexpr Nanos kConfirmPatience = 8s;
 constexpr Nanos kPlaintextWindow = 24h;
-constexpr size_t kNamesShown = 20;
-
-std::string Some(std::vector<std::string> names) {
-  const size_t more = names.size() - std::min<size_t>(names.size(), 5);
-  names.resize(names.size() - more);
-  return Printable(fmt::format("{}{}", fmt::join(names, ", "), more > 0 ? " and others" : ""));
-}
 
 Error NotYet(std::string why) {
   return Error(Code::kConflict, std::move(why)).WithNextStep("see 'picket admin security status'");
@@ -45,7 +36,11 @@ SecurityAdmin::SecurityAdmin(Env& env, MetaStore& store, const ClusterSecret& se
       known_(known),
       serving_(serving),
       options_(std::move(options)),
-      turn_(env) {
+      turn_(env),
+      rotation_(env, authority, principals,
+                {.commit = [this](proto::SecurityState state) { return Commit(Batch(), {}, std::move(state)); },
+                 .waiting_for = [this] { return WaitingFor(); },
+                 .members = options_.members}) {
   store_.OnFailure([this] {
     if (const Status loaded = principals_.Load(); !loaded)
       PICKET_LOG(env_, kError, "users: {}", loaded.error().ToString());
@@ -68,6 +63,7 @@ Task<Status> SecurityAdmin::Load() {
         principals_.state().mode() == SecurityMode::OFF ? bootstrap.state() : principals_.state();
     *state.mutable_authorities() = bootstrap.state().authorities();
     state.set_signing(bootstrap.state().signing());
+    state.clear_signing_for_clients();
     state.set_mode(bootstrap.state().mode());
     const auto revision =
         principals_.Stage(Batch(), {bootstrap.principals().begin(), bootstrap.principals().end()}, state);
@@ -140,15 +136,21 @@ Task<Result<RpcReply>> SecurityAdmin::Enable(RpcRequest raw) {
               .WithNextStep("dissolve the group, enable security on the single master, and create the group again"));
     }
     std::vector<std::string> old;
+    std::vector<proto::Principal> enrolling = {user};
     for (const auto& [id, server] : servers_.all()) {
+      proto::Principal& chunkserver = enrolling.emplace_back();
+      chunkserver.set_role(proto::Principal::CHUNKSERVER);
+      chunkserver.set_name(ToString(id));
+      if (pki::IsAddress(server.endpoint.host)) chunkserver.add_addresses(server.endpoint.host);
       if (!server.security && servers_.LivenessOf(server) != Liveness::kDead) old.push_back(server.endpoint.ToString());
     }
     if (!old.empty() && !PICKET_MUTANT(enable_needs_new_servers)) {
-      co_return Fail(Error(Code::kConflict, "these chunkservers run a release without TLS: " + Some(old))
+      co_return Fail(Error(Code::kConflict, "these chunkservers run a release without TLS: " + AbbreviatedList(old))
                          .WithNextStep("upgrade them first"));
     }
-    const auto authority = co_await authority_.AddAuthority();
+    const auto authority = co_await rotation_.NextAuthority(std::move(enrolling));
     if (!authority) co_return Fail(authority.error());
+    PICKET_CO_TRY(co_await authority_.SaveKey(*authority));
     proto::SecurityState state;
     state.set_mode(SecurityMode::ENROLLING);
     SetOnlyAuthority(*authority, &state);
@@ -174,7 +176,7 @@ Task<Result<RpcReply>> SecurityAdmin::Serve(RpcRequest raw) {
                        .WithNextStep("see who you are with 'picket whoami'"));
   }
   Response response;
-  PICKET_CO_TRY(co_await Act(request, &response));
+  PICKET_CO_TRY(co_await Act(request, peer, &response));
   if (request.action() != Request::STATUS && request.action() != Request::LIST && peer != nullptr) {
     PICKET_LOG(env_, kInfo, "security: {} {} by user '{}'", Request::Action_Name(request.action()),
                Abbreviated(request.principal().name()), peer->name);
@@ -184,7 +186,8 @@ Task<Result<RpcReply>> SecurityAdmin::Serve(RpcRequest raw) {
   co_return RpcReply(response.SerializeAsString(), Payload());
 }
 
-Task<Status> SecurityAdmin::Act(Request request, Response* response) {
+Task<Status> SecurityAdmin::Act(Request request, const PeerIdentity* caller, Response* response) {
+  if (caller != nullptr) PICKET_CO_TRY(CheckSuperuserRemains(request, *caller));
   proto::SecurityState state = principals_.state();
   switch (request.action()) {
     case Request::STATUS:
@@ -200,9 +203,9 @@ Task<Status> SecurityAdmin::Act(Request request, Response* response) {
     case Request::REQUIRE:
       co_return co_await Require(request.force());
     case Request::ROTATE_CA:
-      co_return co_await Rotate();
+      co_return co_await rotation_.Rotate(request.request_id());
     case Request::RETIRE_CA:
-      co_return co_await Retire(request.force());
+      co_return co_await rotation_.Retire(request.force());
     case Request::SET_PROTECTION:
       state.set_clear_payloads(request.clear_payloads());
       co_return co_await Commit(Batch(), {}, std::move(state));
@@ -216,62 +219,48 @@ Task<Status> SecurityAdmin::Require(bool force) {
   if (state.mode() == SecurityMode::REQUIRED) co_return Status();
   if (state.mode() != SecurityMode::OFFERED) co_return Fail(NotYet("the chunkservers are still enrolling"));
   // Servers confirm the last change with their next heartbeat.
-  for (const Mono end = env_.Now() + kConfirmPatience; !force && !WaitingFor().empty() && env_.Now() < end;) {
-    co_await env_.Sleep(kSecurityLook);
+  for (const Mono end = env_.Now() + CaRotation::kConfirmTimeout;
+       !force && !WaitingFor().empty() && env_.Now() < end;) {
+    co_await env_.Sleep(CaRotation::kPollPeriod);
   }
   Response status;
   Describe(&status);
   std::vector<std::string> users;
   for (const auto& use : status.plaintext()) users.push_back(fmt::format("'{}' from {}", use.user(), use.host()));
-  if (!force && !users.empty() && !PICKET_MUTANT(require_waits)) {
-    co_return Fail(Error(Code::kConflict, "these have connected without TLS in the last day: " + Some(users))
-                       .WithNextStep("have them log in, then use --force, which shuts out whoever has not"));
+  // Both are named at once, because --force overrides both.
+  std::vector<std::string> obstacles;
+  if (!users.empty() && !PICKET_MUTANT(require_waits)) {
+    obstacles.push_back("these have connected without TLS in the last day: " + AbbreviatedList(users));
+  }
+  if (const auto absent = AbsentChunkservers(); !absent.empty() && !PICKET_MUTANT(require_waits_for_absent)) {
+    obstacles.push_back("these chunkservers may not have switched to TLS: " + AbbreviatedList(absent));
+  }
+  if (!force && !obstacles.empty()) {
+    co_return Fail(
+        Error(Code::kConflict, fmt::format("{}", fmt::join(obstacles, "; ")))
+            .WithNextStep(
+                "have users log in and start the servers; --force shuts out the rest until they are invited"));
   }
   if (!force && !status.waiting_for().empty())
-    co_return Fail(NotYet("not every server has enrolled: " + Some(WaitingFor())));
+    co_return Fail(NotYet("not every server has enrolled: " + AbbreviatedList(WaitingFor())));
   state.set_mode(SecurityMode::REQUIRED);
   co_return co_await Commit(Batch(), {}, std::move(state));
 }
 
-Task<Status> SecurityAdmin::Rotate() {
-  proto::SecurityState state = principals_.state();
-  if (state.authorities_size() > 1) co_return Status();  // under way, until the old one is retired
-  const auto next = co_await authority_.AddAuthority();
-  if (!next) co_return Fail(next.error());
-  const pki::Authority* const old = authority_.Find(state.signing());
-  if (old == nullptr || old->id == next->id) {
-    co_return Fail(Error(Code::kConflict, authority_.Path(kNextAuthorityPem) + " holds the CA that is already in use")
-                       .WithNextStep("put another CA there, or remove the file"));
-  }
-  const auto cross = pki::CrossSign(*old, *next, env_.WallNanos());
-  if (!cross) co_return Fail(cross.error());
-  proto::SecurityState::Authority* const added = state.add_authorities();
-  added->set_certificate(next->certificate);
-  added->set_cross_certificate(*cross);
-  added->set_id(next->id);
-  co_return co_await Commit(Batch(), {}, std::move(state));
-}
-
-Task<Status> SecurityAdmin::Retire(bool force) {
-  proto::SecurityState state = principals_.state();
-  if (state.authorities_size() <= 1) co_return Status();
-  if (state.authorities(0).id() == state.signing()) {
-    if (authority_.Find(state.authorities(1).id()) != nullptr) co_return Fail(NotYet("the new CA does not sign yet"));
-    if (!force) {
-      co_return Fail(Error(Code::kConflict, "the new CA cannot sign, because this master does not have its key")
-                         .WithNextStep("start the master that made it; --force gives up the new CA instead"));
+// Those that have not confirmed the current state, including the ones that are down.
+std::vector<std::string> SecurityAdmin::AbsentChunkservers() const {
+  std::vector<std::string> absent;
+  for (const auto& [id, known] : known_.all()) {
+    const proto::Principal* const principal = principals_.Find(Role::kChunkserver, ToString(id));
+    if (principal != nullptr && principal->revoked()) continue;
+    const Server* const server = servers_.Find(id);
+    if (server == nullptr) {
+      absent.push_back(ToString(id));
+    } else if (server->security != principals_.state().number()) {
+      absent.push_back(fmt::format("{} at {}", ToString(id), server->endpoint.ToString()));
     }
-    state.mutable_authorities()->RemoveLast();
-    co_return co_await Commit(Batch(), {}, std::move(state));
   }
-  if (const auto holders = HoldersOf(state.authorities(0).id());
-      !force && !holders.empty() && !PICKET_MUTANT(retire_waits)) {
-    co_return Fail(Error(Code::kConflict, "these still have certificates of the old CA: " + Some(holders))
-                       .WithNextStep("they renew when they next connect; with --force they need new invitations"));
-  }
-  state.mutable_authorities()->DeleteSubrange(0, 1);
-  state.mutable_authorities(0)->clear_cross_certificate();
-  co_return co_await Commit(Batch(), {}, std::move(state));
+  return absent;
 }
 
 std::vector<std::string> SecurityAdmin::WaitingFor() const {
@@ -290,20 +279,6 @@ std::vector<std::string> SecurityAdmin::WaitingFor() const {
   return waiting;
 }
 
-std::vector<std::string> SecurityAdmin::HoldersOf(const std::string& authority) const {
-  std::vector<std::string> holders;
-  for (const auto& [key, principal] : principals_.all()) {
-    const bool renews_when_expired = key.first == Role::kChunkserver || key.first == Role::kHost;
-    const bool holds = std::ranges::any_of(principal.certificates(), [&](const auto& certificate) {
-      return certificate.issuer() == authority && !certificate.renewed() &&
-             (renews_when_expired || certificate.expires_ns() > env_.WallNanos());
-    });
-    if (holds) holders.push_back(fmt::format("{} {}", RoleName(key.first), key.second));
-    if (holders.size() == kNamesShown) break;
-  }
-  return holders;
-}
-
 void SecurityAdmin::Describe(Response* response) const {
   const proto::SecurityState& state = principals_.state();
   response->set_mode(state.mode());
@@ -312,9 +287,8 @@ void SecurityAdmin::Describe(Response* response) const {
     Response::AuthorityStatus* const out = response->add_authorities();
     out->set_id(authority.id());
     out->set_expires_ns(pki::Inspect(authority.certificate()).value_or(pki::CertificateFacts()).identity.expires_ns);
-    out->set_signing(authority.id() == state.signing());
-    if (out->signing()) continue;
-    for (std::string& holder : HoldersOf(authority.id())) out->add_holders(std::move(holder));
+    out->set_signing(authority.id() == SigningAuthority(state, Role::kUser));
+    for (std::string& holder : rotation_.Pending(authority)) out->add_holders(std::move(holder));
   }
   for (std::string& server : WaitingFor()) response->add_waiting_for(std::move(server));
   for (const auto& [who, when] : principals_.plaintext()) {
@@ -326,22 +300,27 @@ void SecurityAdmin::Describe(Response* response) const {
   }
 }
 
+Task<Status> SecurityAdmin::FinishEnrolling() {
+  if (principals_.state().mode() != SecurityMode::ENROLLING) co_return Status();
+  if (!WaitingFor().empty() && !PICKET_MUTANT(security_waits_for_servers)) co_return Status();
+  proto::SecurityState state = principals_.state();
+  state.set_mode(SecurityMode::OFFERED);
+  PICKET_CO_TRY(co_await Commit(Batch(), {}, std::move(state)));
+  // Until now nobody could have used TLS. Servers switch at their next heartbeat.
+  principals_.ForgetPlaintext();
+  env_.Log(LogLevel::kInfo, "security: the mode is OFFERED");
+  co_return Status();
+}
+
 Task<> SecurityAdmin::Run() {
-  for (;; co_await env_.Sleep(kSecurityLook)) {
-    const auto& authorities = view_.state().authorities();
-    const bool enrolling = view_.state().mode() == SecurityMode::ENROLLING;
-    if (!enrolling && (authorities.empty() || authorities.rbegin()->id() == view_.state().signing())) continue;
+  for (std::string logged;; co_await env_.Sleep(CaRotation::kPollPeriod)) {
+    if (view_.state().authorities().empty()) continue;
     const FifoLock::Ticket turn = co_await turn_.Lock();
-    if (!WaitingFor().empty() && !PICKET_MUTANT(security_waits_for_servers)) continue;
-    proto::SecurityState state = principals_.state();
-    if (state.authorities().empty() || authority_.Find(state.authorities().rbegin()->id()) == nullptr) continue;
-    if (enrolling) state.set_mode(SecurityMode::OFFERED);
-    state.set_signing(state.authorities().rbegin()->id());
-    if (!co_await Commit(Batch(), {}, state)) continue;
-    // Until now nobody could have used TLS. Servers switch at their next heartbeat.
-    if (enrolling) principals_.ForgetPlaintext();
-    PICKET_LOG(env_, kInfo, "security: the mode is {}, and CA {} signs", SecurityMode::Mode_Name(state.mode()),
-               state.signing().substr(0, 16));
+    Status status = co_await FinishEnrolling();
+    if (status) status = co_await rotation_.Advance();
+    if (status) status = co_await ImportSuperuserGrant();
+    const std::string problem = status ? "" : status.error().ToString();
+    if (std::exchange(logged, problem) != problem && !status) PICKET_LOG(env_, kWarning, "security: {}", problem);
   }
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "master/files/session_table.h"
+#include "master/security/ca_rotation.h"
 #include "master/security/certificate_service.h"
 #include "master/servers/known_servers.h"
 #include "master/servers/server_table.h"
@@ -21,6 +22,7 @@ class SecurityAdmin {
     std::function<std::string()> masters;  // their addresses; empty if unknown
     // Of a group: the live members that do not have the state of that number. Null for a single master.
     std::function<std::vector<std::string>(uint64_t)> members_without;
+    std::function<std::vector<MasterStatus>()> members = {};  // of a group: the other members
   };
   SecurityAdmin(Env& env, MetaStore& store, const ClusterSecret& secret, const SecurityView& view,
                 CertificateAuthority& authority, Principals& principals, CertificateService& certificates,
@@ -43,18 +45,18 @@ class SecurityAdmin {
   // security_admin.cc
   Task<Result<RpcReply>> Serve(RpcRequest raw);
   Task<Result<RpcReply>> Enable(RpcRequest raw);
-  Task<Status> Act(Request request, Response* response);
+  Task<Status> Act(Request request, const PeerIdentity* caller, Response* response);
   Task<Status> Commit(Batch batch, std::vector<proto::Principal> principals, std::optional<proto::SecurityState> state);
   Status Publish();
   Task<Status> Require(bool force);
-  Task<Status> Rotate();
-  Task<Status> Retire(bool force);
+  Task<Status> FinishEnrolling();
+  std::vector<std::string> AbsentChunkservers() const;
   std::vector<std::string> WaitingFor() const;
-  std::vector<std::string> HoldersOf(const std::string& authority) const;
   void Describe(Response* response) const;
   // security_users.cc
   static bool IsSuperuser(const proto::Principal& principal);
-  Status CheckOtherSuperuser(const proto::Principal& leaving) const;
+  Status CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const;
+  Task<Status> ImportSuperuserGrant();
   Task<Status> Invite(Request request, Response* response);
   Task<Status> Revoke(Request request);
   void List(const Request& request, Response* response) const;
@@ -71,6 +73,7 @@ class SecurityAdmin {
   Serving& serving_;
   const Options options_;
   FifoLock turn_;  // one change at a time
+  CaRotation rotation_;
   bool imported_ = false;
 };
 

@@ -3,13 +3,16 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/obs/log.h"
 #include "master/security/security_admin.h"
 
 namespace picket {
 namespace {
 
 constexpr size_t kInvitationSecretBytes = 32;
+constexpr Nanos kSuperuserGrantLifetime = 1h;
 constexpr int kPrincipalsListed = 500;
 constexpr size_t kPrincipalsListedBytes = 1 << 20;
 
@@ -32,12 +35,58 @@ bool SecurityAdmin::IsSuperuser(const proto::Principal& principal) {
   return principal.role() == proto::Principal::USER && !principal.revoked() && principal.superuser();
 }
 
-Status SecurityAdmin::CheckOtherSuperuser(const proto::Principal& leaving) const {
-  const auto other = [&](const auto& entry) {
-    return IsSuperuser(entry.second) && entry.first.second != leaving.name();
-  };
-  if (!IsSuperuser(leaving) || std::ranges::any_of(principals_.all(), other)) return {};
-  return Fail(Error(Code::kConflict, Named(leaving) + " is the only superuser").WithNextStep("add another one first"));
+// I238. The caller is a superuser who can log in, so only a request about the caller can remove the last one.
+Status SecurityAdmin::CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const {
+  const proto::Principal& target = request.principal();
+  const bool revokes = request.action() == Request::REVOKE;
+  const bool demotes = request.action() == Request::ADD && !target.superuser();
+  if (!(revokes || demotes) || RoleOf(target.role()) != caller.role || target.name() != caller.name) return {};
+  if (request.force() || PICKET_MUTANT(superuser_remains)) return {};
+  const bool whole = demotes || request.serial() == 0;
+  bool caller_renewed = false;
+  for (const auto& [key, principal] : principals_.all()) {
+    const bool own = principal.name() == caller.name;
+    if (!IsSuperuser(principal) || (own && whole)) continue;
+    for (const auto& certificate : principal.certificates()) {
+      if (own && certificate.serial() == caller.serial) caller_renewed = certificate.renewed();
+      const PeerIdentity holder{.role = Role::kUser,
+                                .name = principal.name(),
+                                .serial = certificate.serial(),
+                                .issuer = certificate.issuer()};
+      const bool usable =
+          !certificate.renewed() && certificate.expires_ns() > env_.WallNanos() && view_.CheckNotRevoked(holder);
+      if (usable && !(own && certificate.serial() == request.serial())) return {};
+    }
+  }
+  // Certificates from `picket-master credentials` are not listed.
+  if (!whole && request.serial() != caller.serial && !caller_renewed) return {};
+  return Fail(Error(Code::kConflict, Named(target) + " is the only superuser who can log in" +
+                                         (whole ? "" : ", and has no other certificate"))
+                  .WithNextStep("first have a superuser log in with a new invitation"));
+}
+
+// Applies what `picket-master credentials --make-superuser` has left. A grant expires, because one in a standby's
+// directory must not take effect at some later failover.
+Task<Status> SecurityAdmin::ImportSuperuserGrant() {
+  const std::string path = authority_.Path(kSuperuserGrantFile);
+  const auto bytes = co_await ReadFile(&env_.fs(), path);
+  if (!bytes) co_return bytes.error().code == Code::kNotFound ? Status() : Fail(bytes.error());
+  PICKET_CO_TRY(co_await env_.fs().Unlink(path));
+  PICKET_CO_TRY(co_await env_.fs().SyncDir(authority_.dir()));
+  proto::Principal grant;
+  const auto oldest_serial = static_cast<uint64_t>(env_.WallNanos() - kSuperuserGrantLifetime.count());
+  if (!grant.ParseFromString(*bytes) || grant.certificates().empty() ||
+      grant.certificates(0).serial() < oldest_serial) {
+    co_return Fail(Code::kInvalidArgument, path + " was ignored, because it is damaged or more than an hour old");
+  }
+  if (const proto::Principal* const known = principals_.Find(Role::kUser, grant.name())) {
+    *grant.mutable_groups() = known->groups();
+    grant.mutable_certificates()->MergeFrom(known->certificates());
+  }
+  grant.set_superuser(true);
+  PICKET_CO_TRY(co_await Commit(Batch(), std::vector{grant}, std::nullopt));
+  PICKET_LOG(env_, kWarning, "security: {} was made a superuser by 'picket-master credentials'", Named(grant));
+  co_return Status();
 }
 
 Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
@@ -58,7 +107,7 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
     wanted.clear_certificates();
     if (wanted.role() == proto::Principal::USER && wanted.groups().empty()) wanted.add_groups(wanted.name());
     if (known != nullptr) *wanted.mutable_certificates() = known->certificates();
-    if (known != nullptr && !IsSuperuser(wanted) && !request.force()) PICKET_CO_TRY(CheckOtherSuperuser(*known));
+    PICKET_CO_TRY(authority_.CheckNames(wanted));
     changed.push_back(wanted);
   } else if (known == nullptr) {
     co_return Fail(NoSuchPrincipal(wanted));
@@ -74,11 +123,14 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
                          "the master listens on every address, and does not know which to put into an invitation")
                        .WithNextStep("set `advertise` in its configuration"));
   }
-  // Servers present a chain to the oldest CA until it is retired.
+  // Masters present a chain to the oldest CA until it is retired.
   const auto authority =
       pki::ToDer(view_.state().authorities().empty() ? "" : view_.state().authorities(0).certificate());
   if (!authority) co_return Fail(Code::kUnsupported, "this cluster has no CA");
   invitation.set_authority(*authority);
+  if (view_.state().authorities_size() > 1) {
+    invitation.set_next_authority(pki::ToDer(view_.state().authorities(1).certificate()).value_or(""));
+  }
   invitation.set_cluster(secret_.cluster);
   invitation.set_secret(env_.RandomBytes(kInvitationSecretBytes));
   invitation.set_role(wanted.role());
@@ -115,7 +167,6 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
   if (known->revoked()) co_return Status();
   proto::Principal principal = *known;
   const bool whole = request.serial() == 0;
-  if (whole && !request.force()) PICKET_CO_TRY(CheckOtherSuperuser(principal));
 
   proto::SecurityState::Revocation revocation;
   revocation.set_role(principal.role());

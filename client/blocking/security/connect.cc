@@ -9,6 +9,7 @@
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/credentials/credential_keeper.h"
+#include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
 
 namespace picket::client {
@@ -18,7 +19,8 @@ using StartedClient = picket::Result<std::shared_ptr<LoopThread>>;
 
 // Unverified. If there is none, loading the credentials will say why.
 PeerIdentity IdentityIn(const std::string& directory) {
-  const auto facts = pki::Inspect(ReadConfigFile(directory + "/" + std::string(kIdentityPem)).value_or(""));
+  const std::string bytes = ReadConfigFile(directory + "/" + std::string(kIdentityPem)).value_or("");
+  const auto facts = pki::Inspect(NormalizePem(DecodeText(bytes)));
   return facts ? facts->identity : PeerIdentity();
 }
 

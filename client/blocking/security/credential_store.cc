@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "client/blocking/settings.h"
+#include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/security/credentials.h"
 
@@ -52,8 +53,7 @@ std::vector<std::string> StoredCredentials() {
 }
 
 bool IsForMasters(const std::string& directory, const MasterList& masters) {
-  std::string text = ReadConfigFile(directory + "/" + std::string(kMastersFile)).value_or("");
-  std::erase_if(text, [](char c) { return c == '\n' || c == '\r' || c == ' '; });
+  const std::string text = DecodeText(ReadConfigFile(directory + "/" + std::string(kMastersFile)).value_or(""));
   const auto stored = ParseMasterList(text, kDefaultMasterPort);
   if (!stored) return false;
   const std::vector<Endpoint> own = stored->all();

@@ -20,6 +20,7 @@ namespace {
 
 constexpr int kLockAttempts = 300;
 constexpr Nanos kLockPause = 50ms;
+constexpr Nanos kImportCheckTimeout = 5s;
 
 // The directory that is about to receive credentials, locked against renewals.
 struct Destination {
@@ -78,7 +79,7 @@ Task<Status> Prepare(Env* env, Destination* to, PeerIdentity who) {
                                                                       to->directory, writable.error().message))
                        .WithNextStep("nothing was used up; make it writable, or name another directory with --out"));
   }
-  const auto text = co_await ReadFile(&env->fs(), to->directory + "/" + std::string(kIdentityPem));
+  const auto text = co_await ReadPemFile(&env->fs(), to->directory + "/" + std::string(kIdentityPem));
   const auto present = pki::Inspect(text.value_or(""));
   if (!present || present->identity.Uri() == who.Uri()) co_return Status();
   co_return Fail(picket::Error(Code::kAlreadyExists,
@@ -86,6 +87,33 @@ Task<Status> Prepare(Env* env, Destination* to, PeerIdentity who) {
                                            RoleName(present->identity.role), Printable(present->identity.name),
                                            Printable(present->identity.cluster)))
                      .WithNextStep("nothing was used up; run picket logout, or name another directory with --out"));
+}
+
+// Whether the credentials from the directory `source` may replace those in `target`, if there are any (I236).
+Task<Status> CheckImport(Env* env, Credentials imported, std::string source, std::string target, std::string masters) {
+  const auto refused = [&source](const std::string& why) {
+    return Fail(
+        picket::Error(Code::kPermissionDenied, fmt::format("the credentials in {} cannot be used: {}", source, why))
+            .WithNextStep("nothing was changed; if you cannot log in, ask an administrator for an invitation"));
+  };
+  const PeerIdentity& who = imported.facts.identity;
+  Status usable = imported.Verify();
+  if (usable) usable = env->net().SetCredentials(imported.tls, {});
+  if (!usable) co_return refused(usable.error().message);
+  if (who.role != Role::kHost && who.expires_ns <= env->WallNanos()) co_return refused("the certificate has expired");
+  const auto present = co_await LoadCredentials(&env->fs(), target);
+  if (!present || !present->Verify() || present->tls.identity == imported.tls.identity) co_return Status();
+  // Only a master knows about revocations and retired CAs.
+  const auto list = ParseMasterList(masters.empty() ? MergeMasters(present->masters, imported.masters) : masters);
+  for (const Endpoint& at : list ? list->all() : std::vector<Endpoint>()) {
+    Channel channel(*env, at, Channel::Peer::kMaster);
+    const auto answer =
+        co_await channel.Call<proto::WhoAmIResponse>(proto::WHO_AM_I, proto::WhoAmIRequest(), kImportCheckTimeout);
+    if (answer) co_return Status();
+    if (answer.error().code == Code::kPermissionDenied) co_return refused(answer.error().message);
+  }
+  if (who.serial >= present->facts.identity.serial) co_return Status();
+  co_return refused("they are older than those in " + target + ", and no master answers to confirm them");
 }
 
 Identity IdentityOf(const Credentials& credentials, const std::string& directory) {
@@ -152,6 +180,10 @@ picket::Result<Identity> ObtainCredentials(const LoginOptions& options) {
         loop->Run<picket::Result<Enrolment>>([&](FileSystem& files) { return Enrol(&files.env(), *invitation); });
     if (!enrolled) return Fail(enrolled.error());
     credentials = std::move(enrolled->credentials);
+  } else {
+    const std::string replaced = to.link.empty() ? to.directory : to.link.string();
+    PICKET_TRY(loop->Run<Status>(
+        [&](FileSystem& files) { return CheckImport(&files.env(), *credentials, options.import, replaced, named); }));
   }
   const std::string reachable = MergeMasters(named.empty() ? credentials->masters : named, "");
   credentials->masters = MergeMasters(named, credentials->masters);

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <random>
 #include <thread>
 
 #include "client/blocking/error_map.h"
@@ -176,7 +177,10 @@ Result<SecurityStatus> SetProtection(const Options& options, std::string_view pr
 }
 
 Result<SecurityStatus> RotateCa(const Options& options) {
-  return ChangeAndAwait(options, RequestTo(AdminRequest::ROTATE_CA));
+  AdminRequest request = RequestTo(AdminRequest::ROTATE_CA);
+  std::random_device random;
+  request.set_request_id(std::uniform_int_distribution<uint64_t>(1)(random));
+  return ChangeAndAwait(options, request);
 }
 
 Result<SecurityStatus> RetireCa(const Options& options, bool force) {

@@ -9,17 +9,15 @@
 #include "client/cli/security/identity_text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/base/text_input.h"
 
 namespace picket::cli {
 namespace {
 
 // False if an element is empty.
-bool SplitAtCommas(const std::vector<std::string>& lists, std::vector<std::string>* into) {
-  for (const std::string& list : lists) {
-    for (size_t at = 0; at <= list.size(); at += into->back().size() + 1) {
-      into->push_back(list.substr(at, list.find(',', at) - at));
-    }
-  }
+bool SplitLists(const std::vector<std::string>& lists, std::vector<std::string> (*split)(std::string_view),
+                std::vector<std::string>* into) {
+  for (const std::string& list : lists) std::ranges::move(split(list), std::back_inserter(*into));
   return std::ranges::none_of(*into, &std::string::empty);
 }
 
@@ -98,9 +96,12 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
     return context.UsageError("--role: give user, host or monitor; chunkservers have picket server invite and revoke");
   }
   if (who.name.empty() && (verb != "ls" || words.size() > 1)) return context.UsageError(verb + ": give a name");
-  if (!SplitAtCommas(groups, &who.groups) || !SplitAtCommas(acts_for, &who.acts_for) ||
-      !SplitAtCommas(names, &who.names)) {
+  if (!SplitLists(groups, SplitNameList, &who.groups) || !SplitLists(acts_for, SplitNameList, &who.acts_for) ||
+      !SplitLists(names, SplitHostList, &who.names)) {
     return context.UsageError("a list has an empty element; write it as A,B");
+  }
+  for (std::string& name : who.names) {
+    if (name.starts_with('[') && name.ends_with(']')) name = name.substr(1, name.size() - 2);  // IPv6, as in a URL
   }
   if (who.role != "host" && !(acts_for.empty() && names.empty())) {
     return context.UsageError("--acts-for and --names go with --role host");
@@ -129,10 +130,11 @@ int RunServerCredentials(Context& context, const std::string& verb, const std::s
   if ((verb == "revoke" || !id.empty()) && !ParseHexId(id)) {
     return context.UsageError(verb + ": give a server's id, 16 hex digits, as in: picket admin report");
   }
+  const std::string name = id.empty() ? "" : HexId(*ParseHexId(id));
   if (verb == "revoke") {
-    RevokePrincipal(context, "chunkserver", id, 0, false);
+    RevokePrincipal(context, "chunkserver", name, 0, false);
   } else {
-    PrintInvitation(context, "chunkserver", id, client::AddPrincipal(context.ClientOptions(), {"chunkserver", id}),
+    PrintInvitation(context, "chunkserver", name, client::AddPrincipal(context.ClientOptions(), {"chunkserver", name}),
                     fmt::format("picket-chunkserver {} --dir DIR --join -", id.empty() ? "init" : "join"));
   }
   return context.Finish();

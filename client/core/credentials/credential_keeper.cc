@@ -54,10 +54,10 @@ Task<Status> CredentialKeeper::Load() {
 }
 
 Task<bool> CredentialKeeper::Reload() {
-  const auto text = co_await ReadFile(&env_.fs(), directory() + "/" + std::string(kIdentityPem));
+  const auto text = co_await ReadPemFile(&env_.fs(), directory() + "/" + std::string(kIdentityPem));
   if (!text || *text == stored_) co_return false;
   auto loaded = co_await LoadCredentials(&env_.fs(), directory());
-  if (!loaded) co_return false;
+  if (!loaded || !loaded->Verify()) co_return false;
   stored_ = loaded->tls.identity;
   const PeerIdentity& own = credentials_.facts.identity;
   // A running program does not become somebody else when its user logs in under another name.

@@ -94,7 +94,7 @@ class Gateway(SecureTest):
         with self.assertRaisesRegex(rpc.RemoteError, "AccessControlException.*Hadoop RPC is off"):
             locate("spark")
 
-        self.restart_gateway("10.0.0.0/8,127.0.0.0/8", "spark,dora")
+        self.restart_gateway("10.0.0.0/8, 127.0.0.0/255.0.0.0", "spark,dora")
         doras = locate("dora")
         self.assertEqual(transfer.read_block(client("dora"), *doras), b"dora")
         self.assertIn(">hdfs://picket", self.cluster.ok("gateway", "config").out)
@@ -112,7 +112,7 @@ class Gateway(SecureTest):
                 with self.assertRaisesRegex(OSError, reason):
                     ask(client("spark"), renamed, node)
 
-        self.restart_gateway("10.0.0.0/8,::1", "spark")
+        self.restart_gateway("10.0.0.0/8,::1,127.0.1.0/255.255.255.0", "spark")
         with self.assertRaisesRegex(rpc.RemoteError, "hadoop_networks"):
             locate("spark")
         with self.assertRaisesRegex(transfer.OperationFailed, "hadoop_networks"):
@@ -136,6 +136,7 @@ class Gateway(SecureTest):
         for flags, code, part in (([host, "--hadoop-networks=10.0.0.0/8"], 2, "set both"),
                                   ([host, "--hadoop-networks=10.0.0.1/8", "--hadoop-users=a"], 2, "beyond its prefix"),
                                   ([host, "--hadoop-networks=10.0.0.0/33", "--hadoop-users=a"], 2, "not a network"),
+                                  ([host, "--hadoop-networks=1.0.0.0/0.0.0.3", "--hadoop-users=a"], 2, "not a network"),
                                   ([host, "--hadoop-networks=office", "--hadoop-users=a"], 2, "not a network"),
                                   ([host, "--hadoop-networks=::1", "--hadoop-users=*"], 2, "superusers"),
                                   (["--hadoop-networks=::1", "--hadoop-users=a"], 2, "need `credentials`"),

@@ -1,0 +1,253 @@
+"""Security commands are checked before they take effect, and there is a way back."""
+
+import os
+import pathlib
+import shutil
+import ssl
+import time
+import unittest
+from typing import Any
+
+from group.group_case import ETCD
+from harness import CHUNKSERVER_PROGRAM, EXIT_CONFLICT, EXIT_USAGE, MASTER_PROGRAM, Cluster, Result, eventually, main
+from security.manual_site import Site
+from security.operator_ca import DAY, TOOL_FAILED, Ca, master_tool, openssl
+from security.secure_case import QUICK, Load, SecureTest, tls_context, web
+from security.secure_life_cycle_test import SecureGroupCluster
+from torture.group import pki
+
+LEAVES_ONLY = "basicConstraints = critical,CA:TRUE,pathlen:0"
+LISTING = "/webhdfs/v1/?op=LISTSTATUS"
+
+
+class LockoutTest(SecureTest):
+    each = True
+    chunkservers = 1
+    settings: dict[str, Any] = {**QUICK, "master_default_replication": 1}
+
+    def security(self, *words: str) -> Any:
+        return self.cluster.ok("admin", "security", *words, "--json").json
+
+    def file(self, name: str, master: str = "master") -> pathlib.Path:
+        return pathlib.Path(self.cluster.data_dir(master), "security", name)
+
+    def rotate(self, pem: str, master: str = "master") -> Result:
+        pki.write_secret(str(self.file("next-authority.pem", master)), pem)
+        result: Result = self.cluster.run("admin", "security", "rotate-ca")
+        return result
+
+    def await_holders(self, *expected: str) -> None:
+        eventually(lambda: self.security("status")["authorities"][0]["holders"] == list(expected),
+                   f"only {expected} have not renewed")
+
+    def switch_to(self, ca: Ca) -> None:
+        rotated = self.rotate(ca.pem)
+        self.assertEqual(rotated.code, 0, rotated)
+        self.security("retire-ca")
+
+
+class OwnCa(LockoutTest):
+    settings: dict[str, Any] = {**LockoutTest.settings, "gateways": 1}
+
+    def https(self, tls: ssl.SSLContext) -> int:
+        return web(self.cluster.processes()["gateway-1"]["http"], LISTING, tls)[0]
+
+    def test_an_unusable_ca_is_refused_and_changes_nothing(self) -> None:
+        root = Ca("root")
+        keys = self.file("authority.pem").read_text()
+        for number, (pem, cause) in enumerate((
+                (Ca("a", root, "extendedKeyUsage = serverAuth").pem, "clientAuth"),
+                (Ca("a", Ca("b", root, "extendedKeyUsage = clientAuth")).pem, "CN=b' does not allow"),
+                (Ca("a", valid=(-2 * DAY, -DAY)).pem, "has expired"),
+                (Ca("a", Ca("b", valid=(-2 * DAY, -DAY))).pem, "CN=b' has expired"),
+                (Ca("a", valid=(DAY, 2 * DAY)).pem, "not valid before"),
+                (Ca("a", Ca("b", None, LEAVES_ONLY)).pem, "path length"),
+                (Ca("a", root, "nameConstraints = permitted;URI:.example.com").pem, "name constraints"),
+                (Ca("a", root, "nameConstraints = permitted;IP:10.0.0.0/255.0.0.0").pem, "name constraints"),
+                (Ca("a", root, "1.2.3.4 = critical,ASN1:NULL").pem, "critical extension"),
+                (Ca("a", key=openssl("genrsa", "1024")).pem, "weak"),
+                (Ca("a", root, digest="sha1").pem, "weak"),
+                (Ca("a", root, "basicConstraints = CA:FALSE").pem, "not a CA"),
+                (Ca("a").key + root.certificate, "does not match"),
+                (openssl("pkey", "-aes128", "-passout", "pass:test", stdin=root.key) + root.certificate, "encrypted"),
+                (root.certificate, "no private key"),
+                (root.pem + root.certificate[:200], "damaged"))):
+            with self.subTest(number=number, cause=cause):
+                self.refused(self.rotate(pem), "next-authority.pem", cause, code=EXIT_USAGE)
+                self.refused(master_tool("init", "--secure", "--dir", f"{self.scratch}/new", "--address", "127.0.0.1",
+                                         "--ca", str(self.file("next-authority.pem"))), cause, code=TOOL_FAILED)
+                self.assertFalse(os.path.exists(f"{self.scratch}/new"))
+        self.refused(self.rotate(Ca("a", valid=(-DAY, 600)).pem), "within an hour", code=EXIT_USAGE)
+        self.refused(self.rotate(Ca("a", root, "nameConstraints = permitted;DNS:example.com").pem), "gateway-1",
+                     code=EXIT_USAGE)
+        self.assertEqual(self.file("authority.pem").read_text(), keys)
+        self.assertEqual(len(self.security("status")["authorities"]), 1)
+
+        self.switch_to(Ca("a", root, "nameConstraints = permitted;DNS:localhost"))
+        self.refused(self.cluster.run("user", "add", "gateway-1", "--role=host", "--acts-for=*", "--names=a.example"),
+                     "name constraints", code=EXIT_USAGE)
+        self.cluster.ok("put", "-", "/file", stdin=b"x")
+
+    def test_a_rotation_between_intermediates_keeps_everybody_working(self) -> None:
+        root = Ca("root")
+        self.switch_to(Ca("first", Ca("middle", root), LEAVES_ONLY))
+        ann, absent = self.user("ann"), self.user("absent")
+        by_root = ssl.create_default_context(cadata=root.certificate)
+        by_root.load_cert_chain(f"{absent.credentials}/identity.pem")
+        self.assertEqual(self.https(by_root), 200)
+        # The root is in ca.pem for Python's sake, but what it signs is not a member of the cluster.
+        foreign = shutil.copytree(ann.credentials, f"{self.scratch}/foreign")
+        pki.write_secret(f"{foreign}/identity.pem", openssl(
+            "req", "-x509", "-newkey", "ed25519", "-noenc", "-keyout", "-", "-subj", "/CN=ann", "-set_serial", "1",
+            "-CA", root.save(f"{self.scratch}/root"), "-addext",
+            f"subjectAltName=URI:picket://{self.cluster.report()['cluster_id']}/user/ann"))
+        self.refused(self.stranger(PICKET_CREDENTIALS=foreign).run("ls", "/"), "another CA")
+
+        load = Load(self, ann, "/user/ann")
+        load.advance()
+        self.assertEqual(self.rotate(Ca("second", Ca("other root"), LEAVES_ONLY).pem).code, 0)
+        load.advance()
+        self.assertEqual(self.https(tls_context(absent.credentials)), 200)
+        self.refused(self.rotate(root.pem), "retire-ca", code=EXIT_CONFLICT)
+        self.refused(self.cluster.run("admin", "security", "retire-ca"), "user absent", code=EXIT_CONFLICT)
+        invitation = self.cluster.ok("user", "add", "late").raw
+        absent.ok("ls", "/")
+        self.await_holders()
+        self.security("retire-ca")
+        load.finish()
+        self.stranger().ok("login", stdin=invitation)
+        self.assertEqual(self.https(tls_context(absent.credentials)), 200)
+
+    def test_servers_that_were_down_catch_up_without_cross_signing(self) -> None:
+        self.switch_to(Ca("first", None, LEAVES_ONLY, key=openssl("genpkey", "-algorithm", "ed448")))
+        self.cluster.kill("gateway-1")
+        self.security("rotate-ca")
+        self.cluster.kill("chunkserver-1")
+        self.refused(self.cluster.run("admin", "security", "retire-ca"), "host gateway-1", "chunkserver",
+                     code=EXIT_CONFLICT)
+        self.cluster.kill("master")
+        self.cluster.up()
+        self.await_holders()
+        self.security("retire-ca")
+        self.cluster.ok("put", "-", "/file", stdin=b"x")
+        self.assertEqual(self.https(tls_context(self.cluster.status()["credentials"])), 200)
+
+    def test_a_renewed_ca_certificate_reaches_everybody(self) -> None:
+        root = Ca("root")
+        first = Ca("ca", root, LEAVES_ONLY, key=openssl("genrsa", "2048"))
+        self.switch_to(first)
+        ann = self.user("ann")
+        self.refused(self.rotate(Ca("renamed", root, key=first.key).pem), "subject", code=EXIT_USAGE)
+        renewed = Ca("ca", root, LEAVES_ONLY, key=first.key, valid=(-DAY, 900 * DAY))
+        self.assertEqual(self.rotate(first.pem + renewed.certificate).code, 0)
+        self.assertEqual(len(self.security("status")["authorities"]), 1)
+        self.await_holders("user ann")
+        ann.ok("put", "-", "file", stdin=b"x")
+        files = [*pathlib.Path(self.cluster.directory).rglob("*.pem"), *pathlib.Path(ann.credentials).glob("*.pem")]
+        self.assertGreaterEqual(len(files), 10)
+        eventually(lambda: all(renewed.certificate in file.read_text() and first.certificate not in file.read_text()
+                               for file in files if file.exists()), "every file has the renewed certificate")
+        self.assertEqual(self.https(tls_context(ann.credentials)), 200)
+
+
+class Logins(LockoutTest):
+    def test_unusable_credentials_do_not_replace_working_ones(self) -> None:
+        ann = self.user("ann")
+        revoked, mixed, good = (self.enrol("ann") for _ in range(3))
+        serial = self.stranger(PICKET_CREDENTIALS=revoked).ok("whoami", "--json").json["certificate"]["serial"]
+        self.cluster.ok("user", "revoke", "ann", "--serial", serial)
+        pathlib.Path(mixed, "ca.pem").write_text(Ca("other").certificate)
+        self.refused(ann.run("login", revoked), "revoked", "nothing was changed")
+        self.refused(ann.run("login", mixed), "nothing was changed")
+        self.assertIn("user/ann", master_tool("credentials", "--dir", self.cluster.data_dir("master"), "--user", "bob",
+                                              "--out", ann.credentials).err)
+        self.assertEqual(ann.ok("whoami", "--json").json["name"], "ann")
+        ann.ok("login", good)
+        ann.ok("ls", "/")
+
+    def test_the_last_superuser_comes_back_after_a_forced_revocation(self) -> None:
+        name = self.cluster.ok("whoami", "--json").json["name"]
+        admin, directory, out = self.stranger(), self.cluster.data_dir("master"), f"{self.scratch}/again"
+        self.cluster.run("user", "revoke", name, "--force")
+        self.refused(self.cluster.run("user", "ls"), "revoked")
+        made = master_tool("credentials", "--dir", directory, "--user", name, "--out", out, "--make-superuser")
+        self.assertEqual(made.code, 0, made)
+        admin.ok("login", out)
+        eventually(lambda: admin.run("user", "ls").code == 0, "the master admits the superuser")
+        self.refused(self.cluster.run("user", "ls"), "revoked")
+
+
+class Enabling(LockoutTest):
+    cluster_class = Cluster
+
+    def test_an_unusable_ca_leaves_security_off(self) -> None:
+        self.file("").mkdir(exist_ok=True)
+        Ca("a", None, "extendedKeyUsage = serverAuth").save(str(self.file("next-authority.pem")))
+        enable = ["enable", "--secret", str(self.file("../cluster.secret"))]
+        self.refused(self.cluster.run("admin", "security", *enable), "clientAuth", code=EXIT_USAGE)
+        self.assertEqual(self.security("status")["mode"], "off")
+        self.file("next-authority.pem").unlink()
+        self.assertEqual(self.security(*enable)["mode"], "offered")
+
+
+class Expired(unittest.TestCase):
+    def test_a_cluster_whose_ca_has_expired_gets_a_new_one(self) -> None:
+        site = Site(self)
+        site.create("--ca", Ca("short", valid=(-DAY, 30)).save(site.path("ca")))
+        site.admin.ok("put", "-", "/file", stdin=b"kept")
+        servers = {server["address"]: server["id"] for server in site.admin.report()["servers"]}
+        for name in ("master", "one", "two"):
+            site.stop(name)
+        expiry = ssl.cert_time_to_seconds(openssl("x509", "-noout", "-enddate", "-in", site.path("ca")).strip()[9:])
+        time.sleep(max(0, expiry + 1 - time.time()))
+        self.assertRegex(master_tool("--dir", site.path("master"), "--listen", site.address("master")).err,
+                         "has expired.*new-ca")
+        os.unlink(site.path("master", "security", "authority.pem"))
+        site.tool(MASTER_PROGRAM, "new-ca", "--dir", site.path("master"))
+        site.start("master")
+        site.admin.ok("login", site.path("master", "superuser"))
+        site.await_master()
+        for name in ("one", "two"):
+            site.tool(CHUNKSERVER_PROGRAM, "join", "--dir", site.path(name), "--join", "-",
+                      stdin=site.admin.ok("server", "invite", servers[site.address(name)].upper()).raw)
+            site.start(name)
+        site.await_servers()
+        self.assertEqual(site.admin.ok("cat", "/file").raw, b"kept")
+
+
+@unittest.skipUnless(ETCD, "etcd is not installed (Debian: etcd-server)")
+class Standby(LockoutTest):
+    cluster: SecureGroupCluster
+    cluster_class = SecureGroupCluster
+
+    def rotate_without_a_standby(self) -> tuple[str, str]:
+        self.cluster.await_standbys()
+        name, facts = next(item for item in self.cluster.with_role("master").items() if not item[1]["active"])
+        self.cluster.kill(name)
+        self.assertEqual(self.rotate(Ca("next", Ca("root"), LEAVES_ONLY).pem, self.cluster.active()).code, 0)
+        self.refused(self.cluster.run("admin", "security", "retire-ca"), f"master {facts['address']}",
+                     code=EXIT_CONFLICT)
+        return name, facts["address"]
+
+    def fail_over(self, name: str, address: str) -> None:
+        self.cluster.await_standbys()
+        self.cluster.ok("admin", "failover", "--to", address)
+        self.cluster.ok("put", "-f", "-", "/file", stdin=b"x")
+        self.assertEqual(self.cluster.active(), name)
+
+    def test_retiring_waits_for_it_and_force_can_be_undone(self) -> None:
+        name, address = self.rotate_without_a_standby()
+        self.cluster.up()
+        self.await_holders()
+        self.security("retire-ca")
+        self.fail_over(name, address)
+
+        name, address = self.rotate_without_a_standby()
+        self.security("retire-ca", "--force")
+        shutil.copy(self.file("authority.pem", self.cluster.active()), self.file("authority.pem", name))
+        self.cluster.up()
+        self.fail_over(name, address)
+
+
+if __name__ == "__main__":
+    main()
