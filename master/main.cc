@@ -324,6 +324,8 @@ struct DirectoryTools {
     credentials.Required();
     credentials.Text("out", &options.out, "The directory for the credentials; its parent must exist.");
     credentials.Required();
+    credentials.Bool("make_superuser", &options.make_superuser,
+                     "Also make the user a superuser, even an unknown or revoked one. In a group, use the active master.");
     for (Config* config : {&init, &new_ca, &credentials}) {
       config->Addresses("address", &address, "The address of the master, to be stored with the credentials.", kMasterPort);
     }

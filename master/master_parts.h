@@ -201,8 +201,15 @@ inline Balancer::Options BalanceOptions(const MasterOptions& o, const SafeMode* 
 
 inline SecurityAdmin::Options SecurityOptions(const Member* member, std::function<std::string()> masters) {
   SecurityAdmin::Options out{std::move(masters), nullptr};
-  if (member != nullptr)
-    out.members_without = [member](uint64_t number) { return member->roster().WithoutSecurityState(number); };
+  if (member == nullptr) return out;
+  out.members_without = [member](uint64_t number) { return member->roster().WithoutSecurityState(number); };
+  out.members = [member] {
+    std::vector<MasterStatus> members;
+    for (const auto& [address, entry] : member->roster().others()) {
+      members.push_back({address, member->roster().IsLive(entry) ? std::optional(entry.heard) : std::nullopt});
+    }
+    return members;
+  };
   return out;
 }
 

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "common/base/printable.h"
 #include "common/base/shell_word.h"
 #include "common/identity/data_dir.h"
 #include "master/master.h"
+#include "master/security/ca_trial.h"
 #include "master/security/certificate_service.h"
 
 namespace picket {
@@ -47,10 +49,20 @@ Task<Status> SaveUserCredentials(Env* env, SecurityToolOptions options, std::str
   co_return co_await SaveCredentials(&env->fs(), OutOf(options), MakeCredentials(key, response).value());
 }
 
-Task<Result<pki::Authority>> ChooseAuthority(Env* env, std::string path, std::string cluster) {
-  if (path.empty()) co_return pki::NewAuthority("Picket " + cluster, env->WallNanos());
-  const auto own = co_await LoadAuthorities(env, std::move(path));
+Task<Result<pki::Authority>> ChooseAuthority(Env* env, SecurityToolOptions options, std::string cluster,
+                                             proto::Principal superuser) {
+  if (options.ca.empty()) co_return pki::NewAuthority("Picket " + cluster, env->WallNanos());
+  const auto own = co_await LoadAuthorities(env, options.ca);
   if (!own) co_return Fail(own.error());
+  std::vector<proto::Principal> principals = {std::move(superuser)};
+  if (const auto masters = ParseMasterList(options.masters)) {
+    for (const Endpoint& at : masters->all()) principals.push_back(MasterPrincipal(at.ToString()));
+  }
+  const CaTrial trial(std::move(cluster), env->WallNanos());
+  for (const proto::Principal& principal : principals) {
+    const Status usable = trial.Check(own->back(), principal);
+    if (!usable) co_return Fail(UnusableAuthority(options.ca, usable.error().message));
+  }
   co_return own->back();
 }
 
@@ -94,7 +106,7 @@ Task<Result<std::string>> InitSecureMaster(Env* env, SecurityToolOptions options
   const ClusterSecret secret = MintClusterSecret(*env);
   const auto superuser = UserOf(options);
   if (!superuser) co_return Fail(superuser.error());
-  const auto authority = co_await ChooseAuthority(env, options.ca, secret.cluster);
+  const auto authority = co_await ChooseAuthority(env, options, secret.cluster, *superuser);
   if (!authority) co_return Fail(authority.error());
   PICKET_CO_TRY(co_await CheckOut(env, options));
   std::map<std::string, std::string> files;
@@ -114,7 +126,20 @@ Task<Result<std::string>> IssueCredentials(Env* env, SecurityToolOptions options
   if (!user) co_return Fail(user.error());
   const auto secret = co_await LoadClusterSecret(&env->fs(), options.dir + "/" + std::string(kSecretFile));
   if (!secret) co_return Fail(secret.error());
+  const auto present = co_await LoadCredentials(&env->fs(), OutOf(options));
+  if (present && present->facts.identity.Uri() != SubjectFor(secret->cluster, *user).uri) {
+    co_return Fail(Error(Code::kAlreadyExists, fmt::format("{} holds the credentials of {}", OutOf(options),
+                                                           Printable(present->facts.identity.Uri())))
+                       .WithNextStep("give another directory"));
+  }
   PICKET_CO_TRY(co_await SaveUserCredentials(env, options, secret->cluster, &*user));
+  if (options.make_superuser) {
+    const std::string grant = SecurityDirOf(options) + "/" + std::string(kSuperuserGrantFile);
+    PICKET_CO_TRY(co_await WriteFileAtomic(&env->fs(), grant, user->SerializeAsString()));
+    co_return fmt::format(
+        "the credentials of superuser '{}' are in {}; they work if this master is active within an hour", options.user,
+        OutOf(options));
+  }
   co_return fmt::format("the credentials of user '{}' are in {}; they work if the master knows that user", options.user,
                         OutOf(options));
 }
@@ -134,7 +159,7 @@ Task<Result<std::string>> ReplaceAuthority(Env* env, SecurityToolOptions options
                        .WithNextStep("'picket admin security rotate-ca' replaces a CA without downtime; to void every "
                                      "certificate at once, move that file away first"));
   }
-  const auto authority = co_await ChooseAuthority(env, options.ca, dir->identity().cluster);
+  const auto authority = co_await ChooseAuthority(env, options, dir->identity().cluster, *superuser);
   if (!authority) co_return Fail(authority.error());
   PICKET_CO_TRY(co_await CheckOut(env, options));
   PICKET_CO_TRY(co_await WriteSecurity(env, options, dir->identity().cluster, *authority, *superuser));

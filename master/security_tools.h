@@ -13,8 +13,9 @@ struct SecurityToolOptions {
   std::string ca;    // the operator's own CA; empty: a new one
   std::string user;  // the superuser, or the user who gets credentials
   std::vector<std::string> groups;
-  std::string out;      // where the credentials go; empty: DIR/superuser
-  std::string masters;  // addresses, for the credentials
+  std::string out;              // where the credentials go; empty: DIR/superuser
+  std::string masters;          // addresses, for the credentials
+  bool make_superuser = false;  // IssueCredentials: the master also admits the user as a superuser
 };
 
 // A master's directory in mode REQUIRED, with its CA and the superuser's credentials.

@@ -92,6 +92,7 @@ bool SecurityKeeper::NeedsCertificate() const {
   const auto signing = std::ranges::find(authorities, view_.state().signing(), &proto::SecurityState::Authority::id);
   if (signing == authorities.end()) return false;
   return !credentials_ || credentials_->IsDue(env_.WallNanos()) ||
+         credentials_->facts.identity.serial < signing->renewed_serial() ||
          !pki::IsIssuedBy(credentials_->tls.identity, signing->certificate()) ||
          (pki::IsAddress(options_.host) && !pki::Names(credentials_->tls.identity, options_.host));
 }

@@ -42,7 +42,13 @@ Result<Network> Network::Parse(std::string_view text) {
   const uint32_t most = address.contains(':') ? kIpv6Bits : kIpv4Bits;
   uint32_t bits = most;
   bool valid = true;
-  if (slash != std::string_view::npos) {
+  if (slash != std::string_view::npos && most == kIpv4Bits && text.substr(slash).contains('.')) {
+    const auto netmask = ParseIp(std::string(text.substr(slash + 1)));
+    const IpBytes ones = ParseIp("255.255.255.255").value();
+    // 0.0.0.0 is refused: as a wildcard mask it would mean one host, not all.
+    while (bits > 0 && FirstBits(ones, kIpv6Bits - most + bits) != netmask) --bits;
+    valid = bits > 0;
+  } else if (slash != std::string_view::npos) {
     const auto [end, error] = std::from_chars(text.data() + slash + 1, text.data() + text.size(), bits);
     valid = error == std::errc() && end == text.data() + text.size() && bits <= most;
   }

@@ -100,9 +100,10 @@ Result<Identity> EnableSecurity(const Options& options, const std::string& secre
 // kConflict while somebody has used plaintext in the last day, unless forced.
 Result<SecurityStatus> RequireSecurity(const Options& options = {}, bool force = false);
 Result<SecurityStatus> SetProtection(const Options& options, std::string_view protection);
-// Adds a CA, and returns when it signs.
+// Adds a CA, and returns when it signs; or installs a renewed certificate of the present CA. kInvalidArgument if the
+// operator's CA would issue certificates that do not verify.
 Result<SecurityStatus> RotateCa(const Options& options = {});
-// Ends the trust in older CAs. kConflict while their certificates are in use, unless forced.
+// Ends the trust in older CAs. kConflict while their certificates are in use or a master is down, unless forced.
 Result<SecurityStatus> RetireCa(const Options& options = {}, bool force = false);
 
 }  // namespace picket::client

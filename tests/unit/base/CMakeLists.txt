@@ -3,7 +3,7 @@ picket_test(unit_base
           printable_test.cc
   LINK picket_base)
 picket_test(unit_obs
-  SOURCES config_input_test.cc config_test.cc metrics_test.cc nearest_test.cc toml_test.cc units_test.cc
+  SOURCES config_input_test.cc config_test.cc metrics_test.cc nearest_test.cc text_input_test.cc toml_test.cc units_test.cc
   LINK picket_obs picket_metrics)
 picket_test(unit_identity
   SOURCES cluster_secret_test.cc data_dir_test.cc token_signer_test.cc
