@@ -4,15 +4,17 @@ add_executable(picket-model
   rules.cc world.cc writers.cc
   features/put_model.cc features/record_model.cc features/session_model.cc features/stream_model.cc
   features/group_members.cc features/group_model.cc features/refusal_model.cc features/watch_model.cc
-  features/packing_model.cc features/sharing_model.cc)
+  features/packing_model.cc features/restore_model.cc features/sharing_model.cc)
 target_link_libraries(picket-model PRIVATE picket_options CLI11::CLI11)
 target_compile_options(picket-model PRIVATE -O2)
 picket_unity(picket-model)
 
 # Small bounds, exhaustively: the protocol holds, and without each of its rules something breaks.
 set(suite picket-model suite ${CMAKE_CURRENT_SOURCE_DIR}/configurations.txt)
-add_test(NAME model_suite COMMAND ${suite} --skip group refusals watch)
+add_test(NAME model_suite COMMAND ${suite} --skip group refusals restore watch)
 add_test(NAME Model.Group COMMAND ${suite} --only group)
 add_test(NAME Model.Refusals COMMAND ${suite} --only refusals)
+add_test(NAME Model.Restore COMMAND ${suite} --only restore)
 add_test(NAME Model.Watch COMMAND ${suite} --only watch)
-set_tests_properties(model_suite Model.Group Model.Refusals Model.Watch PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
+set_tests_properties(model_suite Model.Group Model.Refusals Model.Restore Model.Watch
+  PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})

@@ -22,6 +22,7 @@
 #include "tests/model/features/put_model.h"
 #include "tests/model/features/record_model.h"
 #include "tests/model/features/refusal_model.h"
+#include "tests/model/features/restore_model.h"
 #include "tests/model/features/session_model.h"
 #include "tests/model/features/sharing_model.h"
 #include "tests/model/features/stream_model.h"
@@ -53,6 +54,7 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "refusals")
     return RunSmall<RefusalModel, RefusalConfiguration>(kRefusalRules, assignments, kRefusalBounds);
   if (model == "watch") return RunSmall<WatchModel, WatchRules>(kWatchRules, assignments);
+  if (model == "restore") return RunSmall<RestoreModel, RestoreRules>(kRestoreRules, assignments, kRestoreBounds);
   if (model == "packing") return RunSmall<PackingModel, PackingRules>(kPackingRules, assignments, kPackingBounds);
   if (model == "sharing") return RunSmall<SharingModel, SharingRules>(kSharingRules, assignments);
   if (model != "chunk") return std::nullopt;
@@ -113,6 +115,7 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("group", std::span(kGroupRules));
   add("refusals", std::span(kRefusalRules));
   add("watch", std::span(kWatchRules));
+  add("restore", std::span(kRestoreRules));
   add("packing", std::span(kPackingRules));
   add("sharing", std::span(kSharingRules));
   for (const Line& line : lines) {
@@ -186,7 +189,8 @@ int main(int argc, char** argv) {
   std::vector<std::string> assignments;
   picket::model::Selection selection;
   CLI::App* run = app.add_subcommand("run", "one configuration");
-  run->add_option("MODEL", model, "chunk, puts, packing, sharing, records, sessions, streams, group, refusals or watch")
+  run->add_option("MODEL", model,
+                  "chunk, puts, packing, sharing, records, sessions, streams, group, restore, refusals or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");
