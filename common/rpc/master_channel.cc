@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "common/base/mutation.h"
 #include "common/rpc/error_proto.h"
 #include "proto/group.pb.h"
 
@@ -25,6 +26,8 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
   struct Peer {
     Endpoint at;
     std::unique_ptr<Channel> probe;  // while a task asks it
+    uint64_t nonce = 0;              // of the epoch in which it was last found active
+    bool history_lost = false;       // it has refused a call with HISTORY_LOST in that epoch
   };
 
   explicit State(Env& e) : env(e), changed(e) {}
@@ -40,7 +43,10 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
       if (const auto at = ParseEndpoint(address)) Add(*at);
     }
   }
-  bool Asks(size_t peer) const { return !closed && in_group && (failed || (peer != current && (always || silent))); }
+  bool Asks(size_t peer) const {
+    return !closed && in_group && (failed || (peer == current ? always && !timeline : always || silent));
+  }
+  bool Prefers(size_t peer, const proto::HelloResponse& hello) const;
   void SwitchTo(size_t peer) {
     current = peer;
     ++switches;
@@ -59,7 +65,8 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
   size_t current = 0;
   std::unique_ptr<Channel> channel;  // to peers[current]
   uint64_t switches = 0;
-  uint32_t epoch = 0;  // of the current master; 0: unknown
+  uint32_t epoch = 0;                // of the current master; 0: unknown
+  std::optional<uint64_t> timeline;  // of that epoch
   std::string cluster;
   std::optional<Error> refusal;
   bool in_group = false;
@@ -98,6 +105,17 @@ void MasterChannel::State::WatchSilence() {
   });
 }
 
+// Whether to leave the current master for another active one. Within one history only a higher epoch is news. After a
+// restore two histories may have an active master, and their epochs say nothing.
+bool MasterChannel::State::Prefers(size_t peer, const proto::HelloResponse& hello) const {
+  const bool newer = hello.epoch().number() > epoch;
+  if (PICKET_MUTANT(leave_lost_master)) return newer;
+  if (peers[peer].history_lost) return false;
+  if (peers[current].history_lost) return always || hello.timeline() > timeline.value_or(0);
+  // A chunkserver shows its mark to a master of any other timeline: a later one needs it, and an earlier one stops.
+  return newer || (always && timeline && hello.timeline() != *timeline);
+}
+
 // Returns false for a response that is of no use, and would be the same if it were asked for again at once.
 bool MasterChannel::State::Consider(size_t peer, const proto::HelloResponse& hello) {
   if (hello.role() != "master") return false;
@@ -116,12 +134,14 @@ bool MasterChannel::State::Consider(size_t peer, const proto::HelloResponse& hel
     Search();
     return true;
   }
-  // A master says that it is active only with tenure, so a lower epoch is a late response or another history.
-  const bool newer = hello.epoch().number() > epoch;
-  if (peer == current) epoch = hello.epoch().number();
-  if (!failed && (peer == current || !newer)) return false;
-  if (peer != current) SwitchTo(peer);
+  if (std::exchange(peers[peer].nonce, hello.epoch().nonce()) != hello.epoch().nonce() && peer != current) {
+    peers[peer].history_lost = false;
+  }
+  if (peer != current && !failed && !Prefers(peer, hello)) return false;
   epoch = hello.epoch().number();
+  timeline = hello.timeline();
+  if (peer == current && !failed) return false;
+  if (peer != current) SwitchTo(peer);
   failed = silent = false;
   refusal.reset();
   ++found;
@@ -175,6 +195,7 @@ Task<Result<RpcReply>> MasterChannel::State::Call(std::shared_ptr<State> self, p
   const Code code = reply ? Code::kOk : reply.error().code;
   s.in_group = s.in_group || code == Code::kNotActive;
   if (!s.in_group) co_return reply;
+  const bool lost = code == Code::kHistoryLost && method != proto::WATCH;  // there it is about the cursor
   if (code == Code::kNotActive || !s.channel->connected()) {
     s.failed = true;
     s.Search();
@@ -184,7 +205,14 @@ Task<Result<RpcReply>> MasterChannel::State::Call(std::shared_ptr<State> self, p
     if (method != proto::HELLO) {
       s.failed = false;
       s.refusal.reset();
+      s.peers[s.current].history_lost = lost;
     }
+  }
+  if (lost && s.peers.size() > 1) {  // the master that has replaced this one may be among the others
+    s.silent = true;
+    s.Search();
+    (void)co_await s.changed.WaitFor(kSilence);
+    if (s.switches != switches) reply.error().code = Code::kNotActive;
   }
   co_return reply;
 }
@@ -233,7 +261,7 @@ Task<Result<proto::HelloResponse>> MasterChannel::Hello(Nanos timeout) { return 
 
 void MasterChannel::Learn(const std::vector<std::string>& members, uint32_t epoch) {
   state_->heard = true;
-  state_->epoch = epoch;
+  if (std::exchange(state_->epoch, epoch) != epoch) state_->timeline.reset();
   state_->AddAll(members);
   state_->Search();
 }
