@@ -181,6 +181,8 @@ proto::HelloResponse Chunkserver::Parts::Hello() const {
   r.set_cluster(self.cluster);
   r.mutable_epoch()->set_number(state.mark().epoch.number);
   r.mutable_epoch()->set_nonce(state.mark().epoch.nonce);
+  r.set_timeline(state.mark().timeline);
+  if (heartbeat && heartbeat->registered() && master.connected()) r.add_members(master.endpoint().ToString());
   r.set_server(self.server.value);
   r.set_incarnation(self.incarnation.value);
   return r;

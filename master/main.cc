@@ -265,6 +265,9 @@ struct GroupTools {
       config->Addresses("etcd", &etcd.addresses, kEtcdDoc, kEtcdPort);
       config->Required();
       etcd.BindTls(config);
+      config->Bool("accept_loss", &accept_loss,
+                   "Continue although the directory lacks acknowledged changes. Without this, the command states the "
+                   "loss and refuses.");
     }
     create.Bool("anew", &anew, "Replace the group that the directory belongs to, after etcd has lost its data.");
     join.Text("dir", &dir, "The directory to create; its parent must exist.");
@@ -280,11 +283,11 @@ struct GroupTools {
     const auto load = [this] { return etcd.Load(dir); };
     spec->tool_groups["group"] = "Create, join or dissolve a group of masters";
     spec->tools.push_back({"group create", "Make a single master the first member of a new group, and exit", &create,
-                           [this](Env& env) { return CreateGroup(&env, dir, etcd.Into({}), anew); }, load});
+                           [this](Env& env) { return CreateGroup(&env, dir, etcd.Into({}), anew, accept_loss); }, load});
     spec->tools.push_back({"group join", "Create a further member's directory from a running group, and exit", &join,
                            [this](Env& env) { return JoinGroup(&env, dir, secret, masters, ca); }});
     spec->tools.push_back({"group dissolve", "End the group, make this member a single master, and exit", &dissolve,
-                           [this](Env& env) { return DissolveGroup(&env, dir, etcd.Into({})); }, load});
+                           [this](Env& env) { return DissolveGroup(&env, dir, etcd.Into({}), accept_loss); }, load});
   }
 
   std::string dir;
@@ -293,6 +296,7 @@ struct GroupTools {
   EtcdSettings etcd;
   MasterList masters;
   bool anew = false;
+  bool accept_loss = false;
   Config create;
   Config join;
   Config dissolve;
@@ -370,6 +374,10 @@ int main(int argc, char** argv) {
   RestoreOptions restore;
   Config restore_config;
   Bind(&restore_config, &restore);
+  EtcdSettings restore_etcd;
+  restore_config.Addresses("etcd", &restore_etcd.addresses,
+                           "If the cluster had a group of masters: its etcd, in which that group is closed.", kEtcdPort);
+  restore_etcd.BindTls(&restore_config);
 
   DaemonSpec spec;
   spec.name = "picket-master";
@@ -387,7 +395,8 @@ int main(int argc, char** argv) {
   DirectoryTools directory_tools;
   directory_tools.AddTo(&spec);
   spec.tools.push_back({"restore", "Create a master directory from a metadata backup, and exit", &restore_config,
-                        [&](Env& env) { return RestoreMaster(&env, restore); }});
+                        [&](Env& env) { return RestoreAndCloseGroups(&env, restore, restore_etcd.Into({})); },
+                        [&] { return restore_etcd.Load(restore.dir); }});
   GroupTools group_tools;
   group_tools.AddTo(&spec);
   return RunDaemon(argc, argv, spec);

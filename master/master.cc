@@ -56,6 +56,7 @@ Task<Status> Master::StartAlone(ExpectedMetadata expected) {
   PICKET_CO_TRY(co_await p.store.Persist());
   if (expected != ExpectedMetadata::kAcknowledged) PICKET_CO_TRY(co_await WriteMetadataMarker(&env_.fs(), p.dir.path()));
   PICKET_CO_TRY(co_await p.security_admin.Begin());
+  co_await p.registration.history().Start();
   RegisterSingleMaster(&p.server, p.store, p.secret);
   PICKET_CO_TRY(Serve());
   env_.Spawn(base_->authority.Run(&p.store, nullptr));
@@ -98,6 +99,7 @@ Task<Status> Master::BeginTerm() {
   Parts& p = *parts_;
   PICKET_CO_TRY(co_await LoadTables());
   PICKET_CO_TRY(co_await p.security_admin.Begin());
+  co_await p.registration.history().Start();
   base_->member->Attach({p.server, p.serving, p.sessions, p.names, p.backups, p.chunk_service,
                          HotLocations::TermTables{p.store, p.servers, p.known, p.locations}});
   co_return Serve();
@@ -124,6 +126,7 @@ Status Master::Serve() {
     if (!exempt) PICKET_TRY(p.peers.Admit(r));
     Status tenure = p.store.CheckTenure();
     if (!tenure && !IsAnsweredByAnyMember(r.method) && !PICKET_MUTANT(tenure)) return tenure;
+    if (tenure) PICKET_TRY(p.registration.history().Admit(r.method));
     PICKET_TRY(CheckBatchLimit(r));
     // Without tenure the rows may be out of date, and a refusal would be final.
     if (!exempt && (tenure || !IsAnsweredByAnyMember(r.method))) PICKET_TRY(p.callers.Admit(r));

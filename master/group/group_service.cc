@@ -16,8 +16,11 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
 
 void RegisterSingleMaster(RpcServer* server, const MetaStore& store, const ClusterSecret& secret) {
   for (const proto::Method method : {proto::HELLO, proto::AWAIT_ACTIVE}) {
-    HandleAtOnce<proto::HelloRequest>(
-        server, method, [&](const auto&) { return Result<proto::HelloResponse>(MasterHello(secret, store.epoch())); });
+    HandleAtOnce<proto::HelloRequest>(server, method, [&](const auto&) {
+      Result<proto::HelloResponse> hello = MasterHello(secret, store.epoch());
+      hello->set_timeline(store.activations().back().timeline());
+      return hello;
+    });
   }
   HandleAtOnce<proto::GroupStatusRequest>(server, proto::GROUP_STATUS, [&](const auto&) {
     Result<proto::GroupStatusResponse> status;

@@ -95,7 +95,7 @@ Task<bool> Member::FollowUntilElected() {
     if (view.head.state() == proto::GroupHead::CLOSED) {
       problem_ = Error(Code::kUnsupported, fmt::format("group {} has been dissolved or replaced", options_.id))
                      .WithNextStep(
-                         "remove this directory, and join the new group if there is one; if 'picket-master group "
+                         "move this directory away, and join the new group if there is one; if 'picket-master group "
                          "dissolve' or 'create --anew true' was interrupted here, run it again");
       co_return false;
     }

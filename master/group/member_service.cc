@@ -65,6 +65,7 @@ proto::HelloResponse Member::Hello() const {
   const proto::EpochId seen = follower_.view().value_or(JournalView()).head.epoch();
   proto::HelloResponse hello = MasterHello(secret_, elected_ ? term_->epoch() : Epoch{seen.number(), seen.nonce()});
   if (const Status active = CheckActive(); !active) ToProto(active.error(), hello.mutable_not_active());
+  if (active_) hello.set_timeline(store_.activations().back().timeline());
   hello.add_members(options_.address);
   for (const auto& [address, member] : roster_.others()) hello.add_members(address);
   return hello;

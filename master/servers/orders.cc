@@ -23,6 +23,7 @@ Result<std::shared_ptr<Channel>> Orders::Prepare(ServerId server, Incarnation in
   header->set_cluster(secret_.cluster);
   header->mutable_epoch()->set_number(store_.epoch().number);
   header->mutable_epoch()->set_nonce(store_.epoch().nonce);
+  header->set_timeline(store_.activations().back().timeline());
   header->set_revision(store_.durable_revision());
   header->set_server(server.value);
   header->set_incarnation(incarnation.value);
