@@ -3,18 +3,19 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "common/base/mutation.h"
 #include "common/identity/data_dir.h"
 #include "common/rpc/master_channel.h"
-#include "master/group/follower.h"
+#include "master/group/cluster_groups.h"
 #include "master/master.h"
 #include "master/member_copy.h"
 #include "master/security/authority.h"
+#include "master/store/timeline.h"
 
 namespace picket {
 namespace {
 
 constexpr Nanos kToolTimeout = 5s;
-constexpr Nanos kToolLook = 100ms;
 
 // The locked directory of a stopped master, and its database.
 struct StoppedMaster {
@@ -25,6 +26,9 @@ struct StoppedMaster {
     group = file;
     return WriteFileAtomic(&env.fs(), dir.Path(kGroupFile), FormatGroupFile(file));
   }
+
+  // Identifies this directory in the head of a group that it has closed.
+  std::string closer() const { return fmt::format("{}", dir.identity().created_ns); }
 
   Env& env;
   const GroupOptions options;
@@ -61,42 +65,82 @@ Task<Status> OpenStore(StoppedMaster* m) {
   co_return co_await WriteMetadataMarker(&m->env.fs(), m->dir.path());
 }
 
-// Waits out the lease like a standby, and writes the head as closed by this directory. The store then has the whole
-// journal. With `may_differ`, a journal that is missing or went back is no obstacle.
-Task<Status> CloseGroup(StoppedMaster* m, std::string id, bool may_differ) {
+// The changes that a command would give up (I233).
+struct Losses {
+  // Refuses, unless the operator has accepted losses.
+  Status Add(Code code, const std::string& what, std::string_view alternative) {
+    report += "\nAccepted loss: " + what;
+    if (accepted || PICKET_MUTANT(accept_loss)) return {};
+    return Fail(Error(code, what)
+                    .WithNextStep(
+                        fmt::format("{}; to give up those changes, run this command with --accept-loss", alternative)));
+  }
+  std::string Describe() const {
+    if (report.empty()) return {};
+    return report + "\nIf the master then reports HISTORY_LOST, see 'picket admin adopt --dry-run'";
+  }
+
+  bool accepted = false;
+  std::string report = {};
+};
+
+// Applies the rest of the surveyed group's journal. With `may_differ`, one that is missing or went back is no loss.
+Task<Status> ApplyJournal(StoppedMaster* m, const ClusterGroups* groups, std::string id, bool may_differ,
+                          Losses* losses) {
+  const JournalView* const view = groups->Find(id);
+  if (view != nullptr && view->head.state() == proto::GroupHead::CLOSED && view->head.successor() != m->closer()) {
+    PICKET_CO_TRY(losses->Add(Code::kConflict,
+                              fmt::format("group {} has already been ended from another directory, and {} lacks all "
+                                          "changes made there since",
+                                          id, m->dir.path()),
+                              "use that directory"));
+  }
   JournalClient journal(m->env, m->options, m->secret, id);
   Follower follower(m->env, journal, m->store);
-  const std::string closer = fmt::format("{}", m->dir.identity().created_ns);
-  for (std::string first_head;; co_await m->env.Sleep(kToolLook)) {
-    Status followed = co_await follower.CatchUp();
-    if (!followed && followed.error().code == Code::kCompacted) {
-      co_return Fail(std::move(followed).error().WithNextStep("use the member with the highest revision"));
-    }
-    if (!followed && !(may_differ && followed.error().code == Code::kHistoryLost)) co_return followed;
-    if (!follower.view()) co_return Status();
-    const JournalView view = follower.view().value_or(JournalView());
-    if (view.head.state() == proto::GroupHead::CLOSED) {
-      if (view.head.successor() == closer) co_return Status();
-      co_return Fail(
-          Error(Code::kConflict, fmt::format("group {} has already been ended from another member's directory", id))
-              .WithNextStep("use that directory, and remove this one"));
-    }
-    if (!first_head.empty() && first_head != view.head_row.value) {
-      co_return Fail(
-          Error(Code::kConflict, fmt::format("the master at {} is active in group {}", view.seat.address(), id))
-              .WithNextStep("stop all masters of the group first"));
-    }
-    first_head = view.head_row.value;
-    if (m->env.Now() < view.lease_end()) continue;
-    proto::GroupHead closed = view.head;
-    closed.set_counter(closed.counter() + 1);
-    closed.set_state(proto::GroupHead::CLOSED);
-    closed.set_successor(closer);
-    KvTxn txn;
-    txn.compares = {{journal.HeadKey(), view.head_row.mod_revision}, {journal.HeadKey(), 0, view.head_row.value}};
-    txn.puts = {journal.Signed(journal.HeadKey(), closed.SerializeAsString())};
-    PICKET_CO_TRY(co_await journal.Txn(std::move(txn), kToolTimeout));  // the next read tells whether it landed
+  Status followed = co_await follower.CatchUp();
+  if (view == nullptr && follower.view()) {  // its lease has not been waited out, and it would stay open
+    co_return Fail(Error(Code::kConflict, fmt::format("{} has group {} only in some responses", journal.name(), id))
+                       .WithNextStep("check that all addresses belong to one etcd cluster"));
   }
+  if (followed) co_return followed;
+  const Code code = followed.error().code;
+  const uint64_t applied = m->store.applied().revision;
+  if (code == Code::kCompacted) {
+    co_return losses->Add(
+        code,
+        fmt::format("{} lacks the acknowledged revisions {} to {}, and the journal has been trimmed", m->dir.path(),
+                    applied + 1, follower.view().value_or(JournalView()).head.revision()),
+        "use the member with the highest revision, or a newer backup");
+  }
+  if (code != Code::kHistoryLost) co_return followed;
+  if (may_differ) co_return Status();
+  co_return losses->Add(code,
+                        fmt::format("{}, so {} lacks any changes that the group made after revision {}",
+                                    followed.error().message, m->dir.path(), applied),
+                        "check --etcd, and use the member with the highest revision");
+}
+
+// The former members may still have a journal, in another etcd or a restored one. A new timeline fences them.
+Task<Result<uint64_t>> LeaveTimeline(StoppedMaster* m) {
+  auto begun = std::make_shared<Result<uint64_t>>();
+  Fn begin = [begun, database = m->store.database(), now = m->env.WallNanos()]() mutable {
+    *begun = BeginTimeline(database.get(), now);
+    database.reset();
+  };
+  co_await m->env.Offload(std::move(begin));
+  co_return *begun;
+}
+
+Task<Result<std::string>> ConfirmMembership(StoppedMaster* m, std::string id) {
+  JournalClient journal(m->env, m->options, m->secret, id);
+  Follower follower(m->env, journal, m->store);
+  PICKET_CO_TRY(co_await follower.Look());
+  if (follower.view().value_or(JournalView()).head.state() == proto::GroupHead::CLOSED) {
+    co_return Fail(Error(Code::kConflict,
+                         fmt::format("{} belongs to group {}, which has been dissolved or replaced", m->dir.path(), id))
+                       .WithNextStep("join the new group with a new directory, or continue from this one with --anew"));
+  }
+  co_return fmt::format("{} already belongs to group {}", m->dir.path(), id);
 }
 
 Task<bool> UsesTls(Env* env, MasterList masters) {
@@ -144,38 +188,38 @@ Task<Result<proto::GroupStatusResponse>> AskAnyMaster(Env* env, MasterList maste
 
 }  // namespace
 
-Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions options, bool anew) {
+Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions options, bool anew, bool accept_loss) {
   auto opened = co_await OpenStopped(env, dir, std::move(options));
   if (!opened) co_return Fail(opened.error());
   StoppedMaster& m = **opened;
   const GroupFile old = m.group.value_or(GroupFile{.pending = true});
-  const std::string id = old.pending && m.group ? old.id : ToHex(env->Random());
-  if (!old.pending && !anew) {
-    JournalClient journal(*env, m.options, m.secret, old.id);
-    PICKET_CO_TRY(co_await Follower(*env, journal, m.store).Look());
-    co_return fmt::format("{} already belongs to group {}", dir, old.id);
-  }
-  JournalClient journal(*env, m.options, m.secret, id);
-  KvTxn probe;
-  probe.reads = {{journal.HeadKey()}};
-  PICKET_CO_TRY(co_await journal.Txn(std::move(probe), kToolTimeout));  // before anything is changed
+  if (!old.pending && !anew) co_return co_await ConfirmMembership(&m, old.id);
+  ClusterGroups groups(*env, m.options, m.secret);
+  PICKET_CO_TRY(co_await groups.Survey());  // before anything is changed
   PICKET_CO_TRY(co_await OpenStore(&m));
-  if (!old.pending) PICKET_CO_TRY(co_await CloseGroup(&m, old.id, /*may_differ=*/true));
-  PICKET_CO_TRY(co_await m.WriteGroupFile({id, /*pending=*/true}));
+  Losses losses{accept_loss};
+  if (!old.pending) PICKET_CO_TRY(co_await ApplyJournal(&m, &groups, old.id, /*may_differ=*/true, &losses));
+  auto timeline = ReadTimeline(*m.store.database());
+  if (!timeline) co_return Fail(timeline.error());
+  if (const auto* const current = groups.current(); current != nullptr && current->timeline() > *timeline) {
+    PICKET_CO_TRY(losses.Add(
+        Code::kConflict,
+        fmt::format("group {} has replaced the metadata in {}, which lack all of its changes", current->id(), dir),
+        "join that group with a new directory"));
+  }
 
-  proto::GroupHead head;
-  head.set_revision(m.store.applied().revision);
-  head.set_crc(m.store.applied().crc);
-  head.set_state(proto::GroupHead::RESIGNED);
-  KvTxn txn;
-  txn.compares = {{journal.HeadKey()}};
-  txn.puts = {journal.Signed(journal.HeadKey(), head.SerializeAsString())};
-  PICKET_CO_TRY(co_await journal.Txn(std::move(txn), kToolTimeout));
+  const auto closed = co_await groups.Close(old.id, m.closer());
+  if (!closed) co_return Fail(closed.error());
+  if (!old.pending) timeline = co_await LeaveTimeline(&m);
+  if (!timeline) co_return Fail(timeline.error());
+  const std::string id = ToHex(env->Random());  // the group of an interrupted attempt is closed by now
+  PICKET_CO_TRY(co_await m.WriteGroupFile({id, /*pending=*/true}));
+  PICKET_CO_TRY(co_await groups.Create(id, m.store.applied(), *timeline));
   PICKET_CO_TRY(co_await m.WriteGroupFile({id, /*pending=*/false}));
   co_return fmt::format(
       "{} is the first member of group {}, at revision {}\n"
-      "Start the master with `etcd` set, then run 'picket-master group join' for each further member",
-      dir, id, head.revision());
+      "Start the master with `etcd` set, then run 'picket-master group join' for each further member{}{}",
+      dir, id, m.store.applied().revision, *closed, losses.Describe());
 }
 
 Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secret_file, MasterList masters,
@@ -232,21 +276,44 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
                         fmt::join(status->etcd(), ","));
 }
 
-Task<Result<std::string>> DissolveGroup(Env* env, std::string dir, GroupOptions options) {
+Task<Result<std::string>> DissolveGroup(Env* env, std::string dir, GroupOptions options, bool accept_loss) {
   auto opened = co_await OpenStopped(env, dir, std::move(options));
   if (!opened) co_return Fail(opened.error());
   StoppedMaster& m = **opened;
   if (!m.group) co_return fmt::format("{} already is a single master's directory", dir);
   const GroupFile group = *m.group;
   PICKET_CO_TRY(co_await OpenStore(&m));
+  Losses losses{accept_loss};
   // A group whose creation was interrupted has never had a member running.
-  if (!group.pending) PICKET_CO_TRY(co_await CloseGroup(&m, group.id, /*may_differ=*/false));
+  if (!group.pending) {
+    ClusterGroups groups(*env, m.options, m.secret);
+    PICKET_CO_TRY(co_await groups.Survey(group.id));
+    PICKET_CO_TRY(co_await ApplyJournal(&m, &groups, group.id, /*may_differ=*/false, &losses));
+    PICKET_CO_TRY(co_await groups.Close(group.id, m.closer()));
+    PICKET_CO_TRY(co_await LeaveTimeline(&m));
+  }
   PICKET_CO_TRY(co_await env->fs().Unlink(m.dir.Path(kGroupFile)));
   PICKET_CO_TRY(co_await env->fs().SyncDir(m.dir.path()));
   co_return fmt::format(
       "group {} is dissolved, and {} is a single master's directory at revision {}\n"
-      "Remove `etcd` from its configuration and start it. The other members' directories are of no further use",
-      group.id, dir, m.store.applied().revision);
+      "Remove `etcd` from its configuration and start it. The other members' directories are of no further use{}",
+      group.id, dir, m.store.applied().revision, losses.Describe());
+}
+
+Task<Result<std::string>> RestoreAndCloseGroups(Env* env, RestoreOptions restore, GroupOptions options) {
+  if (options.etcd.empty()) co_return co_await RestoreMaster(env, std::move(restore));
+  const auto secret = co_await LoadClusterSecret(&env->fs(), restore.secret);
+  if (!secret) co_return Fail(secret.error());
+  ClusterGroups groups(*env, options, *secret);
+  PICKET_CO_TRY(co_await groups.Survey());
+  const auto restored = co_await RestoreMaster(env, restore);
+  if (!restored) co_return Fail(restored.error());
+  auto closed = co_await groups.Close();
+  if (!closed) {
+    closed.error().next_step += fmt::format("; then remove {} and restore again", restore.dir);
+    co_return closed;
+  }
+  co_return *restored + (closed->empty() ? "\nThat etcd has no open group of this cluster" : *closed);
 }
 
 }  // namespace picket

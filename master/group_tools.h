@@ -5,12 +5,15 @@
 #include <string>
 
 #include "master/group/group_options.h"
+#include "master/restore.h"
 
 namespace picket {
 
-// Makes the stopped single master in `dir` the first member of a new group. With `anew`, `dir` may belong to another
-// group, which is closed first if etcd still has it; kConflict while that group has an active master.
-Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions options, bool anew = false);
+// Makes the stopped single master in `dir` the first member of a new group, and closes the cluster's other groups in
+// that etcd; kConflict while one has an active master. With `anew`, `dir` may belong to another group.
+// Without `accept_loss` it refuses if etcd shows that other directories have changes that `dir` cannot get (I233).
+Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions options, bool anew = false,
+                                      bool accept_loss = false);
 
 // Makes `dir` a further member's directory, with a copy of the active master's metadata. A cluster that uses TLS
 // needs `ca_file`, a copy of a member's authority.pem.
@@ -18,7 +21,11 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
                                     std::string ca_file = {});
 
 // Applies the rest of the journal to the stopped member in `dir`, closes the group, and makes `dir` a single master's.
-// kConflict while the group has an active master.
-Task<Result<std::string>> DissolveGroup(Env* env, std::string dir, GroupOptions options);
+// kConflict while the group has an active master. `accept_loss` as for CreateGroup.
+Task<Result<std::string>> DissolveGroup(Env* env, std::string dir, GroupOptions options, bool accept_loss = false);
+
+// RestoreMaster, which also closes the cluster's groups if `options` names an etcd. kConflict, and nothing is changed,
+// while one has an active master.
+Task<Result<std::string>> RestoreAndCloseGroups(Env* env, RestoreOptions restore, GroupOptions options);
 
 }  // namespace picket

@@ -12,6 +12,7 @@
 #include "master/store/backup_format.h"
 #include "master/store/meta_log.h"
 #include "master/store/metadata_marker.h"
+#include "master/store/timeline.h"
 
 namespace picket {
 namespace {
@@ -110,6 +111,8 @@ struct Filling {
     } else {
       status = database->RecordAcknowledged(revision, /*sync=*/true);
     }
+    if (!status || !restored_at_ns) return;
+    if (const auto begun = BeginTimeline(database.get(), *restored_at_ns); !begun) status = Fail(begun.error());
   }
 
   Status WriteRows() {
@@ -126,14 +129,16 @@ struct Filling {
   const std::string dir;
   std::shared_ptr<MetaDatabase> database;
   std::string rows;
+  std::optional<int64_t> restored_at_ns;  // unset for a member's copy, which stays in its timeline
   Status status;
 };
 
 // The rows into a new database in `dir`, durable and closed on return.
-Task<Status> Fill(Env* env, std::string path, std::string dir, BackupManifest manifest) {
+Task<Status> Fill(Env* env, std::string path, std::string dir, BackupManifest manifest, bool new_timeline) {
   auto file = co_await OpenRows(env, std::move(path));
   if (!file) co_return Fail(file.error());
   auto filling = std::make_shared<Filling>(env, std::move(dir));
+  if (new_timeline) filling->restored_at_ns = env->WallNanos();
   Fn open = [filling] { filling->Open(); };
   co_await env->Offload(std::move(open));
   while (filling->status) {
@@ -160,7 +165,7 @@ Task<Status> VerifyBackupRows(Env* env, std::string path, BackupManifest manifes
 }
 
 Task<Status> FillFromBackup(Env* env, std::string path, std::string meta, BackupManifest manifest) {
-  return Fill(env, std::move(path), std::move(meta), std::move(manifest));
+  return Fill(env, std::move(path), std::move(meta), std::move(manifest), /*new_timeline=*/false);
 }
 
 Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options) {
@@ -182,7 +187,9 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options) {
   files[std::string(kSecretFile)] = FormatClusterSecret(*secret);
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
   const std::string meta = options.dir + "/" + std::string(kMetadataDir);
-  std::function<Task<Status>()> fill = [env, rows, meta, manifest = *manifest] { return Fill(env, rows, meta, manifest); };
+  std::function<Task<Status>()> fill = [env, rows, meta, manifest = *manifest] {
+    return Fill(env, rows, meta, manifest, /*new_timeline=*/true);
+  };
   PICKET_CO_TRY(co_await InitDataDir(env, options.dir, "master", secret->cluster, ServerId(), std::move(files),
                                      std::move(fill)));
   co_return fmt::format(

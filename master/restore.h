@@ -4,6 +4,7 @@
 // 2. The directory is a master's only when all of it is durable: its identity is written last.
 // 3. What was written after the backup is not in it. Chunkservers notice (HISTORY_LOST), and an operator decides (F12):
 //    nothing here pretends to be newer than it is.
+// 4. It begins a new timeline. That fences the earlier history at each chunkserver that the restored master admits (I230).
 #pragma once
 
 #include <string>

@@ -51,6 +51,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   complete.mutable_mark()->mutable_epoch()->set_number(mark.epoch.number);
   complete.mutable_mark()->mutable_epoch()->set_nonce(mark.epoch.nonce);
   complete.mutable_mark()->set_revision(mark.revision);
+  complete.mutable_mark()->set_timeline(mark.timeline);
   *complete.mutable_space() = co_await Space();
   const Mono sent = env_.Now();
   auto registered =
@@ -67,7 +68,9 @@ Task<Result<MasterSession>> Registrar::Register() {
 
   options_.learn_security(registered->security());
   const Epoch epoch{registered->epoch().number(), registered->epoch().nonce()};
-  if (!PICKET_MUTANT(mark_before_report)) PICKET_CO_TRY(co_await state_.RaiseEpoch(epoch));
+  // A master that has accepted the mark continues its timeline, even if it runs release 0.2.0 and names none.
+  const uint64_t timeline = std::max(mark.timeline, registered->timeline());
+  if (!PICKET_MUTANT(mark_before_report)) PICKET_CO_TRY(co_await state_.RaiseEpoch(epoch, timeline));
   state_.SeeRevision(epoch, registered->revision());
   verifier_.LearnClock(registered->wall_ns(), sent);
   if (registered->has_keys()) PICKET_CO_TRY(verifier_.Learn(registered->keys()));

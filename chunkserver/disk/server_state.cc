@@ -19,6 +19,7 @@ constexpr uint64_t kMagic = 0x31565253544b4350;  // "PCKTSRV1"
 constexpr uint64_t kFormat = 1;
 constexpr size_t kFields = 10;
 constexpr size_t kDirectoriesOffset = 8 * kFields + kMachineBootMax;
+constexpr size_t kTimelineOffset = kDirectoriesOffset + 4;
 constexpr size_t kCrcOffset = kServerSlotSize - 4;
 
 struct StateFile {
@@ -69,6 +70,7 @@ std::string EncodeServerSlot(const ServerNumbers& n) {
   out += n.machine_boot;
   out.resize(kDirectoriesOffset);
   PutFixed(&out, n.directories);
+  PutFixed(&out, n.mark.timeline);
   out.resize(kCrcOffset);
   PutFixed(&out, Crc32c(out));
   return out;
@@ -95,6 +97,7 @@ Result<ServerNumbers> DecodeServerSlot(std::string_view bytes) {
   const std::string_view boot = bytes.substr(8 * kFields, kMachineBootMax);
   n.machine_boot = boot.substr(0, boot.find('\0'));
   n.directories = LoadFixed<uint32_t>(bytes.data() + kDirectoriesOffset);
+  n.mark.timeline = LoadFixed<uint64_t>(bytes.data() + kTimelineOffset);
   return n;
 }
 
@@ -260,26 +263,34 @@ Task<Result<InstanceId>> ServerState::NextInstance() {
   co_return InstanceId(++last_instance_);
 }
 
-Task<Status> ServerState::RaiseEpoch(Epoch epoch) {
+Task<Status> ServerState::RaiseEpoch(Epoch epoch, uint64_t timeline) {
   boot_unconfirmed_ = false;
-  if (epoch == numbers_.mark.epoch) co_return Status();
+  // A mark that release 0.2.0 wrote lacks its timeline.
+  const auto marked = [&] { return epoch == numbers_.mark.epoch && timeline <= numbers_.mark.timeline; };
+  if (marked()) co_return Status();
   auto ticket = co_await writing_.Lock();
   const Epoch mark = numbers_.mark.epoch;
-  if (epoch == mark) co_return Status();
+  if (marked()) co_return Status();
   if (epoch.number < mark.number) {
     co_return Fail(Error(Code::kStaleEpoch, "epoch " + std::to_string(epoch.number) + " is older than epoch " +
                                                 std::to_string(mark.number) + ", which is known here")
                        .WithTokens(epoch.number, mark.number)
                        .WithNextStep("a newer master was active: find it, or restore its metadata"));
   }
-  if (epoch.number == mark.number) {
+  if (epoch.number == mark.number && epoch != mark) {
     co_return Fail(Error(Code::kHistoryLost, "epoch " + std::to_string(mark.number) +
                                                  " has another nonce here: the master's metadata is another history")
                        .WithTokens(epoch.nonce, mark.nonce)
                        .WithNextStep("stop the master and restore its newest metadata"));
   }
+  if (timeline < numbers_.mark.timeline && !PICKET_MUTANT(fence_timeline)) {
+    co_return Fail(Error(Code::kStaleTimeline, "epoch " + std::to_string(epoch.number) +
+                                                   " is of a history that a restore or an adoption has replaced")
+                       .WithTokens(timeline, numbers_.mark.timeline)
+                       .WithNextStep("stop that master, and use the restored one"));
+  }
   ServerNumbers next = numbers_;
-  next.mark = EpochMark{epoch, 0};
+  next.mark = EpochMark{epoch, epoch == mark ? numbers_.mark.revision : 0, timeline};
   co_return co_await Write(next);
 }
 

@@ -35,6 +35,7 @@ namespace picket::cs {
 struct EpochMark {
   Epoch epoch;
   uint64_t revision = 0;
+  uint64_t timeline = 0;
   bool operator==(const EpochMark&) const = default;
 };
 
@@ -91,8 +92,8 @@ class ServerState {
   // A number never handed out before by this server.
   Task<Result<InstanceId>> NextInstance();
   // Makes a newer epoch the mark, durable on return. STALE_EPOCH below the mark, HISTORY_LOST at the
-  // same number with another nonce. At the mark: nothing to do.
-  Task<Status> RaiseEpoch(Epoch epoch);
+  // same number with another nonce, STALE_TIMELINE for a higher number of an earlier timeline (I230).
+  Task<Status> RaiseEpoch(Epoch epoch, uint64_t timeline = 0);
   // Remembers the highest revision seen with the marked epoch. Not durable by itself.
   void SeeRevision(const Epoch& epoch, uint64_t revision);
   // Orders of the marked epoch that left before that revision are refused from now on, until the next boot, which

@@ -31,7 +31,9 @@ Status OrderGate::Judge(const proto::OrderHeader& header) {
 Task<Status> OrderGate::Admit(proto::OrderHeader header) {
   const OrderTokens tokens = Tokens(header);
   PICKET_CO_TRY(Fence(tokens));
-  if (tokens.epoch.number > state_.mark().epoch.number) PICKET_CO_TRY(co_await state_.RaiseEpoch(tokens.epoch));
+  if (tokens.epoch.number > state_.mark().epoch.number) {
+    PICKET_CO_TRY(co_await state_.RaiseEpoch(tokens.epoch, header.timeline()));
+  }
   co_return Status();
 }
 

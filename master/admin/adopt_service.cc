@@ -8,6 +8,7 @@
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 #include "master/store/keys.h"
+#include "master/store/timeline.h"
 #include "master/txn/history.h"
 
 namespace picket {
@@ -69,7 +70,7 @@ Result<std::vector<proto::AdoptResponse::Item>> AdoptService::Describe(ChunkId c
 
 uint32_t AdoptService::EpochAboveMarks() const {
   uint32_t highest = store_.epoch().number;
-  for (const auto& [server, mark] : registration_.marks()) {
+  for (const auto& [server, mark] : registration_.history().marks()) {
     if (!PICKET_MUTANT(adopt_above_marks)) highest = std::max(highest, mark.epoch.number);
   }
   return highest + 1;
@@ -78,6 +79,7 @@ uint32_t AdoptService::EpochAboveMarks() const {
 Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptRequest request) {
   proto::AdoptResponse response;
   response.set_history_lost(true);
+  PICKET_CO_TRY(co_await registration_.history().CheckSuccessorStopped());
   if (request.discard() && !request.dry_run()) {
     co_return Fail(Error(Code::kHistoryLost, "nothing is deleted by a master that chunkservers refuse")
                        .WithNextStep("'picket admin adopt' first, then start the master again"));
@@ -87,7 +89,9 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
   // From here to Stage without a wait: no mark is passed over.
   const uint32_t epoch = EpochAboveMarks();
   response.set_epoch(epoch);
-  for (const auto& [server, mark] : registration_.marks()) {
+  uint64_t timeline = store_.activations().back().timeline();
+  for (const auto& [server, mark] : registration_.history().marks()) {
+    if (!PICKET_MUTANT(adopt_above_timelines)) timeline = std::max(timeline, mark.timeline);
     if (JudgeHistory(store_.activations(), store_.durable_revision(), mark)) continue;
     proto::AdoptResponse::Item* item = response.add_replicas();
     item->set_server(server.value);
@@ -108,6 +112,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
   if (!request.dry_run()) {
     Batch batch;
     MetaStore::AdoptAt(&batch, epoch);
+    batch.Put(keys::Counter(keys::kAdoptedTimeline), keys::EncodeU64(TimelineAbove(timeline, env_.WallNanos())));
     auto committed = co_await store_.Commit(std::move(batch));
     if (!committed) co_return Fail(committed.error());
     PICKET_LOG(env_, kWarning, "by an operator's decision the next start serves in epoch {}, above every mark seen",

@@ -137,13 +137,9 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   SeenMark seen;
   seen.epoch = Epoch{request.mark().epoch().number(), request.mark().epoch().nonce()};
   seen.revision = request.mark().revision();
-  if (marks_.contains(id) || marks_.size() < ServerTable::kMaxServers) marks_[id] = seen;
-  if (auto ok = JudgeHistory(store_.activations(), store_.durable_revision(), seen); !ok && !PICKET_MUTANT(history)) {
-    PICKET_LOG(env_, kError, "chunkserver {} at {}:{}: {}; granting, creating and deleting stop", ToString(id),
-               request.host(), request.port(), ok.error().ToString());
-    serving_.HistoryLost(ok.error());
-    return Fail(ok.error());
-  }
+  seen.timeline = request.mark().timeline();
+  const Endpoint endpoint(request.host(), static_cast<uint16_t>(request.port()));
+  PICKET_TRY(history_.Judge(id, endpoint, seen));
   const Server* known = servers_.Find(id);
   if (known != nullptr && incarnation < known->incarnation) {
     return Fail(Error(Code::kConflict, "chunkserver " + ToString(id) + " registers with boot " +
@@ -153,7 +149,6 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
                     .WithNextStep("two processes use copies of one directory: stop the older one. If there is one process, "
                                   "bring back the data directory that it ran on last; if that is lost, restart the master"));
   }
-  const Endpoint endpoint(request.host(), static_cast<uint16_t>(request.port()));
   // A boot counter is durable before the first registration: two of the same boot are two processes.
   if (known != nullptr && incarnation == known->incarnation && endpoint != known->endpoint &&
       servers_.LivenessOf(*known) == Liveness::kLive) {
@@ -188,6 +183,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   proto::RegisterCompleteResponse response;
   response.mutable_epoch()->set_number(store_.epoch().number);
   response.mutable_epoch()->set_nonce(store_.epoch().nonce);
+  response.set_timeline(store_.activations().back().timeline());
   response.set_revision(store_.durable_revision());
   response.set_security(serving_.SecurityFor(request.security()));
   response.set_session(session);

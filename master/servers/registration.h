@@ -18,6 +18,7 @@
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/server.h"
+#include "master/servers/history_guard.h"
 #include "master/servers/known_servers.h"
 #include "master/servers/lease_table.h"
 #include "master/servers/server_table.h"
@@ -42,7 +43,8 @@ class Registration {
         leases_(leases),
         serving_(serving),
         keys_(keys),
-        heartbeat_ms_(heartbeat_ms) {}
+        heartbeat_ms_(heartbeat_ms),
+        history_(env, store, servers, known, serving) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -50,8 +52,8 @@ class Registration {
   // kWrongCluster, kUnsupported (protocol), kInvalidArgument.
   Result<proto::RegisterBeginResponse> Begin(const proto::RegisterBeginRequest& request);
 
-  // The newest mark of each server that proved the secret, admitted or refused, since this process began.
-  const std::map<ServerId, SeenMark>& marks() const { return marks_; }
+  HistoryGuard& history() { return history_; }
+  const HistoryGuard& history() const { return history_; }
 
   // The number of the conversation in chunkserver_master.proto.
   static constexpr uint32_t kProtocol = 1;
@@ -94,7 +96,7 @@ class Registration {
   const TokenKeys& keys_;
   const uint32_t heartbeat_ms_;
   std::map<ServerId, Pending> pending_;
-  std::map<ServerId, SeenMark> marks_;  // at most ServerTable::kMaxServers
+  HistoryGuard history_;
   // The address of a process that ran beside the original. It does not get in by a mere restart of the original.
   std::map<ServerId, Endpoint> duplicates_;
   uint64_t order_ = 0;

@@ -42,6 +42,9 @@ inline constexpr std::string_view kSecurity = "z";     // see master/security/pr
 
 // In the table of counters: an operator adopted, and the next activation has this number.
 inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";
+// In the same: the timelines begun by the newest adoption and by the newest restore (timeline.h).
+inline constexpr std::string_view kAdoptedTimeline = "adopted_timeline";
+inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
 // In the same: an operator has entered safe mode, and not left it.
 inline constexpr std::string_view kManualSafeMode = "safe_mode";
 // In the same: the revision of the newest removal of a snapshot whose images have not all been looked at since.

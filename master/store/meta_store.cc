@@ -14,6 +14,7 @@
 #include "master/store/keys.h"
 #include "master/store/meta_log.h"
 #include "master/store/meta_store_impl.h"
+#include "master/store/timeline.h"
 #include "master/store/numbered_rows.h"
 #include "master/store/row_cache.h"
 #include "master/store/young_keys.h"
@@ -192,6 +193,9 @@ Result<record::Activation> MetaStore::Impl::NextActivation(Batch* batch) {
     activation.set_epoch(std::max(activation.epoch(), static_cast<uint32_t>(keys::DecodeU64(**adopted))));
     activation.set_adopted(true);
   }
+  const auto timeline = ReadTimeline(*database);
+  if (!timeline) return Fail(timeline.error());
+  activation.set_timeline(*timeline);
   activation.set_nonce(LoadFixed<uint64_t>(env.RandomBytes(sizeof(uint64_t)).data()));
   activation.set_first_revision(staged + 1);
   activation.set_wall_ns(env.WallNanos());

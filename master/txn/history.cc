@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/base/mutation.h"
 
 namespace picket {
 
@@ -18,7 +19,10 @@ Status JudgeHistory(const std::vector<record::Activation>& activations, uint64_t
                                   "newest copy of its directory; if that is lost: 'picket admin adopt --dry-run'"));
   };
   if (seen.epoch.number > own) return lost("this master is only at epoch " + std::to_string(own));
-  if (seen.epoch.number < AdoptedEpoch(activations)) return {};
+  if (const uint32_t adopted = AdoptedEpoch(activations); seen.epoch.number < adopted) {
+    const uint64_t timeline = std::ranges::find(activations, adopted, &record::Activation::epoch)->timeline();
+    if (seen.timeline <= timeline || PICKET_MUTANT(adoption_timeline)) return {};
+  }
   for (size_t i = 0; i < activations.size(); ++i) {
     if (activations[i].epoch() != seen.epoch.number) continue;
     if (activations[i].nonce() != seen.epoch.nonce) return lost("this master's epoch of that number is another one");

@@ -18,12 +18,14 @@ namespace picket {
 struct SeenMark {
   Epoch epoch;  // number 0: none yet
   uint64_t revision = 0;
+  uint64_t timeline = 0;
 };
 
 // Ok, or kHistoryLost (token = the mark's epoch number, mark = this master's) for an epoch above this
 // master's, one it has no row of, the same number with another nonce, or a revision beyond where the
 // table ends that epoch. `activations` oldest first, the last is this master; `revision` is its newest.
-// After an adoption, which an operator decided, every mark of an epoch below that activation's is accepted.
+// After an adoption, which an operator decided, every mark of an epoch below that activation's is accepted,
+// unless it is of a later timeline.
 Status JudgeHistory(const std::vector<record::Activation>& activations, uint64_t revision, const SeenMark& seen);
 
 // The epoch of the newest activation that adopted; 0: none did.
