@@ -69,6 +69,7 @@ TEST_F(FileBatch, SharesRequestsAndOutlivesAPowerCut) {
 }
 
 TEST_F(FileBatch, EachFileHasItsOwnOutcomeAndLayout) {
+  world_.mutable_config().shuffle = false;  // the files form one batch, in order
   std::vector<Task<Result<proto::FileStatus>>> writes;
   writes.push_back(fs_->WriteFile("/twice", PatternBuffer(1, 0, 10), {}));
   writes.push_back(fs_->WriteFile("/twice", PatternBuffer(2, 0, 20), {}));
@@ -84,6 +85,7 @@ TEST_F(FileBatch, EachFileHasItsOwnOutcomeAndLayout) {
 }
 
 TEST_F(FileBatch, ALostAnswerIsGivenAgainByTheNextMaster) {
+  world_.mutable_config().shuffle = false;  // the files form one batch, in order
   const auto writing = Spawn(WritesAll());
   ASSERT_TRUE(Arrives(proto::PUT_CHUNKS, 1s));
   LoseAnswers(proto::FILE_BATCH, "");
