@@ -23,7 +23,8 @@ class TrafficMeter {
   // The rate of clients' reads and writes between the last two calls that were at least a second apart.
   uint64_t ClientBytesPerSecond(Mono now) {
     if (now - sampled_ < 1s) return client_rate_;
-    const uint64_t bytes = TotalBytes() - stats_->at(proto::READ_REPLICA).sent_bytes - stats_->at(proto::CLONE_REPLICA).received_bytes;
+    const uint64_t bytes =
+        TotalBytes() - stats_->at(proto::READ_REPLICA).sent_bytes - stats_->at(proto::CLONE_REPLICA).received_bytes;
     client_rate_ = (bytes - client_bytes_) * 1000 / static_cast<uint64_t>((now - sampled_) / 1ms);
     client_bytes_ = bytes;
     sampled_ = now;

@@ -22,7 +22,8 @@ Task<Result<proto::PutChunksResponse>> ParsedPut(Task<Result<RpcReply>> call, in
 Task<Result<proto::PutChunksResponse>> CallPut(Channel* channel, const proto::PutChunksRequest& request, Buffer bytes,
                                                Nanos timeout, ProgressReport progress) {
   if (request.chunks_size() != 1) {
-    return ParsedPut(channel->Call(proto::PUT_CHUNKS, request.SerializeAsString(), Payload(std::move(bytes)), timeout, std::move(progress)),
+    return ParsedPut(channel->Call(proto::PUT_CHUNKS, request.SerializeAsString(), Payload(std::move(bytes)), timeout,
+                                   std::move(progress)),
                      request.chunks_size());
   }
   // Protobuf merges concatenated messages, which saves a copy of the chunk's token.
@@ -31,7 +32,8 @@ Task<Result<proto::PutChunksResponse>> CallPut(Channel* channel, const proto::Pu
   *route.mutable_others() = request.others();
   std::string body = request.chunks(0).SerializeAsString();
   route.AppendToString(&body);
-  return ParsedPut(channel->Call(proto::PUT_CHUNK, std::move(body), Payload(std::move(bytes)), timeout, std::move(progress)), 1);
+  return ParsedPut(
+      channel->Call(proto::PUT_CHUNK, std::move(body), Payload(std::move(bytes)), timeout, std::move(progress)), 1);
 }
 
 }  // namespace picket

@@ -77,8 +77,8 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
       const ServerId newest = order[asked - 1].server;
       // Where every replica is slow, silence is normal, and asking all of them would multiply the load.
       const Nanos usual = std::max(self->pace_.Quickest(order, race->size, now).value_or(0s), self->load_.Backlog());
-      const Mono silent_at = std::max(asked_at, race->progressed.value_or(asked_at)) +
-                             std::clamp(2 * usual, kHedgeAfter, kLongestSilence);
+      const Mono silent_at =
+          std::max(asked_at, race->progressed.value_or(asked_at)) + std::clamp(2 * usual, kHedgeAfter, kLongestSilence);
       const Mono hedge_at = may_hedge ? asked_at + self->HedgeAfter(*race) : wake;
       if (now >= silent_at) {
         self->health_.Disappointed(newest, now);
