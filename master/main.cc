@@ -384,8 +384,8 @@ int main(int argc, char** argv) {
   Config restore_config;
   Bind(&restore_config, &restore);
   EtcdSettings restore_etcd;
-  restore_config.Addresses("etcd", &restore_etcd.addresses,
-                           "If the cluster had a group of masters: its etcd, in which that group is closed.", kEtcdPort);
+  restore_config.AddressText("etcd", &restore_etcd.addresses,
+                             "If the cluster had a group of masters: its etcd, in which that group is closed.");
   restore_etcd.BindTls(&restore_config);
 
   DaemonSpec spec;
