@@ -293,8 +293,8 @@ Task<Status> CloneService::StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame fr
 
 // TCP shares a link by connection, so several copies would leave one client a small part of it.
 Nanos CloneService::PauseForClients(const Copy& copy, const Frame& frame, Nanos fetch_time) {
-  constexpr int kPauseFactor = 6;  // kMaxCopies copies then use less than one connection on average
-  constexpr Nanos kMaxPause = 4s;
+  constexpr int kPauseFactor = 10;  // kMaxCopies copies then use less than half a connection on average
+  constexpr Nanos kMaxPause = 8s;
   constexpr uint64_t kNegligibleShare = 32;
   // A writer is waiting for the copy of another chunk's content.
   if (copy.order.of_chunk() != 0 || PICKET_MUTANT(clone_yields)) return 0ns;

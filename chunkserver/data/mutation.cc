@@ -204,7 +204,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   if (!packet.announcement()) replica->last_serial = r.serial();
   replica->Committed();
   replica->known_acked = std::max(replica->known_acked, std::min(acked, length));
-  if (from_client) leases_.MarkMutated(packet.chunk(), Version(r.token().version()));
+  if (from_client) leases_.MarkMutated(packet.chunk(), Version(r.token().version()), route);
   if (packet.applied) packet.applied(length);
   if (r.overwrite()) {
     Trace(ProtocolEvent::Kind::kOverwriteApplied, packet, r.offset() + packet.bytes.size(), r.serial());

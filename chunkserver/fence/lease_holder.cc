@@ -29,9 +29,11 @@ const PrimaryLease* LeaseHolder::Held(ChunkId chunk, Version version) const {
   return &it->second;
 }
 
-void LeaseHolder::MarkMutated(ChunkId chunk, Version version) {
+void LeaseHolder::MarkMutated(ChunkId chunk, Version version, const std::shared_ptr<const void>& forwarding) {
   auto it = leases_.find(chunk);
-  if (it != leases_.end() && it->second.version == version) it->second.mutated = true;
+  if (it == leases_.end() || it->second.version != version) return;
+  it->second.mutated = true;
+  if (forwarding) it->second.forwarding = forwarding;
 }
 
 void LeaseHolder::Revoke(ChunkId chunk, Version version) {
@@ -53,7 +55,7 @@ std::vector<proto::HeartbeatRequest::Extension> LeaseHolder::TakeExtensions() {
       it = leases_.erase(it);
       continue;
     }
-    if (lease.mutated) {
+    if (lease.mutated || !lease.forwarding.expired()) {
       lease.mutated = false;
       auto& e = out.emplace_back();
       e.set_chunk(chunk.value);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -22,6 +23,7 @@ struct PrimaryLease {
   std::vector<proto::Hop> others;  // the members after this server, in chain order
   Mono ends;
   bool mutated = false;  // since the last heartbeat
+  std::weak_ptr<const void> forwarding = {};  // held by packets that wait for other members; they count as mutations
 };
 
 class LeaseHolder {
@@ -32,7 +34,7 @@ class LeaseHolder {
   Status Grant(ChunkId chunk, PrimaryLease lease, Mono counted_from, Nanos period);
   // The lease for exactly this version, while it runs; else null. Not to be kept over a wait.
   const PrimaryLease* Held(ChunkId chunk, Version version) const;
-  void MarkMutated(ChunkId chunk, Version version);
+  void MarkMutated(ChunkId chunk, Version version, const std::shared_ptr<const void>& forwarding = nullptr);
   // At this version or below.
   void Revoke(ChunkId chunk, Version version);
   // Whatever the version: the mark has moved, or the replica has gone.
