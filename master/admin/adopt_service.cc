@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/base/check.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/leases/attempt.h"
@@ -12,6 +13,17 @@
 #include "master/txn/history.h"
 
 namespace picket {
+namespace {
+
+// The file as `batch` leaves it. The store does not see a batch before it is staged.
+Result<Entry> FileAfterBatch(const Namespace& names, const Batch& batch, InodeId id) {
+  auto file = names.Get(id);
+  const auto row = std::ranges::find(batch.rows().rbegin(), batch.rows().rend(), keys::Inode(id), &Batch::Row::key);
+  if (file && row != batch.rows().rend()) PICKET_CHECK(file->inode.ParseFromString(row->value.value_or("")));
+  return file;
+}
+
+}  // namespace
 
 void AdoptService::Register(RpcServer* server) {
   server->Handle<proto::AdoptRequest, proto::AdoptResponse>(
@@ -151,7 +163,7 @@ Status AdoptService::AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptRespons
   }
   if (!plan.possible || batch == nullptr) return {};
   if (plan.record.sealed() && record->inode() != kKeptInode.value) {
-    auto file = names_.Get(InodeId(record->inode()));
+    auto file = FileAfterBatch(names_, *batch, InodeId(record->inode()));
     if (!file) return Fail(file.error());
     NoteSealedLength(&file->inode, *record, plan.record.length());
     names_.PutInode(batch, &*file);

@@ -188,7 +188,7 @@ Task<Result<proto::ActivityResponse>> ActivityService::Serve(proto::ActivityRequ
       out.set_goal(file.goal);
     }
   }
-  const size_t stalled = in_.sessions.Expired(SessionTable::Limit::kSoft, kMaxStalledCounted).size();
+  const size_t stalled = in_.sessions.Expired(SessionTable::Limit::kSoft, SIZE_MAX).size();
   response.set_stalled_writers(static_cast<uint32_t>(stalled));
   response.set_user(request.caller().user());
   response.set_superuser(IsSuperuser(in_.names.superusers(), request.caller()));

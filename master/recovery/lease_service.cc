@@ -118,7 +118,7 @@ Task<Result<std::vector<InodeId>>> LeaseService::Targets(Path path, std::optiona
   auto directory = names_.Find(path.Parent());
   if (!directory) co_return Fail(directory.error());
   InodeId after;
-  for (bool more = directory->has_value(); more && targets.size() < kMaxTargets;) {
+  for (bool more = directory->has_value(); more;) {
     const std::vector<SessionTable::Session> page = sessions_.List(after, kScanStep);
     more = page.size() == kScanStep;
     for (const SessionTable::Session& session : page) {
@@ -126,7 +126,7 @@ Task<Result<std::vector<InodeId>>> LeaseService::Targets(Path path, std::optiona
       auto entry = names_.Get(session.inode);
       if (!entry) co_return Fail(entry.error());
       if (entry->inode.replaces() != (*directory)->id.value || entry->inode.replaces_name() != path.name()) continue;
-      if (targets.size() < kMaxTargets) targets.push_back(session.inode);
+      targets.push_back(session.inode);
     }
     if (more) PICKET_CO_TRY(co_await Pause(deadline, "looking for who writes the file"));
   }
