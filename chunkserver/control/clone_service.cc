@@ -204,7 +204,9 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
     *copy->response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
     co_return Status();
   }
-  auto disk = co_await store_.RoomFor(r.chunk_size());
+  // The master chose this server by the chunk's length. Even an empty chunk needs a disk that is not full.
+  const uint64_t needed = std::max<uint64_t>(r.length(), 1);
+  auto disk = co_await store_.RoomFor(needed);
   if (!disk) co_return Fail(disk.error());
   if (*step != CloneStep::kCopy) {
     const bool unfinished = *step == CloneStep::kRestart;
@@ -222,6 +224,7 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
   slot.instance = *instance;
   slot.attempt = tokens.attempt;
   slot.chunk_size = r.chunk_size();
+  slot.length = needed;  // to preallocate
   slot.epoch = gate_.epoch();
   slot.revision = r.header().revision();
   PICKET_CO_TRY(co_await store_.Create(replica, std::move(slot), *disk));

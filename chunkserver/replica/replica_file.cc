@@ -54,6 +54,8 @@ Task<Result<std::unique_ptr<ReplicaFile>>> ReplicaFile::Create(Env* env, std::sh
                                                                const Slot* over) {
   slot.sequence = over != nullptr ? over->sequence + 1 : 0;
   slot.lineage = over != nullptr ? over->lineage + 1 : 1;
+  // A copy passes its final length. Any other replica may grow to a whole chunk.
+  const uint64_t expected = slot.length != 0 ? slot.length : slot.chunk_size;
   slot.length = slot.durable_length = 0;
   const bool fresh = over == nullptr;
   auto replica = std::make_unique<ReplicaFile>(*env, names, slot);
@@ -64,7 +66,7 @@ Task<Result<std::unique_ptr<ReplicaFile>>> ReplicaFile::Create(Env* env, std::sh
   if (!data) co_return Fail(data.error());
   const bool reserve = slot.state != ReplicaState::kOpen;
   Status made;
-  if (reserve) made = co_await (*data)->Reserve(slot.chunk_size);
+  if (reserve) made = co_await (*data)->Reserve(expected);
   bool meta_made = false;
   if (made) {
     auto meta = co_await env->fs().Open(meta_path, fresh ? OpenMode::kCreateNew : OpenMode::kReadWrite);
