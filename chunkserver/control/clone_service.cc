@@ -225,7 +225,9 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
     *copy->response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
     co_return Status();
   }
-  auto disk = co_await store_.RoomFor(r.chunk_size());
+  // The master chose this server by the chunk's length. Even an empty chunk needs a disk that is not full.
+  const uint64_t needed = std::max<uint64_t>(r.length(), 1);
+  auto disk = co_await store_.RoomFor(needed);
   if (!disk) co_return Fail(disk.error());
   if (*step != CloneStep::kCopy) {
     const bool unfinished = *step == CloneStep::kRestart;
@@ -234,7 +236,9 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
   }
   auto instance = co_await state_.NextInstance();
   if (!instance) co_return Fail(instance.error());
-  PICKET_CO_TRY(co_await store_.Create(replica, SlotOf(*copy, *instance), *disk));
+  Slot slot = SlotOf(*copy, *instance);
+  slot.length = needed;  // to preallocate
+  PICKET_CO_TRY(co_await store_.Create(replica, std::move(slot), *disk));
   copy->instance = *instance;
   TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaCreated, *replica, 0);
   co_return Status();

@@ -58,8 +58,9 @@ class FileBatch : public FenceScene {
 };
 
 TEST_F(FileBatch, SharesRequestsAndOutlivesAPowerCut) {
+  world_.mutable_config().shuffle = false;  // as in production; otherwise the seed decides how many files go alone
   const Written written = Do(WritesAll());
-  // The simulator runs ready tasks in any order, so some files go alone. Without batches there would be 30 puts.
+  // Without batches there would be 30 puts.
   EXPECT_LE(Sent(proto::PUT_CHUNKS) + Sent(proto::PUT_CHUNK), 15U);
   EXPECT_LE(Sent(proto::COMMIT_FILE), kFiles / 2);
   EXPECT_EQ(Sent(proto::CREATE), 0U);

@@ -97,12 +97,14 @@ TEST_F(WholeFile, AServerThatFailsItIsNotWaitedForTwice) {
   LoseAnswers(proto::PUT_CHUNK, "");
   ASSERT_TRUE(Do(Writes()));
   ExpectFile(kSize);
-  EXPECT_EQ(TakeCaptured(proto::PUT_CHUNK).size(), 3u);
+  EXPECT_EQ(TakeCaptured(proto::PUT_CHUNK).size(), 6u) << "it is put once more, on other servers";
+  world_.RunFor(20s);
 
   LoseRequests(proto::PUT_CHUNK, "");
   ASSERT_TRUE(Do(Writes("/g")));
   const std::vector<Captured> puts = TakeCaptured(proto::PUT_CHUNK);
-  ASSERT_EQ(puts.size(), 1u);
+  ASSERT_EQ(puts.size(), 4u);
+  EXPECT_EQ(std::ranges::count(puts, puts[0].to, &Captured::to), 1);
   EXPECT_FALSE(Counted(Chunk(0, "/g"), IndexOf(puts[0].to)));
 }
 

@@ -260,8 +260,16 @@ TEST(Clone, ADeadSourceEndsIt) {
   }
 }
 
+TEST_F(CloneTest, ProgressExtendsItsDeadline) {
+  SealedAt(kSource, content_);
+  const Nanos begun = c_.world.now();
+  EXPECT_TRUE(Clone(SlowOrder(), 2s));
+  EXPECT_GT(c_.world.now() - begun, 2s);
+}
+
 TEST_F(CloneTest, ItsDeadlineEndsIt) {
   SealedAt(kSource, content_);
+  c_.nodes[kSource]->Pause();
   EXPECT_EQ(CodeOf(Clone(SlowOrder(), 2s)), Code::kDeadlineExceeded);
   c_.world.RunFor(1s);
   ExpectGone();

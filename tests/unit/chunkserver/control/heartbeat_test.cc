@@ -357,8 +357,9 @@ class HeartbeatOfACopyTest : public HeartbeatTest {
 
 TEST_F(HeartbeatOfACopyTest, TellsOfItWhenItIsWholeOrHasGone) {
   c_.Open({1});
-  ASSERT_TRUE(c_.Write(1, 1, 0, "aaaa"));
-  ASSERT_TRUE(c_.Seal(1, 4));
+  constexpr uint64_t kLength = kBlockSize + 4;  // a single block is never half copied
+  ASSERT_TRUE(c_.Write(1, 1, 0, std::string(kLength, 'a')));
+  ASSERT_TRUE(c_.Seal(1, kLength));
   StartMaster();
   ASSERT_TRUE(WaitRegistered());
   proto::CloneReplicaRequest r;
@@ -367,7 +368,7 @@ TEST_F(HeartbeatOfACopyTest, TellsOfItWhenItIsWholeOrHasGone) {
   r.set_version(kFirst.value);
   r.set_generation(kSession.value);
   r.set_chunk_size(kChunkSize);
-  r.set_length(4);
+  r.set_length(kLength);
   r.set_digest(1);
   *r.mutable_source() = c_.Hop(1);
   ASSERT_EQ(CodeOf(c_.Call<proto::CloneReplicaResponse>(0, proto::CLONE_REPLICA, r)), Code::kCorrupt);
