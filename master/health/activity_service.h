@@ -23,7 +23,6 @@ class ActivityService {
  public:
   static constexpr size_t kMaxMissedNamed = 10;
   static constexpr int kMaxRefusals = 64;  // of one heartbeat
-  static constexpr size_t kMaxStalledCounted = 10'000;
 
   struct Sources {
     MetaStore& store;

@@ -46,7 +46,9 @@ Result<std::vector<client::CreateOptions>> OptionsOfCopies(const Context& contex
   std::vector<client::CreateOptions> all;
   for (auto& create : OptionsForCopies(context, client, {options.preserved()}, base, files)) {
     if (!create) return std::unexpected(create.error());
-    create->replication = context.options.replication;
+    // A replaced file's factor stays if it is higher than the source's.
+    const bool keeps_more = create->replication > files[all.size()]->replication;
+    if (context.options.replication != 0 || !keeps_more) create->replication = context.options.replication;
     create->chunk_size = context.options.chunk_size;
     all.push_back(std::move(*create));
   }

@@ -174,7 +174,7 @@ TEST_F(Excess, GoesFromTheFullestRackWhenItHasSettled) {
 
 class Fleet : public Scene {
  protected:
-  Fleet() : Scene(12) {}
+  Fleet() : Scene(12, 11, {.repair_max_clones = 32, .repair_max_clones_per_server = 4}) {}
 };
 
 // A server with many chunks is gone. Nothing is copied before its time, and then so much at once as may be, and no more.
