@@ -75,7 +75,14 @@ std::string_view TrimSpace(std::string_view text) {
   return text;
 }
 
-std::vector<std::string> SplitNameList(std::string_view text) { return SplitAtAny(text, ",\r\n"); }
+std::vector<std::string> SplitNameList(std::string_view text) {
+  std::vector<std::string> names = SplitAtAny(text, ",\r\n");
+  for (std::string& name : names) {
+    const bool quoted = name.size() > 2 && name.front() == name.back() && (name.front() == '"' || name.front() == '\'');
+    if (quoted) name = name.substr(1, name.size() - 2);
+  }
+  return names;
+}
 
 std::vector<std::string> SplitHostList(std::string_view text) {
   const auto is_address = [](const std::string& word) { return word.contains('.') || word.contains(':'); };

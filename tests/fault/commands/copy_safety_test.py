@@ -129,6 +129,10 @@ class Safety(SafetyTest):
             self.assertIn("kept", self.picket("getfattr", "-d", self.top))
             if args[0] != "cp":
                 self.assertEqual(self.cluster.ok("stat", "%r %o", self.top).out, f"2 {2 * MIB}\n")
+        self.picket("put", "--replication=1", "other", f"{self.top}-single")
+        self.picket("put", "--replication=2", "other", f"{self.top}-double")
+        self.picket("cp", "-f", f"{self.top}-single", f"{self.top}-double")
+        self.assertEqual(self.cluster.ok("stat", "%r", f"{self.top}-double").out, "2\n")
 
     def test_a_replaced_local_file_keeps_its_acl(self) -> None:
         self.picket("put", self.write("s"), self.top)

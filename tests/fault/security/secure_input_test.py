@@ -125,7 +125,7 @@ class Input(SecureTest):
         self.refused(self.stranger().run("login", str(huge)), "limit of 1 MiB", code=EXIT_USAGE)
 
     def test_lists(self) -> None:
-        dora = self.user("dora", "--groups", "Domain Users, dev ,")
+        dora = self.user("dora", "--groups", '"Domain Users", dev ,')
         master = self.cluster.status()["master"]
         pathlib.Path(dora.home, ".config/picket/client.toml").write_text(f'master = ["{master}"]\n')
         self.assertEqual(dora.ok("whoami", "--json").json["groups"], ["Domain Users", "dev"])
