@@ -79,7 +79,7 @@ Task<Status> HistoryGuard::Ask(Contact contact) {
   if (hello->timeline() > store_.activations().back().timeline()) {
     SeenMark mark{Epoch{hello->epoch().number(), hello->epoch().nonce()}, 0, hello->timeline()};
     const auto seen = marks_.find(contact.server);
-    if (seen == marks_.end() || seen->second.epoch != mark.epoch) (void)Judge(contact.server, contact.at, mark);
+    if (seen == marks_.end() || seen->second.epoch != mark.epoch) std::ignore = Judge(contact.server, contact.at, mark);
   }
   responded_.NotifyAll();
   co_return Status();

@@ -35,7 +35,7 @@ void ExpectRecoveryFrom(bool sim::SimDisk::Faults::* fault) {
     UseSmallSegments(&rig);
     Fates fates;
     bool& on = rig.node.disk().faults.*fault;
-    (void)disk_test::RunWithFault(&rig, &on, operation, PutDeleteAndCompact(&rig, &fates));
+    std::ignore = disk_test::RunWithFault(&rig, &on, operation, PutDeleteAndCompact(&rig, &fates));
     injected = std::exchange(on, false);
     rig.world.RunFor(2min);
     for (uint64_t n = 10; n < 14; ++n) ASSERT_TRUE(rig.Run(Put(&rig, &fates, n, 100)).value());
