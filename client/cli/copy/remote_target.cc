@@ -118,7 +118,11 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     client::CreateOptions& create = *results[indices[k]];
     if (create.replication == 0) create.replication = old->replication;
     if (create.chunk_size == 0) create.chunk_size = old->chunk_size;
-    if (!rules.keep_existing) continue;
+    if (!rules.keep_existing || context.options.hadoop_shell) {
+      // The result is a new file, as with mv or Hadoop's shell, but a private file does not become public by that.
+      if (!preserved.mode) *create.mode &= old->mode | 0700;
+      continue;
+    }
     if (!preserved.mode) create.mode = preserved.owner ? old->mode & ~kSetIdBits : old->mode;
     // An owner who is about to lose the file must not see the new content.
     create.keep_attributes = !preserved.owner || old->owner == files[indices[k]]->owner || old->owner == client.user();

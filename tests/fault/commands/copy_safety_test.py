@@ -129,6 +129,10 @@ class Safety(SafetyTest):
             self.assertIn("kept", self.picket("getfattr", "-d", self.top))
             if args[0] != "cp":
                 self.assertEqual(self.cluster.ok("stat", "%r %o", self.top).out, f"2 {2 * MIB}\n")
+        self.picket("chmod", "600", self.top)
+        for command in (["dfs", "-put"], ["moveFromLocal"]):
+            self.picket(*command, "-f", self.write("public", mode=0o644), self.top)
+            self.assertEqual(self.mode(self.top), 0o600)
         self.picket("put", "--replication=1", "other", f"{self.top}-single")
         self.picket("put", "--replication=2", "other", f"{self.top}-double")
         self.picket("cp", "-f", f"{self.top}-single", f"{self.top}-double")

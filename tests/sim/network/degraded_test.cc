@@ -85,7 +85,7 @@ TEST(Degraded, RepairFillsIdleLinks) {
 TEST(Degraded, RepairLeavesClientsHalfOfTheLinks) {
   Testbed bed({.servers = 4});
   const auto lost = CountSealsOfFirstServer(&bed);
-  bed.Store({"/f", 400 * kMiB, 4 * kMiB});
+  bed.Store({"/f", 400 * kMiB, 2 * kMiB});
   bed.SetServerLinks(kLink / 4);
   const LostServer repair(&bed);
   bed.ExpectShare(0.5, kLink / 4, [](TestClient& c) { return c.Write({"/new", 48 * kMiB}); });
