@@ -77,7 +77,8 @@ TEST_F(DatabaseEnvTest, LargeCommitsGetNoZerosAndSmallOnesGetThemAgain) {
 // A power cut leaves the zeros; so does a copy of the files of a running database.
 TEST_F(DatabaseEnvTest, EverythingSyncedIsReadBeforeTheZeros) {
   auto db = Open(root_ / "db");
-  for (int i = 0; i < 100; ++i) Put(*db, i, std::string(static_cast<size_t>(i) * 1000, 'x'));
+  for (int i = 0; i < 100; ++i) Put(*db, i, std::string(static_cast<size_t>(i) * 700, 'x'));
+  // Below LevelDB's write buffer of 4 MiB, so no compaction replaces files while they are copied.
   bfs::create_directory(root_ / "copy");
   for (const auto& file : bfs::directory_iterator(root_ / "db")) {
     if (file.path().filename() != "LOCK") bfs::copy_file(file.path(), root_ / "copy" / file.path().filename());
@@ -86,7 +87,7 @@ TEST_F(DatabaseEnvTest, EverythingSyncedIsReadBeforeTheZeros) {
   for (int i = 0; i < 100; ++i) {
     std::string value;
     ASSERT_TRUE(copy->Get({}, std::to_string(i), &value).ok()) << i;
-    EXPECT_EQ(value.size(), static_cast<size_t>(i) * 1000);
+    EXPECT_EQ(value.size(), static_cast<size_t>(i) * 700);
   }
 }
 
