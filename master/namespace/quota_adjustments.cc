@@ -1,5 +1,6 @@
 #include "master/namespace/quota_adjustments.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "master/namespace/namespace.h"
@@ -34,6 +35,37 @@ Result<QuotaAdjustments::Sum> QuotaAdjustments::Of(InodeId quota) {
   PICKET_TRY(Refresh());
   const auto found = sums_.find(quota);
   return found == sums_.end() ? Sum() : found->second;
+}
+
+Result<uint64_t> QuotaAdjustments::OpenBytesBelow(InodeId directory) {
+  PICKET_TRY(Refresh());
+  uint64_t sum = 0;
+  for (const auto& [id, part] : parts_) {
+    if (part.sum.open_bytes == 0) continue;
+    const auto within = names_.quotas().IsWithin(id, directory);
+    if (!within) return Fail(within.error());
+    if (*within) sum += part.sum.open_bytes;
+  }
+  return sum;
+}
+
+Result<uint64_t> QuotaAdjustments::OpenBytesOfFile(InodeId id, const record::Inode& inode) const {
+  const auto session = store_.GetAs<record::Session>(keys::Session(id));
+  if (!session) return Fail(session.error());
+  if (!*session) return 0;
+  const Quotas::Admitted admitted = names_.quotas().AdmittedOf(id, inode);
+  auto chunks = static_cast<uint64_t>((*session)->open_chunks_size());
+  if (admitted.begin != admitted.end) {
+    chunks += admitted.end - admitted.begin;
+    for (const uint64_t open : (*session)->open_chunks()) {
+      const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(open)));
+      if (!chunk) return Fail(chunk.error());
+      if (*chunk && admitted.Contains((*chunk)->index())) --chunks;
+    }
+  }
+  // A truncation may have to copy a chunk for snapshots.
+  if (inode.has_truncate_to()) chunks = std::max<uint64_t>(chunks, 1);
+  return chunks * inode.chunk_size() * inode.replication();
 }
 
 void QuotaAdjustments::NoteBatch(const Batch& batch) {
@@ -99,10 +131,9 @@ Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id) const {
     return sum;
   }
   if (inode.replaces() != 0) sum.overwrites = Quotas::ChargeOf(inode);
-  const auto session = store_.GetAs<record::Session>(keys::Session(id));
-  if (!session) return Fail(session.error());
-  if (*session)
-    sum.open_bytes = inode.chunk_size() * inode.replication() * static_cast<uint64_t>((*session)->open_chunks_size());
+  const auto open_bytes = OpenBytesOfFile(id, inode);
+  if (!open_bytes) return Fail(open_bytes.error());
+  sum.open_bytes = *open_bytes;
   return sum;
 }
 

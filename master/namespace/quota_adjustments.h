@@ -11,6 +11,7 @@
 
 #include "master/namespace/quota_use.h"
 #include "master/store/meta_store.h"
+#include "proto/records.pb.h"
 
 namespace picket {
 
@@ -24,7 +25,7 @@ class QuotaAdjustments {
     QuotaUse retained;        // only by snapshots
     QuotaUse deleted;         // in the purge queue, and certain to be freed
     QuotaUse overwrites;      // pending ones, which are checked when they close
-    uint64_t open_bytes = 0;  // the capacity of the open chunks
+    uint64_t open_bytes = 0;  // the capacity of the chunks that are open, admitted or being cut
     uint64_t purging = 0;     // inodes in the purge queue that may free more than `deleted` says
 
     Sum& operator+=(const Sum& more);
@@ -33,6 +34,8 @@ class QuotaAdjustments {
   };
   // Not while a batch is being staged.
   Result<Sum> Of(InodeId quota);
+  Result<uint64_t> OpenBytesBelow(InodeId directory);
+  Result<uint64_t> OpenBytesOfFile(InodeId id, const record::Inode& inode) const;
 
   // Call first when a batch is staged.
   void NoteBatch(const Batch& batch);

@@ -57,7 +57,8 @@ Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::stri
 
 Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const {
   const QuotaUse& use = limit.usage.use;
-  const QuotaUse& retained = limit.usage.adjustments.retained;
+  QuotaUse retained = limit.usage.adjustments.retained;
+  retained += limit.usage.displaced;
   std::string cause = names ? fmt::format("{} of {} names are in use", use.names, limit.max.names)
                             : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(use.bytes),
                                           FormatSizeRounded(limit.max.bytes));
@@ -86,13 +87,38 @@ Status QuotaLimits::Check(const Limit& limit, QuotaUse more, QuotaUse freed) con
   return {};
 }
 
+Status QuotaLimits::CheckWithOpen(const Limit& limit, QuotaUse more, QuotaUse freed, uint64_t more_open_bytes) const {
+  PICKET_TRY(Check(limit, more, freed));
+  if (more.bytes + more_open_bytes <= freed.bytes) return {};
+  return CheckOvercommit(limit, Excess(more.bytes, freed.bytes), more_open_bytes);
+}
+
+Status QuotaLimits::CheckOvercommit(const Limit& limit, uint64_t more_bytes, uint64_t more_open_bytes) const {
+  const uint64_t open = limit.usage.adjustments.open_bytes + more_open_bytes;
+  const uint64_t free = Excess(limit.max.bytes, limit.usage.use.bytes + more_bytes);
+  if (Excess(open, free) < kMaxOvercommitBytes || PICKET_MUTANT(quota_open_chunks)) return {};
+  return Fail(Refusal(limit, "the chunks that are being written can grow to " + FormatSizeRounded(open), kCloseFiles));
+}
+
 Status QuotaLimits::CheckRoom(InodeId at, QuotaUse more, const Entry* replaced) const {
   const auto limits = LimitsOf(at);
   if (!limits) return Fail(limits.error());
   if (limits->empty()) return {};
   const auto freed = FreedBy(replaced);
   if (!freed) return Fail(freed.error());
-  for (const Limit& limit : *limits) PICKET_TRY(Check(limit, more, *freed));
+  for (const Limit& limit : *limits) PICKET_TRY(CheckWithOpen(limit, more, *freed));
+  return {};
+}
+
+Status QuotaLimits::CheckGoal(const Entry& file, uint32_t goal) const {
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  if (limits->empty()) return {};
+  record::Inode added = file.inode;
+  added.set_replication(goal - file.inode.replication());
+  const auto open = quotas_.OpenBytesOf(file.id, added);
+  if (!open) return Fail(open.error());
+  for (const Limit& limit : *limits) PICKET_TRY(CheckWithOpen(limit, {.bytes = Quotas::ChargeOf(added).bytes}, {}, *open));
   return {};
 }
 
@@ -106,7 +132,7 @@ Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, u
       if (!left) return Fail(left.error());
       if (std::ranges::count(*left, limit.directory) == 0) more.bytes += bytes;
     }
-    PICKET_TRY(Check(limit, more, {}));
+    PICKET_TRY(CheckWithOpen(limit, more, {}));
   }
   return {};
 }
@@ -124,10 +150,21 @@ Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* repla
   if (!freed) return Fail(freed.error());
   const auto limits = LimitsOf(to);
   if (!limits) return Fail(limits.error());
+  const auto open = quotas_.OpenBytesOf(moved.id, moved.inode);
+  if (!open) return Fail(open.error());
   for (const Limit& limit : *limits) {
     QuotaUse more{.names = new_directories};
-    if (std::ranges::count(*left, limit.directory) == 0) more += *tree;
-    PICKET_TRY(Check(limit, more, *freed));
+    if (std::ranges::count(*left, limit.directory) != 0) {
+      PICKET_TRY(Check(limit, more, *freed));
+      continue;
+    }
+    const auto left_behind = quotas_.displaced().LeftBehind(moved, limit.directory);
+    if (!left_behind) return Fail(left_behind.error());
+    auto returning = quotas_.displaced().Returning(moved, limit.directory);
+    if (!returning) return Fail(returning.error());
+    more += *tree;
+    more += *left_behind;
+    PICKET_TRY(CheckWithOpen(limit, more, *returning += *freed, *open));
   }
   return {};
 }
@@ -163,21 +200,24 @@ Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
       return Fail(
           Refusal(limit, "unfinished overwrites hold " + FormatSizeRounded(unfinished.overwrites.bytes), kCloseFiles));
     }
-    if (Excess(unfinished.open_bytes, Excess(limit.max.bytes, used)) >= kMaxOvercommitBytes &&
-        !PICKET_MUTANT(quota_open_chunks)) {
-      return Fail(Refusal(limit,
-                          "the chunks that are being written can grow to " + FormatSizeRounded(unfinished.open_bytes),
-                          kCloseFiles));
-    }
+    PICKET_TRY(CheckOvercommit(limit, 0, 0));
   }
   return {};
 }
 
 Status QuotaLimits::CheckCopyOnWrite(const Entry& file, uint64_t index) const {
+  return CheckCopyOnWrite(file, std::span(&index, 1));
+}
+
+Status QuotaLimits::CheckCopyOnWrite(const Entry& file, std::span<const uint64_t> indexes) const {
   if (quotas_.all().empty()) return {};
-  const auto copied = names_.retained().RetainedByChange(file.id, index);
-  if (!copied) return Fail(copied.error());
-  return CheckRoom(file.id, {.bytes = *copied});
+  QuotaUse more;
+  for (const uint64_t index : indexes) {
+    const auto copied = names_.retained().RetainedByChange(file.id, index);
+    if (!copied) return Fail(copied.error());
+    more.bytes += *copied;
+  }
+  return CheckRoom(file.id, more);
 }
 
 Status QuotaLimits::CheckTruncation(const Entry& file, uint64_t length) const {

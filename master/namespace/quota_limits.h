@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -28,10 +29,21 @@ class QuotaLimits {
 
   // The file is about to grow by an unknown amount.
   Status CheckGrowth(const Entry& file) const { return CheckWrite(file, 1); }
+  // The same for the chunk at `index`, unless that is admitted (Quotas::Admit).
+  Status CheckNewChunk(const Entry& file, uint64_t index) const {
+    return IsAdmitted(file, index) ? Status() : CheckGrowth(file);
+  }
+  // A sealed chunk that is not full is about to be opened again.
+  Status CheckReopen(const Entry& file, uint64_t index) const {
+    return IsAdmitted(file, index) ? Status() : CheckRewrite(file);
+  }
   // The file is about to be written, possibly in place, which a quota that is exactly full allows.
   Status CheckRewrite(const Entry& file) const { return CheckWrite(file, 0); }
   // A sealed chunk is about to change, and snapshots keep a copy if they show it.
   Status CheckCopyOnWrite(const Entry& file, uint64_t index) const;
+  Status CheckCopyOnWrite(const Entry& file, std::span<const uint64_t> indexes) const;
+  // The file's replication factor is raised to `goal`.
+  Status CheckGoal(const Entry& file, uint32_t goal) const;
   Status CheckTruncation(const Entry& file, uint64_t length) const;
   // A new file is complete. `file` is as the batch leaves it.
   Status CheckNewFile(const Entry& file) const;
@@ -51,6 +63,12 @@ class QuotaLimits {
   Result<QuotaUse> FreedByClose(const Entry& file) const;
   Status CheckWrite(const Entry& file, uint64_t min_bytes) const;
   Status Check(const Limit& limit, QuotaUse more, QuotaUse freed) const;
+  // The same, and the bound on open chunks, of which `more_open_bytes` come with the change.
+  Status CheckWithOpen(const Limit& limit, QuotaUse more, QuotaUse freed, uint64_t more_open_bytes = 0) const;
+  Status CheckOvercommit(const Limit& limit, uint64_t more_bytes, uint64_t more_open_bytes) const;
+  bool IsAdmitted(const Entry& file, uint64_t index) const {
+    return quotas_.AdmittedOf(file.id, file.inode).Contains(index);
+  }
   Error Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const;
   Error Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const;
 

@@ -23,15 +23,21 @@ Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
 }
 
 Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
-    : env_(env), store_(store), names_(names), adjustments_(store, names) {
+    : env_(env), store_(store), names_(names), adjustments_(store, names), displaced_(store, names) {
   store_.AddLedger([this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
   });
 }
 
-Status Quotas::Load() {
+void Quotas::Invalidate() {
   adjustments_.Invalidate();
+  displaced_.Invalidate();
+}
+
+Status Quotas::Load() {
+  Invalidate();
+  admitted_.clear();
   std::map<InodeId, record::Quota> quotas;
   auto rows = store_.Scan(keys::kQuotas, "", 2 * kMaxQuotas);
   if (!rows) return Fail(rows.error());
@@ -78,6 +84,13 @@ Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed) 
   return chain;
 }
 
+Result<bool> Quotas::IsWithin(InodeId id, InodeId top) const {
+  Result<uint64_t> at = id.value;
+  while (at && *at != 0 && *at != top.value) at = Up(InodeId(*at), nullptr);
+  if (!at) return Fail(at.error());
+  return *at != 0;
+}
+
 Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit) const {
   Use sum;
   size_t looked = 0;
@@ -109,8 +122,13 @@ Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit
 // ---- the use ---------------------------------------------------------------------------------------
 
 void Quotas::Account(Batch* batch) {
+  for (const Batch::Row& row : batch->rows()) {
+    if (admitted_.empty()) break;
+    if (!row.value && row.key.starts_with(keys::kSessions)) admitted_.erase(InodeId(keys::LastNumber(row.key)));
+  }
   if (quotas_.empty() || PICKET_MUTANT(quota_account)) return;
   adjustments_.NoteBatch(*batch);
+  displaced_.NoteBatch(*batch);
   Changed changed;
   // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
   if (auto counted = Count(batch, &changed); !counted) {
@@ -161,6 +179,8 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     }
   }
   for (const auto& [id, change] : *changed) {
+    displaced_.NoteChanged(id);
+    if (change.before && (!change.after || change.after->parent() != change.before->parent())) displaced_.NoteMoved(id);
     std::vector<InodeId> left;
     std::vector<InodeId> entered;
     if (change.before) {
@@ -177,7 +197,7 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     Use moved;
     // What is in a directory comes along. No batch that moves one between quotas changes anything in it.
     if (change.before && change.after && change.before->type() == kDirectoryInode && left != entered) {
-      adjustments_.Invalidate();
+      Invalidate();
       if (own != quotas_.end()) {
         moved = {own->second.names(), own->second.bytes()};
         moved -= ChargeOf(*change.before);
@@ -222,7 +242,7 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Us
   const auto [it, made] = quotas_.try_emplace(directory);
   record::Quota& quota = it->second;
   if (made) {
-    adjustments_.Invalidate();
+    Invalidate();
     below += ChargeOf(inode);
     quota.set_names(below.names);
     quota.set_bytes(below.bytes);
@@ -238,7 +258,10 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
   const auto adjustments = adjustments_.Of(quota);
   if (!adjustments) return Fail(adjustments.error());
   const record::Quota& stored = quotas_.at(quota);
-  Usage usage{{stored.names(), stored.bytes()}, *adjustments};
+  const auto displaced = displaced_.Of(quota);
+  if (!displaced) return Fail(displaced.error());
+  Usage usage{{stored.names(), stored.bytes()}, *adjustments, *displaced};
+  usage.use += *displaced;
   usage.use += adjustments->retained;
   usage.use -= adjustments->deleted;
   usage.use -= adjustments->overwrites;
@@ -248,9 +271,9 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
 
 Result<Quotas::Use> Quotas::UseOfTree(InodeId id, const record::Inode& inode) const {
   if (quotas_.contains(id)) {
-    const auto usage = UsageOf(id);
+    auto usage = UsageOf(id);
     if (!usage) return Fail(usage.error());
-    return usage->use;
+    return usage->use -= usage->displaced;
   }
   Use use = ChargeOf(inode);
   if (inode.type() != kDirectoryInode) return use;
@@ -265,12 +288,26 @@ Result<Quotas::Use> Quotas::UseOfTree(InodeId id, const record::Inode& inode) co
   }
   use += **below;
   for (const auto& [directory, retained] : names_.retained().all()) {
-    Result<uint64_t> at = directory.value;
-    while (at && *at != 0 && *at != id.value) at = Up(InodeId(*at), nullptr);
-    if (!at) return Fail(at.error());
-    if (*at != 0) use += retained;
+    const auto within = IsWithin(directory, id);
+    if (!within) return Fail(within.error());
+    if (*within) use += retained;
   }
   return use;
+}
+
+Result<uint64_t> Quotas::OpenBytesOf(InodeId id, const record::Inode& inode) const {
+  return inode.type() == kFileInode ? adjustments_.OpenBytesOfFile(id, inode) : adjustments_.OpenBytesBelow(id);
+}
+
+void Quotas::Admit(InodeId id, const record::Inode& inode) {
+  admitted_[id] = (inode.length() + inode.chunk_size() - 1) / inode.chunk_size() + 1;
+  if (!quotas_.empty()) adjustments_.NoteChanged(id);
+}
+
+Quotas::Admitted Quotas::AdmittedOf(InodeId id, const record::Inode& inode) const {
+  const auto found = admitted_.find(id);
+  if (found == admitted_.end()) return {};
+  return {std::min(inode.length() / inode.chunk_size(), found->second), found->second};
 }
 
 }  // namespace picket

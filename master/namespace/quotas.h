@@ -6,8 +6,8 @@
 //    apart: deleting a tree is one row whatever is in it, and what it takes on the disks is still taken.
 // 3. Use changes in the very batch that changes the inodes: the store shows each batch to Account before it is staged.
 //    So whatever writes an inode row, now or later, is counted.
-// 4. The usage that is enforced and reported (UsageOf) is that sum, plus what only snapshots retain, less deleted files
-//    and pending overwrites. quota_limits.h checks changes against it.
+// 4. The usage that is enforced and reported (UsageOf) is that sum, plus what snapshots retain or show elsewhere,
+//    less deleted files and pending overwrites. quota_limits.h checks changes against it.
 // A quota without limits is an account: what is left when the limits go, and what a tree too large to be counted in one
 // go is counted by. Runs on the master's executor.
 #pragma once
@@ -21,6 +21,7 @@
 #include "common/base/ids.h"
 #include "common/env/env.h"
 #include "master/namespace/quota_adjustments.h"
+#include "master/namespace/quota_displaced.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
 
@@ -44,12 +45,30 @@ class Quotas {
   struct Usage {
     Use use;
     QuotaAdjustments::Sum adjustments;  // already applied to `use`
+    Use displaced = {};                 // likewise
     bool shrinking = false;             // background work is under way that may lower `use`
   };
   // REQUIRES: it is in all().
   Result<Usage> UsageOf(InodeId quota) const;
   // The quotas that an inode counts towards, innermost first.
   Result<std::vector<InodeId>> Covering(InodeId id) const { return Above(id.value); }
+  // Whether the inode is `top` or counts where `top` does because it is below it.
+  Result<bool> IsWithin(InodeId id, InodeId top) const;
+  // The capacity of the open chunks of a file, or of all below a directory.
+  Result<uint64_t> OpenBytesOf(InodeId id, const record::Inode& inode) const;
+  DisplacedUsage& displaced() const { return displaced_; }
+
+  // The file's session may write one more chunk's worth of bytes, whatever the usage becomes meanwhile. Until then the
+  // chunks that this takes count as open. Not stored. REQUIRES: the session is open.
+  void Admit(InodeId id, const record::Inode& inode);
+  // The indexes of those chunks, from `begin` to below `end`.
+  struct Admitted {
+    uint64_t begin = 0;
+    uint64_t end = 0;
+    bool Contains(uint64_t index) const { return begin <= index && index < end; }
+  };
+  Admitted AdmittedOf(InodeId id, const record::Inode& inode) const;
+
   // What moves with the inode. kInvalidArgument when that is too much to be counted in one go.
   Result<Use> UseOfTree(InodeId id, const record::Inode& inode) const;
   // RetainedUsage has changed for this directory.
@@ -72,6 +91,7 @@ class Quotas {
   };
   using Changed = std::map<InodeId, Change>;
 
+  void Invalidate();
   void Account(Batch* batch);
   Status Count(Batch* batch, Changed* changed);
   // Inodes as the batch leaves them, with what they count to once they have no directory.
@@ -88,6 +108,8 @@ class Quotas {
   const Namespace& names_;
   std::map<InodeId, record::Quota> quotas_;
   mutable QuotaAdjustments adjustments_;
+  mutable DisplacedUsage displaced_;
+  std::map<InodeId, uint64_t> admitted_;  // Admitted::end, by file
 };
 
 }  // namespace picket

@@ -126,6 +126,7 @@ Status RetainedUsage::AccountRow(const std::string& key, Table* added) {
   QuotaUse use{.names = 1};
   Result<uint64_t> from = 0;
   if (key.starts_with(keys::kFileChunks)) {
+    quotas_.displaced().NoteChanged(InodeId(keys::NumberBeforeLast(key)));
     const auto place = store_.Get(key);
     if (!place) return Fail(place.error());
     if (!*place) return {};
@@ -166,11 +167,14 @@ Status RetainedUsage::Recount(std::string_view key, const record::Row& image, co
     const auto bytes = BytesOf(image.value());
     if (!bytes) return Fail(bytes.error());
     recount_->table[ChargedDirectory(shown_in)].bytes += *bytes;
-  } else if (key.starts_with(keys::kInodes) && key != recount_->last_inode) {
-    recount_->last_inode = key;
-    const auto present = store_.View(key);
+  } else if (key.starts_with(keys::kInodes)) {
+    const bool first = std::exchange(recount_->last_inode, key) != key;
+    const auto present = store_.GetAs<record::Inode>(key);
     if (!present) return Fail(present.error());
-    if (!*present) ++recount_->table[ChargedDirectory(shown_in)].names;
+    if (!*present && first) ++recount_->table[ChargedDirectory(shown_in)].names;
+    if (record::Inode then; *present && then.ParseFromString(image.value()) && then.parent() != (*present)->parent()) {
+      quotas_.displaced().NoteMoved(InodeId(keys::LastNumber(key)));
+    }
   }
   return {};
 }

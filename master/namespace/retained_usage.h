@@ -2,7 +2,7 @@
 //
 // 1. A name is retained once its inode has been removed, and a chunk once an image names it.
 // 2. It is charged where the oldest snapshot shows it: to the nearest directory with a quota, or else to the snapshot's
-//    directory. Moving a file before deleting it therefore charges nobody else.
+//    directory. Moving a file before deleting it therefore charges nobody else (see also quota_displaced.h).
 // 3. The table grows in the batch that retains something. It shrinks only through a recount from the images, which the
 //    sweeper does in steps. Each activation recounts, because masters of earlier releases do not maintain the table.
 // Nothing is counted while there are no quotas. Runs on the master's executor.
@@ -30,6 +30,8 @@ class RetainedUsage {
   Status Load();
 
   const Table& all() const { return table_; }
+  // `shown_in` is from Snapshots::ShownIn, and not empty.
+  InodeId ChargedDirectory(const std::vector<InodeId>& shown_in) const;
   // What deleting the inode would free. For a large file in a snapshot this is a lower bound.
   Result<QuotaUse> FreedBy(InodeId id, const record::Inode& inode) const;
   // The bytes of the file's chunks after `index` (or of all) that no snapshot shows, with the same bound.
@@ -59,7 +61,6 @@ class RetainedUsage {
 
   void Account(Batch* batch);
   Status AccountRow(const std::string& key, Table* added);
-  InodeId ChargedDirectory(const std::vector<InodeId>& shown_in) const;
   // `place` is the value of a row of keys::kFileChunks.
   Result<uint64_t> BytesOf(std::string_view place) const;
   void Store(Batch* batch, InodeId directory, QuotaUse use);

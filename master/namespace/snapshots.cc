@@ -73,6 +73,15 @@ bool Snapshots::Way::Meets(const record::Snapshot& snapshot) const {
   });
 }
 
+std::vector<InodeId> Snapshots::Way::UpTo(const record::Snapshot& snapshot) const {
+  std::vector<InodeId> inodes;
+  for (const auto& [id, child] : steps) {
+    inodes.push_back(id);
+    if (id.value == snapshot.directory()) break;
+  }
+  return inodes;
+}
+
 Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const {
   Way way;
   InodeId id(LoadBigEndian64(key.data() + keys::kInodes.size()));
@@ -106,19 +115,26 @@ Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t unti
 }
 
 Result<std::vector<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from, uint64_t until) const {
-  std::vector<InodeId> inodes;
   for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
     auto way = WayUp(key, it->first);
     if (!way) return Fail(way.error());
     for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
-      if (!way->Meets(it->second)) continue;
-      for (const auto& [id, child] : way->steps) {
-        inodes.push_back(id);
-        if (id.value == it->second.directory()) return inodes;
-      }
+      if (way->Meets(it->second)) return way->UpTo(it->second);
     }
   }
-  return inodes;
+  return std::vector<InodeId>();
+}
+
+Result<std::set<std::vector<InodeId>>> Snapshots::PlacesOf(std::string_view key) const {
+  std::set<std::vector<InodeId>> places;
+  for (auto it = snapshots_.begin(); it != snapshots_.end();) {
+    auto way = WayUp(key, it->first);
+    if (!way) return Fail(way.error());
+    for (; it != snapshots_.end() && it->first < way->until; ++it) {
+      if (way->Meets(it->second)) places.insert(way->UpTo(it->second));
+    }
+  }
+  return places;
 }
 
 Result<uint64_t> Snapshots::NewestImage(std::string_view key) const {

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -55,6 +56,8 @@ class Snapshots {
   Result<bool> Shows(std::string_view key, uint64_t from, uint64_t until) const;
   // Where the oldest of them shows it: the inodes from the row's own up to the snapshot's directory. Empty: none does.
   Result<std::vector<InodeId>> ShownIn(std::string_view key, uint64_t from, uint64_t until) const;
+  // The same for all snapshots that show the row, each place once.
+  Result<std::set<std::vector<InodeId>>> PlacesOf(std::string_view key) const;
   // The revision of the row's newest image; 0 if it has none.
   Result<uint64_t> NewestImage(std::string_view key) const;
   // Whether one shows the row as it is now.
@@ -80,6 +83,8 @@ class Snapshots {
     std::vector<std::pair<InodeId, std::string>> steps;
     uint64_t until = kNoEnd;
     bool Meets(const record::Snapshot& snapshot) const;
+    // REQUIRES: it meets the snapshot.
+    std::vector<InodeId> UpTo(const record::Snapshot& snapshot) const;
   };
   Result<Way> WayUp(std::string_view key, uint64_t at) const;
 

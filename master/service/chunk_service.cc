@@ -49,9 +49,9 @@ Result<Entry> FileByInode(const Namespace& names, const SessionTable& sessions, 
   return file;
 }
 
-// REQUIRES: the writer's session is open.
-Status CheckQuotaToReopen(const Namespace& names, const SessionTable& sessions, const ChunkTable& chunks,
-                          const ChunkWriter& writer) {
+Status CheckMayReopen(const Namespace& names, SessionTable& sessions, const ChunkTable& chunks,
+                      const ChunkWriter& writer) {
+  PICKET_TRY(sessions.CheckWriter(writer.inode, writer.generation, writer.holder));
   if (names.quotas().all().empty()) return {};
   const auto found = chunks.Get(writer.chunk);
   if (!found) return Fail(found.error());
@@ -61,9 +61,7 @@ Status CheckQuotaToReopen(const Namespace& names, const SessionTable& sessions, 
   const auto file = names.Get(writer.inode);
   if (!file) return Fail(file.error());
   PICKET_TRY(QuotaLimits(names).CheckCopyOnWrite(*file, chunk.index()));
-  // After a takeover, a stream goes on in the chunk that it had open.
-  const bool resumes = session.generation != session.first_generation && chunk.index() + 1 == file->inode.chunk_count();
-  return resumes || chunk.length() == chunk.chunk_size() ? Status() : QuotaLimits(names).CheckRewrite(*file);
+  return chunk.length() == chunk.chunk_size() ? Status() : QuotaLimits(names).CheckReopen(*file, chunk.index());
 }
 
 }  // namespace
@@ -121,12 +119,13 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   }
   // What a snapshot shows of the chunk is copied before the chunk changes.
   if (ask.reopen && copier_ != nullptr) {
-    PICKET_CO_TRY(sessions_.CheckWriter(ask.writer.inode, ask.writer.generation, ask.writer.holder));
-    PICKET_CO_TRY(CheckQuotaToReopen(names_, sessions_, chunks_, ask.writer));
+    PICKET_CO_TRY(CheckMayReopen(names_, sessions_, chunks_, ask.writer));
     // The copier would replace a shared chunk, which the grant refuses. A session that may write it has its own.
     const auto references = chunks_.References(ask.writer.chunk);
     if (!references) co_return Fail(references.error());
     if (*references == 0) PICKET_CO_TRY(co_await copier_->Preserve(ask.writer.chunk, ask.writer.inode, deadline));
+    // Other chunks may have been opened during the copy.
+    if (!names_.quotas().all().empty()) PICKET_CO_TRY(CheckMayReopen(names_, sessions_, chunks_, ask.writer));
   }
   auto granted = co_await granter_.Grant(std::move(ask));
   co_return granted;

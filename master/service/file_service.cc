@@ -426,10 +426,7 @@ Status FileService::SetGoal(const proto::SetAttributesRequest& request, Entry* f
   const uint32_t goal = request.replication();
   PICKET_TRY(CheckLayout(goal, inode.chunk_size()));
   if (goal == inode.replication()) return {};
-  if (goal > inode.replication()) {
-    const uint64_t more = inode.stored_bytes() * (goal - inode.replication());
-    PICKET_TRY(QuotaLimits(names_).CheckRoom(file->id, {.bytes = more}));
-  }
+  if (goal > inode.replication()) PICKET_TRY(QuotaLimits(names_).CheckGoal(*file, goal));
   inode.set_replication(goal);
   goals_.Add(batch, file->id);
   return {};

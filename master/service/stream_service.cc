@@ -108,6 +108,7 @@ Result<StreamService::Stream> StreamService::ResolveSettled(const proto::StreamN
 
 Status StreamService::CheckMayGrow(const Entry& file) const {
   PICKET_TRY(QuotaLimits(names_).CheckGrowth(file));
+  PICKET_TRY(QuotaLimits(names_).CheckCopyOnWrite(file, file.inode.length() / file.inode.chunk_size()));
   const uint32_t needed = std::min(options_.min_write_replicas, file.inode.replication());
   const uint32_t live = options_.live_servers();
   if (live >= needed) return {};
@@ -135,7 +136,11 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
   if (request.exact() && !PICKET_MUTANT(stream_own_generation)) {
     PICKET_TRY(sessions_.CheckWriter(file.id, Generation(request.name().generation()), holder));
   }
-  if (request.to_grow()) PICKET_TRY(CheckMayGrow(file));
+  if (request.to_grow()) {
+    PICKET_TRY(CheckMayGrow(file));
+    // An HDFS client learns the cause of a refusal only when it asks for a block, so none may come within the block.
+    names_.quotas().Admit(file.id, file.inode);
+  }
   proto::StreamState state = StateOf(*stream);
   if (request.exact() && file.inode.chunk_count() > 0) {
     const auto last = chunks_.At(file.id, file.inode.chunk_count() - 1);

@@ -124,7 +124,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mo
     auto spot = Check(request);
     if (!spot) co_return Fail(spot.error());
     if (!spot->present) {
-      PICKET_CO_TRY(QuotaLimits(names_).CheckGrowth(spot->file));
+      PICKET_CO_TRY(QuotaLimits(names_).CheckNewChunk(spot->file, request.index()));
       auto made = co_await Make(request, std::move(spot->file), deadline);
       co_return made;
     }
@@ -288,7 +288,7 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
   }
   auto file = names_.Get(attempt.writer.inode);
   if (!file) return Fail(file.error());
-  PICKET_TRY(QuotaLimits(names_).CheckGrowth(*file));  // other files may have got chunks meanwhile
+  PICKET_TRY(QuotaLimits(names_).CheckNewChunk(*file, request.index()));  // others may have got chunks meanwhile
   record::Chunk record;
   record.set_inode(file->id.value);
   record.set_index(request.index());

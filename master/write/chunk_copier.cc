@@ -9,6 +9,7 @@
 #include "common/obs/log.h"
 #include "master/chunks/replica_judge.h"
 #include "master/leases/attempt.h"
+#include "master/namespace/quota_limits.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -58,10 +59,21 @@ Result<std::optional<record::Chunk>> ChunkCopier::Original(Subject subject) cons
 
 size_t ChunkCopier::LiveReplicas(const ChunkRow& chunk) const { return HoldersOf(chunk.id, chunk.record, 0).size(); }
 
+Status ChunkCopier::CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const {
+  if (names_ == nullptr || names_->quotas().all().empty()) return {};
+  const auto entry = names_->Get(file);
+  if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  // A truncation was checked when it began, and cannot be refused any more.
+  return entry->inode.has_truncate_to() ? Status() : QuotaLimits(*names_).CheckCopyOnWrite(*entry, indexes);
+}
+
 Task<Status> ChunkCopier::Unshare(InodeId file, uint64_t first_index, Mono deadline) {
   const auto shared = chunks_.SharedOf(file, first_index);
   if (!shared) co_return Fail(shared.error());
   if (shared->empty() || serving_.quiet()) co_return Status();
+  std::vector<uint64_t> indexes;
+  for (const ChunkRow& chunk : *shared) indexes.push_back(chunk.record.index());
+  PICKET_CO_TRY(CheckQuota(file, indexes));
   Status all;
   size_t left = shared->size();
   const auto unshare = [&](size_t i) {
@@ -195,8 +207,11 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
   // From here to Stage without a wait: what was copied is what is shown.
   auto now = Original(subject);
   const bool same = now && *now && HoldsTheSame(**original, **now);
-  if (made < wanted || !same || !serving_.Check()) {
+  Status room;
+  if (same) room = CheckQuota(shared ? subject.file : InodeId((*now)->inode()), {(*now)->index()});
+  if (made < wanted || !same || !room || !serving_.Check()) {
     co_await Discard(id, std::move(copy));
+    PICKET_CO_TRY(room);
     if (!now) co_return Fail(now.error());
     if (!same && shared) co_return Status();  // the file has let go of it
     if (!same) co_return Fail(Error(Code::kSuperseded, "it has changed meanwhile").WithNextStep("ask again"));

@@ -32,10 +32,14 @@
 
 namespace picket {
 
+class Namespace;
+
 class ChunkCopier {
  public:
+  // With `names`, a copy fails with kQuotaExceeded if the file's quotas have no room for what snapshots then retain.
   ChunkCopier(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
-              Orders& orders, const Snapshots& snapshots, const Serving& serving, uint32_t min_write_replicas)
+              Orders& orders, const Snapshots& snapshots, const Serving& serving, uint32_t min_write_replicas,
+              const Namespace* names = nullptr)
       : env_(env),
         store_(store),
         chunks_(chunks),
@@ -44,7 +48,8 @@ class ChunkCopier {
         orders_(orders),
         snapshots_(snapshots),
         serving_(serving),
-        min_write_replicas_(min_write_replicas) {}
+        min_write_replicas_(min_write_replicas),
+        names_(names) {}
 
   // Returns when no snapshot shows what the chunk of that file holds: at once, if none does or it is not sealed.
   // Durable on return. kWaitingFor at the deadline: the copy goes on; kUnavailable: too few of its servers made one.
@@ -85,6 +90,7 @@ class ChunkCopier {
     uint64_t index = 0;  // in that file
     auto operator<=>(const Subject&) const = default;
   };
+  Status CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const;
   // Unless `*all` is an error already. Counts `*left` down.
   Task<> UnshareOne(Subject subject, Mono deadline, Status* all, size_t* left);
   Task<Status> AwaitJob(Subject subject, Mono deadline);
@@ -112,6 +118,7 @@ class ChunkCopier {
   const Snapshots& snapshots_;
   const Serving& serving_;
   const uint32_t min_write_replicas_;
+  const Namespace* const names_;
   std::map<Subject, std::shared_ptr<Job>> jobs_;
 };
 

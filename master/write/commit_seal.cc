@@ -63,7 +63,7 @@ Result<CommitSeal::Before> CommitSeal::CheckReserved(const proto::CommitSealRequ
                      std::to_string(file->inode.chunk_count()) + " by now");
   }
   PICKET_TRY(names_.snapshots().CheckMayOpen(writer.inode));
-  PICKET_TRY(QuotaLimits(names_).CheckGrowth(*file));
+  PICKET_TRY(QuotaLimits(names_).CheckNewChunk(*file, 0));
   PICKET_TRY(CheckPut(request, *record));
   return Before{std::move(*record), false, true};
 }

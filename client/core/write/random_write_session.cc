@@ -51,6 +51,11 @@ Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self
   if (!file.error && LosesSession(error.code)) {
     error = co_await ExplainLoss(&self->env_, file.master, file.inode(), file.generation(), std::move(error));
   }
+  if (!file.error && error.code == Code::kQuotaExceeded && co_await self->Finish()) {
+    // What was written stays, and the next writer does not have to wait for the lease.
+    file.keeper->Remove(file.inode(), file.generation());
+    self->file_.closed.reset();
+  }
   self->GiveUp(std::move(error));
   co_return Fail(*file.error);
 }
@@ -102,10 +107,13 @@ Task<Status> RandomWriteSession::Open(uint64_t index) {
   if (others > 0 && !std::exchange(watched_, true)) env_.Spawn(WatchAges(&env_, weak_from_this()));
   RandomWriteChunk& chunk = chunks_.emplace_back(env_, file_, index);
   Status begun = co_await chunk.Begin(there);
-  if (begun || begun.error().code != Code::kConflict || others == 0) co_return begun;
-  // A master of an older release allows one.
-  PICKET_CO_TRY(co_await SealFirst(others));
-  co_return co_await chunk.Begin(there);
+  if (!begun && begun.error().code == Code::kConflict && others > 0) {
+    // A master of an older release allows one.
+    PICKET_CO_TRY(co_await SealFirst(others));
+    begun = co_await chunk.Begin(there);
+  }
+  if (!begun && begun.error().code == Code::kQuotaExceeded) chunks_.pop_back();
+  co_return begun;
 }
 
 Task<Status> RandomWriteSession::SealFirst(size_t count) {

@@ -66,6 +66,20 @@ class DebianClients(GatewayTest):
         done = rclone.run("copy", self.make_file("large", 3 * CHUNK), rclone.remote + "/limited", code=1)
         self.assertIn(b"QuotaExceededException", done.stderr)
 
+    def test_a_quota_does_not_stop_a_stream_within_a_block(self) -> None:
+        """The first flush alone exceeds the quota. Only the refusal of the next block can name the cause."""
+        self.cluster.ok("mkdir", "/tiny")
+        self.cluster.ok("quota", "set", "--bytes=1", "/tiny")
+        command = ["/usr/bin/hdfs", "put", "-", "/tiny/f"]
+        environment = {**ENVIRONMENT, **HdfsCli(self.hdfs).variables}
+        put = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment)
+        with background(put):
+            put.stdin.write(bytes(100_000))
+            put.stdin.flush()
+            eventually(lambda: self.cluster.run("cat", "/tiny/f").raw, "the first packet is stored")
+            put.communicate(bytes(2 * CHUNK), timeout=COMMAND_SECONDS_MAX)  # `put -` reports no failed write
+        self.assertEqual(self.stat("/tiny/f")["length"], CHUNK)
+
     def test_checksums(self) -> None:
         curl = Curl(self.http)
         for size in (0, 513, 2 * CHUNK + 700):

@@ -5,7 +5,7 @@ import signal
 import subprocess
 from typing import Any
 
-from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, MIB, Cluster, background, freeze, main
+from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, MIB, Cluster, background, eventually, freeze, main
 from security.secure_case import QUICK, SecureTest
 
 EXIT_FENCED = 5
@@ -49,6 +49,97 @@ class Isolation(SecureTest):
         self.refused(bob.run("mkdir", "q/d"), "snapshots retain 1", code=EXIT_FAILURE)
         bob.ok("snapshot", "rm", "q", "s")
         bob.ok("put", local, "q/f")
+
+    def limited(self, path: str, size: str) -> None:
+        self.cluster.ok("mkdir", "-p", path)
+        self.cluster.ok("quota", "set", f"--bytes={size}", path)
+
+    def used(self, path: str) -> int:
+        return self.cluster.ok("quota", "ls", path, "--json").json["quotas"][0]["bytes"]
+
+    def over_quota(self, *arguments: str, stdin: bytes = b"", cause: str = "in use") -> None:
+        self.refused(self.cluster.run(*arguments, stdin=stdin), "QUOTA_EXCEEDED", cause, code=EXIT_FAILURE)
+
+    def test_a_quota_counts_what_moved_out_from_under_a_snapshot(self) -> None:
+        ok = self.cluster.ok
+        self.limited("/out/q", "1000")
+        ok("mkdir", "/out/q/d")
+        for path in "/out/q/f", "/out/q/d/g":
+            ok("put", "-", path, stdin=bytes(500))
+        ok("snapshot", "create", "/out/q", "s")
+        for source, target in ("/out/q", "/out"), ("/out", "/out/q"), ("/out/q", "/out"):
+            ok("mv", f"{source}/f", f"{source}/d", target)
+            self.assertEqual(self.used("/out/q"), 1000)
+        self.over_quota("put", "-", "/out/q/more", stdin=b"x", cause="snapshots retain")
+        ok("rm", "-skipTrash", "/out/f")
+        self.assertEqual(self.used("/out/q"), 1000)
+        self.limited("/out", "1M")
+        self.assertEqual(self.used("/out"), 1000)
+        ok("snapshot", "rm", "/out/q", "s")
+        ok("put", "-", "/out/q/more", stdin=bytes(1000))
+
+    def test_a_new_quota_counts_what_moved_out_before(self) -> None:
+        ok = self.cluster.ok
+        ok("mkdir", "-p", "/before/q")
+        ok("put", "-", "/before/q/f", stdin=bytes(500))
+        ok("snapshot", "create", "/before/q", "s")
+        ok("mv", "/before/q/f", "/before/f")
+        self.limited("/before/q", "1000")
+        eventually(lambda: self.used("/before/q") == 500, "the snapshot is counted")
+
+    def test_a_directory_brings_what_its_snapshot_shows_into_a_quota(self) -> None:
+        ok = self.cluster.ok
+        self.limited("/in/q", "1000")
+        for name, removal in (("moved", ("mv", "/in/moved/f", "/in/f")), ("trashed", ("rm", "/in/trashed/f")),
+                              ("deleted", ("rm", "-skipTrash", "/in/deleted/f"))):
+            ok("mkdir", f"/in/{name}")
+            ok("put", "-", f"/in/{name}/f", stdin=bytes(1001))
+            ok("snapshot", "create", f"/in/{name}", "s")
+            ok(*removal)
+            self.over_quota("mv", f"/in/{name}", "/in/q")
+        self.limited("/in/q", "1001")
+        ok("mv", "/in/moved", "/in/q")
+        self.assertEqual(self.used("/in/q"), 1001)
+
+    def test_unsharing_needs_quota_for_what_a_snapshot_retains(self) -> None:
+        ok = self.cluster.ok
+        self.limited("/shared/q", "1500")
+        ok("put", "-", "/shared/original", stdin=bytes(1000))
+        ok("cp", "/shared/original", "/shared/q/f")
+        ok("touch", "/shared/q/joined")
+        ok("snapshot", "create", "/shared/q", "s")
+        self.over_quota("write", "-", "/shared/q/f", stdin=b"x")
+        self.over_quota("concat", "/shared/q/joined", "/shared/q/f")
+        self.assertEqual(self.used("/shared/q"), 1000)
+        self.limited("/shared/q", "2000")
+        ok("write", "-", "/shared/q/f", stdin=b"x")
+        self.assertEqual(self.used("/shared/q"), 2000)
+
+    def test_a_quota_bounds_open_chunks_that_move_in_or_get_more_replicas(self) -> None:
+        ok = self.cluster.ok
+        self.limited("/open/q", "1M")
+        ok("mkdir", "/open/d")
+        ok("attr", "set", "--chunk-size=1G", "/open/d")
+        for path in "/open/d/a", "/open/d/b":
+            writer = self.enterContext(background(self.cluster.start("appendToFile", "-", path, stdin=subprocess.PIPE)))
+            writer.stdin.write(b"x")
+            writer.stdin.flush()
+            eventually(lambda: self.cluster.run("cat", path).raw, "a chunk is open")
+        ok("setrep", "16", "/open/d/a")
+        self.over_quota("mv", "/open/d", "/open/q", cause="17 GiB")
+        ok("mv", "/open/d/b", "/open/q")
+        self.over_quota("mv", "/open/d/a", "/open/q", cause="17 GiB")
+        ok("setrep", "1", "/open/d/a")
+        ok("mv", "/open/d/a", "/open/q")
+        self.over_quota("setrep", "16", "/open/q/a", cause="17 GiB")
+
+    def test_a_writer_that_exceeds_a_quota_closes_its_file(self) -> None:
+        for command in "write", "appendToFile":
+            top = f"/closed-{command}"
+            self.limited(top, "1M")
+            self.cluster.ok("put", "--chunk-size=1M", "-", f"{top}/f", stdin=b"x")
+            self.over_quota(command, "-", f"{top}/f", stdin=bytes(MIB + 1000))
+            self.cluster.ok("truncate", "-w", str(MIB - 1), f"{top}/f")  # another client needs the lease for this
 
     def test_a_restore_creates_parents_as_they_were(self) -> None:
         cy = self.user("cy")
