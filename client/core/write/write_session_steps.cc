@@ -19,6 +19,16 @@ Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
       if (!done) {
         Error error = std::move(done).error();
         if (LosesSession(error.code)) error = co_await self->Explained(std::move(error));
+        if (error.code == Code::kQuotaExceeded && !self->ended_ && !self->opened_.created && !self->adopted()) {
+          // What was appended stays, and the next writer does not have to wait for the lease.
+          proto::CloseRequest close;
+          self->Sign(&close);
+          self->finishing_ = true;
+          const auto closed = co_await self->master_->Mutate<proto::CloseResponse>(
+              proto::CLOSE, std::move(close), self->env_.Now() + self->options_.patience);
+          self->finishing_ = false;
+          if (closed) self->keeper_->Remove(InodeId(self->opened_.status.inode()), Generation(self->opened_.generation));
+        }
         self->GiveUp(std::move(error));
       }
     } else {
