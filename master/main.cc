@@ -42,6 +42,7 @@ struct EtcdSettings {
       const auto credentials = posix::LoadTlsFiles(ca, identity);
       if (!credentials) return Fail(credentials.error());
       connect = EtcdOverTls(*credentials);
+      trusted = credentials->trusted;
     }
     if (addresses.empty() || Into({}).etcd_tls || !HasSecurityState(dir)) return {};
     return Fail(Code::kInvalidArgument, "this cluster uses TLS, so its journal in etcd needs TLS too; set `etcd_ca` and "
@@ -52,6 +53,7 @@ struct EtcdSettings {
     group.etcd = endpoints;
     group.connect = connect;
     group.etcd_tls = !identity.empty();
+    group.etcd_ca = trusted;
     return group;
   }
 
@@ -61,6 +63,7 @@ struct EtcdSettings {
   std::string addresses;
   std::vector<Endpoint> endpoints;
   std::string ca;
+  std::string trusted;  // the content of `ca`
   std::string identity;
   KvFactory connect = ConnectEtcd;
 };

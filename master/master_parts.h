@@ -228,7 +228,8 @@ struct Master::Base {
             env, store,
             MetadataScrubber::Options{dir.Path("metadata_scrub"), o.metadata_scrub_period, o.metadata_scrub_bandwidth}),
         authority(env, security,
-                  {dir.Path(kSecurityDir), secret.cluster, Advertised(o, o.listen.port), o.certificate_lifetime}) {}
+                  {dir.Path(kSecurityDir), secret.cluster, Advertised(o, o.listen.port), o.certificate_lifetime,
+                   o.group.etcd_ca}) {}
 
   DataDir dir;
   ClusterSecret secret;

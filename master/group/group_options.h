@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "common/env/kv.h"
@@ -12,6 +13,7 @@ struct GroupOptions {
   std::vector<Endpoint> etcd;  // empty: a single master
   KvFactory connect;
   bool etcd_tls = false;          // `connect` uses TLS with a client certificate
+  std::string etcd_ca = {};       // PEM: what `connect` trusts
   Nanos lease_duration = 2s;      // a standby takes over when the journal has not changed for this long
   Nanos renew_deadline = 1500ms;  // the active master serves for this long after it sent its last confirmed write
   Nanos retry_period = 250ms;     // between two renewals of an idle master

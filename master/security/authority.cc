@@ -125,6 +125,14 @@ Result<pki::Authority> CertificateAuthority::WithKey(const proto::SecurityState:
 
 proto::Principal CertificateAuthority::Self() const { return MasterPrincipal(options_.address.ToString()); }
 
+Status CertificateAuthority::CheckApartFromEtcd(const pki::Authority& issuer) const {
+  if (options_.etcd_ca.empty()) return {};
+  const CaTrial trial(options_.cluster, env_.WallNanos());
+  if (!trial.Check(issuer, Self(), options_.etcd_ca, issuer.certificate + issuer.parents)) return {};
+  return Fail(Code::kInvalidArgument,
+              "it is the CA in `etcd_ca` or below it, so every user's certificate would give access to etcd");
+}
+
 Status CertificateAuthority::CheckNames(const proto::Principal& principal) const {
   if (view_.state().authorities().empty()) return {};
   const auto newest = WithKey(*view_.state().authorities().rbegin());

@@ -39,6 +39,7 @@ class CertificateAuthority {
     std::string cluster;
     Endpoint address;
     Nanos lifetime{};
+    std::string etcd_ca = {};  // PEM; empty unless this master reaches etcd over TLS
   };
   CertificateAuthority(Env& env, SecurityView& view, Options options)
       : env_(env), view_(view), options_(std::move(options)), saving_(env) {}
@@ -69,6 +70,8 @@ class CertificateAuthority {
   Result<pki::Authority> WithKey(const proto::SecurityState::Authority& entry) const;
   // kInvalidArgument if the name constraints of the newest CA exclude `principal`.
   Status CheckNames(const proto::Principal& principal) const;
+  // kInvalidArgument if etcd's CA vouches for the certificates of `issuer`, so that etcd would admit every user.
+  Status CheckApartFromEtcd(const pki::Authority& issuer) const;
   proto::Principal Self() const;
   const std::string& cluster() const { return options_.cluster; }
 

@@ -72,6 +72,9 @@ Task<Result<pki::Authority>> CaRotation::NextAuthority(std::vector<proto::Princi
     if (!usable) co_return Fail(UnusableAuthority(path, usable.error().message));
     co_await env_.Sleep(1ms);  // lets the master serve between trials
   }
+  if (const Status apart = authority_.CheckApartFromEtcd(next); !apart) {
+    co_return Fail(UnusableAuthority(path, apart.error().message));
+  }
   co_return next;
 }
 
@@ -203,6 +206,8 @@ Task<Status> CaRotation::Retire(bool force) {
   if (state.authorities_size() <= 1) co_return Status();
   state.mutable_authorities()->DeleteSubrange(0, 1);
   state.mutable_authorities(0)->clear_cross_certificate();
+  // A holder's list of trusted CAs changes only with a renewal.
+  state.mutable_authorities(0)->set_renewed_serial(authority_.NextSerial());
   state.clear_masters();  // those that run are recorded again
   co_return co_await options_.commit(std::move(state));
 }

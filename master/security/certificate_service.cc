@@ -15,6 +15,8 @@ constexpr size_t kMaxPrincipalName = 255;
 constexpr int kMaxNamesOfPrincipal = 256;
 constexpr int kMaxAddressesOfPrincipal = 16;
 constexpr int kCertificatesKept = 64;
+// Retiring a CA waits only for listed certificates, so those in use are dropped much later than renewed ones.
+constexpr int kUnrenewedCertificatesKept = 1000;
 
 Error Uninvited(std::string why) {
   return Error(Code::kPermissionDenied, std::move(why)).WithNextStep("ask an administrator for a new invitation");
@@ -170,7 +172,11 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
                      certificates.end());
   if (certificates.size() >= kCertificatesKept) {
     const auto renewed = std::ranges::find_if(certificates, &proto::Principal::Certificate::renewed);
-    certificates.erase(renewed != certificates.end() ? renewed : certificates.begin());
+    if (renewed != certificates.end()) {
+      certificates.erase(renewed);
+    } else if (certificates.size() >= kUnrenewedCertificatesKept) {
+      certificates.erase(certificates.begin());
+    }
   }
   *certificates.Add() = issued->record;
 

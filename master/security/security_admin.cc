@@ -90,6 +90,13 @@ Task<Status> SecurityAdmin::Begin() {
         LogLevel::kWarning,
         "TLS is offered but not required, so anybody can connect as any user; see 'picket admin security require'");
   }
+  for (const auto& entry : principals_.state().authorities()) {
+    const auto issuer = authority_.WithKey(entry);
+    if (const Status apart = issuer ? authority_.CheckApartFromEtcd(*issuer) : Status(); !apart) {
+      PICKET_LOG(env_, kWarning, "security: CA {} is unsafe: {}; give etcd a CA of its own", entry.id().substr(0, 16),
+                 apart.error().message);
+    }
+  }
   co_return Publish();
 }
 

@@ -215,6 +215,30 @@ class Expired(unittest.TestCase):
         self.assertEqual(site.admin.ok("cat", "/file").raw, b"kept")
 
 
+class Retirement(LockoutTest):
+    def test_clients_stop_trusting_the_retired_ca(self) -> None:
+        ann = self.user("ann")
+        trusted = pathlib.Path(ann.credentials, "ca.pem")
+        old = trusted.read_text()
+        self.security("rotate-ca")
+        ann.ok("ls", "/")
+        self.assertIn(old, trusted.read_text())
+        self.security("retire-ca")
+        self.await_holders("user ann")
+        ann.ok("ls", "/")
+        self.assertNotIn(old, trusted.read_text())
+        self.await_holders()
+
+    def test_it_waits_for_every_machine_of_a_user(self) -> None:
+        first, *others = (self.user("ann") for _ in range(66))
+        self.security("rotate-ca")
+        for machine in others:
+            machine.ok("ls", "/")
+        self.refused(self.cluster.run("admin", "security", "retire-ca"), "user ann", code=EXIT_CONFLICT)
+        first.ok("ls", "/")
+        self.security("retire-ca")
+
+
 @unittest.skipUnless(ETCD, "etcd is not installed (Debian: etcd-server)")
 class Standby(LockoutTest):
     cluster: SecureGroupCluster
@@ -247,6 +271,26 @@ class Standby(LockoutTest):
         shutil.copy(self.file("authority.pem", self.cluster.active()), self.file("authority.pem", name))
         self.cluster.up()
         self.fail_over(name, address)
+
+    def test_a_ca_that_etcd_trusts_is_refused_or_reported(self) -> None:
+        root = Ca("organisation")
+        below = Ca("picket", root, LEAVES_ONLY)
+        etcd_ca, = pathlib.Path(self.cluster.directory).rglob("etcd-ca.pem")
+        separate = etcd_ca.read_text()
+
+        def restart_with(trusted: str) -> None:
+            self.cluster.ok("dev", "down")
+            etcd_ca.write_text(trusted)
+            self.cluster.up()
+
+        restart_with(separate + root.chain)
+        for ca in (root, below):
+            self.refused(self.rotate(ca.pem, self.cluster.active()), "access to etcd", code=EXIT_USAGE)
+        restart_with(separate)
+        self.assertEqual(self.rotate(below.pem, self.cluster.active()).code, 0)
+        restart_with(separate + root.chain)
+        logs = pathlib.Path(self.cluster.directory).rglob("*.log")
+        self.assertTrue(any(b"access to etcd" in log.read_bytes() for log in logs))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 import unittest
+from typing import Callable
 
 from harness import CHUNKSERVER_PROGRAM, MASTER_PROGRAM, eventually, main
 from security.manual_site import Site
@@ -58,9 +59,10 @@ class Authority(unittest.TestCase):
                               capture_output=True)
         self.assertEqual(done.returncode, 0, done.stderr)
 
-    def restore(self) -> None:
+    def restore(self, after_backup: Callable[[], object] = lambda: None) -> None:
         site = self.site
         site.admin.ok("admin", "backup", site.path("backup"))
+        after_backup()
         site.stop("master")
         os.rename(site.path("master"), site.path("lost"))
         for name in os.listdir(site.path("backup")):
@@ -96,6 +98,18 @@ class Authority(unittest.TestCase):
         self.assertEqual(ann.ok("cat", "/file").raw, b"kept")
         self.assertIn("revoked", bob.run("ls", "/", code=EXIT_PERMISSION).err)
         self.user("carl").ok("ls", "/")
+
+    def test_a_restore_does_not_revive_a_used_invitation(self) -> None:
+        site = self.site
+        site.create()
+        ann, invitation = Person(site.directory), site.admin.ok("user", "add", "ann").raw
+        self.restore(after_backup=lambda: ann.ok("login", stdin=invitation))
+        os.makedirs(site.path("master", "security"), exist_ok=True)
+        shutil.copy(site.path("lost", "security", "authority.pem"), site.path("master", "security"))
+        site.start("master")
+        site.await_master()
+        self.assertIn("withdrawn", Person(site.directory).run("login", stdin=invitation, code=EXIT_PERMISSION).err)
+        ann.ok("whoami")
 
     def test_a_backup_from_before_a_rotation_is_restored_with_todays_key(self) -> None:
         site = self.site
