@@ -76,7 +76,9 @@ std::string_view TrimSpace(std::string_view text) {
 }
 
 std::vector<std::string> SplitNameList(std::string_view text) {
-  std::vector<std::string> names = SplitAtAny(text, ",\r\n");
+  text = TrimSpace(text);
+  if (text.size() > 2 && text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
+  std::vector<std::string> names = SplitAtAny(text, ",;\r\n");
   for (std::string& name : names) {
     const bool quoted = name.size() > 2 && name.front() == name.back() && (name.front() == '"' || name.front() == '\'');
     if (quoted) name = name.substr(1, name.size() - 2);

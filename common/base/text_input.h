@@ -13,9 +13,10 @@ std::string DecodeText(std::string_view bytes);
 // Without leading and trailing white space, which includes no-break spaces and byte order marks.
 std::string_view TrimSpace(std::string_view text);
 
-// The trimmed elements between commas or line breaks. A trailing comma is ignored; other empty elements are returned.
+// The trimmed elements between commas, semicolons or line breaks, also of an array in brackets. A trailing comma is
+// ignored; other empty elements are returned.
 std::vector<std::string> SplitNameList(std::string_view text);
-// The same for hosts and networks. Semicolons separate too, and so do spaces between words that all contain '.' or ':'.
+// The same for hosts and networks. No brackets are removed, and spaces separate words that all contain '.' or ':'.
 std::vector<std::string> SplitHostList(std::string_view text);
 
 // The PEM blocks of `text` in the strict form of RFC 7468, whatever their indentation and line breaks were. A damaged

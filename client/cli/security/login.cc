@@ -83,9 +83,9 @@ int RunLogin(Context& context, const std::vector<std::string>& args) {
     PrintIdentity(context, *identity);
   } else {
     if (!identity->warning.empty()) context.Warn("", identity->warning);
-    context.out.Print("Logged in to cluster {} at {} as {} {}; the credentials are in {}\n", identity->cluster_id,
-                      identity->master, identity->principal.role, context.out.Name(identity->principal.name),
-                      context.out.Name(identity->credentials));
+    context.out.Print("Logged in to cluster {}{} as {} {}; the credentials are in {}\n", identity->cluster_id,
+                      identity->master.empty() ? "" : " at " + identity->master, identity->principal.role,
+                      context.out.Name(identity->principal.name), context.out.Name(identity->credentials));
   }
   return context.Finish();
 }

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -19,6 +20,17 @@ bool SplitLists(const std::vector<std::string>& lists, std::vector<std::string> 
                 std::vector<std::string>* into) {
   for (const std::string& list : lists) std::ranges::move(split(list), std::back_inserter(*into));
   return std::ranges::none_of(*into, &std::string::empty);
+}
+
+// Decimal as `user ls` prints it, or 16 hex digits as OpenSSL and browsers do. 0 if it is neither.
+uint64_t ParseSerial(std::string_view typed) {
+  std::string text(TrimSpace(typed));
+  if (text.starts_with("serial=")) text.erase(0, text.find('=') + 1);
+  if (text.starts_with("0x")) return ParseHexId(text.substr(2)).value_or(0);
+  if (std::erase(text, ':') > 0 || text.size() == 16) return ParseHexId(text).value_or(0);
+  uint64_t serial = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), serial);
+  return error == std::errc() && end == text.data() + text.size() ? serial : 0;
 }
 
 void ListUsers(Context& context, const std::string& role, const std::string& name) {
@@ -74,7 +86,7 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> groups;
   std::vector<std::string> acts_for;
   std::vector<std::string> names;
-  std::optional<uint64_t> serial;
+  std::vector<std::string> serials;
   bool force = false;
   std::vector<std::string> words;
   Arguments arguments(context);
@@ -83,7 +95,7 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
       .Flag("--superuser", who.superuser, "With add: the user is a superuser; a host may act for superusers")
       .Texts("--acts-for", acts_for, "A,B", "With add --role host: the users for whom it may act, or * for all")
       .Texts("--names", names, "HOSTS", "With add --role host: the host names and IP addresses in its certificate")
-      .Number("--serial", serial, "With revoke: only this certificate")
+      .Texts("--serial", serials, "N", "With revoke: only this certificate")
       .Flag("--force", force, "With add and revoke: even if no superuser is left")
       .Words(words, {"add", "invite", "ls", "revoke"}, 2, "add, invite, ls or revoke, and a name")
       .Kinds([](size_t, const std::vector<std::string>&) { return WordKind::kText; });
@@ -111,13 +123,19 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
   if (who.role == "host" && verb == "add" && acts_for.empty()) {
     return context.UsageError("--role host: name the users for whom it may act, as --acts-for A,B or --acts-for '*'");
   }
-  if (serial == 0) return context.UsageError("--serial: give a certificate's number, as in picket user ls");
+  const uint64_t serial = serials.size() == 1 ? ParseSerial(serials.front()) : 0;
+  if (!serials.empty() && serial == 0) {
+    return context.UsageError("--serial: give one certificate's number, as in picket user ls");
+  }
+  if (verb == "add" && TrimSpace(who.name) != who.name) {
+    return context.UsageError("add: the name begins or ends with white space; remove that");
+  }
 
   const char* const login = who.role == "user" ? "picket login" : "picket login --out DIR";
   if (verb == "ls") {
     ListUsers(context, who.role, who.name);
   } else if (verb == "revoke") {
-    RevokePrincipal(context, who.role, who.name, serial.value_or(0), force);
+    RevokePrincipal(context, who.role, who.name, serial, force);
   } else if (verb == "add") {
     PrintInvitation(context, who.role, who.name, client::AddPrincipal(context.ClientOptions(), who, force), login);
   } else {

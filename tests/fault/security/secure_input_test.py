@@ -10,7 +10,7 @@ import textwrap
 from typing import Any, Callable
 
 from harness import CHUNKSERVER_PROGRAM, EXIT_USAGE, Result, background, main
-from security.operator_ca import TOOL_FAILED, Ca, master_tool
+from security.operator_ca import TOOL_FAILED, Ca, master_tool, openssl
 from security.secure_case import QUICK, SecureTest
 
 
@@ -133,6 +133,22 @@ class Input(SecureTest):
         self.cluster.ok("user", "add", "node", "--role=host", "--acts-for=a, b\nc", "--names=node; 127.0.0.1 [::1]")
         node, = self.cluster.ok("user", "ls", "node", "--json").json["users"]
         self.assertEqual((node["acts_for"], node["names"]), (["a", "b", "c"], ["node", "127.0.0.1", "::1"]))
+
+    def test_arrays_of_groups_and_names_with_stray_spaces(self) -> None:
+        for groups in ("a;b", "[a, b]", '["a", "b"]'):
+            self.cluster.ok("user", "add", "eve", "--groups", groups)
+            self.assertEqual(self.cluster.ok("user", "ls", "eve", "--json").json["users"][0]["groups"], ["a", "b"])
+        self.refused(self.cluster.run("user", "add", "eve "), "white space", code=EXIT_USAGE)
+
+    def test_serials_as_openssl_prints_them(self) -> None:
+        for spell in (str, lambda line: line[7:], lambda line: "0x" + line[7:], lambda line: wrapped(line[7:], ":", 2)):
+            fay = self.user("fay")
+            line = openssl("x509", "-noout", "-serial", "-in", f"{fay.credentials}/identity.pem").strip()
+            for bad in ("", "0", "-1", line[:-1]):
+                self.cluster.run("user", "revoke", "fay", "--serial", bad, code=EXIT_USAGE)
+            fay.ok("ls", "/")
+            self.cluster.ok("user", "revoke", "fay", "--serial", spell(line))
+            self.refused(fay.run("ls", "/"), "revoked")
 
 
 if __name__ == "__main__":
