@@ -9,7 +9,6 @@
 #include "common/identity/data_dir.h"
 #include "master/database/meta_database.h"
 #include "master/master.h"
-#include "master/security/principals.h"
 #include "master/store/backup_format.h"
 #include "master/store/meta_log.h"
 #include "master/store/metadata_marker.h"
@@ -118,12 +117,9 @@ struct Filling {
 
   Status WriteRows() {
     MetaDatabase::Write write;
-    const std::string invitations = Principals::InvitationKey("");
     std::string_view left = rows;
     for (std::string_view key, value; !left.empty();) {
       PICKET_TRY(BackupPages::TakeRow(&left, &key, &value));
-      // An invitation may have been used or withdrawn since the backup.
-      if (restored_at_ns && key.starts_with(invitations)) continue;
       write.Put(key, value);
     }
     return database->Commit(write, /*sync=*/false);

@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -55,6 +56,12 @@ Status CheckPrincipal(const proto::Principal& principal) {
                 "'" + Printable(principal.name()) + "' is not a chunkserver's id of 16 hex digits");
   }
   return {};
+}
+
+Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret) {
+  const auto timeline = store.Get(keys::Counter(keys::kRestoredTimeline));
+  if (!timeline) return Fail(timeline.error());
+  return Principals::InvitationKey(timeline->value_or("") + pki::Sha256(secret));
 }
 
 Result<std::vector<std::pair<std::string, proto::InvitationRow>>> ReadInvitations(MetaStore& store) {
@@ -107,8 +114,9 @@ Result<proto::Principal> CertificateService::Chunkserver(const proto::Certificat
 }
 
 Result<proto::Principal> CertificateService::Invited(const proto::CertificateRequest& request, Batch* batch) {
-  const std::string key = Principals::InvitationKey(pki::Sha256(request.secret()));
-  auto found = store_.GetAs<proto::InvitationRow>(key);
+  const auto key = InvitationKeyFor(store_, request.secret());
+  if (!key) return Fail(key.error());
+  auto found = store_.GetAs<proto::InvitationRow>(*key);
   if (!found) return Fail(found.error());
   proto::InvitationRow row = found->value_or(proto::InvitationRow());
   if (row.expires_ns() == 0 || (row.expires_ns() <= env_.WallNanos() && !PICKET_MUTANT(invitation_expires))) {
@@ -128,7 +136,7 @@ Result<proto::Principal> CertificateService::Invited(const proto::CertificateReq
     row.set_name(request.name());
   }
   row.set_used_by(request.public_key());
-  batch->Put(key, row);
+  batch->Put(*key, row);
   if (row.role() == proto::Principal::CHUNKSERVER) return Chunkserver(request);
   const proto::Principal* const principal = principals_.Find(RoleOf(row.role()), row.name());
   if (principal == nullptr || principal->revoked())

@@ -9,6 +9,9 @@ namespace picket {
 
 // kInvalidArgument unless the name, groups, users and addresses are within their limits.
 Status CheckPrincipal(const proto::Principal& principal);
+// The key of the invitation with this secret. It changes with a restore, after which the rows cannot tell which
+// invitations have been used or withdrawn.
+Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret);
 // The rows of invitations, by key.
 Result<std::vector<std::pair<std::string, proto::InvitationRow>>> ReadInvitations(MetaStore& store);
 

@@ -151,7 +151,9 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
   row.set_role(wanted.role());
   row.set_name(wanted.name());
   row.set_expires_ns(env_.WallNanos() + kInvitationLifetime.count());
-  batch.Put(Principals::InvitationKey(pki::Sha256(invitation.secret())), row);
+  const auto key = InvitationKeyFor(store_, invitation.secret());
+  if (!key) co_return Fail(key.error());
+  batch.Put(*key, row);
   PICKET_CO_TRY(co_await Commit(std::move(batch), changed, std::nullopt));
   response->set_invitation(FormatInvitation(invitation));
   if (const auto* const now = principals_.Find(RoleOf(wanted.role()), wanted.name()))
