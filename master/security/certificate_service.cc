@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -15,6 +16,8 @@ constexpr size_t kMaxPrincipalName = 255;
 constexpr int kMaxNamesOfPrincipal = 256;
 constexpr int kMaxAddressesOfPrincipal = 16;
 constexpr int kCertificatesKept = 64;
+// Retiring a CA waits only for listed certificates, so those in use are dropped much later than renewed ones.
+constexpr int kUnrenewedCertificatesKept = 1000;
 
 Error Uninvited(std::string why) {
   return Error(Code::kPermissionDenied, std::move(why)).WithNextStep("ask an administrator for a new invitation");
@@ -53,6 +56,12 @@ Status CheckPrincipal(const proto::Principal& principal) {
                 "'" + Printable(principal.name()) + "' is not a chunkserver's id of 16 hex digits");
   }
   return {};
+}
+
+Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret) {
+  const auto timeline = store.Get(keys::Counter(keys::kRestoredTimeline));
+  if (!timeline) return Fail(timeline.error());
+  return Principals::InvitationKey(timeline->value_or("") + pki::Sha256(secret));
 }
 
 Result<std::vector<std::pair<std::string, proto::InvitationRow>>> ReadInvitations(MetaStore& store) {
@@ -105,8 +114,9 @@ Result<proto::Principal> CertificateService::Chunkserver(const proto::Certificat
 }
 
 Result<proto::Principal> CertificateService::Invited(const proto::CertificateRequest& request, Batch* batch) {
-  const std::string key = Principals::InvitationKey(pki::Sha256(request.secret()));
-  auto found = store_.GetAs<proto::InvitationRow>(key);
+  const auto key = InvitationKeyFor(store_, request.secret());
+  if (!key) return Fail(key.error());
+  auto found = store_.GetAs<proto::InvitationRow>(*key);
   if (!found) return Fail(found.error());
   proto::InvitationRow row = found->value_or(proto::InvitationRow());
   if (row.expires_ns() == 0 || (row.expires_ns() <= env_.WallNanos() && !PICKET_MUTANT(invitation_expires))) {
@@ -126,7 +136,7 @@ Result<proto::Principal> CertificateService::Invited(const proto::CertificateReq
     row.set_name(request.name());
   }
   row.set_used_by(request.public_key());
-  batch->Put(key, row);
+  batch->Put(*key, row);
   if (row.role() == proto::Principal::CHUNKSERVER) return Chunkserver(request);
   const proto::Principal* const principal = principals_.Find(RoleOf(row.role()), row.name());
   if (principal == nullptr || principal->revoked())
@@ -170,7 +180,11 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
                      certificates.end());
   if (certificates.size() >= kCertificatesKept) {
     const auto renewed = std::ranges::find_if(certificates, &proto::Principal::Certificate::renewed);
-    certificates.erase(renewed != certificates.end() ? renewed : certificates.begin());
+    if (renewed != certificates.end()) {
+      certificates.erase(renewed);
+    } else if (certificates.size() >= kUnrenewedCertificatesKept) {
+      certificates.erase(certificates.begin());
+    }
   }
   *certificates.Add() = issued->record;
 
