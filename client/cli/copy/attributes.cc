@@ -25,7 +25,9 @@ AppliedAttributes ApplyAttributes(AttributeTarget& target, const Attributes& wan
   if (new_owner) applied.owner = target.SetOwner(wanted.owner);
   const bool has_owner = new_owner ? applied.owner.has_value() : wanted.owner == initial.owner;
   const bool has_group = new_group ? applied.group.has_value() : wanted.group == initial.group;
-  set_mode((has_owner && has_group) || PICKET_MUTANT(copy_set_id) ? wanted.mode : wanted.mode & ~privileges);
+  // The source's group bits were not meant for the group that the copy has instead.
+  const uint32_t safe = applied.group ? wanted.mode & ~privileges : ModeForAnyGroup(wanted.mode);
+  set_mode((has_owner && has_group) || PICKET_MUTANT(copy_set_id) ? wanted.mode : safe);
   if (preserved.time && wanted.mtime_ns != initial.mtime_ns) {
     if (auto timed = target.SetTime(wanted.mtime_ns); !timed) applied.mode_and_time = timed;
   }

@@ -28,8 +28,8 @@ client::Result<> Preserver::Apply(AttributeTarget& target, const std::string& pa
     result = {};
     if (warned_.exchange(true)) return;
     context_.Warn(path, fmt::format("you may not set the {} '{}'; this and other such copies keep the owner or group "
-                                    "that they were created with",
-                                    what, name));
+                                    "that they were created with{}",
+                                    what, name, what == "group" ? ", and that group gets no more than others" : ""));
   };
   if (!applied.mode_and_time) return applied.mode_and_time;
   // A user's names in the store and on this machine may differ.

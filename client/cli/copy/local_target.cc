@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <tuple>
 #include <utility>
 
 #include "client/cli/copy/accounts.h"
@@ -112,10 +113,11 @@ client::Result<> InheritLocalAttributes(int fd, const std::string& path, bool pe
   struct stat old{};
   if (lstat(path.c_str(), &old) != 0 || !S_ISREG(old.st_mode)) return {};
   if (auto copied = CopyUserXattrs(path, fd); !copied || !permissions) return copied;
-  uint32_t mode = old.st_mode & 07777;
+  // Whoever could write the source must not get a set-ID program from that.
+  uint32_t mode = old.st_mode & (kStickyBit | 0777);
   const bool has_group = fchown(fd, kUnchangedId, old.st_gid) == 0;
   if (!has_group) mode = ModeForAnyGroup(mode);
-  if (fchown(fd, old.st_uid, kUnchangedId) != 0) mode &= ~kSetIdBits;
+  std::ignore = fchown(fd, old.st_uid, kUnchangedId);  // only root may give a file away
   // With an ACL, the mode's group bits are its mask (acl(5)), so they are right only together with the same ACL.
   if (lgetxattr(path.c_str(), kAclAttribute, nullptr, 0) <= 0) {
     fremovexattr(fd, kAclAttribute);

@@ -19,7 +19,7 @@ client::Result<std::unique_ptr<AttributeTarget>> OpenLocalTarget(const std::stri
 client::Result<PendingFile> BeginLocalCopy(const std::string& path, uint32_t new_mode);
 
 // If `path` is a regular file, gives `fd` its user attributes, and with `permissions` its owner, group, mode and ACL.
-// If the group cannot be kept, the new one gets no more rights than the others.
+// Set-ID bits are not kept. If the group cannot be kept, the new one gets no more rights than the others.
 client::Result<> InheritLocalAttributes(int fd, const std::string& path, bool permissions);
 
 }  // namespace picket::cli

@@ -123,7 +123,7 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
       if (!preserved.mode) *create.mode &= old->mode | 0700;
       continue;
     }
-    if (!preserved.mode) create.mode = preserved.owner ? old->mode & ~kSetIdBits : old->mode;
+    if (!preserved.mode) create.mode = old->mode & ~kSetIdBits;
     // An owner who is about to lose the file must not see the new content.
     create.keep_attributes = !preserved.owner || old->owner == files[indices[k]]->owner || old->owner == client.user();
   }

@@ -111,6 +111,11 @@ class TreeSync {
     return status ? RemoteEntry(*status) : TreeEntry{.item = {path, ""}, .error = status.error()};
   }
 
+  // Local files have no trash, so what is written to an obsolete tree during the copy must keep it from being deleted.
+  uint64_t IdentityOf(const TreeEntry& entry) const {
+    return upload_ || options_.dry_run ? entry.identity : LocalTreeFingerprint(entry.item.source);
+  }
+
   DifferenceOptions Differences() {
     const ListTree local = [this](const std::string& path) { return ListLocalEntries(path, options_.preserve); };
     const ListTree remote = [this](const std::string& path) { return ListRemoteEntries(client_, path); };
@@ -122,10 +127,10 @@ class TreeSync {
     differences.obsolete = [this](const TreeEntry& entry) {
       // The store's trash is left out of the source, which is no reason to delete a local copy of it.
       if (whole_store_ && entry.item.source == JoinPath(root_, ".Trash")) return;
-      removals_.Add(entry.item.source, entry.identity);
+      removals_.Add(entry.item.source, IdentityOf(entry));
     };
     differences.replaced = [this](const TreeEntry& entry) {
-      if (!options_.dry_run) return removals_.AddReplaced(entry.item.source, entry.identity);
+      if (!options_.dry_run) return removals_.AddReplaced(entry.item.source, IdentityOf(entry));
       removals_.Add(entry.item.source, entry.identity);
       return entry.item.source;
     };
@@ -276,8 +281,12 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
   AddRecursive(arguments);
   // Parse replaces a file: URI by its path, so the first answer is kept.
   std::optional<size_t> local;
-  arguments.Kinds([&local](size_t index, const std::vector<std::string>& words) {
-    if (!local) local = LocalSide(words);
+  bool bare_root = false;
+  arguments.Kinds([&local, &bare_root](size_t index, const std::vector<std::string>& words) {
+    if (!local) {
+      local = LocalSide(words);
+      bare_root = local == 0U && words[1].find_first_not_of('/') == std::string::npos;
+    }
     if (!local) return WordKind::kText;
     return index == *local ? WordKind::kLocalPath : WordKind::kRemotePath;
   });
@@ -291,6 +300,12 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
   if (options.remove && !upload && IsLocalRoot(paths[1])) {
     return context.UsageError(fmt::format(
         "{} is the root directory of this machine, where --delete is refused; name a directory below it", paths[1]));
+  }
+  // "/$UNSET" must not empty the store.
+  if (options.remove && bare_root) {
+    return context.UsageError(
+        "/ is the root directory of the store; name a directory below it, or write picket:/// to use --delete on the "
+        "whole store");
   }
   client::Client* client = upload && !options.dry_run ? context.ConnectForWriting() : context.Connect();
   if (client != nullptr) TreeSync(context, *client, options, upload).Run(paths[0], paths[1]);

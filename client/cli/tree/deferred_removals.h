@@ -19,7 +19,7 @@ namespace picket::cli {
 
 // The destination. What is missing counts as removed.
 struct RemovalSteps {
-  // Removes a tree. kConflict if its root has another TreeEntry::identity by now.
+  // Removes a tree. kConflict if it has another identity by now.
   std::function<client::Result<>(const std::string& path, uint64_t identity)> remove;
   // Removes a temporary tree for good.
   std::function<client::Result<>(const std::string& path)> discard = {};

@@ -110,7 +110,7 @@ class DifferenceWalker {
 TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners) {
   const auto status = StatLocal(path, follow_symlink);
   if (!status) return {.item = {path, ""}, .error = status.error()};
-  TreeEntry entry{.item = ItemOf(*status, path, "", owners), .identity = status->identity.second};
+  TreeEntry entry{.item = ItemOf(*status, path, "", owners)};
   if (status->type == LocalStatus::Type::kSymlink) entry.other_type = "a symbolic link";
   if (status->type == LocalStatus::Type::kSpecial) entry.other_type = status->type_name;
   return entry;

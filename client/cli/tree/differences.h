@@ -23,7 +23,7 @@ struct TreeEntry {
   const char* other_type = nullptr;         // it is neither: "a symbolic link", …
   bool open = false;                        // being written, so its length says nothing
   std::optional<client::Error> error = {};  // nothing but its name is known
-  uint64_t identity = 0;                    // the local inode number, or the revision of its creation
+  uint64_t identity = 0;                    // in the store, the revision of its creation
 };
 
 // In the order of names.

@@ -2,14 +2,17 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/cli/copy/local_file.h"
@@ -23,11 +26,22 @@ int OpenSubdirectory(int parent, const std::string& name) {
   return openat(parent, name.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
+client::Result<> NotDeleted(const std::string& reason, std::string next_step) {
+  return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
+                                       .code = "CONFLICT",
+                                       .message = "not deleted, because " + reason,
+                                       .next_step = std::move(next_step)});
+}
+
 // `path` is for messages.
 client::Result<> RemoveAt(int parent, const std::string& name, const std::string& path) {
   const auto failed = [&path] { return std::unexpected(LocalError(errno, path)); };
   if (unlinkat(parent, name.c_str(), 0) == 0 || errno == ENOENT) return {};
   if (errno != EISDIR) return failed();
+  // Trying this first finds a mount point, also of a bind mount, before anything in it is deleted.
+  if (unlinkat(parent, name.c_str(), AT_REMOVEDIR) == 0) return {};
+  if (errno == EBUSY) return NotDeleted(path + " is a mount point", "unmount it, or leave out --delete");
+  if (errno != ENOTEMPTY && errno != EEXIST) return failed();
   const int fd = OpenSubdirectory(parent, name);
   if (fd < 0) return failed();
   const std::unique_ptr<DIR, int (*)(DIR*)> directory(fdopendir(fd), closedir);
@@ -69,15 +83,26 @@ client::Result<> RemoveLocalBelow(const std::string& root, const std::string& pa
 
 }  // namespace
 
+uint64_t LocalTreeFingerprint(const std::string& path) {
+  const auto status = StatLocal(path, /*follow_symlink=*/false);
+  if (!status) return 0;
+  const auto hash = [](const std::string& text) { return std::hash<std::string>()(text) | 1; };
+  // The change time is left out, because deleting one hard link changes it for the others.
+  uint64_t sum = hash(fmt::format("{} {} {}", status->identity.second, status->length, status->mtime_ns));
+  if (status->type != LocalStatus::Type::kDirectory || Interrupted()) return sum;
+  for (const std::string& name : ListLocal(path).value_or(std::vector<std::string>())) {
+    sum = hash(fmt::format("{} {} {}", sum, LocalTreeFingerprint(JoinPath(path, name)), name));
+  }
+  return sum;
+}
+
 RemovalSteps LocalRemovalSteps(Context& context, const std::string& root) {
   const auto changed = std::make_shared<std::set<std::string>>();
   RemovalSteps steps;
   steps.remove = [root, changed](const std::string& path, uint64_t identity) -> client::Result<> {
-    if (const auto now = StatLocal(path, /*follow_symlink=*/false); now && now->identity.second != identity) {
-      return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
-                                           .code = "CONFLICT",
-                                           .message = "not deleted, because it was replaced during the copy",
-                                           .next_step = "run the command again"});
+    if (const uint64_t now = LocalTreeFingerprint(path); now != 0 && now != identity) {
+      if (Interrupted()) return NotDeleted("of the signal", "run the command again");
+      return NotDeleted("it changed during the copy", "move away what you want to keep, and run the command again");
     }
     changed->insert(ParentPath(path));
     return RemoveLocalBelow(root, path);

@@ -242,6 +242,18 @@ Task<Result<proto::FileStatus>> Upload(WebCall& call, CreateFileOptions options)
   co_return closed;
 }
 
+// The default mode would publish a file that not everybody may read, so such a file passes its attributes on.
+Task<Status> KeepPrivate(WebCall& call, CreateFileOptions* options) {
+  proto::FileStatus old;
+  const Status found = co_await Stat(call.actor, &old);
+  if (!found) co_return found.error().code == Code::kNotFound ? Status() : found;
+  if (old.type() == proto::REGULAR && (old.mode() & 0044) != 0044) {
+    options->mode = old.mode() & 0777;
+    options->keep_attributes = true;
+  }
+  co_return Status();
+}
+
 Task<Status> CreateOp(WebCall& call) {
   PICKET_CO_TRY(CheckPlainBody(call));
   if (call.url.Number("offset", 0, 0) != 0) {
@@ -260,6 +272,7 @@ Task<Status> CreateOp(WebCall& call) {
   PICKET_CO_TRY(call.url.problem());
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
+  if (options.overwrite && !call.url.Has("permission")) PICKET_CO_TRY(co_await KeepPrivate(call, &options));
   const auto created = co_await Upload(call, std::move(options));
   if (!created) co_return Fail(created.error());
   const proto::GatewayInfo& self = call.actor.context.roster.self();

@@ -11,7 +11,7 @@ import struct
 import unittest
 
 from copy_fixture import IS_ROOT, ME, ORDINARY, CopyTest, contents, local_state
-from harness import EXIT_CONFLICT, EXIT_PARTIAL, EXIT_USAGE, MIB, eventually, main
+from harness import EXIT_CONFLICT, EXIT_PARTIAL, EXIT_USAGE, MIB, PICKET, background, eventually, main
 
 needs_root = unittest.skipUnless(IS_ROOT, "needs root")
 
@@ -49,6 +49,40 @@ class Safety(SafetyTest):
         for root in ("/", "//", "/usr/..", "file:///", "file:/%2e", "./link", "../" * 30):
             said = self.picket("sync", "--dry-run", "--delete", f"picket:{self.remote}", root, code=EXIT_USAGE)
             self.assertIn("root directory", said)
+        for root in ("/", "//"):
+            self.assertIn("root directory", self.picket("sync", "--dry-run", "--delete", ".", root, code=EXIT_USAGE))
+        (self.local / "empty").mkdir()
+        self.assertIn(f"delete {self.remote}\n", self.picket("sync", "--dry-run", "--delete", "./empty", "picket:///"))
+
+    def test_what_is_written_during_the_copy_is_not_deleted(self) -> None:
+        # The copy is slow until the rule is removed.
+        copied = {f"z{i}": b"x" for i in range(200)}
+        for name in ("m/a/deep/old", "m/b/f", "m/c", "m/d/f", *(f"s/{each}" for each in copied)):
+            self.write(name)
+        os.link(self.local / "m/d/f", self.local / "m/e")
+        self.picket("sync", "./s", self.top)
+        with background(self.start(PICKET, "sync", "--delete", self.top, "./m",
+                                   rule="write */.picket-get-* delay:500")) as process:
+            hits = self.local / "rules.hits"
+            eventually(lambda: hits.exists() and hits.stat().st_size, "the copy has begun")
+            for name in ("m/a/deep/new", "m/b/f", "m/c"):
+                self.write(name, b"new")
+            (self.local / "rules").write_text("")
+            said = process.communicate(timeout=180)[0]
+        self.assertEqual((process.returncode, said.count("changed during the copy")), (EXIT_PARTIAL, 3), said)
+        self.assertEqual(contents(self.local / "m"),
+                         {"a/deep/old": b"x", "a/deep/new": b"new", "b/f": b"new", "c": b"new"} | copied)
+
+    @needs_root
+    def test_a_mounted_file_system_is_not_emptied(self) -> None:
+        self.picket("sync", self.write("s/f").parent.as_uri(), self.top)
+        kept = self.write("disk/f")
+        (self.local / "m/old/mount").mkdir(parents=True)
+        mounted = ("unshare", "--mount", "sh", "-c", 'mount --bind disk m/old/mount && exec "$@"', "sh")
+        if self.execute(*mounted, "true")[0] != 0:
+            self.skipTest("needs a mount namespace")
+        code, said = self.execute(*mounted, PICKET, "sync", "--delete", self.top, "./m")
+        self.assertEqual((code, "is a mount point" in said, kept.exists()), (EXIT_PARTIAL, True, True), said)
 
     def test_nothing_is_deleted_or_replaced_after_an_error(self) -> None:
         for name in ("s/old", "s/to-file/f", "s/to-directory", "new/to-file", "new/to-directory/f", "new/unreadable"):
@@ -104,6 +138,46 @@ class Safety(SafetyTest):
                 self.assertFalse(peer.recv(4096).startswith(b"HTTP/1.1 2"))
         eventually(lambda: self.top not in self.cluster.ok("lease", "ls").out, "the uploads are abandoned")
         self.assertEqual(self.cluster.ok("cat", self.top).out, "old")
+
+    def test_a_webhdfs_overwrite_keeps_a_file_private(self) -> None:
+        self.picket("put", self.write("s"), self.top)
+        self.picket("chgrp", "team", self.top)
+        address = self.cluster.status()["webhdfs"].removeprefix("http://")
+        url = f"/webhdfs/v1{self.top}?user.name={ME.pw_name}&op=CREATE&overwrite=true&datanode=true"
+        for old, size, parameter, expected in (("600", 1, "", "600 team"), ("640", 2 * MIB, "", "640 team"),
+                                               ("600", 1, "&permission=664", "664 "), ("755", 1, "", "644 ")):
+            self.picket("chmod", old, self.top)
+            connection = http.client.HTTPConnection(address, timeout=60)
+            self.addCleanup(connection.close)
+            connection.request("PUT", url + parameter, bytes(size))
+            self.assertEqual(connection.getresponse().status, 201)
+            self.assertIn(f"{size} {expected}", self.picket("stat", "%b %a %g", self.top))
+
+    def test_new_content_does_not_inherit_set_id_bits(self) -> None:
+        self.picket("put", self.write("s"), self.top)
+        for args in (["get", "-f"], ["sync"], ["getmerge"]):
+            self.write("program", b"old", 0o6755)
+            self.picket(*args, self.top, "./program")
+            self.assertEqual(self.mode("program"), 0o755, args)
+        self.picket("chmod", "6755", self.top)
+        self.picket("put", "-f", "s", self.top)
+        self.assertEqual(self.mode(self.top), 0o755)
+
+    @needs_root
+    def test_another_group_does_not_get_the_rights_of_the_source_group(self) -> None:
+        self.begin("other-group", ORDINARY)
+        modes = {"secret": 0o640, "shared": 0o664, "barred": 0o604}
+        for name, mode in modes.items():
+            os.chown(self.write(f"s/{name}", mode=mode), ORDINARY.pw_uid, 54321)
+        os.chown(self.local / "s", ORDINARY.pw_uid, 54321)
+        (self.local / "s").chmod(0o750)
+        top = f"{self.remote}/s"
+        self.cluster.ok("put", "-p", str(self.local / "s"), top)
+        for *command, target in (("put", "s", f"{top}1"), ("sync", "./s", f"{top}2"), ("sync", "./s", f"{top}2"),
+                                 ("cp", top, f"{top}3"), ("get", top, "./got1"), ("sync", top, "./got2")):
+            self.picket(command[0], "-p", command[1], target)
+            self.assertEqual([self.mode(target), *(self.mode(f"{target}/{name}") for name in modes)],
+                             [0o700, 0o600, 0o644, 0o600], command)
 
     @needs_root
     def test_set_id_bits_need_the_owner(self) -> None:
