@@ -65,7 +65,8 @@ class Readme(unittest.TestCase):
             self.assertEqual(script.count(command), 1, command)
             script = script.replace(command, replacement)
         output = self.shell(script + "picket-torture --list\n")
-        for expected in ("\nhello\n", "PICKET(1)", "is HEALTHY", "decommissioned", "holding picket1.", "Workloads:\n  sequential"):
+        for expected in ("\nhello\n", "PICKET(1)", "is HEALTHY", "decommissioned", "holding picket1.",
+                         "Workloads:\n  sequential"):
             self.assertIn(expected, output)
 
     def test_the_gateway_commands_that_the_quickstart_prints_succeed(self) -> None:
