@@ -10,19 +10,25 @@ import tempfile
 from programs import BUILD
 from scratch import uninterrupted
 
+USER = "picket-bench"  # no superuser, so the master checks its permissions
+
 
 class Cluster:
-    def __init__(self, picket, parent, chunkservers, gateways=0, build=BUILD, **settings):
-        """settings: master_lease="5s" is the master's setting `lease`. `build` has the picket-load for this cluster."""
+    def __init__(self, picket, parent, chunkservers, gateways=0, build=BUILD, user=USER, **settings):
+        """settings: master_lease="5s" is the master's setting `lease`. `build` has the picket-load for this cluster,
+        which runs as `user`; None is the superuser. Commands always run as the superuser."""
         self.build = build
+        self.user = user
         self._picket = picket
-        self.environment = dict(os.environ)
+        self.load_environment = self.environment = dict(os.environ)
         self._settings = [f"--set={key.replace('_', '.', 1)}={value}" for key, value in settings.items()]
         if gateways:
             self._settings.append(f"--gateways={gateways}")
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-bench-", dir=parent))
         try:
             self.start(chunkservers)
+            if user:
+                self.admit(user)
         except BaseException:
             self.__exit__()
             raise
@@ -53,7 +59,16 @@ class Cluster:
 
     def run(self, *words):
         environment = self.environment | {"PICKET_MASTER": self.master}
-        subprocess.run([self._picket, *words], check=True, capture_output=True, env=environment)
+        return subprocess.run([self._picket, *words], check=True, capture_output=True, env=environment).stdout
+
+    def admit(self, user):
+        self.run("chown", user, "/")
+
+    def mkdir(self, path):
+        """With its parents. It belongs to the user of the load."""
+        self.run("mkdir", "-p", path)
+        if self.user:
+            self.run("chown", self.user, path)
 
     def ask(self, *words):
         """What a command says, of --json."""

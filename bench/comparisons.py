@@ -6,8 +6,9 @@ from typing import Any
 
 import report
 import rows
-from cluster import Cluster
+from cluster import USER, Cluster
 from programs import BUILD
+from result import Result
 from runs import alternate, prepare
 
 Json = dict[str, Any]
@@ -20,32 +21,35 @@ MANY_STREAMS = rows.Bulk("write_64_streams", "write", "64 writers with a file ea
                          ("--no-sync", "--clients", "64"), ONE_STREAM.bytes, ONE_STREAM.name, cpu_ratio_max=1.3)
 
 
-def _cluster(parent: pathlib.Path, build: pathlib.Path = BUILD) -> Cluster:
+def _cluster(parent: pathlib.Path, build: pathlib.Path = BUILD, user: str | None = USER) -> Cluster:
     """Without a quarantine, so that the files of all rounds do not fill the disk."""
-    return Cluster(str(build / "client" / "cli" / "picket"), parent, 3, build=build, chunkserver_quarantine="0s")
+    return Cluster(str(build / "client" / "cli" / "picket"), parent, 3, build=build, user=user,
+                   chunkserver_quarantine="0s")
 
 
-def streams(parent: pathlib.Path, rounds: int) -> list[Json]:
+def streams(parent: pathlib.Path, rounds: int) -> list[Result]:
     with _cluster(parent) as cluster:
         prepare(cluster, [])
         pair = [(row.name, cluster, row) for row in (ONE_STREAM, MANY_STREAMS)]
         return [report.summarize(MANY_STREAMS, alternate("streams", rounds, [pair], delete=True))]
 
 
-def summarize_previous(row: rows.Bulk, runs: Runs) -> Json:
-    return dict(report.summarize(dataclasses.replace(
+def summarize_previous(row: rows.Bulk, runs: Runs) -> Result:
+    result: Result = report.summarize(dataclasses.replace(
         row, name=f"{row.name}_vs_previous", baseline=f"previous_{row.name}", guarantee="next to the earlier build",
-        cpu_ratio_max=1 + LOSS_MAX, speed_ratio_min=1 - LOSS_MAX), runs))
+        cpu_ratio_max=1 + LOSS_MAX, speed_ratio_min=1 - LOSS_MAX), runs)
+    return result
 
 
-def previous(parent: pathlib.Path, rounds: int, build: pathlib.Path, wanted: list[rows.Bulk]) -> list[Json]:
-    """Each side runs its own picket-load, and so its own client library.
+def previous(parent: pathlib.Path, rounds: int, build: pathlib.Path, wanted: list[rows.Bulk]) -> list[Result]:
+    """Each side runs its own picket-load, and so its own client library. Both run as the superuser, because a release's
+    picket-load cannot name another user.
 
     All rounds of a read row use one file, whose place in memory and on the disk affects them alike. So the rounds are
     run on two pairs of clusters, which write that file in opposite order."""
     runs: Runs = {}
     for step in (1, -1):
-        with _cluster(parent) as new, _cluster(parent, build) as old:
+        with _cluster(parent, user=None) as new, _cluster(parent, build, user=None) as old:
             for cluster in (new, old)[::step]:
                 prepare(cluster, wanted)
             pairs = [[(f"{row.name}_vs_previous", new, row), (f"previous_{row.name}", old, row)] for row in wanted]

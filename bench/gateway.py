@@ -14,6 +14,7 @@ import rows
 from cluster import Cluster
 from events import cpu_seconds, wait_until
 from programs import PICKET, ROOT, RUN_SECONDS_MAX, load, say
+from result import Result
 
 sys.path.append(str(ROOT / "tests/fault/hdfs"))
 
@@ -73,7 +74,8 @@ def java_client(cluster: Cluster) -> Iterator[JavaClient]:
     command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory, flags=()), cluster.hdfs]
     log = cluster.directory / "java.log"
     with log.open("w") as errors, subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True) as process:
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,
+            env=cluster.environment | {"HADOOP_USER_NAME": cluster.user}) as process:
         try:
             yield JavaClient(cluster, process, log)
         finally:
@@ -104,7 +106,7 @@ def prepared_path(cluster: Cluster, row: rows.Gateway, owner: str) -> Iterator[s
         yield f"/bench/{owner}/{row.directory}"
 
 
-def measure(parent: pathlib.Path, rounds: int) -> list[Run]:
+def measure(parent: pathlib.Path, rounds: int) -> list[Result]:
     """One entry of results[] for each row."""
     runs: dict[tuple[str, str], list[Run]] = {}
     with Cluster(PICKET, parent, chunkservers=3, gateways=3, chunkserver_quarantine="0s") as cluster, \

@@ -17,6 +17,7 @@ from cluster import Cluster
 from events import START_SECONDS_MAX, cpu_seconds, wait_until
 from group_cluster import CHUNKSERVERS, Group, Json, lease_seconds
 from programs import BUILD, PICKET, RUN_SECONDS_MAX, load, say
+from result import Result
 from runs import prepare, run_row
 
 PIECES_SAMPLED = 100
@@ -27,7 +28,8 @@ _SMALL = {row.name: row for row in rows.SMALL}
 _SMALL["stat_1"] = dataclasses.replace(_SMALL["stat_1"], operations=_SMALL["mkdir_batched_64"].operations)
 
 
-def _with_baseline(name: str, baseline: str, what: str, ratio_min: float, runs: dict[str, list[Json]]) -> list[Json]:
+def _with_baseline(name: str, baseline: str, what: str, ratio_min: float,
+                   runs: dict[str, list[Json]]) -> list[Result]:
     base = dataclasses.replace(_SMALL[name], name=f"{baseline}_{name}", guarantee=what, baseline=None,
                                rate_ratio_min=None)
     row = dataclasses.replace(_SMALL[name], name=f"group_{name}", guarantee="by a group of masters",
@@ -47,13 +49,13 @@ def _mutate(group: Group, row: rows.Small, number: int) -> tuple[Json, Json]:
                      "--bytes", statistics.median_low(size for _, size in pieces))
 
 
-def rates(parent: pathlib.Path, rounds: int, etcd_members: int) -> list[Json]:
+def rates(parent: pathlib.Path, rounds: int, etcd_members: int) -> list[Result]:
     """A lone caller's mutations next to bare etcd appends, and reads next to those of a single master."""
     runs: dict[str, list[Json]] = {}
     with Group(parent, etcd_members) as group, Cluster(PICKET, parent, CHUNKSERVERS) as single:
         clusters = [("group", group), ("single", single)]
         for _, cluster in clusters:
-            cluster.run("mkdir", "-p", "/bench")
+            cluster.mkdir("/bench")
             for name in rows.GROUP_READS_NEED:
                 run_row(cluster, _SMALL[name], 0)
         for number in range(rounds + 1):
@@ -116,10 +118,11 @@ def _settle(group: Group) -> None:
 def _outage_seconds(group: Group, fault: str, path: str) -> float:
     """The longest time between two acknowledgements of a lone caller's mkdirs, while the active master is replaced."""
     group.recover()
-    group.run("mkdir", "-p", path)
+    group.mkdir(path)
     _settle(group)
     group.write_back()
-    command = [str(BUILD / "bench" / "picket-load"), "mkdir-until-eof", "--master", group.master, "--path", path]
+    command = [str(BUILD / "bench" / "picket-load"), "mkdir-until-eof", "--master", group.master, "--path", path,
+               "--user", group.user]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as caller:
         assert caller.stdout
@@ -143,7 +146,7 @@ def _outage_seconds(group: Group, fault: str, path: str) -> float:
     return float(json.loads(output)["max_us"]) / 1e6
 
 
-def failovers(parent: pathlib.Path, rounds: int, etcd_members: int, files: int = 0) -> list[Json]:
+def failovers(parent: pathlib.Path, rounds: int, etcd_members: int, files: int = 0) -> list[Result]:
     lease = lease_seconds()
     seconds: dict[str, list[float]] = {row.fault: [] for row in rows.FAILOVER}
     with Group(parent, etcd_members, files) as group:
@@ -154,7 +157,7 @@ def failovers(parent: pathlib.Path, rounds: int, etcd_members: int, files: int =
     return [report.summarize_failover(row, files, seconds[row.fault], lease) for row in rows.FAILOVER]
 
 
-def soak(parent: pathlib.Path, minutes: float, etcd_members: int) -> Json:
+def soak(parent: pathlib.Path, minutes: float, etcd_members: int) -> Result:
     """Repeats the rows and baselines of bench/run on a group. Nothing asks for a fail-over."""
     wanted = [*rows.BULK, *rows.SMALL]
     # Without a quarantine, the files that each round replaces do not fill the disk.
@@ -173,5 +176,5 @@ def soak(parent: pathlib.Path, minutes: float, etcd_members: int) -> Json:
         group.recover()
         _, epoch = group.active()
         lapses = sum(group.metric(master, "picket_group_tenure_lapses_total") for master in group.with_role("master"))
-    result: Json = report.summarize_soak(seconds, epoch - first_epoch, int(lapses))
+    result: Result = report.summarize_soak(seconds, epoch - first_epoch, int(lapses))
     return result

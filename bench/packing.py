@@ -16,11 +16,9 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-import report
 from programs import BUILD, say
+from result import Result
 from scratch import uninterrupted
-
-Json = dict[str, Any]
 
 TARGETS = ("picket-replicas", "picket-fleet")
 REPLICAS = 1_000_000
@@ -87,13 +85,11 @@ def _restarts(root: pathlib.Path, count: int) -> dict[str, list[float]]:
     return seconds
 
 
-def _row(name: str, guarantee: str, figure: str, value: float, at_most: float | None, **more: Any) -> Json:
-    targets = [] if at_most is None else [{"figure": figure, "at_most": at_most, "met": value <= at_most}]
-    return {"name": name, "guarantee": guarantee, "packing": figure, figure: value, **more, "targets": targets,
-            "missed": any(not target["met"] for target in targets)}
+def _row(name: str, guarantee: str, figure: str, value: float, at_most: float | None, **more: Any) -> Result:
+    return Result("packing", name, guarantee, {"packing": figure, figure: value, **more}, at_most={figure: at_most})
 
 
-def _start_rows(kind: str, seconds: dict[str, list[float]], every_slot: float, at_most: float | None) -> list[Json]:
+def _start_rows(kind: str, seconds: dict[str, list[float]], every_slot: float, at_most: float | None) -> list[Result]:
     return [_row(f"start_{kind}_after_{after}",
                  f"{statistics.median(runs):.2f} s ({min(runs):.2f}..{max(runs):.2f}); "
                  f"reading every slot: {every_slot:.1f} s",
@@ -102,7 +98,7 @@ def _start_rows(kind: str, seconds: dict[str, list[float]], every_slot: float, a
             for after, runs in seconds.items()]
 
 
-def _with_files(scratch: pathlib.Path, count: int) -> tuple[list[Json], float]:
+def _with_files(scratch: pathlib.Path, count: int) -> tuple[list[Result], float]:
     root = scratch / "files"
     _run(BUILD / "bench" / "picket-fleet", "replicas", "--dir", scratch / "master", "--chunks", count, "--into", root)
     os.sync()
@@ -113,7 +109,7 @@ def _with_files(scratch: pathlib.Path, count: int) -> tuple[list[Json], float]:
     return _start_rows("files", _restarts(root, count), every_slot, START_RATIO_MAX), every_slot
 
 
-def _packed(scratch: pathlib.Path, count: int, every_slot: float) -> list[Json]:
+def _packed(scratch: pathlib.Path, count: int, every_slot: float) -> list[Result]:
     root = scratch / "packed"
     _run(CHUNKSERVER, "init", "--dir", root, "--secret", scratch / "master" / "cluster.secret")
     _run(BUILD / "bench" / "picket-replicas", root, count, "--fill", "--callers", 256)
@@ -132,7 +128,7 @@ def _packed(scratch: pathlib.Path, count: int, every_slot: float) -> list[Json]:
             _row("packed_inodes", what, "inodes", len(paths), INODES_MAX)]
 
 
-def measure(parent: pathlib.Path, count: int) -> list[Json]:
+def measure(parent: pathlib.Path, count: int) -> list[Result]:
     """Needs 22 KiB of disk and two inodes for each replica. The caller removes them, after it has reported."""
     scratch = parent / "packing"
     scratch.mkdir()
@@ -141,13 +137,3 @@ def measure(parent: pathlib.Path, count: int) -> list[Json]:
     rows, every_slot = _with_files(scratch, count)
     say(f"==> {count:,} packed replicas")
     return rows + _packed(scratch, count, every_slot)
-
-
-def table(results: list[Json]) -> str:
-    lines = [["MANY REPLICAS", "", "TARGET", "", ""]]
-    for result in results:
-        value = result[result["packing"]]
-        verdict = next(([f"≤ {t['at_most']:g}", "met" if t["met"] else "MISSED"] for t in result["targets"]), ["", ""])
-        shown = f"{value:.3f} x" if isinstance(value, float) else str(value)
-        lines.append([result["name"], shown, *verdict, result["guarantee"]])
-    return str(report.aligned(lines))

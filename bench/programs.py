@@ -35,10 +35,11 @@ def build_preset(preset, targets=TARGETS):
 
 def load(servers, workload, *arguments):
     """One run of picket-load: what it says of it. `servers` have a master, a directory, and pids whose CPU counts.
-    They may have a build and an environment of their own."""
-    built, environment = getattr(servers, "build", BUILD), getattr(servers, "environment", None)
+    They may have a build, a user and an environment for it."""
+    built, environment = getattr(servers, "build", BUILD), getattr(servers, "load_environment", None)
+    user = ("--user", servers.user) if getattr(servers, "user", None) else ()
     command = [built / "bench" / "picket-load", workload, "--master", servers.master, "--directory", servers.directory,
-               *(word for pid in servers.pids for word in ("--server-pid", pid)), *arguments]
+               *(word for pid in servers.pids for word in ("--server-pid", pid)), *user, *arguments]
     try:
         done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX, env=environment)
     except subprocess.TimeoutExpired:

@@ -9,6 +9,7 @@ import sys
 from typing import Any
 
 from programs import BUILD, ROOT, say
+from result import Result
 from scratch import uninterrupted
 
 Json = dict[str, Any]
@@ -38,17 +39,16 @@ def _run(parent: pathlib.Path, chunks: int) -> Json:
     return {"scan_s": scan["seconds"], "reports_s": reports["seconds"]}
 
 
-def summarize(runs: list[Json], chunks: int) -> Json:
+def summarize(runs: list[Json], chunks: int) -> Result:
     seconds = [run["scan_s"] for run in runs]
     scan, reports = statistics.median(seconds), statistics.median(run["reports_s"] for run in runs)
-    met = scan / reports <= SCAN_RATIO_MAX
-    return {"name": "repair_scan", "guarantee": f"every endangered chunk of {chunks:,} is queued", "runs": len(runs),
-            "scan_s": scan, "scan_s_range": [min(seconds), max(seconds)], "reports_s": reports,
-            "scan_ratio": scan / reports, "missed": not met,
-            "targets": [{"figure": "scan_ratio", "at_most": SCAN_RATIO_MAX, "met": met}]}
+    figures = {"runs": len(runs), "scan_s": scan, "scan_s_range": [min(seconds), max(seconds)], "reports_s": reports,
+               "scan_ratio": scan / reports}
+    return Result("repair", "repair_scan", f"every endangered chunk of {chunks:,} is queued", figures,
+                  at_most={"scan_ratio": SCAN_RATIO_MAX})
 
 
-def measure(parent: pathlib.Path, rounds: int, chunks: int) -> Json:
+def measure(parent: pathlib.Path, rounds: int, chunks: int) -> Result:
     runs = []
     count = min(rounds, RUNS_MAX)
     for number in range(1, count + 1):

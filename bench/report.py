@@ -4,6 +4,7 @@ import html
 import statistics
 
 import rows
+from result import Result
 
 GIB = 1 << 30
 
@@ -31,15 +32,11 @@ def _rate(run):
 def _summarize_small(row, runs):
     own = runs[row.name]
     result = {
-        "name": row.name,
-        "guarantee": row.guarantee,
         "runs": len(own),
         "in_flight": rows.MANY_IN_FLIGHT if row.many else row.clients,
         "operations_per_s": _median(own, _rate),
         "operations_per_s_range": [min(map(_rate, own)), max(map(_rate, own))],
         "cpu_us_per_operation": _median(own, _cpu_us),
-        "targets": [],
-        "missed": False,
     }
     for quantile in ("p50_us", "p99_us"):
         if quantile in own[0]:
@@ -47,10 +44,7 @@ def _summarize_small(row, runs):
     if row.baseline:
         raw = _median(runs[row.baseline], _rate)
         result |= {"baseline": row.baseline, "raw_operations_per_s": raw, "rate_ratio": result["operations_per_s"] / raw}
-    if row.rate_ratio_min is not None:
-        met = result["rate_ratio"] >= row.rate_ratio_min
-        result |= {"targets": [{"figure": "rate_ratio", "at_least": row.rate_ratio_min, "met": met}], "missed": not met}
-    return result
+    return Result("small", row.name, row.guarantee, result, at_least={"rate_ratio": row.rate_ratio_min})
 
 
 def summarize_gateway(row, java, native):
@@ -62,40 +56,37 @@ def summarize_gateway(row, java, native):
         return {unit: _median(runs, cpu), f"{unit}_range": [min(map(cpu, runs)), max(map(cpu, runs))],
                 speed_unit: _median(runs, speed)}
     ratio = _median(java, cpu) / _median(native, cpu)
-    met = ratio <= row.cpu_ratio_max
     shares = {role: _median(java, lambda run, role=role: run["cpu_s_by_role"][role] / run["cpu_s"]) for role in java[0]["cpu_s_by_role"]}
-    return {"name": row.name, "guarantee": row.what, "java": figures(java), "native": figures(native), "cpu_ratio": ratio,
-            "cpu_share": shares, "targets": [{"figure": "cpu_ratio", "at_most": row.cpu_ratio_max, "met": met}], "missed": not met}
+    return Result("gateway", row.name, row.what,
+                  {"java": figures(java), "native": figures(native), "cpu_ratio": ratio, "cpu_share": shares},
+                  at_most={"cpu_ratio": row.cpu_ratio_max})
 
 
 def summarize_failover(row, files, seconds, lease_s):
     """`seconds` has one outage of each round; `files` is 0 or a million."""
     median = statistics.median(seconds)
-    met = median / lease_s <= row.lease_ratio_max
-    return {"name": f"failover_{row.fault}" + ("_1m_files" if files else ""), "guarantee": row.what, "runs": len(seconds),
-            "outage_s": median, "outage_s_range": [min(seconds), max(seconds)], "lease_duration_s": lease_s,
-            "lease_ratio": median / lease_s, "targets": [{"figure": "lease_ratio", "at_most": row.lease_ratio_max, "met": met}],
-            "missed": not met}
+    return Result("failover", f"failover_{row.fault}" + ("_1m_files" if files else ""), row.what,
+                  {"runs": len(seconds), "outage_s": median, "outage_s_range": [min(seconds), max(seconds)],
+                   "lease_duration_s": lease_s, "lease_ratio": median / lease_s}, at_most={"lease_ratio": row.lease_ratio_max})
 
 
 def summarize_soak(seconds, failovers, lapses):
-    return {"name": "soak", "guarantee": "load alone causes no fail-over", "seconds": seconds, "unwanted_failovers": failovers,
-            "tenure_lapses": lapses, "targets": [{"figure": "unwanted_failovers", "at_most": 0, "met": failovers == 0}],
-            "missed": failovers != 0}
+    return Result("soak", "soak", "load alone causes no fail-over",
+                  {"seconds": seconds, "unwanted_failovers": failovers, "tenure_lapses": lapses}, at_most={"unwanted_failovers": 0})
 
 
 def summarize_idle(percent):
     """`percent` of one core, by a master and five chunkservers together."""
-    return {"name": "idle", "guarantee": "heartbeats and leases go on", "cpu_percent": percent, "targets": [], "missed": False}
+    return Result("idle", "idle", "heartbeats and leases go on", {"cpu_percent": percent})
 
 
 def summarize_event(name, guarantee, figures):
     """Something that is measured outside the rounds. The figures' names end with their units; a list holds several runs."""
-    result = {"name": name, "guarantee": guarantee, "figures": list(figures), **figures, "targets": [], "missed": False}
+    result = {"figures": list(figures), **figures}
     for figure, values in figures.items():
         if isinstance(values, list):
             result |= {figure: statistics.median(values), f"{figure}_range": [min(values), max(values)]}
-    return result
+    return Result("event", name, guarantee, result)
 
 
 def summarize(row, runs):
@@ -104,8 +95,6 @@ def summarize(row, runs):
         return _summarize_small(row, runs)
     own, raw = runs[row.name], runs[row.baseline]
     result = {
-        "name": row.name,
-        "guarantee": row.guarantee,
         "baseline": row.baseline,
         "cpu_s_per_gib": _median(own, _cpu),
         "raw_cpu_s_per_gib": _median(raw, _cpu),
@@ -116,15 +105,8 @@ def summarize(row, runs):
     }
     result["cpu_ratio"] = result["ratio"] = result["cpu_s_per_gib"] / result["raw_cpu_s_per_gib"]
     result["speed_ratio"] = result["mb_per_s"] / result["raw_mb_per_s"]
-    result["targets"] = []
-    if row.cpu_ratio_max is not None:
-        met = result["cpu_ratio"] <= row.cpu_ratio_max
-        result["targets"].append({"figure": "cpu_ratio", "at_most": row.cpu_ratio_max, "met": met})
-    if row.speed_ratio_min is not None:
-        met = result["speed_ratio"] >= row.speed_ratio_min
-        result["targets"].append({"figure": "speed_ratio", "at_least": row.speed_ratio_min, "met": met})
-    result["missed"] = any(not target["met"] for target in result["targets"])
-    return result
+    return Result("bulk", row.name, row.guarantee, result, at_most={"cpu_ratio": row.cpu_ratio_max},
+                  at_least={"speed_ratio": row.speed_ratio_min})
 
 
 def _target(target):
@@ -245,21 +227,30 @@ def _baseline_table(baselines):
          "{:.0f}..{:.0f}".format(*baseline["mb_per_s_range"]), baseline["what"]] for baseline in baselines)])
 
 
+def _idle_table(results):
+    return f"A master and five chunkservers that nobody uses take {results[0]['cpu_percent']:.2f} % of a core."
+
+
+def _packing_table(results):
+    lines = [["MANY REPLICAS", "", "TARGET", "", ""]]
+    for result in results:
+        value = result[result["packing"]]
+        verdict = next(([f"≤ {t['at_most']:g}", "met" if t["met"] else "MISSED"] for t in result["targets"]), ["", ""])
+        lines.append([result["name"], f"{value:.3f} x" if isinstance(value, float) else str(value), *verdict, result["guarantee"]])
+    return aligned(lines)
+
+
+# By Result.table.
+_TABLES = {"bulk": _bulk_table, "small": _small_table, "gateway": _gateway_table, "trees": _tree_table, "repair": _repair_table,
+           "failover": _failover_table, "soak": _soak_table, "event": _event_table, "idle": _idle_table, "packing": _packing_table}
+
+
 def table(baselines, results, machine):
-    bulk = [result for result in results if "ratio" in result]
-    small = [result for result in results if "operations_per_s" in result]
-    events = [result for result in results if "figures" in result]
-    gateway = [result for result in results if "java" in result]
-    failovers = [result for result in results if "lease_ratio" in result]
-    soaks = [result for result in results if "unwanted_failovers" in result]
-    trees = [result for result in results if "time_ratio" in result]
-    repairs = [result for result in results if "scan_ratio" in result]
-    parts = ((_baseline_table, baselines), (_bulk_table, bulk), (_small_table, small), (_gateway_table, gateway),
-             (_tree_table, trees), (_repair_table, repairs), (_failover_table, failovers), (_soak_table, soaks),
-             (_event_table, events))
-    text = "\n\n".join(make(part) for make, part in parts if part)
-    for idle in (result for result in results if "cpu_percent" in result):
-        text += f"\n\nA master and five chunkservers that nobody uses take {idle['cpu_percent']:.2f} % of a core."
+    parts = {name: [] for name in _TABLES}
+    for result in results:
+        parts[result.table].append(result)
+    tables = [_baseline_table(baselines)] if baselines else []
+    text = "\n\n".join(tables + [_TABLES[name](part) for name, part in parts.items() if part])
     busy = f"All {machine['cpus']} CPUs were {machine['busy']:.0%} busy, load average {machine['load']:.1f}."
     if machine["stolen"] > 0:
         busy += f" The host kept them waiting for {machine['stolen']:.1%} of the time."

@@ -6,7 +6,7 @@ from programs import RUN_SECONDS_MAX, load, say
 
 
 def prepare(cluster, wanted):
-    cluster.run("mkdir", "-p", "/bench")
+    cluster.mkdir("/bench")
     if any(row.workload in ("read", "read-random", "overwrite") for row in wanted):
         load(cluster, "write", "--path", "/bench/read", "--bytes", str(rows.READ_BYTES), "--no-sync")
 

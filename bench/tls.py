@@ -8,8 +8,9 @@ from typing import Any
 
 import report
 import rows
-from cluster import Cluster
+from cluster import USER, Cluster
 from programs import BUILD
+from result import Result
 from runs import alternate, prepare
 
 Json = dict[str, Any]
@@ -42,9 +43,10 @@ _SMALL = ("mkdir_1", "mkdir_batched_64", "stat_1", "stat_batched_64", "file_writ
 class LevelCluster(Cluster):
     """A cluster with TLS at that level of protection, or without TLS. Its login is stored in its own directory."""
 
-    def __init__(self, parent: pathlib.Path, level: str | None = None, build: pathlib.Path = BUILD) -> None:
+    def __init__(self, parent: pathlib.Path, user: str | None, level: str | None = None,
+                 build: pathlib.Path = BUILD) -> None:
         self.level = level
-        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS, build=build)
+        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS, build=build, user=user)
 
     def start(self, chunkservers: int) -> None:
         self.environment["HOME"] = str(self.directory)
@@ -53,6 +55,14 @@ class LevelCluster(Cluster):
         if self.level:
             self._settings.append("--secure")
         super().start(chunkservers)
+
+    def admit(self, user: str) -> None:
+        if self.level:
+            invitation, credentials = self.directory / "invitation", self.directory / "credentials"
+            invitation.write_bytes(self.run("user", "add", user, "--groups", user))
+            self.run("login", "--out", credentials, invitation)
+            self.load_environment = self.environment | {"PICKET_CREDENTIALS": str(credentials)}
+        super().admit(user)
 
 
 def _names(kind: str) -> tuple[str, ...]:
@@ -69,14 +79,15 @@ def _write_budget(runs: Runs) -> list[Json]:
             for write, tls, loopback in zip(runs["plain_write_r3"], runs["raw_tls"], runs["loopback"])]
 
 
-def summarize(runs: Runs) -> list[Json]:
+def summarize(runs: Runs) -> list[Result]:
     runs = runs | {"plain_and_raw_tls": _write_budget(runs)}
 
-    def row(kind: str, name: str, what: str, baseline: str | None, **targets: float) -> Json:
+    def row(kind: str, name: str, what: str, baseline: str | None, **targets: float) -> Result:
         none = ("cpu_ratio_max", "speed_ratio_min") if name in _BULK else ("rate_ratio_min",)
         changes = dict.fromkeys(none) | targets
         changed = dataclasses.replace(_ROWS[name], name=f"{kind}_{name}", guarantee=what, baseline=baseline, **changes)
-        return dict(report.summarize(changed, runs))
+        result: Result = report.summarize(changed, runs)
+        return result
 
     results = [
         *(row("plain", name, "without TLS", "loopback") for name in _BULK),
@@ -95,15 +106,16 @@ def summarize(runs: Runs) -> list[Json]:
     return results
 
 
-def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Json]:
+def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Result]:
     """`previous` is the build directory of an earlier release."""
+    user = None if previous else USER  # a release's picket-load cannot name another user
     with contextlib.ExitStack() as stack:
-        clusters = [("plain", stack.enter_context(LevelCluster(parent)))]
+        clusters = [("plain", stack.enter_context(LevelCluster(parent, user)))]
         for level in ("authenticate", "encrypt"):
-            clusters.append((level, stack.enter_context(LevelCluster(parent, level))))
+            clusters.append((level, stack.enter_context(LevelCluster(parent, user, level))))
             clusters[-1][1].run("admin", "security", "protection", level)
         if previous:
-            clusters.append(("previous", stack.enter_context(LevelCluster(parent, build=previous))))
+            clusters.append(("previous", stack.enter_context(LevelCluster(parent, user, build=previous))))
         plain = clusters[0][1]
         for _, cluster in clusters:
             prepare(cluster, [_ROWS[name] for name in _BULK])

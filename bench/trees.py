@@ -10,13 +10,11 @@ import statistics
 import subprocess
 import tempfile
 import time
-from typing import Any
 
 import events
 from cluster import Cluster
 from programs import PICKET, say
-
-Json = dict[str, Any]
+from result import Result
 
 FILES = 24_000        # of the generated tree, which resembles /usr/include: about 320 MB
 FEW_FILES = 10_000    # of 1 KiB each; the rows for ten times the files compare this with ten times as many
@@ -115,20 +113,19 @@ def _round(cluster: Cluster, tree: pathlib.Path, out: pathlib.Path) -> dict[str,
     return runs
 
 
-def summarize(row: Row, runs: dict[str, list[Run]]) -> Json:
+def summarize(row: Row, runs: dict[str, list[Run]]) -> Result:
     def median(name: str, figure: str) -> float:
         return float(statistics.median(getattr(run, figure) for run in runs[name]))
     seconds = [run.seconds for run in runs[row.name]]
     ratio = median(row.name, "seconds") / median(row.baseline, "seconds")
-    met = ratio <= row.time_ratio_max
-    return {"name": row.name, "guarantee": row.what, "baseline": row.baseline, "runs": len(seconds),
-            **{figure: median(row.name, figure) for figure in ("seconds", "cpu_s", "peak_mb")},
-            **{f"raw_{figure}": median(row.baseline, figure) for figure in ("seconds", "cpu_s", "peak_mb")},
-            "seconds_range": [min(seconds), max(seconds)], "time_ratio": ratio,
-            "targets": [{"figure": "time_ratio", "at_most": row.time_ratio_max, "met": met}], "missed": not met}
+    figures = {"baseline": row.baseline, "runs": len(seconds),
+               **{figure: median(row.name, figure) for figure in ("seconds", "cpu_s", "peak_mb")},
+               **{f"raw_{figure}": median(row.baseline, figure) for figure in ("seconds", "cpu_s", "peak_mb")},
+               "seconds_range": [min(seconds), max(seconds)], "time_ratio": ratio}
+    return Result("trees", row.name, row.what, figures, at_most={"time_ratio": row.time_ratio_max})
 
 
-def measure(parent: pathlib.Path, rounds: int, tenfold: bool, given: pathlib.Path | None = None) -> list[Json]:
+def measure(parent: pathlib.Path, rounds: int, tenfold: bool, given: pathlib.Path | None = None) -> list[Result]:
     """ROWS, of the `given` tree if there is one, or else TENFOLD_ROWS. Each round has a new cluster."""
     runs: dict[str, list[Run]] = {}
     # Local copies stay until the end: some file systems create files slowly after many were deleted.

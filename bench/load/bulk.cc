@@ -74,7 +74,7 @@ void ReadFile(Stream* stream) {
 std::expected<std::vector<Stream>, std::string> Connect(const WorkloadOptions& options) {
   std::vector<Stream> streams(options.clients);
   for (size_t i = 0; i < streams.size(); ++i) {
-    auto connected = Client::Connect({.master = options.master});
+    auto connected = Client::Connect(options.ForClient());
     if (!connected) return std::unexpected("connect: " + connected.error().code + " " + connected.error().message);
     streams[i].client = std::move(*connected);
     streams[i].path = streams.size() == 1 ? options.path : options.path + "/" + std::to_string(i);

@@ -15,9 +15,12 @@ namespace {
 
 constexpr Nanos kPatience = 60s;
 
+std::string UserOf(const WorkloadOptions& options) { return options.user.empty() ? OsUser() : options.user; }
+
 // One open file with one open chunk, and its writer's place in it.
 struct Writer {
   std::string path;
+  std::string owner;
   proto::AddChunkRequest session;  // who writes: inode, generation, holder
   proto::WriteGrant grant;
   std::vector<double> latencies_us;
@@ -30,8 +33,7 @@ Task<Status> Open(Env* env, MasterClient* master, uint32_t replication, Writer* 
   create.set_overwrite(true);
   create.set_parents(true);
   create.set_mode(0644);
-  create.set_owner(OsUser());
-  create.set_group(OsGroups(1).at(0));
+  create.set_owner(writer->owner);
   create.set_replication(replication);
   create.set_holder(master->client().value);
   auto created = co_await master->Mutate<proto::CreateResponse>(proto::CREATE, std::move(create), deadline);
@@ -83,7 +85,10 @@ Task<Status> ForEach(Env* env, std::vector<Writer>* writers, Step step) {
 
 Task<Result<Measured>> Run(Env* env, MasterClient* master, const WorkloadOptions* options) {
   std::vector<Writer> writers(options->clients);
-  for (size_t i = 0; i < writers.size(); ++i) writers[i].path = options->path + "/" + std::to_string(i);
+  for (size_t i = 0; i < writers.size(); ++i) {
+    writers[i].path = options->path + "/" + std::to_string(i);
+    writers[i].owner = UserOf(*options);
+  }
   PICKET_CO_TRY(co_await ForEach(env, &writers, [=](Writer* w) { return Open(env, master, options->replication, w); }));
   const Meter meter(options->servers);
   const uint32_t times = std::max(1u, options->operations / options->clients);
@@ -107,7 +112,7 @@ Outcome Grants(const WorkloadOptions& options) {
   if (!address) return std::unexpected(address.error().ToString());
   PosixEnv env(PosixOptions{.name = "picket-load", .log_level = LogLevel::kError});
   proto::Caller caller;
-  caller.set_user(OsUser());
+  caller.set_user(UserOf(options));
   MasterClient master(env, *address, ClientId(env.Random()), 4s, caller);
   std::optional<Result<Measured>> result;
   env.Spawn(Finish(&env, Run(&env, &master, &options), &result));

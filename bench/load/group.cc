@@ -91,7 +91,7 @@ bool InputEnded() {
 // Prints an empty line once it is under way, and ends when standard input is closed. A latency is the time between
 // two acknowledgements, so the longest one covers an outage from before it began.
 Outcome MkdirUntilInputEnds(const WorkloadOptions& options) {
-  auto connected = client::Client::Connect({.master = options.master});
+  auto connected = client::Client::Connect(options.ForClient());
   if (!connected) return std::unexpected("connect: " + connected.error().ToString());
   const Meter meter(options.servers);
   Measured mutations;

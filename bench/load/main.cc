@@ -41,6 +41,7 @@ int Main(int argc, char** argv) {
   bool no_sync = false;
   app.add_option("WORKLOAD", name, "What to do")->required()->check(CLI::IsMember(workloads));
   app.add_option("--master", options.master, "Address of the master");
+  app.add_option("--user", options.user, "Act as this user; a superuser skips the permission checks");
   app.add_option("--etcd", options.etcd, "With raw-etcd-append: the address of etcd");
   app.add_option("--server-pid", options.servers, "A process whose CPU counts; may be repeated");
   app.add_option("--path", options.path, "Where in the store");

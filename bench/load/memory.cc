@@ -61,7 +61,7 @@ Outcome HoldConnections(const WorkloadOptions& options) {
 }
 
 Outcome HoldChunks(const WorkloadOptions& options) {
-  auto connected = client::Client::Connect({.master = options.master});
+  auto connected = client::Client::Connect(options.ForClient());
   if (!connected) return std::unexpected(connected.error().ToString());
   const uint64_t before = ResidentBytes(options.servers);
   const Meter meter(options.servers);

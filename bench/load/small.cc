@@ -76,7 +76,7 @@ void Work(Caller& caller, uint32_t first, uint32_t end, uint32_t stride) {
 }
 
 Outcome Repeat(const WorkloadOptions& options, const Prepare& prepare) {
-  auto connected = Client::Connect({.master = options.master});
+  auto connected = Client::Connect(options.ForClient());
   if (!connected) return std::unexpected("connect: " + connected.error().ToString());
   std::vector<Caller> callers(options.clients);
   for (Caller& caller : callers) {
@@ -130,7 +130,7 @@ Result<Step> Remove(Client& client, const WorkloadOptions& options) {
 
 // The whole directory, again and again; an operation is an entry.
 Outcome List(const WorkloadOptions& options) {
-  auto connected = Client::Connect({.master = options.master});
+  auto connected = Client::Connect(options.ForClient());
   if (!connected) return std::unexpected("connect: " + connected.error().ToString());
   const Meter meter(options.servers);
   uint64_t entries = 0;

@@ -37,9 +37,9 @@ struct Latencies {
 };
 
 Result<> Once(const WorkloadOptions& options, const std::string& path, Latencies* into) {
-  auto quiet = Client::Connect({.master = options.master});
+  auto quiet = Client::Connect(options.ForClient());
   if (!quiet) return std::unexpected(quiet.error());
-  auto other = Client::Connect({.master = options.master});
+  auto other = Client::Connect(options.ForClient());
   if (!other) return std::unexpected(other.error());
   auto writer = (*quiet)->Create(
       path, {.overwrite = true, .parents = true, .replication = options.replication, .writer_id = kWriterId});

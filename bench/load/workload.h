@@ -11,11 +11,13 @@
 #include <vector>
 
 #include "bench/load/meter.h"
+#include "picket/client.h"
 
 namespace picket::bench {
 
 struct WorkloadOptions {
   std::string master;          // "host:port"
+  std::string user;            // also the name of its group; empty: the OS user
   std::string etcd;            // "host:port"
   std::vector<pid_t> servers;  // whose CPU counts
   std::string path;            // of the store
@@ -26,6 +28,8 @@ struct WorkloadOptions {
   uint32_t clients = 1;        // at once
   uint32_t operations = 1000;  // of all clients together, where the workload counts them
   uint32_t files = 0;          // there are so many: any of them is looked up; 0: one after the other
+
+  client::Options ForClient() const { return {.master = master, .user = user, .group = user}; }
 };
 
 // Says what was being done, and the cause.

@@ -41,6 +41,22 @@ class Run(unittest.TestCase):
         self.assertEqual((done.returncode, [result["targets"] for result in results]), (0, [[], [], []]))
         self.assertIn("target", "".join(ElementTree.parse(self.dir / "chart").getroot().itertext()))
 
+    def test_the_load_runs_as_an_ordinary_user(self):
+        script = """if True:
+            import programs, sys, tls
+            for level in (None, "encrypt"):
+                with tls.LevelCluster(sys.argv[1], "ann", level) as cluster:
+                    programs.load(cluster, "mkdir", "--path", "/allowed", "--operations", 1)
+                    cluster.run("mkdir", "/closed")
+                    try:
+                        programs.load(cluster, "mkdir", "--path", "/closed", "--operations", 1)
+                    except RuntimeError as error:
+                        print(error)"""
+        built = {"PICKET_BUILD_DIR": str(pathlib.Path(MASTER_PROGRAM).parent.parent), "PYTHONPATH": str(BENCH)}
+        done = subprocess.run([sys.executable, "-B", "-c", script, self.dir],
+                              env=os.environ | built, capture_output=True, text=True)
+        self.assertEqual((done.returncode, done.stdout.count("PERMISSION_DENIED")), (0, 2), done)
+
     def test_the_gateway_rows_are_skipped_with_the_reason_without_micromamba(self):
         done = self.bench("--only=gateway", "--check", "--json=figures", PATH=str(self.dir), PICKET_CONDA_ENV="")
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -72,7 +88,7 @@ class Run(unittest.TestCase):
 
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
-                      "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0"):
+                      "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0", "--only=soak"):
             done = self.bench(wrong)
             self.assertEqual((done.returncode, done.stdout), (2, ""), wrong)
 
