@@ -16,18 +16,20 @@ picket_executable(picket-replicas
   LINK picket_chunkserver picket_env_posix CLI11::CLI11)
 set_target_properties(picket-replicas PROPERTIES EXCLUDE_FROM_ALL ON)
 
-find_package(benchmark REQUIRED)
-picket_executable(picket-micro
-  SOURCES micro/micro.cc
-  LINK picket_chunkserver picket_master picket_env_posix benchmark::benchmark)
-# Debian 12's valgrind does not read clang's debug information.
-target_link_options(picket-micro PRIVATE -s)
-# The stored counts are of the preset "dist" on x86-64.
-if(PICKET_PROFILE STREQUAL use AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19")
-  add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
-  set_tests_properties(instructions PROPERTIES TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
-else()
-  set_target_properties(picket-micro PROPERTIES EXCLUDE_FROM_ALL ON)
+find_package(benchmark QUIET)  # the quickstart does not install it
+if(benchmark_FOUND)
+  picket_executable(picket-micro
+    SOURCES micro/micro.cc
+    LINK picket_chunkserver picket_master picket_env_posix benchmark::benchmark)
+  # Debian 12's valgrind does not read clang's debug information.
+  target_link_options(picket-micro PRIVATE -s)
+  # The stored counts are of the preset "dist" on x86-64.
+  if(PICKET_PROFILE STREQUAL use AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19")
+    add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
+    set_tests_properties(instructions PROPERTIES TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
+  else()
+    set_target_properties(picket-micro PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
 endif()
 
 # For bench/master-start.

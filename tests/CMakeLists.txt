@@ -1,4 +1,9 @@
-find_package(GTest REQUIRED)
+# The quickstart does not install GoogleTest. The next configuration looks for it again.
+find_package(GTest QUIET)
+if(NOT TARGET GTest::gmock)
+  message(STATUS "The tests are left out, because GoogleTest is not installed; tests/run installs it")
+  return()
+endif()
 include(GoogleTest)
 
 # Tests have a precompiled header of their own, and are not optimised: their code runs
