@@ -281,12 +281,8 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
   AddRecursive(arguments);
   // Parse replaces a file: URI by its path, so the first answer is kept.
   std::optional<size_t> local;
-  bool bare_root = false;
-  arguments.Kinds([&local, &bare_root](size_t index, const std::vector<std::string>& words) {
-    if (!local) {
-      local = LocalSide(words);
-      bare_root = local == 0U && words[1].find_first_not_of('/') == std::string::npos;
-    }
+  arguments.Kinds([&local](size_t index, const std::vector<std::string>& words) {
+    if (!local) local = LocalSide(words);
     if (!local) return WordKind::kText;
     return index == *local ? WordKind::kLocalPath : WordKind::kRemotePath;
   });
@@ -300,12 +296,6 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
   if (options.remove && !upload && IsLocalRoot(paths[1])) {
     return context.UsageError(fmt::format(
         "{} is the root directory of this machine, where --delete is refused; name a directory below it", paths[1]));
-  }
-  // "/$UNSET" must not empty the store.
-  if (options.remove && bare_root) {
-    return context.UsageError(
-        "/ is the root directory of the store; name a directory below it, or write picket:/// to use --delete on the "
-        "whole store");
   }
   client::Client* client = upload && !options.dry_run ? context.ConnectForWriting() : context.Connect();
   if (client != nullptr) TreeSync(context, *client, options, upload).Run(paths[0], paths[1]);

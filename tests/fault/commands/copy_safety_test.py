@@ -49,8 +49,6 @@ class Safety(SafetyTest):
         for root in ("/", "//", "/usr/..", "file:///", "file:/%2e", "./link", "../" * 30):
             said = self.picket("sync", "--dry-run", "--delete", f"picket:{self.remote}", root, code=EXIT_USAGE)
             self.assertIn("root directory", said)
-        for root in ("/", "//"):
-            self.assertIn("root directory", self.picket("sync", "--dry-run", "--delete", ".", root, code=EXIT_USAGE))
         (self.local / "empty").mkdir()
         self.assertIn(f"delete {self.remote}\n", self.picket("sync", "--dry-run", "--delete", "./empty", "picket:///"))
 
