@@ -118,7 +118,8 @@ Status QuotaLimits::CheckGoal(const Entry& file, uint32_t goal) const {
   added.set_replication(goal - file.inode.replication());
   const auto open = quotas_.OpenBytesOf(file.id, added);
   if (!open) return Fail(open.error());
-  for (const Limit& limit : *limits) PICKET_TRY(CheckWithOpen(limit, {.bytes = Quotas::ChargeOf(added).bytes}, {}, *open));
+  for (const Limit& limit : *limits)
+    PICKET_TRY(CheckWithOpen(limit, {.bytes = Quotas::ChargeOf(added).bytes}, {}, *open));
   return {};
 }
 
