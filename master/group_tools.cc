@@ -143,6 +143,16 @@ Task<Result<std::string>> ConfirmMembership(StoppedMaster* m, std::string id) {
   co_return fmt::format("{} already belongs to group {}", m->dir.path(), id);
 }
 
+Task<Status> CloseGroups(ClusterGroups* groups, std::string* report) {
+  auto closed = co_await groups->Close();
+  if (!closed) {
+    closed.error().next_step += "; then restore again";
+    co_return Fail(closed.error());
+  }
+  *report = std::move(*closed);
+  co_return Status();
+}
+
 Task<bool> UsesTls(Env* env, MasterList masters) {
   for (const Endpoint& at : masters.all()) {
     Channel channel(*env, at, Channel::Peer::kMaster);
@@ -253,8 +263,9 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
   files[std::string(kGroupFile)] = FormatGroupFile({status->group()});
   std::function<Task<Status>()> fill = [&] { return SaveMemberSecurity(env, dir, *authorities); };
-  const Status made =
-      co_await InitDataDir(env, dir, "master", secret->cluster, ServerId(), std::move(files), std::move(fill));
+  std::vector<std::string> filled = {std::string(kSecurityDir)};
+  const Status made = co_await InitDataDir(env, dir, "master", secret->cluster, ServerId(), std::move(files),
+                                           std::move(fill), std::move(filled));
   if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
   auto opened = co_await OpenStopped(env, dir, {});
   if (!opened) co_return Fail(opened.error());
@@ -306,14 +317,11 @@ Task<Result<std::string>> RestoreAndCloseGroups(Env* env, RestoreOptions restore
   if (!secret) co_return Fail(secret.error());
   ClusterGroups groups(*env, options, *secret);
   PICKET_CO_TRY(co_await groups.Survey());
-  const auto restored = co_await RestoreMaster(env, restore);
+  std::string closed;
+  std::function<Task<Status>()> close = [&] { return CloseGroups(&groups, &closed); };
+  const auto restored = co_await RestoreMaster(env, restore, std::move(close));
   if (!restored) co_return Fail(restored.error());
-  auto closed = co_await groups.Close();
-  if (!closed) {
-    closed.error().next_step += fmt::format("; then remove {} and restore again", restore.dir);
-    co_return closed;
-  }
-  co_return *restored + (closed->empty() ? "\nThat etcd has no open group of this cluster" : *closed);
+  co_return *restored + (closed.empty() ? "\nThat etcd has no open group of this cluster" : closed);
 }
 
 }  // namespace picket

@@ -46,8 +46,8 @@ class BackupFile {
   // At the end: is this all that the manifest speaks of?
   Status CheckWhole(const BackupManifest& m) const {
     if (pages_.rows() == m.rows && pages_.bytes() == m.bytes && pages_.crc() == m.crc) return {};
-    return Fail(Damaged(fmt::format("it has {} rows in {} bytes, the manifest says {} in {}", pages_.rows(), pages_.bytes(),
-                                    m.rows, m.bytes)));
+    return Fail(Damaged(fmt::format("it has {} rows in {} bytes, the manifest says {} in {}", pages_.rows(),
+                                    pages_.bytes(), m.rows, m.bytes)));
   }
 
  private:
@@ -107,7 +107,8 @@ struct Filling {
     if (!log) {
       status = Fail(log.error());
     } else if (log->revision() != revision) {
-      status = Fail(Code::kCorrupt, fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
+      status = Fail(Code::kCorrupt,
+                    fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
     } else {
       status = database->RecordAcknowledged(revision, /*sync=*/true);
     }
@@ -158,6 +159,12 @@ Task<Status> Fill(Env* env, std::string path, std::string dir, BackupManifest ma
   co_return filling->status;
 }
 
+Task<Status> FillAndFinish(Task<Status> fill, std::function<Task<Status>()> last_step) {
+  PICKET_CO_TRY(co_await std::move(fill));
+  if (last_step) PICKET_CO_TRY(co_await last_step());
+  co_return Status();
+}
+
 }  // namespace
 
 Task<Status> VerifyBackupRows(Env* env, std::string path, BackupManifest manifest) {
@@ -168,7 +175,7 @@ Task<Status> FillFromBackup(Env* env, std::string path, std::string meta, Backup
   return Fill(env, std::move(path), std::move(meta), std::move(manifest), /*new_timeline=*/false);
 }
 
-Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options) {
+Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::function<Task<Status>()> last_step) {
   auto secret = co_await LoadClusterSecret(&env->fs(), options.secret);
   if (!secret) co_return Fail(secret.error());
   const std::string manifest_path = options.from + "/" + std::string(kBackupManifest);
@@ -187,14 +194,16 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options) {
   files[std::string(kSecretFile)] = FormatClusterSecret(*secret);
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
   const std::string meta = options.dir + "/" + std::string(kMetadataDir);
-  std::function<Task<Status>()> fill = [env, rows, meta, manifest = *manifest] {
-    return Fill(env, rows, meta, manifest, /*new_timeline=*/true);
+  std::function<Task<Status>()> fill = [env, rows, meta, manifest = *manifest, last_step] {
+    return FillAndFinish(Fill(env, rows, meta, manifest, /*new_timeline=*/true), last_step);
   };
+  std::vector<std::string> filled = {std::string(kMetadataDir)};
   PICKET_CO_TRY(co_await InitDataDir(env, options.dir, "master", secret->cluster, ServerId(), std::move(files),
-                                     std::move(fill)));
+                                     std::move(fill), std::move(filled)));
   co_return fmt::format(
       "cluster {} as of revision {} in epoch {} is restored in {}: {} files and directories, {} rows\n"
-      "Start the master on it. If it reports HISTORY_LOST, chunkservers have seen what came after the backup: see first "
+      "Start the master on it. If it reports HISTORY_LOST, chunkservers have seen what came after the backup: see "
+      "first "
       "'picket admin adopt --dry-run'\n"
       "A cluster with TLS first needs its CA's key. The backup has the security mode of its time: to require TLS, run "
       "'picket-master new-ca --ca COPY_OF_AUTHORITY_PEM'",

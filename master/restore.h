@@ -1,12 +1,16 @@
 // A master's directory made anew from a backup of its metadata.
 //
-// 1. Everything is verified before anything is written: the manifest against the cluster's secret, every page, every row.
-// 2. The directory is a master's only when all of it is durable: its identity is written last.
+// 1. Everything is verified before anything is written: the manifest against the cluster's secret, every page, every
+// row.
+// 2. The directory is a master's only when all of it is durable: its identity is written last. Until then, the
+//    restore can be repeated.
 // 3. What was written after the backup is not in it. Chunkservers notice (HISTORY_LOST), and an operator decides (F12):
 //    nothing here pretends to be newer than it is.
-// 4. It begins a new timeline. That fences the earlier history at each chunkserver that the restored master admits (I230).
+// 4. It begins a new timeline. That fences the earlier history at each chunkserver that the restored master admits
+// (I230).
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "common/base/error.h"
@@ -21,8 +25,9 @@ struct RestoreOptions {
   std::string secret;  // the cluster's, as in the old master's directory and in that of each chunkserver
 };
 // Returns what to tell whoever asked. kNotFound, kCorrupt, kWrongCluster, kUnsupported; kNotEmpty and kAlreadyExists as
-// for a new directory.
-Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options);
+// for a new directory. `last_step` runs when the metadata are durable, and the directory is finished only if it
+// succeeds.
+Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::function<Task<Status>()> last_step = {});
 
 // Its two steps: checking a file of rows against the manifest, and writing them into a new database in `meta`.
 Task<Status> VerifyBackupRows(Env* env, std::string path, BackupManifest manifest);

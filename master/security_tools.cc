@@ -114,8 +114,14 @@ Task<Result<std::string>> InitSecureMaster(Env* env, SecurityToolOptions options
   std::function<Task<Status>()> fill = [&] {
     return WriteSecurity(env, options, secret.cluster, *authority, *superuser);
   };
-  PICKET_CO_TRY(
-      co_await InitDataDir(env, options.dir, "master", secret.cluster, ServerId(), std::move(files), std::move(fill)));
+  std::vector<std::string> filled = {std::string(kSecurityDir)};
+  if (const std::string out = OutOf(options); out.starts_with(options.dir + "/")) {
+    // Only a plain name: "DIR/../x" is somebody else's directory.
+    const std::string name = out.substr(options.dir.size() + 1);
+    if (!name.empty() && !name.starts_with('.') && !name.contains('/')) filled.push_back(name);
+  }
+  PICKET_CO_TRY(co_await InitDataDir(env, options.dir, "master", secret.cluster, ServerId(), std::move(files),
+                                     std::move(fill), std::move(filled)));
   co_return fmt::format(
       "cluster {} made in {}; it requires TLS\n{}", secret.cluster, options.dir,
       AfterNewAuthority(options, "picket server invite | ssh HOST picket-chunkserver init --dir DIR --join -"));

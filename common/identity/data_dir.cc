@@ -54,8 +54,8 @@ Result<DirIdentity> Parse(const std::string& text, const std::string& path) {
   if (!ReadInteger(*values, "format", &id.format) || id.format == 0) return damaged();
   const bool has_role = ReadString(*values, "role", &id.role);
   if (const uint32_t known = DataDirFormat(id.role); id.format > known) {
-    return Fail(Error(Code::kUnsupported, fmt::format("{} has format {}, this release reads formats up to {}", path,
-                                                      id.format, known))
+    return Fail(Error(Code::kUnsupported,
+                      fmt::format("{} has format {}, this release reads formats up to {}", path, id.format, known))
                     .WithNextStep("run the newer release that wrote it"));
   }
   std::string server;
@@ -92,7 +92,7 @@ bool IsEmpty(const std::vector<std::string>& names) {
 
 // Accepts an empty directory, and one in which an interrupted init left nothing but files that this one replaces.
 Status CheckFitForInit(const std::string& dir, const std::vector<std::string>& names,
-                       const std::map<std::string, std::string>& files) {
+                       const std::map<std::string, std::string>& files, const std::vector<std::string>& filled) {
   if (IsEmpty(names)) return {};
   if (!std::ranges::binary_search(names, kPendingIdentityFile)) {
     return Fail(Error(Code::kNotEmpty, fmt::format("{} is not empty: it holds {}", dir, names.front()))
@@ -101,8 +101,10 @@ Status CheckFitForInit(const std::string& dir, const std::vector<std::string>& n
   for (const std::string& name : names) {
     const std::string stem = name.ends_with(".tmp") ? name.substr(0, name.rfind('.')) : name;
     if (name == kPendingIdentityFile || name == "lost+found" || files.contains(stem)) continue;
-    return Fail(Error(Code::kNotEmpty, fmt::format("{} is not empty: its init was interrupted, and it holds {}", dir, name))
-                    .WithNextStep("move away what is in it, and run the command again"));
+    if (std::ranges::find(filled, stem) != filled.end()) continue;
+    return Fail(
+        Error(Code::kNotEmpty, fmt::format("{} is not empty: its init was interrupted, and it holds {}", dir, name))
+            .WithNextStep("move away what is in it, and run the command again"));
   }
   return {};
 }
@@ -115,6 +117,41 @@ Task<Status> WritePendingIdentity(Fs* fs, std::string dir, std::string text) {
   PICKET_CO_TRY(co_await (*file)->WriteAt(0, Buffer::Copy(text)));
   PICKET_CO_TRY(co_await (*file)->Sync());
   co_return co_await fs->SyncDir(dir);
+}
+
+// Removes a file, or the files in a directory.
+Task<Status> Discard(Fs* fs, std::string path) {
+  const auto names = co_await fs->List(path);
+  if (!names) co_return co_await fs->Unlink(path);
+  const std::string prefix = path + "/";
+  for (const std::string& name : *names) PICKET_CO_TRY(co_await fs->Unlink(prefix + name));
+  co_return co_await fs->SyncDir(path);
+}
+
+// Runs `fill` under the pending identity, which marks what it leaves as replaceable. The lock on that file keeps a
+// second process from taking a running fill for an interrupted one, and must be held until the file has been renamed.
+Task<Result<std::unique_ptr<FileLock>>> FillDirectory(Fs* fs, std::string dir, std::function<Task<Status>()> fill,
+                                                      std::vector<std::string> filled) {
+  const std::string prefix = dir + "/";
+  const std::string pending = prefix + kPendingIdentityFile;
+  auto lock = fs->Lock(pending);
+  if (!lock && lock.error().code != Code::kUnavailable) co_return lock;
+  if (!lock || co_await fs->Exists(prefix + kIdentityFile)) {
+    if (lock) PICKET_CO_TRY(co_await fs->Unlink(pending));
+    co_return Fail(Error(Code::kConflict, dir + " is being made by another process")
+                       .WithNextStep("wait until that command has ended, or give another directory"));
+  }
+  PICKET_CO_TRY(co_await fs->SyncDir(dir));
+  for (const std::string& name : filled) {
+    if (co_await fs->Exists(prefix + name)) PICKET_CO_TRY(co_await Discard(fs, prefix + name));
+  }
+  const Status done = co_await fill();
+  if (done) co_return lock;
+  // A fill that has written nothing, such as with a wrong invitation, leaves the directory empty.
+  auto names = co_await fs->List(dir);
+  if (names) std::erase(*names, kPendingIdentityFile);
+  if (names && IsEmpty(*names)) (void)co_await fs->Unlink(pending);
+  co_return Fail(done.error());
 }
 
 std::string Parent(const std::string& dir) {
@@ -142,7 +179,8 @@ Task<Status> RewriteInPlace(Fs* fs, std::string path, std::string content, Error
 }  // namespace
 
 Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::string cluster, ServerId server,
-                         std::map<std::string, std::string> files, std::function<Task<Status>()> fill) {
+                         std::map<std::string, std::string> files, std::function<Task<Status>()> fill,
+                         std::vector<std::string> filled) {
   Fs& fs = env->fs();
   dir = WithoutTrailingSlashes(std::move(dir));
   PICKET_CO_TRY(co_await fs.MakeDir(dir));
@@ -158,8 +196,10 @@ Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::strin
                          fmt::format("{} is already initialised as {} of cluster {}", dir, id->role, id->cluster))
                        .WithNextStep("start the server on it, or give another directory"));
   }
-  PICKET_CO_TRY(CheckFitForInit(dir, *names, files));
-  if (fill) PICKET_CO_TRY(co_await fill());
+  PICKET_CO_TRY(CheckFitForInit(dir, *names, files, filled));
+  Result<std::unique_ptr<FileLock>> filling;
+  if (fill) filling = co_await FillDirectory(&fs, dir, std::move(fill), std::move(filled));
+  if (!filling) co_return Fail(filling.error());
   DirIdentity id;
   id.format = DataDirFormat(role);
   id.role = std::move(role);

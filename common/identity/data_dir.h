@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
@@ -18,7 +19,9 @@ namespace picket {
 // What this release writes; docs/upgrading.md says what each number added.
 inline constexpr uint32_t kMasterFormat = 4;
 inline constexpr uint32_t kChunkserverFormat = 5;
-constexpr uint32_t DataDirFormat(std::string_view role) { return role == "master" ? kMasterFormat : kChunkserverFormat; }
+constexpr uint32_t DataDirFormat(std::string_view role) {
+  return role == "master" ? kMasterFormat : kChunkserverFormat;
+}
 
 struct DirIdentity {
   uint32_t format = 0;
@@ -32,9 +35,11 @@ struct DirIdentity {
 // directory that has an identity, kNotEmpty for one that holds anything else (other than lost+found).
 // `files` (name → content, such as a copy of the cluster secret) are written before the identity, so
 // that an interrupted init leaves no directory that looks whole; and `fill`, which may put more there, before them.
-// An interrupted init can be repeated, and its `files` are then replaced; what `fill` has made must be removed first.
+// An interrupted init can be repeated. Its `files` are then replaced, and those of `filled` (the names of the files and
+// flat directories that `fill` makes) are removed or emptied first. kConflict while another process is filling `dir`.
 Task<Status> InitDataDir(Env* env, std::string dir, std::string role, std::string cluster, ServerId server,
-                         std::map<std::string, std::string> files = {}, std::function<Task<Status>()> fill = {});
+                         std::map<std::string, std::string> files = {}, std::function<Task<Status>()> fill = {},
+                         std::vector<std::string> filled = {});
 
 // An opened directory: locked as long as this lives.
 class DataDir {
@@ -43,8 +48,8 @@ class DataDir {
   // kInvalidArgument: foreign, or another role's. kUnsupported: a newer format. kIoError: unreadable.
   // One of an older format has the present one from now on.
   static Task<Result<DataDir>> Open(Env* env, std::string dir, std::string role);
-  // Open in two steps, for a start that may yet be refused. Inspect changes nothing: it takes the lock only if the lock's
-  // file exists. Claim creates that file, or fails with kConflict if another process has, and raises the format.
+  // Open in two steps, for a start that may yet be refused. Inspect changes nothing: it takes the lock only if the
+  // lock's file exists. Claim creates that file, or fails with kConflict if another process has, and raises the format.
   static Task<Result<DataDir>> Inspect(Env* env, std::string dir, std::string role);
   static Task<Status> Claim(Env* env, DataDir* dir);
 

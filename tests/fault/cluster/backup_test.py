@@ -1,8 +1,11 @@
 """The master's disk is lost, damaged or full: what a backup brings back, and what is never served."""
 
 import glob
+import itertools
 import os
+import pathlib
 import shutil
+import signal
 import subprocess
 
 from harness import (EXIT_CONFLICT, EXIT_CORRUPT, EXIT_NOT_FOUND, EXIT_OK, EXIT_UNAVAILABLE, MASTER_PROGRAM,
@@ -104,6 +107,53 @@ class MasterStorage(ClusterTest):
         self.assertEqual(self.cluster.run("sequencer", "check", late).code, EXIT_FENCED)
         self.write("/again")
         self.same_content(kept, "/kept")
+
+    def begin_restore(self, rule):
+        """A restore from the scratch backup to the master's directory, under a fail point."""
+        pathlib.Path(self.scratch, "rules").write_text(rule + "\n")
+        environment = {**os.environ, "LD_PRELOAD": os.environ["PICKET_FAILPOINTS_LIBRARY"],
+                       "PICKET_FAILPOINTS": f"{self.scratch}/rules", "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        return subprocess.Popen([MASTER_PROGRAM, "restore", "--from", self.backup, "--dir", self.directory,
+                                 "--secret", self.secret], env=environment, stdout=subprocess.DEVNULL)
+
+    def lose_the_disk(self):
+        self.backup = f"{self.scratch}/backup-{self._testMethodName}"
+        self.secret = f"{self.cluster.data_dir('chunkserver-2')}/cluster-secret.toml"
+        self.cluster.ok("admin", "backup", self.backup)
+        self.cluster.kill("master")
+        shutil.rmtree(self.directory)
+
+    def test_a_restore_that_is_killed_at_any_step_is_repeated(self):
+        kept = self.write("/kept")
+        self.lose_the_disk()
+        partial = 0
+        for step in itertools.count():
+            code = self.begin_restore(f"persist {self.directory}* kill after={step}").wait(timeout=180)
+            if os.path.exists(f"{self.directory}/picket.toml"):
+                break
+            self.assertEqual(code, -signal.SIGKILL)
+            partial += os.path.exists(f"{self.directory}/meta")
+            self.start()
+            self.assertNotEqual(self.master.wait(timeout=60), EXIT_OK, step)
+            again = self.restore(self.backup, self.directory, self.secret)
+            self.assertEqual(again.returncode, EXIT_OK, f"step {step}: {again.stderr}")
+            shutil.rmtree(self.directory)
+        self.assertGreater(partial, 2)
+
+        shutil.rmtree(self.directory)
+        self.assertEqual(self.begin_restore("fsync */meta/*.ldb kill").wait(timeout=180), -signal.SIGKILL)
+        self.assertEqual(self.restore(self.backup, self.directory, self.secret).returncode, EXIT_OK)
+        self.start()
+        eventually(self.serves, "it serves")
+        self.same_content(kept, "/kept")
+
+    def test_a_running_restore_is_not_taken_for_a_killed_one(self):
+        self.lose_the_disk()
+        with background(self.begin_restore("fsync */meta/*.ldb delay:60000")):
+            eventually(lambda: glob.glob(f"{self.directory}/meta/*.ldb"), "the restore has begun")
+            self.assertIn("another process", self.restore(self.backup, self.directory, self.secret).stderr)
+        pathlib.Path(self.directory, "notes").write_text("mine")
+        self.assertIn("holds notes", self.restore(self.backup, self.directory, self.secret).stderr)
 
     def test_damaged_metadata_is_not_served(self):
         self.write("/f")

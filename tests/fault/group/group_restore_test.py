@@ -4,8 +4,10 @@ PICKET_OLD_MASTER_PROGRAM names the old member's program, such as that of an ear
 """
 
 import os
+import pathlib
 import shutil
 import subprocess
+import unittest.mock
 
 from group.group_case import GroupTest, require_etcd
 from harness import EXIT_NOT_FOUND, EXIT_OK, MASTER_PROGRAM, background, eventually, main
@@ -33,9 +35,9 @@ class Restore(GroupTest):
         self.assertEqual(done.returncode != EXIT_OK, refused, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
-    def restore(self, *args: str) -> str:
+    def restore(self, *args: str, refused: bool = False) -> str:
         return self.tool("restore", "--from", f"{self.cluster.directory}-backup", "--dir", self.new["data"],
-                         "--secret", f"{self.old['data']}/cluster.secret", *args)
+                         "--secret", f"{self.old['data']}/cluster.secret", *args, refused=refused)
 
     def start(self, facts: dict[str, str], *args: str, program: str = MASTER_PROGRAM) -> "subprocess.Popen[bytes]":
         with open(f"{self.cluster.directory}/logs/{facts['name']}.log", "ab") as log:
@@ -85,6 +87,16 @@ class Restore(GroupTest):
         self.start(self.old)
         self.await_service(self.old, "/new")
         self.assertEqual(self.cluster.ok("cat", "/lost").out, "lost")
+
+    def test_a_restore_is_not_finished_before_the_group_is_closed(self) -> None:
+        self.cluster.kill(self.old["name"])
+        rules = pathlib.Path(f"{self.cluster.directory}-rules")
+        rules.write_text(f"fsync {os.path.dirname(self.new['data'])} kill\n")  # follows the last rename
+        with unittest.mock.patch.dict(os.environ, LD_PRELOAD=os.environ["PICKET_FAILPOINTS_LIBRARY"],
+                                      PICKET_FAILPOINTS=str(rules), ASAN_OPTIONS="verify_asan_link_order=0"):
+            self.restore("--etcd", self.etcd, refused=True)
+        self.assertTrue(os.path.exists(f"{self.new['data']}/picket.toml"))
+        self.assert_old_member_exits()
 
     def test_chunkservers_fence_a_group_that_stays_open(self) -> None:
         self.cluster.kill(self.old["name"])
