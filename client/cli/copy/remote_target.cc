@@ -120,7 +120,10 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     if (create.chunk_size == 0) create.chunk_size = old->chunk_size;
     if (!rules.keep_existing || context.options.hadoop_shell) {
       // The result is a new file, as with mv or Hadoop's shell, but a private file does not become public by that.
-      if (!preserved.mode) *create.mode &= old->mode | 0700;
+      if (preserved.mode) continue;
+      *create.mode &= old->mode | 0700;
+      // Rights that depend on the old group must not pass to the caller's.
+      create.keep_attributes = !preserved.owner && (*create.mode & 0077 & ~ModeForAnyGroup(old->mode)) != 0;
       continue;
     }
     if (!preserved.mode) create.mode = old->mode & ~kSetIdBits;

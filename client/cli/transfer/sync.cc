@@ -2,9 +2,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <mutex>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "client/cli/copy/accounts.h"
@@ -137,21 +135,6 @@ class TreeSync {
     return differences;
   }
 
-  // Asks the master once. Thread-safe.
-  const client::Result<std::set<std::string>>& LiveServers() {
-    std::call_once(asked_for_servers_, [this] {
-      const auto cluster = client_.Report();
-      if (!cluster) {
-        live_servers_ = std::unexpected(cluster.error());
-        return;
-      }
-      for (const client::ServerInfo& server : cluster->servers) {
-        if (server.state == "live") live_servers_->insert(server.id);
-      }
-    });
-    return live_servers_;
-  }
-
   // A file of the same content gets the time of its source, so that the next run need not read it.
   client::Result<bool> UpToDate(const PlannedItem& file) {
     const Attributes& old = *file.existing;
@@ -162,12 +145,11 @@ class TreeSync {
         return false;
     }
     if (!options_.checksum && old.mtime_ns == file.mtime_ns) return true;
-    if (upload_ && !LiveServers()) return std::unexpected(LiveServers().error());
     const auto remote = client_.Stat(upload_ ? file.target : file.source);
     if (!remote && remote.error().kind == client::ErrorKind::kNotFound) return false;
     if (!remote) return std::unexpected(remote.error());
     auto same =
-        HasSameContent(client_, upload_ ? file.source : file.target, *remote, upload_ ? &*LiveServers() : nullptr);
+        HasSameContent(client_, upload_ ? file.source : file.target, *remote, upload_ ? &live_servers_ : nullptr);
     if (!same && !upload_ && same.error().kind == client::ErrorKind::kPermissionDenied) return false;
     if (!same || !*same || options_.dry_run) return same;
     client::Result<> set;
@@ -261,8 +243,7 @@ class TreeSync {
   DeferredRemovals removals_;
   std::vector<std::string> created_;
   std::vector<std::string> deleted_;
-  std::once_flag asked_for_servers_;
-  client::Result<std::set<std::string>> live_servers_;
+  LiveServers live_servers_{client_, context_.ClientOptions()};
 };
 
 }  // namespace

@@ -70,7 +70,7 @@ client::Result<bool> DifferentIfMissing(const client::Error& error) {
 }  // namespace
 
 client::Result<bool> HasSameContent(client::Client& client, const std::string& local, const client::FileStatus& remote,
-                                    const std::set<std::string>* live_servers) {
+                                    LiveServers* live_servers) {
   if (remote.open || remote.type != client::FileType::kFile) return false;
   const auto chunks = client.Chunks(remote.path);
   if (!chunks) return DifferentIfMissing(chunks.error());
@@ -79,15 +79,15 @@ client::Result<bool> HasSameContent(client::Client& client, const std::string& l
   Comparison comparison(std::move(*source));
   for (const client::ChunkInfo& chunk : *chunks) {
     if (!chunk.sealed) return false;
-    const auto is_live = [&](const client::ReplicaInfo& one) {
-      return one.counted && live_servers->contains(one.server);
-    };
-    if (live_servers != nullptr && std::ranges::none_of(chunk.replicas, is_live)) return false;
     comparison.ExpectZerosUpTo(chunk.index * remote.chunk_size);
     comparison.ExpectChunk(chunk.length, chunk.digest);
   }
   comparison.ExpectZerosUpTo(remote.length);
-  return comparison.ExpectEnd();
+  auto same = comparison.ExpectEnd();
+  for (const client::ChunkInfo& chunk : *chunks) {
+    if (live_servers != nullptr && same.value_or(false)) same = live_servers->HaveReplica(chunk);
+  }
+  return same;
 }
 
 }  // namespace picket::cli

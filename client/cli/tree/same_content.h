@@ -1,10 +1,9 @@
 // Compares a local file with one in the store by the digests that the master has. No data is transferred.
 #pragma once
 
-#include <cstdint>
-#include <set>
 #include <string>
 
+#include "client/cli/tree/live_servers.h"
 #include "picket/client.h"
 
 namespace picket::cli {
@@ -12,6 +11,6 @@ namespace picket::cli {
 // False also if the file in the store is open, or either is missing. The digests are CRC32C: they detect accidents, not
 // forgeries. With `live_servers`, also false if a chunk has no good replica on any of them.
 client::Result<bool> HasSameContent(client::Client& client, const std::string& local, const client::FileStatus& remote,
-                                    const std::set<std::string>* live_servers);
+                                    LiveServers* live_servers);
 
 }  // namespace picket::cli

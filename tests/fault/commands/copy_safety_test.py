@@ -210,6 +210,16 @@ class Safety(SafetyTest):
         self.picket("cp", "-f", f"{self.top}-single", f"{self.top}-double")
         self.assertEqual(self.cluster.ok("stat", "%r", f"{self.top}-double").out, "2\n")
 
+    def test_the_rights_of_a_replaced_files_group_pass_to_no_other_group(self) -> None:
+        self.picket("put", self.write("s"), self.top)
+        own = self.cluster.ok("stat", "%g", self.top).out.strip()
+        for command in (["dfs", "-put"], ["moveFromLocal"]):
+            for old, expected in (("640", "640 team"), ("604", "604 team"), ("664", f"644 {own}")):
+                self.picket("chgrp", "team", self.top)
+                self.picket("chmod", old, self.top)
+                self.picket(*command, "-f", self.write("s"), self.top)
+                self.assertEqual(self.cluster.ok("stat", "%a %g", self.top).out.strip(), expected, command)
+
     def test_a_replaced_local_file_keeps_its_acl(self) -> None:
         self.picket("put", self.write("s"), self.top)
         # Version 2, then user::rw-, user:12345:rw-, group::---, mask::rw-, other::---.
@@ -282,6 +292,22 @@ class LostServer(SafetyTest):
         self.picket("sync", "--checksum", "./s/d", f"{self.top}/renamed")
         self.picket("get", f"{self.top}/renamed", "got")
         self.assertEqual(contents(self.local / "got"), files)
+
+
+class UnnoticedLoss(SafetyTest):
+    chunkservers = 2
+    settings = CopyTest.settings | {"master_suspect_after": "20m", "master_dead_after": "30m"}
+
+    def test_a_checksum_needs_a_server_that_answers(self) -> None:
+        self.write("s/single", b"one")
+        self.picket("sync", "./s", self.top)
+        self.picket("put", "--replication=2", self.write("s/double", b"two"), self.top)
+        sync = ("sync", "--checksum", "--json", str(self.local / "s"), f"picket:{self.top}")
+        self.assertEqual(self.cluster.ok(*sync).json["copied"], [])
+        lost = f"{self.top}/single"
+        self.cluster.kill(self.cluster.server_name(self.cluster.chunks(lost)[0]["replicas"][0]["server"]))
+        self.assertEqual([copy["target"] for copy in self.cluster.ok(*sync).json["copied"]], [lost])
+        self.assertEqual(self.cluster.ok("cat", lost).out, "one")
 
 
 if __name__ == "__main__":

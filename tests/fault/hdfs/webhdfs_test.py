@@ -254,6 +254,8 @@ class Operations(WebTest):
             self.refused(self.call("PUT", op, path, **parameters), 400, "IllegalArgumentException")
         self.refused(self.call("PUT", "SETPERMISSION", path + "x"), 404, "FileNotFoundException")
         self.assertEqual(self.stat(path), status)
+        self.empty("PUT", "SETPERMISSION", path)  # HDFS takes the default of a directory, also for a file
+        self.assertEqual(self.stat(path)["permission"], "755")
 
     def test_permissions(self):
         path = self.put("file", b"secret", user="alice", permission="600")
