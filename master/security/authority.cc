@@ -15,6 +15,8 @@ namespace {
 
 constexpr Nanos kAuthorityLook = 250ms;
 constexpr Nanos kAuthorityRetry = 2s;
+// Ends the text of an AUTHORITY_KEYS response if that master has the file. PEM parsers skip it.
+constexpr std::string_view kNextAuthorityNote = "# has next-authority.pem\n";
 
 std::string Concatenated(const std::vector<pki::Authority>& authorities, bool with_keys) {
   std::string text;
@@ -277,6 +279,22 @@ Task<Status> CertificateAuthority::FetchKeys(std::vector<std::string> peers) {
           .WithNextStep("start the master that has it, or copy its " + std::string(kAuthorityPem) + " here"));
 }
 
+Task<bool> CertificateAuthority::PeerHasNextAuthority(std::string peer) {
+  const auto at = ParseEndpoint(peer);
+  if (!at) co_return false;
+  Channel channel(env_, *at, Channel::Peer::kMaster);
+  const auto response = co_await channel.Call<proto::AuthorityKeysResponse>(
+      proto::AUTHORITY_KEYS, proto::AuthorityKeysRequest(), kAuthorityRetry);
+  co_return response && response->file().ends_with(kNextAuthorityNote);
+}
+
+Task<> CertificateAuthority::SendKeys(Responder responder) {
+  const bool has_next = co_await HasNextAuthority();
+  Result<proto::AuthorityKeysResponse> response;
+  response->set_file(FormatAuthorities(keys_).append(has_next ? kNextAuthorityNote : ""));
+  responder.Reply(response);
+}
+
 Task<> CertificateAuthority::Run(const MetaStore* store, std::function<std::vector<std::string>()> peers) {
   for (std::string complaint;; co_await env_.Sleep(complaint.empty() ? kAuthorityLook : kAuthorityRetry)) {
     if (const auto database = peers ? store->database() : nullptr) {
@@ -296,13 +314,11 @@ Task<> CertificateAuthority::Run(const MetaStore* store, std::function<std::vect
 
 void CertificateAuthority::Register(RpcServer* server) {
   server->HandleOrdered(proto::AUTHORITY_KEYS, [this](const RpcRequest& request, Responder responder) {
-    Result<proto::AuthorityKeysResponse> response = Fail(Code::kPermissionDenied, "the CA's keys are for masters only");
     // Also in the modes in which the gate admits any request without TLS.
     if (request.identity != nullptr && request.identity->role == Role::kMaster) {
-      response = proto::AuthorityKeysResponse();
-      response->set_file(FormatAuthorities(keys_));
+      return env_.Spawn(SendKeys(std::move(responder)));
     }
-    responder.Reply(response);
+    responder.Reply(Result<RpcReply>(Fail(Code::kPermissionDenied, "the CA's keys are for masters only")));
   });
 }
 

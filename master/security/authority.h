@@ -65,6 +65,8 @@ class CertificateAuthority {
   // Adds the CA to authority.pem, or replaces its certificates there. Durable on return.
   Task<Status> SaveKey(pki::Authority authority) { return SaveKeys({std::move(authority)}, {}); }
   Task<bool> HasNextAuthority() { return env_.fs().Exists(Path(kNextAuthorityPem)); }
+  // The same of the master at that address; false if it does not answer.
+  Task<bool> PeerHasNextAuthority(std::string peer);
   const pki::Authority* Find(const std::string& id) const;
   // The entry's certificates and their key. kUnavailable if this master lacks it.
   Result<pki::Authority> WithKey(const proto::SecurityState::Authority& entry) const;
@@ -97,6 +99,7 @@ class CertificateAuthority {
   Task<Status> SaveKeys(std::vector<pki::Authority> added, std::vector<std::string> removed);
   Task<Status> SaveState();
   Task<Status> FetchKeys(std::vector<std::string> peers);
+  Task<> SendKeys(Responder responder);
 
   Env& env_;
   SecurityView& view_;

@@ -83,7 +83,10 @@ Task<Status> CaRotation::Rotate(uint64_t request_id) {
   if (request_id != 0 && request_id == state.rotation_request()) co_return Status();
   state.set_rotation_request(request_id);
   const bool under_way = state.authorities_size() > 1;
-  if (under_way && !co_await authority_.HasNextAuthority()) co_return Status();
+  if (!co_await authority_.HasNextAuthority()) {
+    PICKET_CO_TRY(co_await CheckStandbysHaveNoNextAuthority());
+    if (under_way) co_return Status();
+  }
   const auto next = co_await NextAuthority();
   if (!next) co_return Fail(next.error());
   if (state.authorities().empty()) co_return Fail(Code::kUnsupported, "this cluster has no CA");
@@ -110,6 +113,20 @@ Task<Status> CaRotation::Rotate(uint64_t request_id) {
   added->set_cross_certificate(CrossCertificate(authority_, *old, *next, env_.WallNanos()));
   PICKET_CO_TRY(co_await authority_.SaveKey(*next));
   co_return co_await options_.commit(std::move(state));
+}
+
+// The operator who has put the file there wants that CA, not one that Picket makes.
+Task<Status> CaRotation::CheckStandbysHaveNoNextAuthority() {
+  if (!options_.members) co_return Status();
+  const std::vector<MasterStatus> members = options_.members();
+  for (const MasterStatus& member : members) {
+    if (!co_await authority_.PeerHasNextAuthority(member.address)) continue;
+    co_return Fail(Error(Code::kConflict, fmt::format("{} is on the standby at {}, but not on the active master at {}",
+                                                      kNextAuthorityPem, member.address, authority_.Self().name()))
+                       .WithNextStep(fmt::format("copy it to {} on the active master, or remove it from the standby",
+                                                 authority_.Path(kNextAuthorityPem))));
+  }
+  co_return Status();
 }
 
 Task<Status> CaRotation::RenewAuthority(proto::SecurityState state, int index, pki::Authority renewed) {
@@ -229,12 +246,21 @@ std::vector<std::string> CaRotation::Holders(const std::string& authority, Among
     const bool server = !IsClientRole(key.first);
     if (among == (server ? Among::kClients : Among::kServers)) continue;
     // A server can renew an expired certificate.
-    const bool holds = std::ranges::any_of(principal.certificates(), [&](const auto& certificate) {
-      return certificate.issuer() == authority && !certificate.renewed() && certificate.serial() < below_serial &&
-             (server || certificate.expires_ns() > env_.WallNanos());
-    });
-    if (holds) holders.push_back(fmt::format("{} {}", RoleName(key.first), key.second));
-    if (holders.size() == kMaxHoldersListed) break;
+    bool holds = false;
+    bool unlisted = false;
+    for (const auto& certificate : principal.certificates()) {
+      if (certificate.issuer() != authority || certificate.renewed() || certificate.serial() >= below_serial) continue;
+      if (!server && certificate.expires_ns() <= env_.WallNanos()) continue;
+      holds = true;
+      unlisted = unlisted || StandsForUnlisted(certificate);
+    }
+    if (!holds) continue;
+    if (holders.size() == kMaxHoldersListed) {
+      holders.emplace_back("and others");
+      break;
+    }
+    holders.push_back(
+        fmt::format("{} {}{}", RoleName(key.first), key.second, unlisted ? " (too many certificates to track)" : ""));
   }
   return holders;
 }

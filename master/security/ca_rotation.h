@@ -46,12 +46,13 @@ class CaRotation {
   // Records new masters, and takes the next automatic step of a rotation.
   Task<Status> Advance();
 
-  // "ROLE NAME" of some for whom the retirement or the renewal of this CA is waiting.
+  // "ROLE NAME" of those for whom the retirement or the renewal of this CA is waiting; "and others" ends a long list.
   std::vector<std::string> Pending(const proto::SecurityState::Authority& authority) const;
 
  private:
   enum class Among { kClients, kServers, kAll };
 
+  Task<Status> CheckStandbysHaveNoNextAuthority();
   Task<Status> RenewAuthority(proto::SecurityState state, int index, pki::Authority renewed);
   Task<Status> SignForServers();
   Task<Status> AbandonNewAuthority(bool force);

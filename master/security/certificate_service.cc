@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
@@ -16,11 +17,46 @@ constexpr size_t kMaxPrincipalName = 255;
 constexpr int kMaxNamesOfPrincipal = 256;
 constexpr int kMaxAddressesOfPrincipal = 16;
 constexpr int kCertificatesKept = 64;
-// Retiring a CA waits only for listed certificates, so those in use are dropped much later than renewed ones.
+// The renewal of an unlisted certificate goes unnoticed, so those in use are dropped much later than renewed ones.
 constexpr int kUnrenewedCertificatesKept = 1000;
 
 Error Uninvited(std::string why) {
   return Error(Code::kPermissionDenied, std::move(why)).WithNextStep("ask an administrator for a new invitation");
+}
+
+// Folds the oldest certificate into the entry for the unlisted ones of its CA.
+void UnlistOldest(google::protobuf::RepeatedPtrField<proto::Principal::Certificate>* certificates) {
+  const auto oldest = std::ranges::find_if_not(*certificates, StandsForUnlisted);
+  const auto unlisted = std::ranges::find_if(*certificates, [&oldest](const auto& certificate) {
+    return StandsForUnlisted(certificate) && certificate.issuer() == oldest->issuer();
+  });
+  if (unlisted == certificates->end()) return oldest->clear_serial();
+  unlisted->set_expires_ns(std::max(unlisted->expires_ns(), oldest->expires_ns()));
+  certificates->erase(oldest);
+}
+
+bool IsDecimal(std::string_view text) {
+  return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+// RFC 1123, section 2.1: a host name does not end with a number. REQUIRES: pki::IsAddress(address).
+bool IsWellFormed(const std::string& address) {
+  constexpr size_t kMaxLabelBytes = 63;
+  if (address.contains(':')) return true;  // IPv6
+  std::vector<std::string_view> labels;
+  for (const auto label : std::views::split(address, '.')) labels.emplace_back(label.begin(), label.end());
+  if (IsDecimal(labels.back())) {
+    return labels.size() == 4 && std::ranges::all_of(labels, [](std::string_view part) {
+             return IsDecimal(part) && (part.size() < 3 || (part.size() == 3 && part <= "255"));
+           });
+  }
+  return std::ranges::all_of(labels, [](std::string_view label) {
+    return !label.empty() && label.size() <= kMaxLabelBytes && !label.starts_with('-') && !label.ends_with('-');
+  });
+}
+
+Error NotAnAddress(const std::string& address) {
+  return {Code::kInvalidArgument, "'" + Printable(Abbreviated(address)) + "' is not a host name or an IP address"};
 }
 
 }  // namespace
@@ -45,15 +81,20 @@ Status CheckPrincipal(const proto::Principal& principal) {
   for (const std::string& group : principal.groups()) PICKET_TRY(check(group, "group"));
   for (const std::string& user : principal.acts_for()) PICKET_TRY(check(user, "user"));
   for (const std::string& address : principal.addresses()) {
-    if (pki::IsAddress(address)) continue;
-    return Fail(Code::kInvalidArgument,
-                "'" + Printable(Abbreviated(address)) + "' is not a host name or an IP address");
+    if (!pki::IsAddress(address)) return Fail(NotAnAddress(address));
   }
   uint64_t id = 0;
   if (principal.role() == proto::Principal::CHUNKSERVER &&
       (!FromHex(principal.name(), &id) || ToHex(id) != principal.name())) {
     return Fail(Code::kInvalidArgument,
                 "'" + Printable(principal.name()) + "' is not a chunkserver's id of 16 hex digits");
+  }
+  return {};
+}
+
+Status CheckTypedAddresses(const proto::Principal& principal) {
+  for (const std::string& address : principal.addresses()) {
+    if (!pki::IsAddress(address) || !IsWellFormed(address)) return Fail(NotAnAddress(address));
   }
   return {};
 }
@@ -158,6 +199,7 @@ Result<proto::Principal> CertificateService::Renewing(const PeerIdentity* peer,
   principal.set_name(peer->name);
   if (peer->role == Role::kChunkserver) *principal.mutable_addresses() = request.addresses();
   for (proto::Principal::Certificate& certificate : *principal.mutable_certificates()) {
+    if (StandsForUnlisted(certificate)) continue;
     // A chunkserver has one certificate. A user may have one on each machine.
     if (certificate.serial() == peer->serial || peer->role == Role::kChunkserver) certificate.set_renewed(true);
   }
@@ -183,7 +225,7 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
     if (renewed != certificates.end()) {
       certificates.erase(renewed);
     } else if (certificates.size() >= kUnrenewedCertificatesKept) {
-      certificates.erase(certificates.begin());
+      UnlistOldest(&certificates);
     }
   }
   *certificates.Add() = issued->record;

@@ -9,6 +9,8 @@ namespace picket {
 
 // kInvalidArgument unless the name, groups, users and addresses are within their limits.
 Status CheckPrincipal(const proto::Principal& principal);
+// kInvalidArgument for a mistyped address, such as 10.0.0.300. Only for new input: a stored one must stay renewable.
+Status CheckTypedAddresses(const proto::Principal& principal);
 // The key of the invitation with this secret. It changes with a restore, after which the rows cannot tell which
 // invitations have been used or withdrawn.
 Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret);

@@ -12,6 +12,10 @@
 
 namespace picket {
 
+// An entry without a serial stands for the certificates of its issuer that no longer fit into a principal's list. It
+// expires with the last of them.
+inline bool StandsForUnlisted(const proto::Principal::Certificate& certificate) { return certificate.serial() == 0; }
+
 class Principals {
  public:
   static constexpr size_t kMax = 100'000;

@@ -65,6 +65,7 @@ Task<Status> SecurityAdmin::Load() {
     state.set_signing(bootstrap.state().signing());
     state.clear_signing_for_clients();
     state.set_mode(bootstrap.state().mode());
+    for (proto::Principal& user : *bootstrap.mutable_principals()) KeepKnownFacts(state, &user);
     const auto revision =
         principals_.Stage(Batch(), {bootstrap.principals().begin(), bootstrap.principals().end()}, state);
     if (!revision) co_return Fail(revision.error());

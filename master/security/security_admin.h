@@ -56,6 +56,7 @@ class SecurityAdmin {
   // security_users.cc
   static bool IsSuperuser(const proto::Principal& principal);
   Status CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const;
+  void KeepKnownFacts(const proto::SecurityState& state, proto::Principal* user) const;
   Task<Status> ImportSuperuserGrant();
   Task<Status> Invite(Request request, Response* response);
   Task<Status> Revoke(Request request);

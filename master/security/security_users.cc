@@ -53,8 +53,8 @@ Status SecurityAdmin::CheckSuperuserRemains(const Request& request, const PeerId
                                 .name = principal.name(),
                                 .serial = certificate.serial(),
                                 .issuer = certificate.issuer()};
-      const bool usable =
-          !certificate.renewed() && certificate.expires_ns() > env_.WallNanos() && view_.CheckNotRevoked(holder);
+      const bool usable = !StandsForUnlisted(certificate) && !certificate.renewed() &&
+                          certificate.expires_ns() > env_.WallNanos() && view_.CheckNotRevoked(holder);
       if (usable && !(own && certificate.serial() == request.serial())) return {};
     }
   }
@@ -63,6 +63,22 @@ Status SecurityAdmin::CheckSuperuserRemains(const Request& request, const PeerId
   return Fail(Error(Code::kConflict, Named(target) + " is the only superuser who can log in" +
                                          (whole ? "" : ", and has no other certificate"))
                   .WithNextStep("first have a superuser log in with a new invitation"));
+}
+
+// A command that runs without the master cannot see its users. One that exists keeps its groups, and those of its
+// certificates that are of a CA in `state`.
+void SecurityAdmin::KeepKnownFacts(const proto::SecurityState& state, proto::Principal* user) const {
+  const proto::Principal* const known = principals_.Find(RoleOf(user->role()), user->name());
+  if (known == nullptr) return;
+  *user->mutable_groups() = known->groups();
+  const auto added = std::exchange(*user->mutable_certificates(), {});
+  for (const auto& certificate : known->certificates()) {
+    const bool trusted =
+        std::ranges::count(state.authorities(), certificate.issuer(), &proto::SecurityState::Authority::id) > 0;
+    const bool repeated = std::ranges::count(added, certificate.serial(), &proto::Principal::Certificate::serial) > 0;
+    if (trusted && !repeated) *user->add_certificates() = certificate;
+  }
+  user->mutable_certificates()->MergeFrom(added);
 }
 
 // Applies what `picket-master credentials --make-superuser` has left. A grant expires, because one in a standby's
@@ -79,10 +95,7 @@ Task<Status> SecurityAdmin::ImportSuperuserGrant() {
       grant.certificates(0).serial() < oldest_serial) {
     co_return Fail(Code::kInvalidArgument, path + " was ignored, because it is damaged or more than an hour old");
   }
-  if (const proto::Principal* const known = principals_.Find(Role::kUser, grant.name())) {
-    *grant.mutable_groups() = known->groups();
-    grant.mutable_certificates()->MergeFrom(known->certificates());
-  }
+  KeepKnownFacts(principals_.state(), &grant);
   grant.set_superuser(true);
   PICKET_CO_TRY(co_await Commit(Batch(), std::vector{grant}, std::nullopt));
   PICKET_LOG(env_, kWarning, "security: {} was made a superuser by 'picket-master credentials'", Named(grant));
@@ -107,6 +120,7 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
     wanted.clear_certificates();
     if (wanted.role() == proto::Principal::USER && wanted.groups().empty()) wanted.add_groups(wanted.name());
     if (known != nullptr) *wanted.mutable_certificates() = known->certificates();
+    PICKET_CO_TRY(CheckTypedAddresses(wanted));
     PICKET_CO_TRY(authority_.CheckNames(wanted));
     changed.push_back(wanted);
   } else if (known == nullptr) {

@@ -58,7 +58,7 @@ void ListUsers(Context& context, const std::string& role, const std::string& nam
                                     "-"};
     if (one.certificates.empty()) table.Add(row);
     for (const client::CertificateInfo& certificate : one.certificates) {
-      row[5] = std::to_string(certificate.serial);
+      row[5] = certificate.serial == 0 ? "(older ones)" : std::to_string(certificate.serial);
       row[6] = ExpiryText(certificate.expires_ns) + (certificate.renewed ? " (renewed)" : "");
       table.Add(row);
       row.assign(row.size(), "");

@@ -134,6 +134,13 @@ class Input(SecureTest):
         node, = self.cluster.ok("user", "ls", "node", "--json").json["users"]
         self.assertEqual((node["acts_for"], node["names"]), (["a", "b", "c"], ["node", "127.0.0.1", "::1"]))
 
+    def test_a_mistyped_address_is_refused(self) -> None:
+        add = ("user", "add", "typo", "--role=host", "--acts-for=a")
+        for name in ("10.0.0.300", "10.0.1", "10.0.0.1.5", "10.0.0.1000", "a..example", ".example", "a.example.",
+                     "a-.example", "a" * 64 + ".example", "fe80::1::2"):
+            self.refused(self.cluster.run(*add, f"--names=ok,{name}"), "not a host name", code=EXIT_USAGE)
+        self.cluster.ok(*add, "--names=10.0.0.255,3com.example,node_1,10.0.0.300.example,fe80::1")
+
     def test_arrays_of_groups_and_names_with_stray_spaces(self) -> None:
         for groups in ("a;b", "[a, b]", '["a", "b"]'):
             self.cluster.ok("user", "add", "eve", "--groups", groups)

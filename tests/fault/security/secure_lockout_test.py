@@ -272,6 +272,21 @@ class Standby(LockoutTest):
         self.cluster.up()
         self.fail_over(name, address)
 
+    def test_a_ca_that_was_put_on_it_is_not_passed_over(self) -> None:
+        self.cluster.await_standbys()
+        masters = self.cluster.with_role("master")
+        name = self.cluster.active()
+        facts, successor = masters[name], next(other for other in masters if other != name)
+        self.fail_over(successor, masters[successor]["address"])
+        self.cluster.await_standbys()
+        ca = Ca("next")
+        self.refused(self.rotate(ca.pem, name), "next-authority.pem", f"standby at {facts['address']}",
+                     code=EXIT_CONFLICT)
+        self.assertEqual(len(self.security("status")["authorities"]), 1)
+        self.assertEqual(self.rotate(ca.pem, self.cluster.active()).code, 0)
+        eventually(lambda: ca.certificate in self.file("authority.pem", name).read_text(), "the standby has the CA")
+        eventually(lambda: not self.file("next-authority.pem", name).exists(), "the standby has removed its file")
+
     def test_a_ca_that_etcd_trusts_is_refused_or_reported(self) -> None:
         root = Ca("organisation")
         below = Ca("picket", root, LEAVES_ONLY)

@@ -1,7 +1,9 @@
 """Clusters set up by hand: what a relay overhears, an operator's own CA, and restoring a backup."""
 
 import os
+import pathlib
 import shutil
+import signal
 import subprocess
 import unittest
 from typing import Callable
@@ -127,6 +129,36 @@ class Authority(unittest.TestCase):
         site.start("master")
         # Reads go on although the chunkservers have seen what came after the backup.
         eventually(lambda: ann.run("ls", "/").code == 0, "the master accepts the renewed certificate")
+
+    def test_the_superuser_of_new_ca_keeps_her_groups_and_certificates(self) -> None:
+        site = self.site
+        site.create()
+        ann = Person(site.directory)
+        ann.ok("login", stdin=site.admin.ok("user", "add", "ann", "--groups=lab,staff").raw)
+        serial = ann.ok("whoami", "--json").json["certificate"]["serial"]
+        self.restore()
+        site.tool(MASTER_PROGRAM, "new-ca", "--dir", site.path("master"), "--superuser", "ann",
+                  "--ca", site.path("lost", "security", "authority.pem"))
+        site.start("master")
+        site.await_master()
+        user, = site.admin.ok("user", "ls", "ann", "--json").json["users"]
+        self.assertEqual((user["superuser"], user["groups"], len(user["certificates"])), (True, ["lab", "staff"], 2))
+        self.assertEqual(user["certificates"][0]["serial"], serial)
+
+    def test_a_killed_secure_init_is_repeated(self) -> None:
+        site = self.site
+        site.create()
+        for role, program, options, file in (
+                ("master", MASTER_PROGRAM, ["--secure"], "bootstrap"),
+                ("chunkserver", CHUNKSERVER_PROGRAM, ["--join", "-"], "identity.pem")):
+            init = ["init", "--dir", site.path(f"new-{role}"), *options]
+            pathlib.Path(site.path("rules")).write_text(f"rename */security/{file} kill\n")
+            killed = subprocess.run(
+                [program, *init], input=site.admin.ok("server", "invite").raw, capture_output=True, timeout=180,
+                env={**os.environ, "LD_PRELOAD": os.environ["PICKET_FAILPOINTS_LIBRARY"],
+                     "PICKET_FAILPOINTS": site.path("rules"), "ASAN_OPTIONS": "verify_asan_link_order=0"})
+            self.assertEqual(killed.returncode, -signal.SIGKILL, killed.stderr)
+            site.tool(program, *init, stdin=site.admin.ok("server", "invite").raw)
 
     def test_after_a_restore_without_the_key_everybody_enrols_again(self) -> None:
         site = self.site

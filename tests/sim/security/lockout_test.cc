@@ -99,6 +99,34 @@ TEST_F(Lockout, ASuperuserWhoCanLogInRemains) {
   EXPECT_EQ(Said(Admin("action: ADD" + self)), "");
 }
 
+TEST_F(Lockout, RetiringWaitsForCertificatesThatNoLongerFitIntoTheList) {
+  Secure();
+  Node& ann = NodeOf(Accept(Invite("ann")).value());
+  // Her first certificate is on 1,002 machines, and each gets another for it.
+  for (int machine = 0; machine < 1002; ++machine) ASSERT_EQ(Said(Renew(ann, cluster_.master_endpoint())), "");
+  const proto::Principal listed = Admin("action: LIST").value().principals(1);
+  ASSERT_EQ(listed.name(), "ann");
+  EXPECT_LE(listed.certificates_size(), 1001);
+  ASSERT_EQ(Said(Admin("action: ROTATE_CA")), "");
+  world_.RunFor(30s);
+  ASSERT_EQ(Said(Renew(*admin_, cluster_.master_endpoint())), "");
+  for (const auto& certificate : listed.certificates()) {
+    if (certificate.serial() == 0) continue;
+    const auto revoke =
+        fmt::format("action: REVOKE serial: {} principal {{ role: USER name: 'ann' }}", certificate.serial());
+    ASSERT_EQ(Said(Admin(revoke)), "");
+  }
+  EXPECT_THAT(Said(Admin("action: RETIRE_CA")), HasSubstr("user ann (too many certificates to track)"));
+}
+
+TEST_F(Lockout, ALongListOfHoldersSaysThatItIsCut) {
+  Secure();
+  for (int i = 0; i < 21; ++i) ASSERT_EQ(Said(Accept(Invite(fmt::format("user{}", i)))), "");
+  ASSERT_EQ(Said(Admin("action: ROTATE_CA")), "");
+  world_.RunFor(30s);
+  EXPECT_THAT(Admin("action: STATUS").value().authorities(0).holders(), testing::Contains("and others"));
+}
+
 class GroupLockout : public Lockout {
  protected:
   GroupLockout() : Lockout(2) {}
