@@ -16,8 +16,9 @@ constexpr Nanos kJournalReadTimeout = 2s;
 Error JournalLost(std::string what) {
   return Error(Code::kHistoryLost, std::move(what))
       .WithNextStep(
-          "if etcd was emptied or restored, stop all masters and run 'picket-master group create --anew true' "
-          "on the one with the highest revision in 'picket admin masters'");
+          "first give the addresses of all members of the group's etcd, because one that lost its data can run as a "
+          "cluster of its own; only if all of them were emptied or restored, stop all masters and run 'picket-master "
+          "group create --anew true' on the one with the highest revision in 'picket admin masters'");
 }
 
 }  // namespace

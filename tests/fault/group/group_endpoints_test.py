@@ -130,6 +130,12 @@ class Endpoints(unittest.TestCase):
         self.reports("that lacks the journal")
         self.client.ok("--master", self.address, "ls", "/before", "/copy", "/empty")
 
+        self.stop("master")
+        # Given only that member, the command cannot tell it from an etcd that was emptied.
+        self.assertRegex(self.tool("group", "create", "--dir=master", f"--etcd={self.etcd[0]}", code=1),
+                         "first give the addresses of all members.*; only if all of them were emptied")
+        self.tool("group", "create", "--dir=master", etcd)
+
         self.stop("e1")
         self.stop("e2")
         self.start_master(etcd)
