@@ -26,6 +26,8 @@ bool IsProgress(proto::Method method) {
     case proto::MKDIR:
     case proto::MKDIR_MANY:
     case proto::FILE_BATCH:
+    case proto::QUARANTINE:
+    case proto::ADOPT:
       return true;
     default:
       return false;
@@ -68,6 +70,10 @@ void WaitMonitor::Began(const void* call, const Endpoint& peer, proto::Method me
   // No caller waits for renewals, nor for a liveness probe, which outlasts the failover that it causes.
   if (method == proto::AWAIT_ACTIVE && !IsMaster(peer)) masters_.push_back(peer);
   if (method == proto::RENEW || method == proto::AWAIT_ACTIVE || (method == proto::HELLO && !IsMaster(peer))) return;
+  if (IsMaster(peer) && method != kConnect && method != proto::HELLO) {
+    master_in_use_ = peer;
+    if (failure_ && IsOtherMaster(failure_->call.peer)) failure_.reset();
+  }
   calls_.insert_or_assign(call, Call{peer, method, env_->Now()});
 }
 
@@ -75,7 +81,9 @@ void WaitMonitor::Ended(const void* call, const picket::Error* error) {
   const auto entry = calls_.extract(call);
   if (entry.empty()) return;
   Call& ended = entry.mapped();
+  if (IsOtherMaster(ended.peer)) return;
   if (error != nullptr && !IsFinalAnswer(error->code)) {
+    if (ended.peer == master_in_use_) master_in_use_.reset();
     failure_ = Failure{std::move(ended), *error, env_->Now()};
     return;
   }
@@ -113,12 +121,17 @@ void WaitMonitor::Check() {
 const WaitMonitor::Call* WaitMonitor::SlowestCall() const {
   const Call* slowest = nullptr;
   for (const auto& [key, call] : calls_) {
+    if (IsOtherMaster(call.peer)) continue;
     if (slowest == nullptr || call.began < slowest->began) slowest = &call;
   }
   return slowest != nullptr && env_->Now() - slowest->began >= kSlowCall ? slowest : nullptr;
 }
 
 bool WaitMonitor::IsMaster(const Endpoint& peer) const { return std::ranges::find(masters_, peer) != masters_.end(); }
+
+bool WaitMonitor::IsOtherMaster(const Endpoint& peer) const {
+  return master_in_use_ && peer != *master_in_use_ && IsMaster(peer);
+}
 
 std::string WaitMonitor::PeerName(const Endpoint& peer) const {
   return fmt::format("the {} at {}", IsMaster(peer) ? "master" : "chunkserver", peer.ToString());

@@ -59,11 +59,14 @@ class WaitMonitor final : public CallObserver {
   // The oldest call that has been unanswered for a while; null if there is none.
   const Call* SlowestCall() const;
   bool IsMaster(const Endpoint& peer) const;
+  // A slow request makes the client probe the rest of a group. Those masters are not what it waits for.
+  bool IsOtherMaster(const Endpoint& peer) const;
   std::string PeerName(const Endpoint& peer) const;
   std::string Subject() const;
 
   Env* const env_;
-  std::vector<Endpoint> masters_;  // those that were named, and a group's further members
+  std::vector<Endpoint> masters_;          // those that were named, and a group's further members
+  std::optional<Endpoint> master_in_use_;  // it got the last request, and has not failed since
   const Report report_;
   std::multiset<Mono> blocked_since_;
   TimerId timer_ = 0;  // armed while blocked_since_ is not empty

@@ -104,6 +104,35 @@ TEST_F(WaitMonitorTest, ResendingBetweenFailuresIsNotProgress) {
                                            "SAFE_MODE: an operator asked for it"));
 }
 
+TEST_F(WaitMonitorTest, PagesOfAPurgeAreProgressWhateverTheOtherMastersDo) {
+  const Scope blocked(&monitor_);
+  const Endpoint dead{"dead", 1};
+  const Error refused(Code::kUnavailable, "connection refused");
+  for (int page = 0; page < 10; ++page) {
+    monitor_.Began(this, master_, proto::QUARANTINE);
+    monitor_.Began(&dead, dead, proto::AWAIT_ACTIVE);
+    Call(dead, CallObserver::kConnect, &refused);
+    env_.Advance(2s);
+    monitor_.Ended(this, nullptr);
+  }
+  EXPECT_THAT(lines_, testing::IsEmpty());
+}
+
+TEST_F(WaitMonitorTest, NamesOnlyTheMasterThatHasTheRequest) {
+  const Scope blocked(&monitor_);
+  const Endpoint active{"active", 1};
+  const Error standby(Code::kNotActive, "it is a standby");
+  const Error refused(Code::kUnavailable, "connection refused");
+  Call(master_, proto::QUARANTINE, &standby);
+  Call(active, proto::AWAIT_ACTIVE);
+  monitor_.Began(&standby, master_, CallObserver::kConnect);
+  env_.Advance(1s);
+  monitor_.Began(this, active, proto::QUARANTINE);
+  Call(master_, CallObserver::kConnect, &refused);
+  env_.Advance(5s);
+  EXPECT_THAT(lines_, testing::ElementsAre("waiting for the master at active:1 to answer QUARANTINE (5 s)"));
+}
+
 TEST(ClientIdentity, MustBeUtf8) {
   const auto user = client::Client::Connect({.master = "127.0.0.1:1", .user = "a\xff"});
   ASSERT_FALSE(user);
