@@ -131,6 +131,23 @@ TEST_F(Backlog, AServerThatDeletesNothingDelaysNoOther) {
   EXPECT_EQ(Quarantined(1).entries_size(), 600);
 }
 
+class LongQuarantine : public Backlog {
+ protected:
+  LongQuarantine() : Backlog(1) {}
+};
+
+TEST_F(LongQuarantine, IsListedAndSearchedBeyond20000Entries) {
+  constexpr int kFiles = 20'100;
+  PutFiles("/d", kFiles, 1);
+  proto::FsckRequest find;
+  find.add_find(Chunk(0, PathOf("/d", kFiles - 1)).chunk());
+  Delete("/d");
+  ASSERT_LT(TimeUntil([&] { return Quarantined(0).entries_size() == kFiles; }, 30s), Nanos::max());
+  const auto found = Do(fs_->Fsck(find)).value();
+  EXPECT_EQ(found.set_aside_size(), 1);
+  EXPECT_EQ(found.not_searched(), 0U);
+}
+
 class RepairBacklog : public Backlog {
  protected:
   RepairBacklog() : Backlog(4) {}
