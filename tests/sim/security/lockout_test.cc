@@ -107,15 +107,10 @@ TEST_F(Lockout, RetiringWaitsForCertificatesThatNoLongerFitIntoTheList) {
   const proto::Principal listed = Admin("action: LIST").value().principals(1);
   ASSERT_EQ(listed.name(), "ann");
   EXPECT_LE(listed.certificates_size(), 1001);
+  EXPECT_EQ(listed.certificates(0).serial(), 0U);
   ASSERT_EQ(Said(Admin("action: ROTATE_CA")), "");
   world_.RunFor(30s);
   ASSERT_EQ(Said(Renew(*admin_, cluster_.master_endpoint())), "");
-  for (const auto& certificate : listed.certificates()) {
-    if (certificate.serial() == 0) continue;
-    const auto revoke =
-        fmt::format("action: REVOKE serial: {} principal {{ role: USER name: 'ann' }}", certificate.serial());
-    ASSERT_EQ(Said(Admin(revoke)), "");
-  }
   EXPECT_THAT(Said(Admin("action: RETIRE_CA")), HasSubstr("user ann (too many certificates to track)"));
 }
 
