@@ -13,8 +13,11 @@ namespace {
 
 constexpr int kMaxRecordedParents = 64;  // bounds the row; deeper ones are restored as private directories
 
-record::Inode AttributesOf(const record::Inode& directory) {
+// `parent` holds the directory's own inode number.
+record::Inode AttributesOf(const Entry& entry) {
+  const record::Inode& directory = entry.inode;
   record::Inode kept;
+  kept.set_parent(entry.id.value);
   kept.set_mode(directory.mode());
   kept.set_owner(directory.owner());
   kept.set_group(directory.group());
@@ -23,6 +26,20 @@ record::Inode AttributesOf(const record::Inode& directory) {
   kept.set_chunk_size(directory.chunk_size());
   if (directory.has_trash_retention_ms()) kept.set_trash_retention_ms(directory.trash_retention_ms());
   return kept;
+}
+
+// The directory may have been made more private since it was recorded. False: it is gone, and its last mode unknown.
+Result<bool> NarrowToLastMode(const Namespace& names, record::Inode* recorded) {
+  if (PICKET_MUTANT(restore_last_mode)) return true;
+  const auto last = names.Get(InodeId(recorded->parent()));
+  if (!last) return last.error().code == Code::kNotFound ? Result<bool>(false) : Fail(last.error());
+  uint32_t allowed = last->inode.mode() | 07700;
+  if (last->inode.group() != recorded->group()) {
+    const uint32_t common = allowed & (allowed >> 3) & 07;
+    allowed = 07700 | common << 3 | common;
+  }
+  recorded->set_mode((recorded->mode() & allowed) | (last->inode.mode() & 01000));
+  return true;
 }
 
 // An ordinary user creates nothing in the name of another user or of a foreign group.
@@ -43,7 +60,7 @@ Result<std::vector<record::Inode>> FormerParents(const Namespace& names, const P
   while (root && !root->inode.trashed() && root->id != kRootInode) {
     inside.insert(0, "/" + root->inode.name());
     root = names.Get(InodeId(root->inode.parent()));
-    if (root) parents.push_back(AttributesOf(root->inode));
+    if (root) parents.push_back(AttributesOf(*root));
   }
   if (!root) return Fail(root.error());
   const record::Inode& trashed = root->inode;
@@ -76,7 +93,7 @@ Status RecordParents(const Namespace& names, record::Inode* inode) {
   for (InodeId id(inode->parent()); id != kRootInode;) {
     const auto directory = names.Get(id);
     if (!directory) return Fail(directory.error());
-    *parents->Add() = AttributesOf(directory->inode);
+    *parents->Add() = AttributesOf(*directory);
     id = InodeId(directory->inode.parent());
   }
   std::reverse(parents->pointer_begin(), parents->pointer_end());
@@ -96,6 +113,7 @@ Result<std::vector<record::Inode>> ParentsToRestore(const Namespace& names, cons
     const auto present = names.Lookup(directory, path.name());
     if (!present) return Fail(present.error());
     if (!*present) break;
+    PICKET_TRY(NarrowToLastMode(names, &*missing));
     if (WasTakenOver(*missing, (*present)->inode, caller) && !PICKET_MUTANT(restore_foreign_parent)) {
       return Fail(Error(Code::kConflict, fmt::format("the private directory {} has been replaced by one of user {}",
                                                      path.Quoted(), Quoted((*present)->inode.owner())))
@@ -105,6 +123,10 @@ Result<std::vector<record::Inode>> ParentsToRestore(const Namespace& names, cons
   }
   parents->erase(parents->begin(), missing);
   for (record::Inode& parent : *parents) {
+    const auto known = NarrowToLastMode(names, &parent);
+    if (!known) return Fail(known.error());
+    if (!*known) parent.set_mode(parent.mode() & 07700);
+    parent.clear_parent();
     parent.clear_create_revision();
     if (!IsSuperuser(names.superusers(), caller)) AssignTo(caller, &parent);
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
 
@@ -96,7 +97,9 @@ Status Namespace::CheckNoSnapshots(const Path& path, const Entry& entry) const {
     const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
     return Fail(Error(Code::kConflict, fmt::format("{} cannot be deleted: there is a snapshot {} of {}", path.Quoted(),
                                                    picket::Quoted(snapshot.name()), subject.Quoted()))
-                    .WithNextStep("remove the snapshots first (picket snapshot ls, picket snapshot rm)"));
+                    .WithNextStep(fmt::format("remove the snapshots first (picket snapshot ls), this one with: "
+                                              "picket snapshot rm {} {}",
+                                              ShellWord(subject.ToString()), ShellWord(snapshot.name()))));
   }
   return {};
 }

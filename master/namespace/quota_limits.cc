@@ -89,7 +89,7 @@ Status QuotaLimits::Check(const Limit& limit, QuotaUse more, QuotaUse freed) con
 
 Status QuotaLimits::CheckWithOpen(const Limit& limit, QuotaUse more, QuotaUse freed, uint64_t more_open_bytes) const {
   PICKET_TRY(Check(limit, more, freed));
-  if (more.bytes + more_open_bytes <= freed.bytes) return {};
+  if (more.bytes + more_open_bytes <= freed.bytes || PICKET_MUTANT(quota_open_with_change)) return {};
   return CheckOvercommit(limit, Excess(more.bytes, freed.bytes), more_open_bytes);
 }
 

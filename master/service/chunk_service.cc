@@ -123,9 +123,10 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
     // The copier would replace a shared chunk, which the grant refuses. A session that may write it has its own.
     const auto references = chunks_.References(ask.writer.chunk);
     if (!references) co_return Fail(references.error());
+    const uint64_t checked_at = store_.revision();
     if (*references == 0) PICKET_CO_TRY(co_await copier_->Preserve(ask.writer.chunk, ask.writer.inode, deadline));
     // Other chunks may have been opened during the copy.
-    if (!names_.quotas().all().empty()) PICKET_CO_TRY(CheckMayReopen(names_, sessions_, chunks_, ask.writer));
+    if (store_.revision() != checked_at) PICKET_CO_TRY(CheckMayReopen(names_, sessions_, chunks_, ask.writer));
   }
   auto granted = co_await granter_.Grant(std::move(ask));
   co_return granted;

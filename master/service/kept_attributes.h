@@ -7,7 +7,7 @@ namespace picket {
 
 // Gives `spec` the owner, group and extended attributes of the file at its path, if there is one, and removes the mode
 // bits which that file lacks. This needs no right of its own: an overwrite needs write permission, with which the
-// caller could also write in place.
+// caller could also write in place. The replication factor is kept too, unless `spec` has one.
 Status KeepReplacedAttributes(const Namespace& names, MetaStore& store, const proto::Caller& caller,
                               OpenFiles::CreateSpec* spec);
 

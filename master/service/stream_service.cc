@@ -139,7 +139,7 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
   if (request.to_grow()) {
     PICKET_TRY(CheckMayGrow(file));
     // An HDFS client learns the cause of a refusal only when it asks for a block, so none may come within the block.
-    names_.quotas().Admit(file.id, file.inode);
+    if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode);
   }
   proto::StreamState state = StateOf(*stream);
   if (request.exact() && file.inode.chunk_count() > 0) {

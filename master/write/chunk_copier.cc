@@ -60,11 +60,11 @@ Result<std::optional<record::Chunk>> ChunkCopier::Original(Subject subject) cons
 size_t ChunkCopier::LiveReplicas(const ChunkRow& chunk) const { return HoldersOf(chunk.id, chunk.record, 0).size(); }
 
 Status ChunkCopier::CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const {
-  if (names_ == nullptr || names_->quotas().all().empty()) return {};
-  const auto entry = names_->Get(file);
+  if (names_.quotas().all().empty() || PICKET_MUTANT(quota_unshare)) return {};
+  const auto entry = names_.Get(file);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
   // A truncation was checked when it began, and cannot be refused any more.
-  return entry->inode.has_truncate_to() ? Status() : QuotaLimits(*names_).CheckCopyOnWrite(*entry, indexes);
+  return entry->inode.has_truncate_to() ? Status() : QuotaLimits(names_).CheckCopyOnWrite(*entry, indexes);
 }
 
 Task<Status> ChunkCopier::Unshare(InodeId file, uint64_t first_index, Mono deadline) {

@@ -25,28 +25,25 @@
 #include "common/env/sync.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/location_map.h"
-#include "master/namespace/snapshots.h"
+#include "master/namespace/namespace.h"
 #include "master/servers/orders.h"
 #include "master/servers/server_table.h"
 #include "master/txn/serving.h"
 
 namespace picket {
 
-class Namespace;
-
 class ChunkCopier {
  public:
-  // With `names`, a copy fails with kQuotaExceeded if the file's quotas have no room for what snapshots then retain.
+  // A copy fails with kQuotaExceeded if the file's quotas have no room for what snapshots then retain.
   ChunkCopier(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
-              Orders& orders, const Snapshots& snapshots, const Serving& serving, uint32_t min_write_replicas,
-              const Namespace* names = nullptr)
+              Orders& orders, const Namespace& names, const Serving& serving, uint32_t min_write_replicas)
       : env_(env),
         store_(store),
         chunks_(chunks),
         servers_(servers),
         locations_(locations),
         orders_(orders),
-        snapshots_(snapshots),
+        snapshots_(names.snapshots()),
         serving_(serving),
         min_write_replicas_(min_write_replicas),
         names_(names) {}
@@ -118,7 +115,7 @@ class ChunkCopier {
   const Snapshots& snapshots_;
   const Serving& serving_;
   const uint32_t min_write_replicas_;
-  const Namespace* const names_;
+  const Namespace& names_;
   std::map<Subject, std::shared_ptr<Job>> jobs_;
 };
 

@@ -7,6 +7,7 @@
 
 #include "client/core/session/lock_session.h"
 #include "client/core/write/random_writer.h"
+#include "proto/streams.pb.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -144,6 +145,93 @@ TEST_F(Isolation, RestoredParentsNeedQuotaAndGetNoForeignGroup) {
   ASSERT_EQ(Restore(ann_, trashed + "/b/f", "/q/a/b/f"), kOk);
   EXPECT_EQ(Stat("/q/a").group(), "anns");
   EXPECT_EQ(Stat("/q/a").mode(), 0711U);
+}
+
+TEST_F(Isolation, ARestoredParentIsNoWiderThanItsLastMode) {
+  const auto restored_mode = [&](const std::string& top, uint32_t last, bool skip_trash) {
+    EXPECT_EQ(Put(top + "/f", 1), kOk);
+    const std::string trashed = Do(ann_.Remove(top + "/f", false, false)).value();
+    EXPECT_TRUE(Do(ann_.SetMode(top, last)));
+    EXPECT_TRUE(Do(ann_.Remove(top, true, skip_trash)));
+    world_.RunFor(2s);
+    EXPECT_EQ(Restore(ann_, trashed, top + "/f"), kOk);
+    return Stat(top).mode();
+  };
+  EXPECT_EQ(restored_mode("/q/private", 0700, false), 0700U);
+  EXPECT_EQ(restored_mode("/q/group", 0770, false), 0750U);
+  EXPECT_EQ(restored_mode("/q/same", 0755, false), 0755U);
+  EXPECT_EQ(restored_mode("/q/purged", 0700, true), 0700U);
+}
+
+TEST_F(Isolation, ASnapshotDoesNotKeepTheOwnerAboveFromDeleting) {
+  constexpr auto kRemove = proto::SnapshotRequest::REMOVE;
+  ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0777)));
+  ASSERT_EQ(Put("/bob/f", 1), kOk);
+  ASSERT_EQ(Put("/bob/d/g", 1), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/bob/f"), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/bob/d"), kOk);
+  ASSERT_EQ(Snapshot(*fs_, "/bob/d", "admin"), kOk);
+  EXPECT_EQ(Snapshot(bob_, "/bob/d", "s", kRemove), kDenied) << "he may not delete what is in it";
+  Purge("/bob/d/g");
+  const auto refused = Do(bob_.Remove("/bob", true, true));
+  ASSERT_EQ(CodeOf(refused), Code::kConflict);
+  EXPECT_THAT(refused.error().ToString(), testing::HasSubstr("picket snapshot rm /bob/f s"));
+  EXPECT_EQ(Snapshot(bob_, "/bob/f", "s", kRemove), kOk);
+  EXPECT_EQ(Snapshot(bob_, "/bob/d", "s", kRemove), kOk);
+  EXPECT_EQ(Snapshot(bob_, "/bob/d", "admin", kRemove), kDenied);
+  EXPECT_EQ(Snapshot(*fs_, "/bob/d", "admin", kRemove), kOk);
+  EXPECT_TRUE(Do(bob_.Remove("/bob", true, true)));
+}
+
+TEST_F(Isolation, ReplacingAFileNeedsWhatSettingItsReplicationDoes) {
+  ASSERT_TRUE(Do(ann_.WriteFile("/f", Buffer::Copy("old"), {.replication = 2})));
+  EXPECT_EQ(SetReplication(bob_, "/f", 1), kDenied);
+  EXPECT_EQ(CodeOf(Do(bob_.WriteFile("/f", Buffer::Copy("new"), Overwrite()))), kDenied);
+  ASSERT_TRUE(Do(ann_.SetMode("/f", 0666)));
+  ASSERT_EQ(SetReplication(*fs_, "/", 1), kOk);
+  ASSERT_TRUE(Do(bob_.WriteFile("/f", Buffer::Copy("new"), {.overwrite = true, .mode = 0666, .keep_attributes = true})));
+  EXPECT_EQ(Stat("/f").replication(), 2U) << "he did not ask for another one";
+  EXPECT_EQ(SetReplication(bob_, "/f", 1), kOk);
+}
+
+TEST_F(Isolation, OpenChunksThatMoveInOrGetMoreReplicasAreBounded) {
+  Limit("/q", 100, kMiB);
+  std::vector<std::unique_ptr<FileWriter>> writers;
+  for (const char* path : {"/d/a", "/d/b"}) {
+    writers.push_back(Do(ann_.Create(path, {.parents = true, .replication = 1, .chunk_size = 1024 * kMiB})).value());
+    ASSERT_TRUE(Do(writers.back()->Write(PatternBuffer(1, 0, 1))));
+    ASSERT_TRUE(Do(writers.back()->Flush()));
+  }
+  ASSERT_EQ(SetReplication(ann_, "/d/a", 16), kOk);
+  ASSERT_EQ(CodeOf(Do(ann_.Rename("/d", "/q/d", false))), kFull);
+  ASSERT_EQ(SetReplication(ann_, "/d/a", 1), kOk);
+  ASSERT_EQ(CodeOf(Do(ann_.Rename("/d", "/q/d", false))), kOk);
+  EXPECT_EQ(SetReplication(ann_, "/q/d/a", 16), kFull);
+}
+
+TEST_F(Isolation, UnsharingNeedsRoomForWhatASnapshotRetains) {
+  Limit("/q", 100, 1500);
+  ASSERT_EQ(Put("/original", 1000), kOk);
+  ASSERT_TRUE(Do(ann_.Reflink({"/original", "/q/f"})).value());
+  ASSERT_EQ(Snapshot(ann_, "/q"), kOk);
+  EXPECT_EQ(WriteInPlace("/q/f"), kFull);
+  EXPECT_EQ(BytesUsed("/q"), 1000U);
+}
+
+TEST_F(Isolation, AnAdmittedBlockIsWrittenWhateverTheUsageBecomes) {
+  Limit("/q", 100, 700);
+  const auto writer = Do(ann_.Create("/q/f", Overwrite())).value();
+  const proto::FileStatus file = Stat("/q/f");
+  proto::FindStreamRequest request;
+  request.mutable_name()->set_holder(ann_.id().value);
+  request.mutable_name()->set_inode(file.inode());
+  request.mutable_name()->set_generation(file.generation());
+  request.mutable_caller()->set_user("ann");
+  request.set_to_grow(true);
+  ASSERT_TRUE(SendAgain({proto::FIND_STREAM, request.SerializeAsString(), "", master().name()}));
+  ASSERT_EQ(Put("/q/g", 700), kOk);
+  ASSERT_TRUE(Do(writer->Write(PatternBuffer(1, 0, 10))));
+  EXPECT_TRUE(Do(writer->Flush()));
 }
 
 TEST_F(Isolation, WhatSnapshotsRetainCounts) {
