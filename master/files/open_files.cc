@@ -10,7 +10,7 @@
 #include "master/files/directory_defaults.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
 
 namespace picket {

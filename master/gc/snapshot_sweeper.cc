@@ -22,6 +22,8 @@ Task<> SnapshotSweeper::Run() {
     if (!swept) {
       PICKET_LOG(env_, kWarning, "giving back what removed snapshots kept: {}", swept.error().ToString());
       co_await env_.Sleep(kPauseAfterError);
+    } else if (displaced_.busy()) {
+      co_await env_.Sleep(Nanos(0));
     } else if (!*swept) {
       // Nothing ran between the look at the mark and here, so no removal is missed.
       co_await snapshots_.sweep_due().Wait();
@@ -30,6 +32,7 @@ Task<> SnapshotSweeper::Run() {
 }
 
 Task<Result<bool>> SnapshotSweeper::Sweep() {
+  PICKET_CO_TRY(displaced_.Step());
   const std::string mark = keys::Counter(keys::kSnapshotSweep);
   auto asked = store_.Get(mark);
   if (!asked) co_return Fail(asked.error());
@@ -41,6 +44,7 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
     auto stepped = co_await Step(&after);
     if (!stepped) co_return Fail(stepped.error());
     more = *stepped;
+    PICKET_CO_TRY(displaced_.Step());
     co_await env_.Sleep(Nanos(0));
   }
   if (!*asked) co_return true;
@@ -77,10 +81,10 @@ Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
     previous = row.key;
     record::Row image;
     if (!image.ParseFromString(row.value)) co_return Fail(Code::kCorrupt, "the image of a metadata row does not parse");
-    const auto shown_in = snapshots_.ShownIn(key, from, keys::LastNumber(row.key));
-    if (!shown_in) co_return Fail(shown_in.error());
-    if (!shown_in->empty() && !PICKET_MUTANT(snapshot_sweep_needed)) {
-      PICKET_CO_TRY(retained_.Recount(key, image, *shown_in));
+    const auto shown = snapshots_.Shows(key, from, keys::LastNumber(row.key));
+    if (!shown) co_return Fail(shown.error());
+    if (*shown && !PICKET_MUTANT(snapshot_sweep_needed)) {
+      PICKET_CO_TRY(retained_.Recount(key, image, from, keys::LastNumber(row.key)));
       continue;
     }
     batch.Remove(row.key);

@@ -5,6 +5,7 @@
 //    after it: a crash anywhere means that they are looked at again.
 // 2. Whether an image is needed is judged in the batch that removes it, by the snapshots that there are then.
 // 3. The same pass recounts what the remaining images retain (retained_usage.h).
+// 4. Between its steps, and when there is no pass, it takes those of DisplacedUsage.
 // Runs on the master's executor.
 #pragma once
 
@@ -23,6 +24,7 @@ class SnapshotSweeper {
         serving_(serving),
         snapshots_(names.snapshots()),
         retained_(names.retained()),
+        displaced_(names.quotas().displaced()),
         chunks_(chunks) {}
 
   // Runs as long as the master may delete and its store is well.
@@ -42,6 +44,7 @@ class SnapshotSweeper {
   const Serving& serving_;
   Snapshots& snapshots_;
   RetainedUsage& retained_;
+  DisplacedUsage& displaced_;
   ChunkTable& chunks_;
 };
 

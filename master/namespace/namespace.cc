@@ -11,7 +11,7 @@
 #include "master/namespace/directory_pages.h"
 #include "master/namespace/events.h"
 #include "master/namespace/locate.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
 
 namespace picket {

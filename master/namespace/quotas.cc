@@ -23,7 +23,7 @@ Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
 }
 
 Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
-    : env_(env), store_(store), names_(names), adjustments_(store, names), displaced_(store, names) {
+    : env_(env), store_(store), names_(names), adjustments_(store, names), displaced_(store, names, *this) {
   store_.AddLedger([this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
@@ -32,7 +32,8 @@ Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
 
 void Quotas::Invalidate() {
   adjustments_.Invalidate();
-  displaced_.Invalidate();
+  displaced_.Reread();
+  ++layout_version_;
 }
 
 Status Quotas::Load() {
@@ -73,10 +74,13 @@ Result<uint64_t> Quotas::Nearest(uint64_t id) const {
   return id;
 }
 
-Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed) const {
+Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed, bool snapshots) const {
+  const auto is_of_id = [&id](const auto& snapshot) { return snapshot.second.directory() == id; };
   std::vector<InodeId> chain;
   while (id != 0) {
-    if (quotas_.contains(InodeId(id))) chain.push_back(InodeId(id));
+    if (quotas_.contains(InodeId(id)) || (snapshots && std::ranges::any_of(names_.snapshots().all(), is_of_id))) {
+      chain.push_back(InodeId(id));
+    }
     auto up = Up(InodeId(id), changed);
     if (!up) return Fail(up.error());
     id = *up;
@@ -91,7 +95,8 @@ Result<bool> Quotas::IsWithin(InodeId id, InodeId top) const {
   return *at != 0;
 }
 
-Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit) const {
+Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit,
+                                                 const std::function<Status(const Entry&)>& visit) const {
   Use sum;
   size_t looked = 0;
   std::vector<InodeId> waiting{directory};
@@ -106,6 +111,7 @@ Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit
       for (const Entry& entry : *page) {
         if (++looked > limit) return std::optional<Use>();
         if (entry.inode.charged() != 0) continue;  // in the trash: it counts elsewhere
+        if (visit) PICKET_TRY(visit(entry));
         if (const auto own = quotas_.find(entry.id); own != quotas_.end()) {
           sum += {own->second.names(), own->second.bytes()};
           continue;
@@ -128,7 +134,9 @@ void Quotas::Account(Batch* batch) {
   }
   if (quotas_.empty() || PICKET_MUTANT(quota_account)) return;
   adjustments_.NoteBatch(*batch);
-  displaced_.NoteBatch(*batch);
+  for (const Batch::Row& row : batch->rows()) {
+    if (!row.value && row.key.starts_with(keys::kSnapshots)) displaced_.Reread();
+  }
   Changed changed;
   // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
   if (auto counted = Count(batch, &changed); !counted) {
@@ -165,6 +173,25 @@ Status Quotas::ReadChanged(Batch* batch, Changed* changed) const {
   return {};
 }
 
+Status Quotas::NoteDisplaced(InodeId id, const Change& change, const Changed* changed) {
+  if (!change.before || !change.after || names_.snapshots().all().empty()) return {};
+  const record::Inode& before = *change.before;
+  const record::Inode& after = *change.after;
+  if (after.type() == kFileInode && after.replication() != before.replication()) {
+    displaced_.NoteChanged(id);
+    const uint32_t more = after.replication() - std::min(after.replication(), before.replication());
+    displaced_.HoldForFile(id, {.bytes = after.stored_bytes() * more});
+  }
+  if (before.parent() == after.parent() && UpOf(before) == UpOf(after)) return {};
+  const auto left = Above(UpOf(before), nullptr, true);
+  if (!left) return Fail(left.error());
+  const auto entered = Above(UpOf(after), changed, true);
+  if (!entered) return Fail(entered.error());
+  // A tree that is being examined could otherwise lose an entry to a part of it that is done.
+  if (*left != *entered || displaced_.busy()) displaced_.NoteChanged(id);
+  return {};
+}
+
 Status Quotas::Count(Batch* batch, Changed* changed) {
   PICKET_TRY(ReadChanged(batch, changed));
   std::map<InodeId, Use> deltas;
@@ -176,11 +203,11 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
       if (!above) return Fail(above.error());
       own->second.set_gone(true);
       own->second.set_above(*above);
+      ++layout_version_;
     }
   }
   for (const auto& [id, change] : *changed) {
-    displaced_.NoteChanged(id);
-    if (change.before && (!change.after || change.after->parent() != change.before->parent())) displaced_.NoteMoved(id);
+    PICKET_TRY(NoteDisplaced(id, change, changed));
     std::vector<InodeId> left;
     std::vector<InodeId> entered;
     if (change.before) {
@@ -197,12 +224,17 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     Use moved;
     // What is in a directory comes along. No batch that moves one between quotas changes anything in it.
     if (change.before && change.after && change.before->type() == kDirectoryInode && left != entered) {
-      Invalidate();
+      ++layout_version_;
       if (own != quotas_.end()) {
+        adjustments_.Invalidate();
         moved = {own->second.names(), own->second.bytes()};
         moved -= ChargeOf(*change.before);
       } else {
-        auto below = Below(id, SIZE_MAX);
+        auto below = Below(id, SIZE_MAX, [this](const Entry& entry) {
+          adjustments_.NoteMoved(entry.id);
+          if (quotas_.contains(entry.id)) adjustments_.Invalidate();
+          return Status();
+        });
         if (!below) return Fail(below.error());
         moved = **below;
       }
@@ -212,6 +244,9 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     for (InodeId quota : left) {
       deltas[quota] -= before;
       deltas[quota] -= moved;
+      if (change.after && !names_.snapshots().all().empty() && std::ranges::count(entered, quota) == 0) {
+        displaced_.Hold(quota, Use(before) += moved);
+      }
     }
     for (InodeId quota : entered) {
       deltas[quota] += after;
@@ -230,6 +265,7 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     if (quota.gone() && quota.names() == 0) {
       batch->Remove(keys::Quota(id));
       quotas_.erase(id);
+      ++layout_version_;
     } else {
       batch->Put(keys::Quota(id), quota);
     }
@@ -260,24 +296,41 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
   const record::Quota& stored = quotas_.at(quota);
   const auto displaced = displaced_.Of(quota);
   if (!displaced) return Fail(displaced.error());
-  Usage usage{{stored.names(), stored.bytes()}, *adjustments, *displaced};
-  usage.use += *displaced;
-  usage.use += adjustments->retained;
+  auto retained = names_.retained().table().Of(quota);
+  if (!retained) return Fail(retained.error());
+  Usage usage{{stored.names(), stored.bytes()}, *adjustments, *retained += *displaced};
+  usage.use += usage.snapshots;
   usage.use -= adjustments->deleted;
   usage.use -= adjustments->overwrites;
-  usage.shrinking = adjustments->purging > 0 || (adjustments->retained != Use() && names_.retained().MayShrink());
+  usage.shrinking = adjustments->purging > 0 || (usage.snapshots != Use() && names_.retained().MayShrink()) ||
+                    (*displaced != Use() && displaced_.busy());
   return usage;
 }
 
-Result<Quotas::Use> Quotas::UseOfTree(InodeId id, const record::Inode& inode) const {
-  if (quotas_.contains(id)) {
-    auto usage = UsageOf(id);
-    if (!usage) return Fail(usage.error());
-    return usage->use -= usage->displaced;
-  }
-  Use use = ChargeOf(inode);
-  if (inode.type() != kDirectoryInode) return use;
-  auto below = Below(id, kCountedAtOnce);
+Result<Quotas::Tree> Quotas::TreeOf(const Entry& top) const {
+  PICKET_TRY(displaced_.Refresh());
+  const record::Inode& inode = top.inode;
+  Tree tree;
+  const auto visit = [&](const Entry& entry) -> Status {
+    if (quotas_.contains(entry.id)) {
+      const auto adjustments = adjustments_.Of(entry.id);
+      if (!adjustments) return Fail(adjustments.error());
+      tree.use -= adjustments->deleted;
+      tree.use -= adjustments->overwrites;
+      tree.open_bytes += adjustments->open_bytes;
+      return {};
+    }
+    displaced_.AddShares(entry.id, &tree.displaced);
+    const auto open_bytes = entry.is_file() ? OpenBytesOf(entry.id, entry.inode) : 0;
+    if (!open_bytes) return Fail(open_bytes.error());
+    tree.open_bytes += *open_bytes;
+    return {};
+  };
+  PICKET_TRY(visit(top));
+  const auto own = quotas_.find(top.id);
+  tree.use += own != quotas_.end() ? Use{own->second.names(), own->second.bytes()} : ChargeOf(inode);
+  if (own != quotas_.end() || top.is_file()) return tree;
+  auto below = Below(top.id, kCountedAtOnce, visit);
   if (!below) return Fail(below.error());
   if (!*below) {
     return Fail(
@@ -286,17 +339,8 @@ Result<Quotas::Use> Quotas::UseOfTree(InodeId id, const record::Inode& inode) co
                                                   Quoted(inode.name()), kCountedAtOnce))
             .WithNextStep("have it counted first ('picket quota set' without a limit), then move it"));
   }
-  use += **below;
-  for (const auto& [directory, retained] : names_.retained().all()) {
-    const auto within = IsWithin(directory, id);
-    if (!within) return Fail(within.error());
-    if (*within) use += retained;
-  }
-  return use;
-}
-
-Result<uint64_t> Quotas::OpenBytesOf(InodeId id, const record::Inode& inode) const {
-  return inode.type() == kFileInode ? adjustments_.OpenBytesOfFile(id, inode) : adjustments_.OpenBytesBelow(id);
+  tree.use += **below;
+  return tree;
 }
 
 void Quotas::Admit(InodeId id, const record::Inode& inode) {

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -20,14 +21,15 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
-#include "master/namespace/quota_adjustments.h"
-#include "master/namespace/quota_displaced.h"
+#include "master/namespace/quota/displaced_usage.h"
+#include "master/namespace/quota/quota_adjustments.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
 
 namespace picket {
 
 class Namespace;
+struct Entry;
 
 class Quotas {
  public:
@@ -45,7 +47,7 @@ class Quotas {
   struct Usage {
     Use use;
     QuotaAdjustments::Sum adjustments;  // already applied to `use`
-    Use displaced = {};                 // likewise
+    Use snapshots = {};                 // likewise: what they retain here, or show here and is elsewhere now
     bool shrinking = false;             // background work is under way that may lower `use`
   };
   // REQUIRES: it is in all().
@@ -54,8 +56,14 @@ class Quotas {
   Result<std::vector<InodeId>> Covering(InodeId id) const { return Above(id.value); }
   // Whether the inode is `top` or counts where `top` does because it is below it.
   Result<bool> IsWithin(InodeId id, InodeId top) const;
-  // The capacity of the open chunks of a file, or of all below a directory.
-  Result<uint64_t> OpenBytesOf(InodeId id, const record::Inode& inode) const;
+  // The inodes at and above it that have a quota or a snapshot, innermost first.
+  Result<std::vector<InodeId>> PlacesAbove(InodeId id) const { return Above(id.value, nullptr, true); }
+  // Changes whenever Covering may change for a directory.
+  uint64_t layout_version() const { return layout_version_; }
+  // The capacity of the open chunks of a file.
+  Result<uint64_t> OpenBytesOf(InodeId id, const record::Inode& inode) const {
+    return adjustments_.OpenBytesOfFile(id, inode);
+  }
   DisplacedUsage& displaced() const { return displaced_; }
 
   // The file's session may write one more chunk's worth of bytes, whatever the usage becomes meanwhile. Until then the
@@ -69,14 +77,19 @@ class Quotas {
   };
   Admitted AdmittedOf(InodeId id, const record::Inode& inode) const;
 
-  // What moves with the inode. kInvalidArgument when that is too much to be counted in one go.
-  Result<Use> UseOfTree(InodeId id, const record::Inode& inode) const;
-  // RetainedUsage has changed for this directory.
-  void NoteChanged(InodeId directory) { adjustments_.NoteChanged(directory); }
+  // What moves with an inode.
+  struct Tree {
+    Use use;  // without what only snapshots retain
+    uint64_t open_bytes = 0;
+    ChargeTable::Rows displaced;  // its share of DisplacedUsage, except below directories with a quota
+  };
+  // kInvalidArgument when that is too much to be counted in one go.
+  Result<Tree> TreeOf(const Entry& top) const;
 
   // Everything below a directory, itself not counted; nothing: more than `limit` rows had to be looked at. What has a
   // quota of its own is one row.
-  Result<std::optional<Use>> Below(InodeId directory, size_t limit) const;
+  Result<std::optional<Use>> Below(InodeId directory, size_t limit,
+                                   const std::function<Status(const Entry&)>& visit = {}) const;
   // Gives a directory a quota, or other limits. `below` is what Below has just said of one that had none.
   void Set(Batch* batch, InodeId directory, const record::Inode& inode, Use below, std::optional<uint64_t> max_names,
            std::optional<uint64_t> max_bytes);
@@ -100,8 +113,9 @@ class Quotas {
   Result<uint64_t> Up(InodeId id, const Changed* changed) const;
   // The first quota at or above an inode; 0: none.
   Result<uint64_t> Nearest(uint64_t id) const;
-  // Every quota at or above it, innermost first.
-  Result<std::vector<InodeId>> Above(uint64_t id, const Changed* changed = nullptr) const;
+  // Every quota at or above it, innermost first. With `snapshots`, the directories that have one too.
+  Result<std::vector<InodeId>> Above(uint64_t id, const Changed* changed = nullptr, bool snapshots = false) const;
+  Status NoteDisplaced(InodeId id, const Change& change, const Changed* changed);
 
   Env& env_;
   MetaStore& store_;
@@ -109,6 +123,7 @@ class Quotas {
   std::map<InodeId, record::Quota> quotas_;
   mutable QuotaAdjustments adjustments_;
   mutable DisplacedUsage displaced_;
+  uint64_t layout_version_ = 0;
   std::map<InodeId, uint64_t> admitted_;  // Admitted::end, by file
 };
 

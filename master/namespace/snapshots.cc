@@ -15,6 +15,7 @@ namespace picket {
 namespace {
 
 constexpr size_t kImagesPage = 256;
+constexpr size_t kMaxLinks = 16'384;
 
 bool IsOfTree(std::string_view key) {
   return key.starts_with(keys::kDentries) || key.starts_with(keys::kInodes) || key.starts_with(keys::kFileChunks) ||
@@ -31,6 +32,7 @@ Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), swe
 }
 
 Status Snapshots::Load() {
+  links_.clear();
   std::map<uint64_t, record::Snapshot> snapshots;
   auto rows = store_.Scan(keys::kSnapshots, "", 2 * kMaxSnapshots);
   if (!rows) return Fail(rows.error());
@@ -73,13 +75,25 @@ bool Snapshots::Way::Meets(const record::Snapshot& snapshot) const {
   });
 }
 
-std::vector<InodeId> Snapshots::Way::UpTo(const record::Snapshot& snapshot) const {
-  std::vector<InodeId> inodes;
-  for (const auto& [id, child] : steps) {
-    inodes.push_back(id);
-    if (id.value == snapshot.directory()) break;
+Result<Snapshots::Link> Snapshots::LinkAt(InodeId id, uint64_t at) const {
+  if (std::exchange(links_revision_, store_.revision()) != store_.revision() || links_.size() >= kMaxLinks) links_.clear();
+  const auto known = at == kNow ? links_.end() : links_.upper_bound({id, at});
+  if (known != links_.end() && known->first.first == id && known->second.from <= at) return known->second;
+  auto row = GetAt(store_, keys::Inode(id), at);
+  if (!row) return Fail(row.error());
+  Link link{InodeId(), "", at, row->until};
+  if (record::Inode inode; row->value && inode.ParseFromString(*row->value) && inode.parent() != 0) {
+    // An inode that no snapshot shows may have changed since without an image: its directory's word counts.
+    auto named = GetAt(store_, keys::Dentry(InodeId(inode.parent()), inode.name()), at);
+    if (!named) return Fail(named.error());
+    link.until = std::min(link.until, named->until);
+    if (record::Dentry dentry; named->value && dentry.ParseFromString(*named->value) && dentry.inode() == id.value) {
+      link.parent = InodeId(inode.parent());
+      link.name = inode.name();
+    }
   }
-  return inodes;
+  if (at != kNow) links_[{id, link.until}] = link;
+  return link;
 }
 
 Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const {
@@ -90,48 +104,41 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
   // other. What one shows is reached before such a ring.
   std::set<InodeId> passed;
   while (id != kRootInode && passed.insert(id).second) {
-    auto row = GetAt(store_, keys::Inode(id), at);
-    if (!row) return Fail(row.error());
-    way.until = std::min(way.until, row->until);
-    record::Inode inode;
-    if (!row->value || !inode.ParseFromString(*row->value) || inode.parent() == 0) break;
-    const InodeId parent(inode.parent());
-    // An inode that no snapshot shows may have changed since without an image: its directory's word counts.
-    auto named = GetAt(store_, keys::Dentry(parent, inode.name()), at);
-    if (!named) return Fail(named.error());
-    way.until = std::min(way.until, named->until);
-    record::Dentry dentry;
-    if (!named->value || !dentry.ParseFromString(*named->value) || dentry.inode() != id.value) break;
-    way.steps.emplace_back(parent, inode.name());
-    id = parent;
+    auto link = LinkAt(id, at);
+    if (!link) return Fail(link.error());
+    way.until = std::min(way.until, link->until);
+    if (!link->parent) break;
+    id = link->parent;
+    way.steps.emplace_back(id, std::move(link->name));
   }
   return way;
 }
 
 Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t until) const {
-  const auto inodes = ShownIn(key, from, until);
-  if (!inodes) return Fail(inodes.error());
-  return !inodes->empty();
-}
-
-Result<std::vector<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from, uint64_t until) const {
   for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
     auto way = WayUp(key, it->first);
     if (!way) return Fail(way.error());
     for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
-      if (way->Meets(it->second)) return way->UpTo(it->second);
+      if (way->Meets(it->second)) return true;
     }
   }
-  return std::vector<InodeId>();
+  return false;
 }
 
-Result<std::set<std::vector<InodeId>>> Snapshots::PlacesOf(std::string_view key) const {
-  std::set<std::vector<InodeId>> places;
-  for (auto it = snapshots_.begin(); it != snapshots_.end();) {
+Result<std::set<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from, uint64_t until,
+                                             const std::function<bool(InodeId)>& wanted) const {
+  std::set<InodeId> places;
+  for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
     auto way = WayUp(key, it->first);
     if (!way) return Fail(way.error());
-    for (; it != snapshots_.end() && it->first < way->until; ++it) {
-      if (way->Meets(it->second)) places.insert(way->UpTo(it->second));
+    for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
+      if (!way->Meets(it->second)) continue;
+      const InodeId top(it->second.directory());
+      places.insert(top);
+      for (auto step = way->steps.begin(); step->first != top; ++step) {
+        if (wanted(step->first)) places.insert(step->first);
+      }
+      if (PICKET_MUTANT(quota_every_snapshot)) return places;
     }
   }
   return places;

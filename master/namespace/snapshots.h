@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -50,14 +51,13 @@ class Snapshots {
   // What only it shows is given back later (snapshot_sweeper.h).
   void Remove(Batch* batch, uint64_t as_of);
   // Signalled when the sweeper has work, possibly before the batch is staged.
-  Signal& sweep_due() { return sweep_due_; }
+  Signal& sweep_due() const { return sweep_due_; }
 
   // Whether a snapshot of a revision from `from` to below `until` shows the row.
   Result<bool> Shows(std::string_view key, uint64_t from, uint64_t until) const;
-  // Where the oldest of them shows it: the inodes from the row's own up to the snapshot's directory. Empty: none does.
-  Result<std::vector<InodeId>> ShownIn(std::string_view key, uint64_t from, uint64_t until) const;
-  // The same for all snapshots that show the row, each place once.
-  Result<std::set<std::vector<InodeId>>> PlacesOf(std::string_view key) const;
+  // Where those show it: each one's directory, and the inodes from the row's own up to there that are `wanted`.
+  Result<std::set<InodeId>> ShownIn(std::string_view key, uint64_t from, uint64_t until,
+                                    const std::function<bool(InodeId)>& wanted) const;
   // The revision of the row's newest image; 0 if it has none.
   Result<uint64_t> NewestImage(std::string_view key) const;
   // Whether one shows the row as it is now.
@@ -83,9 +83,15 @@ class Snapshots {
     std::vector<std::pair<InodeId, std::string>> steps;
     uint64_t until = kNoEnd;
     bool Meets(const record::Snapshot& snapshot) const;
-    // REQUIRES: it meets the snapshot.
-    std::vector<InodeId> UpTo(const record::Snapshot& snapshot) const;
   };
+  // An inode's directory and name at the revisions from `from` to below `until`.
+  struct Link {
+    InodeId parent;  // none: it had no name
+    std::string name;
+    uint64_t from = 0;
+    uint64_t until = kNoEnd;
+  };
+  Result<Link> LinkAt(InodeId id, uint64_t at) const;
   Result<Way> WayUp(std::string_view key, uint64_t at) const;
 
   void Keep(Batch* batch) const;
@@ -97,7 +103,10 @@ class Snapshots {
   MetaStore& store_;
   std::map<uint64_t, record::Snapshot> snapshots_;
   std::vector<std::pair<record::Snapshot, std::weak_ptr<void>>> held_;
-  Signal sweep_due_;
+  mutable Signal sweep_due_;
+  // Rows of one directory share their way up. By inode and Link::until, and valid at one revision of the store.
+  mutable std::map<std::pair<InodeId, uint64_t>, Link> links_;
+  mutable uint64_t links_revision_ = 0;
 };
 
 }  // namespace picket

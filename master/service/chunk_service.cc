@@ -5,7 +5,7 @@
 #include "common/base/mutation.h"
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {

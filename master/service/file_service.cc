@@ -14,7 +14,7 @@
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
 #include "master/namespace/locate.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
 #include "master/service/kept_attributes.h"
 

@@ -11,7 +11,7 @@
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
 #include "master/namespace/events.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
 
 namespace picket {

@@ -32,7 +32,7 @@ Result<proto::QuotaInfo> QuotaService::Describe(std::string path, InodeId direct
   const record::Quota& quota = names_.quotas().all().at(directory);
   const auto usage = names_.quotas().UsageOf(directory);
   if (!usage) return Fail(usage.error());
-  if (usage->shrinking || names_.retained().recount_due()) *settled = false;
+  if (usage->shrinking || names_.retained().recount_due() || names_.quotas().displaced().busy()) *settled = false;
   proto::QuotaInfo info;
   info.set_path(std::move(path));
   if (quota.has_max_names()) info.set_max_names(quota.max_names());

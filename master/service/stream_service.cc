@@ -9,7 +9,7 @@
 #include "master/files/session_access.h"
 #include "master/files/trash.h"
 #include "master/namespace/access.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/service/open_service.h"
 
 namespace picket {

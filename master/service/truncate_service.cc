@@ -9,7 +9,7 @@
 #include "master/files/session_claim.h"
 #include "master/namespace/access.h"
 #include "master/namespace/conditions.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
 #include "master/service/open_service.h"
 

@@ -49,7 +49,7 @@ inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
 inline constexpr std::string_view kManualSafeMode = "safe_mode";
 // In the same: the revision of the newest removal of a snapshot whose images have not all been looked at since.
 inline constexpr std::string_view kSnapshotSweep = "snapshot_sweep";
-// In the same, followed by a directory: what only snapshots retain there, as the `names` and `bytes` of a Quota.
+// In the same, followed by directories: what only snapshots retain there, as the `names` and `bytes` of a Quota.
 inline constexpr std::string_view kRetained = "retained/";
 
 namespace internal {
@@ -116,7 +116,6 @@ inline std::string Activation(uint32_t epoch) { return internal::Key(kActivation
 inline std::string Log(uint64_t revision) { return internal::Key(kLog, revision); }
 inline std::string Events(uint64_t revision) { return internal::Key(kEvents, revision); }
 inline std::string Counter(std::string_view name) { return std::string(kCounters).append(name); }
-inline std::string Retained(InodeId directory) { return internal::Key(Counter(kRetained), directory.value); }
 
 // The last / second-to-last 8 bytes of a key whose last fields are numbers. REQUIRES: long enough.
 inline uint64_t LastNumber(std::string_view key) { return LoadBigEndian64(key.data() + key.size() - 8); }

@@ -8,7 +8,7 @@
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
 #include "master/namespace/access.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 
 namespace picket {
 namespace {

@@ -9,7 +9,7 @@
 #include "common/obs/log.h"
 #include "master/chunks/replica_judge.h"
 #include "master/leases/attempt.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
 
 namespace picket {

@@ -270,6 +270,52 @@ TEST_F(Isolation, RetainedDataCountsWhereTheSnapshotShowsIt) {
   EXPECT_EQ(BytesUsed("/r"), 600U);
 }
 
+TEST_F(Isolation, RemovingASnapshotRaisesNoUsage) {
+  ASSERT_EQ(Put("/out/f", 600), kOk);
+  Limit("/q", 100, 700);
+  Limit("/out", 100, 700);
+  ASSERT_EQ(Snapshot(ann_, "/out"), kOk);
+  ASSERT_TRUE(Do(ann_.Rename("/out/f", "/q/f", false)));
+  ASSERT_EQ(Snapshot(ann_, "/q"), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/q/f", "again"), kOk);
+  ASSERT_TRUE(Do(ann_.Rename("/q/f", "/f", false)));
+  ASSERT_EQ(BytesUsed("/q"), 600U);
+  Purge("/f");
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(Put("/q/g", 600), kFull);
+    EXPECT_EQ(BytesUsed("/q"), 600U);
+    EXPECT_EQ(BytesUsed("/out"), 600U);
+    Reboot(master());
+  }
+  ASSERT_EQ(Snapshot(ann_, "/out", "s", proto::SnapshotRequest::REMOVE), kOk);
+  EXPECT_EQ(BytesUsed("/q"), 600U);
+  EXPECT_EQ(BytesUsed("/out"), 0U);
+}
+
+TEST_F(Isolation, WhatMovedOutGetsNoReplicasBeyondTheQuotaItLeft) {
+  Limit("/q", 100, 700);
+  ASSERT_EQ(Put("/q/d/f", 300), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/q"), kOk);
+  ASSERT_TRUE(Do(ann_.Rename("/q/d", "/d", false)));
+  ASSERT_EQ(BytesUsed("/q"), 300U);
+  ASSERT_EQ(SetReplication(ann_, "/d/f", 3), kFull);
+  EXPECT_EQ(SetReplication(ann_, "/d/f", 2), kOk);
+  EXPECT_EQ(BytesUsed("/q"), 600U);
+  EXPECT_TRUE(Do(ann_.Rename("/d", "/q/d", false))) << "it is counted there already";
+  EXPECT_EQ(BytesUsed("/q"), 600U);
+}
+
+TEST_F(Isolation, ADirectoryBringsWhatItsSnapshotShows) {
+  Limit("/q", 100, 700);
+  ASSERT_EQ(Put("/d/f", 701), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/d"), kOk);
+  ASSERT_TRUE(Do(ann_.Rename("/d/f", "/f", false)));
+  ASSERT_EQ(CodeOf(Do(ann_.Rename("/d", "/q/d", false))), kFull);
+  Limit("/q", 100, 701);
+  EXPECT_TRUE(Do(ann_.Rename("/d", "/q/d", false)));
+  EXPECT_EQ(BytesUsed("/q"), 701U);
+}
+
 TEST_F(Isolation, AChangeThatEndsWithinTheQuotaIsAccepted) {
   Limit("/q", 4, 4 * kMiB);
   for (const char* path : {"/q/d/f", "/q/d/g", "/outside"}) ASSERT_EQ(Put(path, 2 * kMiB), kOk);

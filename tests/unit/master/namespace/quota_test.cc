@@ -2,7 +2,7 @@
 #include "master/namespace/quotas.h"
 
 #include "common/base/rng.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -183,6 +183,46 @@ TEST_F(QuotaTest, ALargeTreeIsCountedFromBelow) {
   const Nanos began = world.now();
   EXPECT_TRUE(Delete("/moved", true, true));
   EXPECT_LT(world.now() - began, 500ms);
+}
+
+TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {
+  constexpr size_t kFiles = 8 * DisplacedUsage::kWorkPerStep;
+  MetadataHalf& m = half();
+  Mkdir("/q/d");
+  const Path from = *Path::Parse("/q/d");
+  const Entry top = *m.names.Resolve(from);
+  Batch files;
+  for (size_t i = 0; i < kFiles; ++i) {
+    Entry file = m.names.NewInode(&files, kFileInode, {"ann", "staff", 0644});
+    m.names.Link(&files, top.id, std::to_string(i), &file);
+  }
+  ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(files))));
+  ASSERT_TRUE(Limit("/q", kFiles + 3, std::nullopt));
+  proto::SnapshotRequest snapshot;
+  snapshot.set_action(proto::SnapshotRequest::CREATE);
+  Identify(snapshot.mutable_mutation());
+  snapshot.set_path("/q");
+  ASSERT_TRUE(Call<proto::SnapshotResponse>(proto::SNAPSHOT, snapshot));
+  Put("/q/d/new");
+
+  // Nothing else runs between the move and the query.
+  Batch move;
+  ASSERT_TRUE(m.names.Rename(&move, from, *Path::Parse("/d"), false));
+  Quotas::Usage during;
+  bool busy = false;
+  const auto stage = [](MetadataHalf* on, Batch batch, InodeId quota, Quotas::Usage* usage, bool* left) -> Task<Status> {
+    const uint64_t revision = on->store.Stage(std::move(batch)).value();
+    *usage = on->names.quotas().UsageOf(quota).value();
+    *left = on->names.quotas().displaced().busy();
+    co_return co_await on->store.Durable(revision);
+  };
+  ASSERT_TRUE(*sim::RunTask(world, node, stage(&m, std::move(move), InodeId(top.inode.parent()), &during, &busy)));
+  EXPECT_TRUE(busy);
+  EXPECT_TRUE(during.shrinking);
+  EXPECT_GE(during.use.names, kFiles + 2);
+  EXPECT_EQ(Use("/q").names(), kFiles + 2) << "all but the file that the snapshot does not show";
+  EXPECT_TRUE(Rename("/d", "/q/d"));
+  EXPECT_EQ(Use("/q").names(), kFiles + 3);
 }
 
 // Everything at once, in any order, with crashes.

@@ -411,6 +411,7 @@ TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
     WaitForReclaim();
     ASSERT_TRUE(AwaitSwept());
     ASSERT_TRUE(world.RunUntil([&] { return !half().names.retained().recount_due(); }, 60s));
+    ASSERT_TRUE(world.RunUntil([&] { return !half().names.quotas().displaced().busy(); }, 60s));
     uint64_t bytes = 0;
     for (const MetaRow& row : AllRows(half().store, keys::kChunks)) {
       record::Chunk chunk;
@@ -442,7 +443,7 @@ TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
   const RetainedUsage::Table counted = half().names.retained().all();
   ASSERT_FALSE(counted.empty());
   Batch batch;
-  for (const auto& [directory, use] : counted) batch.Remove(keys::Retained(directory));
+  for (const auto& [charge, use] : counted) batch.Remove(RetainedUsage::KeyOf(charge));
   ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
   Restart();
   check();
@@ -470,7 +471,7 @@ TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
   limit.set_path("/");
   ASSERT_TRUE(Call<proto::QuotaResponse>(proto::QUOTA, limit));
   const QuotaUse before = half().names.quotas().UsageOf(kRootInode)->use;
-  ASSERT_TRUE(Take("/d", "s"));
+  ASSERT_TRUE(Take("/", "s"));  // nothing leaves it, which would wake the sweeper
   // The recount has passed the chunks' images but not the inodes' when the files go.
   RetainedUsage& retained = half().names.retained();
   retained.BeginRecount();

@@ -1,4 +1,4 @@
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 
 #include <fmt/format.h>
 
@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
+#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -20,11 +21,15 @@ uint64_t Excess(uint64_t value, uint64_t over) { return value - std::min(value, 
 }  // namespace
 
 Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(InodeId id) const {
-  std::vector<Limit> limits;
-  if (quotas_.all().empty()) return limits;
+  if (quotas_.all().empty()) return std::vector<Limit>();
   const auto covering = quotas_.Covering(id);
   if (!covering) return Fail(covering.error());
-  for (const InodeId directory : *covering) {
+  return LimitsOf(*covering);
+}
+
+Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(const std::vector<InodeId>& quotas) const {
+  std::vector<Limit> limits;
+  for (const InodeId directory : quotas) {
     const record::Quota& quota = quotas_.all().at(directory);
     if (!quota.has_max_names() && !quota.has_max_bytes()) continue;
     const auto usage = quotas_.UsageOf(directory);
@@ -57,8 +62,7 @@ Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::stri
 
 Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const {
   const QuotaUse& use = limit.usage.use;
-  QuotaUse retained = limit.usage.adjustments.retained;
-  retained += limit.usage.displaced;
+  const QuotaUse& retained = limit.usage.snapshots;
   std::string cause = names ? fmt::format("{} of {} names are in use", use.names, limit.max.names)
                             : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(use.bytes),
                                           FormatSizeRounded(limit.max.bytes));
@@ -111,15 +115,28 @@ Status QuotaLimits::CheckRoom(InodeId at, QuotaUse more, const Entry* replaced) 
 }
 
 Status QuotaLimits::CheckGoal(const Entry& file, uint32_t goal) const {
+  if (quotas_.all().empty()) return {};
   const auto limits = LimitsOf(file.id);
   if (!limits) return Fail(limits.error());
-  if (limits->empty()) return {};
   record::Inode added = file.inode;
   added.set_replication(goal - file.inode.replication());
   const auto open = quotas_.OpenBytesOf(file.id, added);
   if (!open) return Fail(open.error());
   for (const Limit& limit : *limits)
     PICKET_TRY(CheckWithOpen(limit, {.bytes = Quotas::ChargeOf(added).bytes}, {}, *open));
+  if (PICKET_MUTANT(quota_goal_displaced)) return {};
+  // Snapshots share the chunks, and get the further replicas too.
+  auto places = names_.retained().PlacesOf(keys::Inode(file.id));
+  if (!places) return Fail(places.error());
+  const auto charged = names_.retained().table().QuotasOf({std::move(*places), file.id});
+  if (!charged) return Fail(charged.error());
+  const auto elsewhere = LimitsOf(std::vector(charged->begin(), charged->end()));
+  if (!elsewhere) return Fail(elsewhere.error());
+  for (const Limit& limit : *elsewhere) {
+    const auto shown = names_.retained().ShownBytes(file.id, file.inode.stored_bytes(), limit.directory);
+    if (!shown) return Fail(shown.error());
+    PICKET_TRY(CheckWithOpen(limit, {.bytes = *shown * added.replication()}, {}));
+  }
   return {};
 }
 
@@ -138,6 +155,46 @@ Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, u
   return {};
 }
 
+Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
+                                 QuotaUse* counted) const {
+  const auto any_within = [this](const std::set<InodeId>& ids, InodeId directory) -> Result<bool> {
+    for (const InodeId id : ids) {
+      if (auto within = quotas_.IsWithin(id, directory); !within || *within) return within;
+    }
+    return false;
+  };
+  const auto add = [&](const ChargeTable::Rows& rows) -> Status {
+    for (const auto& [charge, use] : rows) {
+      const auto present = quotas_.IsWithin(charge.present, quota);
+      const auto moves = quotas_.IsWithin(charge.present, top.id);
+      const auto charged = any_within(charge.places, quota);
+      const auto carried = any_within(charge.places, top.id);
+      for (const auto* read : {&present, &moves, &charged, &carried}) PICKET_TRY(*read);
+      if (*present) continue;
+      const auto share = tree.displaced.find(charge);
+      const QuotaUse in_tree = *moves ? use : share != tree.displaced.end() ? share->second : QuotaUse();
+      if (*charged) {
+        *counted += in_tree;
+      } else if (*carried && !PICKET_MUTANT(quota_carried)) {
+        *more += use;
+        *more -= in_tree;
+      }
+    }
+    return {};
+  };
+  if (top.is_file()) return add(tree.displaced);
+  const auto incomplete = quotas_.displaced().IsIncomplete(top.id);
+  if (!incomplete) return Fail(incomplete.error());
+  if (*incomplete) {
+    Error error(Code::kWaitingFor,
+                fmt::format("what the snapshots of {} show is being counted", Quoted(top.inode.name())));
+    error.retry_after_ms = kReclaimRetryMs;
+    return Fail(std::move(error).WithNextStep("try again"));
+  }
+  PICKET_TRY(add(names_.retained().all()));
+  return add(quotas_.displaced().table().rows());
+}
+
 Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const {
   if (quotas_.all().empty()) return {};
   const auto left = quotas_.Covering(InodeId(Quotas::UpOf(moved.inode)));
@@ -145,27 +202,22 @@ Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* repla
   const auto entered = quotas_.Covering(to);
   if (!entered) return Fail(entered.error());
   if (*left == *entered) return CheckRoom(to, {.names = new_directories});
-  const auto tree = quotas_.UseOfTree(moved.id, moved.inode);
+  const auto tree = quotas_.TreeOf(moved);
   if (!tree) return Fail(tree.error());
   const auto freed = FreedBy(replaced);
   if (!freed) return Fail(freed.error());
   const auto limits = LimitsOf(to);
   if (!limits) return Fail(limits.error());
-  const auto open = quotas_.OpenBytesOf(moved.id, moved.inode);
-  if (!open) return Fail(open.error());
   for (const Limit& limit : *limits) {
     QuotaUse more{.names = new_directories};
     if (std::ranges::count(*left, limit.directory) != 0) {
       PICKET_TRY(Check(limit, more, *freed));
       continue;
     }
-    const auto left_behind = quotas_.displaced().LeftBehind(moved, limit.directory);
-    if (!left_behind) return Fail(left_behind.error());
-    auto returning = quotas_.displaced().Returning(moved, limit.directory);
-    if (!returning) return Fail(returning.error());
-    more += *tree;
-    more += *left_behind;
-    PICKET_TRY(CheckWithOpen(limit, more, *returning += *freed, *open));
+    more += tree->use;
+    QuotaUse counted = *freed;
+    PICKET_TRY(AddSnapshots(moved, *tree, limit.directory, &more, &counted));
+    PICKET_TRY(CheckWithOpen(limit, more, counted, tree->open_bytes));
   }
   return {};
 }

@@ -1,6 +1,6 @@
 // What distinguishes the usage that a quota enforces from the stored sum over its inodes.
 //
-// A cache, derived from the inodes, the write sessions and RetainedUsage. A batch only marks the inodes that it
+// A cache, derived from the inodes and the write sessions. A batch only marks the inodes that it
 // changes, and they are read again before the next use. Runs on the master's executor.
 #pragma once
 
@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "master/namespace/quota_use.h"
+#include "master/namespace/quota/quota_use.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
 
@@ -22,7 +22,6 @@ class QuotaAdjustments {
   QuotaAdjustments(MetaStore& store, const Namespace& names) : store_(store), names_(names) {}
 
   struct Sum {
-    QuotaUse retained;        // only by snapshots
     QuotaUse deleted;         // in the purge queue, and certain to be freed
     QuotaUse overwrites;      // pending ones, which are checked when they close
     uint64_t open_bytes = 0;  // the capacity of the chunks that are open, admitted or being cut
@@ -34,12 +33,15 @@ class QuotaAdjustments {
   };
   // Not while a batch is being staged.
   Result<Sum> Of(InodeId quota);
-  Result<uint64_t> OpenBytesBelow(InodeId directory);
   Result<uint64_t> OpenBytesOfFile(InodeId id, const record::Inode& inode) const;
 
   // Call first when a batch is staged.
   void NoteBatch(const Batch& batch);
   void NoteChanged(InodeId id) { stale_.insert(id); }
+  // It counts towards other quotas than before.
+  void NoteMoved(InodeId id) {
+    if (parts_.contains(id)) stale_.insert(id);
+  }
   // Any inode may count towards other quotas than before.
   void Invalidate() { valid_ = false; }
 

@@ -1,4 +1,4 @@
-#include "master/namespace/retained_usage.h"
+#include "master/namespace/quota/retained_usage.h"
 
 #include <algorithm>
 #include <set>
@@ -16,7 +16,7 @@ constexpr size_t kMaxChunksExamined = 1024;  // of one file, for one check
 }  // namespace
 
 RetainedUsage::RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapshots& snapshots)
-    : env_(env), store_(store), quotas_(quotas), snapshots_(snapshots) {
+    : env_(env), store_(store), quotas_(quotas), snapshots_(snapshots), table_(quotas) {
   store_.AddLedger([this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "usage of snapshots: {}", loaded.error().ToString());
@@ -27,36 +27,66 @@ Status RetainedUsage::Load() {
   recount_.reset();
   const auto rows = store_.Scan(keys::Counter(keys::kRetained), "", SIZE_MAX);
   if (!rows) return Fail(rows.error());
-  table_.clear();
+  table_.Clear();
   for (const MetaRow& row : *rows) {
     record::Quota use;
     if (!use.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the usage of snapshots does not parse");
-    table_[InodeId(keys::LastNumber(row.key))] = {use.names(), use.bytes()};
+    Charge charge;
+    for (size_t at = keys::Counter(keys::kRetained).size(); at + 8 <= row.key.size(); at += 8) {
+      charge.places.emplace(LoadBigEndian64(row.key.data() + at));
+    }
+    table_.Set(charge, {use.names(), use.bytes()});
   }
   RequestRecount();
   return {};
 }
 
-void RetainedUsage::Store(Batch* batch, InodeId directory, QuotaUse use) {
-  quotas_.NoteChanged(directory);
+std::string RetainedUsage::KeyOf(const Charge& charge) {
+  std::string key = keys::Counter(keys::kRetained);
+  for (const InodeId place : charge.places) PutBigEndian64(&key, place.value);
+  return key;
+}
+
+void RetainedUsage::Store(Batch* batch, const Charge& charge, QuotaUse use) {
+  table_.Set(charge, use);
   if (use == QuotaUse()) {
-    table_.erase(directory);
-    batch->Remove(keys::Retained(directory));
+    batch->Remove(KeyOf(charge));
     return;
   }
-  table_[directory] = use;
   record::Quota row;
   row.set_names(use.names);
   row.set_bytes(use.bytes);
-  batch->Put(keys::Retained(directory), row);
+  batch->Put(KeyOf(charge), row);
 }
 
-InodeId RetainedUsage::ChargedDirectory(const std::vector<InodeId>& shown_in) const {
-  for (const InodeId id : shown_in) {
+Result<std::set<InodeId>> RetainedUsage::PlacesOf(std::string_view key, uint64_t from, uint64_t until) const {
+  return snapshots_.ShownIn(key, from, until, [this](InodeId id) {
     const auto quota = quotas_.all().find(id);
-    if (quota != quotas_.all().end() && !quota->second.gone()) return id;
+    return quota != quotas_.all().end() && !quota->second.gone();
+  });
+}
+
+Result<std::set<InodeId>> RetainedUsage::PlacesOf(std::string_view key) const {
+  // An inode is the same whatever has changed in its row, but a chunk is not.
+  const auto from = key.starts_with(keys::kInodes) ? Result<uint64_t>(0) : snapshots_.NewestImage(key);
+  if (!from) return Fail(from.error());
+  return PlacesOf(key, *from, kNoEnd);
+}
+
+Result<uint64_t> RetainedUsage::ShownBytes(InodeId file, uint64_t stored_bytes, InodeId quota) const {
+  const auto rows = store_.Scan(keys::FileChunks(file), "", kMaxChunksExamined);
+  if (!rows) return Fail(rows.error());
+  for (const MetaRow& row : *rows) {
+    auto places = PlacesOf(row.key);
+    if (!places) return Fail(places.error());
+    const auto charged = table_.QuotasOf({std::move(*places)});
+    if (!charged) return Fail(charged.error());
+    if (charged->contains(quota)) continue;
+    const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(row.value))));
+    if (!chunk) return Fail(chunk.error());
+    if (*chunk) stored_bytes -= std::min(stored_bytes, (*chunk)->length());
   }
-  return shown_in.back();
+  return stored_bytes;
 }
 
 Result<uint64_t> RetainedUsage::BytesOf(std::string_view place) const {
@@ -105,8 +135,9 @@ void RetainedUsage::Account(Batch* batch) {
   for (const Batch::Row& row : batch->rows()) {
     if (!row.value && row.key.starts_with(keys::kInodes)) {
       leaving.insert(row.key);
-      const InodeId id(keys::LastNumber(row.key));
-      if (table_.contains(id) || (recount_ && recount_->table.contains(id))) RequestRecount();
+    } else if (row.key.starts_with(keys::kQuotas)) {
+      // A directory with a quota is gone, and is no place any more.
+      if (leaving.contains(keys::Inode(InodeId(keys::LastNumber(row.key))))) RequestRecount();
     } else if (row.value && row.key.starts_with(keys::kImages) &&
                keys::ImageOf(row.key).starts_with(keys::kFileChunks)) {
       leaving.emplace(keys::ImageOf(row.key));
@@ -119,34 +150,31 @@ void RetainedUsage::Account(Batch* batch) {
       RequestRecount();
     }
   }
-  for (auto& [directory, use] : added) Store(batch, directory, use += table_[directory]);
+  for (auto& [charge, use] : added) Store(batch, charge, use += table_.UseOf(charge));
 }
 
 Status RetainedUsage::AccountRow(const std::string& key, Table* added) {
   QuotaUse use{.names = 1};
-  Result<uint64_t> from = 0;
+  quotas_.displaced().Drop(key);
   if (key.starts_with(keys::kFileChunks)) {
-    quotas_.displaced().NoteChanged(InodeId(keys::NumberBeforeLast(key)));
     const auto place = store_.Get(key);
     if (!place) return Fail(place.error());
     if (!*place) return {};
     const auto bytes = BytesOf(**place);
     if (!bytes) return Fail(bytes.error());
     use = {.bytes = *bytes};
-    from = snapshots_.NewestImage(key);
-    if (!from) return Fail(from.error());
   }
-  const auto shown_in = snapshots_.ShownIn(key, *from, kNoEnd);
-  if (!shown_in) return Fail(shown_in.error());
-  if (shown_in->empty()) return {};
-  const InodeId directory = ChargedDirectory(*shown_in);
-  (*added)[directory] += use;
-  if (recount_ && key <= recount_->through) recount_->table[directory] += use;
+  auto places = PlacesOf(key);
+  if (!places) return Fail(places.error());
+  if (places->empty()) return {};
+  const Charge charge{std::move(*places)};
+  (*added)[charge] += use;
+  if (recount_ && key <= recount_->through) recount_->table[charge] += use;
   return {};
 }
 
 void RetainedUsage::RequestRecount() {
-  if (quotas_.all().empty() || (snapshots_.all().empty() && table_.empty())) return;
+  if (quotas_.all().empty() || (snapshots_.all().empty() && all().empty())) return;
   requested_ = true;
   snapshots_.sweep_due().NotifyAll();
 }
@@ -161,21 +189,28 @@ void RetainedUsage::BeginRecount() {
   recount_ = Progress();
 }
 
-Status RetainedUsage::Recount(std::string_view key, const record::Row& image, const std::vector<InodeId>& shown_in) {
+Status RetainedUsage::Recount(std::string_view key, const record::Row& image, uint64_t from, uint64_t until) {
   if (!recount_ || image.remove() || quotas_.all().empty()) return {};
+  QuotaUse use{.names = 1};
   if (key.starts_with(keys::kFileChunks)) {
     const auto bytes = BytesOf(image.value());
     if (!bytes) return Fail(bytes.error());
-    recount_->table[ChargedDirectory(shown_in)].bytes += *bytes;
+    use = {.bytes = *bytes};
   } else if (key.starts_with(keys::kInodes)) {
     const bool first = std::exchange(recount_->last_inode, key) != key;
     const auto present = store_.GetAs<record::Inode>(key);
     if (!present) return Fail(present.error());
-    if (!*present && first) ++recount_->table[ChargedDirectory(shown_in)].names;
     if (record::Inode then; *present && then.ParseFromString(image.value()) && then.parent() != (*present)->parent()) {
-      quotas_.displaced().NoteMoved(InodeId(keys::LastNumber(key)));
+      return quotas_.displaced().NoteFound(InodeId(keys::LastNumber(key)));
     }
+    if (*present || !first) return {};
+    until = kNoEnd;
+  } else {
+    return {};
   }
+  auto places = PlacesOf(key, from, until);
+  if (!places) return Fail(places.error());
+  recount_->table[{std::move(*places)}] += use;
   return {};
 }
 
@@ -187,10 +222,9 @@ void RetainedUsage::FinishRecount(Batch* batch) {
   if (!recount_) return;  // Load has asked for another one
   Table counted = std::move(recount_->table);
   recount_.reset();
-  for (const auto& [directory, use] : table_) counted.try_emplace(directory);
-  for (const auto& [directory, use] : counted) {
-    const auto stored = table_.find(directory);
-    if (stored == table_.end() || stored->second != use) Store(batch, directory, use);
+  for (const auto& [charge, use] : all()) counted.try_emplace(charge);
+  for (const auto& [charge, use] : counted) {
+    if (table_.UseOf(charge) != use) Store(batch, charge, use);
   }
 }
 

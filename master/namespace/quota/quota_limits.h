@@ -58,6 +58,10 @@ class QuotaLimits {
     Quotas::Usage usage;
   };
   Result<std::vector<Limit>> LimitsOf(InodeId id) const;
+  Result<std::vector<Limit>> LimitsOf(const std::vector<InodeId>& quotas) const;
+  // Adds what snapshots in the tree show to `more`, and what the quota counts of the tree already to `counted`.
+  Status AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
+                      QuotaUse* counted) const;
   Result<QuotaUse> FreedBy(const Entry* replaced) const;
   // What the file frees when it closes: nothing unless it is a pending overwrite.
   Result<QuotaUse> FreedByClose(const Entry& file) const;

@@ -1,8 +1,8 @@
-// The names and bytes that only snapshots retain, by the directory whose quotas they count towards (I225).
+// The names and bytes that only snapshots retain, by the places where they show them (I225).
 //
 // 1. A name is retained once its inode has been removed, and a chunk once an image names it.
-// 2. It is charged where the oldest snapshot shows it: to the nearest directory with a quota, or else to the snapshot's
-//    directory. Moving a file before deleting it therefore charges nobody else (see also quota_displaced.h).
+// 2. It counts once towards the quotas of every place where a snapshot shows it, as it did before it was deleted
+//    (displaced_usage.h). So neither deleting it nor removing a snapshot raises any usage.
 // 3. The table grows in the batch that retains something. It shrinks only through a recount from the images, which the
 //    sweeper does in steps. Each activation recounts, because masters of earlier releases do not maintain the table.
 // Nothing is counted while there are no quotas. Runs on the master's executor.
@@ -11,9 +11,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "master/namespace/quotas.h"
 #include "master/namespace/snapshots.h"
@@ -22,16 +22,23 @@ namespace picket {
 
 class RetainedUsage {
  public:
-  using Table = std::map<InodeId, QuotaUse>;
+  using Table = ChargeTable::Rows;
 
   // Constructed after `snapshots`, so that it sees the images which they add to a batch.
   RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapshots& snapshots);
   // After those of `quotas` and `snapshots`.
   Status Load();
 
-  const Table& all() const { return table_; }
-  // `shown_in` is from Snapshots::ShownIn, and not empty.
-  InodeId ChargedDirectory(const std::vector<InodeId>& shown_in) const;
+  const Table& all() const { return table_.rows(); }
+  const ChargeTable& table() const { return table_; }
+  // The key of a row of the stored table.
+  static std::string KeyOf(const Charge& charge);
+  // Where snapshots show the present row of an inode or of a file's chunk: their directories, and the directories with
+  // a quota between those and the row.
+  Result<std::set<InodeId>> PlacesOf(std::string_view key) const;
+  // The stored bytes of the file, of one replica, that count towards `quota` because snapshots show them there. For a
+  // large file this is an upper bound.
+  Result<uint64_t> ShownBytes(InodeId file, uint64_t stored_bytes, InodeId quota) const;
   // What deleting the inode would free. For a large file in a snapshot this is a lower bound.
   Result<QuotaUse> FreedBy(InodeId id, const record::Inode& inode) const;
   // The bytes of the file's chunks after `index` (or of all) that no snapshot shows, with the same bound.
@@ -45,8 +52,8 @@ class RetainedUsage {
   bool MayShrink() const;
 
   void BeginRecount();
-  // For each image that is still needed, in key order. `shown_in` is from Snapshots::ShownIn.
-  Status Recount(std::string_view key, const record::Row& image, const std::vector<InodeId>& shown_in);
+  // For each image that is still needed, in key order. It is the row of the revisions from `from` to below `until`.
+  Status Recount(std::string_view key, const record::Row& image, uint64_t from, uint64_t until);
   // All images of the rows up to `key` have been passed to Recount, or were not needed.
   void RecountedThrough(std::string_view key);
   // REQUIRES: nothing was staged since the last image was read.
@@ -63,13 +70,14 @@ class RetainedUsage {
   Status AccountRow(const std::string& key, Table* added);
   // `place` is the value of a row of keys::kFileChunks.
   Result<uint64_t> BytesOf(std::string_view place) const;
-  void Store(Batch* batch, InodeId directory, QuotaUse use);
+  void Store(Batch* batch, const Charge& charge, QuotaUse use);
+  Result<std::set<InodeId>> PlacesOf(std::string_view key, uint64_t from, uint64_t until) const;
 
   Env& env_;
   MetaStore& store_;
   Quotas& quotas_;
   Snapshots& snapshots_;
-  Table table_;
+  ChargeTable table_;
   bool requested_ = false;
   std::optional<Progress> recount_;
 };

@@ -1,4 +1,4 @@
-#include "master/namespace/quota_adjustments.h"
+#include "master/namespace/quota/quota_adjustments.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,7 +14,6 @@ constexpr size_t kMaxStale = 1024;  // then they are read although nobody has as
 }  // namespace
 
 QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator+=(const Sum& more) {
-  retained += more.retained;
   deleted += more.deleted;
   overwrites += more.overwrites;
   open_bytes += more.open_bytes;
@@ -23,7 +22,6 @@ QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator+=(const Sum& more) {
 }
 
 QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator-=(const Sum& less) {
-  retained -= less.retained;
   deleted -= less.deleted;
   overwrites -= less.overwrites;
   open_bytes -= less.open_bytes;
@@ -35,18 +33,6 @@ Result<QuotaAdjustments::Sum> QuotaAdjustments::Of(InodeId quota) {
   PICKET_TRY(Refresh());
   const auto found = sums_.find(quota);
   return found == sums_.end() ? Sum() : found->second;
-}
-
-Result<uint64_t> QuotaAdjustments::OpenBytesBelow(InodeId directory) {
-  PICKET_TRY(Refresh());
-  uint64_t sum = 0;
-  for (const auto& [id, part] : parts_) {
-    if (part.sum.open_bytes == 0) continue;
-    const auto within = names_.quotas().IsWithin(id, directory);
-    if (!within) return Fail(within.error());
-    if (*within) sum += part.sum.open_bytes;
-  }
-  return sum;
 }
 
 Result<uint64_t> QuotaAdjustments::OpenBytesOfFile(InodeId id, const record::Inode& inode) const {
@@ -89,7 +75,6 @@ Status QuotaAdjustments::MarkAll() {
   const auto mark = [this](std::string_view key, std::string_view) { stale_.emplace(keys::LastNumber(key)); };
   PICKET_TRY(store_.Scan(keys::kSessions, "", SIZE_MAX, mark));
   PICKET_TRY(store_.Scan(keys::kPurge, "", kMaxDeleted, mark));
-  for (const auto& [directory, use] : names_.retained().all()) stale_.insert(directory);
   valid_ = true;
   return {};
 }
@@ -116,8 +101,6 @@ Status QuotaAdjustments::Refresh() {
 
 Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id) const {
   Sum sum;
-  const RetainedUsage::Table& retained = names_.retained().all();
-  if (const auto found = retained.find(id); found != retained.end()) sum.retained = found->second;
   const auto row = store_.GetAs<record::Inode>(keys::Inode(id));
   if (!row) return Fail(row.error());
   if (!*row || id == kRootInode) return sum;
