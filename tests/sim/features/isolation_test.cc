@@ -189,7 +189,8 @@ TEST_F(Isolation, ReplacingAFileNeedsWhatSettingItsReplicationDoes) {
   EXPECT_EQ(CodeOf(Do(bob_.WriteFile("/f", Buffer::Copy("new"), Overwrite()))), kDenied);
   ASSERT_TRUE(Do(ann_.SetMode("/f", 0666)));
   ASSERT_EQ(SetReplication(*fs_, "/", 1), kOk);
-  ASSERT_TRUE(Do(bob_.WriteFile("/f", Buffer::Copy("new"), {.overwrite = true, .mode = 0666, .keep_attributes = true})));
+  ASSERT_TRUE(
+      Do(bob_.WriteFile("/f", Buffer::Copy("new"), {.overwrite = true, .mode = 0666, .keep_attributes = true})));
   EXPECT_EQ(Stat("/f").replication(), 2U) << "he did not ask for another one";
   EXPECT_EQ(SetReplication(bob_, "/f", 1), kOk);
 }
