@@ -9,7 +9,7 @@
 #include "master/files/session_access.h"
 #include "master/files/trash.h"
 #include "master/namespace/access.h"
-#include "master/namespace/quota_limits.h"
+#include "master/namespace/quota/quota_limits.h"
 #include "master/service/open_service.h"
 
 namespace picket {
@@ -139,7 +139,7 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
   if (request.to_grow()) {
     PICKET_TRY(CheckMayGrow(file));
     // An HDFS client learns the cause of a refusal only when it asks for a block, so none may come within the block.
-    names_.quotas().Admit(file.id, file.inode);
+    if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode);
   }
   proto::StreamState state = StateOf(*stream);
   if (request.exact() && file.inode.chunk_count() > 0) {
