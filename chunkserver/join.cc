@@ -41,8 +41,9 @@ Task<Result<std::string>> JoinChunkserver(Env* env, std::string dir, std::string
     files[cs::kStateFile] = cs::ServerState::Initial(server);
     // The invitation is used up only once the directory has been found fit.
     std::function<Task<Status>()> fill = [&] { return EnrolInto(env, dir, *invitation, server, /*secret_file=*/true); };
-    PICKET_CO_TRY(
-        co_await InitDataDir(env, dir, cs::kRole, invitation->cluster(), server, std::move(files), std::move(fill)));
+    std::vector<std::string> filled = {cs::kSecretFile, std::string(kSecurityDir)};
+    PICKET_CO_TRY(co_await InitDataDir(env, dir, cs::kRole, invitation->cluster(), server, std::move(files),
+                                       std::move(fill), std::move(filled)));
     co_return fmt::format("{} is now chunkserver {} of cluster {}", dir, ToString(server), invitation->cluster());
   }
   const auto opened = co_await DataDir::Open(env, dir, cs::kRole);
