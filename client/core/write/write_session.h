@@ -131,6 +131,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   Task<Status> Refresh();
   Task<Status> Seal();
   Task<Status> Finish();
+  Task<Result<proto::CloseResponse>> SendClose(int64_t mtime_ns);
   // The master takes the chunk for sealed; if it is the last, the file is closed with it.
   Task<Result<proto::CommitSealResponse>> Commit(proto::WriteGrant grant, uint64_t length, proto::SealResponse sealed,
                                                  bool sync, bool last);

@@ -21,12 +21,7 @@ Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
         if (LosesSession(error.code)) error = co_await self->Explained(std::move(error));
         if (error.code == Code::kQuotaExceeded && !self->ended_ && !self->opened_.created && !self->adopted()) {
           // What was appended stays, and the next writer does not have to wait for the lease.
-          proto::CloseRequest close;
-          self->Sign(&close);
-          self->finishing_ = true;
-          const auto closed = co_await self->master_->Mutate<proto::CloseResponse>(
-              proto::CLOSE, std::move(close), self->env_.Now() + self->options_.patience);
-          self->finishing_ = false;
+          const auto closed = co_await self->SendClose(/*mtime_ns=*/0);
           if (closed) self->keeper_->Remove(InodeId(self->opened_.status.inode()), Generation(self->opened_.generation));
         }
         self->GiveUp(std::move(error));
@@ -310,18 +305,23 @@ Task<Result<proto::CommitSealResponse>> WriteSession::Commit(proto::WriteGrant g
   co_return committed;
 }
 
+Task<Result<proto::CloseResponse>> WriteSession::SendClose(int64_t mtime_ns) {
+  proto::CloseRequest request;
+  Sign(&request);
+  request.set_mtime_ns(mtime_ns);
+  finishing_ = true;
+  auto closed = co_await master_->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
+                                                               env_.Now() + options_.patience);
+  finishing_ = false;
+  co_return closed;
+}
+
 Task<Status> WriteSession::Finish() {
   if (adopted()) {
     Ended(opened_.status);
     co_return Status();
   }
-  proto::CloseRequest request;
-  Sign(&request);
-  request.set_mtime_ns(options_.mtime_ns);
-  finishing_ = true;
-  auto closed = co_await master_->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
-                                                               env_.Now() + options_.patience);
-  finishing_ = false;
+  auto closed = co_await SendClose(options_.mtime_ns);
   if (ended_) co_return Status();
   if (!closed) co_return Fail(std::move(closed).error());
   Ended(std::move(*closed->mutable_status()));
