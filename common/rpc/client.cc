@@ -46,6 +46,7 @@ class Channel::Connection : public std::enable_shared_from_this<Connection> {
     bool monitored = false;
     bool transfer = false;
     uint64_t request_end = 0;  // see TransferWatch::Sent
+    Mono moved{};              // when its bytes last did
     Mono progressed{};         // the timeout counts from here
     ProgressReport progress;
   };
@@ -158,7 +159,7 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
   const uint64_t request_end = self->watch_.Sent(frame.header.size() + frame.payload.size());
   self->pending_.emplace_hint(self->pending_.end(), id,
                               Pending{call, self->TimeOutAt(now + timeout, id), timeout, now, monitored, transfer,
-                                      request_end, now, std::move(progress)});
+                                      request_end, now, now, std::move(progress)});
   if (monitored) self->monitor_->Sent();
   if (transfer) self->WatchTransfers();
   // A peer that answers without reading would see what the memory holds later. These go only to whom the master names.
@@ -180,7 +181,9 @@ void Channel::Connection::SampleTransfers() {
   bool oldest = true;
   for (auto& [id, pending] : pending_) {
     if (!pending.transfer) continue;
-    if (watch_.Progressed(pending.sent, pending.request_end)) {
+    if (watch_.Progressed(pending.sent, pending.request_end)) pending.moved = watch_.since();
+    const Nanos excused = PICKET_MUTANT(slow_connection_may_pause) ? 0ns : watch_.ExcusedPause();
+    if (pending.sent < watch_.since() && watch_.since() <= pending.moved + excused) {
       Extend(&pending, watch_.since());
       // A full link may lose probes. Later requests prove nothing: the kernel of a stopped peer accepts them too.
       if (oldest) monitor_->Heard();
@@ -191,6 +194,7 @@ void Channel::Connection::SampleTransfers() {
 }
 
 void Channel::Connection::NoteResponse(const proto::RpcHeader& header) {
+  watch_.FrameEnded(frames_->ReceivedBytes());
   if (!watching_) return;
   const auto call = pending_.find(header.progress_of() != 0 ? header.progress_of() : header.id());
   if (call == pending_.end()) return;

@@ -3,7 +3,7 @@
 // A call's outcome is a response, the peer's Error, kUnavailable when there was nobody to connect to
 // (the request was not sent), or kDeadlineExceeded / kConnectionLost: then the request may or may not have been executed, and may still be executed later (a request on an old
 // connection can arrive after its retry on a new one). Callers retry with the same mutation id.
-// A call of the write path ends with kDeadlineExceeded before its deadline if the peer answers no probe (liveness.h).
+// A read, or a call of the write path, ends with kDeadlineExceeded before its deadline if the peer answers no probe (liveness.h).
 // The timeout of a call that carries file data counts from its last progress (transfer_watch.h).
 #pragma once
 

@@ -32,6 +32,7 @@ bool IsMonitored(proto::Method method) {
     case proto::APPEND_RECORD:
     case proto::APPEND_RECORDS:
     case proto::LOOKUP_RECORD:
+    case proto::READ:
     case proto::READ_REPLICA:
     case proto::CREATE_REPLICA:
     case proto::ADVANCE_VERSION:

@@ -1,6 +1,6 @@
 // Tells a peer that is stopped or unreachable from one that is only slow.
 //
-// A write may wait a long time for a healthy disk, so RPC deadlines are long. While a call of the write path is
+// A read or write may wait a long time for a healthy disk, so RPC deadlines are long. While such a call is
 // outstanding and its peer sends nothing, the monitor sends HELLO on a separate connection, where no queued data can
 // delay it. A running process answers HELLO without touching a disk. If the probe gets no answer in time, the peer is
 // reported as silent and the calls fail before their deadlines.
@@ -19,7 +19,7 @@
 
 namespace picket {
 
-// Whether calls of this method are monitored: those that a writer waits for, directly or through the master.
+// Whether calls of this method are monitored: reads, and those that a writer waits for, directly or through the master.
 bool IsMonitored(proto::Method method);
 
 class LivenessMonitor : public std::enable_shared_from_this<LivenessMonitor> {

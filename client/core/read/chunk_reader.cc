@@ -112,7 +112,8 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
                                            uint64_t offset, uint64_t size, uint64_t least, uint64_t lane) {
   Env& env = self->env_;
   // A master that restarts is waited for; chunkservers that are gone are not.
-  Mono deadline = env.Now() + self->master_patience_;
+  const Mono begun = env.Now();
+  Mono deadline = begun + self->master_patience_;
   std::optional<Mono> give_up;
   std::shared_ptr<Race> last;
   for (int round = 1;; ++round) {
@@ -134,7 +135,9 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
     if (race->won) co_return std::move(*race->won);
     last = race;
-    if (round <= kExtendedRounds) give_up = deadline = race->Extended(*give_up);
+    if (round <= kExtendedRounds) give_up = race->Extended(*give_up);
+    if (race->alive) give_up = std::max(*give_up, std::min(*race->alive + kGiveUpAfter, begun + kBusyServerTimeout));
+    deadline = *give_up;
     self->cache_.Forget(file, index);
     if (cached) continue;
     const auto denied = [](const Refusal& r) { return r.error.code == Code::kPermissionDenied; };

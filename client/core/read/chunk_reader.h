@@ -38,6 +38,7 @@ class ChunkReader {
   static constexpr Nanos kHedgeAfter = 1s;
   static constexpr Nanos kGiveUpAfter = 9s;
   static constexpr Nanos kReadTimeout = 8s;
+  static constexpr Nanos kBusyServerTimeout = 60s;  // for one that answers probes: the read may be in its disk's queue
   static constexpr Nanos kTrustCacheFor = 4s;   // silence at remembered places: ask where it is now
   static constexpr uint32_t kLocatePage = 64;  // chunks
 
@@ -74,6 +75,7 @@ class ChunkReader {
     Mono Extended(Mono deadline) const { return progressed ? std::max(deadline, *progressed + kGiveUpAfter) : deadline; }
     Env& env;
     std::optional<Mono> progressed;
+    std::optional<Mono> alive;  // when it last waited for a server that answers probes
     ChunkPlace place;
     uint64_t offset = 0;
     uint64_t size = 0;
@@ -94,7 +96,7 @@ class ChunkReader {
   Nanos HedgeAfter(const Race& race) const;
   void CancelLosers(const Race& race);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);
-  static Task<> Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica, Nanos timeout);
+  static Task<> Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);
 
   static Task<> Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);
   Result<ChunkBytes> Judge(const Race& race, ServerId from, Result<RpcReply> reply) const;

@@ -3,12 +3,14 @@
 
 #include "client/core/read/chunk_reader.h"
 #include "common/base/mutation.h"
+#include "common/rpc/liveness.h"
 
 namespace picket {
 namespace {
 
-// The longest silence after which the next replica is asked, however slow the servers have been.
-constexpr Nanos kLongestSilence = 3s;
+// By then the liveness monitor has failed a read from a server that is stopped or unreachable.
+constexpr Nanos kProvenAliveAfter = LivenessMonitor::kProbeAfter + LivenessMonitor::kMinProbeTimeout + 500ms;
+constexpr int kBusyFactor = 8;
 
 // The error is about the server, not about what was asked.
 bool IsServerFailure(Code code) {
@@ -62,13 +64,21 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   size_t refused = 0;
   bool ask_next = false;
   Mono asked_at;
-  for (Mono now = env.Now(); !race->won && now < race->Extended(end); now = env.Now()) {
+  std::vector<Mono> asked_times;  // by position in `order`
+  for (Mono now = env.Now(); !race->won; now = env.Now()) {
     Mono wake = race->Extended(end);
+    if (now >= wake) {
+      const auto oldest = std::ranges::find_first_of(order, race->running, {}, &ReplicaPlace::server);
+      const bool alive = oldest != order.end() && asked_times[oldest - order.begin()] + kProvenAliveAfter <= now;
+      if (!alive || PICKET_MUTANT(client_read_waits_for_busy)) co_return;
+      race->alive = now;
+      wake = now + kHedgeAfter;
+    }
     if (asked < order.size() && (ask_next || race->running.empty() || race->refusals.size() > refused)) {
       race->running.push_back(order[asked].server);
       self->load_.Began(order[asked].server, race->large(), now);
-      env.Spawn(Ask(self, race, order[asked++], std::min(kReadTimeout, wake - now)));
-      asked_at = now;
+      env.Spawn(Ask(self, race, order[asked++]));
+      asked_times.push_back(asked_at = now);
       refused = race->refusals.size();
       ask_next = false;
     }
@@ -77,8 +87,9 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
       const ServerId newest = order[asked - 1].server;
       // Where every replica is slow, silence is normal, and asking all of them would multiply the load.
       const Nanos usual = std::max(self->pace_.Quickest(order, race->size, now).value_or(0s), self->load_.Backlog());
-      const Mono silent_at =
-          std::max(asked_at, race->progressed.value_or(asked_at)) + std::clamp(2 * usual, kHedgeAfter, kLongestSilence);
+      // Two servers that are silent and have not failed are most likely busy, and so is the third.
+      const Nanos silence = std::max(2 * usual, kHedgeAfter) * (race->running.size() > 1 ? kBusyFactor : 1);
+      const Mono silent_at = std::max(asked_at, race->progressed.value_or(asked_at)) + silence;
       const Mono hedge_at = may_hedge ? asked_at + self->HedgeAfter(*race) : wake;
       if (now >= silent_at) {
         self->health_.Disappointed(newest, now);
@@ -99,8 +110,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   }
 }
 
-Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica,
-                        Nanos timeout) {
+Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica) {
   proto::ReadRequest request;
   request.set_chunk(race->place.chunk.value);
   request.set_version(race->place.version.value);
@@ -109,7 +119,7 @@ Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race>
   request.set_length(static_cast<uint32_t>(race->size));
   const Mono asked_at = self->env_.Now();
   auto channel = self->channels_.Get(replica.endpoint);
-  auto reply = co_await channel->Call(proto::READ, request.SerializeAsString(), Payload(), timeout, {race});
+  auto reply = co_await channel->Call(proto::READ, request.SerializeAsString(), Payload(), kBusyServerTimeout, {race});
   std::erase(race->running, replica.server);
   const bool answered = reply.has_value();
   const bool lost_race = race->won.has_value();

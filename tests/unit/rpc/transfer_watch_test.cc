@@ -34,5 +34,28 @@ TEST(TransferWatch, ResponsesToMuchLaterCallsAreNoProgress) {
   EXPECT_FALSE(watch.Progressed(kFirstSent, stuck));
 }
 
+TEST(TransferWatch, OnlyASlowConnectionIsExcusedAPause) {
+  const auto excused_after = [](uint64_t bytes_per_sample) {
+    TransferWatch watch;
+    uint64_t queued = watch.Sent(1 << 30);
+    for (int i = 0; i < 400; ++i) watch.Sample(kFirstSent + i * TransferWatch::kPeriod, queued -= bytes_per_sample, 0);
+    // Silence itself excuses nothing.
+    for (int i = 400; i < 440; ++i) watch.Sample(kFirstSent + i * TransferWatch::kPeriod, queued, 0);
+    return watch.ExcusedPause() / 1ms;
+  };
+  EXPECT_NEAR(excused_after(8 << 10), 8000, 100);
+  EXPECT_LT(excused_after(2 << 20), 50);
+}
+
+TEST(TransferWatch, WaitingForThePeerIsNoSignOfASlowConnection) {
+  TransferWatch watch;
+  watch.Sent(100);
+  for (int i = 0; i < 100; ++i) {
+    watch.FrameEnded(10 * i);  // a progress notice
+    watch.Sample(kFirstSent + i * TransferWatch::kPeriod, 0, 10 * i);
+  }
+  EXPECT_EQ(watch.ExcusedPause(), 0ns);
+}
+
 }  // namespace
 }  // namespace picket
