@@ -126,12 +126,11 @@ Task<Result<std::unique_ptr<PendingCall>>> MutationService::Forward(const Packet
   co_return channel->Start(proto::WRITE_PACKET, onward.SerializeAsString(), Payload(packet->bytes), rest, packet->progress);
 }
 
-// The route can change only when no packet is under way, which under load never happens by itself.
-Task<> MutationService::LeaveStar(ReplicaPtr replica) {
-  const Mono limit = env_.Now() + kConnectTimeout;
-  while (!replica->route.expired() && *replica->route.lock() == Route::kStar && env_.Now() < limit) {
-    co_await env_.Sleep(2ms);
-  }
+bool MutationService::LinkFull() const { return routes_.LinkFull(env_.Now()) && !PICKET_MUTANT(records_leave_star); }
+
+bool MutationService::ShouldLeaveStar(const Replica& replica) const {
+  const auto route = replica.route.lock();
+  return route && *route == Route::kStar && LinkFull();
 }
 
 bool MutationService::IsLocal(const proto::Hop& hop) const {
@@ -163,10 +162,8 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   std::vector<std::unique_ptr<PendingCall>> onward;  // by hop
   std::shared_ptr<const Route> route;
   if (r.chain_size() > 0 && !packet.announcement()) {
-    const bool link_full = packet.own && routes_.LinkFull(env_.Now()) && !PICKET_MUTANT(records_leave_star);
-    if (link_full) co_await LeaveStar(replica);
     route = replica->route.lock();
-    if (!route) replica->route = route = std::make_shared<Route>(packet.small && !link_full ? Route::kStar : Route::kChain);
+    if (!route) replica->route = route = std::make_shared<Route>(packet.small && !LinkFull() ? Route::kStar : Route::kChain);
     packet.position = routes_.Forwarded(packet.bytes.size());
     for (int hop = 0; hop < (*route == Route::kStar ? r.chain_size() : 1); ++hop) {
       auto started = co_await Forward(&packet, acked, hop, *route);

@@ -73,6 +73,9 @@ class MutationService {
   Task<Result<proto::WritePacketResponse>> Process(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet);
   // The fence of a packet. Fills the chain of a client's packet from the lease. REQUIRES: the lock.
   Status Judge(const Replica& replica, Packet* packet) const;
+  // Whether packets are under way to all members at once although this server's link is full. The route can change only
+  // when no packet is under way, which under load never happens by itself.
+  bool ShouldLeaveStar(const Replica& replica) const;
 
   // The chunk's lock is held meanwhile, and the master's orders wait for it.
   static constexpr Nanos kConnectTimeout = 2s;
@@ -88,8 +91,7 @@ class MutationService {
   // To that hop of the packet's chain.
   Task<Result<std::unique_ptr<PendingCall>>> Forward(const Packet* packet, uint64_t acked, int hop, Route route);
   Status VerifyPieces(const Packet& packet) const;
-  // REQUIRES: the chunk's lock.
-  Task<> LeaveStar(ReplicaPtr replica);
+  bool LinkFull() const;
   // The hop has just answered a packet that left at `begun` and took `own_time` here.
   void NotePace(const Packet& packet, const proto::Hop& hop, const proto::WritePacketResponse& response, Mono begun,
                 Nanos own_time);

@@ -49,6 +49,8 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
     const ServerId server(agreed->sealed(0).sealed_servers(i));
     // The others' times include this server's link, so they are compared with each other.
     const Mono quickest = *std::min_element(ended.begin() + 1, ended.end());
+    // If even that one took so long, the times are those of queues on full links.
+    if (quickest - begun >= 1s) break;
     pace_.Took(server, request.chunks(0).sync(), begun, ended[i] - begun, quickest - begun);
   }
   co_return RpcReply(one ? agreed->sealed(0).SerializeAsString() : agreed->SerializeAsString(), Payload());

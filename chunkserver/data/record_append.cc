@@ -4,6 +4,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
+#include "common/rpc/transfer_watch.h"
 
 namespace picket::cs {
 namespace {
@@ -141,9 +142,33 @@ Task<Result<RecordAppendService::RecordsPtr>> RecordAppendService::RecordsOf(Rep
   co_return records;
 }
 
+// The packets that are under way end, or time out, once no more follow them. Their progress is that of the records
+// behind them. A client that takes no progress notices is kept waiting only while that leaves time to forward.
+Task<> RecordAppendService::AwaitRouteChange(ReplicaPtr replica, Waiting* waiting) {
+  constexpr Nanos kTimeToForward = 8s;
+  Mono reported = env_.Now();
+  while (mutations_.ShouldLeaveStar(*replica) && env_.Now() + kTimeToForward < waiting->front().deadline) {
+    co_await env_.Sleep(2ms);
+    const Nanos held = env_.Now() - reported;
+    if (held < TransferWatch::kPeriod) continue;
+    reported += held;
+    for (Append& append : *waiting) {
+      if (append.progress.sink.expired()) continue;
+      append.progress();
+      append.deadline += held;
+    }
+  }
+}
+
 Task<> RecordAppendService::Turn(ReplicaPtr replica, FifoLock::Ticket ticket) {
   co_await ticket.Wait();
   Waiting& waiting = waiting_.at(replica->chunk);  // only this turn removes it
+  if (mutations_.ShouldLeaveStar(*replica)) {
+    ticket.Release();
+    co_await AwaitRouteChange(replica, &waiting);
+    ticket = replica->lock().Enqueue();
+    co_await ticket.Wait();
+  }
   std::vector<Append> group;
   group.push_back(std::move(waiting.front()));
   waiting.pop_front();

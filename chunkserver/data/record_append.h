@@ -64,6 +64,7 @@ class RecordAppendService {
   Buffer FramesOf(const std::vector<Append>& group) const;
   // Takes the first that waits for the replica, and those that can go with it, and answers them.
   Task<> Turn(ReplicaPtr replica, FifoLock::Ticket ticket);
+  Task<> AwaitRouteChange(ReplicaPtr replica, Waiting* waiting);
   // The fence and the checksum; `packet` is its NextPacket. REQUIRES: the lock.
   Status Judge(const Replica& replica, const Append& append, Packet* packet) const;
   Task<Result<RecordsPtr>> RecordsOf(ReplicaPtr replica);

@@ -44,13 +44,19 @@ void NoteOutage(const Error& error, Status* reachable) {
   if (error.code == Code::kUnavailable || error.code == Code::kDeadlineExceeded) *reachable = Fail(error);
 }
 
-Task<> WriteOneOfMany(FileSystem* files, size_t index, Result<WholeFile> file, Status* reachable,
+Task<> WriteOneOfMany(FileSystem* files, ChunkPuts* puts, size_t index, Result<WholeFile> file, Status* reachable,
                       const FileSystem::TakeWritten* take) {
   if (!file) co_return (*take)(index, Fail(file.error()), {});
-  if (!*reachable) co_return (*take)(index, Fail(reachable->error()), {});
+  // A larger file is streamed, which limits its bytes in flight.
+  const auto admitted = co_await puts->Admit(std::min<uint64_t>(file->bytes.size(), kMaxPacketSize));
+  if (!*reachable) {
+    puts->Ended(admitted, /*written=*/false);
+    co_return (*take)(index, Fail(reachable->error()), {});
+  }
   std::vector<std::string> warnings;
   const auto status =
       co_await files->WriteFile(std::move(file->path), std::move(file->bytes), std::move(file->options), &warnings);
+  puts->Ended(admitted, status.has_value());
   if (!status) NoteOutage(status.error(), reachable);
   (*take)(index, status, std::move(warnings));
 }
@@ -110,7 +116,7 @@ Task<> FileSystem::ReadFiles(size_t count, std::function<Result<std::string>(siz
 
 Task<> FileSystem::WriteFiles(size_t count, std::function<Result<WholeFile>(size_t)> give, TakeWritten take) {
   Status reachable;
-  const auto write = [&](size_t i) { return WriteOneOfMany(this, i, give(i), &reachable, &take); };
+  const auto write = [&](size_t i) { return WriteOneOfMany(this, puts_.get(), i, give(i), &reachable, &take); };
   co_await InLanes(&env_, kFilesInFlight, count, write);
 }
 

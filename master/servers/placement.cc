@@ -4,6 +4,7 @@
 #include <map>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "common/base/error.h"
 #include "common/base/mutation.h"
@@ -22,12 +23,14 @@ constexpr uint64_t kRecentCreationsPerMilleMax = 100;
 constexpr uint64_t kBaseWeight = 2 * kPerMille;
 constexpr uint64_t kSlowFactor = 8;
 
-uint64_t Load(const PlacementCandidate& c) {
+// The lower, the sooner it is chosen.
+std::pair<uint64_t, uint64_t> Load(const PlacementCandidate& c) {
   const uint64_t used = c.total_bytes - std::min(c.free_bytes, c.total_bytes);
   const uint64_t unit = std::max<uint64_t>(c.total_bytes / kPerMille, 1);
   const uint64_t fill = used / unit + std::min(kRecentCreationPerMille * c.recent_creations, kRecentCreationsPerMilleMax);
   const uint64_t writes = PICKET_MUTANT(place_by_load) ? 0 : c.writes;
-  return (kBaseWeight + fill) * (writes + 1) * (c.slow ? kSlowFactor : 1);
+  const uint64_t weight = (kBaseWeight + fill) * (c.slow ? kSlowFactor : 1);
+  return {weight * c.backlog, weight * (writes + 1)};
 }
 
 }  // namespace
@@ -42,7 +45,7 @@ std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<P
     const PlacementCandidate* candidate;
     size_t* rack_used;
     size_t host_used;
-    uint64_t load;
+    std::pair<uint64_t, uint64_t> load;
     uint64_t tie;
   };
   std::vector<Option> left;

@@ -6,6 +6,7 @@
 // 3. Among racks used alike, the server with the fewest writes in progress goes first, weighted by how full it is.
 //    So an idle cluster fills its emptiest disks, and a busy one uses all its links. Recent creations count as used
 //    space, and a slow server counts as several times as loaded.
+// 4. Before that, a whole file goes where the fewest wait for their commit, with the same weights.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +28,7 @@ struct PlacementCandidate {
   std::string host = {};
   std::string no_room = {};      // why free_bytes is 0, if not for lack of bytes
   uint32_t writes = 0;           // in progress (write_load.h)
+  uint64_t backlog = 0;          // of whole files (put_backlog.h), if one is to be placed
 };
 
 struct PlacementRequest {

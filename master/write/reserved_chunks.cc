@@ -13,7 +13,7 @@ bool ReservedChunks::Stands(const ChunkWriter& writer) const {
 }
 
 bool ReservedChunks::Stands(const Reserved& reserved) const {
-  return reserved.until ? env_.Now() < *reserved.until : Stands(reserved.writer);
+  return reserved.whole ? env_.Now() < reserved.whole->reserved + kWholeStands : Stands(reserved.writer);
 }
 
 bool ReservedChunks::Stands(ChunkId chunk) const {
@@ -21,11 +21,18 @@ bool ReservedChunks::Stands(ChunkId chunk) const {
   return it != reserved_.end() && Stands(it->second);
 }
 
+auto ReservedChunks::Forget(std::map<ChunkId, Reserved>::iterator it) -> decltype(it) {
+  if (const auto& whole = it->second.whole) {
+    for (const record::Member& member : it->second.record.members()) backlog_.Remove(ServerId(member.server()), *whole);
+  }
+  return reserved_.erase(it);
+}
+
 void ReservedChunks::ForgetSome() {
   auto it = reserved_.upper_bound(looked_at_);
   for (int i = 0; i < kLookedAt && it != reserved_.end(); ++i) {
     looked_at_ = it->first;
-    it = Stands(it->second) ? std::next(it) : reserved_.erase(it);
+    it = Stands(it->second) ? std::next(it) : Forget(it);
   }
   if (it == reserved_.end()) looked_at_ = ChunkId();
 }
@@ -45,12 +52,15 @@ std::optional<proto::WriteGrant> ReservedChunks::Reserve(const proto::FileStatus
 std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, const proto::CreateRequest& request,
                                                               FileLayout layout, const std::string& user, Placed* last) {
   ForgetSome();
-  if (last->members.empty() || last->layout != layout) *last = {layout, MembersOfWhole(layout, request)};
+  if (last->members.empty() || last->layout != layout || last->bytes >= kSharedBytes) {
+    *last = {layout, MembersOfWhole(layout, request)};
+  }
+  last->bytes += request.expected_bytes();
   const std::vector<ServerId>& members = last->members;
   if (members.empty() || reserved_.size() >= kMostForWhole) return std::nullopt;
   const InodeId inode = names->NewId();
   return Keep({ChunkId(), inode, sessions_.NewGeneration(inode), ClientId(request.holder()), user}, layout, members,
-              env_.Now() + kWholeStands);
+              PutBacklog::Put{request.expected_bytes(), env_.Now()});
 }
 
 std::vector<ServerId> ReservedChunks::Members(FileLayout layout, const std::string& preferred_host) const {
@@ -71,7 +81,11 @@ std::vector<ServerId> ReservedChunks::MembersOfWhole(FileLayout layout, const pr
     if (place.exclude.size() == servers_.all().size()) break;
     if (servers_.IsUp(ServerId(hop.server()), Incarnation(hop.incarnation()))) place.exclude.emplace_back(hop.server());
   }
-  std::vector<ServerId> members = Place(place, servers_.Candidates());
+  std::vector<PlacementCandidate> candidates = servers_.Candidates();
+  for (PlacementCandidate& candidate : candidates) {
+    if (!PICKET_MUTANT(place_by_backlog)) candidate.backlog = backlog_.Of(candidate.server, env_.Now());
+  }
+  std::vector<ServerId> members = Place(place, candidates);
   // Soon after a start, the missing servers may be about to register. Adding a chunk waits for them.
   const bool more_expected = members.size() + place.exclude.size() < place.count && env_.Now() < servers_.complete_by();
   if (more_expected || members.size() < std::min(min_write_replicas_, layout.replication)) members.clear();
@@ -79,7 +93,7 @@ std::vector<ServerId> ReservedChunks::MembersOfWhole(FileLayout layout, const pr
 }
 
 proto::WriteGrant ReservedChunks::Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
-                                       std::optional<Mono> until) {
+                                       std::optional<PutBacklog::Put> whole) {
   writer.chunk = chunks_.NewId();
   record::Chunk record;
   const Version first = chunks_.NextVersion(record);
@@ -94,10 +108,11 @@ proto::WriteGrant ReservedChunks::Keep(ChunkWriter writer, FileLayout layout, co
     member->set_server(id.value);
     member->set_incarnation(servers_.Find(id)->incarnation.value);
     servers_.NoteCreation(id);
+    if (whole) backlog_.Add(id, *whole);
   }
   TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, writer.chunk, record);
   proto::WriteGrant grant = giver_.ToGrant(writer, record, 0);
-  reserved_.emplace(writer.chunk, Reserved{writer, std::move(record), until});
+  reserved_.emplace(writer.chunk, Reserved{writer, std::move(record), whole});
   return grant;
 }
 
@@ -111,11 +126,11 @@ std::optional<record::Chunk> ReservedChunks::Find(const ChunkWriter& writer) con
 
 std::optional<record::Chunk> ReservedChunks::TakeWhole(ChunkId chunk, ClientId holder, const std::string& user) {
   const auto it = reserved_.find(chunk);
-  if (it == reserved_.end() || !it->second.until || it->second.writer.holder != holder) return std::nullopt;
+  if (it == reserved_.end() || !it->second.whole || it->second.writer.holder != holder) return std::nullopt;
   if (it->second.writer.user != user && !PICKET_MUTANT(reservation_user)) return std::nullopt;
   std::optional<record::Chunk> record;
   if (Stands(it->second) || PICKET_MUTANT(whole_stands)) record = it->second.record;
-  if (!PICKET_MUTANT(whole_once)) reserved_.erase(it);
+  if (!PICKET_MUTANT(whole_once)) Forget(it);
   return record;
 }
 

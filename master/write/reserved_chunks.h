@@ -21,6 +21,7 @@
 #include "master/leases/lease_giver.h"
 #include "master/namespace/namespace.h"
 #include "master/servers/server_table.h"
+#include "master/write/put_backlog.h"
 #include "proto/client_master.pb.h"
 
 namespace picket {
@@ -47,7 +48,10 @@ class ReservedChunks {
   struct Placed {
     FileLayout layout;
     std::vector<ServerId> members;
+    uint64_t bytes = 0;  // of the files that went there
   };
+  // Of files that share their members. A slow server that is chosen gets that much at once.
+  static constexpr uint64_t kSharedBytes = 256 << 10;
   // The same two for a file that does not exist yet, and gets its id here. What is taken, or asked for too late, is
   // reserved no more. Only the same holder and `user` (see ChunkWriter) can take it. If the request accepts it, the
   // file gets as few as min_write_replicas members when no more servers are available.
@@ -64,13 +68,14 @@ class ReservedChunks {
   struct Reserved {
     ChunkWriter writer;
     record::Chunk record;
-    std::optional<Mono> until;  // of a whole file
+    std::optional<PutBacklog::Put> whole;
   };
   // None when too few are fit.
   std::vector<ServerId> Members(FileLayout layout, const std::string& preferred_host = "") const;
   std::vector<ServerId> MembersOfWhole(FileLayout layout, const proto::CreateRequest& request) const;
   proto::WriteGrant Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
-                         std::optional<Mono> until);
+                         std::optional<PutBacklog::Put> whole);
+  std::map<ChunkId, Reserved>::iterator Forget(std::map<ChunkId, Reserved>::iterator it);
   bool Stands(const Reserved& reserved) const;
   bool Stands(const ChunkWriter& writer) const;
   void ForgetSome();
@@ -83,6 +88,7 @@ class ReservedChunks {
   const uint32_t min_write_replicas_;
   std::map<ChunkId, Reserved> reserved_;
   ChunkId looked_at_;
+  PutBacklog backlog_;
 };
 
 }  // namespace picket

@@ -99,7 +99,7 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
   co_return offset;
 }
 
-Task<Result<RecordFlow::Request>> RecordSession::Admit(size_t records, uint64_t bytes) {
+Task<Result<SendWindow::Request>> RecordSession::Admit(size_t records, uint64_t bytes) {
   PICKET_CO_TRY(Usable());
   if (closing_) co_return Fail(Code::kInvalidArgument, options_.path + ": the appender is closed");
   unanswered_ += records;
@@ -109,10 +109,10 @@ Task<Result<RecordFlow::Request>> RecordSession::Admit(size_t records, uint64_t 
   co_return flow_.Sent(records, bytes, env_.Now());
 }
 
-void RecordSession::Answered(const RecordFlow::Request& request) {
+void RecordSession::Answered(const SendWindow::Request& request) {
   flow_.Answered(request, env_.Now());
-  in_flight_ -= request.records;
-  unanswered_ -= request.records;
+  in_flight_ -= request.items;
+  unanswered_ -= request.items;
   news_.NotifyAll();
 }
 

@@ -21,8 +21,8 @@
 #include <vector>
 
 #include "client/core/records/record_appender.h"
-#include "client/core/records/record_flow.h"
 #include "client/core/session/master_client.h"
+#include "client/core/session/send_window.h"
 #include "client/core/session/server_health.h"
 #include "client/core/session/session_keeper.h"
 #include "client/core/write/pipeline_recovery.h"
@@ -116,8 +116,8 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
 
   // ---- one record (record_session.cc)
   // Returns when so many more may be on their way; they are, until they are Answered.
-  Task<Result<RecordFlow::Request>> Admit(size_t records, uint64_t bytes);
-  void Answered(const RecordFlow::Request& request);
+  Task<Result<SendWindow::Request>> Admit(size_t records, uint64_t bytes);
+  void Answered(const SendWindow::Request& request);
   Record NewRecord(Buffer bytes, bool sync);
   static Task<Result<uint64_t>> Deliver(std::shared_ptr<RecordSession> self, Record record);
   // Without what only this record has.
@@ -193,7 +193,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   size_t appenders_ = 0;
   size_t unanswered_ = 0;
   size_t in_flight_ = 0;     // of them
-  RecordFlow flow_;
+  SendWindow flow_{200ms};   // short, because what is in flight when a chunk fills up is sent again
   FifoLock sending_{env_};   // the others wait here, in the order of their calls
   bool closing_ = false;
   std::optional<Error> error_;

@@ -29,4 +29,13 @@ std::shared_ptr<SpareChannels::Shared> SpareChannels::Join(const proto::Hop& to)
   return ++shared->joined <= kMaxJoined ? shared : nullptr;
 }
 
+uint64_t SpareChannels::PutBytes(uint64_t server) const {
+  const auto found = put_bytes_.find(server);
+  return found == put_bytes_.end() ? 0 : found->second;
+}
+
+void SpareChannels::PutEnded(uint64_t server, uint64_t bytes) {
+  if ((put_bytes_[server] -= bytes) == 0) put_bytes_.erase(server);
+}
+
 }  // namespace picket

@@ -38,6 +38,11 @@ class SpareChannels {
   // Others may join it, as long as somebody holds it.
   void Offer(const std::shared_ptr<Shared>& shared) { offered_[shared->to.server()] = shared; }
 
+  // The bytes of unanswered puts that went to a server first.
+  uint64_t PutBytes(uint64_t server) const;
+  void PutBegan(uint64_t server, uint64_t bytes) { put_bytes_[server] += bytes; }
+  void PutEnded(uint64_t server, uint64_t bytes);
+
  private:
   struct Spare {
     uint64_t server = 0;
@@ -46,6 +51,7 @@ class SpareChannels {
   };
   std::deque<Spare> spares_;  // the oldest first
   std::map<uint64_t, std::weak_ptr<Shared>> offered_;  // by server
+  std::map<uint64_t, uint64_t> put_bytes_;              // by server
 };
 
 }  // namespace picket

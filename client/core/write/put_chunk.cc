@@ -15,14 +15,18 @@ bool IsUnreachable(const Error& error) {
   return (error.code == Code::kDeadlineExceeded || error.code == Code::kUnavailable) && !IsLocalShortage(error.os_error);
 }
 
-// Any member can be the first. A small put takes one to which others are on their way: they share system calls there and
-// on the way on, and a sync on each disk.
+// Any member can be the first, and it sends the bytes to each of the others. A small put takes one to which a few others
+// are on their way: they share system calls there and on the way on, and a sync on each disk. Beyond that, puts are
+// spread over the members, or the link of one would limit them all.
 std::shared_ptr<SpareChannels::Shared> WayIn(Env* env, SpareChannels* spares, const proto::WriteGrant& reserved,
                                              bool small) {
+  constexpr uint64_t kBusyBytes = 128 << 10;
+  const auto busy = [spares](const proto::Hop& member) { return spares->PutBytes(member.server()); };
   for (const proto::Hop& member : reserved.chain()) {
-    if (auto joined = small ? spares->Join(member) : nullptr) return joined;
+    if (auto joined = small && busy(member) < kBusyBytes ? spares->Join(member) : nullptr) return joined;
   }
-  const proto::Hop& first = reserved.chain(0);
+  const proto::Hop& first = *std::ranges::min_element(reserved.chain(), {}, busy);
+  if (auto joined = small ? spares->Join(first) : nullptr) return joined;
   auto channel = spares->Take(first);
   if (!channel) channel = std::make_unique<Channel>(*env, Endpoint(first.host(), static_cast<uint16_t>(first.port())));
   auto own = std::make_shared<SpareChannels::Shared>(first, std::move(channel));
@@ -52,7 +56,9 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
   for (const proto::Hop& member : reserved.chain()) {
     if (member.server() != way->to.server()) *request.add_others() = member;
   }
+  spares->PutBegan(way->to.server(), total);
   auto reply = co_await CallPut(way->channel.get(), request, std::move(bytes), kPutTimeout);
+  spares->PutEnded(way->to.server(), total);
   if (!reply) {
     way->failed = true;
     // It would have named another one in time.
@@ -80,6 +86,20 @@ Task<Result<proto::SealResponse>> ChunkPuts::Put(ReservedPut put) {
   for (const proto::Hop& member : put.reserved->chain()) route.second.emplace_back(member.server(), member.incarnation());
   std::ranges::sort(route.second);
   return batches_.Add(std::move(route), std::move(put), bytes);
+}
+
+Task<SendWindow::Request> ChunkPuts::Admit(uint64_t bytes) {
+  while (!window_.HasRoom()) co_await room_.Wait();
+  co_return window_.Sent(1, bytes, env_.Now());
+}
+
+void ChunkPuts::Ended(const SendWindow::Request& request, bool written) {
+  if (written) {
+    window_.Answered(request, env_.Now());
+  } else {
+    window_.Cancelled(request);
+  }
+  room_.NotifyAll();
 }
 
 bool ChunkPuts::NoteFailure(const proto::WriteGrant& reserved, const Error& error) {

@@ -5,6 +5,7 @@
 
 #include "client/core/session/batcher.h"
 #include "client/core/session/packet.h"
+#include "client/core/session/send_window.h"
 #include "client/core/session/spare_channels.h"
 #include "common/env/env.h"
 #include "proto/client_master.pb.h"
@@ -34,6 +35,10 @@ class ChunkPuts {
 
   Task<Result<proto::SealResponse>> Put(ReservedPut put);
 
+  // Waits until one more of many small files may begin. Each call is followed by one of Ended.
+  Task<SendWindow::Request> Admit(uint64_t bytes);
+  void Ended(const SendWindow::Request& request, bool written);
+
   // The master takes longer than a client to notice that a server is gone. These two tell it with each reservation.
   // Returns whether the error says that a member is unreachable.
   bool NoteFailure(const proto::WriteGrant& reserved, const Error& error);
@@ -51,6 +56,8 @@ class ChunkPuts {
     Mono until;
   };
   std::map<uint64_t, Unreachable> unreachable_;  // by server
+  SendWindow window_{2s};
+  Signal room_{env_};
   bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know
   Batcher<Route, ReservedPut, Result<proto::SealResponse>> batches_{env_, std::bind_front(&ChunkPuts::Send, this)};
 };

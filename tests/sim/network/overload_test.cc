@@ -61,9 +61,26 @@ TEST_P(Overload, WriteSmallFiles) {
   ExpectWrites([](TestClient& c) { return c.WriteSmallFiles(c.path(), Scaled(100), 40 * kKiB); });
 }
 
+// Too large to share a request, and together far more than the link carries before a reservation expires.
+TEST_P(Overload, WriteFilesOfOnePacket) {
+  ExpectWrites([](TestClient& c) { return c.WriteSmallFiles(c.path(), Scaled(40), 200 * kKiB); });
+}
+
 TEST_P(Overload, ReadSmallFiles) {
   bed_.Prepare([](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(100), 40 * kKiB); });
   ExpectReads([](TestClient& c) { return c.ReadSmallFiles("/small", Scaled(100), 40 * kKiB); });
+}
+
+// A cut of 6 s stands in for TCP's back-off after losses, which the simulated links do not have.
+TEST(SlowConnection, SurvivesAPause) {
+  Testbed bed({});
+  bed.SetLink(bed.client_node(0), Kbit(256));
+  bed.world().After(60s, [&] {
+    for (size_t i = 0; i < 3; ++i) bed.world().Cut(bed.client_node(0), bed.server(i));
+  });
+  bed.world().After(66s, [&] { bed.world().HealAll(); });
+  bed.ExpectShare(0.80, Kbit(256), [](TestClient& c) { return c.Write({c.path(), Scaled(5 * kMiB)}); });
+  bed.ExpectUndisturbed();
 }
 
 }  // namespace

@@ -35,9 +35,9 @@ std::optional<double> KnownShortfall(double target) {
       {{"Wan/Throughput.OneClientWritesAndReads/0", 0.85}, 0.75},
       {{"Wan/Throughput.SixteenClientsAppendLargeRecords/0", 0.75}, 0.68},
       {{"Wan/Throughput.SixteenClientsAppendSmallRecords/0", 0.75}, 0.58},
-      // The first member sends each byte twice, and reservations of small files expire.
-      {{"SlowServers/Overload.AppendRecords/0", 0.60}, 0.40},
-      {{"SlowServers/Overload.WriteSmallFiles/0", 0.60}, 0.40},
+      // Files that wait for the slow server take up the client's window.
+      {{"Lan/Throughput.SmallFilesAvoidASlowServer/0", 0.60}, 0.25},
+      {{"Wan/Throughput.SmallFilesAvoidASlowServer/0", 0.60}, 0.25},
   };
   const testing::TestInfo* test = testing::UnitTest::GetInstance()->current_test_info();
   const auto found = kFloors.find({fmt::format("{}.{}", test->test_suite_name(), test->name()), target});

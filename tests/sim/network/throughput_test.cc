@@ -44,6 +44,15 @@ TEST_P(Throughput, SixteenClientsAppendLargeRecords) { AppendToOneFile(Scaled(24
 
 TEST_P(Throughput, SixteenClientsAppendSmallRecords) { AppendToOneFile(Scaled(640), 4 * kKiB); }
 
+TEST_P(Throughput, OneClientWritesSmallFiles) {
+  Testbed bed({.round_trip = round_trip()});
+  bed.server(0).disk().foreign_bytes = bed.server(1).disk().foreign_bytes = bed.world().config().disk_capacity_bytes / 2;
+  bed.world().RunFor(30s);
+  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(1000), 40 * kKiB); });
+  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/medium", Scaled(200), 300 * kKiB); });
+  bed.ExpectUndisturbed();
+}
+
 TEST_P(Throughput, ManyClientsReadOneChunk) {
   Testbed bed({.servers = 6, .clients = 24, .round_trip = round_trip()});
   const TestFile file{"/hot", std::min(Scaled(16), uint64_t{64}) * kMiB};
@@ -81,6 +90,13 @@ TEST_P(Throughput, WriterLeavesASlowServer) {
   bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.Write(ScaledFile("/f", 5, 64)); });
 }
 
+TEST_P(Throughput, SmallFilesAvoidASlowServer) {
+  Testbed bed({.servers = 5, .round_trip = round_trip()});
+  bed.SetLink(bed.server(0), kLink / 20);
+  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(2000), 60 * kKiB); });
+  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/medium", Scaled(200), 700 * kKiB); });
+}
+
 TEST_P(Throughput, ReaderAvoidsASlowServer) {
   Testbed bed({.servers = 5, .round_trip = round_trip()});
   const TestFile file = ScaledFile("/f", 8, 16);
@@ -114,6 +130,16 @@ TEST(SlowDisks, WritersAndReadersFillThem) {
   for (Node* server : bed.cluster().servers()) server->disk().device = {.bytes_per_s = kDisk, .sync_time = 20ms};
   bed.ExpectShare(0.70, 6 * kDisk / 3, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 2, 8)); });
   bed.ExpectShare(0.70, 6 * kDisk, [](TestClient& c) { return c.Read(ScaledFile(c.path(), 2, 8)); });
+  bed.ExpectUndisturbed();
+}
+
+TEST(SlowDisks, ReadersWaitInALongQueue) {
+  constexpr uint64_t kDisk = 2'000'000;
+  Testbed bed({.clients = 30, .link = Mbit(1000)});
+  const TestFile file{"/f", Scaled(8 * kMiB)};
+  bed.Store(file);
+  for (Node* server : bed.cluster().servers()) server->disk().device = {.bytes_per_s = kDisk};
+  bed.ExpectShare(0.60, 3 * kDisk, [&](TestClient& c) { return c.Read(file); });
   bed.ExpectUndisturbed();
 }
 
