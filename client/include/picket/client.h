@@ -97,8 +97,9 @@ struct CreateOptions {
   uint32_t soft_limit_ms = 0;      // not renewed for so long, others may claim the file; 0: the cluster's
   uint32_t hard_limit_ms = 0;      // not renewed for so long, the master closes it; 0: the cluster's
   uint64_t expected_bytes = 0;     // the file's size, if known: kNoSpace at once if that exceeds a quota
-  // With overwrite: the file keeps the owner, group and extended attributes of the one that it replaces, and gets only
-  // those bits of `mode` that it had. Masters of release 0.2.0 and older ignore this.
+  // With overwrite: the file keeps the owner, group and extended attributes of the one that it replaces, and its
+  // replication factor unless one is given. It gets only those bits of `mode` that it had. Masters of release 0.2.0 and
+  // older ignore this.
   bool keep_attributes = false;
 };
 
