@@ -54,7 +54,8 @@ class TransferWatch {
   void Sample(Mono now, uint64_t unacknowledged_bytes, uint64_t received_bytes) {
     previous_ = latest_;
     // Framing and TLS count as unacknowledged but not as sent.
-    latest_ = {now, std::max(previous_.delivered, sent_ - std::min(sent_, unacknowledged_bytes)), received_bytes, sent_};
+    latest_ = {now, std::max(previous_.delivered, sent_ - std::min(sent_, unacknowledged_bytes)), received_bytes,
+               sent_};
     UpdatePace();
   }
   // How long a call may be without progress before its timeout begins to count.

@@ -46,7 +46,8 @@ TEST_P(Throughput, SixteenClientsAppendSmallRecords) { AppendToOneFile(Scaled(64
 
 TEST_P(Throughput, OneClientWritesSmallFiles) {
   Testbed bed({.round_trip = round_trip()});
-  bed.server(0).disk().foreign_bytes = bed.server(1).disk().foreign_bytes = bed.world().config().disk_capacity_bytes / 2;
+  bed.server(0).disk().foreign_bytes = bed.server(1).disk().foreign_bytes =
+      bed.world().config().disk_capacity_bytes / 2;
   bed.world().RunFor(30s);
   bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(1000), 40 * kKiB); });
   bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/medium", Scaled(200), 300 * kKiB); });
