@@ -86,14 +86,6 @@ std::string CreatorOf(const Namespace& names, uint64_t as_of) {
   return file && *file ? (*file)->inode.owner() : "";
 }
 
-bool OwnsDirectoryAbove(const Namespace& names, const std::string& user, Path path) {
-  while (!path.is_root()) {
-    path = path.Parent();
-    if (const auto directory = names.Resolve(path); directory && directory->inode.owner() == user) return true;
-  }
-  return false;
-}
-
 // A user gets at most half of the snapshots that the others have left (I227).
 Status CheckUserShare(const Namespace& names, const std::string& user) {
   const auto& all = names.snapshots().all();
@@ -263,23 +255,6 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
 
 // ---- the others ------------------------------------------------------------------------------------
 
-Status SnapshotService::CheckMayRemove(const proto::SnapshotRequest& request, uint64_t as_of) {
-  const Status owns = CheckAccess(names_, request);
-  if (owns || as_of == kNow || CreatorOf(names_, as_of).empty() || PICKET_MUTANT(snapshot_yields)) return owns;
-  const auto path = Path::Parse(request.path());
-  if (!path || !OwnsDirectoryAbove(names_, request.caller().user(), *path)) return owns;
-  proto::DeleteRequest deletion;
-  deletion.set_path(request.path());
-  *deletion.mutable_caller() = request.caller();
-  PICKET_TRY(CheckAccess(names_, deletion));
-  const auto checked = RemovalCheck(removals_, names_, request.caller()).Step(*path);
-  if (!checked) return Fail(checked.error());
-  if (*checked) return {};
-  return Fail(Error(Code::kConflict, fmt::format("{} is another user's, and too large to check at once that you may "
-                                                 "delete it", path->Quoted()))
-                  .WithNextStep("delete what is in it first, or ask its owner to remove the snapshot"));
-}
-
 Result<proto::SnapshotResponse> SnapshotService::Remove(const proto::SnapshotRequest& request, Batch* batch) {
   auto path = Path::Parse(request.path());
   if (!path) return Fail(path.error());
@@ -303,7 +278,7 @@ Result<proto::SnapshotResponse> SnapshotService::Remove(const proto::SnapshotReq
   proto::SnapshotRequest judged = request;
   if (!there && !PICKET_MUTANT(access_snapshot)) judged.set_path(path->Parent().ToString());
   const std::string& user = request.caller().user();
-  if (there || user.empty() || CreatorOf(names_, as_of) != user) PICKET_TRY(CheckMayRemove(judged, as_of));
+  if (there || user.empty() || CreatorOf(names_, as_of) != user) PICKET_TRY(CheckAccess(names_, judged));
   if (as_of == kNow) {
     return Fail(
         Error(Code::kNotFound, fmt::format("there is no snapshot {} of {}", Quoted(request.name()), path->Quoted()))

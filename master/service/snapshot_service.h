@@ -20,7 +20,6 @@
 #include "common/rpc/server.h"
 #include "master/files/session_table.h"
 #include "master/namespace/namespace.h"
-#include "master/namespace/removal_check.h"
 #include "master/recovery/recovery.h"
 #include "master/txn/change.h"
 #include "proto/snapshot.pb.h"
@@ -32,13 +31,7 @@ class SnapshotService {
   using Recover = std::function<Task<Result<Entry>>(Recoverer::Ask)>;
   SnapshotService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                   Recover recover)
-      : env_(env),
-        store_(store),
-        changes_(changes),
-        names_(names),
-        sessions_(sessions),
-        recover_(std::move(recover)),
-        removals_(store) {}
+      : env_(env), store_(store), changes_(changes), names_(names), sessions_(sessions), recover_(std::move(recover)) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -57,8 +50,6 @@ class SnapshotService {
   Result<std::vector<InodeId>> Busy(const Path& top) const;
   Task<Status> Close(std::vector<InodeId> files, std::string name, proto::Caller caller, Mono until);
   Result<proto::SnapshotResponse> Remove(const proto::SnapshotRequest& request, Batch* batch);
-  // The owner of the path may, and the owner of a directory above it who may delete it, unless a superuser took it.
-  Status CheckMayRemove(const proto::SnapshotRequest& request, uint64_t as_of);
   Result<proto::SnapshotResponse> List(const proto::SnapshotRequest& request) const;
   static proto::SnapshotInfo Describe(const Path& directory, const record::Snapshot& snapshot);
 
@@ -68,7 +59,6 @@ class SnapshotService {
   Namespace& names_;
   SessionTable& sessions_;
   const Recover recover_;
-  RemovalWatch removals_;
 };
 
 }  // namespace picket

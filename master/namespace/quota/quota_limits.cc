@@ -14,7 +14,9 @@ namespace picket {
 namespace {
 
 constexpr uint32_t kReclaimRetryMs = 100;
-constexpr std::string_view kCloseFiles = "wait until other files there are closed (picket lease ls)";
+constexpr std::string_view kCloseFiles =
+    "wait until other files there are closed (picket lease ls), close those whose writer is gone "
+    "(picket lease recover)";
 
 uint64_t Excess(uint64_t value, uint64_t over) { return value - std::min(value, over); }
 

@@ -163,24 +163,16 @@ TEST_F(Isolation, ARestoredParentIsNoWiderThanItsLastMode) {
   EXPECT_EQ(restored_mode("/q/purged", 0700, true), 0700U);
 }
 
-TEST_F(Isolation, ASnapshotDoesNotKeepTheOwnerAboveFromDeleting) {
-  constexpr auto kRemove = proto::SnapshotRequest::REMOVE;
-  ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0777)));
-  ASSERT_EQ(Put("/bob/f", 1), kOk);
-  ASSERT_EQ(Put("/bob/d/g", 1), kOk);
-  ASSERT_EQ(Snapshot(ann_, "/bob/f"), kOk);
-  ASSERT_EQ(Snapshot(ann_, "/bob/d"), kOk);
-  ASSERT_EQ(Snapshot(*fs_, "/bob/d", "admin"), kOk);
-  EXPECT_EQ(Snapshot(bob_, "/bob/d", "s", kRemove), kDenied) << "he may not delete what is in it";
-  Purge("/bob/d/g");
+TEST_F(Isolation, MovingADirectoryBelowOnesOwnGivesNoRightToItsSnapshots) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/project", false, 0777)));
+  ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0755)));
+  ASSERT_EQ(Put("/project/f", 1), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/project/f"), kOk);
+  ASSERT_EQ(CodeOf(Do(bob_.Rename("/project", "/bob/project", false))), kOk);
+  EXPECT_EQ(Snapshot(bob_, "/bob/project/f", "s", proto::SnapshotRequest::REMOVE), kDenied);
   const auto refused = Do(bob_.Remove("/bob", true, true));
   ASSERT_EQ(CodeOf(refused), Code::kConflict);
-  EXPECT_THAT(refused.error().ToString(), testing::HasSubstr("picket snapshot rm /bob/f s"));
-  EXPECT_EQ(Snapshot(bob_, "/bob/f", "s", kRemove), kOk);
-  EXPECT_EQ(Snapshot(bob_, "/bob/d", "s", kRemove), kOk);
-  EXPECT_EQ(Snapshot(bob_, "/bob/d", "admin", kRemove), kDenied);
-  EXPECT_EQ(Snapshot(*fs_, "/bob/d", "admin", kRemove), kOk);
-  EXPECT_TRUE(Do(bob_.Remove("/bob", true, true)));
+  EXPECT_THAT(refused.error().ToString(), testing::HasSubstr("picket snapshot rm /bob/project/f s"));
 }
 
 TEST_F(Isolation, ReplacingAFileNeedsWhatSettingItsReplicationDoes) {
