@@ -112,8 +112,7 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
                                            uint64_t offset, uint64_t size, uint64_t least, uint64_t lane) {
   Env& env = self->env_;
   // A master that restarts is waited for; chunkservers that are gone are not.
-  const Mono begun = env.Now();
-  Mono deadline = begun + self->master_patience_;
+  Mono deadline = env.Now() + self->master_patience_;
   std::optional<Mono> give_up;
   std::shared_ptr<Race> last;
   for (int round = 1;; ++round) {
@@ -135,9 +134,13 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
     if (race->won) co_return std::move(*race->won);
     last = race;
-    if (round <= kExtendedRounds) give_up = race->Extended(*give_up);
-    if (race->alive) give_up = std::max(*give_up, std::min(*race->alive + kGiveUpAfter, begun + kBusyServerTimeout));
-    deadline = *give_up;
+    if (round <= kExtendedRounds) give_up = deadline = race->Extended(*give_up);
+    // A long wait for a busy server does not use up the time for a new connection, or for the other replicas.
+    const auto lost = [](const Refusal& r) { return r.error.code == Code::kConnectionLost; };
+    const bool untried = race->refusals.size() < race->place.replicas.size();
+    if (round <= kExtendedRounds && race->alive && (untried || std::ranges::any_of(race->refusals, lost))) {
+      give_up = deadline = std::max(*give_up, *race->alive + kGiveUpAfter);
+    }
     self->cache_.Forget(file, index);
     if (cached) continue;
     const auto denied = [](const Refusal& r) { return r.error.code == Code::kPermissionDenied; };

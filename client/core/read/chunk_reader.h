@@ -3,8 +3,9 @@
 // One read is a small race: the best replica is asked; when it fails, or has been silent for kHedgeAfter, or for much
 // longer than others would take (read_pace.h), the next one is asked too, and the first good answer wins. Bytes that do not match their checksum are
 // never passed on: another replica is read and the first server is told to look at itself (HDFS-1371).
-// When no replica served, the locations are asked for again, until kGiveUpAfter has passed without progress; the
-// error then names the chunk, the version and what each server said. Shared by the readers of one FileSystem.
+// When no replica served, the locations are asked for again, until kGiveUpAfter has passed without progress. A
+// server that answers probes is waited for longer. The error then names the chunk, the version and what each server said.
+// Shared by the readers of one FileSystem.
 #pragma once
 
 #include <cstdint>

@@ -134,6 +134,20 @@ TEST(SlowDisks, WritersAndReadersFillThem) {
   bed.ExpectUndisturbed();
 }
 
+TEST(SlowDisks, AReadThatHasWaitedLongSurvivesLostConnections) {
+  Testbed bed({});
+  const TestFile file{"/f", kMiB};
+  bed.Store(file);
+  for (Node* server : bed.cluster().servers()) server->disk().device = {.bytes_per_s = 20'000};
+  bed.world().After(40s, [&] {
+    for (Node* server : bed.cluster().servers()) {
+      server->disk().device.reset();
+      server->Restart();
+    }
+  });
+  EXPECT_GT(bed.Run([&](TestClient& c) { return c.Read(file); }).last, 40s);
+}
+
 TEST(SlowDisks, ReadersWaitInALongQueue) {
   constexpr uint64_t kDisk = 2'000'000;
   Testbed bed({.clients = 30, .link = Mbit(1000)});
