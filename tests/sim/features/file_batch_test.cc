@@ -3,6 +3,7 @@
 
 #include "common/rpc/put_call.h"
 #include "master/gate/batch_limit.h"
+#include "master/write/reserved_chunks.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
 
@@ -140,7 +141,8 @@ TEST_F(FileBatch, LargerFilesAreSpreadOverTheServers) {
     return servers.size();
   };
   EXPECT_EQ(servers_for(kBlockSize + 1), 5U);
-  EXPECT_EQ(servers_for(kBlockSize), 3U);
+  EXPECT_EQ(servers_for(ReservedChunks::kSharedBytes / kFiles), 3U);
+  EXPECT_EQ(servers_for(kBlockSize), 5U) << "together they are too much for one set of servers";
 }
 
 TEST_F(FileBatch, TheSameMutationTwiceInOneRequestHasOneEffect) {
