@@ -29,7 +29,8 @@ class PutBacklog {
   void Remove(ServerId server, const Put& put) {
     Sums& sums = servers_.at(server);
     sums.kib_ms -= KiB(put) * Milliseconds(put.reserved);
-    if ((sums.kib -= KiB(put)) == 0) servers_.erase(server);
+    sums.kib -= KiB(put);
+    if (sums.kib == 0) servers_.erase(server);
   }
   // The sum of size times age over the server's files, in KiB × s.
   uint64_t Of(ServerId server, Mono now) const {

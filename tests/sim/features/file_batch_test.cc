@@ -141,8 +141,8 @@ TEST_F(FileBatch, LargerFilesAreSpreadOverTheServers) {
     return servers.size();
   };
   EXPECT_EQ(servers_for(kBlockSize + 1), 5U);
-  EXPECT_EQ(servers_for(ReservedChunks::kSharedBytes / kFiles), 3U);
   EXPECT_EQ(servers_for(kBlockSize), 5U) << "together they are too much for one set of servers";
+  EXPECT_EQ(servers_for(ReservedChunks::kSharedBytes / kFiles), 3U);
 }
 
 TEST_F(FileBatch, TheSameMutationTwiceInOneRequestHasOneEffect) {

@@ -51,8 +51,8 @@ TEST(TransferWatch, WaitingForThePeerIsNoSignOfASlowConnection) {
   TransferWatch watch;
   watch.Sent(100);
   for (int i = 0; i < 100; ++i) {
-    watch.FrameEnded(10 * i);  // a progress notice
-    watch.Sample(kFirstSent + i * TransferWatch::kPeriod, 0, 10 * i);
+    watch.FrameEnded(uint64_t{10} * i);  // a progress notice
+    watch.Sample(kFirstSent + i * TransferWatch::kPeriod, 0, uint64_t{10} * i);
   }
   EXPECT_EQ(watch.ExcusedPause(), 0ns);
 }
