@@ -95,6 +95,11 @@ TEST_P(Throughput, SmallFilesAvoidASlowServer) {
   Testbed bed({.servers = 5, .round_trip = round_trip()});
   bed.SetLink(bed.server(0), kLink / 20);
   bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(2000), 60 * kKiB); });
+}
+
+TEST_P(Throughput, FilesOfOnePacketAvoidASlowServer) {
+  Testbed bed({.servers = 5, .round_trip = round_trip()});
+  bed.SetLink(bed.server(0), kLink / 20);
   bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/medium", Scaled(200), 700 * kKiB); });
 }
 
