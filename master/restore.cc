@@ -46,8 +46,8 @@ class BackupFile {
   // At the end: is this all that the manifest speaks of?
   Status CheckWhole(const BackupManifest& m) const {
     if (pages_.rows() == m.rows && pages_.bytes() == m.bytes && pages_.crc() == m.crc) return {};
-    return Fail(Damaged(fmt::format("it has {} rows in {} bytes, the manifest says {} in {}", pages_.rows(),
-                                    pages_.bytes(), m.rows, m.bytes)));
+    return Fail(Damaged(fmt::format("it has {} rows in {} bytes, the manifest says {} in {}", pages_.rows(), pages_.bytes(),
+                                    m.rows, m.bytes)));
   }
 
  private:
@@ -107,8 +107,7 @@ struct Filling {
     if (!log) {
       status = Fail(log.error());
     } else if (log->revision() != revision) {
-      status = Fail(Code::kCorrupt,
-                    fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
+      status = Fail(Code::kCorrupt, fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
     } else {
       status = database->RecordAcknowledged(revision, /*sync=*/true);
     }
@@ -202,8 +201,7 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::f
                                      std::move(fill), std::move(filled)));
   co_return fmt::format(
       "cluster {} as of revision {} in epoch {} is restored in {}: {} files and directories, {} rows\n"
-      "Start the master on it. If it reports HISTORY_LOST, chunkservers have seen what came after the backup: see "
-      "first "
+      "Start the master on it. If it reports HISTORY_LOST, chunkservers have seen what came after the backup: see first "
       "'picket admin adopt --dry-run'\n"
       "A cluster with TLS first needs its CA's key. The backup has the security mode of its time: to require TLS, run "
       "'picket-master new-ca --ca COPY_OF_AUTHORITY_PEM'",
