@@ -101,7 +101,8 @@ struct Chunkserver::Parts {
         reads(e, self, store, changes, traffic),
         gate(e, self, state, changes.refusals()),
         retirer(e, gate, store, leases, changes, verifier),
-        orders(e, gate, state, store, leases, channels, changes, announcer, retirer),
+        prefetcher(e, gate, channels),
+        orders(e, gate, state, store, leases, channels, changes, announcer, retirer, prefetcher),
         clones(e, gate, state, store, channels, changes, retirer, traffic, o.clone_bytes_per_second),
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
@@ -156,6 +157,7 @@ struct Chunkserver::Parts {
   cs::ReadService reads;
   cs::OrderGate gate;
   cs::Retirer retirer;
+  cs::Prefetcher prefetcher;
   cs::OrderService orders;
   cs::CloneService clones;
   cs::QuarantineService quarantine;
@@ -203,6 +205,7 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::VERIFY_REPLICA>(bind_front(&cs::ReadService::Verify, &reads));
   server.Handle<proto::CHECK_SEQUENCER>(bind_front(&cs::SequencerCheck::Check, &sequencers));
   server.Handle<proto::CREATE_REPLICA>(bind_front(&cs::OrderService::Create, &orders));
+  server.Handle<proto::PREFETCH_REPLICA>(bind_front(&cs::Prefetcher::Prefetch, &prefetcher));
   server.Handle<proto::ADVANCE_VERSION>(bind_front(&cs::OrderService::Advance, &orders));
   server.Handle<proto::BEGIN_RECOVERY>(bind_front(&cs::RecoveryService::Begin, &recoveries));
   server.Handle<proto::FINISH_RECOVERY>(bind_front(&cs::RecoveryService::Finish, &recoveries));

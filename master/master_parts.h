@@ -295,7 +295,7 @@ struct Master::Parts {
         clones(env, servers, orders, CloneOrders::Options{o.repair_max_clones, o.repair_bandwidth}),
         excess(env, store, serving, repair_view, locations, deletes, ExcessOptions(o, &safe_mode)),
         repairer(env, store, serving, repair_view, locations, servers, clones, excess, RepairOptions(o, &safe_mode)),
-        mover(env, chunks, sessions, servers, standing, granter),
+        mover(env, chunks, sessions, servers, standing, granter, orders),
         departures(env, store, serving, repair_view, locations, servers, sessions, duties, mover, DepartureOptions(o)),
         balancer(env, store, serving, repair_view, locations, servers, repairer, clones, BalanceOptions(o, &safe_mode)),
         goals(env, store, serving, names, sessions, chunks, locations.attention(), CopyOnWrite(&copier)),

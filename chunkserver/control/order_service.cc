@@ -71,7 +71,8 @@ Task<Result<proto::CreateReplicaResponse>> OrderService::CreateLocked(ReplicaPtr
 
 // ---- advance ---------------------------------------------------------------------------------------
 
-Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::AdvanceVersionRequest request, Mono deadline) {
+Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::AdvanceVersionRequest request, Mono deadline,
+                                                                  ProgressReport progress) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   const ChunkId chunk(request.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
@@ -91,7 +92,7 @@ Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::Advance
     co_return Refusal(ready.error());
   }
   if (*step == AdvanceStep::kRaise) {
-    Status raised = co_await Raise(replica, std::move(request), deadline);
+    Status raised = co_await Raise(replica, std::move(request), deadline, std::move(progress));
     changes_.Changed(chunk);
     if (!raised) co_return Refusal(raised.error());
   } else {
@@ -106,7 +107,8 @@ Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::Advance
   co_return promise;
 }
 
-Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionRequest r, Mono deadline) {
+Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionRequest r, Mono deadline,
+                                 ProgressReport progress) {
   auto file = replica->file;
   const Marks before = file->marks();
   const bool reopened = before.state == ReplicaState::kSealed && r.reopen();
@@ -130,7 +132,8 @@ Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionReques
   }
   if (r.has_set()) {
     PICKET_CO_TRY(CheckSet(replica->chunk, r.set(), file->slot().chunk_size));
-    PICKET_CO_TRY(co_await MakeEqual(&env_, &channels_, gate_.self().server, file, r.set(), deadline));
+    PICKET_CO_TRY(co_await MakeEqual(&env_, &channels_, gate_.self().server, file, r.set(), deadline, std::move(progress),
+                                     prefetcher_.Take(replica->chunk)));
     marking.state = ReplicaState::kOpen;
     marking.raised_in = gate_.self().incarnation;
     PICKET_CO_TRY(co_await file->RaiseAndCut(marking, r.set().length(), TailCrcOf(r.set())));

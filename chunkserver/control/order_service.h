@@ -7,6 +7,7 @@
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include "chunkserver/control/prefetcher.h"
 #include "chunkserver/data/acked_announcer.h"
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/fence/lease_holder.h"
@@ -22,7 +23,8 @@ namespace picket::cs {
 class OrderService {
  public:
   OrderService(Env& env, OrderGate& gate, ServerState& state, ReplicaStore& store, LeaseHolder& leases,
-               ChannelPool& channels, ChangeLog& changes, AckedAnnouncer& announcer, Retirer& retirer)
+               ChannelPool& channels, ChangeLog& changes, AckedAnnouncer& announcer, Retirer& retirer,
+               Prefetcher& prefetcher)
       : env_(env),
         gate_(gate),
         state_(state),
@@ -31,10 +33,12 @@ class OrderService {
         channels_(channels),
         changes_(changes),
         announcer_(announcer),
-        retirer_(retirer) {}
+        retirer_(retirer),
+        prefetcher_(prefetcher) {}
 
   Task<Result<proto::CreateReplicaResponse>> Create(proto::CreateReplicaRequest request, Mono deadline);
-  Task<Result<proto::AdvanceVersionResponse>> Advance(proto::AdvanceVersionRequest request, Mono deadline);
+  Task<Result<proto::AdvanceVersionResponse>> Advance(proto::AdvanceVersionRequest request, Mono deadline,
+                                                      ProgressReport progress);
   Task<Result<proto::GrantLeaseResponse>> Grant(proto::GrantLeaseRequest request, Mono deadline);
   Task<Result<proto::RevokeLeaseResponse>> Revoke(proto::RevokeLeaseRequest request, Mono deadline);
   Task<Result<proto::DeleteReplicaResponse>> Delete(proto::DeleteReplicaRequest request, Mono deadline);
@@ -42,7 +46,8 @@ class OrderService {
 
  private:
   Task<Result<proto::CreateReplicaResponse>> CreateLocked(ReplicaPtr replica, proto::CreateReplicaRequest request);
-  Task<Status> Raise(ReplicaPtr replica, proto::AdvanceVersionRequest request, Mono deadline);
+  Task<Status> Raise(ReplicaPtr replica, proto::AdvanceVersionRequest request, Mono deadline,
+                     ProgressReport progress);
   void Trace(ProtocolEvent::Kind kind, const Replica& replica, uint64_t length, uint64_t value = 0);
   std::unexpected<Error> Refusal(Error e) const;
 
@@ -55,6 +60,7 @@ class OrderService {
   ChangeLog& changes_;
   AckedAnnouncer& announcer_;
   Retirer& retirer_;
+  Prefetcher& prefetcher_;
 };
 
 }  // namespace picket::cs

@@ -88,7 +88,8 @@ Task<Status> RecoveryService::Raise(ReplicaPtr replica, proto::BeginRecoveryRequ
 
 // ---- finish ----------------------------------------------------------------------------------------
 
-Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::FinishRecoveryRequest r, Mono deadline) {
+Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::FinishRecoveryRequest r, Mono deadline,
+                                                                    ProgressReport progress) {
   if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
   const ChunkId chunk(r.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
@@ -107,7 +108,7 @@ Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::Finis
     co_return Refusal(ready.error());
   }
   if (*step == FinishStep::kFinish) {
-    Status completed = co_await Complete(replica, std::move(r), deadline);
+    Status completed = co_await Complete(replica, std::move(r), deadline, std::move(progress));
     changes_.Changed(chunk);
     if (!completed) co_return Refusal(completed.error());
   } else {
@@ -124,7 +125,8 @@ Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::Finis
   co_return response;
 }
 
-Task<Status> RecoveryService::Complete(ReplicaPtr replica, proto::FinishRecoveryRequest r, Mono deadline) {
+Task<Status> RecoveryService::Complete(ReplicaPtr replica, proto::FinishRecoveryRequest r, Mono deadline,
+                                       ProgressReport progress) {
   auto file = replica->file;
   const Marks before = file->marks();
   const proto::ReconcileSet& set = r.set();
@@ -141,7 +143,7 @@ Task<Status> RecoveryService::Complete(ReplicaPtr replica, proto::FinishRecovery
   if (!co_await file->SlicesSent(deadline)) {
     co_return Fail(Code::kUnavailable, "chunk " + ToString(replica->chunk) + ": its bytes are still being sent");
   }
-  Status equal = co_await MakeEqual(&env_, &channels_, gate_.self().server, file, set, deadline);
+  Status equal = co_await MakeEqual(&env_, &channels_, gate_.self().server, file, set, deadline, std::move(progress));
   if (!equal) {
     Error e = std::move(equal).error();
     if (e.server == 0 || e.code == Code::kShort) co_return Fail(std::move(e));

@@ -26,11 +26,13 @@ class RecoveryService {
       : env_(env), gate_(gate), store_(store), leases_(leases), channels_(channels), changes_(changes) {}
 
   Task<Result<proto::BeginRecoveryResponse>> Begin(proto::BeginRecoveryRequest request, Mono deadline);
-  Task<Result<proto::FinishRecoveryResponse>> Finish(proto::FinishRecoveryRequest request, Mono deadline);
+  Task<Result<proto::FinishRecoveryResponse>> Finish(proto::FinishRecoveryRequest request, Mono deadline,
+                                                     ProgressReport progress);
 
  private:
   Task<Status> Raise(ReplicaPtr replica, proto::BeginRecoveryRequest request);
-  Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Mono deadline);
+  Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Mono deadline,
+                        ProgressReport progress);
   Marking MarkingOf(Version version, Generation generation, const proto::OrderHeader& header) const;
   std::unexpected<Error> Refusal(Error e) const;
 

@@ -1,10 +1,12 @@
 #include "chunkserver/control/replica_copy.h"
 
+#include "chunkserver/control/prefetcher.h"
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
+#include "common/identity/cluster_secret.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -23,7 +25,7 @@ struct Fetched {
   std::vector<uint32_t> crcs;
 };
 Task<Result<Fetched>> Fetch(Channel* channel, ChunkId chunk, const proto::ReconcileSet* set, uint64_t at, uint64_t end,
-                            Nanos left) {
+                            Nanos left, ProgressReport progress, Buffer known) {
   if (left <= 0ns) co_return Fail(Code::kDeadlineExceeded, "no time is left to fill the replica");
   const uint64_t size = end - at;
   proto::ReadReplicaRequest request;
@@ -31,10 +33,13 @@ Task<Result<Fetched>> Fetch(Channel* channel, ChunkId chunk, const proto::Reconc
   request.set_version(set->source_version());
   request.set_offset(at);
   request.set_length(static_cast<uint32_t>(size));
-  auto reply = co_await channel->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), left);
+  // Equal CRCs would not do: blocks that end with their own CRC32C all have the same one.
+  if (known.size() == size) request.set_known_sha256(Sha256(known.view()));
+  auto reply = co_await channel->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), left, progress);
   if (!reply) co_return Fail(SourceFailed(std::move(reply).error(), set->source()));
   Fetched out;
-  out.bytes = reply->payload.buffer();
+  proto::ReadReplicaResponse response;
+  out.bytes = response.ParseFromString(reply->body) && response.unchanged() ? known : reply->payload.buffer();
   if (out.bytes.size() != size) {
     co_return Fail(
         SourceFailed(Error(Code::kShort, "the replica ends before " + std::to_string(at + size)), set->source()));
@@ -91,7 +96,8 @@ Status CheckSet(ChunkId chunk, const proto::ReconcileSet& set, uint64_t chunk_si
 }
 
 Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shared_ptr<ReplicaFile> file,
-                       proto::ReconcileSet set, Mono deadline) {
+                       proto::ReconcileSet set, Mono deadline, ProgressReport progress, std::vector<Buffer> prefetched) {
+  const Nanos timeout = deadline - env->Now();
   const ChunkId chunk = file->slot().chunk;
   const std::vector<uint32_t> crcs(set.block_crcs().begin(), set.block_crcs().end());
   auto equal = co_await file->EqualPrefix(set.length(), crcs);
@@ -111,13 +117,18 @@ Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shar
     const bool sealed = file->slot().state == ReplicaState::kSealed;
     const uint64_t end = sealed ? std::min<uint64_t>(at + kMaxFramePayload, set.length())
                                 : DifferenceEnd(*file, crcs, at, set.length());
-    auto fetched = co_await Fetch(channel.get(), chunk, &set, at, end, NextHopTime(deadline - env->Now()));
+    const uint64_t piece = at / Prefetcher::kPieceBytes;
+    Buffer known = piece < prefetched.size() ? std::exchange(prefetched[piece], {}) : Buffer();
+    auto fetched = co_await Fetch(channel.get(), chunk, &set, at, end, NextHopTime(deadline - env->Now()), progress, std::move(known));
     if (!fetched) co_return Fail(std::move(fetched).error());
     if (sealed) PICKET_CO_TRY(co_await file->Cut(at));
     PICKET_CO_TRY(co_await Put(file, at, std::move(*fetched)));
     auto next = co_await file->EqualPrefix(set.length(), crcs, end);
     if (!next) co_return Fail(next.error());
     at = *next;
+    if (at == set.length() || progress.sink.expired() || PICKET_MUTANT(fill_follows_progress)) continue;
+    deadline = env->Now() + timeout;
+    progress();
   }
   co_return Status();
 }

@@ -3,6 +3,7 @@
 #include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/identity/cluster_secret.h"
 
 namespace picket::cs {
 namespace {
@@ -128,7 +129,9 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
     response.add_block_crcs(sent == n ? file->BlockCrc((r.offset() + at) / kBlockSize)
                                       : Crc32c(bytes->data() + at, sent));
   }
-  co_return RpcReply(response.SerializeAsString(), Payload(bytes->Slice(0, size)));
+  const Buffer range = bytes->Slice(0, size);
+  response.set_unchanged(!r.known_sha256().empty() && (r.known_sha256() == Sha256(range.view()) || PICKET_MUTANT(prefetch_confirmed)));
+  co_return RpcReply(response.SerializeAsString(), response.unchanged() ? Payload() : Payload(range));
 }
 
 Task<Result<proto::VerifyReplicaResponse>> ReadService::Verify(proto::VerifyReplicaRequest r, Mono deadline) {

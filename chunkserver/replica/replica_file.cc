@@ -199,7 +199,8 @@ Task<Status> ReplicaFile::Reserve() {
 
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
   PICKET_CO_TRY(Usable());
-  if (!reserved_ && length_ + bytes.size() > kSmall) PICKET_CO_TRY(co_await Reserve());
+  // Many slow writers of short files must not fill the disk with reservations.
+  if (!reserved_ && length_ + bytes.size() > std::max(kSmall, slot_.chunk_size / 16)) PICKET_CO_TRY(co_await Reserve());
   auto handles = open_;
   const uint64_t start = length_;
   const uint64_t end = start + bytes.size();

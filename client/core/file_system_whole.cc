@@ -6,6 +6,7 @@
 #include "client/core/session/session_keeper.h"
 #include "client/core/session/session_requests.h"
 #include "client/core/write/put_chunk.h"
+#include "client/core/write/replication_warning.h"
 #include "common/obs/log.h"
 #include "proto/trees.pb.h"
 #include "proto/whole_file.pb.h"
@@ -171,8 +172,7 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
   }
   TracePut(&env_, reserved, length);
   if (answer->missing_replicas() > 0 && warnings != nullptr) {
-    *warnings = {fmt::format("{} available servers for a replication factor of {}; the others may be full or down",
-                             reserved.chain_size(), reserved.chain_size() + answer->missing_replicas())};
+    *warnings = ReplicationWarnings(reserved.chain_size(), reserved.chain_size() + answer->missing_replicas());
   }
   co_return std::move(*committed->mutable_status());
 }

@@ -80,6 +80,7 @@ enum class ErrorDetail : uint8_t {
   kNameQuota = 1,    // kQuotaExceeded: the limit on names, not on bytes
   kNotAFile = 2,     // kNotFound: the path is a directory
   kClusterFull = 3,  // kNotEnoughReplicas: enough servers are live, but too few have free space
+  kInProgress = 4,   // kWaitingFor: the awaited work is progressing, so the wait does not count towards a timeout
 };
 
 struct Error {

@@ -113,6 +113,13 @@ Task<Status> SaveClusterSecret(Fs* fs, std::string path, ClusterSecret secret) {
   co_return co_await WriteFileAtomic(fs, path, FormatClusterSecret(secret));
 }
 
+std::string Sha256(std::string_view bytes) {
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  PICKET_CHECK(EVP_Digest(bytes.data(), bytes.size(), digest, &size, EVP_sha256(), nullptr) == 1);
+  return {reinterpret_cast<const char*>(digest), size};
+}
+
 std::string HmacSha256(std::string_view key, std::string_view message) {
   std::string out(32, '\0');
   unsigned int size = 0;

@@ -37,6 +37,7 @@ Task<Result<ClusterSecret>> LoadClusterSecret(Fs* fs, std::string path);
 Task<Status> SaveClusterSecret(Fs* fs, std::string path, ClusterSecret secret);
 
 std::string HmacSha256(std::string_view key, std::string_view message);
+std::string Sha256(std::string_view bytes);
 // Takes the same time wherever the strings differ.
 bool ConstantTimeEqual(std::string_view a, std::string_view b);
 

@@ -206,11 +206,15 @@ void Channel::Connection::SampleTransfers() {
 
 void Channel::Connection::NoteResponse(const proto::RpcHeader& header) {
   watch_.FrameEnded(frames_->ReceivedBytes());
+  if (header.congestion_ms() != 0) Congestion::Of(env_).NoteAt(to_, header.congestion_ms() * 1ms, env_.Now());
   if (!watching_) return;
-  const auto call = pending_.find(header.progress_of() != 0 ? header.progress_of() : header.id());
-  if (call == pending_.end()) return;
-  watch_.Answered(call->second.sent);
-  if (header.progress_of() != 0 && call->second.transfer) Extend(&call->second, env_.Now());
+  if (const auto call = pending_.find(header.id()); call != pending_.end()) watch_.Answered(call->second.sent);
+  for (const uint64_t id : header.progress_of()) {
+    const auto call = pending_.find(id);
+    if (call == pending_.end()) continue;
+    watch_.Answered(call->second.sent);
+    if (call->second.transfer) Extend(&call->second, env_.Now());
+  }
 }
 
 void Channel::Connection::Extend(Pending* pending, Mono progressed, bool moved) {
@@ -297,7 +301,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
     self->timeouts_in_row_ = 0;
     self->monitor_->Heard();
     self->NoteResponse(header);
-    if (header.progress_of() != 0) continue;
+    if (!header.progress_of().empty()) continue;
     self->frames_->Delivered(header.id());
     if (header.has_error()) {
       self->Finish(header.id(), Fail(FromProto(header.error())));

@@ -12,6 +12,7 @@
 
 #include "common/env/env.h"
 #include "common/env/net.h"
+#include "proto/common.pb.h"
 
 namespace picket {
 
@@ -19,6 +20,7 @@ class Congestion {
  public:
   static constexpr Nanos kMinAllowance = 1s;  // the usual timeouts cover shorter pauses
   static constexpr Nanos kMaxAllowance = 30s;
+  static constexpr int kPausesPerOperation = 8;  // by so many allowances its retries may take longer
   static constexpr size_t kMaxPeers = 4096;
 
   static Congestion& Of(Env& env) {
@@ -33,8 +35,17 @@ class Congestion {
     if (pause < kMinAllowance) return;
     if (peers_.size() >= kMaxPeers && !peers_.contains(peer)) peers_.clear();
     peers_[peer].Raise(pause, now);
+    worst_peer_.Raise(pause, now);
+  }
+  // What the master has said about that server.
+  static void NoteHop(Env& env, const proto::Hop& hop) {
+    if (hop.congestion_ms() == 0) return;
+    Of(env).NoteAt(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), hop.congestion_ms() * 1ms, env.Now());
   }
 
+  bool ever() const { return everywhere_.pause > 0ns; }
+  // The largest allowance for any peer.
+  Nanos Anywhere(Mono now) const { return std::max(Allowance(now), worst_peer_.At(now)); }
   Nanos Allowance(Mono now) const { return everywhere_.At(now); }
   Nanos Allowance(const Endpoint& peer, Mono now) const {
     const auto found = peers_.find(peer);
@@ -53,6 +64,7 @@ class Congestion {
     }
   };
   Estimate everywhere_;
+  Estimate worst_peer_;
   std::map<Endpoint, Estimate> peers_;
 };
 

@@ -2,25 +2,36 @@
 
 #include <google/protobuf/wire_format_lite.h>
 
+#include <set>
+
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/rpc/congestion.h"
+#include "common/rpc/crowd_sample.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/message_bytes.h"
 
 namespace picket {
 
 // One served connection. Kept by its reading task and, until that ends, by the server.
-struct Responder::Conn final : ProgressSink {
+struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> {
   Conn(Env& e, std::unique_ptr<FrameConn> f, std::shared_ptr<RpcStats> s)
       : env(e), frames(std::move(f)), stats(std::move(s)), room(e) {}
 
   bool Full() const {
     return in_flight >= RpcServer::kMaxInFlight || in_flight_bytes >= RpcServer::kMaxInFlightBytes;
   }
-  void Send(uint64_t id, Result<RpcReply> reply) {
+  proto::RpcHeader ResponseHeader() const {
     proto::RpcHeader header;
-    header.set_id(id);
     header.set_response(true);
+    if (const Congestion& congestion = Congestion::Of(env); congestion.ever()) {
+      header.set_congestion_ms(static_cast<uint32_t>(congestion.Allowance(env.Now()) / 1ms));
+    }
+    return header;
+  }
+  void Send(uint64_t id, Result<RpcReply> reply) {
+    proto::RpcHeader header = ResponseHeader();
+    header.set_id(id);
     Payload payload;
     if (reply && (reply->body.size() > kMaxFrameHeader - kRpcHeaderRoom || reply->payload.size() > kMaxFramePayload)) {
       reply = Fail(Code::kInternal, "the response is too large to send");
@@ -28,13 +39,25 @@ struct Responder::Conn final : ProgressSink {
     if (!reply) ToProto(reply.error(), header.mutable_error());
     const std::string_view body = reply ? std::string_view(reply->body) : std::string_view();
     if (reply) payload = std::move(reply->payload);
+    traffic.sent += body.size() + payload.size();
     frames->Send(Frame(WithBody(header, body), std::move(payload)));
   }
+  // Notices are collected, because they travel over a link that is full already.
   void OnProgress(uint64_t id) override {
+    constexpr Nanos kBetweenNotices = 750ms;  // less than the silence after which a caller sends probes
+    if (progressed.empty()) {
+      env.At(std::max(env.Now(), noticed + kBetweenNotices), [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->SendNotice();
+      });
+    }
+    progressed.insert(id);
+  }
+  void SendNotice() {
+    const std::set<uint64_t> ids = std::exchange(progressed, {});
+    noticed = env.Now();
     if (closed || frames->QueuedBytes() > RpcServer::kMaxQueuedBytes || PICKET_MUTANT(progress_reported)) return;
-    proto::RpcHeader header;
-    header.set_response(true);
-    header.set_progress_of(id);
+    proto::RpcHeader header = ResponseHeader();
+    header.mutable_progress_of()->Assign(ids.begin(), ids.end());
     Frame frame(header.SerializeAsString(), Payload());
     frame.interim = true;
     frames->Send(std::move(frame));
@@ -59,6 +82,9 @@ struct Responder::Conn final : ProgressSink {
   Signal room;  // a request has ended, or the connection was closed
   size_t in_flight = 0;
   size_t in_flight_bytes = 0;
+  std::set<uint64_t> progressed;  // requests, since the last notice
+  Mono noticed;
+  CrowdSample::Counters traffic;
   bool closed = false;
   std::optional<uint64_t> lost;  // the simulator loses the answer to that request, and with it the connection
 };
@@ -149,6 +175,8 @@ struct RpcServer::State {
   // Hands one request to its handler. False if it is not a request.
   static bool Dispatch(const std::shared_ptr<State>& self, const std::shared_ptr<Responder::Conn>& conn, Frame frame);
 
+  static void WatchCrowd(const std::shared_ptr<State>& self);
+
   // A misconfigured peer reconnects for ever, and must not bury the rest of the log.
   void WarnClosed(const Responder::Conn& conn, std::string_view why);
   struct Route {
@@ -171,8 +199,25 @@ struct RpcServer::State {
   uint64_t last_number = 0;
   Mono warnings_since;
   int warnings = 0;
+  bool watching_crowd = false;
   bool stopped = false;
 };
+
+void RpcServer::State::WatchCrowd(const std::shared_ptr<State>& self) {
+  if (self->conns.size() < CrowdSample::kMinConnections || std::exchange(self->watching_crowd, true)) return;
+  self->env.At(self->env.Now() + CrowdSample::kPeriod, [weak = std::weak_ptr(self)] {
+    const auto state = weak.lock();
+    if (!state || PICKET_MUTANT(server_measures_crowd)) return;
+    state->watching_crowd = false;
+    CrowdSample sample;
+    for (const auto& [number, conn] : state->conns) {
+      const bool sending = conn->traffic.sent >= conn->traffic.delivered + TransferWatch::kBacklogBytes;
+      sample.Add(&conn->traffic, sending ? conn->frames->UnacknowledgedBytes() : 0, conn->frames->ReceivedBytes());
+    }
+    Congestion::Of(state->env).Note(2 * sample.Pace(), state->env.Now());
+    if (sample.crowded()) WatchCrowd(state);
+  });
+}
 
 void RpcServer::State::WarnClosed(const Responder::Conn& conn, std::string_view why) {
   constexpr int kPerMinute = 20;
@@ -214,8 +259,10 @@ Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std
       continue;
     }
     if (conn->frames->QueuedBytes() > kMaxQueuedBytes) co_await conn->frames->Drained(kMaxQueuedBytes / 2);
+    WatchCrowd(self);
     auto frame = co_await conn->frames->Recv();
     if (conn->closed) break;
+    conn->traffic.received_at_frame_end = conn->frames->ReceivedBytes();
     if (!frame) {
       if (frame.error().code == Code::kCorrupt) self->WarnClosed(*conn, frame.error().message);
       break;

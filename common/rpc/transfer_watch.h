@@ -22,6 +22,7 @@ class TransferWatch {
   static constexpr Nanos kPeriod = 250ms;
   static constexpr Nanos kOvertakenAfter = 1s;
   static constexpr uint64_t kPaceBytes = 256 << 10;
+  static constexpr uint64_t kBacklogBytes = 16 << 10;
   static constexpr Nanos kMaxPause = 30s;
 
   // Returns where the request ends in the stream of requests.
@@ -65,7 +66,6 @@ class TransferWatch {
   };
   // Only the time in which bytes wait for the network counts. A peer that is idle or waits for its disk is not slow.
   void UpdatePace() {
-    constexpr uint64_t kBacklogBytes = 16 << 10;
     const Nanos interval = latest_.at - previous_.at;
     const bool sending = latest_.delivered + kBacklogBytes <= previous_.sent;
     const bool receiving = previous_.received > received_at_frame_end_;

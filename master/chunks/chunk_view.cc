@@ -67,9 +67,7 @@ proto::ChunkLocation ChunkView::Describe(const ChunkRow& chunk, bool all_replica
     proto::ReplicaLocation& location = *out.add_replicas();
     location.mutable_hop()->set_server(replica.server.value);
     if (server != nullptr) {
-      location.mutable_hop()->set_host(server->endpoint.host);
-      location.mutable_hop()->set_port(server->endpoint.port);
-      location.mutable_hop()->set_incarnation(server->incarnation.value);
+      *location.mutable_hop() = servers_.HopOf(*server);
       location.set_rack(server->rack);
       location.set_last_choice(servers_.DutyOf(replica.server) != Duty::kInService);
     }

@@ -167,6 +167,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   const Ender ender{promises_.Open(*attempt, Version(record->current()), participants,
                                    LeftOut(*work, participants, *record))};
   const std::shared_ptr<Round>& round = ender.round;
+  round->prepared = work->ask.prepared;
   promises_.Ask(round, false);
   auto plan = co_await AwaitPlan(work, round);
   if (!plan) co_return Fail(plan.error());
@@ -195,10 +196,13 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
     }
   } else {
     env_.Reached("grant_makes_equal");
+    const Mono begun = env_.Now();
     auto reconciled = co_await reconciler_.MakeEqual(round, std::move(*plan), NoJoiners(*work, *record), &work->failures);
     if (!reconciled) co_return Fail(reconciled.error());
     formed = std::move(*reconciled);
     if (formed.set.empty()) co_return Outcome();
+    // The writer has waited for a long fill. The primary's lease may have run out meanwhile, which takes another round.
+    if (env_.Now() >= work->ask.deadline) work->ask.deadline += env_.Now() - begun;
   }
 
   if (env_.Buggify("grant_lingers")) co_await env_.Sleep(1s);
@@ -283,7 +287,7 @@ Mono Granter::PatientUntil(const Round& round, Mono begin, bool enough_answered,
   for (const Seat& seat : round.seats) {
     if (seat.answer.state != State::kWaiting) continue;
     const Server* server = servers_.Find(seat.answer.server);
-    if (server != nullptr && servers_.LivenessOf(*server) == Liveness::kLive) return usual;
+    if (server != nullptr && servers_.LivenessOf(*server) == Liveness::kLive) return usual + servers_.CongestionOf(*server);
     until = std::max(until, server == nullptr ? RegisteredBy() : begin + kSuspectWait);
   }
   return until;

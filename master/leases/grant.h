@@ -55,6 +55,7 @@ class Granter {
     std::vector<ServerId> failed;  // named by the writer
     ServerId slow;                 // named by the writer: replaced if another server can join
     size_t wanted = 0;             // replicas, as far as servers can join; what a write needs in any case
+    std::vector<ServerId> prepared;  // have prefetched the chunk, and join first
     std::string reason;            // for the log
     Mono deadline;                 // of the caller
     bool reopen = false;           // a sealed chunk too
@@ -65,6 +66,7 @@ class Granter {
   // kSuperseded, kWaitingFor (with retry_after_ms), kNotEnoughReplicas, kIntegrity, and the refusals of
   // Attempts::Admit. On success `current`, `members` and the answer are durable and the primary has its lease.
   Task<Result<proto::WriteGrant>> Grant(Ask ask);
+  const Reconciler& reconciler() const { return reconciler_; }
 
   // After the master's start: until when a write that has enough replicas waits for further chunkservers to register.
   // The first call fixes the time, so that a writer waits only once.

@@ -21,12 +21,9 @@ proto::WriteGrant LeaseGiver::ToGrant(const ChunkWriter& writer, const record::C
   *grant.mutable_token() = ToToken(writer, record);
   for (const record::Member& member : record.members()) {
     proto::Hop* hop = grant.add_chain();
+    if (const Server* server = servers_.Find(ServerId(member.server()))) *hop = servers_.HopOf(*server);
     hop->set_server(member.server());
     hop->set_incarnation(member.incarnation());
-    if (const Server* server = servers_.Find(ServerId(member.server()))) {
-      hop->set_host(server->endpoint.host);
-      hop->set_port(server->endpoint.port);
-    }
   }
   grant.set_length(length);
   grant.set_chunk_size(record.chunk_size());

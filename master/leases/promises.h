@@ -33,6 +33,7 @@ struct Round {
   Version from;
   bool over = false;  // nobody listens any more
   std::vector<Seat> seats;
+  std::vector<ServerId> prepared;  // the first choice for new members
   Signal changed;
 };
 

@@ -7,6 +7,27 @@ namespace picket {
 
 using State = MemberAnswer::State;
 
+struct Reconciler::Filling final : ProgressSink {
+  Filling(Attempt a, ServerId s) : attempt(std::move(a)), server(s) {}
+  void OnProgress(uint64_t) override { progressing = true; }
+
+  const Attempt attempt;
+  const ServerId server;
+  bool progressing = false;  // it times out when that ends
+};
+
+Status Reconciler::CheckNotFilling(InodeId inode, ChunkId chunk) const {
+  for (auto [it, end] = filling_.equal_range(inode); it != end; ++it) {
+    const Filling& fill = *it->second;
+    if (!fill.progressing || (chunk && chunk != fill.attempt.writer.chunk) || !attempts_.Check(fill.attempt)) continue;
+    Error error(Code::kWaitingFor, "chunk " + ToString(fill.attempt.writer.chunk) + " is being copied to chunkserver " +
+                                       ToString(fill.server) + ", which joins its write pipeline");
+    error.detail = ErrorDetail::kInProgress;
+    return Fail(std::move(error));
+  }
+  return {};
+}
+
 std::vector<ServerId> Reconciler::JoinerCandidates(const Round& round, const std::vector<ServerId>& left_out,
                                                    size_t count, uint64_t chunk_bytes) const {
   PlacementRequest request;
@@ -21,6 +42,11 @@ std::vector<ServerId> Reconciler::JoinerCandidates(const Round& round, const std
       request.racks.push_back(server->rack);
       request.hosts.push_back(server->endpoint.host);
     }
+  }
+  if (round.prepared.size() >= count) {
+    auto prepared = servers_.Candidates();
+    std::erase_if(prepared, [&](const PlacementCandidate& c) { return std::ranges::count(round.prepared, c.server) == 0; });
+    if (auto chosen = Place(request, prepared); chosen.size() == count) return chosen;
   }
   return Place(request, servers_.Candidates());
 }
@@ -52,10 +78,13 @@ Task<Result<Agreed>> Reconciler::Fill(Attempt attempt, Version from, Agreed memb
   request.set_generation(attempt.writer.generation.value);
   request.set_reopen(true);
   *request.mutable_set() = std::move(set);
+  const auto filling = std::make_shared<Filling>(attempt, member.server);
+  const auto listed = filling_.emplace(attempt.writer.inode, filling);
   // Filling may move the whole chunk.
   auto response = co_await orders_.Send<proto::AdvanceVersionResponse>(proto::ADVANCE_VERSION, member.server,
                                                                        member.incarnation, attempt.id,
-                                                                       std::move(request), 3 * order_timeout_);
+                                                                       std::move(request), 3 * order_timeout_, {filling});
+  filling_.erase(listed);
   if (!response) co_return Fail(response.error());
   const std::vector<uint32_t> got(response->block_crcs().begin(), response->block_crcs().end());
   if (response->version() != attempt.to.value || response->length() != length || got != crcs ||
@@ -90,10 +119,7 @@ Task<Result<Formed>> Reconciler::MakeEqual(std::shared_ptr<Round> round, GrantPl
                                Error(Code::kUnavailable, "it restarted while its replica was being copied"));
     co_return formed;
   }
-  set.mutable_source()->set_server(source.answer.server.value);
-  set.mutable_source()->set_host(source_server->endpoint.host);
-  set.mutable_source()->set_port(source_server->endpoint.port);
-  set.mutable_source()->set_incarnation(source.incarnation.value);
+  *set.mutable_source() = servers_.HopOf(*source_server);
   set.set_source_version(formed.attempt.to.value);
 
   // The source first: the others then fill from content that is final.

@@ -50,8 +50,12 @@ class Reconciler {
   // Servers that could take a new replica, the best first.
   std::vector<ServerId> JoinerCandidates(const Round& round, const std::vector<ServerId>& left_out, size_t count,
                                          uint64_t chunk_bytes) const;
+  // kWaitingFor while a new replica of that chunk, or without one of any chunk of the file, is receiving its bytes.
+  // A new attempt would discard them.
+  Status CheckNotFilling(InodeId inode, ChunkId chunk) const;
 
  private:
+  struct Filling;
   Task<Result<Agreed>> Fill(Attempt attempt, Version from, Agreed member, proto::ReconcileSet set);
 
   Env& env_;
@@ -59,6 +63,7 @@ class Reconciler {
   Orders& orders_;
   Attempts& attempts_;
   const Nanos order_timeout_;
+  std::multimap<InodeId, std::shared_ptr<const Filling>> filling_;
 };
 
 }  // namespace picket

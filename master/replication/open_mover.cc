@@ -78,9 +78,53 @@ void OpenMover::Move(ChunkId chunk) {
   env_.Spawn(Run(this, chunk));
 }
 
+Task<std::vector<ServerId>> OpenMover::PrepareJoiners(ChunkId chunk) {
+  std::vector<ServerId> prepared;
+  const auto record = chunks_.Get(chunk);
+  if (!record || !*record || PICKET_MUTANT(joiner_prefetches)) co_return prepared;
+  PlacementRequest place{.count = (*record)->replication(), .chunk_bytes = (*record)->chunk_size(), .tie = chunk.value};
+  for (const record::Member& member : (*record)->members()) {
+    const ServerId id = place.exclude.emplace_back(member.server());
+    if (servers_.LivenessOf(id) == Liveness::kDead || servers_.DutyOf(id) != Duty::kInService || place.count == 0) continue;
+    --place.count;
+    place.racks.push_back(servers_.Find(id)->rack);
+    place.hosts.push_back(servers_.Find(id)->endpoint.host);
+  }
+  for (const ServerId joiner : Place(place, servers_.Candidates())) {
+    // A writer that was idle for a minute gets a new version, under which the prefetch continues.
+    constexpr int kMaxVersions = 32;
+    Status fetched = co_await Prefetch(chunk, joiner);
+    for (int i = 1; i < kMaxVersions && !fetched && fetched.error().code == Code::kStaleVersion; ++i) {
+      co_await env_.Sleep(1s);
+      fetched = co_await Prefetch(chunk, joiner);
+    }
+    if (fetched) prepared.push_back(joiner);
+  }
+  co_return prepared;
+}
+
+Task<Status> OpenMover::Prefetch(ChunkId chunk, ServerId joiner) {
+  constexpr Nanos kTimeout = 15s;  // without progress
+  const auto record = chunks_.Get(chunk);
+  const Server* target = servers_.Find(joiner);
+  if (!record || !*record || (*record)->sealed() || target == nullptr) co_return Fail(Code::kSuperseded, "no longer needed");
+  proto::PrefetchReplicaRequest request;
+  request.set_chunk(chunk.value);
+  request.set_version((*record)->current());
+  // The last member forwards nothing, so its uplink is free.
+  for (const record::Member& member : (*record)->members()) {
+    const ServerId id(member.server());
+    if (servers_.LivenessOf(id) == Liveness::kLive) *request.mutable_source() = servers_.HopOf(*servers_.Find(id));
+  }
+  if (!request.has_source()) co_return Fail(Code::kUnavailable, "no member is live");
+  PICKET_CO_TRY(co_await orders_.Send<proto::PrefetchReplicaResponse>(proto::PREFETCH_REPLICA, joiner, target->incarnation,
+                                                                      orders_.NewAttempt(), std::move(request), kTimeout));
+  co_return Status();
+}
+
 Task<> OpenMover::Run(OpenMover* self, ChunkId chunk) {
+  std::vector<ServerId> prepared = co_await self->PrepareJoiners(chunk);
   auto ask = self->Plan(chunk);
-  const Mono begun = self->env_.Now();
   Status moved;
   FifoLock::Ticket turn;
   const auto session = ask ? self->sessions_.Find(ask->writer.inode) : std::nullopt;
@@ -95,14 +139,11 @@ Task<> OpenMover::Run(OpenMover* self, ChunkId chunk) {
   }
   if (ask) {
     self->env_.Reached("open_chunk_moved");
+    ask->prepared = std::move(prepared);
     auto granted = co_await self->granter_.Grant(std::move(*ask));
     if (!granted) moved = Fail(granted.error());
   }
   self->in_flight_.erase(chunk);
-  // The chunk's writers have waited meanwhile. A fill that is too slow to finish must not stop them every minute.
-  if (const Nanos took = self->env_.Now() - begun; moved && took >= kTime / 2 && self->not_before_.size() < kMaxRemembered) {
-    self->not_before_[chunk] = self->env_.Now() + 20 * took;
-  }
   if (moved) co_return;
   PICKET_LOG(self->env_, kInfo, "chunk {} has not got its new replica set yet: {}", ToString(chunk),
              moved.error().ToString());

@@ -2,6 +2,7 @@
 // itself, as the writer would. The new set is made of what is in service, filled up with joiners; the writer's old
 // token is refused, it asks for the grant and goes on from there. So also a writer that is idle holds nobody up.
 // In the same way, a chunk that stays open with too few replicas, such as that of a log, gets new ones.
+// The joiners first prefetch the chunk, so that the writer waits only for the bytes written since.
 //
 // 1. Nothing is begun while an attempt on the chunk is under way, or a recovery of its file.
 // 2. Bounded in number; a chunk that failed is left alone for a while, because each attempt fences its writer.
@@ -24,8 +25,9 @@ namespace picket {
 class OpenMover {
  public:
   OpenMover(Env& env, ChunkTable& chunks, const SessionTable& sessions, const ServerTable& servers,
-            StandingGrants& standing, Granter& granter)
-      : env_(env), chunks_(chunks), sessions_(sessions), servers_(servers), standing_(standing), granter_(granter) {}
+            StandingGrants& standing, Granter& granter, Orders& orders)
+      : env_(env), chunks_(chunks), sessions_(sessions), servers_(servers), standing_(standing), granter_(granter),
+        orders_(orders) {}
 
   // Begins to move that unsealed chunk, in the background, if it may be done now.
   void Move(ChunkId chunk);
@@ -44,6 +46,9 @@ class OpenMover {
   std::optional<Granter::Ask> Plan(ChunkId chunk) const;
   // It has fewer live members than its replication factor, all of them are intact, and another server can join.
   bool CanGainReplica(const record::Chunk& record) const;
+  // Chooses the servers that are to join, and returns those that have prefetched the chunk.
+  Task<std::vector<ServerId>> PrepareJoiners(ChunkId chunk);
+  Task<Status> Prefetch(ChunkId chunk, ServerId joiner);
   static Task<> Run(OpenMover* self, ChunkId chunk);
 
   Env& env_;
@@ -52,6 +57,7 @@ class OpenMover {
   const ServerTable& servers_;
   StandingGrants& standing_;
   Granter& granter_;
+  Orders& orders_;
   std::set<ChunkId> under_replicated_;  // at the last scan
   std::set<ChunkId> in_flight_;
   std::map<ChunkId, Mono> not_before_;

@@ -30,12 +30,12 @@ class Orders {
   // An error names the server (Error::server).
   template <class Response, class Request>
   Task<Result<Response>> Send(proto::Method method, ServerId server, Incarnation incarnation, AttemptId attempt,
-                              Request request, Nanos timeout) {
+                              Request request, Nanos timeout, ProgressReport progress = {}) {
     auto channel = Prepare(server, incarnation, attempt, request.mutable_header());
     if (!channel) co_return Fail(channel.error());
     std::string message = request.SerializeAsString();
     Payload proof(Buffer::Copy(ServerProof(secret_, method, message)));
-    auto reply = co_await (*channel)->Call(method, std::move(message), std::move(proof), timeout);
+    auto reply = co_await (*channel)->Call(method, std::move(message), std::move(proof), timeout, std::move(progress));
     Response response;
     if (reply && !response.ParseFromString(reply->body)) {
       reply = Fail(Code::kCorrupt, "the response of chunkserver " + ToString(server) + " does not parse");

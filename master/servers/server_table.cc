@@ -60,12 +60,25 @@ Nanos ServerTable::SilenceOf(const Server& server) const {
   return env_.Now() - std::max(server.heard, hears_since_);
 }
 
+Nanos ServerTable::CongestionOf(const Server& server) const {
+  return Congestion::Of(env_).Allowance(server.endpoint, env_.Now());
+}
+
+proto::Hop ServerTable::HopOf(const Server& server) const {
+  proto::Hop hop;
+  hop.set_server(server.id.value);
+  hop.set_host(server.endpoint.host);
+  hop.set_port(server.endpoint.port);
+  hop.set_incarnation(server.incarnation.value);
+  hop.set_congestion_ms(static_cast<uint32_t>(CongestionOf(server) / 1ms));
+  return hop;
+}
+
 Liveness ServerTable::LivenessOf(const Server& server) const {
   const Nanos silent = SilenceOf(server);
   if (silent >= options_.dead_after) return Liveness::kDead;
   if (silent < options_.suspect_after) return Liveness::kLive;
-  const Nanos excused = Congestion::Of(env_).Allowance(server.endpoint, env_.Now());
-  return silent >= options_.suspect_after + excused ? Liveness::kSuspect : Liveness::kLive;
+  return silent >= options_.suspect_after + CongestionOf(server) ? Liveness::kSuspect : Liveness::kLive;
 }
 
 Liveness ServerTable::LivenessOf(ServerId id) const {

@@ -90,6 +90,10 @@ class ServerTable {
   const std::map<ServerId, Server>& all() const { return servers_; }
 
   Liveness LivenessOf(const Server& server) const;
+  // How long the server may pause because its link is full (common/rpc/congestion.h).
+  Nanos CongestionOf(const Server& server) const;
+  // How clients and other servers reach it.
+  proto::Hop HopOf(const Server& server) const;
   // Not registered counts as dead.
   Liveness LivenessOf(ServerId id) const;
   // It would be suspect if its link were not congested.

@@ -76,7 +76,8 @@ Result<std::optional<ChunkRow>> ChunkToReopen(const Namespace& names, SessionTab
 void ChunkService::Register(RpcServer* server) {
   server->Handle<proto::ADD_CHUNK>(
       [this](auto request, Mono deadline) {
-        const Status allowed = CheckUnverified(names_, sessions_, request);
+        Status allowed = CheckUnverified(names_, sessions_, request);
+        if (allowed) allowed = granter_.reconciler().CheckNotFilling(InodeId(request.inode()), ChunkId());
         return allowed ? add_.Run(std::move(request), deadline) : Refused<proto::WriteGrant>(allowed.error());
       });
   server->Handle<proto::GRANT>([this](auto request, Mono deadline) { return Grant(std::move(request), deadline); });
@@ -91,6 +92,7 @@ void ChunkService::Register(RpcServer* server) {
 
 Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request, Mono deadline) {
   PICKET_CO_TRY(CheckUnverified(names_, sessions_, request));
+  PICKET_CO_TRY(granter_.reconciler().CheckNotFilling(InodeId(request.inode()), ChunkId(request.chunk())));
   auto admission = co_await changes_.Admit<proto::WriteGrant>(request.mutation(), proto::GRANT);
   if (!admission) co_return Fail(admission.error());
   if (admission->answer) {

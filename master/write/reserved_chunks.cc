@@ -13,7 +13,17 @@ bool ReservedChunks::Stands(const ChunkWriter& writer) const {
 }
 
 bool ReservedChunks::Stands(const Reserved& reserved) const {
-  return reserved.whole ? env_.Now() < reserved.whole->reserved + kWholeStands : Stands(reserved.writer);
+  constexpr Nanos kLongest = 10min;
+  if (!reserved.whole) return Stands(reserved.writer);
+  const auto congested = [this](const record::Member& member) {
+    const Server* server = servers_.Find(ServerId(member.server()));
+    return server != nullptr && servers_.CongestionOf(*server) > 0ns;
+  };
+  const Nanos age = env_.Now() - reserved.whole->reserved;
+  if (age >= kWholeStands && (age >= kLongest || std::ranges::none_of(reserved.record.members(), congested))) {
+    reserved.expired = true;
+  }
+  return !reserved.expired;
 }
 
 bool ReservedChunks::Stands(ChunkId chunk) const {

@@ -3,7 +3,7 @@
 //
 // 1. A reservation stands as long as the write session that it was made for: whoever takes the file over, and the next
 //    master, know of none. So what is put late can never get into a file. One for a whole file (whole_files.h) has no
-//    session: it stands for kWholeStands, and until it is taken.
+//    session: it stands for kWholeStands, longer while a member is congested, and until it is taken.
 // 2. While it stands, the chunk's replicas are no orphans.
 // 3. There are hardly more than those that stand: each new one has kLookedAt others looked at.
 // Runs on the master's executor.
@@ -69,6 +69,7 @@ class ReservedChunks {
     ChunkWriter writer;
     record::Chunk record;
     std::optional<PutBacklog::Put> whole;
+    mutable bool expired = false;  // somebody has relied on that, so it is final
   };
   // None when too few are fit.
   std::vector<ServerId> Members(FileLayout layout, const std::string& preferred_host = "") const;

@@ -361,7 +361,7 @@ TEST_F(TcpNetTest, SocketOptions) {
   ASSERT_EQ(::getsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &value, &size), 0);
   EXPECT_EQ(value, 1);
   ASSERT_EQ(::getsockopt(fd.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &value, &size), 0);
-  EXPECT_EQ(value, 30'000);
+  EXPECT_EQ(value, 120'000);
 }
 
 std::string CongestionControl(int fd) {

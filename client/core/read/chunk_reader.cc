@@ -5,6 +5,7 @@
 #include "client/core/read/block_check.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/rpc/congestion.h"
 #include "common/rpc/retry.h"
 
 namespace picket {
@@ -28,6 +29,21 @@ proto::GetFileRequest LocateRequest(FileView file, uint64_t first_index, uint32_
   return request;
 }
 
+void NoteCongestion(Env& env, const proto::GetFileResponse& file) {
+  for (const proto::ChunkLocation& chunk : file.chunks()) {
+    for (const proto::ReplicaLocation& replica : chunk.replicas()) Congestion::NoteHop(env, replica.hop());
+  }
+}
+
+// On a full link several connections in a row can fail, each after a long pause.
+Nanos TimeForCongestion(Env& env, const ChunkPlace& place) {
+  Nanos allowance{};
+  for (const ReplicaPlace& replica : place.replicas) {
+    allowance = std::max(allowance, Congestion::Of(env).Allowance(replica.endpoint, env.Now()));
+  }
+  return Congestion::kPausesPerOperation * allowance;
+}
+
 }  // namespace
 
 ChunkReader::ChunkReader(Env& env, std::shared_ptr<Shared> shared, std::shared_ptr<MasterClient> master,
@@ -42,6 +58,7 @@ ChunkReader::ChunkReader(Env& env, std::shared_ptr<Shared> shared, std::shared_p
 // ---- where it is -----------------------------------------------------------------------------------
 
 void ChunkReader::Remember(const proto::GetFileResponse& file) {
+  NoteCongestion(env_, file);
   for (auto& place : PlacesOf(file)) cache_.Put(user_, FileView(file.status()), std::move(place));
 }
 
@@ -81,6 +98,7 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   const proto::GetFileRequest request = LocateRequest(file, index, kLocatePage);
   auto answer = co_await self->master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, deadline);
   if (!answer) co_return Fail(std::move(answer).error());
+  NoteCongestion(self->env_, *answer);
   std::optional<ChunkPlace> found;
   for (auto& place : PlacesOf(*answer)) {
     if (place.index == index) found = place;
@@ -119,6 +137,7 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
   Mono deadline = master_deadline;
   std::optional<Mono> give_up;
   std::shared_ptr<Race> last;
+  Nanos for_congestion{};  // the part of give_up that is due to it
   for (int round = 1;; ++round) {
     bool cached = false;
     auto place = co_await Find(self, file, index, deadline, &cached);
@@ -145,6 +164,9 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     if (race->won) co_return std::move(*race->won);
     last = race;
     if (round <= kExtendedRounds) give_up = deadline = race->NextDeadline(*give_up);
+    if (const Nanos time = TimeForCongestion(env, race->place); time > for_congestion) {
+      give_up = deadline = *give_up + time - std::exchange(for_congestion, time);
+    }
     self->cache_.Forget(self->user_, file, index);
     if (cached) continue;
     const auto denied = [](const Refusal& r) { return r.error.code == Code::kPermissionDenied; };

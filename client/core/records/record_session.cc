@@ -4,6 +4,7 @@
 
 #include "client/core/session/session_loss.h"
 #include "client/core/write/chunk_stream.h"
+#include "client/core/write/replication_warning.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/crc32c.h"
 #include "client/core/session/refresh_token.h"
@@ -40,10 +41,7 @@ RecordSession::RecordSession(Env& env, std::shared_ptr<MasterClient> master, std
       channels_(env),
       news_(env),
       moving_(env) {
-  if (opened_.live_servers() < opened_.status().replication()) {
-    warnings_.push_back(std::to_string(opened_.live_servers()) + " live servers for a replication factor of " +
-                        std::to_string(opened_.status().replication()));
-  }
+  warnings_ = ReplicationWarnings(opened_.live_servers(), opened_.status().replication());
 }
 
 void RecordSession::Start() {

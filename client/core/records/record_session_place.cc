@@ -9,6 +9,7 @@
 #include "client/core/write/write_failure.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/rpc/congestion.h"
 
 namespace picket {
 namespace {
@@ -54,6 +55,7 @@ Result<RecordSession::PlacePtr> RecordSession::PlaceOf(uint64_t index, proto::Wr
   if (grant.chain_size() == 0) {
     return Fail(Code::kInternal, "the master's grant of chunk " + ToHex(grant.token().chunk()) + " has no replicas");
   }
+  Congestion::NoteHop(env_, grant.chain(0));
   auto place = std::make_shared<Place>();
   place->index = index;
   place->known_end = std::max<uint64_t>(known_end, grant.length());
@@ -146,7 +148,7 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Enter(uint64_t index) {
 
 // Who failed, as D18 has it; the cause itself when it is final.
 Task<Status> RecordSession::Blame(PlacePtr place, const Error& cause) {
-  WriteFailure failure = recovery_.Classify(cause, place->primary());
+  WriteFailure failure = recovery_.Classify(cause, place->grant);
   if (cause.code == Code::kConflict) {
     // Under another version it is another seal that is on its way, after one that failed.
     const Version version(place->grant.token().version());

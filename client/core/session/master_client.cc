@@ -84,6 +84,10 @@ Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, std::str
     if (reply) co_return std::move(reply->body);
     Error error = std::move(reply).error();
     if (!SendAgain(error.code)) co_return Fail(std::move(error));
+    if (error.detail == ErrorDetail::kInProgress) {
+      progressed_ = env_.Now();
+      deadline = std::max(deadline, progressed_ + 2 * kAttemptTimeout);
+    }
     const Nanos asked = std::chrono::milliseconds(error.retry_after_ms);
     if (channel_.found() != found) failures = 1;  // another master
     const Nanos delay = NextDelay(kBackoff, failures, env_.Random(), asked);

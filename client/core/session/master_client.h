@@ -40,6 +40,8 @@ class MasterClient {
 
   const Endpoint& endpoint() const { return channel_.endpoint(); }
   ClientId client() const { return client_; }
+  // When the master last said that work for which a request waits is progressing.
+  Mono progressed() const { return progressed_; }
 
   // HELLO: is there a master?
   Task<Status> FirstContact(Mono deadline);
@@ -134,6 +136,7 @@ class MasterClient {
   MasterChannel& channel_ = connection_->channel;
   MutationIds ids_{client_};
   Signal done_{env_};
+  Mono progressed_;
   Batcher<proto::Method, Queued, Result<std::string>> batches_{env_, std::bind_front(&MasterClient::SendBatch, this)};
 };
 

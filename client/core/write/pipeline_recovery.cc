@@ -2,17 +2,14 @@
 
 #include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
-#include "common/rpc/congestion.h"
 
 namespace picket {
 
-WriteFailure PipelineRecovery::Classify(const Error& cause, ServerId primary) {
+WriteFailure PipelineRecovery::Classify(const Error& cause, const proto::WriteGrant& pipeline) {
   patience_.Broke(cause);
-  // On a full link one timeout proves little. The master leaves out a member that does not answer it either.
-  const bool congested = Congestion::Of(env_).Allowance(env_.Now()) > 0ns;
-  if (cause.code == Code::kDeadlineExceeded && congested && patience_.failures() == 0)
-    return {WriteVerdict::kAskAgain, {}};
-  return JudgeWriteFailure(cause, primary, patience_.failures() > 0);
+  // The master leaves out a member that does not answer it either.
+  if (patience_.failures() == 0 && IsExcusedTimeout(env_, cause, pipeline)) return {WriteVerdict::kAskAgain, {}};
+  return JudgeWriteFailure(cause, ServerId(pipeline.chain(0).server()), patience_.failures() > 0);
 }
 
 Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, proto::Hop primary) {
@@ -45,9 +42,11 @@ Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(proto::
     if (env_.Now() >= deadline) break;
     proto::GrantRequest request = GoOnRequest(broken, failed_, cause);
     writer.complete(&request);
+    const Mono asked = env_.Now();
     auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
     PICKET_CO_TRY(writer.usable());
     if (grant) {
+      if (master_->progressed() > asked) patience_.Progressed();
       Granted();
       co_return std::move(*grant);
     }

@@ -31,8 +31,8 @@ class PipelineRecovery {
   PipelineRecovery(Env& env, std::shared_ptr<MasterClient> master, ServerHealth& health, WritePatience& patience)
       : env_(env), master_(std::move(master)), health_(health), patience_(patience) {}
 
-  // Records a failure of a chain with this primary, and says what follows from it.
-  WriteFailure Classify(const Error& cause, ServerId primary);
+  // Records a failure of this pipeline, and says what follows from it.
+  WriteFailure Classify(const Error& cause, const proto::WriteGrant& pipeline);
   // Names the failed server, if there is one, in the next requests for a grant; probes a silent primary first.
   // Returns that server.
   Task<std::optional<ServerId>> Blame(WriteFailure failure, proto::Hop primary);

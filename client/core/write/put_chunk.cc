@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "client/core/write/write_patience.h"
 #include "common/rpc/congestion.h"
 #include "common/rpc/put_call.h"
 
@@ -57,14 +58,13 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
   for (const proto::Hop& member : reserved.chain()) {
     if (member.server() != way->to.server()) *request.add_others() = member;
   }
+  Congestion::NoteHop(*env, way->to);
   spares->PutBegan(way->to.server(), total);
   auto reply = co_await CallPut(way->channel.get(), request, std::move(bytes), kPutTimeout);
   spares->PutEnded(way->to.server(), total);
   if (!reply) {
     way->failed = true;
-    // On a full link one timeout proves no more about a server than a lost connection does.
-    const bool congested = Congestion::Of(*env).Allowance(env->Now()) > 0ns;
-    if (congested && reply.error().code == Code::kDeadlineExceeded) reply.error().code = Code::kConnectionLost;
+    if (IsExcusedTimeout(*env, reply.error(), reserved)) reply.error().code = Code::kConnectionLost;
     // It would have named another one in time.
     if (IsUnreachable(reply.error()) && reply.error().server == 0) reply.error().server = way->to.server();
     co_return Fail(std::move(reply).error());

@@ -150,7 +150,7 @@ Task<Status> RandomWriteChunk::Recover() {
   if (stream_->expired()) co_return co_await Refresh();
   const auto old = stream_;
   const Error cause = *old->broken();
-  const WriteFailure failure = recovery_.Classify(cause, old->primary());
+  const WriteFailure failure = recovery_.Classify(cause, old->grant());
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
   old->Stop();
   const auto blamed = co_await recovery_.Blame(failure, old->grant().chain(0));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/core/session/session_loss.h"
+#include "client/core/write/replication_warning.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/mutation.h"
 
@@ -12,10 +13,7 @@ RandomWriteSession::RandomWriteSession(Env& env, std::shared_ptr<MasterClient> m
                                        std::shared_ptr<SessionKeeper> keeper, OpenedSession opened,
                                        WriteSessionOptions options)
     : env_(env), file_{std::move(master), std::move(keeper), std::move(opened), std::move(options)} {
-  if (file_.opened.live_servers < file_.opened.status.replication()) {
-    warnings_.push_back(std::to_string(file_.opened.live_servers) + " live servers for a replication factor of " +
-                        std::to_string(file_.opened.status.replication()));
-  }
+  warnings_ = ReplicationWarnings(file_.opened.live_servers, file_.opened.status.replication());
 }
 
 void RandomWriteSession::Start() {

@@ -18,7 +18,7 @@ Mono WritePatience::Failed() {
   if (!since_) since_ = env_.Now();
   ++failures_;
   // On a full link, sending one packet again can take longer than the whole limit.
-  return *since_ + limit_ + 8 * Congestion::Of(env_).Allowance(env_.Now());
+  return *since_ + limit_ + Congestion::kPausesPerOperation * Congestion::Of(env_).Anywhere(env_.Now());
 }
 
 Task<> WritePatience::BackOff(const Error& cause) {
@@ -54,6 +54,12 @@ bool PlacementPatience::Exhausted(const Error& refusal, Mono asked, Mono now) {
   if (refusal.detail == ErrorDetail::kClusterFull && refusal.retry_after_ms == 0) return true;
   if (!since_ || now - asked >= LivenessMonitor::kMinProbeTimeout) since_ = now;
   return now >= *since_ + kLimit;
+}
+
+bool IsExcusedTimeout(Env& env, const Error& error, const proto::WriteGrant& pipeline) {
+  return error.code == Code::kDeadlineExceeded && std::ranges::any_of(pipeline.chain(), [&](const proto::Hop& hop) {
+    return Congestion::Of(env).Allowance(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), env.Now()) > 0ns;
+  });
 }
 
 Task<bool> Answers(Env* env, Endpoint server) {

@@ -8,6 +8,7 @@
 #include "common/base/error.h"
 #include "common/env/env.h"
 #include "common/env/net.h"
+#include "proto/client_master.pb.h"
 
 namespace picket {
 
@@ -54,6 +55,9 @@ class PlacementPatience {
  private:
   std::optional<Mono> since_;
 };
+
+// On a full link, one timeout proves no more about the members of a pipeline than a lost connection does.
+bool IsExcusedTimeout(Env& env, const Error& error, const proto::WriteGrant& pipeline);
 
 inline constexpr Nanos kProbeTimeout = 2s;
 // Any answer will do, also a refusal; a broken line is not silence.

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "client/core/session/session_loss.h"
+#include "client/core/write/replication_warning.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/check.h"
 
@@ -44,10 +45,7 @@ WriteSession::WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::
       news_(std::make_shared<Signal>(env)),
       index_(begin_ / chunk_size_),
       may_put_(opened_.reserved.has_value()) {
-  if (opened_.live_servers < opened_.status.replication()) {
-    warnings_.push_back(std::to_string(opened_.live_servers) + " live servers for a replication factor of " +
-                        std::to_string(opened_.status.replication()));
-  }
+  warnings_ = ReplicationWarnings(opened_.live_servers, opened_.status.replication());
   if (options_.failed) health_.Disappointed(options_.failed, env.Now());
   const auto& last = opened_.last_chunk;
   if (last && last->index() == index_ && last->length() > 0) reopen_ = last;

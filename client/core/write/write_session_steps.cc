@@ -228,7 +228,7 @@ Task<Status> WriteSession::Recover() {
   if (stream_->expired()) co_return co_await Refresh();
   const Error cause = *stream_->broken();
   const auto old = stream_;
-  const WriteFailure failure = recovery_.Classify(cause, old->primary());
+  const WriteFailure failure = recovery_.Classify(cause, old->grant());
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
   old->Stop();
   co_await recovery_.Blame(failure, old->grant().chain(0));

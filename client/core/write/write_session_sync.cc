@@ -49,7 +49,7 @@ Task<Status> WriteSession::SealAgain(proto::ChunkLocation chunk) {
       } else {
         error = std::move(sealed).error();
       }
-      const WriteFailure failure = recovery_.Classify(error, stream->primary());
+      const WriteFailure failure = recovery_.Classify(error, stream->grant());
       if (failure.verdict == WriteVerdict::kFinal) co_return Fail(std::move(error));
       co_await recovery_.Blame(failure, grant->chain(0));
       recovery_.Granted();  // health_ names the server from here on

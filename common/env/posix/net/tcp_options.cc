@@ -12,7 +12,7 @@ namespace {
 constexpr int kKeepAliveIdle_s = 15;
 constexpr int kKeepAliveInterval_s = 5;
 constexpr int kKeepAliveProbes = 3;
-constexpr unsigned kUserTimeout_ms = 30'000;
+constexpr unsigned kUserTimeout_ms = 120'000;
 
 template <class T>
 void Set(int fd, int level, int option, T value) {

@@ -8,7 +8,7 @@
 namespace picket::posix {
 
 // No delay for small frames, and a silent peer is given up: idle after keep-alive probes, with data
-// on the way after 30 s (TCP_USER_TIMEOUT). Buffer sizes stay the kernel's: fixing them turns its
+// on the way after 120 s (TCP_USER_TIMEOUT). Buffer sizes stay the kernel's: fixing them turns its
 // tuning off. Best effort.
 void SetTcpOptions(int fd);
 // For a peer that may stop reading for longer than that: TCP_USER_TIMEOUT also ends a connection whose window is closed.
