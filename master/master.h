@@ -35,6 +35,7 @@ struct MasterOptions {
   Nanos hard_limit = 20min;              // the master recovers the file by itself after it
   Nanos lock_delay = 60s;                // after a lock was not released: nobody gets it
   Nanos trash_retention = 72h;
+  Nanos read_grace = 0s;                 // a deleted or replaced file stays readable; picket-master sets 5 min
   Nanos watch_retention = 1h;            // of the events that watches read
   uint64_t watch_retention_size = 256 << 20;
   Nanos token_key_rotation = 8h;         // of the keys that sign client tokens

@@ -111,8 +111,9 @@ inline Recoverer::Options RecoveryOptions(const MasterOptions& o, ChunkCopier* c
   return out;
 }
 
-inline AddChunk::Options AddChunkOptions(const MasterOptions& o) {
+inline AddChunk::Options AddChunkOptions(const MasterOptions& o, PurgeQueue* purge) {
   AddChunk::Options out;
+  out.on_full = [purge] { purge->EndGrace(); };
   out.min_write_replicas = o.min_write_replicas;
   return out;
 }
@@ -253,7 +254,7 @@ struct Master::Parts {
         fencing_log(env),
         sessions(env, store, SessionTable::Options{Millis(o.soft_limit), Millis(o.hard_limit), Millis(o.lock_delay)},
                  &fencing_log),
-        purge(env, names, sessions),
+        purge(env, names, sessions, o.read_grace),
         chunks(store, &names.snapshots()),
         shared_chunks(env, store, chunks),
         files(env, names, sessions, purge, chunks),
@@ -281,7 +282,7 @@ struct Master::Parts {
         granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o)),
         standing(env, chunks, leases, giver, attempts),
         add_chunk(env, store, Changes(store, answers, serving), names, sessions, chunks, servers, locations, orders,
-                  giver, granter, standing, serving, known, AddChunkOptions(o)),
+                  giver, granter, standing, serving, known, AddChunkOptions(o, &purge)),
         commit_seal(env, Changes(store, answers, serving), names, sessions, files, chunks, attempts, reserved, servers,
                     locations, leases),
         recoverer(env, store, names, sessions, files, chunks, servers, locations, leases, orders, attempts, view,
@@ -313,7 +314,7 @@ struct Master::Parts {
         snapshots(env, store, Changes(store, answers, serving), names, sessions,
                   [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
         sweeper(env, store, serving, names, chunks, goals, locations.attention()),
-        chunk_service(store, Changes(store, answers, serving), names, sessions, chunks, view, add_chunk, granter,
+        chunk_service(env, store, Changes(store, answers, serving), names, sessions, chunks, view, add_chunk, granter,
                       standing, commit_seal, &copier, &keys),
         tokens(store, names, sessions, chunks, giver, keys),
         lease_service(env, store, Changes(store, answers, serving), names, sessions, files, recoverer),

@@ -527,6 +527,18 @@ Result<> Client::Access(std::string_view, uint32_t) {
   return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not check access"));
 }
 
+Result<> Client::RenameSnapshot(std::string_view, std::string_view, std::string_view) {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not rename snapshots"));
+}
+
+Result<> Client::MarkSnapshottable(std::string_view, bool) {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not mark directories"));
+}
+
+Result<SnapshotDiffPage> Client::SnapshotDiff(std::string_view, std::string_view, std::string_view, std::string_view) {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not compare snapshots"));
+}
+
 Result<std::vector<GatewayInfo>> Client::Gateways() {
   return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not list gateways"));
 }

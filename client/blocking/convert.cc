@@ -161,7 +161,7 @@ LeaseInfo Public(const proto::LeaseInfo& from) {
   to.lock = from.lock();
   to.generation = from.generation();
   for (const auto& holder : from.holders()) {
-    to.holders.push_back({ToHex(holder.client()), holder.writer_id(), holder.renewed_ms_ago()});
+    to.holders.push_back({ToHex(holder.client()), holder.writer_id(), holder.renewed_ms_ago(), holder.user(), holder.host()});
   }
   to.soft_limit_ms = from.soft_limit_ms();
   to.hard_limit_ms = from.hard_limit_ms();

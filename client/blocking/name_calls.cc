@@ -136,11 +136,12 @@ Result<FileStatus> NameCalls::SetDefaults(std::string_view path, const Directory
 
 // ---- quotas ----------------------------------------------------------------------------------------
 
-Result<std::vector<Quota>> NameCalls::CallQuota(std::string_view path, proto::QuotaRequest request) {
+Result<std::vector<Quota>> NameCalls::CallQuota(std::string_view path, std::optional<QuotaChange> change) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  request.set_path(std::string(path));
-  auto answer = loop_->Run<picket::Result<proto::QuotaResponse>>(
-      [request = std::move(request)](FileSystem& files) { return files.Quota(request); });
+  auto answer = loop_->Run<picket::Result<proto::QuotaResponse>>([path = std::string(path), change](FileSystem& files) {
+    if (!change) return files.ListQuotas(path);
+    return files.SetQuota(path, {change->max_names, change->clear_names}, {change->max_bytes, change->clear_bytes});
+  });
   if (!answer) return PublicFailure(answer.error());
   std::vector<Quota> quotas;
   for (const proto::QuotaInfo& info : answer->quotas()) {
@@ -151,28 +152,17 @@ Result<std::vector<Quota>> NameCalls::CallQuota(std::string_view path, proto::Qu
     quota.names = info.names();
     quota.bytes = info.bytes();
     quota.default_replication = answer->default_replication();
-    for (const auto& t : info.trash()) quota.trash.push_back({t.user(), t.deleted_from(), t.names(), t.bytes()});
-    quota.trash_incomplete = info.trash_incomplete();
+    quota.in_snapshots = {info.in_snapshots().names(), info.in_snapshots().bytes()};
+    quota.in_overwrites = {info.in_overwrites().names(), info.in_overwrites().bytes()};
+    quota.in_trash = {info.in_trash().names(), info.in_trash().bytes()};
   }
   return quotas;
 }
 
-Result<std::vector<Quota>> NameCalls::Quotas(std::string_view path) { return CallQuota(path, proto::QuotaRequest()); }
-
-Result<std::vector<Quota>> NameCalls::QuotasWithTrash(std::string_view path) {
-  proto::QuotaRequest request;
-  request.set_count_trash(true);
-  return CallQuota(path, std::move(request));
-}
+Result<std::vector<Quota>> NameCalls::Quotas(std::string_view path) { return CallQuota(path, std::nullopt); }
 
 Result<Quota> NameCalls::SetQuota(std::string_view path, const QuotaChange& change) {
-  proto::QuotaRequest request;
-  request.set_action(proto::QuotaRequest::SET);
-  if (change.max_names) request.set_max_names(*change.max_names);
-  if (change.max_bytes) request.set_max_bytes(*change.max_bytes);
-  request.set_clear_names(change.clear_names);
-  request.set_clear_bytes(change.clear_bytes);
-  auto set = CallQuota(path, std::move(request));
+  auto set = CallQuota(path, change);
   if (!set) return std::unexpected(set.error());
   if (set->empty()) return PublicFailure(picket::Error(Code::kInternal, "the master's response has no quota"));
   return std::move(set->front());
@@ -207,6 +197,54 @@ Result<Snapshot> NameCalls::TakeSnapshot(std::string_view path, std::string_view
   if (!taken) return std::unexpected(taken.error());
   if (taken->empty()) return PublicFailure(picket::Error(Code::kInternal, "the master's response has no snapshot"));
   return std::move(taken->front());
+}
+
+namespace {
+
+Result<proto::SnapshotResponse> CallWithTwoSnapshots(LoopThread& loop, proto::SnapshotRequest::Action action,
+                                                     std::string_view path, std::string_view name, std::string_view to,
+                                                     std::string_view cursor = {}) {
+  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
+  for (const std::string_view text : {name, to}) {
+    if (auto good = CheckText("snapshot name", text); !good) return PublicFailure(good.error());
+  }
+  proto::SnapshotRequest request;
+  request.set_action(action);
+  request.set_path(std::string(path));
+  request.set_name(std::string(name));
+  request.set_to(std::string(to));
+  request.set_cursor(std::string(cursor));
+  auto answer = loop.Run<picket::Result<proto::SnapshotResponse>>(
+      [request = std::move(request)](FileSystem& files) { return files.Snapshot(request); });
+  if (!answer) return PublicFailure(answer.error());
+  return std::move(*answer);
+}
+
+}  // namespace
+
+Result<> NameCalls::RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name) {
+  const auto renamed = CallWithTwoSnapshots(*loop_, proto::SnapshotRequest::RENAME, path, name, new_name);
+  if (!renamed) return std::unexpected(renamed.error());
+  return {};
+}
+
+Result<> NameCalls::MarkSnapshottable(std::string_view path, bool marked) {
+  const auto changed = CallSnapshot(path, "", marked ? proto::SnapshotRequest::ALLOW : proto::SnapshotRequest::DISALLOW);
+  if (!changed) return std::unexpected(changed.error());
+  return {};
+}
+
+Result<SnapshotDiffPage> NameCalls::SnapshotDiff(std::string_view path, std::string_view from, std::string_view to,
+                                                 std::string_view cursor) {
+  const auto answer = CallWithTwoSnapshots(*loop_, proto::SnapshotRequest::DIFF, path, from, to, cursor);
+  if (!answer) return std::unexpected(answer.error());
+  SnapshotDiffPage page;
+  page.cursor = answer->cursor();
+  for (const proto::SnapshotChange& change : answer->changes()) {
+    page.changes.push_back(
+        {static_cast<SnapshotChange::Kind>(change.kind()), change.path(), change.target(), change.directory()});
+  }
+  return page;
 }
 
 Result<> NameCalls::RemoveSnapshot(std::string_view path, std::string_view name) {

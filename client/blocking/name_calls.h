@@ -27,11 +27,14 @@ class NameCalls : public Client {
   Result<FileStatus> SetReplication(std::string_view path, uint32_t replication, const Conditions& conditions) final;
   Result<FileStatus> SetDefaults(std::string_view path, const DirectoryDefaults& defaults) final;
   Result<std::vector<Quota>> Quotas(std::string_view path) final;
-  Result<std::vector<Quota>> QuotasWithTrash(std::string_view path) final;
   Result<Quota> SetQuota(std::string_view path, const QuotaChange& change) final;
   Result<std::vector<Snapshot>> Snapshots(std::string_view path) final;
   Result<Snapshot> TakeSnapshot(std::string_view path, std::string_view name) final;
   Result<> RemoveSnapshot(std::string_view path, std::string_view name) final;
+  Result<> RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name) final;
+  Result<> MarkSnapshottable(std::string_view path, bool marked) final;
+  Result<SnapshotDiffPage> SnapshotDiff(std::string_view path, std::string_view from, std::string_view to,
+                                        std::string_view cursor) final;
   Result<std::vector<Xattr>> Xattrs(std::string_view path, std::string_view name) final;
   Result<> SetXattr(std::string_view path, const Xattr& xattr) final;
   Result<> RemoveXattr(std::string_view path, std::string_view name) final;
@@ -40,7 +43,7 @@ class NameCalls : public Client {
  private:
   Result<FileStatus> SetAttributes(std::string_view path, proto::SetAttributesRequest request,
                                    const Conditions& conditions);
-  Result<std::vector<Quota>> CallQuota(std::string_view path, proto::QuotaRequest request);
+  Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
   Result<std::vector<Snapshot>> CallSnapshot(std::string_view path, std::string_view name,
                                              proto::SnapshotRequest::Action action);
   Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);

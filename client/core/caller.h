@@ -18,6 +18,8 @@ struct CallContext {
   // For a call that makes one change, and that may be repeated elsewhere. Batches and open files use IDs of their own.
   std::optional<proto::MutationId> mutation = {};
   std::optional<Mono> deadline = {};  // replaces operation_timeout, but not for the files that the call opens
+  std::string origin = {};            // see CreateRequest
+  bool from_hadoop = false;           // see CreateRequest
 };
 
 inline proto::Caller CallerOf(const CallContext& call) {

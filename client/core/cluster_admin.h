@@ -11,16 +11,41 @@
 
 namespace picket {
 namespace proto {
+class ActivityResponse;
 class DisksRequest;
 class DisksResponse;
+class EventsResponse;
 class ExplainResponse;
 class FsckRequest;
 class FsckResponse;
+class GroupStatusResponse;
 class ScrubRequest;
 class ScrubResponse;
 }  // namespace proto
 
 class FileSystem;
+
+struct ActivityQuery {  // see ActivityRequest
+  bool all_servers = false;
+  bool samples = false;
+  bool endangered = false;
+};
+
+struct EventsQuery {  // see EventsRequest
+  uint32_t epoch = 0;
+  uint64_t after = 0;
+  uint32_t newest = 0;
+  bool without_grants = false;
+  std::string under = {};
+};
+
+struct DiskCommand {  // see DisksRequest
+  enum class Action : uint8_t { kList, kAdd, kRemove };
+  uint64_t server = 0;
+  Action action = Action::kList;
+  std::string path = {};
+  bool force = false;
+};
 
 class ClusterAdmin {
  public:
@@ -28,13 +53,20 @@ class ClusterAdmin {
 
   Task<Result<proto::RepairStatusResponse>> RepairStatus();
   Task<Result<proto::SafeModeResponse>> SafeMode(const proto::SafeModeRequest& request);
+  Task<Result<proto::SafeModeResponse>> SetSafeMode(proto::SafeModeRequest::Action action);
   Task<Result<proto::ServerAdminResponse>> ServerAdmin(const proto::ServerAdminRequest& request);
   Task<Result<proto::BalanceResponse>> Balance(const proto::BalanceRequest& request);
   Task<Result<proto::QuarantineResponse>> Quarantine(proto::QuarantineRequest request);
   Task<Result<proto::ScrubResponse>> Scrub(const proto::ScrubRequest& request);
   Task<Result<proto::DisksResponse>> Disks(const proto::DisksRequest& request);
+  Task<Result<proto::DisksResponse>> Disks(const DiskCommand& command);
+  Task<Result<proto::ActivityResponse>> Activity(const ActivityQuery& query);
+  Task<Result<proto::EventsResponse>> Events(const EventsQuery& query);
+  Task<Result<proto::GroupStatusResponse>> GroupStatus();
   Task<Result<proto::AdoptResponse>> Adopt(proto::AdoptRequest request);
   Task<Result<proto::FsckResponse>> Fsck(proto::FsckRequest request);
+  // The files of a tree that are not healthy. `cursor`: that of the previous page, or "".
+  Task<Result<proto::FsckResponse>> FsckPage(std::string path, std::string cursor);
   Task<Result<proto::ExplainResponse>> Explain(std::string subject);
 
  private:

@@ -93,11 +93,13 @@ Task<Result<std::string>> FileSystem::ListBytes(std::string path, std::string st
 }
 
 Task<Result<proto::FileStatus>> FileSystem::Mkdir(std::string path, bool parents, uint32_t mode,
-                                                  proto::Conditions conditions) {
+                                                  proto::Conditions conditions, uint32_t umasked_bits) {
   proto::MkdirRequest request;
   request.set_path(std::move(path));
   request.set_parents(parents);
   request.set_mode(mode);
+  request.set_umasked_bits(umasked_bits);
+  request.set_from_hadoop(call_.from_hadoop);
   request.set_owner(call_.user);
   request.set_group(call_.group);
   *request.mutable_conditions() = std::move(conditions);
@@ -170,8 +172,9 @@ Task<Result<proto::FileStatus>> FileSystem::SetTime(std::string path, int64_t mt
   return SetAttributes(std::move(request), std::move(conditions));
 }
 
-Task<Result<proto::SummaryResponse>> FileSystem::Summary(std::string path) {
+Task<Result<proto::SummaryResponse>> FileSystem::Summary(std::string path, bool as_charged) {
   proto::SummaryRequest request;
+  request.set_as_charged(as_charged);
   request.set_path(std::move(path));
   co_return co_await Ask<proto::SummaryResponse>(proto::SUMMARY, request);
 }
@@ -190,6 +193,8 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_parents(options.parents);
   if (options.parents) request.set_parents_mode(options_.allowed_mode);
   request.set_mode(options.mode);
+  request.set_umasked_bits(options.umasked_bits);
+  request.set_from_hadoop(call_.from_hadoop);
   request.set_owner(call_.user);
   request.set_group(call_.group);
   request.set_replication(options.replication);
@@ -236,6 +241,8 @@ proto::OpenRequest FileSystem::OpenRequestOf(std::string path, proto::SessionMod
   request.set_parents(options.made.parents);
   request.set_parents_mode(options_.allowed_mode);
   request.set_permissions(options.made.mode);
+  request.set_umasked_bits(options.made.umasked_bits);
+  request.set_from_hadoop(call_.from_hadoop);
   request.set_owner(call_.user);
   request.set_group(call_.group);
   request.set_replication(options.made.replication);

@@ -72,6 +72,7 @@ struct CreateFileOptions {
   bool overwrite = false;           // the old content stays readable until Close swaps it
   bool parents = false;             // make missing directories
   uint32_t mode = 0644;
+  uint32_t umasked_bits = 0;        // see CreateRequest
   uint32_t replication = 0;         // 0: the cluster's default
   uint64_t chunk_size = 0;          // 0: the cluster's default
   int64_t mtime_ns = 0;             // 0: now, at close
@@ -118,6 +119,14 @@ struct RemoveOptions {
   bool skip_trash = false;
   InodeId only_inode;               // see DeleteRequest
   proto::Conditions conditions = {};
+};
+
+struct WatchQuery {                 // see WatchRequest
+  std::string path;
+  bool recursive = false;
+  std::string cursor = {};
+  uint32_t wait_ms = 0;
+  bool appends = false;
 };
 
 class FileSystem {
@@ -171,12 +180,13 @@ class FileSystem {
   Task<Result<std::string>> ListBytes(std::string path, std::string start_after, uint32_t limit);
   // A change takes conditions; one that does not hold is kConflict, with the present value as the mark.
   Task<Result<proto::FileStatus>> Mkdir(std::string path, bool parents, uint32_t mode,
-                                        proto::Conditions conditions = {});
+                                        proto::Conditions conditions = {}, uint32_t umasked_bits = 0);
   // These two of many paths, which live until the end. `take` is called once for each, in no promised order.
   static constexpr size_t kManyInFlight = 64;
   using TakeStatus = std::function<void(size_t index, const Result<proto::FileStatus>& status)>;
   Task<> StatMany(std::span<const std::string> paths, TakeStatus take);
-  Task<> MkdirMany(std::span<const std::string> paths, bool parents, uint32_t mode, TakeStatus take);
+  Task<> MkdirMany(std::span<const std::string> paths, bool parents, uint32_t mode, TakeStatus take,
+                   uint32_t umasked_bits = 0);
   Task<Status> Rename(std::string from, std::string to, RenameOptions options);
   Task<Status> Rename(std::string from, std::string to, bool overwrite, proto::Conditions conditions = {},
                       bool restore_parents = false);
@@ -188,13 +198,30 @@ class FileSystem {
   Task<Result<proto::FileStatus>> SetOwner(std::string path, std::string owner, std::string group,
                                            proto::Conditions conditions = {});
   Task<Result<proto::FileStatus>> SetTime(std::string path, int64_t mtime_ns, proto::Conditions conditions = {});
+  // A time that is not given stays as it is.
+  Task<Result<proto::FileStatus>> SetTimes(std::string path, std::optional<int64_t> mtime_ns,
+                                           std::optional<int64_t> atime_ns, proto::Conditions conditions);
+  Task<Result<proto::FileStatus>> SetReplication(std::string path, uint32_t replication, proto::Conditions conditions);
   // Any of them; `mutation` is set here.
   Task<Result<proto::FileStatus>> SetAttributes(proto::SetAttributesRequest request, proto::Conditions conditions = {});
-  Task<Result<proto::SummaryResponse>> Summary(std::string path);
+  Task<Result<proto::SummaryResponse>> Summary(std::string path, bool as_charged = false);
+  // The quotas above, at and below the path.
+  Task<Result<proto::QuotaResponse>> ListQuotas(std::string path);
+  struct LimitChange {
+    std::optional<uint64_t> max;
+    bool clear = false;  // with neither, the limit stays
+  };
+  Task<Result<proto::QuotaResponse>> SetQuota(std::string path, LimitChange names, LimitChange bytes);
   // One long poll.
+  Task<Result<proto::WatchResponse>> Watch(WatchQuery query);
   Task<Result<proto::WatchResponse>> Watch(const proto::WatchRequest& request);
   Task<Result<proto::QuotaResponse>> Quota(proto::QuotaRequest request);
   Task<Result<proto::XattrResponse>> Xattr(proto::XattrRequest request);
+  Task<Result<proto::XattrResponse>> GetXattrs(std::string path);
+  // `must_exist`: see XattrRequest. A missing attribute is kNotFound with ErrorDetail::kNoXattr.
+  Task<Status> SetXattr(std::string path, std::string name, std::string value, std::optional<bool> must_exist,
+                        proto::Conditions conditions);
+  Task<Status> RemoveXattr(std::string path, std::string name, proto::Conditions conditions);
   Task<Result<proto::SnapshotResponse>> Snapshot(proto::SnapshotRequest request);
 
   // A new file under its write session, which is renewed until the writer ends.
@@ -249,6 +276,9 @@ class FileSystem {
 
   // Every chunk of a file, uncounted replicas too, for display.
   Task<Result<std::vector<proto::ChunkLocation>>> Chunks(std::string path);
+  // One page of them. `same_file`: the status from an earlier page, which then replaces the path.
+  Task<Result<proto::GetFileResponse>> ChunkPage(std::string path, uint64_t first_index, uint32_t limit,
+                                                 const proto::FileStatus* same_file = nullptr);
   Task<Result<proto::DescribeChunkResponse>> DescribeChunk(ChunkId chunk);
   Task<Result<proto::ClusterReportResponse>> Report();
   Task<Result<proto::GatewaysResponse>> Gateways(bool defaults_only = false);

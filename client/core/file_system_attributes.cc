@@ -3,6 +3,23 @@
 
 namespace picket {
 
+Task<Result<proto::QuotaResponse>> FileSystem::ListQuotas(std::string path) {
+  proto::QuotaRequest request;
+  request.set_path(std::move(path));
+  return Quota(std::move(request));
+}
+
+Task<Result<proto::QuotaResponse>> FileSystem::SetQuota(std::string path, LimitChange names, LimitChange bytes) {
+  proto::QuotaRequest request;
+  request.set_action(proto::QuotaRequest::SET);
+  request.set_path(std::move(path));
+  if (names.max) request.set_max_names(*names.max);
+  if (bytes.max) request.set_max_bytes(*bytes.max);
+  request.set_clear_names(names.clear);
+  request.set_clear_bytes(bytes.clear);
+  return Quota(std::move(request));
+}
+
 Task<Result<proto::QuotaResponse>> FileSystem::Quota(proto::QuotaRequest request) {
   return ChangeIf<proto::QuotaResponse>(request.action() != proto::QuotaRequest::LIST, proto::QUOTA, request);
 }
@@ -12,7 +29,16 @@ Task<Result<proto::XattrResponse>> FileSystem::Xattr(proto::XattrRequest request
 }
 
 Task<Result<proto::SnapshotResponse>> FileSystem::Snapshot(proto::SnapshotRequest request) {
-  return ChangeIf<proto::SnapshotResponse>(request.action() != proto::SnapshotRequest::LIST, proto::SNAPSHOT, request);
+  using Request = proto::SnapshotRequest;
+  const Request::Action action = request.action();
+  const bool reads = action == Request::LIST || action == Request::DIFF || action == Request::LIST_OWN ||
+                     action == Request::LIST_DIRECTORIES;
+  auto response = co_await ChangeIf<proto::SnapshotResponse>(!reads, proto::SNAPSHOT, request);
+  if (response && action > Request::REMOVE && response->action() != action) {
+    co_return Fail(Error(Code::kUnsupported, "this master can only create, list and remove snapshots")
+                       .WithNextStep("upgrade the master to release 0.3.0 or later"));
+  }
+  co_return response;
 }
 
 }  // namespace picket

@@ -10,6 +10,7 @@ Task<Result<std::shared_ptr<LockSession>>> FileSystem::Lock(std::string path, Lo
                                              {.create = true,
                                               .made = {.parents = true, .mode = 0600 | (0044 & options_.allowed_mode)},
                                               .session = {options.writer_id, options.limits, {}}});
+  request.set_umasked_bits(0666 & ~request.permissions());
   request.set_lock(true);
   request.set_lock_delay_ms(options.lock_delay_ms);
   return LockSession::Acquire(&env_, master_, std::move(request), options.wait, options.renew_period,

@@ -131,19 +131,21 @@ Task<> FileSystem::StatMany(Paths paths, TakeStatus take) {
   return RunMany(&env_, paths, std::move(way), std::move(take));
 }
 
-Task<> FileSystem::MkdirMany(Paths paths, bool parents, uint32_t mode, TakeStatus take) {
+Task<> FileSystem::MkdirMany(Paths paths, bool parents, uint32_t mode, TakeStatus take, uint32_t umasked_bits) {
   Way way;
   way.neighbours = [](std::string_view first, std::string_view next) { return DirectoryOf(first) == DirectoryOf(next); };
-  way.together = [this, mode](Paths some) {
+  way.together = [this, mode, umasked_bits](Paths some) {
     proto::MkdirManyRequest request;
     request.set_directory(std::string(DirectoryOf(some.front())));
     for (const std::string& path : some) request.add_names(path.substr(request.directory().size()));
     request.set_mode(mode);
+    request.set_umasked_bits(umasked_bits);
+    request.set_from_hadoop(call_.from_hadoop);
     request.set_owner(call_.user);
     request.set_group(call_.group);
     return master_->Mutate<proto::ManyNamesResponse>(proto::MKDIR_MANY, std::move(request), Deadline());
   };
-  way.alone = [this, parents, mode](std::string path) { return Mkdir(std::move(path), parents, mode); };
+  way.alone = [=, this](std::string path) { return Mkdir(std::move(path), parents, mode, {}, umasked_bits); };
   return RunMany(&env_, paths, std::move(way), std::move(take));
 }
 

@@ -81,6 +81,13 @@ enum class ErrorDetail : uint8_t {
   kNotAFile = 2,     // kNotFound: the path is a directory
   kClusterFull = 3,  // kNotEnoughReplicas: enough servers are live, but too few have free space
   kInProgress = 4,   // kWaitingFor: the awaited work is progressing, so the wait does not count towards a timeout
+  kInvalidAcl = 5,   // kInvalidArgument: the entries do not make a valid ACL
+  kNoXattr = 6,       // kNotFound: the path exists, but has no such extended attribute
+  kInSnapshot = 7,    // kPermissionDenied: nobody may change the path, because it is in a snapshot
+  kInvalidPath = 8,   // kInvalidArgument: the path is malformed or reserved
+  kNameTooLong = 9,   // kInvalidArgument: a name in the path is too long
+  kNoParent = 10,     // kNotFound: the directory for a new name does not exist
+  kBeyondEnd = 11,    // kInvalidArgument: a truncation would make the file longer
 };
 
 struct Error {

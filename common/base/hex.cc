@@ -1,5 +1,7 @@
 #include "common/base/hex.h"
 
+#include <charconv>
+
 namespace picket {
 
 std::string BytesToHex(std::string_view bytes) {
@@ -12,6 +14,17 @@ std::string BytesToHex(std::string_view bytes) {
     text += kDigits[byte % 16];
   }
   return text;
+}
+
+std::optional<std::string> BytesFromHex(std::string_view text) {
+  if (text.size() % 2 != 0) return std::nullopt;
+  std::string bytes;
+  for (; !text.empty(); text.remove_prefix(2)) {
+    unsigned char byte = 0;
+    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
 }
 
 }  // namespace picket

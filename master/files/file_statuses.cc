@@ -14,6 +14,7 @@ FileStatuses::FileStatuses(MetaStore& store, const SessionTable& sessions, const
 proto::FileStatus FileStatuses::Of(const Entry& entry) const {
   proto::FileStatus status = files_.StatusOf(entry);
   trash_.Describe(entry, &status);
+  status.set_snapshottable(entry.as_of == kNow && files_.IsSnapshottable(entry.id));
   return status;
 }
 
@@ -37,8 +38,8 @@ Result<bool> FileStatuses::AppendEntries(InodeId directory, std::string_view sta
 Status FileStatuses::AppendRow(InodeId id, std::optional<std::string_view> row, int number, std::string* message) const {
   if (!row) return Fail(Code::kCorrupt, "a name means inode " + ToString(id) + ", which does not exist");
   StatusBytes memory;
-  // Who holds a file, and whether, is not in its row.
-  if (const auto status = sessions_.IsOpen(id) ? std::nullopt : StatusOfRow(id, *row, &memory)) {
+  const bool row_suffices = !sessions_.IsOpen(id) && !files_.IsSnapshottable(id);
+  if (const auto status = row_suffices ? StatusOfRow(id, *row, &memory) : std::nullopt) {
     AppendField(number, *status, message);
     return {};
   }

@@ -30,6 +30,13 @@ Error Exists(const Path& path, const std::optional<SessionTable::Session>& sessi
 
 }  // namespace
 
+proto::FileStatus StatusWithSession(const Entry& entry, const std::optional<SessionTable::Session>& session) {
+  if (!session) return ToFileStatus(entry, false);
+  proto::FileStatus status = ToFileStatus(entry, true, session->holder());
+  status.set_published_length(session->published_length);
+  return status;
+}
+
 bool OpenFiles::InChange(InodeId inode) const {
   const auto session = sessions_.Find(inode);
   return session && (!session->open_chunks.empty() || session->recovering);
@@ -46,8 +53,7 @@ Status OpenFiles::CheckTarget(const proto::Conditions& conditions, const Resolve
 
 proto::FileStatus OpenFiles::StatusOf(const Entry& entry) const {
   if (entry.as_of != kNow) return ToFileStatus(entry, false);
-  const auto session = sessions_.Find(entry.id);
-  return ToFileStatus(entry, session.has_value(), session ? session->holder() : ClientId());
+  return StatusWithSession(entry, sessions_.Find(entry.id));
 }
 
 Result<std::vector<Entry>> OpenFiles::Leftovers(const SessionTable::Spec& writer, InodeId directory,
@@ -134,7 +140,7 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   }
   if (at->blocked || !spec.parents) PICKET_TRY(at->CheckParent());
   if (!at->has_parent()) {
-    auto made = names_.MakeDirectory(batch, at, true, {spec.as.owner, spec.as.group, spec.parents_mode}, 1);
+    auto made = names_.MakeDirectory(batch, at, true, names_.OwnershipOfParents(spec.as, spec.parents_mode, *at->directory), 1);
     if (!made) return Fail(made.error());
     at->directory = std::move(*made);
   }
@@ -148,7 +154,7 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
     purge_.Add(batch, std::move(leftover), "a writer with the same writer ID created it again");
   }
   Created created;
-  created.entry = NewFile(batch, spec);
+  created.entry = NewFile(batch, directory, spec);
   SessionTable::Spec session = spec.session;
   session.inode = created.entry.id;
   created.session = sessions_.Open(batch, session);
@@ -169,8 +175,8 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   return created;
 }
 
-Entry OpenFiles::NewFile(Batch* batch, const CreateSpec& spec, InodeId id) {
-  Entry file = names_.NewInode(batch, kFileInode, spec.as, id);
+Entry OpenFiles::NewFile(Batch* batch, const Entry& directory, const CreateSpec& spec, InodeId id) {
+  Entry file = names_.NewInodeIn(batch, directory, kFileInode, spec.as, id);
   if (spec.xattrs) {
     batch->Put(keys::Xattrs(file.id), *spec.xattrs);
     file.inode.set_has_xattrs(true);

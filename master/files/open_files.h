@@ -22,6 +22,9 @@ namespace picket {
 
 class ChunkTable;
 
+// The file as clients see it, with what its write session adds.
+proto::FileStatus StatusWithSession(const Entry& entry, const std::optional<SessionTable::Session>& session);
+
 class OpenFiles {
  public:
   OpenFiles(Env& env, Namespace& names, SessionTable& sessions, PurgeQueue& purge, ChunkTable& chunks)
@@ -67,7 +70,7 @@ class OpenFiles {
   Result<Entry> Close(Batch* batch, Entry entry, int64_t mtime_ns, EventKind event = EventKind::kClose);
 
   // The inode of a new file, with the ownership and extended attributes of `spec`. It has no name yet.
-  Entry NewFile(Batch* batch, const CreateSpec& spec, InodeId id = {});
+  Entry NewFile(Batch* batch, const Entry& directory, const CreateSpec& spec, InodeId id = {});
   // Gives `file`, which has no name, that of `present`, which goes to the purge queue; or a new one.
   void SwapIn(Batch* batch, Entry* directory, std::string_view name, std::optional<Entry> present, Entry* file);
 
@@ -89,6 +92,7 @@ class OpenFiles {
   Status CheckTarget(const proto::Conditions& conditions, const Resolved& at) const;
   // As clients see it.
   proto::FileStatus StatusOf(const Entry& entry) const;
+  bool IsSnapshottable(InodeId directory) const { return names_.snapshots().snapshottable().contains(directory); }
 
  private:
   // The spec's replication and chunk size, or what the directories say.

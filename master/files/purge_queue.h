@@ -11,18 +11,25 @@ namespace picket {
 
 class PurgeQueue {
  public:
-  PurgeQueue(Env& env, Namespace& names, SessionTable& sessions) : names_(names), sessions_(sessions), added_(env) {}
+  PurgeQueue(Env& env, Namespace& names, SessionTable& sessions, Nanos read_grace = {})
+      : names_(names), sessions_(sessions), read_grace_(read_grace), added_(env) {}
+
+  Nanos read_grace() const { return read_grace_; }
+  // The cluster is full: what is kept for readers is reclaimed now.
+  void EndGrace() { added_.NotifyAll(); }
 
   // Unlinks the entry if it is linked, ends its write session, drops its trash index row, and queues
   // it; all in `batch`. Does not touch the directory it was in.
   // `reason`, such as "it was deleted", is what the file's readers and its writer are told.
   void Add(Batch* batch, Entry entry, std::string_view reason = {});
+  void AddUnreadable(Batch* batch, Entry entry, std::string_view reason) { Add(batch, std::move(entry), reason); }
   // Signalled by Add, possibly before the batch is staged.
   Signal& added() { return added_; }
 
  private:
   Namespace& names_;
   SessionTable& sessions_;
+  const Nanos read_grace_;
   Signal added_;
 };
 

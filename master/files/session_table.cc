@@ -46,6 +46,7 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   if (r.has_successor()) s.successor = HolderFromRecord(r.successor(), now);
   s.first_generation = Generation(r.first_generation() != 0 ? r.first_generation() : r.generation());
   s.durable_chunks = r.durable_chunks();
+  s.published_length = r.published_length();
   s.soft_limit = Millis(r.soft_limit_ms());
   s.hard_limit = Millis(r.hard_limit_ms());
   s.lock = r.lock();
@@ -70,6 +71,7 @@ record::Session ToRecord(const SessionTable::Session& s) {
   if (s.successor) HolderToRecord(*s.successor, r.mutable_successor());
   r.set_first_generation(s.first_generation.value);
   r.set_durable_chunks(s.durable_chunks);
+  r.set_published_length(s.published_length);
   r.set_soft_limit_ms(InMillis(s.soft_limit));
   r.set_hard_limit_ms(InMillis(s.hard_limit));
   r.set_lock(s.lock);
@@ -361,6 +363,7 @@ SessionTable::Session SessionTable::HandBack(Batch* batch, InodeId inode) {
   session.holders[0].renewed = env_.Now();
   session.generation = NewGeneration(inode);
   session.open_chunks.clear();
+  session.published_length = 0;  // the recovery has established the length
   session.recovering = false;
   session.stalled_holder = ClientId();
   session.reason.clear();
@@ -385,6 +388,13 @@ void SessionTable::NoteSeal(Batch* batch, InodeId inode, ChunkId chunk, uint64_t
   if (!durable) session.durable_chunks = std::min(before, index);
   if (durable && before == index) ++session.durable_chunks;
   if (std::erase(session.open_chunks, chunk) > 0 || session.durable_chunks != before) Put(batch, session);
+}
+
+SessionTable::Session SessionTable::PublishLength(Batch* batch, InodeId inode, uint64_t length) {
+  Session session = sessions_.at(inode);
+  session.published_length = std::max(session.published_length, length);
+  Put(batch, session);
+  return session;
 }
 
 void SessionTable::AddOpenChunk(Batch* batch, InodeId inode, ChunkId chunk) {

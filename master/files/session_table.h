@@ -77,13 +77,17 @@ class SessionTable {
     Generation first_generation;  // the one it was opened with; takeovers and recoveries allocate further ones
     std::optional<Holder> successor;  // during a takeover: gets the session back when the recovery ends
     uint64_t durable_chunks = 0;  // chunks from this index on may have been sealed without a sync
+    uint64_t published_length = 0;  // see proto::FileStatus
     bool reserved = false;        // see MayReserve; not stored
     bool evict = false;           // see RequestEviction; not stored
+    // Sealed by the master for a snapshot, while the writer takes them for open (chunk_suspender.h).
+    std::vector<ChunkId> suspended_chunks;
 
     ClientId holder() const { return holders.empty() ? ClientId() : holders[0].client; }
     Mono renewed() const;         // the newest of all holders
     bool Holds(ClientId client) const;
     bool HasOpen(ChunkId chunk) const;
+    bool HasSuspended(ChunkId chunk) const;
     bool shared() const { return mode != proto::EXCLUSIVE; }
     // Every holder is that logical writer. False for "".
     bool IsOf(std::string_view writer_id) const;
@@ -137,11 +141,15 @@ class SessionTable {
   bool DropSuccessor(Batch* batch, InodeId inode, std::string reason);
   // The writer has sealed the chunk at `index`, which is no longer open. REQUIRES: the session is.
   void NoteSeal(Batch* batch, InodeId inode, ChunkId chunk, uint64_t index, bool durable);
+  // Never lowers it. REQUIRES: open.
+  Session PublishLength(Batch* batch, InodeId inode, uint64_t length);
   // True once for each session and master, which bounds the reservations of a session.
   bool MayReserve(InodeId inode) { return !std::exchange(sessions_.at(inode).reserved, true); }
   // The chunk is open from now on, or no more. REQUIRES: the session is.
   void AddOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
   void RemoveOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
+  // The open chunk becomes a suspended one, until the writer seals it. REQUIRES: the session is open.
+  void Suspend(Batch* batch, InodeId inode, ChunkId chunk);
   // Ends the session, if any. Of a lock that was not released: `delayed` begins its lock-delay.
   void Drop(Batch* batch, InodeId inode, bool delayed = false);
 

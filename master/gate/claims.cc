@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <concepts>
 
+#include "proto/acl.pb.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
@@ -105,7 +106,16 @@ void SetCaller(const RpcRequest& request, const proto::Caller& verified) {
 void SetCallerHost(const RpcRequest& request) {
   VisitMasterRequest(request, [&peer = request.peer](auto& message) {
     if constexpr (requires { message.mutation(); }) {
-      if (message.has_caller()) message.mutable_caller()->set_host(peer.substr(0, peer.rfind(':')));
+      std::string host = peer.substr(0, peer.rfind(':'));
+      if constexpr (requires { message.origin(); }) {
+        // The origin is only a claim, so the peer stays visible.
+        constexpr size_t kMaxAddressBytes = 45;
+        const std::string& origin = message.origin();
+        const bool is_address = !origin.empty() && origin.size() <= kMaxAddressBytes &&
+                                origin.find_first_not_of("0123456789abcdef.:") == std::string::npos;
+        if (is_address && origin != host) host = origin + " via " + host;
+      }
+      if (message.has_caller()) message.mutable_caller()->set_host(std::move(host));
     }
   });
 }

@@ -2,13 +2,14 @@
 //
 // 1. Of a mode one class of three bits counts: the owner's for the owner, else the group's for its members, else the
 //    last. Superusers, the one that runs the master and the members of its supergroup, may do everything.
+//    An ACL adds named users and groups (acl.h).
 // 2. The way to a path needs `x` on each directory.
 // 3. What is needed at its end:
 //      read a file, list a directory, its extended attributes                                  r
 //      write, append, truncate, lock (shared too), recover a lease, set a goal or attributes   w
 //      make a name, rename, delete, or replace a file by a new one                             w on the directory
 //        and in one with the sticky bit only the owner's own, or the directory's               (not to make)
-//      set mode or group                                        the owner, of a group that he is in
+//      set mode, ACL or group                                   the owner, of a group that he is in
 //      set a directory's defaults, or a sticky one's attributes  the owner
 //      move a directory to another parent                       also w on it, or its owner
 //      take or remove a snapshot                                the owner
@@ -34,6 +35,7 @@
 
 namespace picket {
 namespace proto {
+class AclRequest;
 class AdoptRequest;
 class BalanceRequest;
 class DisksRequest;
@@ -42,6 +44,7 @@ class FsckRequest;
 class FailoverRequest;
 class MetadataBackupRequest;
 class MkdirManyRequest;
+class NewFileGroupRequest;
 class QuarantineRequest;
 class QuotaRequest;
 class SafeModeRequest;
@@ -57,7 +60,7 @@ bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& c
 // The user to whom tokens and reservations are bound; empty for a caller without TLS.
 inline std::string VerifiedUser(const proto::Caller& caller) { return caller.verified() ? caller.user() : std::string(); }
 bool IsGroupMember(const proto::Caller& caller, std::string_view group);
-// Of the mode alone.
+// Of the mode and the ACL alone.
 bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights);
 
 // Resolve the request's paths and check its rule, in one go with what it does. What is not there is no refusal of theirs.
@@ -80,6 +83,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::ListLeasesRequ
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ShowLeaseRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& request);
+Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& request);
 Status CheckAccess(const Namespace& names, const proto::MetadataBackupRequest& request);
 Status CheckAccess(const Namespace& names, const proto::FailoverRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::SnapshotRequest& request);
@@ -87,6 +91,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::ExplainRequest
 // Looking needs what listing does; giving a file up is deleting it.
 Result<Resolved> CheckAccess(const Namespace& names, const proto::FsckRequest& request);
 // Operators' calls.
+Status CheckAccess(const Namespace& names, const proto::NewFileGroupRequest& request);
 Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request);
 Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& request);
 Status CheckAccess(const Namespace& names, const proto::AdoptRequest& request);

@@ -42,6 +42,7 @@ proto::FileStatus ToFileStatus(const Entry& entry, bool open, ClientId holder) {
   s.set_owner(inode.owner());
   s.set_group(inode.group());
   s.set_mtime_ns(inode.mtime_ns());
+  if (inode.has_atime_ns()) s.set_atime_ns(inode.atime_ns());
   s.set_length(inode.length());
   s.set_replication(inode.replication());
   s.set_chunk_size(inode.chunk_size());
@@ -282,6 +283,14 @@ Entry Namespace::NewInode(Batch* batch, uint32_t type, const Ownership& as, Inod
   entry.inode.set_mod_revision(store_.next_revision());
   batch->Put(keys::Counter(kInodeCounter), keys::EncodeU64(++inode_count_));
   return entry;
+}
+
+Entry Namespace::NewInodeIn(Batch* batch, const Entry&, uint32_t type, const Ownership& as, InodeId id) {
+  return NewInode(batch, type, as, id);
+}
+
+Namespace::Ownership Namespace::OwnershipOfParents(const Ownership& file, uint32_t mode, const Entry&) const {
+  return {file.owner, file.group, mode};
 }
 
 void Namespace::RemoveInode(Batch* batch, InodeId id) {

@@ -83,7 +83,7 @@ class Namespace {
   // Follows `path` from the directory `start`. A path that does not exist is no error. kPermissionDenied: the caller
   // may not enter a directory on the way; a null caller is the master itself. REQUIRES: only the root's path is empty.
   Result<Resolved> Resolve(const proto::Caller* caller, InodeId start, Path path, Purpose purpose) const;
-  // The same for an absolute path as a request gives it.
+  // The same for a path as a request gives it: absolute, or beginning at an inode (inode_path.h).
   Result<Resolved> Resolve(const proto::Caller* caller, std::string_view path, Purpose purpose) const;
   // The target alone, for the master itself.
   Result<Entry> Resolve(const Path& path) const { return TargetOf(Resolve(nullptr, kRootInode, path, Purpose::kRead)); }
@@ -124,7 +124,19 @@ class Namespace {
     std::string owner;
     std::string group;
     uint32_t mode = 0;
+    uint32_t umasked_bits = 0;  // see CreateRequest
+    bool from_hadoop = false;
+    std::optional<proto::Acl> kept_acl = {};  // of a replaced file, perhaps empty; then nothing is inherited
+
+    static Ownership Of(const auto& request, uint32_t mode) {
+      return {request.owner(), request.group(), mode, request.umasked_bits(), request.from_hadoop()};
+    }
   };
+  // The setting new_file_group: whether what Hadoop clients create takes the group of its directory.
+  bool group_from_directory() const { return group_from_directory_; }
+  void SetGroupFromDirectory(Batch* batch, bool from_directory);
+  // For the missing parents of a new file, of which `directory` is the nearest ancestor.
+  Ownership OwnershipOfParents(const Ownership& file, uint32_t mode, const Entry& directory) const;
   // Makes a directory. With `parents` the missing ones too, and an existing directory is returned as it is.
   // `names_to_come`: so many of the path's last names are left to the caller, and a quota must have room for them too.
   // Takes the entries out of `at`.
@@ -151,6 +163,8 @@ class Namespace {
   // A new inode that is not linked yet: the caller links or puts it, and stages the batch.
   // `id`: one from NewId that no inode has.
   Entry NewInode(Batch* batch, uint32_t type, const Ownership& as, InodeId id = {});
+  // The same, with the group and the ACL that it inherits from `directory` (inheritance.h).
+  Entry NewInodeIn(Batch* batch, const Entry& directory, uint32_t type, const Ownership& as, InodeId id = {});
   // Never handed out before.
   InodeId NewId();
   void RemoveInode(Batch* batch, InodeId id);
@@ -173,6 +187,7 @@ class Namespace {
   RetainedUsage retained_;
   uint32_t last_inode_ = 0;  // of this epoch
   uint64_t inode_count_ = 0;
+  bool group_from_directory_ = false;
 };
 
 }  // namespace picket

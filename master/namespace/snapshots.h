@@ -50,6 +50,11 @@ class Snapshots {
   void Add(Batch* batch, record::Snapshot snapshot);
   // What only it shows is given back later (snapshot_sweeper.h).
   void Remove(Batch* batch, uint64_t as_of);
+  void Rename(Batch* batch, uint64_t as_of, std::string name);
+  // Hadoop's tools ask which directories are snapshottable: those with snapshots, and those that are marked.
+  const std::set<InodeId>& snapshottable() const { return snapshottable_; }
+  const std::set<InodeId>& marked() const { return marked_; }
+  void SetMarked(Batch* batch, std::set<InodeId> directories);
   // Signalled when the sweeper has work, possibly before the batch is staged.
   Signal& sweep_due() const { return sweep_due_; }
 
@@ -94,6 +99,7 @@ class Snapshots {
   Result<Link> LinkAt(InodeId id, uint64_t at) const;
   Result<Way> WayUp(std::string_view key, uint64_t at) const;
 
+  void FindSnapshottable();
   void Keep(Batch* batch) const;
   Status KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const;
   Status DropAbsenceImage(Batch* batch, const std::string& key) const;
@@ -103,6 +109,8 @@ class Snapshots {
   MetaStore& store_;
   std::map<uint64_t, record::Snapshot> snapshots_;
   std::vector<std::pair<record::Snapshot, std::weak_ptr<void>>> held_;
+  std::set<InodeId> marked_;
+  std::set<InodeId> snapshottable_;
   mutable Signal sweep_due_;
   // Rows of one directory share their way up. By inode and Link::until, and valid at one revision of the store.
   mutable std::map<std::pair<InodeId, uint64_t>, Link> links_;

@@ -41,6 +41,9 @@ Result<proto::LeaseInfo> LeaseService::Describe(const SessionTable::Session& ses
     out->set_client(holder.client.value);
     out->set_writer_id(holder.writer_id);
     out->set_renewed_ms_ago(MillisOf(now - holder.renewed));
+    if (!holder.user) continue;
+    out->set_user(holder.user->name());
+    out->set_host(holder.user->host());
   }
   const Nanos idle = now - session.renewed();
   info.set_soft_limit_ms(static_cast<uint32_t>(MillisOf(session.soft_limit)));

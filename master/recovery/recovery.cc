@@ -397,7 +397,7 @@ std::string Recoverer::ReasonToRecover(const SessionTable::Session& session) con
   const Nanos silent = env_.Now() - session.renewed();
   if (silent >= session.hard_limit) return "the lease was not renewed within its hard limit (hard_limit)";
   if (silent < session.soft_limit) return "";
-  if (session.evict) return "its lease was not renewed (soft_limit), and another write needed its quota";
+  if (session.evict) return "its lease was not renewed (soft_limit), and another write needed its quota or its name";
   if (session.lock) return "the lock was not renewed in time (--ttl, or soft_limit)";
   const bool helps = std::ranges::any_of(session.open_chunks, [this](ChunkId chunk) { return HelpsReaders(chunk); });
   return helps ? "its open chunk is unreadable, and the lease was not renewed (soft_limit)" : "";

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "master/files/open_files.h"
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/quota/quota_limits.h"
@@ -180,8 +181,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
       if (with_tokens) *location->mutable_token() = keys_->IssueReadToken(chunk.id, caller.user());
     }
     const auto session = file->as_of == kNow ? sessions_.Find(file->id) : std::nullopt;
-    *response.mutable_status() =
-        ToFileStatus(*file, session.has_value(), session ? session->holder() : ClientId());
+    *response.mutable_status() = StatusWithSession(*file, session);
     if (verified_by_inode) {  // the caller may be unable to list the directory
       response.mutable_status()->clear_name();
       response.mutable_status()->clear_trashed_from();

@@ -20,11 +20,12 @@ namespace picket {
 
 class ChunkService {
  public:
-  ChunkService(MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
+  ChunkService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                ChunkTable& chunks, ChunkView& view, AddChunk& add, Granter& granter,
                StandingGrants& standing, CommitSeal& seal, ChunkCopier* copier = nullptr,
                const TokenKeys* keys = nullptr)
-      : store_(store),
+      : env_(env),
+        store_(store),
         changes_(changes),
         names_(names),
         sessions_(sessions),
@@ -52,6 +53,7 @@ class ChunkService {
   static constexpr uint32_t kChunksPage = 1000;
 
  private:
+  [[maybe_unused]] Env& env_;
   MetaStore& store_;
   const Changes changes_;
   Namespace& names_;

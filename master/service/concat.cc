@@ -153,7 +153,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
     if (source.entry.inode.chunk_count() > 0) end.set_chunk_count(base + source.entry.inode.chunk_count());
     end.set_stored_bytes(end.stored_bytes() + source.entry.inode.stored_bytes());
     NoteEvent(batch, EventOf(EventKind::kDelete, source.entry), source.path);
-    purge_.Add(batch, std::move(source.entry), "it was concatenated to another file");
+    purge_.AddUnreadable(batch, std::move(source.entry), "it was concatenated to another file");
   }
   end.set_mtime_ns(env_.WallNanos());
   names_.PutInode(batch, &plan->target);

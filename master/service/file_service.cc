@@ -193,7 +193,7 @@ Result<proto::MkdirResponse> FileService::Mkdir(const proto::MkdirRequest& reque
   auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
   PICKET_TRY(CheckOutsideTrash(at->path));
-  const Namespace::Ownership as{request.owner(), request.group(), request.mode()};
+  const auto as = Namespace::Ownership::Of(request, request.mode());
   PICKET_TRY(CheckOwnership(as));
   PICKET_TRY(files_.CheckConditionsAt(request.conditions(), *at));
   auto made = names_.MakeDirectory(batch, &*at, request.parents(), as);
@@ -207,7 +207,7 @@ Result<proto::ManyNamesResponse> FileService::MkdirMany(const proto::MkdirManyRe
   auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
   PICKET_TRY(CheckFew(request.names_size()));
-  const Namespace::Ownership as{request.owner(), request.group(), request.mode()};
+  const auto as = Namespace::Ownership::Of(request, request.mode());
   PICKET_TRY(CheckOwnership(as));
   PICKET_TRY(CheckChangeable(at->path));
   PICKET_TRY(at->CheckExists());
@@ -237,7 +237,7 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   spec.replace_now = request.replace_now();
   spec.parents = request.parents();
   if (request.has_parents_mode()) spec.parents_mode &= request.parents_mode();
-  spec.as = Namespace::Ownership{request.owner(), request.group(), request.mode()};
+  spec.as = Namespace::Ownership::Of(request, request.mode());
   PICKET_TRY(CheckOwnership(spec.as));
   spec.replication = request.replication();
   spec.chunk_size = request.chunk_size();
@@ -352,6 +352,7 @@ Result<proto::SetAttributesResponse> FileService::SetAttributes(const proto::Set
   record::Inode& inode = entry->inode;
   SetOwnership(names_, request, &inode);
   if (request.has_mtime_ns()) inode.set_mtime_ns(request.mtime_ns());
+  if (request.has_atime_ns()) inode.set_atime_ns(request.atime_ns());
   PICKET_TRY(SetDefaults(request, at->path, &*entry));
   if (entry->is_file() && request.has_replication()) PICKET_TRY(SetGoal(request, &*entry, batch));
   names_.PutInode(batch, &*entry);

@@ -101,7 +101,7 @@ Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, R
   OpenFiles::CreateSpec file;
   file.parents = request.parents();
   if (request.has_parents_mode()) file.parents_mode &= request.parents_mode();
-  file.as = Namespace::Ownership{request.owner(), request.group(), request.permissions()};
+  file.as = Namespace::Ownership::Of(request, request.permissions());
   PICKET_TRY(CheckOwnership(file.as));
   file.replication = request.replication();
   file.chunk_size = request.chunk_size();

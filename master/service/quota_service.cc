@@ -9,7 +9,6 @@
 
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
-#include "master/namespace/quota/trash_census.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
@@ -17,7 +16,6 @@ namespace {
 
 constexpr size_t kStep = 64;    // entries looked at between two turns
 constexpr size_t kSmall = 100;  // what has no more in it is counted with the directory that it is in
-constexpr size_t kMaxTrashShares = 1000;  // in one answer
 constexpr Nanos kSettlePoll = 100ms;
 
 // How long a report waits for the usage to settle.
@@ -64,37 +62,10 @@ Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request
     if (settled || env_.Now() >= end) break;
     co_await env_.Sleep(kSettlePoll);
   }
-  if (listed && request.count_trash()) PICKET_CO_TRY(co_await AddTrash(directories, request.caller(), deadline, &*listed));
   if (listed) listed->set_revision(store_.revision());
   if (listed) listed->set_default_replication(default_replication_);
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return listed;
-}
-
-Task<Status> QuotaService::AddTrash(std::vector<InodeId> directories, proto::Caller caller, Mono deadline,
-                                    proto::QuotaResponse* response) const {
-  TrashCensus census(names_, directories);
-  for (const Mono end = SettleBy(env_.Now(), deadline); !census.done() && env_.Now() < end;) {
-    PICKET_CO_TRY(census.Step());
-    co_await env_.Sleep(Nanos(0));
-  }
-  size_t listed = 0;
-  for (size_t i = 0; proto::QuotaInfo& quota : *response->mutable_quotas()) {
-    quota.set_trash_incomplete(!census.done());
-    for (const TrashCensus::Share& share : census.SharesOf(directories[i++], !quota.has_max_bytes())) {
-      if (++listed > kMaxTrashShares) {
-        quota.set_trash_incomplete(true);
-        break;
-      }
-      proto::QuotaInfo::Trash* out = quota.add_trash();
-      out->set_user(share.user);
-      const bool known = share.deleted_from == quota.path() || share.user == caller.user();
-      if (known || VisiblePath(names_, caller, share.deleted_from) != kHiddenPath) out->set_deleted_from(share.deleted_from);
-      out->set_names(share.use.names);
-      out->set_bytes(share.use.bytes);
-    }
-  }
-  co_return Status();
 }
 
 Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request, bool* settled,

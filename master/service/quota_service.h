@@ -31,8 +31,6 @@ class QuotaService {
   // `directories` gets those of the listed quotas, in their order.
   Result<proto::QuotaResponse> List(const proto::QuotaRequest& request, bool* settled,
                                     std::vector<InodeId>* directories) const;
-  Task<Status> AddTrash(std::vector<InodeId> directories, proto::Caller caller, Mono deadline,
-                        proto::QuotaResponse* response) const;
   Task<Result<proto::QuotaResponse>> Set(proto::QuotaRequest request, Mono deadline);
   // The directory that is limited, if the caller may.
   Result<Entry> Directory(const proto::QuotaRequest& request) const;

@@ -47,6 +47,7 @@ class StreamService {
   Result<proto::StreamState> Look(const proto::FindStreamRequest& request);
   Task<Result<proto::StreamState>> Find(proto::FindStreamRequest request);
   Task<Result<proto::StreamState>> TakeOver(proto::TakeOverRequest request, Mono deadline);
+  Result<proto::StreamState> PublishLength(const proto::PublishLengthRequest& request, Batch* batch);
   Result<proto::CloseResponse> Close(const proto::CloseStreamRequest& request, Batch* batch);
   Task<Result<proto::RenewResponse>> Renew(proto::RenewHolderRequest request);
 

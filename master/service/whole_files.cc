@@ -71,7 +71,7 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
   PICKET_TRY(seals_.CheckPut(request.sealed(), *chunk));
 
   // Nothing can fail from here on.
-  Entry file = files_.NewFile(batch, plan->spec, InodeId(chunk->inode()));
+  Entry file = files_.NewFile(batch, *at->directory, plan->spec, InodeId(chunk->inode()));
   file.inode.set_generation(chunk->generation());
   file.inode.set_replication(chunk->replication());
   file.inode.set_chunk_size(chunk->chunk_size());
@@ -144,7 +144,7 @@ Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest&
   PICKET_TRY(shared_.Share(batch, *shareable, id));
 
   // Nothing can fail from here on.
-  Entry file = files_.NewFile(batch, plan->spec, id);
+  Entry file = files_.NewFile(batch, *at->directory, plan->spec, id);
   file.inode.set_generation(sessions_.NewGeneration(id).value);
   file.inode.set_replication(last.replication());
   file.inode.set_chunk_size(last.chunk_size());

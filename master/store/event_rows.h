@@ -24,6 +24,7 @@ inline constexpr uint32_t kEventMtime = 16;
 inline constexpr uint32_t kEventReplication = 32;
 inline constexpr uint32_t kEventXattrSet = 64;
 inline constexpr uint32_t kEventXattrRemoved = 128;
+inline constexpr uint32_t kEventAcl = 256;
 
 // Everything but the path. It does not own its text.
 struct NamespaceEvent {
@@ -39,7 +40,7 @@ struct NamespaceEvent {
   int64_t mtime_ns = 0;
   std::string_view owner;
   std::string_view group;
-  std::string_view detail;  // the new path of a rename, or the name of an extended attribute
+  std::string_view detail;  // the new path of a rename, the name of an extended attribute, or a proto::Acl
 };
 
 class EventNotes {

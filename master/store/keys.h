@@ -39,6 +39,8 @@ inline constexpr std::string_view kLockDelays = "w";   // inode → LockDelay
 inline constexpr std::string_view kXattrs = "x";       // inode → Xattrs
 inline constexpr std::string_view kSnapshots = "y";    // revision that it shows → Snapshot
 inline constexpr std::string_view kSecurity = "z";     // see master/security/principals.cc
+inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty
+inline constexpr std::string_view kQuotaTrash = "T";   // quota, trashed_at_ns, inode → empty
 
 // In the table of counters: an operator adopted, and the next activation has this number.
 inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";
@@ -47,8 +49,12 @@ inline constexpr std::string_view kAdoptedTimeline = "adopted_timeline";
 inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
 // In the same: an operator has entered safe mode, and not left it.
 inline constexpr std::string_view kManualSafeMode = "safe_mode";
+// In the same: 1 if new_file_group is `directory`.
+inline constexpr std::string_view kNewFileGroup = "new_file_group";
 // In the same: the revision of the newest removal of a snapshot whose images have not all been looked at since.
 inline constexpr std::string_view kSnapshotSweep = "snapshot_sweep";
+// In the same: SnapshottableMarks.
+inline constexpr std::string_view kSnapshottable = "snapshottable";
 // In the same, followed by directories: what only snapshots retain there, as the `names` and `bytes` of a Quota.
 inline constexpr std::string_view kRetained = "retained/";
 

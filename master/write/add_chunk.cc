@@ -104,7 +104,8 @@ std::optional<Error> AddChunk::Full(const Entry& file) const {
 
 bool AddChunk::IsFreeingSpace() const {
   constexpr size_t kGarbageExamined = 256;
-  for (const std::string& queue : {std::string(keys::kPurge), keys::Counter(keys::kSnapshotSweep)}) {
+  for (const std::string& queue :
+       {std::string(keys::kGrace), std::string(keys::kPurge), keys::Counter(keys::kSnapshotSweep)}) {
     if (const auto rows = store_.Scan(queue, "", 1); !rows || !rows->empty()) return true;
   }
   const auto garbage = chunks_.Garbage(ChunkId(), kGarbageExamined);
@@ -120,6 +121,7 @@ Status AddChunk::CheckNotFull(const Entry& file) {
   constexpr Nanos kRemembered = 10s;  // longer than a writer keeps asking
   std::optional<Error> full = Full(file);
   if (!full) return {};
+  options_.on_full();
   const Mono now = env_.Now();
   std::erase_if(full_since_, [&](const auto& entry) { return now - entry.second > kRemembered; });
   Mono& since = full_since_.try_emplace(file.id, now).first->second;

@@ -45,6 +45,7 @@ class AddChunk {
   struct Options {
     uint32_t min_write_replicas = 2;
     Nanos order_timeout = 5s;
+    std::function<void()> on_full = [] {};  // a chunk was refused because the cluster is full
   };
   AddChunk(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions, ChunkTable& chunks,
            ServerTable& servers, LocationMap& locations, Orders& orders, LeaseGiver& giver, Granter& granter,

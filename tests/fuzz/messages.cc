@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "proto/acl.pb.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
 #include "proto/data.pb.h"

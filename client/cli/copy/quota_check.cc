@@ -49,25 +49,16 @@ bool FitsQuota(const client::Quota& quota, ReplicaBytes more) {
   return more <= 0 || quota.bytes + more <= quota.max_bytes.value_or(UINT64_MAX);
 }
 
-std::unexpected<client::Error> QuotaExceeded(client::Client& client, const client::Quota& quota, ReplicaBytes more) {
-  std::string trash;
-  for (const client::Quota& counted : client.QuotasWithTrash(quota.path).value_or(std::vector<client::Quota>())) {
-    if (counted.path != quota.path || counted.trash.empty() || counted.trash[0].bytes == 0) continue;
-    trash = fmt::format("; the trash of user '{}' holds {}", counted.trash[0].user,
-                        FormatSizeRounded(counted.trash[0].bytes));
-  }
-  const std::string path = ShellQuoted(quota.path);
+std::unexpected<client::Error> QuotaExceeded(const client::Quota& quota, ReplicaBytes more) {
   return std::unexpected(client::Error{
       .kind = client::ErrorKind::kNoSpace,
       .code = "QUOTA_EXCEEDED",
       .message = fmt::format("the quota of '{}' does not allow it: {} of {} are in use and this needs {}, all replicas "
-                             "counted{}; nothing was written",
+                             "counted; nothing was written",
                              quota.path, FormatSizeRounded(quota.bytes), FormatSizeRounded(quota.max_bytes.value_or(0)),
-                             FormatSizeRounded(static_cast<uint64_t>(std::min<ReplicaBytes>(more, UINT64_MAX))), trash),
-      .next_step = (trash.empty() ? "" : fmt::format("see how to empty it (picket quota ls {}), ", path)) +
-                   "delete files there permanently (the trash and snapshots count), or have the quota raised: picket "
-                   "quota set " +
-                   path});
+                             FormatSizeRounded(static_cast<uint64_t>(std::min<ReplicaBytes>(more, UINT64_MAX)))),
+      .next_step = fmt::format("delete files{} there, or have the quota raised: picket quota set {}",
+                               quota.in_snapshots.bytes > 0 ? " or snapshots" : "", ShellQuoted(quota.path))});
 }
 
 }  // namespace
@@ -106,7 +97,7 @@ client::Result<> CheckQuotaForCopy(client::Client& client, const Destination& de
   }});
   count();
   for (size_t q = 0; q < quotas.size(); ++q) {
-    if (!FitsQuota(quotas[q], more[q])) return QuotaExceeded(client, quotas[q], more[q]);
+    if (!FitsQuota(quotas[q], more[q])) return QuotaExceeded(quotas[q], more[q]);
   }
   return {};
 }
@@ -123,7 +114,7 @@ client::Result<> CheckQuotaForWrite(client::Client& client, const std::string& p
   if (file && offset && *offset < file->length) bytes -= std::min({bytes, file->length - *offset, file->stored_bytes});
   const ReplicaBytes more = ReplicaBytes{bytes} * replication;
   for (const client::Quota& quota : quotas) {
-    if (IsWithin(path, quota.path) && !FitsQuota(quota, more)) return QuotaExceeded(client, quota, more);
+    if (IsWithin(path, quota.path) && !FitsQuota(quota, more)) return QuotaExceeded(quota, more);
   }
   return {};
 }

@@ -23,34 +23,10 @@ std::string Number(std::optional<uint64_t> value, bool bytes) {
   return bytes ? HumanBytes(*value) : fmt::format("{}", *value);
 }
 
-void ShowTrash(Context& context, const Quota& quota) {
-  for (const Quota::Trash& trash : quota.trash) {
-    const std::string user = ShellQuoted(trash.user);
-    const std::string command = trash.deleted_from.empty()
-                                    ? "find it with: picket trash ls --user " + user
-                                    : fmt::format("free it with: picket trash empty --user {} {}", user,
-                                                  ShellQuoted(trash.deleted_from));
-    // Not on standard output, where scripts expect only the table.
-    context.Warn(quota.path, fmt::format("the trash of user '{}' holds {} in {} name{}; that user or a superuser can {}",
-                                         trash.user, HumanBytes(trash.bytes), trash.names, trash.names == 1 ? "" : "s", command));
-  }
-  if (quota.trash_incomplete) context.Warn(quota.path, "the trash is too large to count completely, and may hold more");
-}
-
-Json FactsWithTrash(const Quota& quota) {
-  Json facts = FactsOf(quota);
-  for (const Quota::Trash& trash : quota.trash) {
-    facts["trash"].push_back(
-        {{"user", trash.user}, {"deleted_from", trash.deleted_from}, {"names", trash.names}, {"bytes", trash.bytes}});
-  }
-  if (quota.trash_incomplete) facts["trash_incomplete"] = true;
-  return facts;
-}
-
 void Show(Context& context, const std::vector<Quota>& quotas) {
   if (context.options.json) {
     Json entries = Json::array();
-    for (const Quota& quota : quotas) entries.push_back(FactsWithTrash(quota));
+    for (const Quota& quota : quotas) entries.push_back(FactsOf(quota));
     return context.out.PrintJson({{"quotas", std::move(entries)}});
   }
   if (quotas.empty()) return context.out.Print("No quota.\n");
@@ -61,7 +37,6 @@ void Show(Context& context, const std::vector<Quota>& quotas) {
                Number(quota.max_bytes, true), context.out.Name(quota.path)});
   }
   context.out.Write(table.Render());
-  for (const Quota& quota : quotas) ShowTrash(context, quota);
 }
 
 // False: a mistake, which has been reported.
@@ -114,7 +89,7 @@ int RunQuota(Context& context, const std::vector<std::string>& args) {
   bool reached = false;
   for (const std::string& path : PathsOf(context, *client, words)) {
     if (verb == "ls") {
-      auto quotas = client->QuotasWithTrash(path);
+      auto quotas = client->Quotas(path);
       if (!quotas) {
         context.Fail(path, quotas.error());
         continue;

@@ -161,7 +161,8 @@ Json FactsOf(const client::LeaseInfo& lease) {
   Json holders = Json::array();
   for (const client::LeaseHolder& holder : lease.holders) {
     holders.push_back(
-        {{"client", holder.client}, {"writer_id", holder.writer_id}, {"renewed_ms_ago", holder.renewed_ms_ago}});
+        {{"client", holder.client}, {"writer_id", holder.writer_id}, {"renewed_ms_ago", holder.renewed_ms_ago},
+         {"user", holder.user}, {"host", holder.host}});
   }
   Json open_chunks = Json::array();
   for (const uint64_t chunk : lease.open_chunks) open_chunks.push_back(HexId(chunk));

@@ -14,6 +14,8 @@
 
 namespace picket::gateway {
 
+class BlockWriter;
+
 struct Counters {
   struct Requests {
     uint64_t total = 0;
@@ -70,7 +72,8 @@ struct Context {
   Users users{env, options};
   Roster roster{env, options};
   Counters counters;
-  std::map<ClientId, Mono> renewed;  // when renewLease was last passed on, by holder
+  std::map<ClientId, Mono> renewed;                                 // when renewLease was last passed on, by holder
+  std::map<std::string, std::weak_ptr<BlockWriter>> block_writers;  // of the blocks that are being received
   // Relayed reads, by client and block, that the client has not confirmed. It may have found a bad checksum.
   std::set<uint64_t> unconfirmed;
   bool verifying = false;  // replicas that a client has reported

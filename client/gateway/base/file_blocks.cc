@@ -6,6 +6,7 @@
 
 #include "client/core/read/chunk_reader.h"
 #include "client/gateway/base/java_exception.h"
+#include "client/gateway/base/operations.h"
 
 namespace picket::gateway {
 namespace {
@@ -24,7 +25,8 @@ uint64_t TakeChunks(proto::GetFileResponse* page, FileBlocks* blocks) {
 }  // namespace
 
 uint64_t FileBlocks::LengthOf(uint64_t index) const {
-  return std::min(status.chunk_size(), status.length() - std::min(status.length(), OffsetOf(index)));
+  const uint64_t length = ShownLength(status);
+  return std::min(status.chunk_size(), length - std::min(length, OffsetOf(index)));
 }
 
 const proto::ChunkLocation* FileBlocks::ChunkAt(uint64_t index) const {
@@ -54,7 +56,8 @@ Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint6
     }
     // If it was sealed after the status was read, its length must still be asked for.
     const proto::ChunkLocation* chunk = blocks->ChunkAt(last);
-    blocks->last_open = chunk != nullptr && (!chunk->sealed() || chunk->length() > blocks->LengthOf(last));
+    blocks->last_open =
+        chunk != nullptr && (!chunk->sealed() || blocks->OffsetOf(last) + chunk->length() > status.length());
     if (blocks->last_open) blocks->count = last + 1;
   }
 

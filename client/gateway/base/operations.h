@@ -17,6 +17,9 @@ inline constexpr uint32_t kFileBufferBytes = 4096;
 
 // Names, times and modes as HDFS clients expect them.
 std::string ShownName(const std::string& owner_or_group);
+inline uint64_t ShownLength(const proto::FileStatus& status) {
+  return std::max(status.length(), status.published_length());
+}
 inline uint64_t MillisOf(const proto::FileStatus& status) {
   return static_cast<uint64_t>(status.mtime_ns() / 1'000'000);
 }
@@ -62,10 +65,6 @@ Task<Status> SetQuota(Actor& actor, int64_t names, int64_t bytes);
 Task<Status> GetXattrs(Actor& actor, std::vector<std::string> names, proto::XattrResponse* found);
 Task<Status> SetXattr(Actor& actor, std::string name, std::string value, bool may_create, bool may_replace);
 Task<Status> RemoveXattr(Actor& actor, std::string name);
-
-// Returns the snapshot's path. An empty name is made from the time.
-Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name);
-Task<Status> DeleteSnapshot(Actor& actor, std::string name);
 
 struct Capacity {
   uint64_t total = 0;

@@ -1,4 +1,4 @@
-// The operations of operations.h on attributes, quotas and snapshots.
+// The operations of operations.h on attributes and quotas.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -30,16 +30,6 @@ Task<Status> ChangeXattr(Actor& actor, proto::XattrRequest::Action action, std::
   request.mutable_xattr()->set_value(std::move(value));
   *request.mutable_conditions() = actor.conditions;
   co_return co_await AsStatus(actor.fs.Xattr(request));
-}
-
-Task<Status> ChangeSnapshot(Actor& actor, proto::SnapshotRequest::Action action, std::string name,
-                            proto::SnapshotResponse* response) {
-  PICKET_CO_TRY(CheckText("the snapshot name", name));
-  proto::SnapshotRequest request;
-  request.set_action(action);
-  request.set_path(actor.path);
-  request.set_name(std::move(name));
-  co_return co_await AsStatus(actor.fs.Snapshot(request), response);
 }
 
 }  // namespace
@@ -155,16 +145,6 @@ Task<Status> RemoveXattr(Actor& actor, std::string name) {
   proto::FileStatus status;
   PICKET_CO_TRY(co_await Stat(actor, &status));
   co_return Fail(XattrError(actor, "has no", name));
-}
-
-Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name) {
-  proto::SnapshotResponse response;
-  PICKET_CO_TRY(co_await ChangeSnapshot(actor, proto::SnapshotRequest::CREATE, std::move(name), &response));
-  co_return response.snapshots().empty() ? std::string() : response.snapshots(0).content();
-}
-
-Task<Status> DeleteSnapshot(Actor& actor, std::string name) {
-  return ChangeSnapshot(actor, proto::SnapshotRequest::REMOVE, std::move(name), nullptr);
 }
 
 }  // namespace picket::gateway

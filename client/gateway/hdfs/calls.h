@@ -34,6 +34,7 @@ void AddNamespaceCalls(Calls* calls);  // calls_namespace.cc
 void AddReadCalls(Calls* calls);       // calls_read.cc
 void AddWriteCalls(Calls* calls);      // calls_write.cc
 void AddClusterCalls(Calls* calls);    // calls_cluster.cc
+void AddSnapshotCalls(Calls* calls);   // calls_snapshots.cc
 void AddInotifyCalls(Calls* calls);    // calls_inotify.cc
 
 // The feature that a method of Hadoop's belongs to, if the gateway refuses it; "" for any other name.

@@ -77,6 +77,7 @@ Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hado
   const CreateFileOptions options{.overwrite = (request.flags() & kOverwriteFlag) != 0,
                                   .parents = request.parents(),
                                   .mode = ModeOf(request.permission()),
+                                  .umasked_bits = ModeOf(request.unmasked()) & ~ModeOf(request.permission()),
                                   .replication = request.replication(),
                                   .chunk_size = ChunkSizeFor(request.block_size())};
   const auto created = co_await actor.fs.CreateFor(HolderOf(actor.user(), request.client()), actor.path, options);

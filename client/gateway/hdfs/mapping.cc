@@ -73,7 +73,7 @@ void Describe(const proto::FileStatus& status, hadoop::FileStatus* out) {
   const bool file = status.type() == proto::REGULAR;
   out->set_type(file ? 2 : 1);
   out->mutable_name();
-  out->set_length(file ? status.length() : 0);
+  out->set_length(file ? ShownLength(status) : 0);
   out->mutable_permission()->set_value(PermissionOf(status));
   out->set_owner(ShownName(status.owner()));
   out->set_group(ShownName(status.group()));

@@ -34,6 +34,7 @@ const Calls& AllCalls() {
     AddReadCalls(&calls);
     AddWriteCalls(&calls);
     AddClusterCalls(&calls);
+    AddSnapshotCalls(&calls);
     AddInotifyCalls(&calls);
     return calls;
   }();
@@ -82,6 +83,7 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
   if (!caller) co_return Fail(std::move(caller).error());
   if (call.mutates && !frame.header.client_id().empty())
     caller->mutation = MutationOf(frame.header, caller->user, frame.body);
+  caller->origin = connection.stream->peer_host();
   Actor actor(context, std::move(*caller));
   actor.client_ip = connection.stream->peer_host();
   const std::unique_ptr<Message> response(call.response->New());

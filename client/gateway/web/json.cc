@@ -28,7 +28,7 @@ std::string StatusJson(const proto::FileStatus& status, std::string_view path_su
                      R"("modificationTime":{},"owner":{},"pathSuffix":{},"permission":"{:o}","replication":{},)"
                      R"("resourceVersion":"{}","storagePolicy":0,"type":"{}"}})",
                      file ? mtime : 0, file ? status.chunk_size() : 0, file ? 0 : -1, status.inode(),
-                     JsonString(ShownName(status.group())), file ? status.length() : 0, mtime,
+                     JsonString(ShownName(status.group())), file ? ShownLength(status) : 0, mtime,
                      JsonString(ShownName(status.owner())), JsonString(path_suffix), PermissionOf(status),
                      file ? status.replication() : 0, status.mod_revision(), file ? "FILE" : "DIRECTORY");
 }

@@ -106,23 +106,6 @@ Task<Status> SetReplicationOp(WebCall& call) {
   co_return AnswerBoolean(call, co_await SetReplication(call.actor, static_cast<uint64_t>(replication)));
 }
 
-Task<Status> CreateSnapshotOp(WebCall& call) {
-  const auto path = co_await CreateSnapshot(call.actor, call.url.Text("snapshotname"));
-  co_return path ? call.Json(fmt::format(R"({{"Path":{}}})", JsonString(*path))) : Fail(path.error());
-}
-
-Task<Status> DeleteSnapshotOp(WebCall& call) {
-  const std::string name = call.url.Required("snapshotname");
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await DeleteSnapshot(call.actor, name));
-}
-
-// Every directory allows snapshots.
-Task<Status> AllowSnapshotOp(WebCall& call) {
-  proto::FileStatus status;
-  co_return call.Done(co_await Stat(call.actor, &status));
-}
-
 // Hadoop's own trash is a directory into which the client renames; Picket's takes no renames.
 template <bool kTrash>
 Task<Status> HomeOp(WebCall& call) {
@@ -199,9 +182,6 @@ void AddNamespaceOperations(WebOperations* operations) {
       {"truncate", {"POST", TruncateOp}},
       {"concat", {"POST", ConcatOp}},
       {"setreplication", {"PUT", SetReplicationOp}},
-      {"createsnapshot", {"PUT", CreateSnapshotOp, kRefused}},
-      {"deletesnapshot", {"DELETE", DeleteSnapshotOp, kRefused}},
-      {"allowsnapshot", {"PUT", AllowSnapshotOp}},
       {"gethomedirectory", {"GET", HomeOp<false>, kRefused}},
       {"gettrashroot", {"GET", HomeOp<true>, kRefused}},
       {"gettrashroots", {"GET", TrashRootsOp, kRefused}},

@@ -16,6 +16,7 @@ const WebOperations& AllWebOperations() {
     AddNamespaceOperations(&operations);
     AddAttributeOperations(&operations);
     AddContentOperations(&operations);
+    AddSnapshotOperations(&operations);
     AddWatchOperations(&operations);
     return operations;
   }();

@@ -48,6 +48,7 @@ using WebOperations = std::map<std::string_view, WebOperation, std::less<>>;  //
 void AddNamespaceOperations(WebOperations* operations);  // ops_namespace.cc
 void AddAttributeOperations(WebOperations* operations);  // ops_attributes.cc
 void AddContentOperations(WebOperations* operations);    // ops_content.cc
+void AddSnapshotOperations(WebOperations* operations);   // ops_snapshots.cc
 void AddWatchOperations(WebOperations* operations);      // ops_watch.cc
 
 // The name in the client's certificate on a secure cluster, otherwise the one in the URL.

@@ -94,6 +94,8 @@ struct LeaseHolder {
   std::string client;               // id, 16 hex digits
   std::string writer_id;            // of the logical writer, if it said one
   int64_t renewed_ms_ago = 0;
+  std::string user = {};            // who opened the file, and from which address; "" if the master does not say
+  std::string host = {};
 };
 // What a replica's server said in a lease recovery.
 struct RecoveryAnswer {

@@ -17,15 +17,14 @@ struct Quota {
   uint64_t names = 0;
   uint64_t bytes = 0;
   uint32_t default_replication = 0;   // the cluster's, from Client::Quotas; 0 if the master does not report it
-  // The part of the usage that is in one user's trash.
-  struct Trash {
-    std::string user;
-    std::string deleted_from;  // the path that the directory had then
+  struct Amount {
     uint64_t names = 0;
     uint64_t bytes = 0;
   };
-  std::vector<Trash> trash = {};  // from Client::QuotasWithTrash; the largest first
-  bool trash_incomplete = false;  // the master could not count all of the trash
+  // Masters before release 0.3.0 report none of these.
+  Amount in_snapshots = {};   // the part of the usage that only snapshots hold
+  Amount in_overwrites = {};  // unfinished overwrites, which join the usage when they close
+  Amount in_trash = {};       // not part of the usage: it is deleted when the quota needs the room
 };
 // A limit that is not named stays as it is.
 struct QuotaChange {

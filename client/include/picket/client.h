@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "picket/acl.h"
 #include "picket/admin.h"
 #include "picket/inspect.h"
 #include "picket/attributes.h"
@@ -75,7 +76,12 @@ struct FileStatus {
   std::string trashed_from;        // the path it had
   int64_t trashed_at_ns = 0;
   int64_t trash_expires_ns = 0;    // then it goes for good
+  bool has_acl = false;            // it has a default ACL, or a mask, which the group bits of `mode` then show
 };
+
+// Add this to the mode of a new file or directory to have it treated as by open(2): the process's umask applies, unless
+// the directory has a default ACL. The modes that are used when none is given include it.
+inline constexpr uint32_t kApplyUmask = 1U << 31;
 
 // A change is made only if they hold; else kConflict, with the present value in Error::mark.
 struct Conditions {
@@ -97,7 +103,7 @@ struct CreateOptions {
   uint32_t soft_limit_ms = 0;      // not renewed for so long, others may claim the file; 0: the cluster's
   uint32_t hard_limit_ms = 0;      // not renewed for so long, the master closes it; 0: the cluster's
   uint64_t expected_bytes = 0;     // the file's size, if known: kNoSpace at once if that exceeds a quota
-  // With overwrite: the file keeps the owner, group and extended attributes of the one that it replaces, and its
+  // With overwrite: the file keeps the owner, group, ACL and extended attributes of the one that it replaces, and its
   // replication factor unless one is given. It gets only those bits of `mode` that it had. Masters of release 0.2.0 and
   // older ignore this.
   bool keep_attributes = false;
@@ -334,7 +340,7 @@ class Client {
 
   // Of everything at and below a path, in the order of paths, the oldest first.
   virtual Result<std::vector<Snapshot>> Snapshots(std::string_view path) = 0;
-  // Whoever is writing below the path is fenced first. An empty name: one made from the time.
+  // It holds all that writers have flushed, and they continue. An empty name: one made from the time.
   virtual Result<Snapshot> TakeSnapshot(std::string_view path, std::string_view name = {}) = 0;
   virtual Result<> RemoveSnapshot(std::string_view path, std::string_view name) = 0;
 
@@ -439,8 +445,25 @@ class Client {
   static constexpr uint32_t kMayRead = 4, kMayWrite = 2, kMayExecute = 1;
   virtual Result<> Access(std::string_view path, uint32_t rights);
 
-  // As Quotas, and fills Quota::trash, which takes the master up to 2 s. Masters before release 0.3.0 leave it empty.
-  virtual Result<std::vector<Quota>> QuotasWithTrash(std::string_view path) { return Quotas(path); }
+  // These three are kUnsupported with a master before release 0.3.0.
+  // All entries, including those that the mode holds, in the order of getfacl.
+  virtual Result<std::vector<AclEntry>> GetAcl(std::string_view /*path*/) { return std::unexpected(internal::NoAcls()); }
+  // For the owner and superusers. A mask that is not given is computed anew.
+  virtual Result<FileStatus> ChangeAcl(std::string_view /*path*/, AclChange, const std::vector<AclEntry>& = {},
+                                       const Conditions& = {}) {
+    return std::unexpected(internal::NoAcls());
+  }
+  // Returns the cluster's setting, after changing it if a value is given (superusers only).
+  virtual Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> = {}) { return std::unexpected(internal::NoAcls()); }
+
+  // These three answer kUnsupported if the master is older than release 0.3.0.
+  virtual Result<> RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name);
+  // Whether Hadoop's tools see the directory as snapshottable while it has no snapshots. TakeSnapshot does not need it.
+  virtual Result<> MarkSnapshottable(std::string_view path, bool marked);
+  // One page of the changes at and below `path` between two snapshots; an empty name means the present state. A created
+  // or deleted directory is one change. `cursor` is empty at first, and then that of the previous page.
+  virtual Result<SnapshotDiffPage> SnapshotDiff(std::string_view path, std::string_view from, std::string_view to,
+                                                std::string_view cursor);
 };
 
 // The library's version, such as "0.2.0".

@@ -13,7 +13,7 @@ enum class WatchKind : uint8_t {
   kCreate,      // a name appeared; a directory may already have entries
   kClose,       // a file's writer ended, or files were concatenated to it
   kTruncate,    // a file was cut
-  kAttributes,  // mode, owner, time, replication factor, a directory's defaults or an extended attribute was set
+  kAttributes,  // mode, ACL, owner, time, replication factor, a directory's defaults or an extended attribute was set
   kRename,      // from `path` to `to`, with everything in it
   kDelete,      // a name disappeared, with everything in it; also by a move to the trash
 };

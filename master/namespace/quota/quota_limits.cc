@@ -8,7 +8,6 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
-#include "master/namespace/quota/trash_census.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -63,25 +62,6 @@ Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::stri
       .WithNextStep(fmt::format("{}, or have the quota raised: picket quota set {}", remedy, ShellWord(name)));
 }
 
-void QuotaLimits::ExplainTrash(InodeId quota, bool names, std::string* cause, std::string* remedy) const {
-  TrashCensus census(names_, {quota});
-  const auto path = names_.PathOf(quota);
-  if (!path || !*path || !census.Step()) return;
-  const std::string directory = (*path)->ToString();
-  const auto shares = census.SharesOf(quota, names);
-  const bool found = !shares.empty() && (names || shares[0].use.bytes > 0);
-  if (found) {
-    *cause += fmt::format("; the trash of user {} holds {}{}", Quoted(shares[0].user), census.done() ? "" : "at least ",
-                          names ? std::to_string(shares[0].use.names) : FormatSizeRounded(shares[0].use.bytes));
-  }
-  if (found && shares.size() == 1 && census.done() && shares[0].deleted_from == directory) {
-    *remedy = fmt::format("have that user or a superuser empty it (picket trash empty --user {} {}), {}",
-                          ShellWord(shares[0].user), ShellWord(directory), *remedy);
-  } else if (found || !census.done()) {
-    *remedy = fmt::format("see what each user's trash holds (picket quota ls {}), {}", ShellWord(directory), *remedy);
-  }
-}
-
 Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const {
   const QuotaUse& use = limit.usage.use;
   const QuotaUse& retained = limit.usage.snapshots;
@@ -97,7 +77,6 @@ Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes)
   if (limit.usage.shrinking) {
     return Postponed(limit, cause, "try again when deleted files and removed snapshots have been reclaimed");
   }
-  ExplainTrash(limit.directory, names, &cause, &remedy);
   return Refusal(limit, cause, remedy).WithDetail(names ? ErrorDetail::kNameQuota : ErrorDetail::kNone);
 }
 

@@ -75,8 +75,6 @@ class QuotaLimits {
     return quotas_.AdmittedOf(file.id, file.inode).Contains(index);
   }
   Error Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const;
-  // Names the user whose trash holds most of the usage, if that can be found quickly.
-  void ExplainTrash(InodeId quota, bool names, std::string* cause, std::string* remedy) const;
   // Open files hold the room. Pending overwrites whose writers are gone are made to give it up.
   Error HeldByWriters(const Limit& limit, std::string_view cause) const;
   // A refusal that the client retries.

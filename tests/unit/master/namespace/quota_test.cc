@@ -3,7 +3,6 @@
 
 #include "common/base/rng.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/quota/trash_census.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -24,10 +23,9 @@ class QuotaTest : public MetadataTest {
     r.set_clear_bytes(!bytes);
     return Call<proto::QuotaResponse>(proto::QUOTA, r);
   }
-  proto::QuotaInfo Use(const std::string& path, bool count_trash = false) {
+  proto::QuotaInfo Use(const std::string& path) {
     proto::QuotaRequest r;
     r.set_path(path);
-    r.set_count_trash(count_trash);
     auto listed = Call<proto::QuotaResponse>(proto::QUOTA, r);
     EXPECT_TRUE(listed) << listed.error().ToString();
     for (const auto& quota : listed->quotas()) {
@@ -51,28 +49,6 @@ class QuotaTest : public MetadataTest {
     return CodeOf(Call<proto::SetAttributesResponse>(proto::SET_ATTRIBUTES, r));
   }
 };
-
-TEST_F(QuotaTest, TheTrashIsCountedBeyondOneStep) {
-  constexpr size_t kMany = TrashCensus::kRowsPerStep + 1;
-  for (size_t i = 0; i < kMany; ++i) Mkdir("/q/d/" + std::to_string(i));
-  Write("/q/f", 100);
-  Write("/elsewhere", 7);
-  ASSERT_TRUE(Limit("/q", 1, std::nullopt));
-  const auto refusal = [&] { return Mkdir("/q/e").error().ToString(); };
-  ASSERT_TRUE(Delete("/elsewhere"));
-  ASSERT_TRUE(Delete("/q/f"));
-  EXPECT_TRUE(refusal().contains("the trash of user 'ann' holds 1;")) << refusal();
-  EXPECT_TRUE(refusal().contains("picket trash empty --user ann /q")) << refusal();
-  ASSERT_TRUE(Delete("/q/d", true));
-  EXPECT_TRUE(refusal().contains("holds at least") && refusal().contains("picket quota ls /q")) << refusal();
-  ASSERT_TRUE(Rename("/q", "/r"));
-  const proto::QuotaInfo use = Use("/r", true);
-  ASSERT_EQ(use.trash_size(), 1);
-  EXPECT_FALSE(use.trash_incomplete());
-  EXPECT_EQ(use.trash(0).deleted_from(), "/q");
-  EXPECT_EQ(use.trash(0).names(), kMany + 2);
-  EXPECT_EQ(use.trash(0).bytes(), 300u);
-}
 
 TEST_F(QuotaTest, NamesAreLimited) {
   Mkdir("/q/d");
