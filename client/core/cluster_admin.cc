@@ -49,6 +49,12 @@ Task<Result<proto::SafeModeResponse>> ClusterAdmin::SafeMode(const proto::SafeMo
                                                 request);
 }
 
+Task<Result<proto::SafeModeResponse>> ClusterAdmin::SetSafeMode(proto::SafeModeRequest::Action action) {
+  proto::SafeModeRequest request;
+  request.set_action(action);
+  return SafeMode(request);
+}
+
 Task<Result<proto::ServerAdminResponse>> ClusterAdmin::ServerAdmin(const proto::ServerAdminRequest& request) {
   return fs_->ChangeIf<proto::ServerAdminResponse>(request.action() != proto::ServerAdminRequest::SHOW,
                                                    proto::SERVER_ADMIN, request);
@@ -79,6 +85,13 @@ Task<Result<proto::FsckResponse>> ClusterAdmin::Fsck(proto::FsckRequest request)
   if (!request.has_give_up()) return fs_->Ask<proto::FsckResponse>(proto::FSCK, request);
   request.mutable_give_up()->set_user(fs_->call().user);
   return fs_->Change<proto::FsckResponse>(proto::FSCK, std::move(request));
+}
+
+Task<Result<proto::FsckResponse>> ClusterAdmin::FsckPage(std::string path, std::string cursor) {
+  proto::FsckRequest request;
+  request.set_path(std::move(path));
+  request.set_cursor(std::move(cursor));
+  return Fsck(std::move(request));
 }
 
 Task<Result<proto::ExplainResponse>> ClusterAdmin::Explain(std::string subject) {

@@ -3,6 +3,23 @@
 
 namespace picket {
 
+Task<Result<proto::FileStatus>> FileSystem::SetTimes(std::string path, std::optional<int64_t> mtime_ns,
+                                                     std::optional<int64_t> atime_ns, proto::Conditions conditions) {
+  proto::SetAttributesRequest request;
+  request.set_path(std::move(path));
+  if (mtime_ns) request.set_mtime_ns(*mtime_ns);
+  if (atime_ns) request.set_atime_ns(*atime_ns);
+  return SetAttributes(std::move(request), std::move(conditions));
+}
+
+Task<Result<proto::FileStatus>> FileSystem::SetReplication(std::string path, uint32_t replication,
+                                                           proto::Conditions conditions) {
+  proto::SetAttributesRequest request;
+  request.set_path(std::move(path));
+  request.set_replication(replication);
+  return SetAttributes(std::move(request), std::move(conditions));
+}
+
 Task<Result<proto::QuotaResponse>> FileSystem::ListQuotas(std::string path) {
   proto::QuotaRequest request;
   request.set_path(std::move(path));

@@ -46,6 +46,9 @@ void Bind(Config* config, Settings* s) {
   config->List("allowed_hosts", &o.allowed_hosts,
                "Further names that HTTP requests may have in their Host header, such as a load balancer's.\n"
                "IP addresses, localhost, this machine's name and `advertise` are always accepted.");
+  config->Bool("behind_tls_proxy", &o.behind_tls_proxy,
+               "Whether all HTTP clients come through a proxy that ends TLS, so that redirects must use https.\n"
+               "Not needed if the proxy sends X-Forwarded-Proto or Forwarded.");
   config->Text("credentials", &o.credentials,
                "A credentials directory of the role host, which a secure cluster requires. The gateway renews it.\n"
                "WebHDFS and /metrics then need TLS and a client certificate.");

@@ -3,9 +3,11 @@
 
 #include <utility>
 
+#include "common/base/inode_path.h"
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
 #include "master/namespace/namespace.h"
+#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -26,13 +28,31 @@ Status LoadEntry(MetaStore& store, InodeId id, std::optional<Entry>* entry) {
   return {};
 }
 
+// IDs are easy to guess, and answers contain names. So the caller must be able to find the path by listing (I268).
+Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, const InodePath& given) {
+  const auto found = names.PathOf(InodeId(given.inode));
+  if (!found) return Fail(found.error());
+  const std::optional<Path>& path = *found;
+  if (!path || path->IsWithin(Path().Child(kTrashName))) {
+    return Fail(Code::kNotFound, fmt::format("no file or directory has the ID {}", given.inode));
+  }
+  if (caller != nullptr && !IsVisible(names, *caller, *path) && !PICKET_MUTANT(inode_path_visible)) {
+    return Fail(Error(Code::kPermissionDenied, fmt::format("user {} may not list a directory above the file with ID {}",
+                                                           Quoted(caller->user()), given.inode))
+                    .WithNextStep("use the file's path"));
+  }
+  return Path::Parse(path->ToString().append(given.below));
+}
+
 }  // namespace
 
 Status Resolved::CheckExists() const { return id ? Status() : Fail(Unreachable(path, blocked)); }
 
 Status Resolved::CheckParent() const {
   if (has_parent()) return {};
-  if (depth + 1 < path.names().size()) return Fail(Unreachable(path.Parent(), blocked));
+  if (depth + 1 < path.names().size()) {
+    return Fail(Unreachable(path.Parent(), blocked).WithDetail(blocked ? ErrorDetail::kNone : ErrorDetail::kNoParent));
+  }
   return Fail(Code::kNotDirectory, fmt::format("{} is a file", path.Parent().Quoted()));
 }
 
@@ -43,7 +63,8 @@ Result<Entry> TargetOf(Result<Resolved> at) {
 }
 
 Result<Resolved> Namespace::Resolve(const proto::Caller* caller, std::string_view path, Purpose purpose) const {
-  auto parsed = Path::Parse(path);
+  const auto by_inode = ParseInodePath(path);
+  auto parsed = by_inode ? PresentPath(*this, caller, *by_inode) : Path::Parse(path);
   if (!parsed) return Fail(parsed.error());
   return Resolve(caller, kRootInode, std::move(*parsed), purpose);
 }

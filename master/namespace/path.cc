@@ -32,12 +32,12 @@ std::string Quoted(std::string_view text) {
 }
 
 Status CheckName(std::string_view name) {
-  const auto refuse = [&](std::string_view why) {
-    return Fail(Code::kInvalidArgument, fmt::format("the name {} {}", Quoted(name), why));
+  const auto refuse = [&](std::string_view why, ErrorDetail detail = ErrorDetail::kInvalidPath) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("the name {} {}", Quoted(name), why)).WithDetail(detail));
   };
   if (name.empty()) return Fail(Code::kInvalidArgument, "a name is empty");
   if (name.size() > kMaxNameBytes) {
-    return refuse(fmt::format("has {} bytes; the limit is {}", name.size(), kMaxNameBytes));
+    return refuse(fmt::format("has {} bytes; the limit is {}", name.size(), kMaxNameBytes), ErrorDetail::kNameTooLong);
   }
   if (name == "." || name == "..") return refuse("is not allowed: paths are absolute, without '.' and '..'");
   if (name.contains('/')) return refuse("contains a '/'");
@@ -50,6 +50,7 @@ Status CheckChangeable(const Path& path) {
   if (!path.IsInSnapshot()) return {};
   return Fail(Error(Code::kPermissionDenied,
                     fmt::format("{} is in a snapshot, which is read-only", path.Quoted()))
+                  .WithDetail(ErrorDetail::kInSnapshot)
                   .WithNextStep("copy it out of there (picket cp) and change the copy"));
 }
 

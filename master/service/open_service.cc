@@ -68,7 +68,11 @@ Result<SessionTable::Spec> OpenService::SpecOf(const proto::OpenRequest& request
   spec.limits = request.limits();
   spec.lock_delay_ms = request.lock_delay_ms();
   spec.user = SessionUserOf(names_, request.caller());
-  if (const auto path = Path::Parse(request.path()); path && spec.lock) spec.locked_path = path->ToString();
+  if (spec.lock) {
+    const auto path = Path::Parse(request.path());  // a sequencer names an absolute path
+    if (!path) return Fail(path.error());
+    spec.locked_path = path->ToString();
+  }
   PICKET_TRY(sessions_.CheckSpec(spec));
   return spec;
 }
@@ -118,10 +122,11 @@ Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, R
   return step;
 }
 
-Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, const Path& path,
-                                            const SessionTable::Spec& spec) {
+Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, const SessionTable::Spec& spec) {
   auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
+  const Path& path = at->path;
+  PICKET_TRY(CheckOutsideTrash(path));
   if (!at->target && request.create()) return Make(request, &*at, spec);
   PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
   const auto session = sessions_.Find(at->id);
@@ -177,11 +182,8 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
 }
 
 Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, Mono deadline) {
-  auto path = Path::Parse(request.path());
   auto spec = SpecOf(request);
-  Status good = path ? Status() : Fail(path.error());
-  if (good && !spec) good = Fail(spec.error());
-  if (good) good = CheckOutsideTrash(*path);
+  Status good = spec ? Status() : Fail(spec.error());
   for (;;) {
     // At each turn: a recovery that an earlier call of this request began may have opened its session.
     auto admitted = co_await changes_.Admit<proto::OpenResponse>(request.mutation(), proto::OPEN_FILE);
@@ -191,7 +193,7 @@ Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, 
       co_return again;
     }
     // From here to Stage without a co_await: what is read is what is changed.
-    Result<Step> step = good ? Look(request, *path, *spec) : Fail(good.error());
+    Result<Step> step = good ? Look(request, *spec) : Fail(good.error());
     if (step && !step->shared.empty()) {
       good = co_await options_.make_writable(step->entry->id, std::move(step->shared), deadline);
       continue;

@@ -73,7 +73,7 @@ class OpenService {
     std::optional<Error> refusal;   // after the batch
   };
   Result<SessionTable::Spec> SpecOf(const proto::OpenRequest& request) const;
-  Result<Step> Look(const proto::OpenRequest& request, const Path& path, const SessionTable::Spec& spec);
+  Result<Step> Look(const proto::OpenRequest& request, const SessionTable::Spec& spec);
   Result<Step> Make(const proto::OpenRequest& request, Resolved* at, const SessionTable::Spec& spec);
   SessionTable::Session OpenIn(Batch* batch, SessionTable::Spec spec, Entry* entry);
   // Recovers for a claimant, or awaits a recovery: the answer, if its session was opened in the closing batch.

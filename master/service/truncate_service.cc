@@ -18,10 +18,12 @@ void TruncateService::Register(RpcServer* server) {
   server->Handle<proto::TRUNCATE>([this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
 }
 
-Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest& request, const Path& path,
+Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest& request,
                                                     const SessionTable::Spec& spec) {
   auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
+  const Path& path = at->path;
+  PICKET_TRY(CheckOutsideTrash(path));
   PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
   const auto session = sessions_.Find(at->id);
   Step step;
@@ -38,6 +40,7 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
   if (request.length() > inode.length()) {
     return Fail(Error(Code::kInvalidArgument, fmt::format("{} has {} bytes and cannot be cut to {}", path.Quoted(),
                                                           inode.length(), request.length()))
+                    .WithDetail(ErrorDetail::kBeyondEnd)
                     .WithNextStep("to make it longer, write beyond its end: picket write --offset"));
   }
   if (request.length() == inode.length()) return step;
@@ -62,9 +65,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
   spec.holder = ClientId(request.holder());
   spec.writer_id = request.writer_id();
   spec.user = SessionUserOf(names_, request.caller());
-  auto path = Path::Parse(request.path());
-  Status good = path ? sessions_.CheckSpec(spec) : Fail(path.error());
-  if (good) good = CheckOutsideTrash(*path);
+  const Status good = sessions_.CheckSpec(spec);
   for (;;) {
     auto admitted = co_await changes_.Admit<proto::TruncateResponse>(request.mutation(), proto::TRUNCATE);
     if (!admitted) co_return Fail(admitted.error());
@@ -73,7 +74,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
       co_return ended;
     }
     // From here to Stage without a co_await: what is read is what is changed.
-    Result<Step> step = good ? Look(request, *path, spec) : Fail(good.error());
+    Result<Step> step = good ? Look(request, spec) : Fail(good.error());
     if (!step) {
       auto refusal = co_await changes_.Refuse(request.mutation(), step.error());
       co_return Fail(std::move(refusal));

@@ -49,7 +49,7 @@ class TruncateService {
     std::string recover;  // not empty: the file is recovered first
     bool begun = false;   // else: there is nothing to cut
   };
-  Result<Step> Look(const proto::TruncateRequest& request, const Path& path, const SessionTable::Spec& spec);
+  Result<Step> Look(const proto::TruncateRequest& request, const SessionTable::Spec& spec);
   // The end of a truncation that is under way, and the status then.
   Task<Result<proto::TruncateResponse>> Ended(proto::TruncateRequest request, proto::TruncateResponse begun,
                                               Mono deadline);

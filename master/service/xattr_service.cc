@@ -15,9 +15,20 @@ namespace picket {
 namespace {
 
 constexpr std::string_view kUser = "user.";
+constexpr std::string_view kTrusted = "trusted.";
+constexpr std::string_view kRaw = "raw.";
 
 Error NoSuch(const Path& path, std::string_view name) {
-  return Error(Code::kNotFound, fmt::format("{} has no attribute {}", path.Quoted(), Quoted(name)));
+  return Error(Code::kNotFound, fmt::format("{} has no attribute {}", path.Quoted(), Quoted(name)))
+      .WithDetail(ErrorDetail::kNoXattr);
+}
+
+// I269.
+Status CheckXattrUser(const Namespace& names, const proto::Caller& caller, const Path& path, std::string_view name) {
+  if (!name.starts_with(kTrusted) || IsSuperuser(names.superusers(), caller) || PICKET_MUTANT(xattr_trusted)) return {};
+  return Fail(Error(Code::kPermissionDenied, fmt::format("{}: user {} may not read or change the attribute {}",
+                                                         path.Quoted(), Quoted(caller.user()), Quoted(name)))
+                  .WithNextStep("ask a superuser, or begin its name with 'user.'"));
 }
 
 }  // namespace
@@ -29,8 +40,10 @@ Status CheckXattrName(std::string_view name) {
                                                     "not {}",
                                                     kMaxNameBytes, Quoted(name)));
   }
-  if (name.starts_with(kUser) && name.size() > kUser.size()) return {};
-  return Fail(Error(Code::kUnsupported, fmt::format("there is no attribute {}: only those of users are kept", Quoted(name)))
+  for (const std::string_view space : {kUser, kTrusted, kRaw}) {
+    if (name.starts_with(space) && name.size() > space.size()) return {};
+  }
+  return Fail(Error(Code::kUnsupported, fmt::format("the attribute {} is not in a supported namespace", Quoted(name)))
                   .WithNextStep("begin its name with 'user.'"));
 }
 
@@ -64,9 +77,12 @@ Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& reques
   auto present = Of(*at->target);
   if (!present) return Fail(present.error());
   const std::string& name = request.xattr().name();
+  PICKET_TRY(CheckXattrUser(names_, request.caller(), at->path, name));
   proto::XattrResponse response;
+  response.set_knows_must_exist(true);
   for (auto& xattr : *present->mutable_xattrs()) {
     if (!name.empty() && xattr.name() != name) continue;
+    if (!CheckXattrUser(names_, request.caller(), at->path, xattr.name())) continue;
     proto::Xattr* out = response.add_xattrs();
     out->set_name(std::move(*xattr.mutable_name()));
     out->set_value(std::move(*xattr.mutable_value()));
@@ -76,12 +92,12 @@ Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& reques
 }
 
 Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& request, Batch* batch) {
-  auto path = Path::Parse(request.path());
-  if (!path) return Fail(path.error());
   const std::string& name = request.xattr().name();
   PICKET_TRY(CheckXattrName(name));
   auto resolved = CheckAccess(names_, request);
   if (!resolved) return Fail(resolved.error());
+  const Path& path = resolved->path;
+  PICKET_TRY(CheckXattrUser(names_, request.caller(), path, name));
   PICKET_TRY(files_.CheckTarget(request.conditions(), *resolved));
   std::optional<Entry>& entry = resolved->target;
   auto present = Of(*entry);
@@ -89,8 +105,12 @@ Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& req
   auto* all = present->mutable_xattrs();
   const auto at = std::ranges::lower_bound(*all, name, {}, [](const auto& xattr) -> const std::string& { return xattr.name(); });
   const bool is_there = at != all->end() && at->name() == name;
+  if (request.has_must_exist() && request.must_exist() != is_there && !PICKET_MUTANT(xattr_must_exist)) {
+    if (!is_there) return Fail(NoSuch(path, name));
+    return Fail(Code::kAlreadyExists, fmt::format("{} already has the attribute {}", path.Quoted(), Quoted(name)));
+  }
   if (request.action() == proto::XattrRequest::REMOVE) {
-    if (!is_there) return Fail(NoSuch(*path, name));
+    if (!is_there) return Fail(NoSuch(path, name));
     all->erase(at);
   } else if (is_there) {
     at->set_value(request.xattr().value());
@@ -106,7 +126,7 @@ Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& req
   const bool fits = all->size() <= kMaxXattrs && bytes <= kMaxBytes;
   if (!fits && request.action() == proto::XattrRequest::SET && !PICKET_MUTANT(xattr_bounds)) {
     return Fail(Error(Code::kInvalidArgument, fmt::format("{} would have {} attributes of {} bytes; the limits are {} and {}",
-                                                          path->Quoted(), all->size(), bytes, kMaxXattrs, kMaxBytes))
+                                                          path.Quoted(), all->size(), bytes, kMaxXattrs, kMaxBytes))
                     .WithNextStep("remove some (picket setfattr -x), or keep it in a file"));
   }
   if (all->empty()) {
@@ -119,7 +139,7 @@ Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& req
   const bool removed = request.action() == proto::XattrRequest::REMOVE;
   NamespaceEvent event = EventOf(EventKind::kAttributes, *entry, removed ? kEventXattrRemoved : kEventXattrSet);
   event.detail = name;
-  NoteEvent(batch, event, *path);
+  NoteEvent(batch, event, path);
   return proto::XattrResponse();
 }
 

@@ -13,7 +13,8 @@
 
 namespace picket {
 
-// "user." and something: 1 to 255 bytes of UTF-8 without NUL. kInvalidArgument; kUnsupported for other namespaces.
+// "user.", "trusted." or "raw.", and something: 1 to 255 bytes of UTF-8 without NUL. kInvalidArgument;
+// kUnsupported for other namespaces.
 Status CheckXattrName(std::string_view name);
 
 class XattrService {

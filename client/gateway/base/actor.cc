@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/gateway/base/reserved_paths.h"
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
 
@@ -17,9 +18,16 @@ Status CheckPath(std::string_view path) {
   if (!path.starts_with('/')) {
     return Fail(Code::kInvalidArgument, fmt::format("the path '{}' is not absolute", Printable(Abbreviated(path))));
   }
-  if (path != "/.reserved" && !path.starts_with("/.reserved/")) return {};
-  return Fail(
-      Error(Code::kUnsupported, "paths below /.reserved are not supported").WithNextStep("use the file's path"));
+  return {};
+}
+
+Status Actor::About(const std::string& text) {
+  request.path = text;
+  PICKET_TRY(CheckPath(text));
+  path = MasterPath(text);
+  // As in HDFS, other operations simply find nothing there.
+  return request.IsOneOf("create mkdirs rename rename2 delete setpermission setowner") ? CheckNotReserved(path)
+                                                                                       : Status();
 }
 
 }  // namespace picket::gateway

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/gateway/base/context.h"
+#include "client/gateway/base/java_exception.h"
 
 namespace picket::gateway {
 
@@ -12,7 +13,7 @@ using Message = google::protobuf::MessageLite;
 
 // kInvalidArgument unless `text` is UTF-8, which every string of Picket's protocol must be.
 Status CheckText(std::string_view what, std::string_view text);
-// Also refuses relative paths and those below /.reserved. The master checks the rest.
+// Also refuses relative paths. The master checks the rest.
 Status CheckPath(std::string_view path);
 
 // Runs a call, and stores its value in `value` unless that is null.
@@ -29,16 +30,14 @@ class Actor {
   Actor(Context& shared, CallContext call) : context(shared), fs(shared.client.As(std::move(call))) {}
 
   const std::string& user() const { return fs.call().user; }
-  // Checks the path that the request is about, and keeps it for the message of an error.
-  Status About(const std::string& text) {
-    path = text;
-    return CheckPath(text);
-  }
+  // Checks the path that the request is about, and sets `path` and `request.path`.
+  Status About(const std::string& text);
 
   Context& context;
   FileSystem fs;
   proto::Conditions conditions;
-  std::string path;
+  RequestInfo request{.user = user()};
+  std::string path;  // as the master takes it
   std::string client_ip;
 };
 

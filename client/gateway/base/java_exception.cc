@@ -2,12 +2,23 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
+#include <cctype>
+
 #include "common/base/printable.h"
 
 namespace picket::gateway {
 namespace {
 
 constexpr size_t kMaxExceptionBytes = 4096;
+constexpr std::string_view kIoException = "java.io.IOException";
+constexpr std::string_view kInvalidPathException = "org.apache.hadoop.fs.InvalidPathException";
+constexpr std::string_view kNotDirectoryException = "org.apache.hadoop.fs.PathIsNotDirectoryException";
+constexpr std::string_view kSnapshotException = "org.apache.hadoop.hdfs.protocol.SnapshotException";
+constexpr std::string_view kSnapshotOperations =
+    "allowsnapshot disallowsnapshot createsnapshot deletesnapshot renamesnapshot getsnapshotlist getsnapshotlisting "
+    "getsnapshotdiff getsnapshotdifflisting getsnapshotdiffreport getsnapshotdiffreportlisting";
 
 std::string_view JavaClassOf(const Error& error) {
   switch (error.code) {
@@ -32,8 +43,7 @@ std::string_view JavaClassOf(const Error& error) {
     case Code::kUnsupported:
       return "java.lang.UnsupportedOperationException";
     case Code::kQuotaExceeded:
-      return error.detail == ErrorDetail::kNameQuota ? "org.apache.hadoop.hdfs.protocol.NSQuotaExceededException"
-                                                     : "org.apache.hadoop.hdfs.protocol.DSQuotaExceededException";
+      return "org.apache.hadoop.hdfs.protocol.DSQuotaExceededException";
     case Code::kStaleGeneration:
     case Code::kNotLeaseHolder:
       return "org.apache.hadoop.hdfs.server.namenode.LeaseExpiredException";
@@ -50,21 +60,105 @@ std::string_view JavaClassOf(const Error& error) {
     case Code::kStaleTimeline:
       return "org.apache.hadoop.ipc.StandbyException";
     default:
-      return "java.io.IOException";
+      return kIoException;
   }
 }
 
+// The words with which HDFS begins a message, which scripts and libraries look for. The first rule that fits counts.
+struct Wording {
+  Code code;
+  ErrorDetail detail;                // kNone: any
+  std::string_view operations;       // empty: any
+  std::string_view words;            // empty: the message begins with them already
+  std::string_view class_name = {};  // empty: that of the code
+
+  bool Fits(const Error& error, const RequestInfo& request) const {
+    return code == error.code && (detail == ErrorDetail::kNone || detail == error.detail) &&
+           (operations.empty() || request.IsOneOf(operations)) && !(words.contains("{user}") && request.user.empty()) &&
+           !(words.contains("{path}") && request.path.empty());
+  }
+};
+constexpr ErrorDetail kAnyDetail = ErrorDetail::kNone;
+constexpr auto kWordings = std::to_array<Wording>({
+    {Code::kConflict, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
+    {Code::kAlreadyExists, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
+    {Code::kQuotaExceeded, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
+    {Code::kNotDirectory, kAnyDetail, kSnapshotOperations, "`{path}': Is not a directory", kNotDirectoryException},
+    {Code::kNotFound, ErrorDetail::kNotAFile, "", ""},
+    {Code::kNotFound, ErrorDetail::kNoXattr, "setxattr", "XAttr does not exist. The CREATE flag must be specified.",
+     kIoException},
+    {Code::kNotFound, ErrorDetail::kNoXattr, "removexattr", "No matching attributes found for remove operation",
+     kIoException},
+    {Code::kNotFound, ErrorDetail::kNoXattr, "", "At least one of the attributes provided was not found.",
+     "org.apache.hadoop.hdfs.protocol.XAttrNotFoundException"},
+    {Code::kNotFound, ErrorDetail::kNoParent, "rename rename2", "rename destination parent not found."},
+    {Code::kNotFound, ErrorDetail::kNoParent, "", "Parent directory doesn't exist: {parent}"},
+    {Code::kNotFound, kAnyDetail, "rename rename2", "rename source {path} is not found."},
+    {Code::kNotFound, kAnyDetail, "setquota allowsnapshot disallowsnapshot", "Directory does not exist: {path}"},
+    {Code::kNotFound, kAnyDetail, "createsnapshot", "Directory/File does not exist {path}"},
+    {Code::kNotFound, kAnyDetail, "getquotausage getstoragepolicy setstoragepolicy",
+     "File/Directory does not exist: {path}"},
+    {Code::kNotFound, kAnyDetail, "", "File does not exist: {path}"},
+    {Code::kAlreadyExists, kAnyDetail, "setxattr", "XAttr already exists. The REPLACE flag must be specified.",
+     kIoException},
+    {Code::kAlreadyExists, kAnyDetail, "mkdirs", "Path is not a directory: {path}"},
+    {Code::kAlreadyExists, kAnyDetail, "rename rename2", "rename destination already exists"},
+    {Code::kAlreadyExists, kAnyDetail, "create", "{path} already exists"},
+    {Code::kIsDirectory, kAnyDetail, "create", "{path} already exists as a directory"},
+    {Code::kLeaseConflict, kAnyDetail, "create", "Failed to CREATE_FILE {path}"},
+    {Code::kLeaseConflict, kAnyDetail, "append", "Failed to APPEND_FILE {path}"},
+    {Code::kLeaseConflict, kAnyDetail, "truncate", "Failed to TRUNCATE_FILE {path}"},
+    {Code::kLeaseConflict, kAnyDetail, "concat", "concat: a file is under construction",
+     "org.apache.hadoop.HadoopIllegalArgumentException"},
+    {Code::kNotEmpty, kAnyDetail, "rename rename2", "rename destination directory is not empty", kIoException},
+    {Code::kNotEmpty, kAnyDetail, "", "`{path} is non empty': Directory is not empty"},
+    {Code::kNotDirectory, kAnyDetail, "setquota", "`{path}': Is not a directory", kNotDirectoryException},
+    {Code::kNotDirectory, kAnyDetail, "create mkdirs", "Parent path is not a directory: {parent}"},
+    {Code::kPermissionDenied, ErrorDetail::kInSnapshot, "", "Modification on a read-only snapshot is disallowed",
+     "org.apache.hadoop.hdfs.protocol.SnapshotAccessControlException"},
+    {Code::kPermissionDenied, kAnyDetail, "setquota setsafemode",
+     "Access denied for user {user}. Superuser privilege is required"},
+    {Code::kPermissionDenied, kAnyDetail, "", "Permission denied: user={user}, path=\"{path}\""},
+    {Code::kPermissionDenied, kAnyDetail, "", "Permission denied"},
+    {Code::kInvalidArgument, ErrorDetail::kInvalidAcl, "", "", "org.apache.hadoop.hdfs.protocol.AclException"},
+    {Code::kInvalidArgument, ErrorDetail::kInvalidPath, "rename rename2 concat", "Invalid path name",
+     kInvalidPathException},
+    {Code::kInvalidArgument, ErrorDetail::kInvalidPath, "", "Invalid path name {path}", kInvalidPathException},
+    {Code::kInvalidArgument, ErrorDetail::kNameTooLong, "", "The maximum path component name limit is exceeded",
+     "org.apache.hadoop.hdfs.protocol.FSLimitException$PathComponentTooLongException"},
+    {Code::kInvalidArgument, ErrorDetail::kBeyondEnd, "", "Cannot truncate to a larger file size."},
+    {Code::kQuotaExceeded, ErrorDetail::kNameQuota, "", "The NameSpace quota (directories and files) is exceeded",
+     "org.apache.hadoop.hdfs.protocol.NSQuotaExceededException"},
+    {Code::kQuotaExceeded, kAnyDetail, "", "The DiskSpace quota is exceeded"},
+    {Code::kSafeMode, kAnyDetail, "", "Name node is in safe mode."},
+});
+
 }  // namespace
 
-JavaException ToJava(const Error& error, std::string_view path) {
-  std::string message = error.ToString();
-  // Clients match the first words of these two.
-  if (error.detail == ErrorDetail::kNotAFile) {
-    message = error.message;
-  } else if (error.code == Code::kNotFound) {
-    message = fmt::format("File does not exist: {} ({})", path, message);
+bool RequestInfo::IsOneOf(std::string_view operations) const {
+  const auto lower = [](unsigned char c) { return std::tolower(c); };
+  while (!operations.empty()) {
+    const std::string_view name = operations.substr(0, operations.find(' '));
+    if (std::ranges::equal(operation, name, {}, lower)) return true;
+    operations.remove_prefix(std::min(name.size() + 1, operations.size()));
   }
-  return {JavaClassOf(error), Printable(AbbreviatedMessage(message, kMaxExceptionBytes))};
+  return false;
+}
+
+JavaException ToJava(const Error& error, const RequestInfo& request) {
+  JavaException exception{JavaClassOf(error), error.ToString()};
+  const auto* const rule = std::ranges::find_if(kWordings, [&](const Wording& w) { return w.Fits(error, request); });
+  if (rule != kWordings.end() && !rule->class_name.empty()) exception.class_name = rule->class_name;
+  if (rule != kWordings.end() && rule->words.empty()) {
+    exception.message = error.message + (error.next_step.empty() ? "" : "; " + error.next_step);
+  } else if (rule != kWordings.end()) {
+    const std::string parent = request.path.substr(0, request.path.rfind('/'));
+    const std::string words = fmt::format(fmt::runtime(rule->words), fmt::arg("user", request.user),
+                                          fmt::arg("path", request.path), fmt::arg("parent", parent));
+    exception.message = fmt::format("{} ({})", words, exception.message);
+  }
+  exception.message = Printable(AbbreviatedMessage(exception.message, kMaxExceptionBytes));
+  return exception;
 }
 
 Status AsFileRequest(Status status, std::string_view path) {

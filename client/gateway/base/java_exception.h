@@ -10,10 +10,20 @@ namespace picket::gateway {
 
 struct JavaException {
   std::string_view class_name;
-  std::string message;  // printable and bounded; keeps Picket's code, tokens and next step
+  std::string message;  // printable and bounded; HDFS's first words, then Picket's code, tokens and next step
 };
-// `path`: what the request was about, or "".
-JavaException ToJava(const Error& error, std::string_view path);
+
+// What an exception says about its request. A part that is not known is empty.
+struct RequestInfo {
+  std::string_view operation = {};  // the RPC method or the WebHDFS operation; a literal
+  std::string user = {};
+  std::string path = {};  // as the client gave it
+
+  // `operations`: in lower case, separated by spaces.
+  bool IsOneOf(std::string_view operations) const;
+};
+
+JavaException ToJava(const Error& error, const RequestInfo& request = {});
 
 // kIsDirectory as HDFS reports it to a request for a file's content or lease. Other results pass.
 Status AsFileRequest(Status status, std::string_view path);

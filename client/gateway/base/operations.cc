@@ -6,15 +6,18 @@
 #include <bit>
 
 #include "client/gateway/base/java_exception.h"
+#include "client/gateway/base/reserved_paths.h"
 
 namespace picket::gateway {
 namespace {
 
 bool IsRoot(std::string_view path) { return path.find_first_not_of('/') == path.npos; }
 
-bool IsBelow(std::string_view path, std::string_view ancestor) {
-  while (ancestor.ends_with('/')) ancestor.remove_suffix(1);
-  return path.starts_with(ancestor) && (path.size() == ancestor.size() || path[ancestor.size()] == '/');
+// Prepares a further path of a request for the master.
+Status TranslatePath(std::string* path) {
+  PICKET_TRY(CheckPath(*path));
+  *path = MasterPath(*path);
+  return CheckNotReserved(*path);
 }
 
 }  // namespace
@@ -33,6 +36,10 @@ uint64_t ChunkSizeFor(uint64_t block_size) {
 }
 
 Task<Status> Stat(Actor& actor, proto::FileStatus* status) {
+  if (actor.path == kReservedDirectory) {
+    *status = ReservedStatus();
+    co_return Status();
+  }
   Status found = co_await AsStatus(actor.fs.Stat(actor.path), status);
   if (!found && IsAbsent(found.error())) found.error().code = Code::kNotFound;
   co_return found;
@@ -40,6 +47,10 @@ Task<Status> Stat(Actor& actor, proto::FileStatus* status) {
 
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page) {
   PICKET_CO_TRY(CheckText("the name", start_after));
+  if (actor.path == kReservedDirectory) {
+    *page = ReservedListing(start_after);
+    co_return Status();
+  }
   Status listed = co_await AsStatus(actor.fs.List(actor.path, std::move(start_after), 0), page);
   if (!listed && IsAbsent(listed.error())) listed.error().code = Code::kNotFound;
   if (listed && IsRoot(actor.path)) {
@@ -59,7 +70,7 @@ Task<Status> MakeDirectories(Actor& actor, uint32_t mode, bool parents) {
 }
 
 Task<Result<bool>> Rename(Actor& actor, std::string to) {
-  PICKET_CO_TRY(CheckPath(to));
+  PICKET_CO_TRY(TranslatePath(&to));
   if (IsRoot(actor.path)) co_return false;
   Status renamed = co_await actor.fs.Rename(actor.path, to, {.into_directory = true, .conditions = actor.conditions});
   if (renamed) co_return true;
@@ -70,7 +81,7 @@ Task<Result<bool>> Rename(Actor& actor, std::string to) {
 }
 
 Task<Status> RenameExactly(Actor& actor, std::string to, bool overwrite) {
-  PICKET_CO_TRY(CheckPath(to));
+  PICKET_CO_TRY(TranslatePath(&to));
   Status renamed = co_await actor.fs.Rename(
       actor.path, to, {.overwrite = overwrite, .replace_empty_directory = overwrite, .conditions = actor.conditions});
   if (!renamed && renamed.error().code == Code::kInvalidArgument) {
@@ -103,7 +114,7 @@ Task<Status> Truncate(Actor& actor, uint64_t length, ClientId holder) {
 }
 
 Task<Status> Concat(Actor& actor, std::vector<std::string> sources) {
-  for (const std::string& source : sources) PICKET_CO_TRY(CheckPath(source));
+  for (std::string& source : sources) PICKET_CO_TRY(TranslatePath(&source));
   co_return AsFileRequest(co_await AsStatus(actor.fs.Concat(actor.path, sources, actor.conditions)), actor.path);
 }
 

@@ -11,6 +11,8 @@
 namespace picket::gateway {
 
 inline constexpr uint32_t kStickyBit = 01000;
+inline constexpr uint32_t kReadRight = 4;
+inline constexpr uint32_t kWriteRight = 2;
 // HDFS's defaults, which clients ask for.
 inline constexpr uint32_t kWritePacketBytes = 64 << 10;
 inline constexpr uint32_t kFileBufferBytes = 4096;
@@ -22,6 +24,11 @@ inline uint64_t ShownLength(const proto::FileStatus& status) {
 }
 inline uint64_t MillisOf(const proto::FileStatus& status) {
   return static_cast<uint64_t>(status.mtime_ns() / 1'000'000);
+}
+// Reads are not recorded, so a file shows its modification time until a client sets another.
+inline uint64_t AccessMillisOf(const proto::FileStatus& status) {
+  if (status.has_atime_ns()) return static_cast<uint64_t>(status.atime_ns() / 1'000'000);
+  return status.type() == proto::REGULAR ? MillisOf(status) : 0;
 }
 inline uint32_t PermissionOf(const proto::FileStatus& status) { return status.mode() & 01777; }
 // Hadoop's racks are paths.
@@ -44,8 +51,14 @@ Task<Status> Concat(Actor& actor, std::vector<std::string> sources);
 Task<Status> SetPermission(Actor& actor, uint64_t mode);
 // An empty name is left as it is.
 Task<Status> SetOwner(Actor& actor, std::string owner, std::string group);
-// -1 leaves the time as it is.
-Task<Status> SetModificationTime(Actor& actor, int64_t mtime_ms);
+// -1 leaves a time as it is.
+Task<Status> SetTimes(Actor& actor, int64_t mtime_ms, int64_t atime_ms);
+// Every path has HDFS's default storage policy, which keeps all replicas on disk.
+inline constexpr std::string_view kHotPolicy = "HOT";
+inline constexpr uint32_t kHotPolicyId = 7;
+// kUnsupported for any other policy. An empty name means the default.
+Status CheckStoragePolicy(std::string_view name);
+Task<Status> SetStoragePolicy(Actor& actor, std::string name);
 // False if the path is no file.
 Task<Result<bool>> SetReplication(Actor& actor, uint64_t replication);
 // `rights`: the three bits of a mode.

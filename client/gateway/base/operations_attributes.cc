@@ -2,34 +2,39 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/operations.h"
+#include "client/gateway/base/reserved_paths.h"
 #include "common/base/printable.h"
 
 namespace picket::gateway {
 namespace {
 
-// An IOException, as in HDFS; a FileNotFoundException would be about the file.
-Error XattrError(const Actor& actor, std::string_view has, const std::string& name) {
-  return Error(Code::kConflict, fmt::format("'{}' {} attribute '{}'", actor.path, has, Abbreviated(name)));
+// The master decides who may use "trusted.".
+bool IsXattrShown(const Actor& actor, std::string_view name) {
+  return name.starts_with("user.") || name.starts_with("trusted.") ||
+         (name.starts_with("raw.") && IsRawPath(actor.request.path));
 }
 
-Status CheckXattrName(const std::string& name) {
+Status CheckXattrName(const Actor& actor, const std::string& name) {
   PICKET_TRY(CheckText("the attribute name", name));
-  if (name.starts_with("user.")) return {};
-  return Fail(Code::kUnsupported,
-              fmt::format("the attribute '{}' is not supported: only the namespace 'user.' is", Abbreviated(name)));
+  if (IsXattrShown(actor, name)) return {};
+  const bool known = name.starts_with("raw.") || name.starts_with("security.") || name.starts_with("system.");
+  return Fail(Error(known ? Code::kPermissionDenied : Code::kInvalidArgument,
+                    fmt::format("the attribute '{}' is not in a namespace that clients may use", Abbreviated(name)))
+                  .WithNextStep("begin its name with 'user.'; 'raw.' needs a path in /.reserved/raw"));
 }
 
-Task<Status> ChangeXattr(Actor& actor, proto::XattrRequest::Action action, std::string name, std::string value) {
-  proto::XattrRequest request;
-  request.set_action(action);
-  request.set_path(actor.path);
-  request.mutable_xattr()->set_name(std::move(name));
-  request.mutable_xattr()->set_value(std::move(value));
-  *request.mutable_conditions() = actor.conditions;
-  co_return co_await AsStatus(actor.fs.Xattr(request));
+// Nothing for -1.
+Result<std::optional<int64_t>> NanosOf(int64_t time_ms) {
+  constexpr int64_t kNanosPerMilli = 1'000'000;
+  if (time_ms == -1) return std::nullopt;
+  if (time_ms > INT64_MAX / kNanosPerMilli || time_ms < INT64_MIN / kNanosPerMilli) {
+    return Fail(Code::kInvalidArgument, fmt::format("the time {} ms is outside the years 1678 to 2262", time_ms));
+  }
+  return time_ms * kNanosPerMilli;
 }
 
 }  // namespace
@@ -45,16 +50,26 @@ Task<Status> SetOwner(Actor& actor, std::string owner, std::string group) {
   co_return co_await AsStatus(actor.fs.SetOwner(actor.path, std::move(owner), std::move(group), actor.conditions));
 }
 
-Task<Status> SetModificationTime(Actor& actor, int64_t mtime_ms) {
-  constexpr int64_t kNanosPerMilli = 1'000'000;
-  if (mtime_ms == -1) {
-    proto::FileStatus status;
-    co_return co_await Stat(actor, &status);
-  }
-  if (mtime_ms > INT64_MAX / kNanosPerMilli || mtime_ms < INT64_MIN / kNanosPerMilli) {
-    co_return Fail(Code::kInvalidArgument, fmt::format("the time {} ms is outside the years 1678 to 2262", mtime_ms));
-  }
-  co_return co_await AsStatus(actor.fs.SetTime(actor.path, mtime_ms * kNanosPerMilli, actor.conditions));
+Task<Status> SetTimes(Actor& actor, int64_t mtime_ms, int64_t atime_ms) {
+  const auto mtime_ns = NanosOf(mtime_ms);
+  if (!mtime_ns) co_return Fail(mtime_ns.error());
+  const auto atime_ns = NanosOf(atime_ms);
+  if (!atime_ns) co_return Fail(atime_ns.error());
+  if (!*mtime_ns && !*atime_ns) co_return co_await CheckAccess(actor, kWriteRight);
+  co_return co_await AsStatus(actor.fs.SetTimes(actor.path, *mtime_ns, *atime_ns, actor.conditions));
+}
+
+Status CheckStoragePolicy(std::string_view name) {
+  const auto upper = [](unsigned char c) { return std::toupper(c); };
+  if (name.empty() || std::ranges::equal(name, kHotPolicy, {}, upper)) return {};
+  return Fail(Error(Code::kUnsupported,
+                    fmt::format("'{}': storage policies other than HOT are not supported", Abbreviated(name)))
+                  .WithNextStep("use HOT, or set no policy"));
+}
+
+Task<Status> SetStoragePolicy(Actor& actor, std::string name) {
+  PICKET_CO_TRY(CheckStoragePolicy(name));
+  co_return co_await CheckAccess(actor, kWriteRight);
 }
 
 Task<Result<bool>> SetReplication(Actor& actor, uint64_t replication) {
@@ -62,10 +77,8 @@ Task<Result<bool>> SetReplication(Actor& actor, uint64_t replication) {
   Status found = co_await Stat(actor, &status);
   if (!found && !IsAbsent(found.error())) co_return Fail(std::move(found).error());
   if (!found || status.type() != proto::REGULAR) co_return false;
-  proto::SetAttributesRequest request;
-  request.set_path(actor.path);
-  request.set_replication(static_cast<uint32_t>(std::min<uint64_t>(replication, UINT32_MAX)));
-  PICKET_CO_TRY(co_await actor.fs.SetAttributes(request, actor.conditions));
+  const auto factor = static_cast<uint32_t>(std::min<uint64_t>(replication, UINT32_MAX));
+  PICKET_CO_TRY(co_await actor.fs.SetReplication(actor.path, factor, actor.conditions));
   co_return true;
 }
 
@@ -107,44 +120,37 @@ Task<Status> SetQuota(Actor& actor, int64_t names, int64_t bytes) {
 }
 
 Task<Status> GetXattrs(Actor& actor, std::vector<std::string> names, proto::XattrResponse* found) {
-  for (const std::string& name : names) PICKET_CO_TRY(CheckXattrName(name));
-  proto::XattrRequest request;
-  request.set_path(actor.path);
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Xattr(request), found));
-  if (names.empty()) co_return Status();
+  for (const std::string& name : names) PICKET_CO_TRY(CheckXattrName(actor, name));
+  PICKET_CO_TRY(co_await AsStatus(actor.fs.GetXattrs(actor.path), found));
   auto& xattrs = *found->mutable_xattrs();
   for (const std::string& name : names) {
-    if (std::ranges::count(xattrs, name, &proto::Xattr::name) == 0) co_return Fail(XattrError(actor, "has no", name));
+    if (std::ranges::count(xattrs, name, &proto::Xattr::name) > 0) continue;
+    co_return Fail(Error(Code::kNotFound, fmt::format("'{}' has no attribute '{}' that user '{}' may read",
+                                                      actor.request.path, Abbreviated(name), actor.user()))
+                       .WithDetail(ErrorDetail::kNoXattr));
   }
   for (auto it = xattrs.begin(); it != xattrs.end();) {
-    it = std::ranges::count(names, it->name()) > 0 ? it + 1 : xattrs.erase(it);
+    const bool wanted = names.empty() ? IsXattrShown(actor, it->name()) : std::ranges::count(names, it->name()) > 0;
+    it = wanted ? it + 1 : xattrs.erase(it);
   }
   co_return Status();
 }
 
 Task<Status> SetXattr(Actor& actor, std::string name, std::string value, bool may_create, bool may_replace) {
-  PICKET_CO_TRY(CheckXattrName(name));
-  if (!may_create || !may_replace) {
-    // The condition makes the check and the change one step.
-    proto::FileStatus status;
-    PICKET_CO_TRY(co_await Stat(actor, &status));
-    if (!actor.conditions.has_if_version() && !status.open()) actor.conditions.set_if_version(status.mod_revision());
-    proto::XattrResponse present;
-    PICKET_CO_TRY(co_await GetXattrs(actor, {}, &present));
-    const bool exists = std::ranges::count(present.xattrs(), name, &proto::Xattr::name) > 0;
-    if (exists ? !may_replace : !may_create)
-      co_return Fail(XattrError(actor, exists ? "already has the" : "has no", name));
+  PICKET_CO_TRY(CheckXattrName(actor, name));
+  // A raw copy of an encryption zone would otherwise succeed, and its readers would get ciphertext.
+  if (name.starts_with("raw.hdfs.crypto.")) {
+    co_return Fail(
+        Error(Code::kUnsupported, fmt::format("'{}': encryption zones are not supported", actor.request.path))
+            .WithNextStep("copy the files without /.reserved/raw, which decrypts them"));
   }
-  co_return co_await ChangeXattr(actor, proto::XattrRequest::SET, std::move(name), std::move(value));
+  const auto must_exist = may_create == may_replace ? std::nullopt : std::optional(may_replace);
+  co_return co_await actor.fs.SetXattr(actor.path, std::move(name), std::move(value), must_exist, actor.conditions);
 }
 
 Task<Status> RemoveXattr(Actor& actor, std::string name) {
-  PICKET_CO_TRY(CheckXattrName(name));
-  Status removed = co_await ChangeXattr(actor, proto::XattrRequest::REMOVE, name, "");
-  if (removed || removed.error().code != Code::kNotFound) co_return removed;
-  proto::FileStatus status;
-  PICKET_CO_TRY(co_await Stat(actor, &status));
-  co_return Fail(XattrError(actor, "has no", name));
+  PICKET_CO_TRY(CheckXattrName(actor, name));
+  co_return co_await actor.fs.RemoveXattr(actor.path, std::move(name), actor.conditions);
 }
 
 }  // namespace picket::gateway

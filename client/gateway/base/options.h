@@ -28,6 +28,7 @@ struct Options {
   std::string host;  // by which clients and other gateways reach this one
   std::string ip;    // its address
   std::vector<std::string> allowed_hosts;
+  bool behind_tls_proxy = false;
   std::string user;  // that announces the gateway to the master
   std::vector<std::string> groups;
 

@@ -5,6 +5,8 @@
 #include "client/gateway/base/checksums.h"
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/calls.h"
+#include "common/base/hex.h"
+#include "proto/fsck.pb.h"
 
 namespace picket::gateway {
 namespace {
@@ -19,6 +21,7 @@ Task<Status> ServerDefaultsCall(Actor& actor, const hadoop::Empty&, hadoop::Defa
   defaults->set_replication(cluster.default_replication());
   defaults->set_buffer_size(kFileBufferBytes);
   defaults->set_checksum_type(static_cast<uint32_t>(CrcType::kCrc32c));
+  defaults->set_storage_policy(kHotPolicyId);
   co_return Status();
 }
 
@@ -33,6 +36,53 @@ Task<Status> FsStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers*
   response->set_fifth(0);  // a chunk with only corrupt replicas counts as missing
   response->set_sixth(report->chunks_missing());
   co_return Status();
+}
+
+// No chunk is erasure coded, so those counts are all zero.
+template <bool kReplicated>
+Task<Status> BlockStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers* response) {
+  proto::ClusterReportResponse report;
+  if (kReplicated) PICKET_CO_TRY(co_await AsStatus(actor.fs.Report(), &report));
+  response->set_first(report.chunks_under_goal());
+  response->set_second(0);  // corrupt: counted as under-replicated or missing
+  response->set_third(report.chunks_missing());
+  response->set_fourth(0);  // missing with a replication factor of 1: not counted separately
+  response->set_fifth(0);   // from the future: quarantined
+  response->set_sixth(report.garbage_chunks());
+  co_return Status();
+}
+
+// The files with a chunk that cannot be read. Java stops at the first empty page, so this goes on until it finds one.
+Task<Status> CorruptFilesCall(Actor& actor, const hadoop::PathAndText& request,
+                              hadoop::CorruptFilesResponse* response) {
+  constexpr char kLastCookie[] = "end";
+  PICKET_CO_TRY(actor.About(request.path()));
+  hadoop::CorruptFilesResponse::Page* out = response->mutable_page();
+  out->set_cookie(kLastCookie);
+  if (request.text() == kLastCookie) co_return Status();
+  auto cursor = BytesFromHex(request.text());
+  if (!cursor)
+    co_return Fail(Code::kInvalidArgument, "the cookie is not from an earlier answer; start again without it");
+  const auto report = co_await actor.fs.Report();
+  if (!report) co_return Fail(report.error());
+  // Saves the walk on a healthy cluster. A master that is still counting reports no chunks.
+  if (report->chunk_count() > 0 && report->chunks_missing() == 0) co_return Status();
+  Env& env = actor.context.env;
+  for (const Mono end = env.Now() + actor.context.options.operation_timeout; env.Now() < end;) {
+    const auto page = co_await actor.fs.admin().FsckPage(actor.path, *cursor);
+    if (!page) co_return IsAbsent(page.error()) ? Status() : Fail(page.error());
+    for (const proto::FsckFile& file : page->files()) {
+      if (file.state() >= proto::Health::MISSING) out->add_paths(file.path());
+    }
+    cursor = page->cursor();
+    if (cursor->empty()) co_return Status();
+    if (out->paths().empty()) continue;
+    out->set_cookie(BytesToHex(*cursor));
+    co_return Status();
+  }
+  co_return Fail(
+      Error(Code::kUnsupported, "'" + actor.request.path + "' is too large to search within operation_timeout")
+          .WithNextStep("ask for a subdirectory, or run picket fsck"));
 }
 
 // The chunkservers, because they have the capacity.
@@ -58,6 +108,7 @@ Task<Status> DatanodeReportCall(Actor& actor, const hadoop::Number& request, had
     id->set_rpc_port(0);
     node->set_capacity(server.total_bytes());
     node->set_used(server.replica_bytes());
+    node->set_pool_used(server.replica_bytes());
     node->set_remaining(server.free_bytes());
     node->set_last_update_ms(
         static_cast<uint64_t>(actor.context.env.WallNanos() / 1'000'000 - server.last_heartbeat_ms_ago()));
@@ -75,10 +126,8 @@ Task<Status> SafeModeCall(Actor& actor, const hadoop::Number& request, hadoop::N
   constexpr std::array kActions = {Request::LEAVE, Request::ENTER, Request::GET, Request::FORCE_EXIT};
   if (request.value() - 1 >= kActions.size())
     co_return Fail(Code::kInvalidArgument, "there is no such safe mode action");
-  Request change;
-  change.set_action(kActions[request.value() - 1]);
   proto::SafeModeResponse state;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.admin().SafeMode(change), &state));
+  PICKET_CO_TRY(co_await AsStatus(actor.fs.admin().SetSafeMode(kActions[request.value() - 1]), &state));
   response->set_value(state.mode() == proto::SafeModeResponse::MANUAL ? 1 : 0);
   co_return Status();
 }
@@ -123,29 +172,21 @@ struct Feature {
   std::string_view name;
   std::string_view methods;  // each between spaces
 };
-constexpr std::array<Feature, 10> kRefusedFeatures = {{
-    {"storage policies",
-     " setStoragePolicy unsetStoragePolicy getStoragePolicy getStoragePolicies satisfyStoragePolicy "},
+constexpr auto kRefusedFeatures = std::to_array<Feature>({
     {"caching",
-     " addCacheDirective modifyCacheDirective removeCacheDirective listCacheDirectives addCachePool modifyCachePool"
-     " removeCachePool listCachePools "},
+     " addCacheDirective modifyCacheDirective removeCacheDirective addCachePool modifyCachePool removeCachePool "},
     {"symbolic links", " createSymlink getLinkTarget "},
     {"ACLs", " modifyAclEntries removeAclEntries removeDefaultAcl removeAcl setAcl "},
     {"encryption", " createEncryptionZone reencryptEncryptionZone listReencryptionStatus getDataEncryptionKey "},
     {"erasure coding",
-     " setErasureCodingPolicy unsetErasureCodingPolicy getECTopologyResultForPolicies getErasureCodingPolicies"
-     " addErasureCodingPolicies removeErasureCodingPolicy enableErasureCodingPolicy disableErasureCodingPolicy"
-     " getErasureCodingCodecs getFsECBlockGroupStats "},
+     " setErasureCodingPolicy unsetErasureCodingPolicy getECTopologyResultForPolicies"
+     " addErasureCodingPolicies removeErasureCodingPolicy enableErasureCodingPolicy disableErasureCodingPolicy "},
     {"delegation tokens", " renewDelegationToken cancelDelegationToken "},
-    {"snapshot operations other than create and delete",
-     " renameSnapshot disallowSnapshot getSnapshottableDirListing getSnapshotListing getSnapshotDiffReport"
-     " getSnapshotDiffReportListing "},
     {"batched listings", " getBatchedListing "},
     {"NameNode administration; use `picket admin` and `picket fsck`",
-     " getFsReplicatedBlockStats getDatanodeStorageReport saveNamespace rollEdits restoreFailedStorage refreshNodes"
-     " finalizeUpgrade upgradeStatus rollingUpgrade listCorruptFileBlocks metaSave setBalancerBandwidth"
-     " getSlowDatanodeReport "},
-}};
+     " getDatanodeStorageReport saveNamespace rollEdits restoreFailedStorage refreshNodes"
+     " finalizeUpgrade upgradeStatus rollingUpgrade metaSave setBalancerBandwidth "},
+});
 
 }  // namespace
 
@@ -160,6 +201,9 @@ void AddClusterCalls(Calls* calls) {
   calls->insert({
       {"getServerDefaults", CallOf<ServerDefaultsCall>()},
       {"getFsStats", CallOf<FsStatsCall>()},
+      {"getFsReplicatedBlockStats", CallOf<BlockStatsCall<true>>()},
+      {"getFsECBlockGroupStats", CallOf<BlockStatsCall<false>>()},
+      {"listCorruptFileBlocks", CallOf<CorruptFilesCall>()},
       {"getDatanodeReport", CallOf<DatanodeReportCall>()},
       {"setSafeMode", CallOf<SafeModeCall>(kMutates)},
       {"listOpenFiles", CallOf<OpenFilesCall>()},
@@ -171,6 +215,12 @@ void AddClusterCalls(Calls* calls) {
       {"listEncryptionZones", CallOf<EmptyListCall>()},
       {"getErasureCodingPolicy", CallOf<EmptyCall>()},
       {"getDelegationToken", CallOf<EmptyCall>()},
+      // As HDFS answers when these features are not in use.
+      {"getErasureCodingPolicies", CallOf<EmptyCall>()},
+      {"getErasureCodingCodecs", CallOf<EmptyCall>()},
+      {"getSlowDatanodeReport", CallOf<EmptyCall>()},
+      {"listCachePools", CallOf<EmptyListCall>()},
+      {"listCacheDirectives", CallOf<EmptyListCall>()},
   });
 }
 

@@ -1,8 +1,4 @@
 // The calls that change names and attributes, or read attributes.
-#include <fmt/format.h>
-
-#include <array>
-
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/calls.h"
@@ -67,7 +63,25 @@ Task<Status> SetOwnerCall(Actor& actor, const hadoop::OwnerRequest& request, Emp
 
 Task<Status> SetTimesCall(Actor& actor, const PathAndNumbers& request, Empty*) {
   PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await SetModificationTime(actor, static_cast<int64_t>(request.first()));
+  co_return co_await SetTimes(actor, static_cast<int64_t>(request.first()), static_cast<int64_t>(request.second()));
+}
+
+Task<Status> SetPolicyCall(Actor& actor, const PathAndText& request, Empty*) {
+  PICKET_CO_TRY(actor.About(request.path()));
+  co_return co_await SetStoragePolicy(actor, request.text());
+}
+
+template <bool kOfPath>
+Task<Status> GetPolicyCall(Actor& actor, const Text& request, hadoop::PolicyResponse* response) {
+  if (kOfPath) {
+    PICKET_CO_TRY(actor.About(request.value()));
+    PICKET_CO_TRY(co_await CheckAccess(actor, kReadRight));
+  }
+  hadoop::PolicyResponse::Policy* policy = response->mutable_policy();
+  policy->set_id(kHotPolicyId);
+  policy->set_name(std::string(kHotPolicy));
+  policy->mutable_storage_type()->set_value(kDiskStorage);
+  co_return Status();
 }
 
 Task<Status> SetReplicationCall(Actor& actor, const PathAndNumbers& request, Number* response) {
@@ -118,11 +132,6 @@ Task<Status> SetQuotaCall(Actor& actor, const PathAndNumbers& request, Empty*) {
   co_return co_await SetQuota(actor, static_cast<int64_t>(request.first()), static_cast<int64_t>(request.second()));
 }
 
-std::string FullName(const hadoop::Xattr& xattr) {
-  constexpr std::array<std::string_view, 5> kSpaces = {"user", "trusted", "security", "system", "raw"};
-  return fmt::format("{}.{}", xattr.space() < kSpaces.size() ? kSpaces[xattr.space()] : "unknown", xattr.name());
-}
-
 template <bool kWithValues>
 Task<Status> GetXattrsCall(Actor& actor, const hadoop::XattrRequest& request, hadoop::XattrResponse* response) {
   PICKET_CO_TRY(actor.About(request.path()));
@@ -132,8 +141,7 @@ Task<Status> GetXattrsCall(Actor& actor, const hadoop::XattrRequest& request, ha
   PICKET_CO_TRY(co_await GetXattrs(actor, std::move(names), &found));
   for (const proto::Xattr& xattr : found.xattrs()) {
     hadoop::Xattr* out = response->add_xattrs();
-    out->set_space(0);
-    out->set_name(xattr.name().substr(xattr.name().find('.') + 1));
+    DescribeXattrName(xattr.name(), out);
     if (kWithValues) out->set_value(xattr.value());
   }
   co_return Status();
@@ -162,6 +170,11 @@ void AddNamespaceCalls(Calls* calls) {
       {"setPermission", CallOf<SetPermissionCall>(kMutates)},
       {"setOwner", CallOf<SetOwnerCall>(kMutates)},
       {"setTimes", CallOf<SetTimesCall>(kMutates)},
+      {"setStoragePolicy", CallOf<SetPolicyCall>()},
+      {"unsetStoragePolicy", CallOf<SetPolicyCall>()},
+      {"satisfyStoragePolicy", CallOf<SetPolicyCall>()},
+      {"getStoragePolicy", CallOf<GetPolicyCall<true>>()},
+      {"getStoragePolicies", CallOf<GetPolicyCall<false>>()},
       {"setReplication", CallOf<SetReplicationCall>(kMutates)},
       {"checkAccess", CallOf<CheckAccessCall>()},
       {"getAclStatus", CallOf<GetAclStatusCall>()},

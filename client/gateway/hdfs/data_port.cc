@@ -186,7 +186,7 @@ Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream) {
         hadoop::BlockOpResponse response;
         response.set_status(code == Code::kUnsupported ? kOpUnsupported : kOpError);
         response.mutable_first_bad_link();
-        response.set_message(ToJava(done.error(), "the block's file").message);
+        response.set_message(ToJava(done.error(), {.path = "the block's file"}).message);
         SendResponse(*stream, response);
         co_await stream->Linger();
       }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <array>
 
 #include "client/gateway/base/operations.h"
@@ -14,7 +15,8 @@ namespace picket::gateway {
 namespace {
 
 constexpr uint64_t kMaxBlockOffset = uint64_t{1} << 62;  // so that adding a length cannot overflow
-constexpr uint32_t kDiskStorage = 1;
+constexpr uint32_t kSnapshottableFlag = 8;
+constexpr std::array<std::string_view, 5> kXattrSpaces = {"user", "trusted", "security", "system", "raw"};
 
 // 0 means no client, and 1 the master.
 uint64_t ClientIdOf(const std::string& text) {
@@ -69,6 +71,18 @@ uint64_t RevisionOf(const hadoop::Token& token) {
   return token.identifier().size() == sizeof(uint64_t) ? LoadFixed<uint64_t>(token.identifier().data()) : UINT64_MAX;
 }
 
+std::string FullName(const hadoop::Xattr& xattr) {
+  return fmt::format("{}.{}", xattr.space() < kXattrSpaces.size() ? kXattrSpaces[xattr.space()] : "unknown",
+                     xattr.name());
+}
+
+void DescribeXattrName(const std::string& full_name, hadoop::Xattr* out) {
+  const size_t dot = full_name.find('.');
+  const auto* const space = std::ranges::find(kXattrSpaces, std::string_view(full_name).substr(0, dot));
+  out->set_space(space == kXattrSpaces.end() ? 0 : static_cast<uint32_t>(space - kXattrSpaces.begin()));
+  out->set_name(full_name.substr(dot + 1));
+}
+
 void Describe(const proto::FileStatus& status, hadoop::FileStatus* out) {
   const bool file = status.type() == proto::REGULAR;
   out->set_type(file ? 2 : 1);
@@ -78,8 +92,9 @@ void Describe(const proto::FileStatus& status, hadoop::FileStatus* out) {
   out->set_owner(ShownName(status.owner()));
   out->set_group(ShownName(status.group()));
   out->set_mtime_ms(MillisOf(status));
-  out->set_atime_ms(file ? MillisOf(status) : 0);
+  out->set_atime_ms(AccessMillisOf(status));
   out->set_file_id(status.inode());
+  if (status.snapshottable()) out->set_flags(out->flags() | kSnapshottableFlag);
   if (!file) return;
   out->set_replication(status.replication());
   out->set_block_size(status.chunk_size());

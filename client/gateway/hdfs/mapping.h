@@ -26,6 +26,7 @@ struct Pool {
   std::string ToString() const;
 };
 
+inline constexpr uint32_t kDiskStorage = 1;
 inline constexpr uint64_t kReadStamp = 1;  // a grant changes a chunk's version, and readers could not be told
 
 // The holder of a client's write sessions.
@@ -40,6 +41,10 @@ uint64_t RevisionOf(const hadoop::Token& token);
 
 // Like HDFS, drops all bits but rwx and sticky. Go's client sends its own file type bits along.
 inline uint32_t ModeOf(const hadoop::Number& permission) { return static_cast<uint32_t>(permission.value() & 01777); }
+
+// Hadoop sends the namespace of an extended attribute as a number.
+std::string FullName(const hadoop::Xattr& xattr);
+void DescribeXattrName(const std::string& full_name, hadoop::Xattr* out);
 
 void Describe(const proto::FileStatus& status, hadoop::FileStatus* out);
 void AddNode(const DataNode& node, hadoop::LocatedBlock* out);

@@ -72,7 +72,7 @@ struct RpcConnection {
   Signal call_ended;
 };
 
-Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame& frame, std::string* path) {
+Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame& frame, RequestInfo* info) {
   const std::unique_ptr<Message> request(call.request->New());
   PICKET_CO_TRY(ParseMessage("the request", frame.body, request.get()));
   PICKET_CO_TRY(connection.context.roster.CheckMasterAround());
@@ -85,22 +85,23 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
     caller->mutation = MutationOf(frame.header, caller->user, frame.body);
   caller->origin = connection.stream->peer_host();
   Actor actor(context, std::move(*caller));
+  actor.request.operation = info->operation;
   actor.client_ip = connection.stream->peer_host();
   const std::unique_ptr<Message> response(call.response->New());
   Status done = co_await call.run(actor, *request, response.get());
   if (done) connection.Answer(frame.header, *response);
-  *path = std::move(actor.path);
+  *info = std::move(actor.request);
   co_return done;
 }
 
 // `bytes` holds what `frame` points into.
 Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator call, RpcFrame frame, Buffer bytes) {
   Context& context = connection->context;
-  std::string path;
-  const Status done = co_await Execute(*connection, call->second, frame, &path);
+  RequestInfo info{.operation = call->first};
+  const Status done = co_await Execute(*connection, call->second, frame, &info);
   if (!done) {
     PICKET_LOG(context.env, kDebug, "{} by {}: {}", call->first, *connection->user, done.error().ToString());
-    connection->Throw(frame.header, kApplication, ToJava(done.error(), path));
+    connection->Throw(frame.header, kApplication, ToJava(done.error(), info));
   }
   context.counters.Count("rpc", call->first, done.has_value());
   connection->request_bytes -= bytes.size();
@@ -119,7 +120,7 @@ void RefuseCall(const RpcConnection& connection, const RpcFrame& frame) {
   }
   if (const std::string_view feature = RefusedFeature(method); !feature.empty()) {
     const Error error(Code::kUnsupported, fmt::format("{}: Picket does not support {}", method, feature));
-    return connection.Throw(frame.header, kApplication, ToJava(error, ""));
+    return connection.Throw(frame.header, kApplication, ToJava(error));
   }
   connection.Throw(frame.header, kNoSuchMethod,
                    {"org.apache.hadoop.ipc.RpcNoSuchMethodException",
@@ -199,7 +200,7 @@ Task<> ServeRpc(Context* context, std::shared_ptr<ByteStream> stream) {
   const std::string_view start = preamble->view();
   const Status admitted = context->admission.CheckHadoopClient(stream->peer_host());
   if (!admitted) {
-    connection->Throw({}, kUnauthorized, ToJava(admitted.error(), ""));
+    connection->Throw({}, kUnauthorized, ToJava(admitted.error()));
   } else if (start.starts_with("GET ")) {
     const std::string text = fmt::format("This is the Hadoop RPC port of a Picket gateway. Its HTTP port is {}.\n",
                                          context->roster.self().http_port());

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/gateway/web/client_origin.h"
 #include "client/gateway/web/json.h"
 #include "client/gateway/web/web_call.h"
 #include "common/base/mutation.h"
@@ -36,7 +37,7 @@ bool Admitted(Context& context, Exchange& http, Role role) {
   const Status admitted = context.admission.CheckCertificate(*http.peer(), role);
   if (admitted) return true;
   context.counters.Count("webhdfs", "refused", false);
-  RespondWithError(http, admitted.error(), "");
+  RespondWithError(http, admitted.error());
   return false;
 }
 
@@ -72,8 +73,9 @@ Task<Status> AnswerRequest(Context& context, Exchange& http, ConsoleHandler cons
 }  // namespace
 
 Status CheckOwnHost(const HttpRequest& request, const Options& options) {
-  const std::string_view host = request.Header("host");
-  if (!host.empty() && !IsOwnHost(host, options) && !PICKET_MUTANT(gateway_host)) {
+  const ClientOrigin origin = ClientOrigin::Of(request, options);
+  for (const std::string_view host : {request.Header("host"), std::string_view(origin.host)}) {
+    if (host.empty() || IsOwnHost(host, options) || PICKET_MUTANT(gateway_host)) continue;
     return Fail(Error(Code::kPermissionDenied,
                       fmt::format("the Host '{}' is not a name of this gateway", Printable(Abbreviated(host))))
                     .WithNextStep("use its address, or add the name to its allowed_hosts"));
@@ -83,12 +85,10 @@ Status CheckOwnHost(const HttpRequest& request, const Options& options) {
 
 Status CheckNotFromWebPage(const HttpRequest& request, const Options& options) {
   PICKET_TRY(CheckOwnHost(request, options));
-  const std::string_view host = request.Header("host");
   // Browsers send no Origin with an image or a link, but they do say which site caused the request.
   const std::string_view site = request.Header("sec-fetch-site");
-  const bool own_origin =
-      !request.headers.contains("origin") ||
-      Lowered(request.Header("origin")) == (options.secure() ? "https://" : "http://") + Lowered(host);
+  const bool own_origin = !request.headers.contains("origin") ||
+                          Lowered(request.Header("origin")) == Lowered(ClientOrigin::Of(request, options).ToString());
   if ((own_origin && (site.empty() || site == "none" || site == "same-origin")) || PICKET_MUTANT(gateway_origin))
     return {};
   return Fail(Error(Code::kPermissionDenied, "the gateway does not serve requests that another web site has caused")
@@ -114,7 +114,7 @@ Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
     if (answered) answered = co_await answer(http);
     if (!answered) {
       if (on_error) on_error();
-      RespondWithError(http, answered.error(), "");
+      RespondWithError(http, answered.error());
     }
     if (!http.complete()) co_return;  // the client sees that the body is too short
     stream->ExpireAfter(idle_timeout);

@@ -5,6 +5,7 @@
 #include "client/gateway/base/operations.h"
 #include "client/gateway/web/json.h"
 #include "client/gateway/web/web_call.h"
+#include "common/base/hex.h"
 
 namespace picket::gateway {
 namespace {
@@ -23,9 +24,31 @@ Task<Status> SetOwnerOp(WebCall& call) {
 
 Task<Status> SetTimesOp(WebCall& call) {
   const int64_t mtime = call.url.Number("modificationtime", -1, -1);
-  call.url.Number("accesstime", -1, -1);  // checked, and not stored
+  const int64_t atime = call.url.Number("accesstime", -1, -1);
   PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await SetModificationTime(call.actor, mtime));
+  co_return call.Done(co_await SetTimes(call.actor, mtime, atime));
+}
+
+template <bool kNamed>
+Task<Status> SetPolicyOp(WebCall& call) {
+  const std::string name = kNamed ? call.url.Required("storagepolicy") : "";
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await SetStoragePolicy(call.actor, name));
+}
+
+std::string HotPolicyJson() {
+  return fmt::format(R"({{"copyOnCreateFile":false,"creationFallbacks":[],"id":{},"name":"{}",)"
+                     R"("replicationFallbacks":[],"storageTypes":["DISK"]}})",
+                     kHotPolicyId, kHotPolicy);
+}
+
+Task<Status> GetPolicyOp(WebCall& call) {
+  PICKET_CO_TRY(co_await CheckAccess(call.actor, kReadRight));
+  co_return call.Json(fmt::format(R"({{"BlockStoragePolicy":{}}})", HotPolicyJson()));
+}
+
+Task<Status> AllPoliciesOp(WebCall& call) {
+  co_return call.Json(fmt::format(R"({{"BlockStoragePolicies":{{"BlockStoragePolicy":[{}]}}}})", HotPolicyJson()));
 }
 
 Task<Status> CheckAccessOp(WebCall& call) {
@@ -72,8 +95,7 @@ Task<Status> SetQuotaOp(WebCall& call) {
 
 // As getfattr writes values: "text", 0x and hex digits, or 0s and base64.
 std::string EncodedXattr(const std::string& value, std::string_view encoding) {
-  if (encoding == "hex")
-    return fmt::format("0x{:02x}", fmt::join(std::vector<uint8_t>(value.begin(), value.end()), ""));
+  if (encoding == "hex") return "0x" + BytesToHex(value);
   if (encoding != "base64") return '"' + value + '"';
   std::string text((value.size() + 2) / 3 * 4 + 1, '\0');
   text.resize(static_cast<size_t>(EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
@@ -90,16 +112,11 @@ Result<std::string> DecodedXattr(const std::string& text) {
   const auto bad = [&] {
     return Fail(Code::kInvalidArgument, "the attribute's value is not what its " + prefix + " says");
   };
-  std::string value;
   if (prefix == "0x") {
-    for (size_t i = 0; i < digits.size(); i += 2) {
-      uint64_t byte = 0;
-      if (i + 1 == digits.size() || !FromHex(Lowered(digits.substr(i, 2)), &byte)) return bad();
-      value += static_cast<char>(byte);
-    }
-    return value;
+    if (auto bytes = BytesFromHex(digits)) return std::move(*bytes);
+    return bad();
   }
-  value.resize(digits.size());
+  std::string value(digits.size(), '\0');
   const int size =
       EVP_DecodeBlock(reinterpret_cast<unsigned char*>(value.data()),
                       reinterpret_cast<const unsigned char*>(digits.data()), static_cast<int>(digits.size()));
@@ -159,6 +176,11 @@ void AddAttributeOperations(WebOperations* operations) {
       {"setpermission", {"PUT", SetPermissionOp}},
       {"setowner", {"PUT", SetOwnerOp}},
       {"settimes", {"PUT", SetTimesOp}},
+      {"setstoragepolicy", {"PUT", SetPolicyOp<true>}},
+      {"unsetstoragepolicy", {"POST", SetPolicyOp<false>}},
+      {"satisfystoragepolicy", {"PUT", SetPolicyOp<false>}},
+      {"getstoragepolicy", {"GET", GetPolicyOp}},
+      {"getallstoragepolicy", {"GET", AllPoliciesOp, kRefused}},
       {"checkaccess", {"GET", CheckAccessOp, kRefused}},
       {"getaclstatus", {"GET", AclStatusOp}},
       {"getcontentsummary", {"GET", UsageOp<true>, kRefused}},

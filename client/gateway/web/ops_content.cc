@@ -8,6 +8,8 @@
 #include "client/gateway/base/checksums.h"
 #include "client/gateway/base/file_blocks.h"
 #include "client/gateway/base/operations.h"
+#include "client/gateway/web/byte_range.h"
+#include "client/gateway/web/client_origin.h"
 #include "client/gateway/web/json.h"
 #include "client/gateway/web/web_call.h"
 
@@ -17,18 +19,18 @@ namespace {
 // `data=true` is how clients of HttpFS send the content at once.
 bool IsSecondStep(WebCall& call) { return call.url.Boolean("datanode", false) || call.url.Boolean("data", false); }
 
-// To this gateway under the name that the client has used, unless `other` is set.
+// To this gateway under the name that the client has used, unless `other` is set and no proxy is in between.
 Status Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) {
   const bool as_json = call.url.Boolean("noredirect", false);
   PICKET_TRY(call.url.problem());
   const proto::GatewayInfo& self = call.actor.context.roster.self();
-  std::string host(call.http.request().Header("host"));
-  if (other != nullptr || host.empty()) {
+  ClientOrigin origin = ClientOrigin::Of(call.http.request(), call.actor.context.options);
+  if ((other != nullptr && !origin.proxied) || origin.host.empty()) {
     const proto::GatewayInfo& to = other != nullptr ? *other : self;
-    host = Endpoint(to.host(), static_cast<uint16_t>(to.http_port())).ToString();
+    origin.host = Endpoint(to.host(), static_cast<uint16_t>(to.http_port())).ToString();
   }
-  std::string location = fmt::format("{}://{}{}{}?datanode=true", self.tls() ? "https" : "http", host, kWebHdfsPrefix,
-                                     PercentEncoded(call.actor.path));
+  std::string location =
+      fmt::format("{}{}{}?datanode=true", origin.ToString(), kWebHdfsPrefix, PercentEncoded(call.actor.request.path));
   const auto add = [&](std::string_view name, const std::string& value) {
     if (!value.empty()) location += fmt::format("&{}={}", name, PercentEncoded(value));
   };
@@ -87,6 +89,15 @@ RangeReader ReaderOf(WebCall& call, const proto::FileStatus& file, uint64_t begi
   return {call.actor.context.env, call.actor.fs.chunks(), {FileView(file), file.chunk_size(), begin, end}};
 }
 
+Status RefuseRange(const WebCall& call, uint64_t length) {
+  const Error error(Code::kShort,
+                    fmt::format("'{}': the Range is outside its {} bytes", call.actor.request.path, length));
+  call.http.AddHeader("Content-Range", fmt::format("bytes */{}", length));
+  call.http.Respond(416, kJsonType, ExceptionJson(ToJava(error)));
+  return {};
+}
+
+// A Range header selects from the bytes that `offset` and `length` select.
 Task<Status> OpenOp(WebCall& call) {
   const auto offset = static_cast<uint64_t>(call.url.Number("offset", 0, 0));
   const auto wanted = static_cast<uint64_t>(call.url.Number("length", INT64_MAX, 0));
@@ -111,14 +122,19 @@ Task<Status> OpenOp(WebCall& call) {
     if (call.Refused(&file->status)) co_return Status();
     if (offset > file->length) co_return Fail(BeyondTheEnd(call, offset, file->length));
     const uint64_t length = std::min(wanted, file->length - offset);
-    RangeReader range = ReaderOf(call, file->status, offset, call.http.head_only() ? offset : offset + length);
+    const auto part = RequestedRange(call.http.request(), length, ETagOf(file->status));
+    const auto [begin, end] = part.value_or(HttpRange{0, length});
+    if (part && begin == end) co_return RefuseRange(call, length);
+    RangeReader range = ReaderOf(call, file->status, offset + begin, offset + (call.http.head_only() ? begin : end));
     Result<ChunkBytes> piece;
     if (!range.done()) piece = co_await range.Next();
     if (!piece && piece.error().code == Code::kNotFound && attempt < kOpenAttempts) continue;  // it was just replaced
     if (!piece) co_return Fail(WhileReading(call, piece.error()));
     call.AddETag(file->status);
     call.http.AddHeader("Content-Disposition", "attachment");
-    call.http.Begin(200, kBytesType, length);
+    call.http.AddHeader("Accept-Ranges", "bytes");
+    if (part) call.http.AddHeader("Content-Range", fmt::format("bytes {}-{}/{}", begin, end - 1, length));
+    call.http.Begin(part ? 206 : 200, kBytesType, end - begin);
     for (;;) {
       call.actor.context.counters.bytes_read += piece->data.size();
       PICKET_CO_TRY(co_await call.http.Send(std::move(piece->data)));
@@ -164,31 +180,6 @@ Task<Status> ChecksumOp(WebCall& call) {
                   R"("length":28}}}})",
                   units, unit, unit > 0 ? "CRC32C" : "CRC32", unit, units,
                   fmt::join(std::vector<uint8_t>(md5->begin(), md5->end()), "")));
-}
-
-Task<Status> BlockLocationsOp(WebCall& call) {
-  const auto offset = static_cast<uint64_t>(call.url.Number("offset", 0, 0));
-  const auto length = static_cast<uint64_t>(call.url.Number("length", INT64_MAX, 0));
-  PICKET_CO_TRY(call.url.problem());
-  FileBlocks blocks;
-  PICKET_CO_TRY(co_await LocateBlocks(call.actor, call.actor.path, offset, length, &blocks));
-  std::vector<std::string> items;
-  for (uint64_t index = blocks.first; index < blocks.end; ++index) {
-    std::vector<std::string> hosts, names, places;
-    for (const DataNode& node : call.actor.context.roster.ForRead(call.actor.client_ip, blocks.ChunkAt(index))) {
-      const std::string name =
-          Endpoint(node.gateway->ip(), static_cast<uint16_t>(node.gateway->data_port())).ToString();
-      hosts.push_back(JsonString(node.gateway->host()));
-      names.push_back(JsonString(name));
-      places.push_back(JsonString(RackPath(node.gateway->rack()) + "/" + name));
-    }
-    items.push_back(
-        fmt::format(R"({{"cachedHosts":[],"corrupt":false,"hosts":[{}],"length":{},"names":[{}],"offset":{},)"
-                    R"("storageTypes":[{}],"topologyPaths":[{}]}})",
-                    fmt::join(hosts, ","), blocks.LengthOf(index), fmt::join(names, ","), blocks.OffsetOf(index),
-                    fmt::join(std::vector<std::string_view>(hosts.size(), "\"DISK\""), ","), fmt::join(places, ",")));
-  }
-  co_return call.Json(fmt::format(R"({{"BlockLocations":{{"BlockLocation":[{}]}}}})", fmt::join(items, ",")));
 }
 
 // Refuses a body that is not simply the bytes to store. RFC 9110 §14.5 requires 400 for a partial PUT.
@@ -278,7 +269,7 @@ Task<Status> CreateOp(WebCall& call) {
   const proto::GatewayInfo& self = call.actor.context.roster.self();
   call.AddETag(*created);
   call.http.AddHeader("Location", "hdfs://" + Endpoint(self.host(), static_cast<uint16_t>(self.rpc_port())).ToString() +
-                                      PercentEncoded(call.actor.path));
+                                      PercentEncoded(call.actor.request.path));
   call.http.Respond(201, kBytesType, "");
   co_return Status();
 }
@@ -313,7 +304,6 @@ void AddContentOperations(WebOperations* operations) {
   operations->insert({
       {"open", {"GET", OpenOp, kOwn}},
       {"getfilechecksum", {"GET", ChecksumOp, kOwn}},
-      {"getfileblocklocations", {"GET", BlockLocationsOp, kRefused}},
       {"create", {"PUT", CreateOp}},
       {"append", {"POST", AppendOp}},
   });

@@ -100,9 +100,13 @@ Task<Status> ConcatOp(WebCall& call) {
 }
 
 Task<Status> SetReplicationOp(WebCall& call) {
-  call.url.Required("replication");
-  const int64_t replication = call.url.Number("replication", 0, 1, INT16_MAX);
+  int64_t replication = call.url.Number("replication", 0, 1, INT16_MAX);
   PICKET_CO_TRY(call.url.problem());
+  if (replication == 0) {
+    const auto cluster = co_await call.actor.fs.Gateways(/*defaults_only=*/true);
+    if (!cluster) co_return Fail(cluster.error());
+    replication = cluster->default_replication();
+  }
   co_return AnswerBoolean(call, co_await SetReplication(call.actor, static_cast<uint64_t>(replication)));
 }
 
@@ -149,10 +153,10 @@ Task<Status> ServerDefaultsOp(WebCall& call) {
   proto::GatewaysResponse cluster;
   PICKET_CO_TRY(co_await AsStatus(call.actor.fs.Gateways(/*defaults_only=*/true), &cluster));
   co_return call.Json(fmt::format(
-      R"({{"FsServerDefaults":{{"blockSize":{},"bytesPerChecksum":{},"checksumType":{},"defaultStoragePolicyId":0,)"
+      R"({{"FsServerDefaults":{{"blockSize":{},"bytesPerChecksum":{},"checksumType":{},"defaultStoragePolicyId":{},)"
       R"("encryptDataTransfer":false,"fileBufferSize":{},"keyProviderUri":"","replication":{},"trashInterval":0,)"
       R"("writePacketSize":{}}}}})",
-      cluster.default_chunk_size(), kCrcUnit, static_cast<uint32_t>(CrcType::kCrc32c), kFileBufferBytes,
+      cluster.default_chunk_size(), kCrcUnit, static_cast<uint32_t>(CrcType::kCrc32c), kHotPolicyId, kFileBufferBytes,
       cluster.default_replication(), kWritePacketBytes));
 }
 

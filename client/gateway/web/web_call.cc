@@ -16,6 +16,7 @@ const WebOperations& AllWebOperations() {
     AddNamespaceOperations(&operations);
     AddAttributeOperations(&operations);
     AddContentOperations(&operations);
+    AddLocationOperations(&operations);
     AddSnapshotOperations(&operations);
     AddWatchOperations(&operations);
     return operations;
@@ -26,7 +27,7 @@ const WebOperations& AllWebOperations() {
 // What the conditions are about. A rename's "must not exist" is about its destination.
 std::string SubjectPath(const WebCall& call) {
   const bool destination = call.conditions.wants_absent() && Lowered(call.url.Text("op")) == "rename";
-  return destination ? call.url.Text("destination") : call.actor.path;
+  return destination ? call.url.Text("destination") : call.actor.request.path;
 }
 
 // Its status, if it exists.
@@ -61,7 +62,7 @@ Task<Status> RunWithConditions(WebCall& call, const WebOperation& operation) {
   co_return done;
 }
 
-Task<Status> Dispatch(Context& context, Exchange& http, Url url, const std::string& path, std::string_view* name) {
+Task<Status> Dispatch(Context& context, Exchange& http, Url url, RequestInfo* info) {
   const std::string op = url.Text("op");
   const auto operation = AllWebOperations().find(Lowered(op));
   const std::string_view method = http.head_only() ? "GET" : std::string_view(http.request().method);
@@ -70,7 +71,7 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, const std::stri
         op.empty() ? Code::kInvalidArgument : Code::kUnsupported,
         fmt::format("Invalid value for webhdfs parameter \"op\": Picket has no operation '{}'", Abbreviated(op)));
   }
-  *name = operation->first;
+  info->operation = operation->first;
   if (operation->second.method != method) {
     co_return Fail(Code::kInvalidArgument,
                    fmt::format("Invalid value for webhdfs parameter \"op\": {} needs the method {}", op,
@@ -81,9 +82,12 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, const std::stri
   PICKET_CO_TRY(context.roster.CheckMasterAround());
   auto caller = co_await context.users.Get(WebUserOf(context, http, url));
   if (!caller) co_return Fail(caller.error());
+  caller->origin = http.client_ip();
   WebCall call{Actor(context, std::move(*caller)), http, std::move(url), std::move(*conditions)};
   call.actor.client_ip = http.client_ip();
-  PICKET_CO_TRY(call.actor.About(path));
+  info->user = call.actor.user();
+  call.actor.request.operation = info->operation;
+  PICKET_CO_TRY(call.actor.About(info->path));
   co_return co_await RunWithConditions(call, operation->second);
 }
 
@@ -113,33 +117,31 @@ bool WebCall::Refused(const proto::FileStatus* present) const {
   const Error error =
       Error(Code::kConflict, fmt::format("the condition does not hold: '{}' {}", SubjectPath(*this), state))
           .WithNextStep("read it again, and repeat the change on what is there now");
-  http.Respond(status, kJsonType, ExceptionJson(ToJava(error, ""), fmt::format(R"(,"resourceVersion":"{}")", version)));
+  http.Respond(status, kJsonType, ExceptionJson(ToJava(error), fmt::format(R"(,"resourceVersion":"{}")", version)));
   return true;
 }
 
-void RespondWithError(Exchange& http, const Error& error, std::string_view path) {
+void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request) {
   if (http.begun()) return;
-  JavaException exception = ToJava(error, path);
-  if (error.code == Code::kInvalidArgument) exception.class_name = "java.lang.IllegalArgumentException";
-  const bool bad_request = error.code == Code::kInvalidArgument || error.code == Code::kUnsupported;
-  const unsigned status = error.code == Code::kNotFound   ? 404
-                          : bad_request                   ? 400
-                          : error.code == Code::kInternal ? 500
-                                                          : 403;
+  JavaException exception = ToJava(error, request);
+  const bool bad_argument = error.code == Code::kInvalidArgument && error.detail != ErrorDetail::kInvalidAcl;
+  if (bad_argument) exception.class_name = "java.lang.IllegalArgumentException";
+  const bool bad_request = bad_argument || error.code == Code::kUnsupported;
+  const bool no_path = error.code == Code::kNotFound && error.detail != ErrorDetail::kNoXattr;
+  const unsigned status = no_path ? 404 : bad_request ? 400 : error.code == Code::kInternal ? 500 : 403;
   http.Respond(status, kJsonType, ExceptionJson(exception));
 }
 
 Task<> ServeWebHdfs(Context& context, Exchange& http, Url url) {
-  std::string path = url.path().substr(kWebHdfsPrefix.size());
-  if (path.empty()) path = "/";
-  std::string_view name = "unsupported";
-  const Status done = co_await Dispatch(context, http, std::move(url), path, &name);
-  context.counters.Count("webhdfs", name, done.has_value());
+  RequestInfo info{.operation = "unsupported", .path = url.path().substr(kWebHdfsPrefix.size())};
+  if (info.path.empty()) info.path = "/";
+  const Status done = co_await Dispatch(context, http, std::move(url), &info);
+  context.counters.Count("webhdfs", info.operation, done.has_value());
   if (done) co_return;
   if (http.begun() && done.error().code != Code::kConnectionLost) {
     PICKET_LOG(context.env, kWarning, "the response to {} breaks off: {}", http.client_ip(), done.error().ToString());
   }
-  RespondWithError(http, done.error(), path);
+  RespondWithError(http, done.error(), info);
 }
 
 }  // namespace picket::gateway

@@ -48,6 +48,7 @@ using WebOperations = std::map<std::string_view, WebOperation, std::less<>>;  //
 void AddNamespaceOperations(WebOperations* operations);  // ops_namespace.cc
 void AddAttributeOperations(WebOperations* operations);  // ops_attributes.cc
 void AddContentOperations(WebOperations* operations);    // ops_content.cc
+void AddLocationOperations(WebOperations* operations);   // ops_locations.cc
 void AddSnapshotOperations(WebOperations* operations);   // ops_snapshots.cc
 void AddWatchOperations(WebOperations* operations);      // ops_watch.cc
 
@@ -56,6 +57,6 @@ std::string WebUserOf(const Context& context, const Exchange& http, const Url& u
 // Answers a request whose path begins with kWebHdfsPrefix.
 Task<> ServeWebHdfs(Context& context, Exchange& http, Url url);
 // With the status and the exception that WebHDFS has for it. Does nothing if the response has begun.
-void RespondWithError(Exchange& http, const Error& error, std::string_view path);
+void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request = {});
 
 }  // namespace picket::gateway

@@ -15,6 +15,7 @@ import sys
 from collections.abc import Iterator
 
 PACKAGES = ("pyspark=4.1.2", "rclone=1.73.3", "fsspec=2026.9.0", "python-hdfs=2.7.3", "openjdk=17", "requests")
+OLD_SPARK = "pyspark=3.5.5"  # for its jars of Hadoop 3.3.4
 CACHE = pathlib.Path(__file__).resolve().parents[3] / "build/hdfs-clients"
 CREATE_SECONDS_MAX = 900
 EXIT_SKIPPED = 77  # SKIP_RETURN_CODE in tests/fault/CMakeLists.txt
@@ -51,17 +52,28 @@ def prefix() -> pathlib.Path:
         if not os.path.isdir(f"{given}/conda-meta"):
             raise RuntimeError(f"PICKET_CONDA_ENV={given} is not a conda environment; unset it to have one created")
         return pathlib.Path(given).resolve()
-    directory = CACHE / "conda"
+    return created("conda", *PACKAGES)
+
+
+def created(name: str, *arguments: str) -> pathlib.Path:
+    """An environment in CACHE. `arguments`: the packages, and options of `micromamba create`."""
+    directory = CACHE / name
     # Written last, so an interrupted installation is repeated.
     stamp = directory / "picket-packages.txt"
     with cache_lock():
-        if not stamp.exists() or stamp.read_text().split() != list(PACKAGES):
+        if not stamp.exists() or stamp.read_text().split() != list(arguments):
             shutil.rmtree(directory, ignore_errors=True)
             command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(directory), "--override-channels",
-                       "--channel", "conda-forge", *PACKAGES]
+                       "--channel", "conda-forge", *arguments]
             subprocess.run(command, check=True, stdin=subprocess.DEVNULL, stdout=sys.stderr, timeout=CREATE_SECONDS_MAX)
-            stamp.write_text("\n".join(PACKAGES) + "\n")
+            stamp.write_text("\n".join(arguments) + "\n")
     return directory
+
+
+def old_hadoop_jars() -> list[str]:
+    """The client of Hadoop 3.3. Needs micromamba, also with PICKET_CONDA_ENV."""
+    directory = created("conda-hadoop-3.3", "--no-deps", "--no-pyc", "python=3.11", OLD_SPARK)
+    return sorted(str(jar) for jar in directory.glob("lib/python3.11/site-packages/pyspark/jars/hadoop-client-*.jar"))
 
 
 def program(name: str) -> str:

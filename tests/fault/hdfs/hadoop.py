@@ -34,9 +34,11 @@ QUICK_START = ("-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-
 CALL_SECONDS_MAX = 120
 
 
-def jars() -> list[str]:
+def jars(old_hadoop: bool = False) -> list[str]:
     directory = conda_env.spark_home() / "jars"
-    return [str(next(directory.glob(f"{name}-[0-9]*.jar"))) for name in JARS]
+    names = [name for name in JARS if not (old_hadoop and name.startswith("hadoop-"))]
+    old = conda_env.old_hadoop_jars() if old_hadoop else []
+    return old + [str(next(directory.glob(f"{name}-[0-9]*.jar"))) for name in names]
 
 
 def compiled(source: pathlib.Path) -> pathlib.Path:
@@ -58,13 +60,14 @@ def loopback_flags(scratch: pathlib.Path) -> list[str]:
     return [f"-Djdk.net.hosts.file={scratch}/hosts", f"-Djava.io.tmpdir={scratch}"]
 
 
-def java_command(source: pathlib.Path, scratch: pathlib.Path, flags: tuple[str, ...] = QUICK_START) -> list[str]:
+def java_command(source: pathlib.Path, scratch: pathlib.Path, flags: tuple[str, ...] = QUICK_START,
+                 old_hadoop: bool = False) -> list[str]:
     """The command that runs a Java source file with Hadoop's client. Hadoop reads its *-site.xml from `scratch`."""
     if not (scratch / "core-site.xml").exists():
         (scratch / "core-site.xml").write_text("<configuration/>\n")
     logging = ["-Dlog4j.provider=org.apache.logging.log4j.simple.internal.SimpleProvider",
                "-Dlog4j2.simplelogLevel=WARN"]
-    classpath = ":".join([str(scratch), str(compiled(source)), *jars()])
+    classpath = ":".join([str(scratch), str(compiled(source)), *jars(old_hadoop)])
     return [conda_env.program("java"), *flags, *loopback_flags(scratch), *logging, "-cp", classpath, source.stem]
 
 
@@ -102,12 +105,12 @@ class JavaObject:
 
 
 class Jvm:
-    def __init__(self, config: str | None = None, cwd: str | None = None) -> None:
-        """`config`: a directory with *-site.xml, as `picket gateway config --dir` writes it."""
+    def __init__(self, config: str | None = None, cwd: str | None = None, old_hadoop: bool = False) -> None:
+        """`config`: a directory with *-site.xml, as `picket gateway config --dir` writes it. `old_hadoop`: 3.3."""
         self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="picket-jvm-"))
         if config:
             shutil.copytree(config, self.scratch, dirs_exist_ok=True)
-        command = java_command(pathlib.Path(__file__).with_name("Driver.java"), self.scratch)
+        command = java_command(pathlib.Path(__file__).with_name("Driver.java"), self.scratch, old_hadoop=old_hadoop)
         environment = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8", "TZ": "UTC"}
         with open(self.scratch / "log", "w") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,

@@ -233,8 +233,8 @@ class JavaApi(JavaTest):
         self.assertIn('user.text="value"', self.cluster.ok("getfattr", "-n", "user.text", top).out)
         files.removeXAttr(top, "user.text")
         self.assertEqual(files.listXAttrs(top), ["user.binary"])
-        self.raises("IOException", files.getXAttr, top, "user.text")
-        self.raises("UnsupportedOperationException", files.setXAttr, top, "trusted.x", b"1")
+        self.raises("XAttrNotFoundException", files.getXAttr, top, "user.text")
+        self.raises("AccessControlException", files.setXAttr, top, "system.x", b"1")
 
     @over_both_schemes
     def test_quotas(self, files: JavaObject, top: str) -> None:

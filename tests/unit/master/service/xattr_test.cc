@@ -14,6 +14,8 @@ class XattrTest : public MetadataTest {
     r.set_action(action);
     if (action != proto::XattrRequest::GET) Identify(r.mutable_mutation());
     r.set_path(path);
+    r.mutable_caller()->set_user(user);
+    if (must_exist) r.set_must_exist(*must_exist);
     r.mutable_xattr()->set_name(name);
     r.mutable_xattr()->set_value(value);
     return Call<proto::XattrResponse>(proto::XATTR, r);
@@ -29,6 +31,9 @@ class XattrTest : public MetadataTest {
     for (const auto& xattr : got->xattrs()) out += (out.empty() ? "" : " ") + xattr.name() + "=" + xattr.value();
     return out;
   }
+
+  std::string user;
+  std::optional<bool> must_exist;
 };
 
 TEST_F(XattrTest, AreSetReadAndRemoved) {
@@ -56,6 +61,31 @@ TEST_F(XattrTest, GoWithTheirInode) {
   ASSERT_TRUE(Delete("/d", true, true));
   WaitForReclaim();
   EXPECT_TRUE(half().store.Scan(keys::kXattrs, "", 10)->empty());
+}
+
+TEST_F(XattrTest, CreateAndReplaceAreCheckedWithTheChange) {
+  Put("/f");
+  must_exist = true;
+  EXPECT_EQ(Set("/f", "user.a", "0"), Code::kNotFound);
+  must_exist = false;
+  EXPECT_EQ(Set("/f", "user.a", "1"), Code::kOk);
+  EXPECT_EQ(Set("/f", "user.a", "2"), Code::kAlreadyExists);
+  EXPECT_EQ(All("/f"), "user.a=1");
+  must_exist = true;
+  EXPECT_EQ(Set("/f", "user.a", "3"), Code::kOk);
+}
+
+TEST_F(XattrTest, TrustedOnesAreForSuperusers) {
+  Mkdir("/d");
+  ASSERT_EQ(Set("/d", "trusted.a", "1"), Code::kOk);
+  user = Stat("/d")->owner();
+  EXPECT_EQ(Set("/d", "user.b", "2"), Code::kOk);
+  EXPECT_EQ(Set("/d", "trusted.a", "2"), Code::kPermissionDenied);
+  EXPECT_EQ(CodeOf(Do(proto::XattrRequest::REMOVE, "/d", "trusted.a")), Code::kPermissionDenied);
+  EXPECT_EQ(All("/d", "trusted.a"), "PERMISSION_DENIED");
+  EXPECT_EQ(All("/d"), "user.b=2");
+  user = "";
+  EXPECT_EQ(All("/d"), "trusted.a=1 user.b=2");
 }
 
 TEST_F(XattrTest, Bounds) {

@@ -1,0 +1,30 @@
+// A path in a request may begin at an inode instead of the root: "inode:4294967298" or "inode:4294967298/a/b".
+// The ID is decimal. Masters before release 0.3.0 refuse such a path, because it is not absolute.
+#pragma once
+
+#include <charconv>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace picket {
+
+inline constexpr std::string_view kInodePathPrefix = "inode:";
+
+struct InodePath {
+  uint64_t inode = 0;
+  std::string_view below;  // empty, or begins with '/'
+};
+
+// Nothing if `path` does not have that form.
+inline std::optional<InodePath> ParseInodePath(std::string_view path) {
+  if (!path.starts_with(kInodePathPrefix)) return std::nullopt;
+  InodePath parsed;
+  const char* const end = path.data() + path.size();
+  const auto [rest, error] = std::from_chars(path.data() + kInodePathPrefix.size(), end, parsed.inode);
+  if (error != std::errc() || (rest != end && *rest != '/')) return std::nullopt;
+  parsed.below = {rest, end};
+  return parsed;
+}
+
+}  // namespace picket
