@@ -15,6 +15,7 @@ namespace picket {
 namespace {
 
 constexpr uint32_t kLookChunks = 4;
+constexpr int kMaxReconnects = 2;
 
 }  // namespace
 
@@ -171,6 +172,16 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Refresh(PlacePtr place) {
 
 // The same chunk under a grant that works, or the one behind it when somebody has sealed it.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Error cause) {
+  // A new version would make all appenders send their records again over a link that is full already.
+  const bool own_connection = cause.server == 0 && (cause.code == Code::kConnectionLost || cause.code == Code::kDeadlineExceeded);
+  if (own_connection && patience_.failures() < kMaxReconnects && IsCongested(env_, place->grant) &&
+      !PICKET_MUTANT(appender_reconnects)) {
+    patience_.Failed();
+    channels_.Get(place->endpoint())->Disconnect();
+    proto::WriteGrant same = place->grant;
+    same.mutable_chain(0)->clear_congestion_ms();  // no news
+    co_return PlaceOf(place->index, std::move(same), place->known_end);
+  }
   PICKET_LOG(env_, kWarning, "appending to {}: chunk {} at version {}: {}", options_.path, ToString(place->chunk()),
              Version(place->grant.token().version()).ToString(), cause.ToString());
   if (cause.code == Code::kTokenExpired && patience_.failures() == 0) {

@@ -56,10 +56,14 @@ bool PlacementPatience::Exhausted(const Error& refusal, Mono asked, Mono now) {
   return now >= *since_ + kLimit;
 }
 
-bool IsExcusedTimeout(Env& env, const Error& error, const proto::WriteGrant& pipeline) {
-  return error.code == Code::kDeadlineExceeded && std::ranges::any_of(pipeline.chain(), [&](const proto::Hop& hop) {
+bool IsCongested(Env& env, const proto::WriteGrant& pipeline) {
+  return std::ranges::any_of(pipeline.chain(), [&](const proto::Hop& hop) {
     return Congestion::Of(env).Allowance(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), env.Now()) > 0ns;
   });
+}
+
+bool IsExcusedTimeout(Env& env, const Error& error, const proto::WriteGrant& pipeline) {
+  return error.code == Code::kDeadlineExceeded && IsCongested(env, pipeline);
 }
 
 Task<bool> Answers(Env* env, Endpoint server) {

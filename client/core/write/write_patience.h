@@ -56,6 +56,7 @@ class PlacementPatience {
   std::optional<Mono> since_;
 };
 
+bool IsCongested(Env& env, const proto::WriteGrant& pipeline);
 // On a full link, one timeout proves no more about the members of a pipeline than a lost connection does.
 bool IsExcusedTimeout(Env& env, const Error& error, const proto::WriteGrant& pipeline);
 

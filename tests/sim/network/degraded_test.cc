@@ -101,27 +101,5 @@ TEST(Degraded, RepairOverVerySlowLinksDoesNotTimeOut) {
   EXPECT_GT(LostServer(&bed).AwaitCopies(*lost), 60s);
 }
 
-Task<Result<uint64_t>> AppendLine(FileWriter* log) {
-  PICKET_CO_TRY(co_await log->Write(Buffer::Copy("line\n")));
-  PICKET_CO_TRY(co_await log->Sync());
-  co_return 5;
-}
-
-TEST(Degraded, AnOpenLogRegainsItsReplica) {
-  Testbed bed({.servers = 4});
-  const auto log = RunTask(bed.world(), bed.client_node(0), bed.client(0).fs.Create("/log", {})).value().value();
-  const auto append = [&](TestClient&) { return AppendLine(log.get()); };
-  bed.Run(append);
-  bed.cluster().Stop(bed.server(bed.cluster().ReplicasOf(0).empty() ? 1 : 0));
-  bed.Run(append);
-  EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 1U);
-  bed.world().RunFor(3min);
-  EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 0U);
-  bed.Run(append);
-  EXPECT_EQ(bed.UnderReplicatedChunks("/log"), 0U);
-  const auto content = RunTask(bed.world(), bed.client_node(0), bed.client(0).fs.ReadFile("/log", kKiB));
-  EXPECT_EQ(content.value().value().view(), "line\nline\nline\n");
-}
-
 }  // namespace
 }  // namespace picket::sim

@@ -100,6 +100,40 @@ TEST(SlowConnection, ExcusesThePauseOfANewOneForAWhile) {
   EXPECT_EQ(Congestion::Of(bed.client_node(0)).Allowance(bed.client_node(0).Now()), 0ns);
 }
 
+TEST(SlowConnection, OneAppendersTimeoutDoesNotInterruptTheOthers) {
+  Testbed bed({.clients = 10});
+  bed.SetServerLinks(Mbit(1));
+  const auto versions = std::make_shared<int>(0);
+  bed.world().AddObserver([versions](Node&, const ProtocolEvent& event) {
+    *versions += event.kind == ProtocolEvent::Kind::kLeaseGranted ? 1 : 0;
+  });
+  bed.world().After(20s, [&] {
+    for (size_t i = 0; i < 3; ++i) bed.world().Cut(bed.client_node(0), bed.server(i));
+  });
+  bed.world().After(65s, [&] { bed.world().HealAll(); });
+  bed.Run([](TestClient& c) { return c.AppendRecords("/log", 8, 128 * kKiB); });
+  EXPECT_EQ(*versions, 1);
+  bed.SetServerLinks(kLink);
+  bed.Prepare([](TestClient& c) { return c.ReadRecords("/log", 80, 128 * kKiB); });
+}
+
+Task<Result<uint64_t>> ReadAfter(Nanos delay, TestClient* client, TestFile file) {
+  co_await client->env.Sleep(delay);
+  co_return co_await client->Read(std::move(file));
+}
+
+// The newcomer has measured nothing itself, and loses all packets for longer than it would wait for dead servers.
+TEST(SlowConnection, ANewReaderLearnsFromTheMasterThatServersAreBusy) {
+  constexpr size_t kCrowd = 45;
+  Testbed bed({.clients = kCrowd + 1});
+  const TestFile file{"/f", 512 * kKiB};
+  bed.Store(file);
+  bed.SetServerLinks(Mbit(1));
+  for (size_t i = 0; i < 3; ++i) bed.world().Cut(bed.client_node(kCrowd), bed.server(i));
+  bed.world().After(35s, [&] { bed.world().HealAll(); });
+  bed.Run([&](TestClient& c) { return ReadAfter(c.index == kCrowd ? 15s : 0s, &c, file); });
+}
+
 TEST(SlowMaster, AReaderWaitsForTheReportsAfterARestart) {
   Testbed bed({});
   const TestFile file{"/f", kKiB};

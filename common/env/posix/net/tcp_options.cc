@@ -13,6 +13,8 @@ constexpr int kKeepAliveIdle_s = 15;
 constexpr int kKeepAliveInterval_s = 5;
 constexpr int kKeepAliveProbes = 3;
 constexpr unsigned kUserTimeout_ms = 120'000;
+constexpr int kTcpRtoMax = 44;  // TCP_RTO_MAX_MS, since Linux 6.15
+constexpr int kLongestRetransmitPause_ms = 4000;
 
 template <class T>
 void Set(int fd, int level, int option, T value) {
@@ -42,6 +44,7 @@ void SetTcpOptions(int fd) {
   Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, kUserTimeout_ms);
   // Else a connection that loses a few packets in a row backs off for a minute, while the others share the link.
   Set(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, 1);
+  Set(fd, IPPROTO_TCP, kTcpRtoMax, kLongestRetransmitPause_ms);
 }
 
 void AllowStalledReader(int fd) { Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 0); }
