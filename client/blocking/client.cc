@@ -371,15 +371,11 @@ class BlockingClient final : public NameCalls {
 
   Result<std::vector<DiskInfo>> Disks(std::string_view server, DiskAction action, std::string_view path,
                                       bool force) override {
-    static constexpr proto::ManageDisksRequest::Action kActions[] = {
-        proto::ManageDisksRequest::LIST, proto::ManageDisksRequest::ADD, proto::ManageDisksRequest::REMOVE};
+    using Action = DiskCommand::Action;
+    static constexpr Action kActions[] = {Action::kList, Action::kAdd, Action::kRemove};
     auto id = ParseServer(server);
     if (!id) return PublicFailure(id.error());
-    proto::DisksRequest request;
-    request.set_server(*id);
-    request.set_action(kActions[static_cast<size_t>(action)]);
-    request.set_path(std::string(path));
-    request.set_force(force);
+    const DiskCommand request{*id, kActions[static_cast<size_t>(action)], std::string(path), force};
     return Translated(Run<proto::DisksResponse>(path, [request](FileSystem& files) { return files.admin().Disks(request); }));
   }
 

@@ -54,20 +54,17 @@ std::string_view WatchKindName(WatchKind kind) {
 Result<WatchPage> WatchPath(LoopThread& loop, std::string_view path, const WatchOptions& options) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
   if (auto good = CheckText("cursor", options.cursor); !good) return PublicFailure(good.error());
-  proto::WatchRequest request;
-  request.set_path(std::string(path));
-  request.set_recursive(options.recursive);
-  request.set_cursor(options.cursor);
+  WatchQuery request{std::string(path), options.recursive, options.cursor};
   const Mono until = posix::Loop::Now() + std::chrono::milliseconds(options.wait_ms);
   for (;;) {
     const Nanos wait = std::clamp<Nanos>(until - posix::Loop::Now(), 0ns, kWatchPoll);
-    request.set_wait_ms(static_cast<uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count()));
+    request.wait_ms = static_cast<uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count());
     const auto response =
         loop.Run<picket::Result<proto::WatchResponse>>([&request](FileSystem& files) { return files.Watch(request); });
     if (!response) return WatchFailure(response.error());
     WatchPage page = PageOf(*response);
     if (!page.events.empty() || options.cursor.empty() || posix::Loop::Now() >= until) return page;
-    request.set_cursor(std::move(page.cursor));
+    request.cursor = std::move(page.cursor);
   }
 }
 

@@ -2,8 +2,10 @@
 
 #include "client/core/file_system.h"
 #include "proto/disks.pb.h"
+#include "proto/events.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
+#include "proto/group.pb.h"
 #include "proto/scrub.pb.h"
 
 namespace picket {
@@ -73,8 +75,36 @@ Task<Result<proto::ScrubResponse>> ClusterAdmin::Scrub(const proto::ScrubRequest
   return fs_->Ask<proto::ScrubResponse>(proto::SCRUB, request);
 }
 
-Task<Result<proto::DisksResponse>> ClusterAdmin::Disks(const proto::DisksRequest& request) {
+Task<Result<proto::DisksResponse>> ClusterAdmin::Disks(const DiskCommand& command) {
+  proto::DisksRequest request;
+  request.set_server(command.server);
+  if (command.action == DiskCommand::Action::kAdd) request.set_action(proto::ManageDisksRequest::ADD);
+  if (command.action == DiskCommand::Action::kRemove) request.set_action(proto::ManageDisksRequest::REMOVE);
+  request.set_path(command.path);
+  request.set_force(command.force);
   return fs_->Ask<proto::DisksResponse>(proto::MANAGE_DISKS, request);
+}
+
+Task<Result<proto::ActivityResponse>> ClusterAdmin::Activity(const ActivityQuery& query) {
+  proto::ActivityRequest request;
+  request.set_all_servers(query.all_servers);
+  request.set_samples(query.samples);
+  request.set_endangered(query.endangered);
+  return fs_->Ask<proto::ActivityResponse>(proto::ACTIVITY, request);
+}
+
+Task<Result<proto::EventsResponse>> ClusterAdmin::Events(const EventsQuery& query) {
+  proto::EventsRequest request;
+  request.set_epoch(query.epoch);
+  request.set_after(query.after);
+  request.set_newest(query.newest);
+  request.set_without_grants(query.without_grants);
+  request.set_under(query.under);
+  return fs_->Ask<proto::EventsResponse>(proto::EVENTS, request);
+}
+
+Task<Result<proto::GroupStatusResponse>> ClusterAdmin::GroupStatus() {
+  return fs_->Ask<proto::GroupStatusResponse>(proto::GROUP_STATUS, proto::GroupStatusRequest());
 }
 
 Task<Result<proto::AdoptResponse>> ClusterAdmin::Adopt(proto::AdoptRequest request) {

@@ -179,7 +179,13 @@ Task<Result<proto::SummaryResponse>> FileSystem::Summary(std::string path, bool 
   co_return co_await Ask<proto::SummaryResponse>(proto::SUMMARY, request);
 }
 
-Task<Result<proto::WatchResponse>> FileSystem::Watch(const proto::WatchRequest& request) {
+Task<Result<proto::WatchResponse>> FileSystem::Watch(WatchQuery query) {
+  proto::WatchRequest request;
+  request.set_path(std::move(query.path));
+  request.set_recursive(query.recursive);
+  request.set_cursor(std::move(query.cursor));
+  request.set_wait_ms(query.wait_ms);
+  request.set_appends(query.appends);
   const Nanos wait = std::min<Nanos>(std::chrono::milliseconds(request.wait_ms()), MasterClient::kAttemptTimeout);
   return master_->Read<proto::WatchResponse>(proto::WATCH, request, Deadline() + wait);
 }

@@ -39,21 +39,30 @@ Task<Result<proto::RecoverLeaseResponse>> FileSystem::RecoverLease(std::string p
 
 // ---- what the cluster says of itself ---------------------------------------------------------------
 
+Task<Result<proto::GetFileResponse>> FileSystem::ChunkPage(std::string path, uint64_t first_index, uint32_t limit,
+                                                           const proto::FileStatus* same_file) {
+  proto::GetFileRequest request;
+  if (same_file != nullptr) {
+    request.set_inode(same_file->inode());
+    request.set_as_of(same_file->as_of());
+  } else {
+    request.set_path(std::move(path));
+  }
+  request.set_first_index(first_index);
+  request.set_limit(limit);
+  request.set_all_replicas(true);
+  return Ask<proto::GetFileResponse>(proto::GET_FILE, request);
+}
+
 Task<Result<std::vector<proto::ChunkLocation>>> FileSystem::Chunks(std::string path) {
   std::vector<proto::ChunkLocation> chunks;
-  proto::GetFileRequest request;
-  request.set_path(std::move(path));
-  request.set_all_replicas(true);
+  auto page = co_await ChunkPage(std::move(path), 0, 0);
   while (true) {
-    request.set_first_index(chunks.empty() ? 0 : chunks.back().index() + 1);
-    auto page = co_await Ask<proto::GetFileResponse>(proto::GET_FILE, request);
     if (!page) co_return Fail(std::move(page).error());
     for (auto& chunk : *page->mutable_chunks()) chunks.push_back(std::move(chunk));
     if (!page->more() || page->chunks().empty()) co_return chunks;
     // The later pages are of the same file, whatever its name means by then.
-    request.clear_path();
-    request.set_inode(page->status().inode());
-    request.set_as_of(page->status().as_of());
+    page = co_await ChunkPage("", chunks.back().index() + 1, 0, &page->status());
   }
 }
 

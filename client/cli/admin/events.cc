@@ -63,19 +63,16 @@ void PrintFencingEvent(Context& context, const proto::FencingEvent& event) {
 Status PrintFencingEvents(Context& context, const EventsArguments& arguments) {
   const auto loop = client::StartClient(context.ClientOptions(), client::Contact::kMaster);
   if (!loop) return Fail(loop.error());
-  proto::EventsRequest request;
-  request.set_without_grants(arguments.no_grants);
-  if (!arguments.under.empty()) request.set_under(ResolvePath(arguments.under, (*loop)->options().user));
+  EventsQuery request{.without_grants = arguments.no_grants};
+  if (!arguments.under.empty()) request.under = ResolvePath(arguments.under, (*loop)->options().user);
   for (uint64_t dropped = 0;;) {
-    const auto page = (*loop)->Run<picket::Result<proto::EventsResponse>>([&request](FileSystem& files) {
-      const Mono deadline = files.env().Now() + files.options().operation_timeout;
-      return files.master().Read<proto::EventsResponse>(proto::EVENTS, request, deadline);
-    });
+    const auto page = (*loop)->Run<picket::Result<proto::EventsResponse>>(
+        [&request](FileSystem& files) { return files.admin().Events(request); });
     if (!page && page.error().code == Code::kUnsupported) {
       return Fail(Code::kUnsupported, "this master does not record fencing events; upgrade it");
     }
     if (!page) return Fail(page.error());
-    if (request.epoch() == 0 && !context.options.json) {
+    if (request.epoch == 0 && !context.options.json) {
       context.out.Print(kEventRow, "TIME", "EVENT", "TYPE", "TOKEN", "CURRENT", "CLIENT", "SERVER", "DETAIL");
     }
     if (page->missed()) context.Warn("", "some events left the master's buffer before they could be printed");
@@ -86,8 +83,8 @@ Status PrintFencingEvents(Context& context, const EventsArguments& arguments) {
     dropped = page->dropped_refusals();
     for (const proto::FencingEvent& event : page->events()) PrintFencingEvent(context, event);
     context.out.Flush();
-    request.set_epoch(page->epoch());
-    request.set_after(page->after());
+    request.epoch = page->epoch();
+    request.after = page->after();
     if (page->more()) continue;
     if (!arguments.follow) return {};
     EndIfReaderHasGone();

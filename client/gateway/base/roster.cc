@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/core/announce_gateway.h"
 #include "client/core/caller.h"
 #include "common/obs/log.h"
 
@@ -59,11 +60,8 @@ void Roster::Update(const proto::GatewaysResponse& response) {
 
 Task<> Roster::AnnounceLoop() {
   for (bool first = true; !leaving_; first = false) {
-    proto::GatewaysRequest request;
-    *request.mutable_self() = self_;
-    request.set_known_version(version_);
     const auto response =
-        co_await master_.Read<proto::GatewaysResponse>(proto::GATEWAYS, request, env_.Now() + 2 * kAnnounceEvery);
+        co_await AnnounceGateway(master_, self_, version_, /*leaving=*/false, env_.Now() + 2 * kAnnounceEvery);
     if (response && response->version() != version_) Update(*response);
     if (response && !state_)
       PICKET_LOG(env_, kInfo, "the master at {} lists this gateway", master_.endpoint().ToString());
@@ -81,11 +79,9 @@ Status Roster::CheckMasterAround() const { return env_.Now() < expected_until_ ?
 Task<> Roster::Leave() {
   leaving_ = true;
   if (!state_) co_return;
-  proto::GatewaysRequest request;
-  *request.mutable_self() = self_;
-  request.set_leaving(true);
   // If this fails, the master forgets the gateway a little later.
-  [[maybe_unused]] const auto left = co_await master_.ReadBytes(proto::GATEWAYS, request, env_.Now() + kAnnounceEvery);
+  [[maybe_unused]] const auto left =
+      co_await AnnounceGateway(master_, self_, version_, /*leaving=*/true, env_.Now() + kAnnounceEvery);
 }
 
 std::vector<const proto::GatewayInfo*> Roster::Nearest(const std::string& client_ip) const {

@@ -21,49 +21,26 @@ class QueryBuilder {
 
   Task<Result<std::string>> Build(const std::string& name) {
     if (name == "activity") {
-      proto::ActivityRequest request;
-      request.set_all_servers(url_->Boolean("all_servers", false));
-      request.set_samples(url_->Boolean("samples", false));
-      request.set_endangered(url_->Boolean("endangered", false));
-      return Json(fs_->Ask<proto::ActivityResponse>(proto::ACTIVITY, request));
+      return Json(fs_->admin().Activity({.all_servers = url_->Boolean("all_servers", false),
+                                         .samples = url_->Boolean("samples", false),
+                                         .endangered = url_->Boolean("endangered", false)}));
     }
     if (name == "events") {
-      proto::EventsRequest request;
-      request.set_epoch(static_cast<uint32_t>(url_->Number("epoch", 0, 0, UINT32_MAX)));
-      request.set_after(static_cast<uint64_t>(url_->Number("after", 0, 0)));
-      request.set_newest(static_cast<uint32_t>(url_->Number("newest", 0, 0, UINT32_MAX)));
-      request.set_without_grants(url_->Boolean("without_grants", false));
-      request.set_under(Text("path"));
-      return Json(fs_->Ask<proto::EventsResponse>(proto::EVENTS, request));
+      return Json(fs_->admin().Events({.epoch = static_cast<uint32_t>(url_->Number("epoch", 0, 0, UINT32_MAX)),
+                                       .after = static_cast<uint64_t>(url_->Number("after", 0, 0)),
+                                       .newest = static_cast<uint32_t>(url_->Number("newest", 0, 0, UINT32_MAX)),
+                                       .without_grants = url_->Boolean("without_grants", false),
+                                       .under = Text("path")}));
     }
     if (name == "leases") return Json(fs_->LeasePage(Text("path"), Id("after"), Limit()));
-    if (name == "disks") {
-      proto::DisksRequest request;
-      request.set_server(Id("server"));
-      return Json(fs_->admin().Disks(request));
-    }
-    if (name == "masters")
-      return Json(fs_->Ask<proto::GroupStatusResponse>(proto::GROUP_STATUS, proto::GroupStatusRequest()));
+    if (name == "disks") return Json(fs_->admin().Disks(DiskCommand{.server = Id("server")}));
+    if (name == "masters") return Json(fs_->admin().GroupStatus());
     if (name == "duties") return Json(fs_->admin().ServerAdmin({}));
     if (name == "repair") return Json(fs_->admin().RepairStatus());
-    return BuildForPath(name);
-  }
-
- private:
-  Task<Result<std::string>> BuildForPath(const std::string& name) {
-    if (name == "stat") {
-      proto::StatRequest request;
-      request.set_path(Text("path"));
-      return Json(fs_->Ask<proto::StatResponse>(proto::STAT, request));
-    }
+    if (name == "stat") return Json(Stat(Text("path")));
     if (name == "list") return Json(fs_->List(Text("path"), Text("after"), Limit()));
     if (name == "chunks") {
-      proto::GetFileRequest request;
-      request.set_path(Text("path"));
-      request.set_first_index(static_cast<uint64_t>(url_->Number("first", 0, 0)));
-      request.set_limit(Limit());
-      request.set_all_replicas(true);
-      return Json(fs_->Ask<proto::GetFileResponse>(proto::GET_FILE, request));
+      return Json(fs_->ChunkPage(Text("path"), static_cast<uint64_t>(url_->Number("first", 0, 0)), Limit()));
     }
     if (name == "attributes") {
       proto::XattrRequest request;
@@ -71,6 +48,16 @@ class QueryBuilder {
       return Json(fs_->Xattr(request));
     }
     return Unknown(name);
+  }
+
+ private:
+  // The whole response, because the route also shows its revision.
+  Task<Result<proto::StatResponse>> Stat(std::string path) {
+    const auto bytes = co_await fs_->StatBytes(std::move(path));
+    if (!bytes) co_return Fail(bytes.error());
+    proto::StatResponse response;
+    if (!response.ParseFromString(*bytes)) co_return Fail(Code::kCorrupt, "the master's response does not parse");
+    co_return response;
   }
   static Task<Result<std::string>> Unknown(std::string name) {
     co_return Fail(Code::kNotFound, fmt::format("the console has no query '{}'", Printable(Abbreviated(name))));

@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "client/core/streams.h"
 #include "client/core/write/write_failure.h"
 #include "client/core/write/write_session.h"
 #include "client/gateway/base/actor.h"
@@ -11,7 +12,6 @@
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "proto/streams.pb.h"
 
 namespace picket::gateway {
 namespace {
@@ -247,30 +247,18 @@ Task<Status> ReceiveBlock(Context& context, ByteStream& stream, const hadoop::Wr
   FileSystem fs = context.client.As(std::move(*caller));
   const ClientId holder = HolderOf(pool->user, request.header().client());
 
-  proto::FindStreamRequest find;
-  find.mutable_name()->set_holder(holder.value);
-  find.mutable_name()->set_inode(pool->file.inode.value);
-  find.mutable_name()->set_generation(request.latest_stamp() != 0 ? request.latest_stamp() : block.stamp());
-  find.set_exact(true);
-  find.set_reserve(block.id() == 0);
-  find.set_preferred_host(context.options.host);
+  proto::StreamName name;
+  name.set_holder(holder.value);
+  name.set_inode(pool->file.inode.value);
+  name.set_generation(request.latest_stamp() != 0 ? request.latest_stamp() : block.stamp());
   proto::StreamState state;
-  if (Status found = co_await AsStatus(fs.Ask<proto::StreamState>(proto::FIND_STREAM, find), &state); !found) {
+  if (Status found = co_await AsStatus(streams::FindToWrite(&fs, name, block.id()), &state); !found) {
     context.counters.fenced_writes += LosesSession(found.error().code) ? 1 : 0;
     co_return found;
   }
   PICKET_CO_TRY(CheckFileEnd(request, state));
 
-  OpenedSession opened;
-  opened.status.Swap(state.mutable_status());
-  opened.generation = state.generation();
-  opened.live_servers = opened.status.replication();
-  opened.durable_chunks = state.durable_chunks();
-  if (state.has_last_chunk()) opened.last_chunk = std::move(*state.mutable_last_chunk());
-  if (state.reserved().chain_size() > 0) opened.reserved = std::move(*state.mutable_reserved());
-  WriteSessionOptions how{.path = "file " + ToString(pool->file.inode), .sync = context.options.sync_on_close};
-  how.adopted_for = holder;
-  auto session = fs.StartSession(std::move(opened), std::move(how));
+  auto session = streams::Adopt(&fs, holder, std::move(state), context.options.sync_on_close);
   if (!session) co_return Fail(std::move(session).error());
   BlockReceiver receiver(context, stream, request, *session);
   // The client does not send its last packet again, and that may have asked for a sync.

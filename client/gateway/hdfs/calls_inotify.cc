@@ -126,10 +126,8 @@ void AddInotifyBatches(const proto::WatchResponse& page, uint64_t first, hadoop:
 }
 
 Task<Status> CurrentTxidCall(Actor& actor, const hadoop::Empty&, hadoop::Number* response) {
-  proto::WatchRequest request;
-  request.set_path("/");
   proto::WatchResponse page;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Watch(request), &page));
+  PICKET_CO_TRY(co_await AsStatus(actor.fs.Watch(WatchQuery{"/"}), &page));
   response->set_value(page.revision());
   co_return Status();
 }
@@ -137,25 +135,21 @@ Task<Status> CurrentTxidCall(Actor& actor, const hadoop::Empty&, hadoop::Number*
 // Java throws MissingEventsException if the answer begins after the transaction that it asked for, and then goes on.
 Task<Status> EditsCall(Actor& actor, const hadoop::Number& txid, hadoop::EditsResponse* response) {
   auto first = static_cast<uint64_t>(std::max<int64_t>(static_cast<int64_t>(txid.value()), 1));
-  proto::WatchRequest request;
-  request.set_path("/");
-  request.set_recursive(true);
-  request.set_appends(true);
-  request.set_cursor(std::to_string(first - 1));
+  WatchQuery request{.path = "/", .recursive = true, .cursor = std::to_string(first - 1), .appends = true};
   hadoop::EditsResponse::List* list = response->mutable_list();
   proto::WatchResponse page;
   for (;;) {
     const Status asked = co_await AsStatus(actor.fs.Watch(request), &page);
     if (!asked && asked.error().code == Code::kCompacted && asked.error().mark >= first) {
       first = asked.error().mark + 1;
-      request.set_cursor(std::to_string(first - 1));
+      request.cursor = std::to_string(first - 1);
       list->clear_batches();
       continue;
     }
     PICKET_CO_TRY(asked);
     AddInotifyBatches(page, first, list);
     if (page.revision() >= first || !page.partial()) break;
-    request.set_cursor(page.cursor());
+    request.cursor = page.cursor();
   }
   const bool any = page.revision() >= first;
   list->set_first_txid(any ? static_cast<int64_t>(first) : -1);

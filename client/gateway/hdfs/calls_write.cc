@@ -3,12 +3,11 @@
 
 #include <set>
 
-#include "client/core/write/write_patience.h"
+#include "client/core/streams.h"
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
-#include "proto/streams.pb.h"
 
 namespace picket::gateway {
 namespace {
@@ -38,15 +37,7 @@ Result<proto::StreamName> NameOf(const Actor& actor, const std::string& client, 
 
 Task<Status> FindStream(Actor& actor, Result<proto::StreamName> name, bool to_grow, proto::StreamState* state) {
   if (!name) co_return Fail(std::move(name).error());
-  proto::FindStreamRequest request;
-  request.mutable_name()->Swap(&*name);
-  request.set_to_grow(to_grow);
-  // A master that was paused or cut off has yet to hear from its servers, and Java does not repeat this call.
-  Env& env = actor.context.env;
-  for (const Mono end = env.Now() + PlacementPatience::kLimit;; co_await env.Sleep(500ms)) {
-    Status found = co_await AsStatus(actor.fs.Ask<proto::StreamState>(proto::FIND_STREAM, request), state);
-    if (found || found.error().code != Code::kNotEnoughReplicas || env.Now() >= end) co_return found;
-  }
+  co_return co_await AsStatus(to_grow ? streams::FindToGrow(&actor.fs, *name) : streams::Find(&actor.fs, *name), state);
 }
 
 void DescribeWritten(const Actor& actor, const proto::StreamState& state, uint64_t offset, uint64_t length,
@@ -142,9 +133,7 @@ Task<Status> UpdateBlockCall(Actor& actor, const hadoop::BlockRequest& request, 
   auto name = NameOf(actor, request.second(), block);
   if (!name) co_return Fail(std::move(name).error());
   proto::StreamState state;
-  proto::TakeOverRequest take_over;
-  *take_over.mutable_name() = *name;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Change<proto::StreamState>(proto::TAKE_OVER, take_over), &state));
+  PICKET_CO_TRY(co_await AsStatus(streams::TakeOver(&actor.fs, *name), &state));
   // Java calls this after a failed write, whose acknowledgement has no room for a cause. If the file cannot grow, this
   // is where the application learns why. Go calls it after every block, also the last one.
   if (IsJavaClient(request.second())) {
@@ -175,12 +164,11 @@ Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, 
   PICKET_CO_TRY(actor.About(request.path()));
   auto name = NameOf(actor, request.client(), request.last(), request.file_id());
   if (!name) co_return Fail(std::move(name).error());
-  proto::CloseStreamRequest close;
-  close.mutable_name()->Swap(&*name);
+  std::optional<uint64_t> length;
   // Go also calls this after a failed write, with a length that was never stored.
-  if (request.has_last()) close.set_length(request.last().id() + request.last().length());
+  if (request.has_last()) length = request.last().id() + request.last().length();
   response->set_value(1);
-  co_return co_await AsStatus(actor.fs.Change<proto::CloseResponse>(proto::CLOSE_STREAM, close));
+  co_return co_await AsStatus(streams::Close(&actor.fs, *name, length));
 }
 
 // The only renewal of these sessions: a gateway that renewed by itself would keep a paused writer's lease for ever.
@@ -193,9 +181,7 @@ Task<Status> RenewLeaseCall(Actor& actor, const hadoop::Text& request, hadoop::E
   if (const auto last = renewed.find(holder); last != renewed.end() && now - last->second < kAtMostEvery) {
     co_return Status();
   }
-  proto::RenewHolderRequest renew;
-  renew.set_holder(holder.value);
-  PICKET_CO_TRY(co_await actor.fs.Ask<proto::RenewResponse>(proto::RENEW_HOLDER, renew));
+  PICKET_CO_TRY(co_await streams::RenewAll(&actor.fs, holder));
   if (renewed.size() >= kMaxRemembered) renewed.clear();
   if (!IsJavaClient(request.value())) renewed[holder] = now;
   co_return Status();

@@ -24,16 +24,14 @@ std::string WatchEventJson(const proto::WatchEvent& event) {
 }
 
 Task<Status> WatchOp(WebCall& call) {
-  proto::WatchRequest request;
-  request.set_path(call.actor.path);
-  request.set_recursive(call.url.Boolean("recursive", false));
+  WatchQuery request{call.actor.path, call.url.Boolean("recursive", false)};
   const int64_t seconds = std::min(call.url.Number("timeout", kLongestWatchSeconds, 0), kLongestWatchSeconds);
   PICKET_CO_TRY(call.url.problem());
-  request.set_wait_ms(static_cast<uint32_t>(seconds * 1000));
+  request.wait_ms = static_cast<uint32_t>(seconds * 1000);
   // Ignoring the CLI's name for it would silently skip events.
   const std::string cursor = call.url.Text("cursor", call.url.Text("from"));
   PICKET_CO_TRY(CheckText("the cursor", cursor));
-  request.set_cursor(cursor);
+  request.cursor = cursor;
   // Waiting watches must not fill the window of the user's connection to the master.
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());

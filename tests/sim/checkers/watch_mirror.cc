@@ -45,10 +45,7 @@ std::string WatchMirror::Apply(const proto::WatchEvent& event) {
 }
 
 Task<Result<bool>> WatchMirror::Poll(FileSystem* fs) {
-  proto::WatchRequest request;
-  request.set_path("/");
-  request.set_recursive(true);
-  request.set_cursor(cursor_);
+  const WatchQuery request{"/", true, cursor_};
   const auto page = co_await fs->Watch(request);
   if (!page) co_return Fail(page.error());
   // Every other page is left after its first event, so that the cursors of events are used too.

@@ -317,13 +317,12 @@ TEST_F(Operators, WhoMayComeBackIsNotForgotten) {
 
 TEST_F(Operators, ADiskWithTheOnlyReplicaStays) {
   const size_t holder = Put("/f", 1)[0];
-  proto::DisksRequest request;
-  request.set_server(cluster_.server_id(holder).value);
+  DiskCommand request{.server = cluster_.server_id(holder).value};
   auto disks = Do(fs_->admin().Disks(request));
   ASSERT_TRUE(disks) << disks.error().ToString();
   ASSERT_EQ(disks->disks_size(), 1);
-  request.set_action(proto::ManageDisksRequest::REMOVE);
-  request.set_path(disks->disks(0).path());
+  request.action = DiskCommand::Action::kRemove;
+  request.path = disks->disks(0).path();
   auto refused = Do(fs_->admin().Disks(request));
   ASSERT_FALSE(refused);
   EXPECT_THAT(refused.error().message, HasSubstr("/f"));

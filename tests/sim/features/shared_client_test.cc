@@ -134,10 +134,9 @@ TEST_F(SharedClient, ACallUsesTheMutationIdAndDeadlineOfItsContext) {
 }
 
 TEST_F(SharedClient, OneUsersWatchesDoNotDelayAnother) {
-  proto::WatchRequest request;
-  request.set_path("/");
-  request.set_cursor(Do(ann_.Watch(request)).value().cursor());
-  request.set_wait_ms(10'000);
+  WatchQuery request{"/"};
+  request.cursor = Do(ann_.Watch(request)).value().cursor();
+  request.wait_ms = 10'000;
   std::vector<Task<Result<proto::WatchResponse>>> watches(200);
   for (auto& watch : watches) watch = ann_.Watch(request);
   const auto waiting = Spawn(WhenAll(&me(), std::move(watches)));

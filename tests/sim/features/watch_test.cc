@@ -18,15 +18,7 @@ class Watching : public Scene {
  protected:
   explicit Watching(const MasterOptions& options = {}) : Scene(3, 11, options), start_(Now()) {}
 
-  static proto::WatchRequest Request(const std::string& path, bool recursive, const std::string& cursor,
-                                     uint32_t wait_ms = 0) {
-    proto::WatchRequest request;
-    request.set_path(path);
-    request.set_recursive(recursive);
-    request.set_cursor(cursor);
-    request.set_wait_ms(wait_ms);
-    return request;
-  }
+  using Request = WatchQuery;
   static WatchLines LinesOf(const proto::WatchResponse& page) {
     WatchLines lines;
     for (const proto::WatchEvent& event : page.events()) {
@@ -36,15 +28,10 @@ class Watching : public Scene {
     }
     return lines;
   }
-  Result<proto::WatchResponse> Ask(const proto::WatchRequest& request, const std::string& user = "") {
+  Result<proto::WatchResponse> Ask(const WatchQuery& request, const std::string& user = "") {
     if (user.empty()) return Do(fs_->Watch(request));
-    proto::WatchRequest stated = request;
-    stated.mutable_caller()->set_user(user);
-    const auto reply = SendAgain({proto::WATCH, stated.SerializeAsString(), "", master().name()});
-    if (!reply) return Fail(reply.error());
-    proto::WatchResponse page;
-    EXPECT_TRUE(page.ParseFromString(reply->body));
-    return page;
+    FileSystem other = fs_->As({user, "", {}});
+    return Do(other.Watch(request));
   }
   std::string Now() { return Ask(Request("/", false, "")).value().cursor(); }
   Code CodeFrom(const std::string& cursor) { return CodeOf(Ask(Request("/", true, cursor))); }

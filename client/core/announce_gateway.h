@@ -1,0 +1,19 @@
+// A gateway's entry in the master's list of gateways.
+#pragma once
+
+#include "client/core/session/master_client.h"
+#include "proto/gateways.pb.h"
+
+namespace picket {
+
+// Renews the entry, or removes it if `leaving`. The response has the list unless that is still at `known_version`.
+inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& master, const proto::GatewayInfo& self,
+                                                             uint64_t known_version, bool leaving, Mono deadline) {
+  proto::GatewaysRequest request;
+  *request.mutable_self() = self;
+  request.set_known_version(known_version);
+  request.set_leaving(leaving);
+  return master.Read<proto::GatewaysResponse>(proto::GATEWAYS, request, deadline);
+}
+
+}  // namespace picket
