@@ -207,6 +207,7 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_chunk_size(options.chunk_size);
   request.set_holder(id().value);
   request.set_mtime_ns(options.mtime_ns);
+  request.set_origin(call_.origin);
   request.set_writer_id(options.session.writer_id);
   request.set_reserve(true);
   request.set_expected_bytes(options.expected_bytes);
@@ -240,6 +241,7 @@ proto::OpenRequest FileSystem::OpenRequestOf(std::string path, proto::SessionMod
   request.set_path(std::move(path));
   request.set_mode(mode);
   request.set_holder(id().value);
+  request.set_origin(call_.origin);
   request.set_writer_id(options.session.writer_id);
   *request.mutable_limits() = options.session.limits;
   *request.mutable_conditions() = options.session.conditions;

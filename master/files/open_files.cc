@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/chunks/chunk_table.h"
+#include "master/files/describe_holder.h"
 #include "master/files/directory_defaults.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
@@ -22,7 +23,7 @@ Error Exists(const Path& path, const std::optional<SessionTable::Session>& sessi
         .WithNextStep("choose another name, or overwrite it (put -f)");
   }
   return Error(Code::kAlreadyExists,
-               fmt::format("the file {} exists and is being written by another client", path.Quoted()))
+               fmt::format("the file {} exists and is being written by {}", path.Quoted(), DescribeHolder(*session)))
       .WithTokens(0, session->generation.value)
       .WithHolder(ToString(session->holder()))
       .WithNextStep("choose another name, wait until it is closed, or overwrite it (put -f)");

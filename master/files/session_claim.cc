@@ -6,6 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "master/files/describe_holder.h"
 #include "master/files/session_access.h"
 
 namespace picket {
@@ -19,10 +20,8 @@ std::string_view Doing(const SessionTable::Session& session) {
 Error Conflict(const Path& path, const SessionTable::Session& session, Nanos left) {
   const auto seconds = static_cast<double>(left / 1ms) / 1000;
   Error error(Code::kLeaseConflict,
-              fmt::format("{} {} by {}{}, and the lease expires in {:.1f} s unless it is renewed (soft_limit)",
-                          path.Quoted(), Doing(session), DescribeUser(session.holders[0].user),
-                          session.holders.size() > 1 ? fmt::format(" and {} more", session.holders.size() - 1) : "",
-                          seconds));
+              fmt::format("{} {} by {}, and the lease expires in {:.1f} s unless it is renewed (soft_limit)",
+                          path.Quoted(), Doing(session), DescribeHolder(session), seconds));
   error.retry_after_ms = static_cast<uint32_t>(left / 1ms);
   return std::move(error)
       .WithTokens(0, session.generation.value)

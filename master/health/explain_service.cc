@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/shell_word.h"
+#include "master/files/describe_holder.h"
 #include "master/health/explanation.h"
 #include "master/health/snapshot_finder.h"
 #include "master/namespace/access.h"
@@ -87,8 +88,8 @@ void ExplainService::AddSession(const Path& path, const SessionTable::Session& s
   const bool recovers = recoverer_.Describe(session.inode, &lease);
   if (!recovers && !session.recovering) {
     const int64_t idle_s = (env_.Now() - session.renewed()) / 1s;
-    page->add_reasons(fmt::format("{} by client {} (generation {}), which renewed its lease {} s ago",
-                                  session.lock ? "locked" : "open for writing",
+    page->add_reasons(fmt::format("{} by {} (client {}, generation {}), which renewed its lease {} s ago",
+                                  session.lock ? "locked" : "open for writing", DescribeHolder(session),
                                   ToString(session.holder()), session.generation.ToString(), idle_s));
     if (sessions_.PastSoftLimit(session)) {
       AddStep(page, fmt::format("picket lease recover {}", ShellWord(path.ToString())),

@@ -8,6 +8,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "master/files/describe_holder.h"
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
@@ -58,7 +59,8 @@ Result<Entry> Concat::File(const Resolved& at) const {
   if (file->is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", path.Quoted()));
   const auto session = sessions_.Find(file->id);
   if (!session || PICKET_MUTANT(concat_closed)) return file;
-  return Fail(Error(Code::kLeaseConflict, fmt::format("{} is not closed: a client holds its lease", path.Quoted()))
+  return Fail(Error(Code::kLeaseConflict,
+                    fmt::format("{} is not closed: its lease is held by {}", path.Quoted(), DescribeHolder(*session)))
                   .WithTokens(0, session->generation.value)
                   .WithHolder(ToString(session->holder()))
                   .WithNextStep(fmt::format("wait until it is closed, or revoke the lease: picket lease recover {}",

@@ -10,6 +10,7 @@
 #include "master/files/trash.h"
 #include "master/namespace/access.h"
 #include "master/namespace/quota/quota_limits.h"
+#include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
 
 namespace picket {
@@ -19,6 +20,17 @@ namespace {
 bool IsInTrash(const Namespace& names, InodeId inode) {
   const auto path = names.PathOf(inode);
   return path && *path && Trash::Contains(**path);
+}
+
+// Begins the message with the file's path, which some calls of an HDFS client do not carry. If the file has no path
+// that the caller may see, it is the one that the caller gave.
+Error WithPath(const Namespace& names, InodeId inode, const proto::StreamName& name, const proto::Caller& caller,
+               Error error) {
+  const Path given = Path::Parse(name.path()).value_or(Path());
+  const auto now = names.PathOf(inode);
+  const Path& path = now && *now && IsVisible(names, caller, **now, given) ? **now : given;
+  if (!path.is_root()) error.message = fmt::format("{}: {}", path.Quoted(), error.message);
+  return error;
 }
 
 }  // namespace
@@ -69,17 +81,19 @@ Result<StreamService::Stream> StreamService::Resolve(const proto::StreamName& na
   const bool of_session = session && named <= session->generation &&
                           (named >= session->first_generation || PICKET_MUTANT(stream_first_generation));
   const bool held = of_session && (session->successor ? session->successor->client == holder : session->Holds(holder));
+  const auto refuse = [&](Error error) { return Fail(WithPath(names_, *inode, name, caller, std::move(error))); };
   if (!held) {
-    if (named) PICKET_TRY(sessions_.CheckWriter(*inode, named, holder));
-    return Fail(
+    const Status writer = named ? sessions_.CheckWriter(*inode, named, holder) : Status();
+    if (!writer) return refuse(writer.error());
+    return refuse(
         Error(Code::kNotLeaseHolder, fmt::format("this client has no write session on file {}", ToString(*inode)))
             .WithNextStep("open the file again to write"));
   }
   auto file = names_.Get(*inode);
   if (!file) return Fail(file.error());
   if (IsInTrash(names_, *inode)) {
-    return Fail(Error(Code::kNotFound, fmt::format("file {} was deleted while it was written", ToString(*inode)))
-                    .WithNextStep("stop writing; what was written is in the trash"));
+    return refuse(Error(Code::kNotFound, fmt::format("file {} was deleted while it was written", ToString(*inode)))
+                      .WithNextStep("stop writing; what was written is in the trash"));
   }
   if (session->shared() || session->lock || file->inode.replaces() != 0) {
     return Fail(Code::kInvalidArgument,
@@ -126,10 +140,12 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
   const Entry& file = stream->file;
   const ClientId holder(request.name().holder());
   if (request.exact() && !PICKET_MUTANT(stream_own_generation)) {
-    PICKET_TRY(sessions_.CheckWriter(file.id, Generation(request.name().generation()), holder));
+    const Status writer = sessions_.CheckWriter(file.id, Generation(request.name().generation()), holder);
+    if (!writer) return Fail(WithPath(names_, file.id, request.name(), request.caller(), writer.error()));
   }
   if (request.to_grow()) {
-    PICKET_TRY(CheckMayGrow(file));
+    const Status grows = CheckMayGrow(file);
+    if (!grows) return Fail(WithPath(names_, file.id, request.name(), request.caller(), grows.error()));
     // An HDFS client learns the cause of a refusal only when it asks for a block, so none may come within the block.
     if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode);
   }

@@ -25,8 +25,11 @@ std::string Seconds(int64_t ms) { return fmt::format("{:.1f} s", static_cast<dou
 std::string LeftText(int64_t ms) { return ms <= 0 ? fmt::format("expired {} ago", Seconds(-ms)) : Seconds(ms); }
 
 std::string HolderText(const Output& out, const LeaseHolder& holder) {
-  return holder.writer_id.empty() ? holder.client
-                                  : fmt::format("{} (writer {})", holder.client, out.Name(holder.writer_id));
+  std::string text = holder.client;
+  if (!holder.user.empty()) text += " " + out.Name(holder.user);
+  if (!holder.host.empty()) text += " on " + out.Name(holder.host);
+  if (!holder.writer_id.empty()) text += fmt::format(" (writer {})", out.Name(holder.writer_id));
+  return text;
 }
 
 std::string HoldersText(const Output& out, const LeaseInfo& lease) {

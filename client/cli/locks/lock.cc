@@ -105,6 +105,10 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
                 "If the lock expires, block others for this long (default: the cluster's setting)")
       .Positionals("path", paths, 1, dashes == args.end() ? Arguments::kAnyNumber : 1,
                    "The file to lock (created if it is missing), then -- and the command");
+  // Without "--", an option after the command is the command's. As a plain word, it leads to the advice below.
+  arguments.Rewrite([](const std::string& arg, const std::string&, size_t positionals) {
+    return positionals > 1 ? std::string("option") : arg;
+  });
   if (auto code = arguments.Parse(own)) return *code;
   if (paths.size() > 1) return context.UsageError("put -- before the command: picket lock PATH -- COMMAND...");
   if (command.empty()) return context.UsageError("a command is required: picket lock PATH -- COMMAND...");

@@ -23,9 +23,9 @@ Result<proto::StreamName> NameOf(const Actor& actor, const std::string& client, 
                                  uint64_t file_id = 0) {
   proto::StreamName name;
   name.set_holder(HolderOf(actor.user(), client).value);
+  name.set_path(actor.path);
   if (!block.has_pool()) {
     name.set_first_generation(file_id);
-    name.set_path(actor.path);
     return name;
   }
   const auto pool = Pool::Of(block);

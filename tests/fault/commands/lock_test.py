@@ -41,6 +41,7 @@ class Locks(ClusterTest):
         self.cluster.ok("lock", "/a", "--", "true")
 
     def test_usage(self):
+        self.assertIn("put -- before the command", self.cluster.run("lock", "l", "ls", "-l", code=EXIT_USAGE).err)
         self.cluster.run("lock", "/a", code=EXIT_USAGE)
         self.cluster.run("lock", "/a", "--", code=EXIT_USAGE)
         self.assertEqual(self.cluster.run("lock", "/u", "--", "/no/such/program").code, 127)

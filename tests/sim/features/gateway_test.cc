@@ -99,7 +99,7 @@ TEST_F(GatewayScene, AWriterWhoseLeaseWasRecoveredIsRefusedAtTheChunkserver) {
   Capture(proto::WRITE_PACKET);
   const Status written = Do(stream_.Write(1000, false));
   ASSERT_EQ(CodeOf(written), Code::kStaleGeneration);
-  EXPECT_THAT(written.error().message, HasSubstr("lease recovery by user"));
+  EXPECT_THAT(written.error().message, HasSubstr("'/f': the write lease was lost: lease recovery by user"));
   EXPECT_EQ(TakeCaptured(proto::WRITE_PACKET).size(), 1u) << "the primary refused it, and forwarded nothing";
   EXPECT_EQ(FencedAt(0), 1u);
   ExpectFile(2000);

@@ -107,7 +107,7 @@ TEST_F(ExplainTest, ALeaseRecoveryThatWaits) {
   auto added = AddChunk(open);
   ASSERT_TRUE(added);
   Write(*added, "ab");
-  EXPECT_THAT(Reasons(Explain("/open")), HasSubstr("open for writing by client"));
+  EXPECT_THAT(Reasons(Explain("/open")), HasSubstr("open for writing by user"));
   for (size_t i = 0; i < 3; ++i) Kill(i);
   proto::RecoverLeaseRequest recover;
   recover.set_path("/open");
