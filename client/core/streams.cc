@@ -1,5 +1,6 @@
 #include "client/core/streams.h"
 
+#include "client/core/read/chunk_reader.h"
 #include "client/core/write/write_patience.h"
 #include "client/core/write/write_session.h"
 
@@ -11,6 +12,16 @@ Request RequestFor(const proto::StreamName& name) {
   Request request;
   *request.mutable_name() = name;
   return request;
+}
+
+// REQUIRES: the file has a chunk.
+Task<Result<uint64_t>> ReadableLength(FileSystem* fs, const proto::StreamState& state) {
+  const FileView file(state.status());
+  const uint64_t last = state.status().chunk_count() - 1;
+  fs->chunks()->ForgetOlder(file, last, state.revision());
+  const auto probe = co_await ChunkReader::Read(fs->chunks(), file, last, 0, 0);
+  if (!probe) co_return Fail(probe.error());
+  co_return last* state.status().chunk_size() + probe->readable;
 }
 
 }  // namespace
@@ -52,6 +63,29 @@ Result<std::shared_ptr<WriteSession>> Adopt(FileSystem* fs, ClientId holder, pro
 
 Task<Result<proto::StreamState>> TakeOver(FileSystem* fs, const proto::StreamName& name) {
   return fs->Change<proto::StreamState>(proto::TAKE_OVER, RequestFor<proto::TakeOverRequest>(name));
+}
+
+Task<Status> PublishLength(FileSystem* fs, proto::StreamName name, uint64_t at_least) {
+  const auto state = co_await Find(fs, name);
+  if (!state) co_return Fail(state.error());
+  const proto::FileStatus& file = state->status();
+  if (!state->chunk_open() || file.chunk_count() == 0) co_return Status();
+  const auto readable = co_await ReadableLength(fs, *state);
+  if (!readable && readable.error().code != Code::kPermissionDenied) co_return Fail(readable.error());
+  auto request = RequestFor<proto::PublishLengthRequest>(name);
+  request.mutable_name()->set_inode(file.inode());
+  request.mutable_name()->set_generation(state->generation());
+  request.set_length(readable.value_or(at_least));
+  if (request.length() <= std::max(file.length(), file.published_length())) co_return Status();
+  const auto published = co_await fs->Change<proto::StreamState>(proto::PUBLISH_LENGTH, std::move(request));
+  if (published) co_return Status();
+  const Code code = published.error().code;
+  // Find has accepted this caller, so a denial is how an older secure master refuses the method.
+  if (code == Code::kUnsupported || code == Code::kPermissionDenied) co_return Status();
+  if (code != Code::kStaleGeneration) co_return Fail(published.error());
+  // A takeover has sealed these bytes in the meantime, unless the session has ended.
+  PICKET_CO_TRY(co_await Find(fs, name));
+  co_return Status();
 }
 
 Task<Result<proto::CloseResponse>> Close(FileSystem* fs, const proto::StreamName& name,

@@ -125,7 +125,11 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec, Resolved* at) 
   if (present && std::ranges::find(leftovers, present->id, &Entry::id) != leftovers.end()) present.reset();
   PICKET_TRY(CheckConditionsAt(spec.conditions, *at));
   if (present && present->is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", at->path.Quoted()));
-  if (present && !spec.overwrite) return Fail(Exists(at->path, sessions_.Find(present->id)));
+  if (present && !spec.overwrite) {
+    // HDFS clients repeat a create to have an expired lease recovered.
+    if (spec.replace_now) sessions_.RequestEviction(present->id);
+    return Fail(Exists(at->path, sessions_.Find(present->id)));
+  }
   const auto layout = LayoutOf(spec, *at->directory);
   if (!layout) return Fail(layout.error());
   Site site{std::move(leftovers), *layout};

@@ -53,6 +53,11 @@ void StreamService::Register(RpcServer* server) {
   server->Handle<proto::FIND_STREAM>([this](auto request, Mono) { return Find(std::move(request)); });
   server->Handle<proto::TAKE_OVER>(
       [this](auto request, Mono deadline) { return TakeOver(std::move(request), deadline); });
+  server->Handle<proto::PUBLISH_LENGTH>([this](auto request, Mono) {
+    return changes_.Run<proto::PublishLengthRequest, proto::StreamState>(
+        std::move(request), proto::PUBLISH_LENGTH,
+        [this](const auto& r, Batch* batch) { return PublishLength(r, batch); });
+  });
   server->Handle<proto::CLOSE_STREAM>([this](auto request, Mono) {
     return changes_.Run<proto::CloseStreamRequest, proto::CloseResponse>(
         std::move(request), proto::CLOSE_STREAM, [this](const auto& r, Batch* batch) { return Close(r, batch); });
@@ -127,7 +132,7 @@ Status StreamService::CheckMayGrow(const Entry& file) const {
 proto::StreamState StreamService::StateOf(const Stream& stream) const {
   proto::StreamState state;
   state.set_revision(store_.revision());
-  *state.mutable_status() = ToFileStatus(stream.file, true, stream.session.holder());
+  *state.mutable_status() = StatusWithSession(stream.file, stream.session);
   state.set_generation(stream.session.generation.value);
   state.set_chunk_open(!stream.session.open_chunks.empty());
   state.set_durable_chunks(stream.session.durable_chunks);
@@ -184,6 +189,8 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
     ask.reason = "its writer went on through another gateway";
     ask.deadline = deadline - OpenService::kAnswerMargin;
     if (!stream->session.recovering && !recoverer_.Runs(file.id)) {
+      // The admission of the writer's block does not survive a change of master.
+      const Status room = QuotaLimits(names_).CheckReopen(file, file.inode.length() / file.inode.chunk_size());
       Batch batch;
       const bool sealed = stream->session.open_chunks.empty();
       if (!sealed || !PICKET_MUTANT(takeover_generation)) {
@@ -192,7 +199,9 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
       file.inode.set_generation(stream->session.generation.value);
       names_.PutUnchanged(&batch, file);
       if (sealed) {
-        co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::TAKE_OVER, StateOf(*stream));
+        proto::StreamState state = StateOf(*stream);
+        state.set_over_quota(!room && room.error().code == Code::kQuotaExceeded);
+        co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::TAKE_OVER, std::move(state));
       }
       // Not awaited: the recovery's first batch comes after it, and nothing else may start one in between.
       PICKET_CO_TRY(store_.Stage(std::move(batch)));
@@ -200,6 +209,26 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
     auto recovered = co_await recoverer_.Recover(std::move(ask));
     if (!recovered && recovered.error().code != Code::kNotFound) co_return Fail(recovered.error());
   }
+}
+
+Result<proto::StreamState> StreamService::PublishLength(const proto::PublishLengthRequest& request, Batch* batch) {
+  const proto::StreamName& name = request.name();
+  auto stream = Resolve(name, request.caller());
+  if (!stream) return Fail(stream.error());
+  const Entry& file = stream->file;
+  if (!PICKET_MUTANT(publish_generation)) {
+    PICKET_TRY(sessions_.CheckWriter(file.id, Generation(name.generation()), ClientId(name.holder())));
+  }
+  const uint64_t most =
+      stream->session.open_chunks.empty() ? file.inode.length() : file.inode.chunk_count() * file.inode.chunk_size();
+  if (request.length() > most && !PICKET_MUTANT(publish_within_chunks)) {
+    return Fail(WithPath(names_, file.id, name, request.caller(),
+                         Error(Code::kConflict, fmt::format("the length cannot be {} bytes: at most {} are stored",
+                                                            request.length(), most))
+                             .WithNextStep("flush the bytes first")));
+  }
+  stream->session = sessions_.PublishLength(batch, file.id, request.length());
+  return StateOf(*stream);
 }
 
 Result<proto::CloseResponse> StreamService::Close(const proto::CloseStreamRequest& request, Batch* batch) {

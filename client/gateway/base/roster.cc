@@ -84,6 +84,11 @@ Task<> Roster::Leave() {
       co_await AnnounceGateway(master_, self_, version_, /*leaving=*/true, env_.Now() + kAnnounceEvery);
 }
 
+const proto::GatewayInfo* Roster::Find(const std::string& uuid) const {
+  const auto found = std::ranges::find(all_, uuid, [](const auto& gateway) { return DataNode{&gateway}.Uuid(); });
+  return found == all_.end() ? nullptr : &*found;
+}
+
 std::vector<const proto::GatewayInfo*> Roster::Nearest(const std::string& client_ip) const {
   std::vector<const proto::GatewayInfo*> order;
   order.reserve(all_.size());

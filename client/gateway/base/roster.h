@@ -35,6 +35,8 @@ class Roster {
 
   const proto::GatewayInfo& self() const { return self_; }
   size_t size() const { return all_.size(); }
+  // By the UUID of its first alias; null if it is not listed. Valid until the next wait.
+  const proto::GatewayInfo* Find(const std::string& uuid) const;
 
   // `count` nodes for a write pipeline, without the UUIDs in `existing` and `excluded`. A gateway on the client's host
   // comes first, and gateways with an excluded alias are used only if there is no other.

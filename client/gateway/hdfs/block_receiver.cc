@@ -4,10 +4,9 @@
 
 #include <deque>
 
-#include "client/core/streams.h"
 #include "client/core/write/write_failure.h"
-#include "client/core/write/write_session.h"
-#include "client/gateway/base/actor.h"
+#include "client/gateway/hdfs/block_forwarder.h"
+#include "client/gateway/hdfs/block_writer.h"
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
@@ -15,8 +14,6 @@
 
 namespace picket::gateway {
 namespace {
-
-enum Stage : uint8_t { kStreamingRecovery = 3, kCloseRecovery = 5, kCreate = 6 };
 
 constexpr size_t kMaxUnacknowledged = 1024;  // packets; no more are read meanwhile
 constexpr size_t kMaxAckBacklogBytes = 64 << 10;
@@ -34,14 +31,16 @@ constexpr Nanos kFlushAfterIdle = 5ms;
 class BlockReceiver {
  public:
   BlockReceiver(Context& context, ByteStream& stream, const hadoop::WriteBlock& request,
-                std::shared_ptr<WriteSession> session)
+                std::shared_ptr<BlockWriter> writer)
       : context_(context),
         env_(context.env),
         stream_(stream),
         request_(request),
-        session_(std::move(session)),
+        writer_(std::move(writer)),
         window_(IsJavaClient(request.header().client()) ? kJavaWindow : kOtherWindow) {}
-  ~BlockReceiver() { session_->Detach(); }
+  ~BlockReceiver() {
+    if (!error_) writer_->Leave();
+  }
   BlockReceiver(const BlockReceiver&) = delete;
 
   Task<Status> Run();
@@ -67,13 +66,14 @@ class BlockReceiver {
   Env& env_;
   ByteStream& stream_;
   const hadoop::WriteBlock& request_;
-  const std::shared_ptr<WriteSession> session_;
+  const std::shared_ptr<BlockWriter> writer_;
+  WriteSession* const session_ = writer_->session().get();
   const size_t window_;
   std::deque<Unacknowledged> unacknowledged_;
   Mono last_input_;
   Mono last_ack_;
   bool client_waits_ = false;
-  bool writing_ = false;  // the reading task is inside the session, which has one caller at a time
+  bool writing_ = false;  // a packet waits for room in the session
   bool ended_ = false;
   std::optional<Error> error_;
   OneShot<> acknowledging_ended_{env_};
@@ -98,7 +98,8 @@ void BlockReceiver::Abort(const Error& error) {
   if (error_) return;
   error_ = error;
   ended_ = true;
-  session_->Detach();
+  writer_->Leave();
+  session_->news().NotifyAll();
   context_.counters.fenced_writes += LosesSession(error.code) ? 1 : 0;
   PICKET_LOG(env_, kWarning, "a write by {} fails: {}", stream_.peer_host(), error.ToString());
   SendAck(unacknowledged_.empty() ? kHeartbeat : unacknowledged_.front().sequence,
@@ -114,7 +115,7 @@ bool BlockReceiver::Covered(const Unacknowledged& packet) const {
 
 Nanos BlockReceiver::FlushIfIdle() {
   if (session_->flushing() || session_->flushed() >= session_->end()) return kAckHeartbeatEvery;
-  if (writing_) return kFlushAfterIdle;
+  if (writer_->busy()) return kFlushAfterIdle;
   const Nanos idle = env_.Now() - last_input_;
   if (!client_waits_ && idle < kFlushAfterIdle) return kFlushAfterIdle - idle;
   session_->BeginFlush(false);
@@ -136,7 +137,7 @@ Task<> BlockReceiver::AcknowledgeLoop() {
     }
     if (session_->error()) Abort(*session_->error());
     if (ended_) break;
-    if (unacknowledged_.empty()) {
+    if (unacknowledged_.empty() && !writing_) {
       co_await session_->news().Wait();
       continue;
     }
@@ -149,28 +150,18 @@ Task<> BlockReceiver::AcknowledgeLoop() {
 Task<Status> BlockReceiver::Take(const hadoop::PacketHeader& header, Buffer data) {
   const uint64_t begin = request_.header().base().block().id() + static_cast<uint64_t>(header.offset());
   const uint64_t end = begin + data.size();
-  if (begin > session_->end() && !PICKET_MUTANT(gateway_gap)) {
-    co_return Fail(Code::kOutOfOrder,
-                   fmt::format("a packet begins at offset {} of the file, which has {} bytes", begin, session_->end()));
-  }
-  const bool was_idle = unacknowledged_.empty();
   const bool is_short = data.size() < kShortPacketBytes;
-  if (was_idle) last_ack_ = env_.Now();
-  // Java sends the last partial unit again after a flush, and whole packets after a recovery.
-  const uint64_t stored = PICKET_MUTANT(gateway_skip_stored) ? begin : std::clamp(session_->end(), begin, end);
-  if (stored < end) {
-    writing_ = true;
-    const Status written = co_await WriteSession::Write(session_, data.Slice(stored - begin, end - stored));
-    writing_ = false;
-    PICKET_CO_TRY(written);
-    context_.counters.bytes_written += end - stored;
-  }
+  if (unacknowledged_.empty()) last_ack_ = env_.Now();
+  writing_ = true;
+  if (writer_->busy()) session_->news().NotifyAll();  // to send heartbeats during the wait
+  const Status written = co_await writer_->Write(begin, std::move(data), header.sync(), header.last());
+  writing_ = false;
+  PICKET_CO_TRY(written);
+  const bool only_packet = unacknowledged_.empty();
   unacknowledged_.push_back({header.sequence(), end, header.sync(), header.last()});
   last_input_ = env_.Now();
   client_waits_ = stream_.buffered().empty() && (is_short || unacknowledged_.size() >= window_);
-  if (header.sync()) session_->BeginFlush(true);
-  if (header.last()) session_->BeginClose();
-  if (was_idle || client_waits_) session_->news().NotifyAll();
+  if (only_packet || client_waits_) session_->news().NotifyAll();
   co_return Status();
 }
 
@@ -212,7 +203,7 @@ Task<Status> BlockReceiver::Run() {
 }
 
 Status CheckWriteRequest(const hadoop::WriteBlock& request) {
-  if (request.stage() != kCreate && request.stage() != kStreamingRecovery && request.stage() != kCloseRecovery) {
+  if (request.stage() != kCreateBlock && request.stage() != kStreamingRecovery && request.stage() != kCloseRecovery) {
     return Fail(Code::kUnsupported, fmt::format("stage {} of writeBlock is not supported", request.stage()));
   }
   if (request.checksum().type() > static_cast<uint32_t>(CrcType::kCrc32c) || request.checksum().unit() == 0) {
@@ -223,46 +214,16 @@ Status CheckWriteRequest(const hadoop::WriteBlock& request) {
   return Fail(Code::kInvalidArgument, fmt::format("a pipeline has at most {} further nodes", kMaxTargets));
 }
 
-// The file must have all that was acknowledged, and nothing that the client has not sent.
-Status CheckFileEnd(const hadoop::WriteBlock& request, const proto::StreamState& state) {
-  const uint64_t start = request.header().base().block().id();
-  const uint64_t length = state.status().length();
-  const uint64_t least = request.stage() == kCreate ? 0 : request.acknowledged();
-  const uint64_t most = request.stage() == kStreamingRecovery ? request.sent() : least;
-  if (!state.chunk_open() && length >= start && length - start >= least && length - start <= most) return {};
-  return Fail(Code::kIntegrity,
-              fmt::format("file {} has {} sealed bytes{}; its writer expects {} to {}", ToHex(state.status().inode()),
-                          length, state.chunk_open() ? " and an open chunk" : "", start + least, start + most));
-}
-
 }  // namespace
 
 Task<Status> ReceiveBlock(Context& context, ByteStream& stream, const hadoop::WriteBlock& request) {
   PICKET_CO_TRY(CheckWriteRequest(request));
-  const hadoop::Block& block = request.header().base().block();
-  const auto pool = Pool::Of(block);
-  if (!pool) co_return Fail(pool.error());
-  auto caller = co_await context.HadoopUser(pool->user);
-  if (!caller) co_return Fail(std::move(caller).error());
-  FileSystem fs = context.client.As(std::move(*caller));
-  const ClientId holder = HolderOf(pool->user, request.header().client());
-
-  proto::StreamName name;
-  name.set_holder(holder.value);
-  name.set_inode(pool->file.inode.value);
-  name.set_generation(request.latest_stamp() != 0 ? request.latest_stamp() : block.stamp());
-  proto::StreamState state;
-  if (Status found = co_await AsStatus(streams::FindToWrite(&fs, name, block.id()), &state); !found) {
-    context.counters.fenced_writes += LosesSession(found.error().code) ? 1 : 0;
-    co_return found;
-  }
-  PICKET_CO_TRY(CheckFileEnd(request, state));
-
-  auto session = streams::Adopt(&fs, holder, std::move(state), context.options.sync_on_close);
-  if (!session) co_return Fail(std::move(session).error());
-  BlockReceiver receiver(context, stream, request, *session);
+  if (IsWrittenElsewhere(context, request)) co_return co_await ForwardBlock(context, stream, request);
+  const auto writer = co_await BlockWriter::Join(context, request);
+  if (!writer) co_return Fail(writer.error());
+  BlockReceiver receiver(context, stream, request, *writer);
   // The client does not send its last packet again, and that may have asked for a sync.
-  if (request.stage() == kCloseRecovery) PICKET_CO_TRY(co_await WriteSession::Sync(*session));
+  if (request.stage() == kCloseRecovery) PICKET_CO_TRY(co_await WriteSession::Sync((*writer)->session()));
 
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);

@@ -1,9 +1,7 @@
-// writeBlock: the packets of one HDFS block go into a write session that is adopted for the client.
+// writeBlock: reads the packets of one connection into its BlockWriter, and acknowledges them.
 //
-// I187  The gateway writes only under the generation that the request bears.
 // I188  A packet is acknowledged only when every replica shows it to readers, and has synced it if it asks for that.
 //       The last packet is acknowledged when the master has the sealed length.
-// I189  Bytes below the end of the file are skipped, and a gap is an error.
 // A lost connection seals and closes nothing. Runs on one executor.
 #pragma once
 

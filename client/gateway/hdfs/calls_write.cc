@@ -6,13 +6,14 @@
 #include "client/core/streams.h"
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/operations.h"
+#include "client/gateway/hdfs/block_forwarder.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 
 namespace picket::gateway {
 namespace {
 
-// Java gives up when the last node of its pipeline fails, so it is shown three. Only the first does any work.
+// Java gives up when the last node of its pipeline fails, so it is shown at least three. Only the first writes.
 constexpr size_t kPipelineNodes = 3;
 constexpr size_t kMaxNamedNodes = 1024;
 constexpr uint32_t kCreateFlag = 1;
@@ -57,10 +58,19 @@ void DescribeOpened(const proto::FileStatus& status, uint64_t generation, hadoop
   out->set_file_id(generation);
 }
 
+// The size of a writer's blocks. Java requires a multiple of its checksum unit, which it does not send, but which
+// divides the size that it asked for. With whole MiB the unit is taken to be a power of two, so blocks stay aligned.
+uint64_t WriterBlockSize(uint64_t requested, uint64_t chunk_size) {
+  if (requested % (1 << 20) == 0 || requested > chunk_size) return chunk_size;
+  return chunk_size - chunk_size % requested;
+}
+
 Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hadoop::StatusResponse* response) {
   PICKET_CO_TRY(actor.About(request.path()));
   if (!request.erasure_coding().empty()) co_return Fail(Code::kUnsupported, "erasure coding is not supported");
-  if (!request.storage_policy().empty()) co_return Fail(Code::kUnsupported, "storage policies are not supported");
+  if (!request.storage_policy().empty() && request.storage_policy() != "HOT") {
+    co_return Fail(Code::kUnsupported, "storage policies other than HOT are not supported");
+  }
   if ((request.flags() & kCreateFlag) == 0) {
     proto::FileStatus present;
     PICKET_CO_TRY(co_await Stat(actor, &present));
@@ -74,6 +84,7 @@ Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hado
   const auto created = co_await actor.fs.CreateFor(HolderOf(actor.user(), request.client()), actor.path, options);
   if (!created) co_return Fail(created.error());
   DescribeOpened(created->status(), created->generation(), response->mutable_status());
+  response->mutable_status()->set_block_size(WriterBlockSize(request.block_size(), created->status().chunk_size()));
   co_return Status();
 }
 
@@ -99,10 +110,11 @@ Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, 
             .WithNextStep("write the file again"));
   }
   DescribeWritten(actor, state, length, 0, state.generation(), response->mutable_block());
-  for (const DataNode& node :
-       actor.context.roster.ForWrite(actor.client_ip, kPipelineNodes, {}, UuidsOf(request.excluded()))) {
-    AddNode(node, response->mutable_block());
-  }
+  // HBase starts a new log whenever its pipeline is shorter than the replication factor.
+  const size_t count = std::max<size_t>(kPipelineNodes, state.status().replication());
+  const auto nodes = actor.context.roster.ForWrite(actor.client_ip, count, {}, UuidsOf(request.excluded()));
+  for (const DataNode& node : nodes) AddNode(node, response->mutable_block());
+  SetWritingGateway(*nodes.front().gateway, response->mutable_block());
   co_return Status();
 }
 
@@ -138,9 +150,10 @@ Task<Status> UpdateBlockCall(Actor& actor, const hadoop::BlockRequest& request, 
   // is where the application learns why. Go calls it after every block, also the last one.
   if (IsJavaClient(request.second())) {
     const uint64_t size = std::max<uint64_t>(state.status().chunk_size(), 1);
-    const bool needs_chunk = state.status().length() % size == 0 && state.status().length() < block.id() + size;
+    const uint64_t length = state.status().length();
+    const bool needs_quota = (length % size == 0 || state.over_quota()) && length < block.id() + size;
     const Status grows = co_await FindStream(actor, std::move(name), true, nullptr);
-    if (!grows && (grows.error().code != Code::kQuotaExceeded || needs_chunk)) co_return grows;
+    if (!grows && (grows.error().code != Code::kQuotaExceeded || needs_quota)) co_return grows;
   }
   DescribeWritten(actor, state, block.id(), block.length(), state.generation(), response->mutable_block());
   co_return Status();
@@ -155,9 +168,12 @@ Task<Status> AbandonBlockCall(Actor& actor, const hadoop::BlockRequest& request,
   co_return co_await FindStream(actor, NameOf(actor, request.third(), request.block()), false, nullptr);
 }
 
+// Java calls this for hsync(UPDATE_LENGTH), and after the first flush of each block.
 Task<Status> FsyncCall(Actor& actor, const hadoop::FsyncRequest& request, hadoop::Empty*) {
   PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await FindStream(actor, NameOf(actor, request.client(), {}, request.file_id()), false, nullptr);
+  const auto name = NameOf(actor, request.client(), {}, request.file_id());
+  if (!name || request.last_block_length() <= 0) co_return co_await FindStream(actor, name, false, nullptr);
+  co_return co_await streams::PublishLength(&actor.fs, *name, static_cast<uint64_t>(request.last_block_length()));
 }
 
 Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, hadoop::Number* response) {
@@ -168,7 +184,12 @@ Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, 
   // Go also calls this after a failed write, with a length that was never stored.
   if (request.has_last()) length = request.last().id() + request.last().length();
   response->set_value(1);
-  co_return co_await AsStatus(streams::Close(&actor.fs, *name, length));
+  Status closed = co_await AsStatus(streams::Close(&actor.fs, *name, length));
+  if (closed || closed.error().code != Code::kNotLeaseHolder) co_return closed;
+  // HBase repeats this as a new call if the answer is lost. A recovery would have changed the generation.
+  const auto file = co_await actor.fs.Stat(actor.path);
+  const bool repeated = file && !file->open() && file->generation() == name->generation() && file->length() == length;
+  co_return repeated ? Status() : closed;
 }
 
 // The only renewal of these sessions: a gateway that renewed by itself would keep a paused writer's lease for ever.
@@ -190,8 +211,22 @@ Task<Status> RenewLeaseCall(Actor& actor, const hadoop::Text& request, hadoop::E
 Task<Status> RecoverLeaseCall(Actor& actor, const hadoop::PathAndText& request, hadoop::Number* response) {
   PICKET_CO_TRY(actor.About(request.path()));
   const auto recovered = co_await actor.fs.RecoverLease(actor.path, /*wait=*/false);
+  if (!recovered && recovered.error().code == Code::kPermissionDenied) {
+    // As in HDFS, asking about a closed file needs no write permission.
+    const auto file = co_await actor.fs.Stat(actor.path);
+    response->set_value(1);
+    if (file && file->type() == proto::REGULAR && !file->open()) co_return Status();
+  }
   if (!recovered) co_return AsFileRequest(Fail(recovered.error()), actor.path);
-  response->set_value(recovered->closed() ? 1 : 0);
+  // A recovery usually takes milliseconds, and HBase sleeps for 4 s if it is told that the file is still open.
+  bool closed = recovered->closed();
+  for (Nanos pause = 2ms; !closed && pause < 1s; pause *= 2) {
+    co_await actor.context.env.Sleep(pause);
+    const auto file = co_await actor.fs.Stat(actor.path);
+    if (!file || file->inode() != recovered->status().inode()) break;
+    closed = !file->open();
+  }
+  response->set_value(closed ? 1 : 0);
   co_return Status();
 }
 

@@ -15,9 +15,6 @@
 namespace picket::gateway {
 namespace {
 
-constexpr char kDataTransferVersion = 28;
-enum DataOp : uint8_t { kWriteBlock = 80, kReadBlock = 81, kBlockChecksum = 85, kTransferBlock = 86 };
-
 // From this size on, a Java reader gets Picket's stored checksums as they are. Go's client needs units of 512 bytes.
 constexpr uint64_t kLargeReadBytes = 256 << 10;
 

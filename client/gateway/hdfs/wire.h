@@ -35,6 +35,9 @@ std::string RpcResponseFrame(const hadoop::ResponseHeader& header, const google:
 
 // ---- data transfer: a packet is four bytes of length, two of header length, the header, checksums and data
 
+inline constexpr char kDataTransferVersion = 28;
+enum DataOp : uint8_t { kWriteBlock = 80, kReadBlock = 81, kBlockChecksum = 85, kTransferBlock = 86 };
+
 inline constexpr size_t kPacketPrefixBytes = 6;
 inline constexpr size_t kMaxPacketBytes = 16 << 20;  // of checksums and data, as in HDFS
 inline constexpr size_t kMaxPacketHeaderBytes = 256;

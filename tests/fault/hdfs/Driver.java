@@ -37,6 +37,7 @@ import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.RemoteIterator;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
+import org.apache.hadoop.hdfs.client.HdfsDataOutputStream;
 import org.apache.hadoop.ipc.RemoteException;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.shaded.com.fasterxml.jackson.databind.ObjectMapper;
@@ -93,6 +94,10 @@ public final class Driver {
       System.setErr(log);
       FileSystem.closeAllForUGI(caller);
     }
+  }
+
+  public static void hsync(HdfsDataOutputStream stream, HdfsDataOutputStream.SyncFlag flag) throws IOException {
+    stream.hsync(java.util.EnumSet.of(flag));
   }
 
   /** A positioned read, whose buffer cannot be passed by reference. */

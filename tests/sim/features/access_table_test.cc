@@ -117,6 +117,7 @@ const AccessRow kAccessRows[] = {
     {proto::ABANDON, "Abandon", "$S", kOwnerOnly, Given::kNewFile},
     {proto::FIND_STREAM, "FindStream", "name { $S }", kOwnerOnly, Given::kNewFile},
     {proto::TAKE_OVER, "TakeOver", "name { $S }", kOwnerOnly, Given::kNewFile},
+    {proto::PUBLISH_LENGTH, "PublishLength", "name { $S }", kOwnerOnly, Given::kNewFile},
     {proto::CLOSE_STREAM, "CloseStream", "name { $S }", kOwnerOnly, Given::kNewFile},
     {proto::RENEW_HOLDER, "RenewHolder", "holder: 7", kOwnerOnly, Given::kNewFile},
     {proto::GATEWAYS, "Gateways", "", kAnybody},

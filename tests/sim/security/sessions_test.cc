@@ -25,6 +25,7 @@ class UserSessions : public SecureScene {
                                          session.inode(), session.generation());
     const auto mutation = [this] { return " mutation {" + NewMutation().ShortDebugString() + "}"; };
     send(proto::FIND_STREAM, FromText<proto::FindStreamRequest>(name));
+    send(proto::PUBLISH_LENGTH, FromText<proto::PublishLengthRequest>(name + mutation()));
     send(proto::TAKE_OVER, FromText<proto::TakeOverRequest>(name + mutation()));
     send(proto::CLOSE_STREAM, FromText<proto::CloseStreamRequest>(name + mutation()));
     send(proto::ABANDON, Step<proto::AbandonRequest>(session));

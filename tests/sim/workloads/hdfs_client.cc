@@ -142,11 +142,13 @@ Task<Result<std::string>> HdfsClient::Read(std::string path, std::string host) {
 }
 
 Task<Result<std::unique_ptr<BlockPipeline>>> BlockPipeline::Open(HdfsClient* client, std::string host,
-                                                                 hadoop::Block block, uint32_t stage, uint64_t sent) {
+                                                                 hadoop::Block block, uint32_t stage, uint64_t sent,
+                                                                 const hadoop::Token* fan_out) {
   hadoop::WriteBlock request;
   request.mutable_header()->set_client(client->name);
-  request.add_targets();
-  request.add_targets();
+  const int nodes = fan_out != nullptr ? 1 : 3;
+  for (int i = 1; i < nodes; ++i) request.add_targets();
+  if (fan_out != nullptr) *request.mutable_header()->mutable_base()->mutable_token() = *fan_out;
   request.set_stage(stage);
   request.set_acknowledged(block.length());
   request.set_sent(sent);
@@ -156,7 +158,7 @@ Task<Result<std::unique_ptr<BlockPipeline>>> BlockPipeline::Open(HdfsClient* cli
   hadoop::BlockOpResponse response;
   auto stream = co_await StartDataOp(client, std::move(host), 80, request, &response);
   if (!stream) co_return Fail(stream.error());
-  co_return std::make_unique<BlockPipeline>(client, std::move(*stream));
+  co_return std::make_unique<BlockPipeline>(client, std::move(*stream), nodes);
 }
 
 void BlockPipeline::Send(const Packet& packet, bool damaged) {
@@ -176,7 +178,7 @@ void BlockPipeline::Send(const Packet& packet, bool damaged) {
 Task<Result<int64_t>> BlockPipeline::NextAck() {
   for (hadoop::Ack ack;;) {
     PICKET_CO_TRY(co_await ReadInto(client_, stream_.get(), &ack));
-    PICKET_CHECK(ack.replies_size() == 3);
+    PICKET_CHECK(ack.replies_size() == nodes_);
     if (ack.replies(0) != gateway::kOpSuccess) co_return Fail(Code::kIoError, fmt::format("status {}", ack.replies(0)));
     if (ack.sequence() != gateway::kHeartbeat) co_return ack.sequence();
   }

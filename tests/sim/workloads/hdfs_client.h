@@ -49,11 +49,13 @@ class BlockPipeline {
   };
   static constexpr uint32_t kCreate = 6, kStreamingRecovery = 3, kCloseRecovery = 5;
 
-  // `block.length()` bytes were acknowledged, and `sent` were sent.
+  // `block.length()` bytes were acknowledged, and `sent` were sent. With `fan_out`, the block's token, it is a pipeline
+  // of one.
   static Task<Result<std::unique_ptr<BlockPipeline>>> Open(HdfsClient* client, std::string host, hadoop::Block block,
-                                                           uint32_t stage, uint64_t sent);
-  BlockPipeline(HdfsClient* client, std::unique_ptr<gateway::ByteStream> stream)
-      : client_(client), stream_(std::move(stream)) {}
+                                                           uint32_t stage, uint64_t sent,
+                                                           const hadoop::Token* fan_out = nullptr);
+  BlockPipeline(HdfsClient* client, std::unique_ptr<gateway::ByteStream> stream, int nodes)
+      : client_(client), stream_(std::move(stream)), nodes_(nodes) {}
 
   void Send(const Packet& packet, bool damaged = false);
   // The sequence number of the next acknowledgement that is no heartbeat. kIoError if it reports a failure.
@@ -62,6 +64,7 @@ class BlockPipeline {
  private:
   HdfsClient* const client_;
   const std::unique_ptr<gateway::ByteStream> stream_;
+  const int nodes_;
 };
 
 // Writes the bytes of a pattern (checkers/pattern.h) at the end of a file.
@@ -79,12 +82,14 @@ class HdfsWriter {
   // Single steps, for tests that play the client themselves.
   Task<Status> AddBlock();
   Task<Status> UpdateBlock();
+  Task<Status> UpdateLength();
   Task<Status> Complete();
   const hadoop::Block& block() const { return block_; }
   hadoop::Block& block() { return block_; }
 
   size_t gateway = 0;  // that gets the data; the next one after a failure
   size_t recoveries = 0;
+  hadoop::LocatedBlock added;  // by the last AddBlock
 
  private:
   Task<Status> BeginBlock();

@@ -43,7 +43,8 @@ Task<Status> HdfsWriter::AddBlock() {
   if (block_.has_pool()) *request.mutable_previous() = block_;
   hadoop::BlockResponse response;
   PICKET_CO_TRY(co_await client_->Call("addBlock", request, &response));
-  block_ = response.block().block();
+  added = response.block();
+  block_ = added.block();
   sent_ = 0;
   co_return Status();
 }
@@ -56,6 +57,15 @@ Task<Status> HdfsWriter::UpdateBlock() {
   PICKET_CO_TRY(co_await client_->Call("updateBlockForPipeline", request, &response));
   block_.set_stamp(response.block().block().stamp());
   co_return Status();
+}
+
+Task<Status> HdfsWriter::UpdateLength() {
+  hadoop::FsyncRequest request;
+  request.set_path(path_);
+  request.set_client(client_->name);
+  request.set_file_id(file_.file_id());
+  request.set_last_block_length(static_cast<int64_t>(block_.length()));
+  co_return co_await client_->Call("fsync", request);
 }
 
 Task<Status> HdfsWriter::Complete() {

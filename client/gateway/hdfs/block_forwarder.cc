@@ -1,0 +1,92 @@
+#include "client/gateway/hdfs/block_forwarder.h"
+
+#include <fmt/format.h>
+
+#include "client/gateway/hdfs/block_writer.h"
+#include "client/gateway/hdfs/wire.h"
+#include "common/base/mutation.h"
+#include "common/base/printable.h"
+
+namespace picket::gateway {
+namespace {
+
+constexpr size_t kMaxForwardBacklogBytes = 1 << 20;
+constexpr Nanos kForwardConnectTimeout = 10s;
+
+Task<Result<std::unique_ptr<FrameConn>>> ConnectToGateway(Context& context, std::string uuid) {
+  // One that has just started is in the next list.
+  const Mono end = context.env.Now() + 3 * Roster::kAnnounceEvery;
+  while (context.roster.Find(uuid) == nullptr && context.env.Now() < end) co_await context.env.Sleep(100ms);
+  const proto::GatewayInfo* gateway = context.roster.Find(uuid);
+  if (gateway == nullptr) co_return Fail(Code::kUnavailable, "the master does not list it");
+  co_return co_await context.env.net().ConnectForBytes({gateway->ip(), static_cast<uint16_t>(gateway->data_port())},
+                                                       kForwardConnectTimeout);
+}
+
+class Tunnel {
+ public:
+  Tunnel(Context& context, ByteStream& client, ByteStream& writer)
+      : context_(context), client_(client), writer_(writer) {}
+
+  Task<> Run() {
+    client_.ExpireAfter(context_.options.idle_timeout);
+    context_.env.Spawn(Copy(client_, writer_));
+    context_.env.Spawn(Copy(writer_, client_));
+    // Both directions may be waiting for a paused gateway, and then neither notices that the client has expired.
+    while (copying_ == 2 && context_.env.Now() < client_.deadline()) co_await ended_.WaitFor(kRequestTimeout);
+    writer_.Close();
+    co_await client_.Drained(0);
+    client_.Close();
+    while (copying_ > 0) co_await ended_.Wait();
+  }
+
+ private:
+  Task<> Copy(ByteStream& from, ByteStream& to) {
+    while (auto bytes = co_await from.ReadSome(kMaxForwardBacklogBytes)) {
+      if (!to.Send("", std::move(*bytes))) break;
+      client_.ExpireAfter(context_.options.idle_timeout);
+      co_await to.Drained(kMaxForwardBacklogBytes);
+    }
+    --copying_;
+    ended_.NotifyAll();
+  }
+
+  Context& context_;
+  ByteStream& client_;
+  ByteStream& writer_;
+  int copying_ = 2;
+  Signal ended_{context_.env};
+};
+
+}  // namespace
+
+void SetWritingGateway(const proto::GatewayInfo& gateway, hadoop::LocatedBlock* block) {
+  block->mutable_token()->set_service(DataNode{&gateway}.Uuid());
+}
+
+bool IsWrittenElsewhere(const Context& context, const hadoop::WriteBlock& request) {
+  const std::string& uuid = request.header().base().token().service();
+  return IsFanOut(request) && !uuid.empty() && uuid != DataNode{&context.roster.self()}.Uuid() &&
+         !PICKET_MUTANT(gateway_forwards);
+}
+
+Task<Status> ForwardBlock(Context& context, ByteStream& client, hadoop::WriteBlock request) {
+  // Without the name, the request cannot be forwarded a second time.
+  const std::string uuid =
+      std::exchange(*request.mutable_header()->mutable_base()->mutable_token()->mutable_service(), {});
+  auto conn = co_await ConnectToGateway(context, uuid);
+  if (!conn) {
+    co_return Fail(Error(Code::kUnavailable, fmt::format("gateway {}, which writes this block, cannot be reached: {}",
+                                                         Printable(Abbreviated(uuid)), conn.error().message))
+                       .WithNextStep("check that the gateways can reach each other's data ports: picket gateway ls"));
+  }
+  ByteStream writer(context.env, std::move(*conn));
+  std::string head{0, kDataTransferVersion, static_cast<char>(kWriteBlock)};
+  AppendDelimited(request, &head);
+  writer.Send(std::move(head));
+  Tunnel tunnel(context, client, writer);
+  co_await tunnel.Run();
+  co_return Status();
+}
+
+}  // namespace picket::gateway
