@@ -12,7 +12,6 @@
 namespace picket {
 namespace proto {
 class ActivityResponse;
-class DisksRequest;
 class DisksResponse;
 class EventsResponse;
 class ExplainResponse;
@@ -58,7 +57,6 @@ class ClusterAdmin {
   Task<Result<proto::BalanceResponse>> Balance(const proto::BalanceRequest& request);
   Task<Result<proto::QuarantineResponse>> Quarantine(proto::QuarantineRequest request);
   Task<Result<proto::ScrubResponse>> Scrub(const proto::ScrubRequest& request);
-  Task<Result<proto::DisksResponse>> Disks(const proto::DisksRequest& request);
   Task<Result<proto::DisksResponse>> Disks(const DiskCommand& command);
   Task<Result<proto::ActivityResponse>> Activity(const ActivityQuery& query);
   Task<Result<proto::EventsResponse>> Events(const EventsQuery& query);

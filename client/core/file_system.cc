@@ -166,10 +166,7 @@ Task<Result<proto::FileStatus>> FileSystem::SetOwner(std::string path, std::stri
 }
 
 Task<Result<proto::FileStatus>> FileSystem::SetTime(std::string path, int64_t mtime_ns, proto::Conditions conditions) {
-  proto::SetAttributesRequest request;
-  request.set_path(std::move(path));
-  request.set_mtime_ns(mtime_ns);
-  return SetAttributes(std::move(request), std::move(conditions));
+  return SetTimes(std::move(path), mtime_ns, std::nullopt, std::move(conditions));
 }
 
 Task<Result<proto::SummaryResponse>> FileSystem::Summary(std::string path, bool as_charged) {

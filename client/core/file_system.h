@@ -35,7 +35,6 @@
 namespace picket {
 namespace proto {
 class GatewaysResponse;
-class WatchRequest;
 class WatchResponse;
 }  // namespace proto
 
@@ -214,7 +213,6 @@ class FileSystem {
   Task<Result<proto::QuotaResponse>> SetQuota(std::string path, LimitChange names, LimitChange bytes);
   // One long poll.
   Task<Result<proto::WatchResponse>> Watch(WatchQuery query);
-  Task<Result<proto::WatchResponse>> Watch(const proto::WatchRequest& request);
   Task<Result<proto::QuotaResponse>> Quota(proto::QuotaRequest request);
   Task<Result<proto::XattrResponse>> Xattr(proto::XattrRequest request);
   Task<Result<proto::XattrResponse>> GetXattrs(std::string path);

@@ -1,9 +1,9 @@
-// FIND_STREAM, TAKE_OVER, CLOSE_STREAM and RENEW_HOLDER (streams.proto): the steps that a stateless gateway takes on
-// behalf of the holder of a write session.
+// The methods of streams.proto: the steps that a stateless gateway takes on behalf of the holder of a write session.
 //
 // I184  A takeover allocates a generation, so every gateway that wrote before it is fenced.
 // I185  Only a stream of the current session is served, even if its holder has opened the file again.
 // I186  A lease recovery during a takeover ends the session (Recoverer::CancelTakeOver).
+// I266  Only the current generation publishes a length, and only one that the file's chunks can hold.
 // Runs on the master's executor.
 #pragma once
 

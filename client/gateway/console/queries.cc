@@ -42,11 +42,7 @@ class QueryBuilder {
     if (name == "chunks") {
       return Json(fs_->ChunkPage(Text("path"), static_cast<uint64_t>(url_->Number("first", 0, 0)), Limit()));
     }
-    if (name == "attributes") {
-      proto::XattrRequest request;
-      request.set_path(Text("path"));
-      return Json(fs_->Xattr(request));
-    }
+    if (name == "attributes") return Json(fs_->GetXattrs(Text("path")));
     return Unknown(name);
   }
 

@@ -68,9 +68,7 @@ uint64_t WriterBlockSize(uint64_t requested, uint64_t chunk_size) {
 Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hadoop::StatusResponse* response) {
   PICKET_CO_TRY(actor.About(request.path()));
   if (!request.erasure_coding().empty()) co_return Fail(Code::kUnsupported, "erasure coding is not supported");
-  if (!request.storage_policy().empty() && request.storage_policy() != "HOT") {
-    co_return Fail(Code::kUnsupported, "storage policies other than HOT are not supported");
-  }
+  PICKET_CO_TRY(CheckStoragePolicy(request.storage_policy()));
   if ((request.flags() & kCreateFlag) == 0) {
     proto::FileStatus present;
     PICKET_CO_TRY(co_await Stat(actor, &present));
