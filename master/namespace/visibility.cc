@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -34,19 +35,20 @@ Result<Entry> DirectoryAbove(const Namespace& names, const Entry& entry, bool st
 
 bool IsVisible(const Namespace& names, const proto::Caller& caller, const Path& path, const Path& given) {
   if (IsSuperuser(names.superusers(), caller) || PICKET_MUTANT(access_names)) return true;
-  auto root = names.Get(kRootInode);
-  if (!root) return false;
-  std::optional<Entry> at = std::move(*root);
-  bool stated = true;
-  for (size_t depth = 0; depth < path.names().size(); ++depth) {
-    if (!at || !Allows(at->inode, caller, kMayEnter)) return false;
-    const std::string& name = path.names()[depth];
-    auto next = names.Lookup(*at, name);
-    if (!next) return false;
-    stated = stated && depth < given.names().size() && given.names()[depth] == name;
-    const bool owned = *next && (*next)->inode.owner() == caller.user();
-    if (!stated && !owned && !Allows(at->inode, caller, kMayRead)) return false;
-    at = std::move(*next);
+  auto at = names.Resolve(&caller, kRootInode, path, Purpose::kRead);
+  if (!at || !at->has_parent()) return false;
+  if (!at->directory) return true;  // the root
+  // The caller may enter every directory. That leaves the names which it did not state, from the last one upwards.
+  const auto stated =
+      static_cast<size_t>(std::ranges::mismatch(path.names(), given.names()).in1 - path.names().begin());
+  bool owned = at->target && at->target->inode.owner() == caller.user();
+  Result<Entry> directory = std::move(*at->directory);
+  for (size_t depth = path.names().size(); depth > stated;) {
+    if (!directory || (!owned && !Allows(directory->inode, caller, kMayRead))) return false;
+    if (--depth == stated) break;
+    owned = directory->inode.owner() == caller.user();
+    const bool live = directory->as_of == kNow && !directory->snapshots;
+    directory = live ? names.ParentOf(*directory) : names.Resolve(path.Prefix(depth - 1));
   }
   return true;
 }
