@@ -105,7 +105,7 @@ void SetCaller(const RpcRequest& request, const proto::Caller& verified) {
 
 void SetCallerHost(const RpcRequest& request) {
   VisitMasterRequest(request, [&peer = request.peer](auto& message) {
-    if constexpr (requires { message.mutation(); }) {
+    if constexpr (requires { message.caller(); }) {
       std::string host = peer.substr(0, peer.rfind(':'));
       if constexpr (requires { message.origin(); }) {
         // The origin is only a claim, so the peer stays visible.

@@ -88,8 +88,9 @@ class Judge {
     auto path = names_.PathOf(entry.id);
     const record::Inode& inode = entry.inode;
     return Error(Code::kPermissionDenied,
-                 fmt::format("{}: user {} may not {} ({}{}, mode {:04o})",
+                 fmt::format("{}: user {}{} may not {} ({}{}, mode {:04o})",
                              path && *path ? (*path)->Quoted() : "inode " + ToString(entry.id), Quoted(caller_.user()),
+                             caller_.host().empty() ? "" : " on host " + caller_.host(),
                              what, inode.owner().empty() ? "owned by the superuser" : "owner " + Quoted(inode.owner()),
                              inode.group().empty() ? "" : ", group " + Quoted(inode.group()), inode.mode()))
         .WithNextStep(std::move(next_step));

@@ -60,7 +60,8 @@ class Names(ClusterTest):
         self.cluster.ok("chmod", "640", path)
         refused = as_nobody("cat", path)
         self.assertEqual(refused.code, EXIT_PERMISSION, repr(refused))
-        self.one_line(refused, "PERMISSION_DENIED", path, "user 'nobody' may not read it", "mode 0640", "picket chmod")
+        self.one_line(refused, "PERMISSION_DENIED", path, "user 'nobody' on host 127.0.0.1 may not read it",
+                      "mode 0640", "picket chmod")
         for args in (("put", "-", f"{self.top}/g"), ("rm", path), ("mv", path, "/g"), ("chmod", "666", path),
                      ("setrep", "2", path), ("truncate", "0", path), ("quota", "set", "--names=1", self.top),
                      ("setfattr", "-n", "user.a", path), ("lease", "recover", path)):

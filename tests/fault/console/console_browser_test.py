@@ -93,7 +93,7 @@ class Pages(BrowserTest):
         self.cluster.ok("chown", "ann", "/private")
         self.cluster.ok("chmod", "700", "/private")
         self.visit("files", path="/private")
-        self.browser.wait_for(".problem", "'nobody' may not")
+        self.browser.wait_for(".problem", "'nobody' on host 127.0.0.1 may not")
         self.browser.evaluate("document.querySelector('#user input').focus()")
         self.browser.call("Input.insertText", text="ann")
         self.browser.press("Enter")
@@ -201,7 +201,7 @@ class OnASecureCluster(BrowserTest, SecureTest):
         self.browser.click("td a", "/user/ann/file")
         self.download(content)
         self.browser.open(origin + "?user.name=bob#/files?path=/user/bob")
-        self.browser.wait_for(".problem", "'ann' may not")
+        self.browser.wait_for(".problem", "'ann' on host 127.0.0.1 may not")
 
 
 if __name__ == "__main__":

@@ -91,7 +91,8 @@ TEST_F(Overreach, ATreeIsDeletedOnlyWithRwxOnEveryDirectoryThatHasEntries) {
     for (const bool skip_trash : {false, true}) {
       const auto removed = Do(bob_->Remove("/shared/b", true, skip_trash));
       ASSERT_EQ(CodeOf(removed), kDenied) << std::oct << mode;
-      EXPECT_THAT(removed.error().message, testing::HasSubstr("'/shared/b/ann': user 'bob' may not delete what is in"));
+      EXPECT_THAT(removed.error().message,
+                  testing::ContainsRegex("'/shared/b/ann': user 'bob' on host [^ ]+ may not delete what is in"));
     }
   }
   EXPECT_EQ(CodeOf(Do(bob_->Remove("/shared/b/ann", true, true))), kDenied);

@@ -94,7 +94,7 @@ TEST_F(Callers, AClaimedNameCountsForNothing) {
                             "caller { user: 'bob' verified: true superuser: true }"}) {
     const auto request = FromText<proto::GetFileRequest>(fmt::format("path: '/all/private' {}", claim));
     EXPECT_THAT(Said(Ask<proto::GetFileResponse>(bob_, proto::GET_FILE, request)),
-                testing::HasSubstr("user 'bob' may not read"))
+                testing::ContainsRegex("user 'bob' on host [^ ]+ may not read"))
         << claim;
   }
 }
@@ -152,7 +152,7 @@ TEST_F(Callers, AHostActsOnlyForItsUsers) {
   };
   EXPECT_EQ(read("gateway", "ann"), "");
   EXPECT_EQ(read("sim", "admin"), "");
-  EXPECT_THAT(read("gateway", "bob"), testing::HasSubstr("user 'bob' may not read"));
+  EXPECT_THAT(read("gateway", "bob"), testing::ContainsRegex("user 'bob' on host [^ ]+ may not read"));
   EXPECT_THAT(read("gateway", "admin"), testing::HasSubstr("who is a superuser"));
   EXPECT_THAT(read("gateway", "eve"), testing::HasSubstr("who has been revoked"));
   EXPECT_THAT(read("gateway", "stranger"), testing::HasSubstr("who is not known"));
