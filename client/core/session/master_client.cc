@@ -43,7 +43,11 @@ Error MasterClient::NoMaster(const Error& cause) const {
     error.next_step = refusal->next_step.empty() ? "see 'picket admin masters'" : refusal->next_step;
     return error;
   }
-  Error error(Code::kUnavailable, "no master answers at " + channel_.Describe() + ": " + cause.message);
+  // The layers below name the address too.
+  const std::string address = channel_.Describe() + ": ";
+  const size_t named = cause.code == Code::kConnectionLost ? cause.message.rfind(address) : std::string::npos;
+  Error error(Code::kUnavailable,
+              "no master answers at " + (named == std::string::npos ? address + cause.message : cause.message.substr(named)));
   error.next_step =
       "check that picket-master runs there and that --master, PICKET_MASTER or the configuration file has its address";
   return error;

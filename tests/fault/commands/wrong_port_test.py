@@ -16,6 +16,7 @@ class WrongPort(ClusterTest):
                 address = urlsplit(url).netloc
                 result = self.cluster.run("--master", address, "ls", "/", code=EXIT_UNAVAILABLE)
                 self.one_line(result, address, cause, "--master")
+                self.assertEqual(result.err.splitlines()[-1].count(address), 1, result)
 
 
 if __name__ == "__main__":
