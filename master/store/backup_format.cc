@@ -8,12 +8,13 @@
 #include "common/base/crc32c.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
+#include "common/identity/data_dir.h"
 #include "common/obs/toml.h"
 
 namespace picket {
 namespace {
 
-constexpr uint64_t kFormat = 4;  // as that of the directory whose rows it has
+constexpr uint64_t kFormat = kMasterFormat;  // as that of the directory whose rows it has
 constexpr std::string_view kProofKey = "proof = ";
 constexpr std::string_view kLabel = "picket metadata backup\n";
 

@@ -121,6 +121,14 @@ class LocalCluster:
         self._servers[name].wait(COMMAND_SECONDS_MAX)
         del self._servers[name]
 
+    def wait_for_refusal(self, name: str, cause: str) -> None:
+        """The server must fail by itself, and give that cause in its last lines."""
+        code = self._servers[name].wait(COMMAND_SECONDS_MAX)
+        del self._servers[name]
+        log = (self.directory / f"{name}.log").read_text()[-1000:]
+        if code <= 0 or cause not in log:
+            raise RuntimeError(f"{name} did not refuse with '{cause}'; exit code {code}: {log}")
+
     def check_running(self) -> None:
         for name, process in self._servers.items():
             if process.poll() is not None:

@@ -151,10 +151,14 @@ def require_security(cluster: LocalCluster, old: Programs, new: Programs) -> Non
 
 
 def check_access(cluster: LocalCluster, new: Programs) -> None:
-    """A new client learns from a master without ACCESS that a superuser may write despite the mode."""
+    """A new client learns from a master without ACCESS that a superuser may write, and that there are no ACLs."""
     cluster.run("put", "-", "/read-only")
     cluster.run("chmod", "400", "/read-only")
     cluster.run("test", "-w", "/read-only", client=new)
+    cluster.run("getfacl", "/read-only", client=new)
+    refused = cluster.attempt("setfacl", "-m", "user:ann:r--", "/read-only", client=new)
+    if b"upgrade the master" not in refused.stderr:
+        raise RuntimeError(f"setfacl did not name the old master as the cause: {refused!r}")
 
 
 def upgrade_chunkservers(cluster: LocalCluster, load: Load, new: Programs) -> None:
@@ -206,7 +210,7 @@ def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> No
 
 
 def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.Path) -> None:
-    """The standbys go first. In between, each release leads the other, as after an unplanned fail-over."""
+    """The standbys go first. Once one of them has led, the old release serves no more, even if it is alone."""
     say("a secure group")
     directory.mkdir()
     group = SecureGroup(directory, old, *MASTER_FLAGS)
@@ -218,13 +222,28 @@ def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.
             upgrade_chunkservers(group, load, new)
             active = group.wait_for_group()
             first, second = (name for name in MASTERS if name != active)
-            for upgraded, leaders in ((first, (first, active)), (second, (second,)), (active, (active,))):
-                upgrade_master(group, load, upgraded, new)
-                for leader in leaders:
-                    say(f"failing over to {leader}")
-                    group.wait_for_group()
-                    group.fail_over(leader)
-                    load.wait_for_progress()
+            for standby in (first, second):
+                upgrade_master(group, load, standby, new)
+            say(f"failing over to {first}")
+            group.wait_for_group()
+            group.fail_over(first)
+            group.wait_for_refusal(active, "writes format 5")
+            group.run("setfacl", "-m", "user:ann:r--", "/read-only", client=new)
+            load.wait_for_progress()
+            say("starting the old release alone")
+            for standby in (second, first):
+                group.stop(standby)
+            for name, cause in ((active, "writes format 5"), (first, "has format 5")):
+                group.start(name, old)
+                group.wait_for_refusal(name, cause)
+            for name in MASTERS:
+                group.start(name, new)
+            group.wait_for_group()
+            group.fail_over(active)
+            group.wait_until_serving()
+            if b"user:ann:r--" not in group.run("getfacl", "/read-only", client=new):
+                raise RuntimeError(f"{active} lacks the ACL that was set while it was down")
+            load.wait_for_progress()
             say("rotating the CA under load")
             group.run("admin", "security", "rotate-ca", client=new)
             load.wait_for_progress()

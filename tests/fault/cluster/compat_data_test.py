@@ -178,7 +178,7 @@ class FirstRelease(ReleasedData):
         self.assertIn("format = 3\n", identity.read_text())
         self.cluster.start(MASTER, self.programs)
         eventually(lambda: self.cluster.attempt("ls", "/").returncode == 0, "the master responds")
-        self.assertIn("format = 4\n", identity.read_text())
+        self.assertIn("format = 5\n", identity.read_text())
         cursor = self.cluster.json("watch", "--print-cursor", "/")["cursor"]
         self.cluster.stop(MASTER)
         self.cluster.start(MASTER, self.programs)
@@ -194,6 +194,26 @@ class FirstRelease(ReleasedData):
 class SecondRelease(ReleasedData):
     release = "3cc0c08"
     changed = (*ReleasedData.changed, "/packed/indexed/largest", "/packed/recent/largest", "/shared/packed")
+
+    def test_the_format_is_raised_and_the_group_rule_waits_for_the_operator(self) -> None:
+        def start() -> str:
+            self.cluster.start(MASTER, self.programs)
+            eventually(lambda: self.cluster.attempt("mkdir", "-p", "/team").returncode == 0, "the master responds")
+            return str(self.cluster.json("admin", "new-file-group")["new_file_group"])
+        identity, backup = self.directory / MASTER / "picket.toml", self.directory / "new-backup"
+        self.assertIn("format = 4\n", identity.read_text())
+        self.assertEqual(start(), "creator")
+        self.assertIn("format = 5\n", identity.read_text())
+        self.cluster.run("admin", "new-file-group", "directory")
+        self.cluster.run("setfacl", "-m", "user:bob:r--", "/closed/small")
+        self.cluster.run("admin", "backup", str(backup))
+        self.assertIn("format = 5\n", (backup / "manifest").read_text())
+        self.cluster.stop(MASTER)
+        shutil.rmtree(self.directory / MASTER)
+        self.cluster.tool(self.programs.master, "restore", "--from", backup, "--dir", self.directory / MASTER,
+                          "--secret", self.directory / "chunkserver-2/cluster-secret.toml")
+        self.assertEqual(start(), "directory")
+        self.assertIn(b"user:bob:r--", self.cluster.run("getfacl", "/closed/small"))
 
     def check_metadata(self) -> None:
         super().check_metadata()
