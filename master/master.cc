@@ -186,6 +186,7 @@ void Master::RegisterHandlers() {
   p.truncate.Register(&p.server);
   p.concat.Register(&p.server);
   p.quotas.Register(&p.server);
+  p.acls.Register(&p.server);
   p.xattrs.Register(&p.server);
   p.snapshots.Register(&p.server);
   p.chunk_service.Register(&p.server);

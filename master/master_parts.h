@@ -67,6 +67,7 @@
 #include "master/servers/server_duties.h"
 #include "master/servers/server_table.h"
 #include "master/servers/token_keys.h"
+#include "master/service/acl_service.h"
 #include "master/service/chunk_service.h"
 #include "master/service/concat.h"
 #include "master/service/file_service.h"
@@ -310,6 +311,7 @@ struct Master::Parts {
                  [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
         concat(env, Changes(store, answers, serving), names, sessions, files, purge, chunks, CopyOnWrite(&copier)),
         quotas(env, store, Changes(store, answers, serving), names, o.default_replication),
+        acls(store, Changes(store, answers, serving), names, files),
         xattrs(store, Changes(store, answers, serving), names, files),
         snapshots(env, store, Changes(store, answers, serving), names, sessions,
                   [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
@@ -423,6 +425,7 @@ struct Master::Parts {
   TruncateService truncate;
   Concat concat;
   QuotaService quotas;
+  AclService acls;
   XattrService xattrs;
   SnapshotService snapshots;
   SnapshotSweeper sweeper;

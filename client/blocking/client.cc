@@ -189,8 +189,10 @@ class BlockingClient final : public NameCalls {
 
   Result<FileStatus> Mkdir(std::string_view path, bool parents, std::optional<uint32_t> mode,
                            const Conditions& conditions) override {
-    return StatusFrom(path, [path = std::string(path), parents, mode = mode.value_or(Unmasked(0777)),
-                             c = ToProto(conditions)](FileSystem& files) { return files.Mkdir(path, parents, mode, c); });
+    return StatusFrom(path, [path = std::string(path), parents, mode = CreationMode(mode, 0777),
+                             c = ToProto(conditions)](FileSystem& files) {
+      return files.Mkdir(path, parents, mode.bits, c, mode.umasked_bits);
+    });
   }
 
   Result<> Rename(std::string_view from, std::string_view to, bool overwrite, const Conditions& conditions) override {

@@ -42,6 +42,7 @@ FileStatus Public(const proto::FileStatus& from, std::string path) {
   to.inode = from.inode();
   to.length = from.length();
   to.mode = from.mode();
+  to.has_acl = from.extended_acl();
   to.owner = from.owner();
   to.group = from.group();
   to.mtime_ns = from.mtime_ns();
@@ -309,9 +310,11 @@ SessionOptions SessionOf(const Conditions& conditions, std::string writer_id, ui
 }
 
 CreateFileOptions ToCore(const CreateOptions& from) {
+  const CreationMode mode(from.mode, 0666);
   return {.overwrite = from.overwrite,
           .parents = from.parents,
-          .mode = from.mode.value_or(Unmasked(0666)),
+          .mode = mode.bits,
+          .umasked_bits = mode.umasked_bits,
           .replication = from.replication,
           .chunk_size = from.chunk_size,
           .mtime_ns = from.mtime_ns,

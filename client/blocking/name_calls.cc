@@ -48,8 +48,8 @@ std::vector<Result<FileStatus>> NameCalls::StatMany(const std::vector<std::strin
 
 std::vector<Result<FileStatus>> NameCalls::MkdirMany(const std::vector<std::string>& paths, bool parents,
                                                      std::optional<uint32_t> mode) {
-  return OfEach(*loop_, paths, [&, mode = mode.value_or(Unmasked(0777))](FileSystem& files, auto take) {
-    return files.MkdirMany(paths, parents, mode, take);
+  return OfEach(*loop_, paths, [&, mode = CreationMode(mode, 0777)](FileSystem& files, auto take) {
+    return files.MkdirMany(paths, parents, mode.bits, take, mode.umasked_bits);
   });
 }
 

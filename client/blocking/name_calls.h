@@ -38,6 +38,10 @@ class NameCalls : public Client {
   Result<std::vector<Xattr>> Xattrs(std::string_view path, std::string_view name) final;
   Result<> SetXattr(std::string_view path, const Xattr& xattr) final;
   Result<> RemoveXattr(std::string_view path, std::string_view name) final;
+  Result<std::vector<AclEntry>> GetAcl(std::string_view path) final;
+  Result<FileStatus> ChangeAcl(std::string_view path, AclChange change, const std::vector<AclEntry>& entries,
+                               const Conditions& conditions) final;
+  Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> rule) final;
   Result<WatchPage> Watch(std::string_view path, const WatchOptions& options) final;
 
  private:

@@ -50,6 +50,12 @@ uint32_t Unmasked(uint32_t mode) {
   return mode & ~mask;
 }
 
+CreationMode::CreationMode(std::optional<uint32_t> given, uint32_t usual) : bits(given.value_or(usual | kApplyUmask)) {
+  if ((bits & kApplyUmask) == 0) return;
+  umasked_bits = bits & ~Unmasked(bits);
+  bits &= ~(kApplyUmask | umasked_bits);
+}
+
 picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
   FileSystemOptions out;
   out.allowed_mode = Unmasked(0777);

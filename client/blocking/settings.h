@@ -22,4 +22,13 @@ std::string ConfigFile(const Options& options);
 // What the process's umask, as it was at the first call, leaves of a mode.
 uint32_t Unmasked(uint32_t mode);
 
+// The library's mode of a new file or directory, as a request carries it.
+struct CreationMode {
+  // `usual` applies, with kApplyUmask, if none is given.
+  CreationMode(std::optional<uint32_t> given, uint32_t usual);
+
+  uint32_t bits;
+  uint32_t umasked_bits = 0;
+};
+
 }  // namespace picket::client

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "client/core/file_system.h"
+#include "client/core/old_master.h"
 #include "proto/gateways.pb.h"
 #include "proto/metadata_backup.pb.h"
 
@@ -44,16 +45,8 @@ Task<Status> FileSystem::Access(std::string path, uint32_t rights) {
   request.set_rights(rights);
   const auto answer = co_await Ask<proto::AccessResponse>(proto::ACCESS, request);
   if (answer) co_return Status();
-  bool served = answer.error().code != Code::kUnsupported;
-  if (answer.error().code == Code::kPermissionDenied) {
-    // With TLS, release 0.2.0 denies every unknown method. A master that knows it tells anyone that the root exists.
-    request.set_path("/");
-    request.clear_rights();
-    const auto root = co_await Ask<proto::AccessResponse>(proto::ACCESS, request);
-    if (!root && root.error().code != Code::kPermissionDenied) co_return Fail(root.error());
-    served = root.has_value();
-  }
-  if (served) co_return Fail(answer.error());
+  Error refusal = co_await UnsupportedIfOldMaster(this, answer.error());
+  if (refusal.code != Code::kUnsupported) co_return Fail(std::move(refusal));
   co_return co_await AccessByModeBits(this, std::move(path), rights);
 }
 

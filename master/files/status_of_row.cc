@@ -19,6 +19,7 @@ static_assert(kFileInode == proto::REGULAR && kDirectoryInode == proto::DIRECTOR
 
 constexpr int kRare = 0;
 constexpr int kNotShown = -1;
+constexpr uint32_t kAclTag = Wire::MakeTag(From::kAclFieldNumber, Wire::WIRETYPE_LENGTH_DELIMITED);
 
 constexpr int NumberInStatus(int number_in_row) {
   switch (number_in_row) {
@@ -38,6 +39,7 @@ constexpr int NumberInStatus(int number_in_row) {
     case From::kModRevisionFieldNumber: return To::kModRevisionFieldNumber;
     case From::kStoredBytesFieldNumber: return To::kStoredBytesFieldNumber;
     case From::kParentFieldNumber:
+    case From::kAclFieldNumber:
     case From::kHasXattrsFieldNumber: return kNotShown;
     default: return kRare;
   }
@@ -103,6 +105,7 @@ std::optional<std::string_view> StatusOfRow(InodeId id, std::string_view row, St
     uint8_t* const after = CopyValue(type, &row, number == kNotShown ? end : Wire::WriteTagToArray(number, type, end));
     if (after == nullptr) return std::nullopt;
     if (number != kNotShown) end = after;
+    if (*tag == kAclTag) end = Wire::WriteBoolToArray(To::kExtendedAclFieldNumber, true, end);  // no longer than the ACL
   }
   return std::string_view(memory->data(), static_cast<size_t>(end - begin));
 }

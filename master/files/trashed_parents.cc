@@ -8,11 +8,13 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "master/namespace/acl.h"
 
 namespace picket {
 namespace {
 
-constexpr int kMaxRecordedParents = 64;  // bounds the row; deeper ones are restored as private directories
+constexpr int kMaxRecordedParents = 64;            // bounds the row; deeper ones are restored as private directories
+constexpr size_t kMaxRecordedAclBytes = 16 << 10;  // of all of them; further ACLs are flattened
 
 // `parent` holds the directory's own inode number.
 record::Inode AttributesOf(const Entry& entry) {
@@ -22,6 +24,7 @@ record::Inode AttributesOf(const Entry& entry) {
   kept.set_mode(directory.mode());
   kept.set_owner(directory.owner());
   kept.set_group(directory.group());
+  if (directory.has_acl()) *kept.mutable_acl() = directory.acl();
   kept.set_create_revision(directory.create_revision());
   kept.set_replication(directory.replication());
   kept.set_chunk_size(directory.chunk_size());
@@ -32,8 +35,12 @@ record::Inode AttributesOf(const Entry& entry) {
 // The directory may have been made more private since it was recorded. False: it is gone, and its last mode unknown.
 Result<bool> NarrowToLastMode(const Namespace& names, record::Inode* recorded) {
   if (PICKET_MUTANT(restore_last_mode)) return true;
-  const auto last = names.Get(InodeId(recorded->parent()));
+  auto last = names.Get(InodeId(recorded->parent()));
   if (!last) return last.error().code == Code::kNotFound ? Result<bool>(false) : Fail(last.error());
+  if (!HasSameAcl(last->inode, *recorded) || last->inode.group() != recorded->group()) {
+    FlattenAcl(&last->inode);
+    FlattenAcl(recorded);
+  }
   uint32_t allowed = last->inode.mode() | 07700;
   if (last->inode.group() != recorded->group()) {
     const uint32_t common = allowed & (allowed >> 3) & 07;
@@ -44,9 +51,10 @@ Result<bool> NarrowToLastMode(const Namespace& names, record::Inode* recorded) {
 }
 
 // The mode bits of `directory` that users of their class can exercise through its ancestor `above`.
-uint32_t UsableThrough(const record::Inode& above, const record::Inode& directory) {
+uint32_t UsableThrough(record::Inode above, const record::Inode& directory) {
+  FlattenAcl(&above);
   const uint32_t enter = above.mode() & 011;
-  return 07700 | (enter == 011 || above.group() == directory.group() ? enter * 7 : 0);
+  return 07700 | (enter == 011 || (above.group() == directory.group() && !HasAclMask(directory)) ? enter * 7 : 0);
 }
 
 // The directory may have been moved below a private one, whose protection its new copy would lack. `kept` are the
@@ -77,6 +85,7 @@ void AssignTo(const proto::Caller& caller, record::Inode* directory) {
   if (directory->owner() != caller.user()) directory->set_mode(directory->mode() | 0700);
   directory->set_owner(caller.user());
   if (directory->group().empty() || IsGroupMember(caller, directory->group())) return;
+  FlattenAcl(directory);
   const uint32_t common = directory->mode() & (directory->mode() >> 3) & 07;
   directory->set_mode((directory->mode() & 01700) | common << 3 | common);
   directory->set_group(caller.groups().empty() ? "" : caller.groups(0));
@@ -110,7 +119,8 @@ Result<std::vector<record::Inode>> FormerParents(const Namespace& names, const R
   return parents;
 }
 
-bool WasTakenOver(const record::Inode& former, const record::Inode& present, const proto::Caller& caller) {
+bool WasTakenOver(record::Inode former, const record::Inode& present, const proto::Caller& caller) {
+  FlattenAcl(&former);
   const bool replaced = former.create_revision() != 0 && former.create_revision() != present.create_revision();
   return replaced && (former.mode() & kMayEnter) == 0 && present.owner() != former.owner() &&
          present.owner() != caller.user();
@@ -126,6 +136,10 @@ Status RecordParents(const Namespace& names, const Entry& parent, record::Inode*
   if (!at) return Fail(at.error());
   std::reverse(parents->pointer_begin(), parents->pointer_end());
   while (parents->size() > kMaxRecordedParents) parents->RemoveLast();
+  for (size_t acl_bytes = 0; record::Inode & recorded : *parents) {
+    if (recorded.has_acl()) acl_bytes += recorded.acl().ByteSizeLong();
+    if (acl_bytes > kMaxRecordedAclBytes) FlattenAcl(&recorded);
+  }
   return {};
 }
 
@@ -155,7 +169,10 @@ Result<std::vector<record::Inode>> ParentsToRestore(const Namespace& names, cons
   for (record::Inode& parent : *parents) {
     const auto known = NarrowToLastMode(names, &parent);
     if (!known) return Fail(known.error());
-    if (!*known) parent.set_mode(parent.mode() & 07700);
+    if (!*known) {
+      parent.clear_acl();
+      parent.set_mode(parent.mode() & 07700);
+    }
     if (!is_private) PICKET_TRY(NarrowToLastPlace(names, kept, &parent));
     kept.emplace(parent.parent());
     parent.clear_parent();

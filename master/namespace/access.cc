@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "master/namespace/acl.h"
+#include "proto/acl.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/quota.pb.h"
@@ -88,11 +90,12 @@ class Judge {
     auto path = names_.PathOf(entry.id);
     const record::Inode& inode = entry.inode;
     return Error(Code::kPermissionDenied,
-                 fmt::format("{}: user {}{} may not {} ({}{}, mode {:04o})",
+                 fmt::format("{}: user {}{} may not {} ({}{}, mode {:04o}{})",
                              path && *path ? (*path)->Quoted() : "inode " + ToString(entry.id), Quoted(caller_.user()),
                              caller_.host().empty() ? "" : " on host " + caller_.host(),
                              what, inode.owner().empty() ? "owned by the superuser" : "owner " + Quoted(inode.owner()),
-                             inode.group().empty() ? "" : ", group " + Quoted(inode.group()), inode.mode()))
+                             inode.group().empty() ? "" : ", group " + Quoted(inode.group()), inode.mode(),
+                             HasAclMask(inode) ? ", and an ACL that picket getfacl shows" : ""))
         .WithNextStep(std::move(next_step));
   }
 
@@ -118,6 +121,8 @@ bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t ri
   uint32_t given = mode;
   if (caller.user() == inode.owner()) {
     given = mode >> 6;
+  } else if (HasAclMask(inode)) {
+    return AclAllows(inode, caller, rights);
   } else if (IsGroupMember(caller, inode.group())) {
     given = mode >> 3;
   }
@@ -244,7 +249,8 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::AccessRequest&
   const auto rule = [rights = request.rights()](const Judge& judge, const Entry& entry) -> Status {
     if ((rights & kMayRead) != 0) PICKET_TRY(judge.MayRead(entry));
     if ((rights & kMayWrite) != 0) PICKET_TRY(judge.MayWrite(entry));
-    return judge.Has(entry, rights & kMayEnter, entry.is_directory() ? "enter" : "execute");
+    PICKET_TRY(judge.Has(entry, rights & kMayEnter, entry.is_directory() ? "enter" : "execute"));
+    return judge.Has(entry, rights & 7, "combine the rights of several groups for");
   };
   return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kRead, rule);
 }
@@ -271,6 +277,12 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& 
     return judge.MayWrite(entry);
   };
   return Judge(names, request.caller()).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& request) {
+  if (request.action() == proto::AclRequest::GET) return names.Resolve(&request.caller(), request.path(), Purpose::kRead);
+  const auto rule = [](const Judge& judge, const Entry& entry) { return judge.Owns(entry, "change its ACL"); };
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& request) {

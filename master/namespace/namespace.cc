@@ -53,6 +53,7 @@ proto::FileStatus ToFileStatus(const Entry& entry, bool open, ClientId holder) {
   s.set_mod_revision(inode.mod_revision());
   s.set_stored_bytes(inode.stored_bytes());
   s.set_as_of(entry.as_of);
+  s.set_extended_acl(inode.has_acl());
   if (inode.has_trash_retention_ms()) s.set_trash_retention_ms(inode.trash_retention_ms());
   if (open && holder != ClientId()) s.set_holder(ToString(holder));
   return s;
@@ -74,6 +75,9 @@ Status Namespace::LoadCount() {
   auto count = store_.Get(keys::Counter(kInodeCounter));
   if (!count) return Fail(count.error());
   inode_count_ = *count ? keys::DecodeU64(**count) : 0;
+  const auto rule = store_.Get(keys::Counter(keys::kNewFileGroup));
+  if (!rule) return Fail(rule.error());
+  group_from_directory_ = *rule && keys::DecodeU64(**rule) == 1;
   return {};
 }
 
@@ -94,6 +98,7 @@ Task<Status> Namespace::Open() {
   made.inode.set_create_revision(store_.next_revision());
   Batch batch;
   PutInode(&batch, &made);
+  SetGroupFromDirectory(&batch, true);  // an upgraded cluster lacks the row
   batch.Put(keys::Counter(kInodeCounter), keys::EncodeU64(++inode_count_));
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
@@ -169,9 +174,10 @@ Result<Entry> Namespace::MakeDirectory(Batch* batch, Resolved* at, bool parents,
   PICKET_TRY(QuotaLimits(*this).CheckRoom(directory, {.names = path.names().size() - at->depth}));
   Touch(batch, &*at->directory);
   for (size_t depth = at->depth;; ++depth) {
-    Entry made = NewInode(batch, kDirectoryInode, as);
+    // Each new directory passes on exactly what it inherits.
+    Entry made = NewInodeIn(batch, *at->directory, kDirectoryInode, as);
     // What is made on the way must let its owner go on.
-    if (depth + 1 < path.names().size()) made.inode.set_mode(as.mode | 0300);
+    if (depth + 1 < path.names().size()) made.inode.set_mode(made.inode.mode() | 0300);
     Link(batch, std::exchange(directory, made.id), path.names()[depth], &made);
     NoteEventIn(batch, EventKind::kCreate, made, std::span(path.names()).first(depth));
     if (depth + 1 + names_to_come >= path.names().size()) return made;
@@ -196,7 +202,7 @@ Result<std::vector<std::optional<Entry>>> Namespace::MakeDirectories(Batch* batc
   for (size_t i = 1; i < free.size(); ++i) PICKET_TRY(store_.Stage(Batch()));
   Touch(batch, &directory);
   for (const size_t i : free) {
-    made[i] = NewInode(batch, kDirectoryInode, as);
+    made[i] = NewInodeIn(batch, directory, kDirectoryInode, as);
     made[i]->inode.set_create_revision(revision++);
     Link(batch, directory.id, names[i], &*made[i]);
   }
@@ -283,14 +289,6 @@ Entry Namespace::NewInode(Batch* batch, uint32_t type, const Ownership& as, Inod
   entry.inode.set_mod_revision(store_.next_revision());
   batch->Put(keys::Counter(kInodeCounter), keys::EncodeU64(++inode_count_));
   return entry;
-}
-
-Entry Namespace::NewInodeIn(Batch* batch, const Entry&, uint32_t type, const Ownership& as, InodeId id) {
-  return NewInode(batch, type, as, id);
-}
-
-Namespace::Ownership Namespace::OwnershipOfParents(const Ownership& file, uint32_t mode, const Entry&) const {
-  return {file.owner, file.group, mode};
 }
 
 void Namespace::RemoveInode(Batch* batch, InodeId id) {

@@ -3,6 +3,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "proto/acl.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
@@ -29,6 +30,10 @@ Status Superuser(const Namespace& names, const proto::Caller& caller, std::strin
 }
 
 }  // namespace
+
+Status CheckAccess(const Namespace& names, const proto::NewFileGroupRequest& request) {
+  return Superuser(names, request.caller(), "change the rule for the group of new files");
+}
 
 Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request) {
   if (request.action() == proto::SafeModeRequest::GET) return {};

@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "master/namespace/acl.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -14,7 +15,7 @@ namespace {
 
 bool HasSamePlaceAndPermissions(const record::Inode& a, const record::Inode& b) {
   return Namespace::IsLinkedAs(a, Namespace::ParentId(b), b.name()) && a.mode() == b.mode() && a.owner() == b.owner() &&
-         a.group() == b.group();
+         a.group() == b.group() && HasSameAcl(a, b);
 }
 
 }  // namespace

@@ -16,6 +16,7 @@ Status KeepReplacedAttributes(const Namespace& names, MetaStore& store, const pr
   const uint32_t allowed =
       PICKET_MUTANT(overwrite_mode_limit) ? 07777 : old->inode.mode() & (privileged ? 07777 : 01777);
   spec->as = {old->inode.owner(), old->inode.group(), spec->as.mode & allowed};
+  spec->as.kept_acl = old->inode.acl();
   if (spec->replication == 0 && !PICKET_MUTANT(overwrite_replication)) spec->replication = old->inode.replication();
   if (!old->inode.has_xattrs()) return {};
   auto xattrs = store.GetAs<record::Xattrs>(keys::Xattrs(old->id));

@@ -106,6 +106,10 @@ Result<proto::WatchEvent*> EventFilter::Deliver(const NamespaceEvent& event, std
   } else if (rename) {
     out->set_kind(WireEvent::DELETE);
     out->set_flags(event.flags & ~kEventOverwrite);
+  } else if ((event.flags & kEventAcl) != 0) {
+    if (!out->mutable_acl()->ParseFromString(std::string(event.detail))) {
+      return Fail(Code::kCorrupt, "the ACL in a stored event does not parse");
+    }
   } else if (superuser_) {
     out->set_xattr(std::string(event.detail));
   }

@@ -5,6 +5,7 @@
 #include "client/cli/admin/backup.h"
 #include "client/cli/admin/events.h"
 #include "client/cli/admin/masters.h"
+#include "client/cli/admin/new_file_group.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -171,6 +172,7 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
     security.timeout_ms = timeout_ms;
     return RunSecurity(context, security);
   }
+  if (verb == "new-file-group") return RunNewFileGroup(context, words.size() > 1 ? words[1] : "get");
   if (verb == "repair") return RunRepair(context);
   if (verb == "backup") {
     if (words.size() < 2) return context.UsageError("backup: a local directory is required; it is created if it is missing");

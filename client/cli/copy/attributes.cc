@@ -27,7 +27,18 @@ AppliedAttributes ApplyAttributes(AttributeTarget& target, const Attributes& wan
   const bool has_group = new_group ? applied.group.has_value() : wanted.group == initial.group;
   // The source's group bits were not meant for the group that the copy has instead.
   const uint32_t safe = applied.group ? wanted.mode & ~privileges : ModeForAnyGroup(wanted.mode);
-  set_mode((has_owner && has_group) || PICKET_MUTANT(copy_set_id) ? wanted.mode : safe);
+  uint32_t final_mode = (has_owner && has_group) || PICKET_MUTANT(copy_set_id) ? wanted.mode : safe;
+  // The ACL comes before the mode, which would raise the mask of the entries that the copy has inherited.
+  if (preserved.acl && applied.mode_and_time) {
+    const AclEntries acl = wanted.acl.empty() ? AclOfMode(wanted.mode) : wanted.acl;
+    if (const auto set = target.SetAcl(applied.group ? acl : AclForAnyGroup(acl)); !set) {
+      applied.mode_and_time = std::unexpected(set.error());
+    } else if (*set) {
+      mode = **set;
+      final_mode = (final_mode & 07000) | (mode & 0777);
+    }
+  }
+  set_mode(final_mode);
   if (preserved.time && wanted.mtime_ns != initial.mtime_ns) {
     if (auto timed = target.SetTime(wanted.mtime_ns); !timed) applied.mode_and_time = timed;
   }

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "client/cli/copy/acl_rules.h"
 #include "picket/status.h"
 
 namespace picket::cli {
@@ -18,6 +20,7 @@ struct Attributes {
   std::string owner = {};  // empty: unknown
   std::string group = {};
   bool directory = false;
+  AclEntries acl = {};  // of a source in the store that has one
 };
 
 struct Preserved {
@@ -25,6 +28,7 @@ struct Preserved {
   bool mode = false;
   bool owner = false;   // and group
   bool xattrs = false;  // of a source in the store
+  bool acl = false;     // with `mode`, within the store
 };
 inline constexpr Preserved kPreserveAll{.time = true, .mode = true, .owner = true};
 
@@ -36,6 +40,9 @@ class AttributeTarget {
   virtual client::Result<> SetTime(int64_t mtime_ns) = 0;
   virtual client::Result<> SetOwner(const std::string& owner) = 0;
   virtual client::Result<> SetGroup(const std::string& group) = 0;
+  // Replaces the access and default ACLs, and returns the new mode. nullopt: nothing was done, and the mode is to be
+  // set.
+  virtual client::Result<std::optional<uint32_t>> SetAcl(const AclEntries&) { return std::nullopt; }
 
   Attributes initial;  // when it was opened
 };

@@ -21,7 +21,7 @@ class TargetDirectories {
   std::vector<client::Result<>> Make(const Items& directories) {
     std::map<uint32_t, std::vector<size_t>> by_mode;
     for (size_t i = 0; i < directories.size(); ++i) {
-      by_mode[rules_.preserved.mode ? kOwnerRights : preserver_->NewMode(directories[i]->attributes())].push_back(i);
+      by_mode[rules_.preserved.mode ? kOwnerRights : preserver_->NewMode(access_.model(*directories[i]))].push_back(i);
     }
     std::vector<client::Result<>> results(directories.size());
     for (const auto& [mode, indices] : by_mode) {

@@ -18,6 +18,8 @@ struct DirectoryAccess {
   std::function<std::vector<client::Result<bool>>(const std::vector<std::string>& paths, uint32_t mode)> make;
   std::function<client::Result<std::unique_ptr<AttributeTarget>>(const std::string& path)> open;
   std::string user;
+  // What the mode of a new directory is derived from.
+  std::function<Attributes(const PlannedItem&)> model = &PlannedItem::attributes;
 };
 
 // Has make_directories, enter_directory, finish_directory and end.

@@ -26,8 +26,11 @@ struct PlannedItem {
   bool directory = false;
   bool present = false;  // the target is such a directory, or a file of this length (see PlanSteps::up_to_date)
   std::optional<Attributes> existing = {};  // of the target, if the walk has seen one of the same type
+  // Of a source in the store that has an ACL. `mode` is then only what is safe without it (SourceItemOf).
+  AclEntries acl = {};
+  uint32_t mode_with_acl = 0;
 
-  Attributes attributes() const { return {mode, mtime_ns, owner, group, directory}; }
+  Attributes attributes() const { return {mode, mtime_ns, owner, group, directory, acl}; }
 };
 using Items = std::vector<const PlannedItem*>;
 

@@ -1,9 +1,11 @@
 #include "client/cli/copy/remote_target.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "client/cli/copy/directory_steps.h"
+#include "client/cli/shell/remote_path.h"
 
 namespace picket::cli {
 namespace {
@@ -11,7 +13,7 @@ namespace {
 class RemoteTarget final : public AttributeTarget {
  public:
   RemoteTarget(client::Client& client, const client::FileStatus& status)
-      : client_(client), path_(status.path), same_{.if_revision = status.create_revision} {
+      : client_(client), path_(status.path), same_{.if_revision = status.create_revision}, has_acl_(status.has_acl) {
     initial = {status.mode, status.mtime_ns, status.owner, status.group, status.type == client::FileType::kDirectory};
   }
 
@@ -25,6 +27,15 @@ class RemoteTarget final : public AttributeTarget {
   client::Result<> SetTime(int64_t mtime_ns) override { return Done(client_.SetTimes(path_, mtime_ns, same_)); }
   client::Result<> SetOwner(const std::string& name) override { return Done(client_.SetOwner(path_, name, "", same_)); }
   client::Result<> SetGroup(const std::string& name) override { return Done(client_.SetOwner(path_, "", name, same_)); }
+  client::Result<std::optional<uint32_t>> SetAcl(const AclEntries& acl) override {
+    if (!has_acl_ && acl.size() == AclOfMode(0).size()) return std::nullopt;
+    auto set = client_.ChangeAcl(path_, client::AclChange::kSet, acl, same_);
+    if (set && set->has_acl && initial.directory && !acl.back().is_default) {
+      set = client_.ChangeAcl(path_, client::AclChange::kRemoveDefault, {}, same_);
+    }
+    if (!set) return std::unexpected(set.error());
+    return set->mode;
+  }
 
  private:
   static client::Result<> Done(const client::Result<client::FileStatus>& changed) {
@@ -34,11 +45,22 @@ class RemoteTarget final : public AttributeTarget {
   client::Client& client_;
   const std::string path_;
   const client::Conditions same_;
+  const bool has_acl_;
 };
+
+// Under a default ACL, the group bits of a new copy only limit what that ACL grants, so the source's mask is right.
+Attributes ModelOfNewCopy(client::Client& client, const PlannedItem& item) {
+  Attributes model = item.attributes();
+  if (item.acl.empty() || item.mode == item.mode_with_acl) return model;
+  const auto inherited = client.GetAcl(ParentPath(item.target));
+  if (inherited && std::ranges::any_of(*inherited, &client::AclEntry::is_default))
+    model.mode |= item.mode_with_acl & 0070;
+  return model;
+}
 
 std::vector<client::Result<bool>> MakeRemoteDirectories(client::Client& client, const std::vector<std::string>& paths,
                                                         uint32_t mode) {
-  const auto made = client.MkdirMany(paths, /*parents=*/false, WithoutUmask(mode));
+  const auto made = client.MkdirMany(paths, /*parents=*/false, mode | client::kApplyUmask);
   std::vector<client::Result<bool>> results(paths.size(), true);
   for (size_t i = 0; i < paths.size(); ++i) {
     if (made[i]) continue;
@@ -66,7 +88,8 @@ PlanSteps RemoteTargetSteps(Context& context, client::Client& client, const Copy
   PlanSteps steps = DirectorySteps(context,
                                    {.make = std::bind_front(MakeRemoteDirectories, std::ref(client)),
                                     .open = std::bind_front(RemoteTarget::Open, std::ref(client)),
-                                    .user = client.user()},
+                                    .user = client.user(),
+                                    .model = std::bind_front(ModelOfNewCopy, std::ref(client))},
                                    preserver);
   const bool all_files = steps.finish_directory != nullptr;
   if (all_files || rules.preserved.time) {
@@ -102,8 +125,9 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     client::CreateOptions& create = *results[i];
     create.expected_bytes = file.length;
     // Setting an extended attribute needs write permission.
-    create.mode = preserved.mode ? ModeForAnyGroup(file.mode) | (preserved.xattrs ? 0200 : 0)
-                                 : WithoutUmask(NewCopyMode(context.options, file.attributes(), rules.mirror));
+    create.mode = preserved.mode
+                      ? ModeForAnyGroup(file.mode) | (preserved.xattrs ? 0200 : 0)
+                      : NewCopyMode(context.options, ModelOfNewCopy(client, file), rules.mirror) | client::kApplyUmask;
     if (preserved.time) create.mtime_ns = file.mtime_ns;
     if (!base.overwrite || (rules.mirror && !file.existing)) continue;
     paths.push_back(file.target);
@@ -118,10 +142,11 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     client::CreateOptions& create = *results[indices[k]];
     if (create.replication == 0) create.replication = old->replication;
     if (create.chunk_size == 0) create.chunk_size = old->chunk_size;
-    if (!rules.keep_existing || context.options.hadoop_shell) {
+    // No mode can stand in for an ACL, so a file that has one keeps its attributes.
+    if ((!rules.keep_existing || context.options.hadoop_shell) && (preserved.mode || !old->has_acl)) {
       // The result is a new file, as with mv or Hadoop's shell, but a private file does not become public by that.
       if (preserved.mode) continue;
-      *create.mode &= old->mode | 0700;
+      create.mode = WithoutUmask(*create.mode) & (old->mode | 0700);
       // Rights that depend on the old group must not pass to the caller's.
       create.keep_attributes = !preserved.owner && (*create.mode & 0077 & ~ModeForAnyGroup(old->mode)) != 0;
       // The caller does not become the owner then, so those who may still read keep their right to write.
@@ -131,6 +156,7 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     if (!preserved.mode) create.mode = old->mode & ~kSetIdBits;
     // An owner who is about to lose the file must not see the new content.
     create.keep_attributes = !preserved.owner || old->owner == files[indices[k]]->owner || old->owner == client.user();
+    if (old->has_acl && !create.keep_attributes) *create.mode &= 0700;
   }
   return results;
 }

@@ -9,10 +9,12 @@ namespace picket::cli {
 namespace {
 
 bool WalkRemote(client::Client& client, const client::FileStatus& source, const std::string& target, const Sink& sink) {
-  if (source.type == client::FileType::kFile) return sink.add(ItemOf(source, target));
+  auto item = SourceItemOf(client, source, target);
+  if (!item) return sink.Fail(source.path, item.error());
+  if (source.type == client::FileType::kFile) return sink.add(std::move(*item));
   const auto entries = ListRemote(client, source.path);
   if (!entries) return sink.Fail(source.path, entries.error());
-  if (!sink.add(ItemOf(source, target))) return false;
+  if (!sink.add(std::move(*item))) return false;
   return std::ranges::all_of(*entries, [&](const client::FileStatus& entry) {
     return WalkRemote(client, entry, JoinPath(target, BaseName(entry.path)), sink);
   });
@@ -24,6 +26,17 @@ PlannedItem ItemOf(const client::FileStatus& source, std::string target) {
   return {source.path,  std::move(target),  source.length,
           source.mode,  source.mtime_ns,    source.owner,
           source.group, source.replication, source.type == client::FileType::kDirectory};
+}
+
+client::Result<PlannedItem> SourceItemOf(client::Client& client, const client::FileStatus& source, std::string target) {
+  PlannedItem item = ItemOf(source, std::move(target));
+  if (!source.has_acl) return item;
+  auto acl = client.GetAcl(source.path);
+  if (!acl) return std::unexpected(acl.error());
+  item.mode_with_acl = source.mode;
+  item.mode = ModeWithoutAcl(source.mode, *acl);
+  item.acl = std::move(*acl);
+  return item;
 }
 
 client::Result<std::vector<client::FileStatus>> ListRemote(client::Client& client, const std::string& directory) {

@@ -11,6 +11,8 @@
 namespace picket::cli {
 
 PlannedItem ItemOf(const client::FileStatus& source, std::string target);
+// With the source's ACL, and a mode that gives nobody more than the ACL does (I252).
+client::Result<PlannedItem> SourceItemOf(client::Client& client, const client::FileStatus& source, std::string target);
 
 // All entries, in the order of names. Fails if one has a name that could lead out of a local directory.
 client::Result<std::vector<client::FileStatus>> ListRemote(client::Client& client, const std::string& directory);

@@ -101,7 +101,8 @@ class Lister {
         continue;
       }
       const bool directory = entry.type == FileType::kDirectory;
-      context_.out.Print("{}{} {:>3} {:<{}} {:<{}} {:>{}} {} {}\n", directory ? 'd' : '-', PermissionText(entry.mode),
+      context_.out.Print("{}{}{}{:>3} {:<{}} {:<{}} {:>{}} {} {}\n", directory ? 'd' : '-', PermissionText(entry.mode),
+                         entry.has_acl ? '+' : ' ',
                          directory ? "-" : fmt::format("{}", entry.replication), Who(entry.owner), owner_width,
                          Who(entry.group), group_width, size_of(entry), size_width,
                          LocalTime(entry.mtime_ns, "%Y-%m-%d %H:%M"), path);

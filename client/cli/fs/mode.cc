@@ -59,6 +59,7 @@ std::optional<ModeChange::Clause> ModeChange::ParseClause(std::string_view text)
       case 'w': clause.bits |= 2; break;
       case 'x': clause.bits |= 1; break;
       case 'X': clause.enter = true; break;
+      case 's': clause.set_id = true; break;
       case 't': clause.sticky = true; break;
       default: return std::nullopt;
     }
@@ -80,6 +81,8 @@ uint32_t ModeChange::Apply(uint32_t mode, bool directory, uint32_t umask) const 
     if (clause.operation == '=') mode = (mode & ~who) | given;
     if (clause.operation == '+') mode |= given;
     if (clause.operation == '-') mode &= ~given;
+    const uint32_t set_id = ((who & 0700) != 0 ? 04000 : 0) | ((who & 0070) != 0 ? 02000 : 0);
+    if (clause.set_id) mode = clause.operation == '-' ? mode & ~set_id : mode | set_id;
     if (clause.sticky) mode = clause.operation == '-' ? mode & ~kSticky : mode | kSticky;
   }
   return mode;

@@ -24,6 +24,7 @@ class ModeChange {
     uint32_t bits = 0;     // rwx of one class
     bool enter = false;    // X: x where it makes sense
     bool sticky = false;
+    bool set_id = false;   // s
     char copy = 0;         // u, g or o: the bits of that class
   };
   static std::optional<Clause> ParseClause(std::string_view text);

@@ -40,7 +40,6 @@ constexpr Equivalent kRefusedOptions[] = {
 constexpr Equivalent kRefusedCommands[] = {
     {"moveToLocal", "hdfs does not implement it either; use picket get, then picket rm"},
     {"renameSnapshot", "a snapshot keeps its name; picket createSnapshot takes a new one under another name"},
-    {"setfacl", "there are no ACLs; use picket chmod, chown and chgrp"},
     {"lsSnapshot", "use picket snapshot ls"},
     {"lsSnapshottableDir", "every directory can have snapshots; picket snapshot ls lists them"},
     {"snapshotDiff", "compare the output of picket ls -R for the two paths below .snapshot"},

@@ -1,4 +1,4 @@
-// There are no ACLs, so this prints the minimal ACL that corresponds to the mode.
+#include "client/cli/copy/acl_rules.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
@@ -18,15 +18,25 @@ int RunGetfacl(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Output& out = context.out;
   ForEachNamed(context, *client, paths, recursive, [&](const client::FileStatus& entry) -> client::Result<Json> {
-    if (context.options.json) return FactsOf(entry);
+    const auto acl = entry.has_acl ? client->GetAcl(entry.path) : AclOfMode(entry.mode);
+    if (!acl) return std::unexpected(acl.error());
+    if (context.options.json) {
+      Json facts = FactsOf(entry);
+      for (const client::AclEntry& each : *acl) facts["acl"].push_back(each.ToString());
+      return facts;
+    }
     out.Print("# file: {}\n# owner: {}\n# group: {}\n", out.Name(entry.path), out.Name(entry.owner),
               out.Name(entry.group));
     if ((entry.mode & 07000) != 0) {
       out.Print("# flags: {}{}{}\n", (entry.mode & 04000) != 0 ? 's' : '-', (entry.mode & 02000) != 0 ? 's' : '-',
                 (entry.mode & 01000) != 0 ? PermissionText(entry.mode).back() : '-');
     }
-    const std::string bits = PermissionText(entry.mode & 0777);
-    out.Print("user::{}\ngroup::{}\nother::{}\n\n", bits.substr(0, 3), bits.substr(3, 3), bits.substr(6));
+    for (const client::AclEntry& each : *acl) {
+      const uint32_t effective = EffectiveRights(*acl, each);
+      out.Print("{}{}\n", out.Name(each.ToString()),
+                effective == each.rights ? "" : "\t#effective:" + PermissionText(effective).substr(6));
+    }
+    out.Write("\n");
     return Json();
   });
   return context.Finish();

@@ -4,6 +4,7 @@
 #include "client/cli/copy/copy_rules.h"
 #include "client/cli/copy/destination.h"
 #include "client/cli/copy/local_target.h"
+#include "client/cli/copy/remote_tree.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -77,7 +78,11 @@ Result<> MergeIntoFile(Context& context, Client& client, const FileMerge& merge,
 
   const Deferral deferral;
   uint32_t common_mode = 0666;
-  for (const FileStatus& file : merge.files) common_mode &= file.mode;
+  for (const FileStatus& file : merge.files) {
+    const auto source = SourceItemOf(client, file, target);
+    if (!source) return std::unexpected(source.error());
+    common_mode &= source->mode;
+  }
   auto local = BeginLocalCopy(target, NewCopyMode(context.options, {.mode = common_mode}));
   if (!local) return std::unexpected(local.error());
   Progress progress(context.diagnostics);

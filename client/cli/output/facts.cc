@@ -26,6 +26,7 @@ Json FactsOf(const client::FileStatus& status) {
       {"create_revision", status.create_revision},
       {"mod_revision", status.mod_revision},
   };
+  if (status.has_acl) facts["has_acl"] = true;
   if (status.trashed_at_ns != 0) {
     facts["trashed_from"] = status.trashed_from;
     facts["trashed_at"] = UtcTime(status.trashed_at_ns);

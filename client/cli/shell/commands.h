@@ -53,6 +53,7 @@ int RunFsck(Context& context, const std::vector<std::string>& args);
 int RunExpunge(Context& context, const std::vector<std::string>& args);
 int RunGateway(Context& context, const std::vector<std::string>& args);
 int RunGet(Context& context, const std::vector<std::string>& args);
+int RunSetfacl(Context& context, const std::vector<std::string>& args);
 int RunGetfacl(Context& context, const std::vector<std::string>& args);
 int RunGetfattr(Context& context, const std::vector<std::string>& args);
 int RunGetmerge(Context& context, const std::vector<std::string>& args);

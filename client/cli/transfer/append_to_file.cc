@@ -71,7 +71,7 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
     return context.Finish();
   }
   client::AppendOptions options = flags.Options();
-  options.made.mode = WithoutUmask(NewCopyMode(context.options, {.mode = common_mode}));
+  options.made.mode = NewCopyMode(context.options, {.mode = common_mode}) | client::kApplyUmask;
   options.made.replication = context.options.replication;
   options.made.chunk_size = context.options.chunk_size;
   client::Result<client::FileStatus> appended;

@@ -26,6 +26,7 @@ using client::Result;
 struct CpOptions {
   bool force = false;
   bool preserve = false;
+  bool hadoop_shell = false;  // its -p leaves ACLs out
   bool no_reflink = false;
   std::string attributes;  // the letters of hdfs's -ptopax
   uint32_t threads = 0;    // 0: not given
@@ -34,8 +35,8 @@ struct CpOptions {
   bool replace() const { return force || conditions.if_version || conditions.if_revision; }
   Preserved preserved() const {
     const auto has = [this](char letter) { return preserve || attributes.contains(letter); };
-    // The only ACL that a file has is its mode.
-    return {.time = has('t'), .mode = has('p') || has('a'), .owner = has('o'), .xattrs = attributes.contains('x')};
+    return {.time = has('t'), .mode = has('p') || has('a'), .owner = has('o'), .xattrs = attributes.contains('x'),
+            .acl = attributes.contains('a') || (preserve && !hadoop_shell)};
   }
 };
 
@@ -196,12 +197,13 @@ int CopyLocal(Context& context, const CpOptions& options, const std::vector<std:
 
 int RunCp(Context& context, const std::vector<std::string>& args) {
   CpOptions options;
+  options.hadoop_shell = context.options.hadoop_shell;
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-f,--force", options.force, "Replace existing files")
-      .Flag("-p,--preserve", options.preserve, "Keep modes, modification times, owners and groups")
+      .Flag("-p,--preserve", options.preserve, "Keep modes, ACLs, modification times, owners and groups")
       .Text("--attributes", options.attributes, "LETTERS",
-            "Keep t times, o owners and groups, p or a modes, x extended attributes (also spelled -ptopax)")
+            "Keep t times, o owners and groups, p modes, a modes and ACLs, x extended attributes (also spelled -ptopax)")
       .Flag("--no-reflink", options.no_reflink, "Write new replicas also where a copy could share those of its source")
       .Rewrite(RespellPreserve)
       .Number("-t,--threads", options.threads, 1, 64,

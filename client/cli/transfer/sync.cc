@@ -106,7 +106,7 @@ class TreeSync {
   TreeEntry Look(bool local, const std::string& path) const {
     if (local) return LocalEntry(path, /*follow_symlink=*/true, options_.preserve);
     const auto status = client_.Stat(path);
-    return status ? RemoteEntry(*status) : TreeEntry{.item = {path, ""}, .error = status.error()};
+    return status ? RemoteEntry(client_, *status, !upload_) : TreeEntry{.item = {path, ""}, .error = status.error()};
   }
 
   // Local files have no trash, so what is written to an obsolete tree during the copy must keep it from being deleted.
@@ -116,7 +116,7 @@ class TreeSync {
 
   DifferenceOptions Differences() {
     const ListTree local = [this](const std::string& path) { return ListLocalEntries(path, options_.preserve); };
-    const ListTree remote = [this](const std::string& path) { return ListRemoteEntries(client_, path); };
+    const ListTree remote = [this](const std::string& path) { return ListRemoteEntries(client_, path, !upload_); };
     DifferenceOptions differences{.list_source = upload_ ? local : remote,
                                   .list_target = upload_ ? remote : local,
                                   .checksum = options_.checksum,

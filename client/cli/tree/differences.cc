@@ -127,17 +127,20 @@ client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& direc
   return entries;
 }
 
-TreeEntry RemoteEntry(const client::FileStatus& status) {
-  return {.item = ItemOf(status, ""), .open = status.open, .identity = status.create_revision};
+TreeEntry RemoteEntry(client::Client& client, const client::FileStatus& status, bool is_source) {
+  auto item = is_source ? SourceItemOf(client, status, "") : ItemOf(status, "");
+  if (!item) return {.item = {status.path, ""}, .error = item.error()};
+  return {.item = std::move(*item), .open = status.open, .identity = status.create_revision};
 }
 
-client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory) {
+client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory,
+                                                         bool is_source) {
   const auto statuses = ListRemote(client, directory);
   if (!statuses) return std::unexpected(statuses.error());
   std::vector<TreeEntry> entries;
   entries.reserve(statuses->size());
   for (const client::FileStatus& status : *statuses) {
-    if (status.path != "/.Trash") entries.push_back(RemoteEntry(status));
+    if (status.path != "/.Trash") entries.push_back(RemoteEntry(client, status, is_source));
   }
   return entries;
 }

@@ -32,9 +32,10 @@ using ListTree = std::function<client::Result<std::vector<TreeEntry>>(const std:
 // `owners`: the entries get the names of their owners and groups.
 TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners);
 client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& directory, bool owners);
-TreeEntry RemoteEntry(const client::FileStatus& status);
+TreeEntry RemoteEntry(client::Client& client, const client::FileStatus& status, bool is_source);
 // Without the trash.
-client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory);
+client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory,
+                                                         bool is_source);
 
 struct DifferenceOptions {
   ListTree list_source;

@@ -122,7 +122,9 @@ class Getter {
                                     const std::function<client::Result<>(int fd)>& fill) {
     Tidy(item);
     const Preserved& preserved = options_.rules.preserved;
-    const Attributes source = ItemOf(status, "").attributes();
+    const auto opened = SourceItemOf(client_, status, "");
+    if (!opened) return std::unexpected(opened.error());
+    const Attributes source = opened->attributes();
     auto file = BeginLocalCopy(item.target, preserved.mode ? 0600 : preserver_->NewMode(source));
     if (!file) return file;
     auto written = fill(file->fd());

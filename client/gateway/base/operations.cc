@@ -61,8 +61,8 @@ Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* pa
   co_return listed;
 }
 
-Task<Status> MakeDirectories(Actor& actor, uint32_t mode, bool parents) {
-  Status made = co_await AsStatus(actor.fs.Mkdir(actor.path, parents, mode, actor.conditions));
+Task<Status> MakeDirectories(Actor& actor, uint32_t mode, uint32_t unmasked, bool parents) {
+  Status made = co_await AsStatus(actor.fs.Mkdir(actor.path, parents, mode, actor.conditions, unmasked & ~mode));
   if (made || made.error().code != Code::kAlreadyExists) co_return made;
   proto::FileStatus present;
   const Status found = co_await Stat(actor, &present);

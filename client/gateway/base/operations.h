@@ -39,7 +39,7 @@ uint64_t ChunkSizeFor(uint64_t block_size);
 Task<Status> Stat(Actor& actor, proto::FileStatus* status);
 // One page. The root's listing leaves out the trash, which HDFS clients do not expect there.
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page);
-Task<Status> MakeDirectories(Actor& actor, uint32_t mode, bool parents);
+Task<Status> MakeDirectories(Actor& actor, uint32_t mode, uint32_t unmasked, bool parents);
 // FileSystem.rename: false where HDFS answers false.
 Task<Result<bool>> Rename(Actor& actor, std::string to);
 // FileContext.rename: the exact name, and errors.

@@ -24,7 +24,7 @@ Task<Result<CallContext>> Users::Get(std::string name) {
     co_await env_.Offload([&] { groups = options_.groups_of(name); });
   }
   if (groups.empty()) groups.push_back(name);
-  co_return cached_[name] = CallContext{name, groups.front(), groups};
+  co_return cached_[name] = CallContext{.user = name, .group = groups.front(), .groups = groups, .from_hadoop = true};
 }
 
 }  // namespace picket::gateway

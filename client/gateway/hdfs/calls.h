@@ -30,6 +30,7 @@ Call CallOf(bool mutates = false) {
   }(kFunction, mutates);
 }
 
+void AddAclCalls(Calls* calls);        // calls_acl.cc
 void AddNamespaceCalls(Calls* calls);  // calls_namespace.cc
 void AddReadCalls(Calls* calls);       // calls_read.cc
 void AddWriteCalls(Calls* calls);      // calls_write.cc

@@ -176,7 +176,6 @@ constexpr auto kRefusedFeatures = std::to_array<Feature>({
     {"caching",
      " addCacheDirective modifyCacheDirective removeCacheDirective addCachePool modifyCachePool removeCachePool "},
     {"symbolic links", " createSymlink getLinkTarget "},
-    {"ACLs", " modifyAclEntries removeAclEntries removeDefaultAcl removeAcl setAcl "},
     {"encryption", " createEncryptionZone reencryptEncryptionZone listReencryptionStatus getDataEncryptionKey "},
     {"erasure coding",
      " setErasureCodingPolicy unsetErasureCodingPolicy getECTopologyResultForPolicies"

@@ -3,6 +3,7 @@
 
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/calls.h"
+#include "client/gateway/hdfs/mapping.h"
 #include "proto/watch.pb.h"
 
 namespace picket::gateway {
@@ -65,6 +66,11 @@ void AddMetadataEvents(const Watched& event, hadoop::EditsResponse::Batch* batch
   if (hadoop::MetadataEvent update; has(Watched::MODE)) {
     update.mutable_permission()->set_value(event.mode());
     add(InotifyMetadata::kPermissions, std::move(update));
+  }
+  if (hadoop::MetadataEvent update; has(Watched::ACL_SET)) {
+    for (const proto::AclEntry& entry : event.acl().entries()) DescribeAclEntry(entry, update.add_acl());
+    if (update.acl_size() == 3) update.clear_acl();  // only the mode is left: the ACL was removed
+    add(InotifyMetadata::kAcls, std::move(update));
   }
   if (hadoop::MetadataEvent update; has(Watched::XATTR_SET) || has(Watched::XATTR_REMOVED)) {
     constexpr std::string_view kUserSpace = "user.";

@@ -22,7 +22,8 @@ Status SetBoolean(const Result<bool>& result, Number* response) {
 Task<Status> MkdirsCall(Actor& actor, const hadoop::PermissionRequest& request, Number* response) {
   PICKET_CO_TRY(actor.About(request.path()));
   response->set_value(1);
-  co_return co_await MakeDirectories(actor, ModeOf(request.permission()), request.parents());
+  co_return co_await MakeDirectories(actor, ModeOf(request.permission()), ModeOf(request.unmasked()),
+                                     request.parents());
 }
 
 Task<Status> RenameCall(Actor& actor, const PathAndText& request, Number* response) {
@@ -92,18 +93,6 @@ Task<Status> SetReplicationCall(Actor& actor, const PathAndNumbers& request, Num
 Task<Status> CheckAccessCall(Actor& actor, const PathAndNumbers& request, Empty*) {
   PICKET_CO_TRY(actor.About(request.path()));
   co_return co_await CheckAccess(actor, static_cast<uint32_t>(request.first()));
-}
-
-Task<Status> GetAclStatusCall(Actor& actor, const Text& request, hadoop::AclResponse* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
-  proto::FileStatus status;
-  PICKET_CO_TRY(co_await Stat(actor, &status));
-  hadoop::AclResponse::Acl* acl = response->mutable_acl();
-  acl->set_owner(ShownName(status.owner()));
-  acl->set_group(ShownName(status.group()));
-  acl->set_sticky((status.mode() & kStickyBit) != 0);
-  acl->mutable_permission()->set_value(PermissionOf(status));
-  co_return Status();
 }
 
 template <bool kSummary>
@@ -177,7 +166,6 @@ void AddNamespaceCalls(Calls* calls) {
       {"getStoragePolicies", CallOf<GetPolicyCall<false>>()},
       {"setReplication", CallOf<SetReplicationCall>(kMutates)},
       {"checkAccess", CallOf<CheckAccessCall>()},
-      {"getAclStatus", CallOf<GetAclStatusCall>()},
       {"getContentSummary", CallOf<UsageCall<true>>()},
       {"getQuotaUsage", CallOf<UsageCall<false>>()},
       {"setQuota", CallOf<SetQuotaCall>(kMutates)},

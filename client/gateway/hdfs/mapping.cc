@@ -83,12 +83,25 @@ void DescribeXattrName(const std::string& full_name, hadoop::Xattr* out) {
   out->set_name(full_name.substr(dot + 1));
 }
 
+void DescribeAclEntry(const proto::AclEntry& entry, hadoop::AclEntry* out) {
+  out->set_type(entry.type());
+  out->set_is_default(entry.is_default());
+  out->set_rights(entry.rights());
+  if (!entry.name().empty()) out->set_name(entry.name());
+}
+
 void Describe(const proto::FileStatus& status, hadoop::FileStatus* out) {
   const bool file = status.type() == proto::REGULAR;
   out->set_type(file ? 2 : 1);
   out->mutable_name();
   out->set_length(file ? ShownLength(status) : 0);
   out->mutable_permission()->set_value(PermissionOf(status));
+  if (status.extended_acl()) {
+    constexpr uint32_t kHasAclFlag = 1;
+    constexpr uint32_t kHadoop2AclBit = 1 << 12;
+    out->set_flags(out->flags() | kHasAclFlag);
+    out->mutable_permission()->set_value(PermissionOf(status) | kHadoop2AclBit);
+  }
   out->set_owner(ShownName(status.owner()));
   out->set_group(ShownName(status.group()));
   out->set_mtime_ms(MillisOf(status));

@@ -40,6 +40,7 @@ proto::MutationId MutationOf(const hadoop::RequestHeader& header, const std::str
 uint64_t RevisionOf(const hadoop::Token& token);
 
 // Like HDFS, drops all bits but rwx and sticky. Go's client sends its own file type bits along.
+void DescribeAclEntry(const proto::AclEntry& entry, hadoop::AclEntry* out);
 inline uint32_t ModeOf(const hadoop::Number& permission) { return static_cast<uint32_t>(permission.value() & 01777); }
 
 // Hadoop sends the namespace of an extended attribute as a number.

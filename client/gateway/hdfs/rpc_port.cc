@@ -30,6 +30,7 @@ enum Detail : uint32_t {
 const Calls& AllCalls() {
   static const Calls kCalls = [] {
     Calls calls;
+    AddAclCalls(&calls);
     AddNamespaceCalls(&calls);
     AddReadCalls(&calls);
     AddWriteCalls(&calls);

@@ -26,12 +26,13 @@ std::string StatusJson(const proto::FileStatus& status, std::string_view path_su
   const auto mtime = static_cast<int64_t>(MillisOf(status));
   return fmt::format(R"({{"accessTime":{},"blockSize":{},"childrenNum":{},"fileId":{},"group":{},"length":{},)"
                      R"("modificationTime":{},"owner":{},"pathSuffix":{},"permission":"{:o}","replication":{},)"
-                     R"("resourceVersion":"{}",{}"storagePolicy":0,"type":"{}"}})",
+                     R"("resourceVersion":"{}",{}"storagePolicy":0,"type":"{}"{}}})",
                      static_cast<int64_t>(AccessMillisOf(status)), file ? status.chunk_size() : 0, file ? 0 : -1,
                      status.inode(), JsonString(ShownName(status.group())), file ? ShownLength(status) : 0, mtime,
                      JsonString(ShownName(status.owner())), JsonString(path_suffix), PermissionOf(status),
                      file ? status.replication() : 0, status.mod_revision(),
-                     status.snapshottable() ? R"("snapshotEnabled":true,)" : "", file ? "FILE" : "DIRECTORY");
+                     status.snapshottable() ? R"("snapshotEnabled":true,)" : "", file ? "FILE" : "DIRECTORY",
+                     status.extended_acl() ? R"(,"aclBit":true)" : "");
 }
 
 std::string ExceptionJson(const JavaException& exception, std::string_view more) {

@@ -64,15 +64,6 @@ Task<Status> CheckAccessOp(WebCall& call) {
   co_return call.Done(co_await CheckAccess(call.actor, rights));
 }
 
-Task<Status> AclStatusOp(WebCall& call) {
-  proto::FileStatus status;
-  PICKET_CO_TRY(co_await Stat(call.actor, &status));
-  co_return call.Json(
-      fmt::format(R"({{"AclStatus":{{"entries":[],"group":{},"owner":{},"permission":"{:o}","stickyBit":{}}}}})",
-                  JsonString(ShownName(status.group())), JsonString(ShownName(status.owner())), PermissionOf(status),
-                  (status.mode() & kStickyBit) != 0));
-}
-
 template <bool kSummary>
 Task<Status> UsageOp(WebCall& call) {
   Usage usage;
@@ -182,7 +173,6 @@ void AddAttributeOperations(WebOperations* operations) {
       {"getstoragepolicy", {"GET", GetPolicyOp}},
       {"getallstoragepolicy", {"GET", AllPoliciesOp, kRefused}},
       {"checkaccess", {"GET", CheckAccessOp, kRefused}},
-      {"getaclstatus", {"GET", AclStatusOp}},
       {"getcontentsummary", {"GET", UsageOp<true>, kRefused}},
       {"getquotausage", {"GET", UsageOp<false>, kRefused}},
       {"setquota", {"PUT", SetQuotaOp, kRefused}},

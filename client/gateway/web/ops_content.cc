@@ -37,8 +37,9 @@ Status Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) {
   add("ifmatch", call.conditions.if_match);
   add("ifnonematch", call.conditions.if_none_match);
   add("resourceVersion", call.conditions.resource_version);
-  for (const std::string_view name : {"op", "user.name", "doas", "overwrite", "createflag", "createparent",
-                                      "permission", "replication", "blocksize", "length", "offset"}) {
+  for (const std::string_view name :
+       {"op", "user.name", "doas", "overwrite", "createflag", "createparent", "permission", "unmaskedpermission",
+        "replication", "blocksize", "length", "offset"}) {
     add(name, call.url.Text(name));
   }
   if (as_json) return call.Json(fmt::format(R"({{"Location":{}}})", JsonString(location)));
@@ -238,7 +239,7 @@ Task<Status> KeepPrivate(WebCall& call, CreateFileOptions* options) {
   proto::FileStatus old;
   const Status found = co_await Stat(call.actor, &old);
   if (!found) co_return found.error().code == Code::kNotFound ? Status() : found;
-  if (old.type() == proto::REGULAR && (old.mode() & 0044) != 0044) {
+  if (old.type() == proto::REGULAR && ((old.mode() & 0044) != 0044 || old.extended_acl())) {
     options->mode = old.mode() & 0777;
     options->keep_attributes = true;
   }
@@ -256,6 +257,7 @@ Task<Status> CreateOp(WebCall& call) {
       call.url.Boolean("overwrite", false) || Lowered(call.url.Text("createflag")).contains("overwrite");
   options.parents = call.url.Boolean("createparent", true);
   options.mode = static_cast<uint32_t>(call.url.Number("permission", 0644, 0, 01777, 8));
+  options.umasked_bits = static_cast<uint32_t>(call.url.Number("unmaskedpermission", 0, 0, 01777, 8)) & ~options.mode;
   options.replication = static_cast<uint32_t>(call.url.Number("replication", 0, 1, INT16_MAX));
   options.chunk_size = ChunkSizeFor(static_cast<uint64_t>(call.url.Number("blocksize", 0, 1)));
   options.session.conditions = call.actor.conditions;

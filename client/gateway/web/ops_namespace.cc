@@ -58,8 +58,9 @@ Task<Status> ListBatchOp(WebCall& call) {
 
 Task<Status> MkdirsOp(WebCall& call) {
   const auto mode = static_cast<uint32_t>(call.url.Number("permission", 0755, 0, 01777, 8));
+  const auto unmasked = static_cast<uint32_t>(call.url.Number("unmaskedpermission", 0, 0, 01777, 8));
   PICKET_CO_TRY(call.url.problem());
-  PICKET_CO_TRY(co_await MakeDirectories(call.actor, mode, true));
+  PICKET_CO_TRY(co_await MakeDirectories(call.actor, mode, unmasked, true));
   co_return AnswerBoolean(call, true);
 }
 

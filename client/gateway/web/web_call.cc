@@ -13,6 +13,7 @@ namespace {
 const WebOperations& AllWebOperations() {
   static const WebOperations kOperations = [] {
     WebOperations operations;
+    AddAclOperations(&operations);
     AddNamespaceOperations(&operations);
     AddAttributeOperations(&operations);
     AddContentOperations(&operations);

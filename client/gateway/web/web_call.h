@@ -45,6 +45,7 @@ struct WebOperation {
 };
 using WebOperations = std::map<std::string_view, WebOperation, std::less<>>;  // by name, in lower case
 
+void AddAclOperations(WebOperations* operations);        // ops_acl.cc
 void AddNamespaceOperations(WebOperations* operations);  // ops_namespace.cc
 void AddAttributeOperations(WebOperations* operations);  // ops_attributes.cc
 void AddContentOperations(WebOperations* operations);    // ops_content.cc

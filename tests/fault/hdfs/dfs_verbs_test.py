@@ -165,13 +165,13 @@ class Verbs(DfsTest):
                                                         "# flags: --T\nuser::rwx\ngroup::r-x\nother::---\n\n")
 
     def test_what_is_not_supported_names_its_equivalent(self) -> None:
-        for line, advice in (("-setfacl -b @", "picket chmod"), ("-moveToLocal @ x", "picket get"),
+        for line, advice in (("-moveToLocal @ x", "picket get"),
                              ("-renameSnapshot @ a b", "createSnapshot"), ("-rm -r -safely @", "trash restore"),
                              ("-get -crc @ x", "picket checksum"), ("-count -q -t ssd @", "count -u"),
                              ("-count -e @", "attr show"), ("-count -s @", ".snapshot"), ("-ls -e @", "replication"),
                              ("-conf site.xml -ls @", "--config"), ("-D fs.trash.interval=0 -rm -r @", "-skipTrash"),
                              ("-D dfs.unknown=1 -ls @", "dfs.replication"), ("fsck @ -delete", "--delete-corrupt"),
-                             ("dfsadmin -refreshNodes", "server decommission"), ("-help setfacl", "picket chmod")):
+                             ("dfsadmin -refreshNodes", "server decommission"), ("-help moveToLocal", "picket get")):
             self.one_line(self.dfs(*line.split(), code=EXIT_USAGE), "not supported", advice)
         self.dfs("-test", "-d", "@")
 

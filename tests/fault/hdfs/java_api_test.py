@@ -290,7 +290,6 @@ class JavaApi(JavaTest):
                 ("ParentNotDirectoryException", write, files, f"{file}/below", b"x"),
                 ("PathIsNotEmptyDirectoryException", files.delete, f"{top}/d", False),
                 ("FileAlreadyExistsException", files.rename, file, f"{top}/d", ["NONE"]),
-                ("UnsupportedOperationException", files.removeAcl, file),
                 ("UnsupportedOperationException", files.setStoragePolicy, file, "COLD")):
             with self.subTest(expected=expected, arguments=arguments):
                 self.raises(expected, call, *arguments)

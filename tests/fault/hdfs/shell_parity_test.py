@@ -176,7 +176,6 @@ FAILING = [
     (HADOOP_FAILURE, EXIT_CORRUPT, "-text $T/z/cut.gz"),
     (HADOOP_FAILURE, EXIT_PARTIAL, "-cat $T/missing $T/a.txt"),
     (HADOOP_FAILURE, EXIT_USAGE, "-moveToLocal $T/a.txt $L/got"),
-    (HADOOP_FAILURE, EXIT_USAGE, "-setfacl -m user:ann:r-- $T/a.txt"),
     (HADOOP_FAILURE, EXIT_USAGE, "-renameSnapshot $T/z kept other"),
     (HADOOP_FAILURE, EXIT_USAGE, "-find $T -type f"),
     *((HADOOP_USAGE, EXIT_USAGE, line) for line in (

@@ -80,7 +80,7 @@ class Operations(WebTest):
         self.assertEqual(self.cluster.ok("cat", path).raw, b"hello")
         parent = self.stat(f"{self.dir}/new")
         self.assertEqual([parent[key] for key in ("type", "length", "replication", "blockSize", "permission")],
-                         ["DIRECTORY", 0, 0, 0, "755"])
+                         ["DIRECTORY", 0, 0, 0, "777"])  # that of its directory, as in HDFS
 
     def test_create_refusals(self):
         path = self.put("file", b"old")
@@ -342,8 +342,7 @@ class Operations(WebTest):
         self.assertEqual(roots(allusers="true"), [("/user/alice/.Trash", True), ("/user/carol/.Trash", True)])
 
     def test_wrong_operations(self):
-        for method, op in (("PUT", "CREATESYMLINK"), ("PUT", "SETACL"), ("PUT", "SETSTORAGEPOLICY"),
-                           ("GET", "GETSNAPSHOTDIFF"), ("GET", "FROBNICATE")):
+        for method, op in (("PUT", "CREATESYMLINK"), ("GET", "FROBNICATE")):
             self.refused(self.call(method, op, self.dir), 400, "UnsupportedOperationException", op)
         self.refused(self.call("GET", "", self.dir), 400, "IllegalArgumentException", '"op"')
         for method in ("GET", "HEAD", "POST"):

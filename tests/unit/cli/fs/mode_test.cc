@@ -21,6 +21,8 @@ TEST(Mode, Octal) {
 
 TEST(Mode, Symbolic) {
   EXPECT_EQ(Applied("u+x", 0644), 0744u);
+  EXPECT_EQ(Applied("g+s", 0755), 02755u);
+  EXPECT_EQ(Applied("u-s", 06755), 02755u);
   EXPECT_EQ(Applied("go-r", 0644), 0600u);
   EXPECT_EQ(Applied("a=r", 0777), 0444u);
   EXPECT_EQ(Applied("u=rwx,g=rx,o=", 0), 0750u);

@@ -18,7 +18,8 @@ void SetToAnything(const FieldDescriptor* field, Rng& rng, record::Inode* inode)
     case FieldDescriptor::CPPTYPE_UINT32: return set->SetUInt32(inode, field, static_cast<uint32_t>(number));
     case FieldDescriptor::CPPTYPE_UINT64: return set->SetUInt64(inode, field, number);
     case FieldDescriptor::CPPTYPE_INT64: return set->SetInt64(inode, field, static_cast<int64_t>(number));
-    case FieldDescriptor::CPPTYPE_MESSAGE: return static_cast<void>(set->AddMessage(inode, field));
+    case FieldDescriptor::CPPTYPE_MESSAGE:
+      return static_cast<void>(field->is_repeated() ? set->AddMessage(inode, field) : set->MutableMessage(inode, field));
     default: return set->SetString(inode, field, std::string(rng.Below(256), 'x'));
   }
 }

@@ -1,5 +1,6 @@
 // What changes between two steps of the check of a recursive delete.
 #include "master/namespace/removal_check.h"
+#include "master/namespace/acl.h"
 
 #include <fmt/format.h>
 
@@ -65,6 +66,23 @@ TEST_F(RemovalCheckTest, WhatIsMovedInOrGivenAwayIsCheckedAgain) {
   ASSERT_TRUE(Rename("/t/a/bob", "/t/z"));
   EXPECT_EQ(VerdictAfter([&] { ASSERT_TRUE(Rename("/t/z", "/bob")); }), Code::kOk) << "it left before its turn";
   EXPECT_EQ(VerdictAfter([&] { GiveToBob("/t/a"); }), Code::kPermissionDenied);
+}
+
+TEST_F(RemovalCheckTest, AChangeOfOnlyTheAclIsCheckedAgain) {
+  GiveToBob("/t/a");
+  const auto grant = [this](uint32_t rights) {
+    Entry entry = half().names.Resolve(*Path::Parse("/t/a")).value();
+    FullAcl acl = FullAcl::Of(entry.inode);
+    acl.access[{proto::AclEntry::MASK}] = 7;
+    acl.access[{proto::AclEntry::USER, "ann"}] = rights;
+    acl.StoreIn(&entry.inode);
+    Batch batch;
+    half().names.PutInode(&batch, &entry);
+    ASSERT_TRUE(half().store.Stage(std::move(batch)));
+  };
+  grant(7);
+  EXPECT_EQ(VerdictAfter([] {}), Code::kOk);
+  EXPECT_EQ(VerdictAfter([&] { grant(5); }), Code::kPermissionDenied);
 }
 
 }  // namespace
