@@ -77,8 +77,8 @@ void WaitMonitor::Check() {
   const Mono since = *blocked_since_.begin();
   if (now - since < kFirstReport) return;
   if (failure_ && failure_->at + kFirstReport < since) failure_.reset();
-  // Data that is sent again after each failure is not progress.
-  const bool failing = failure_ && now - failure_->at < kFirstReport;
+  // Data that is sent again after each failure is not progress. Appenders conflict routinely at the end of a chunk.
+  const bool failing = failure_ && failure_->error.code != Code::kConflict && now - failure_->at < kFirstReport;
   if (!failing && progressed_at_ && now - *progressed_at_ < kFirstReport) return;
 
   std::string subject = Subject();

@@ -182,8 +182,10 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Erro
     same.mutable_chain(0)->clear_congestion_ms();  // no news
     co_return PlaceOf(place->index, std::move(same), place->known_end);
   }
-  PICKET_LOG(env_, kWarning, "appending to {}: chunk {} at version {}: {}", options_.path, ToString(place->chunk()),
-             Version(place->grant.token().version()).ToString(), cause.ToString());
+  if (cause.code != Code::kConflict) {  // another appender has sealed the full chunk
+    PICKET_LOG(env_, kWarning, "appending to {}: chunk {} at version {}: {}", options_.path, ToString(place->chunk()),
+               Version(place->grant.token().version()).ToString(), cause.ToString());
+  }
   if (cause.code == Code::kTokenExpired && patience_.failures() == 0) {
     patience_.Failed();
     auto refreshed = co_await Refresh(place);

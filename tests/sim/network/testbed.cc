@@ -31,7 +31,6 @@ Config ConfigOf(const Topology& topology) {
 std::optional<double> KnownShortfall(double target) {
   static const std::map<std::pair<std::string, double>, double> kFloors = {
       // Starting and sealing a chunk take several round trips, during which the link is idle.
-      {{"LargeCluster.WritersAndReadersSpreadOverAllServers", 0.60}, 0.55},
       {{"Wan/Throughput.OneClientWritesAndReads/0", 0.85}, 0.75},
       {{"Wan/Throughput.SixteenClientsAppendLargeRecords/0", 0.75}, 0.68},
       {{"Wan/Throughput.SixteenClientsAppendSmallRecords/0", 0.75}, 0.58},

@@ -42,7 +42,7 @@ TEST_P(Throughput, SixteenClientsWriteAndRead) {
 
 TEST_P(Throughput, SixteenClientsAppendLargeRecords) { AppendToOneFile(Scaled(24), 256 * kKiB); }
 
-TEST_P(Throughput, SixteenClientsAppendSmallRecords) { AppendToOneFile(Scaled(640), 4 * kKiB); }
+TEST_P(Throughput, SixteenClientsAppendSmallRecords) { AppendToOneFile(Scaled(1100), 4 * kKiB); }
 
 TEST_P(Throughput, OneClientWritesSmallFiles) {
   Testbed bed({.round_trip = round_trip()});
@@ -140,8 +140,8 @@ TEST_P(Throughput, FastClientReadsFromManyServers) {
 TEST(LargeCluster, WritersAndReadersSpreadOverAllServers) {
   constexpr size_t kClients = 64;
   Testbed bed({.servers = 240, .clients = kClients});
-  bed.ExpectShare(0.60, kClients * kLink, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 1, 8)); });
-  bed.ExpectShare(0.70, kClients * kLink, [](TestClient& c) { return c.Read(ScaledFile(c.path(), 1, 8)); });
+  bed.ExpectShare(0.60, kClients * kLink, [](TestClient& c) { return c.Write(ScaledFile(c.path(), 1, 16)); });
+  bed.ExpectShare(0.70, kClients * kLink, [](TestClient& c) { return c.Read(ScaledFile(c.path(), 1, 16)); });
   bed.ExpectUndisturbed();
 }
 
