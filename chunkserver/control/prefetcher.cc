@@ -32,7 +32,10 @@ Task<Status> Prefetcher::CatchUp(proto::PrefetchReplicaRequest request, uint64_t
   for (Cached* cached = Owned(chunk, number); cached != nullptr && pieces_ < kMaxPieces;) {
     read.set_offset(cached->pieces.size() * kPieceBytes);
     auto reply = co_await source->Call(proto::READ_REPLICA, read.SerializeAsString(), Payload(), timeout, progress);
-    if (!reply) co_return Fail(std::move(reply).error());
+    if (!reply) {
+      reply.error().server = request.source().server();
+      co_return Fail(std::move(reply).error());
+    }
     cached = Owned(chunk, number);
     if (cached == nullptr || reply->payload.size() < kPieceBytes) break;
     cached->pieces.push_back(reply->payload.buffer());

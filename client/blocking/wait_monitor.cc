@@ -112,10 +112,9 @@ std::string WaitMonitor::PeerName(const Endpoint& peer) const {
 std::string WaitMonitor::Subject() const {
   if (const Call* call = SlowestCall()) {
     if (call->method == kConnect) return "a connection to " + PeerName(call->peer);
-    return fmt::format(
-        "{}{} to answer {}", PeerName(call->peer),
-        MethodRule::Of(call->method).Has(MethodRule::kForwarded) ? " and the replicas it forwards to" : "",
-        proto::Method_Name(call->method));
+    return fmt::format("{}{} to answer {}", PeerName(call->peer),
+                       MethodRule::Of(call->method).Has(MethodRule::kForwarded) ? " and its downstream replicas" : "",
+                       proto::Method_Name(call->method));
   }
   if (!failure_) return masters_.size() == 1 ? PeerName(masters_.front()) : "the active master";
   std::string peer = PeerName(failure_->call.peer);

@@ -146,7 +146,9 @@ std::vector<ServerId> Granter::LeftOut(const Work& work, const std::vector<recor
     const bool up = servers_.IsUp(id, Incarnation(member.incarnation())) && !Contains(out, id);
     asked.push_back(GrantParticipant{id, servers_.DutyOf(id), up});
   }
-  const size_t can_join = Place(joiners, servers_.Candidates()).size();
+  // A writer that has lost a member is not kept waiting for a copy: OpenMover replaces the server in the background.
+  const bool may_wait = work.ask.wanted > 0 || record.sealed() || work.ask.acked_length <= kMaxFramePayload;
+  const size_t can_join = may_wait ? Place(joiners, servers_.Candidates()).size() : 0;
   for (ServerId id : LeaveOut(asked, can_join, joiners.count)) {
     if (!Contains(out, id)) out.push_back(id);
   }
@@ -219,6 +221,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   if (!grant) co_return Fail(grant.error());
   const ServerId primary(grant->chain(0).server());
   const Mono answered = std::ranges::find(set, primary, &Agreed::server)->received;
+  if (env_.Now() >= answered + leases_.period()) co_return Outcome();  // a long fill has outlasted the lease
   auto given = co_await giver_.Give(committed, *grant, answered);
   if (!given) {
     auto still = attempts_.Check(committed);

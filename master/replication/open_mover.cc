@@ -78,27 +78,42 @@ void OpenMover::Move(ChunkId chunk) {
   env_.Spawn(Run(this, chunk));
 }
 
-Task<std::vector<ServerId>> OpenMover::PrepareJoiners(ChunkId chunk) {
-  std::vector<ServerId> prepared;
+ServerId OpenMover::NextJoiner(ChunkId chunk, std::vector<ServerId> staying, std::vector<ServerId> failed) const {
   const auto record = chunks_.Get(chunk);
-  if (!record || !*record || PICKET_MUTANT(joiner_prefetches)) co_return prepared;
-  PlacementRequest place{.count = (*record)->replication(), .chunk_bytes = (*record)->chunk_size(), .tie = chunk.value};
+  if (!record || !*record || (*record)->sealed()) return {};
+  PlacementRequest place{.count = 1, .chunk_bytes = (*record)->chunk_size(), .tie = chunk.value};
+  place.exclude = std::move(failed);
+  std::ranges::copy(staying, std::back_inserter(place.exclude));
   for (const record::Member& member : (*record)->members()) {
     const ServerId id = place.exclude.emplace_back(member.server());
-    if (servers_.LivenessOf(id) == Liveness::kDead || servers_.DutyOf(id) != Duty::kInService || place.count == 0) continue;
-    --place.count;
-    place.racks.push_back(servers_.Find(id)->rack);
-    place.hosts.push_back(servers_.Find(id)->endpoint.host);
+    if (servers_.LivenessOf(id) != Liveness::kDead && servers_.DutyOf(id) == Duty::kInService) staying.push_back(id);
   }
-  for (const ServerId joiner : Place(place, servers_.Candidates())) {
-    // A writer that was idle for a minute gets a new version, under which the prefetch continues.
-    constexpr int kMaxVersions = 32;
-    Status fetched = co_await Prefetch(chunk, joiner);
-    for (int i = 1; i < kMaxVersions && !fetched && fetched.error().code == Code::kStaleVersion; ++i) {
-      co_await env_.Sleep(1s);
-      fetched = co_await Prefetch(chunk, joiner);
+  if (staying.size() >= (*record)->replication()) return {};
+  for (const ServerId id : staying) {
+    if (const Server* server = servers_.Find(id)) {
+      place.racks.push_back(server->rack);
+      place.hosts.push_back(server->endpoint.host);
     }
-    if (fetched) prepared.push_back(joiner);
+  }
+  const std::vector<ServerId> chosen = Place(place, servers_.Candidates());
+  return chosen.empty() ? ServerId() : chosen.front();
+}
+
+Task<std::vector<ServerId>> OpenMover::PrepareJoiners(ChunkId chunk) {
+  // Enough to outlast a dead source until it is suspect, or the new versions of a writer that is often idle.
+  constexpr int kMaxAttempts = 32;
+  std::vector<ServerId> prepared;
+  std::vector<ServerId> failed;
+  ServerId joiner = NextJoiner(chunk, prepared, failed);
+  for (int i = 0; joiner && i < kMaxAttempts && !PICKET_MUTANT(joiner_prefetches); ++i) {
+    const Status fetched = co_await Prefetch(chunk, joiner);
+    if (!fetched && fetched.error().server == 0) break;
+    if (!fetched && fetched.error().server != joiner.value) {
+      co_await env_.Sleep(1s);
+      continue;
+    }
+    (fetched ? prepared : failed).push_back(joiner);
+    joiner = NextJoiner(chunk, prepared, failed);
   }
   co_return prepared;
 }

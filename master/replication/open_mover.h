@@ -48,6 +48,9 @@ class OpenMover {
   bool CanGainReplica(const record::Chunk& record) const;
   // Chooses the servers that are to join, and returns those that have prefetched the chunk.
   Task<std::vector<ServerId>> PrepareJoiners(ChunkId chunk);
+  // None if the members and `staying` are enough, or no other server is fit.
+  ServerId NextJoiner(ChunkId chunk, std::vector<ServerId> staying, std::vector<ServerId> failed) const;
+  // An error names the joiner or the source, or no server if there is no point in going on.
   Task<Status> Prefetch(ChunkId chunk, ServerId joiner);
   static Task<> Run(OpenMover* self, ChunkId chunk);
 

@@ -26,6 +26,7 @@ std::optional<int> SlowMemberDetector::Observe(const Acknowledgement& packet,
     if (const Nanos hop = round_trip - timing->held_us() * 1us; hop > 0ns) {
       member.quickest = std::min(member.quickest, hop);
       member.best_rate = std::max(member.best_rate, BytesPerSecond(packet.bytes, hop));
+      member.latest = hop;
       member.local = local;
     }
     if (first) member.first_traffic = timing->traffic_bytes();
@@ -53,7 +54,9 @@ std::optional<int> SlowMemberDetector::Judge(Nanos elapsed) const {
     if (!slow(hop)) continue;
     // A slow link delays the hop to its server and the hop from it.
     const bool next_is_slow = hop + 1 < std::ssize(members_) && slow(hop + 1);
-    const bool sender = !next_is_slow && (slow(hop - 1) || members_[hop - 1].local);
+    // The first packets may have passed the hop before just ahead of the slowdown.
+    const bool previous_is_slow = slow(hop - 1) || 2 * members_[hop - 1].latest >= members_[hop].quickest;
+    const bool sender = !next_is_slow && (previous_is_slow || members_[hop - 1].local);
     const int suspect = sender ? hop - 1 : hop;
     const int other_end = sender ? hop : hop - 1;
     const bool busy = utilisation(suspect) > 0.25 || utilisation(other_end) > 0.5;

@@ -37,6 +37,7 @@ class SlowMemberDetector {
   // A member, and the hop that leads to it.
   struct Member {
     Nanos quickest = Nanos::max();
+    Nanos latest{};
     double best_rate = 0;  // bytes per second
     bool local = false;
     uint64_t first_traffic = 0;

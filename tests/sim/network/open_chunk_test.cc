@@ -30,7 +30,7 @@ class OpenChunk : public testing::Test {
   }
   std::vector<size_t> Holders() {
     std::vector<size_t> holders;
-    for (size_t i = 0; i < 4; ++i) {
+    for (size_t i = 0; i < kServers; ++i) {
       if (!bed_.cluster().ReplicasOf(i).empty()) holders.push_back(i);
     }
     return holders;
@@ -40,7 +40,8 @@ class OpenChunk : public testing::Test {
     EXPECT_TRUE(Await(bed_.client(0).fs.ReadFile("/log", content_.size())).view() == content_);
   }
 
-  Testbed bed_{{.servers = 4}};
+  static constexpr size_t kServers = 5;
+  Testbed bed_{{.servers = kServers}};
   std::unique_ptr<FileWriter> log_;
   std::string content_;
 };
@@ -63,6 +64,12 @@ TEST_F(OpenChunk, TheWriterContinuesWhileASlowCopyIsMade) {
   Append(std::string(12 * kMiB, 'x'));
   bed_.SetServerLinks(Mbit(1));
   bed_.cluster().Stop(bed_.server(Holders()[0]));
+  const auto first_joiner = std::make_shared<Node*>();
+  bed_.world().AddSendObserver([this, first_joiner](Node&, Node& to, uint64_t, const Frame& frame) {
+    if (frame.payload.size() != kMiB || *first_joiner != nullptr) return;
+    *first_joiner = &to;
+    bed_.world().After(10s, [this, first_joiner] { bed_.cluster().Stop(**first_joiner); });
+  });
   for (int i = 0; i < 35; ++i) {
     ASSERT_LT(Append("line\n"), 5s);
     bed_.world().RunFor(10s);

@@ -120,6 +120,18 @@ TEST_P(Throughput, ReadsOfSmallFilesLeaveASlowServer) {
   bed.ExpectShare(0.70, kLink, [](TestClient& c) { return c.ReadSmallFiles("/medium", Scaled(200), 700 * kKiB); });
 }
 
+TEST(SlowServer, APrimaryThatSlowsDownIsTheOneThatIsReplaced) {
+  for (Nanos delay = 2s; delay < 3500ms; delay += 300ms) {
+    Testbed bed({.servers = 5, .link = Mbit(20)});
+    const auto primary = std::make_shared<Node*>();
+    bed.world().AddSendObserver([primary](Node&, Node& to, uint64_t, const Frame& frame) {
+      if (*primary == nullptr && frame.payload.size() == kMiB) *primary = &to;
+    });
+    bed.world().After(delay, [&] { bed.SetLink(**primary, Mbit(1)); });
+    EXPECT_LT(bed.Run([](TestClient& c) { return c.Write({"/f", 30 * kMiB}); }).last, 80s) << delay / 1ms;
+  }
+}
+
 TEST(SlowServer, IsReportedByTheWriterOfAShortFile) {
   Testbed bed({.servers = 5});
   bed.SetLink(bed.server(0), kLink / 20);

@@ -47,7 +47,12 @@ void SetTcpOptions(int fd) {
   Set(fd, IPPROTO_TCP, kTcpRtoMax, kLongestRetransmitPause_ms);
 }
 
-void AllowStalledReader(int fd) { Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 0); }
+void AllowStalledReader(int fd) {
+  constexpr int kDefaultRtoMax_ms = 120'000;
+  Set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 0);
+  // The kernel resets a closed socket with unsent data as soon as its window probes have backed off this far.
+  Set(fd, IPPROTO_TCP, kTcpRtoMax, kDefaultRtoMax_ms);
+}
 
 Status SetCongestionControl(int fd, const std::string& name) {
   if (name == "system") return {};
