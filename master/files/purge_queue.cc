@@ -6,6 +6,16 @@
 namespace picket {
 
 void PurgeQueue::Add(Batch* batch, Entry entry, std::string_view reason) {
+  const InodeId directory = Namespace::ParentId(entry.inode);
+  AddFrom(batch, std::move(entry), directory, reason);
+}
+
+void PurgeQueue::AddFrom(Batch* batch, Entry entry, InodeId directory, std::string_view reason) {
+  // Nobody would seal the open chunks of a file that is being written, and only their deletion stops its writer.
+  const auto session = sessions_.Find(entry.id);
+  const bool unsettled = session && (session->created || session->recovering || !session->open_chunks.empty());
+  const bool readable = entry.is_directory() || (entry.inode.length() > 0 && !unsettled);
+  const record::Inode grace = readable ? grace_.Begin(entry, directory, read_grace_) : record::Inode();
   if (entry.is_file() && !reason.empty()) sessions_.ends().NoteFile(entry.id, std::string(reason));
   if (Namespace::IsLinked(entry.inode)) names_.Unlink(batch, &entry);
   sessions_.Drop(batch, entry.id);
@@ -13,8 +23,11 @@ void PurgeQueue::Add(Batch* batch, Entry entry, std::string_view reason) {
   Trash::Forget(&entry.inode);
   entry.inode.clear_replaces();
   entry.inode.clear_replaces_name();
+  entry.inode.MergeFrom(grace);
   names_.PutInode(batch, &entry);
-  batch->Put(keys::Purge(entry.id), std::string());
+  // A directory is taken apart at once, and passes its grace on to its entries.
+  const bool waits = entry.is_file() && grace.readable_until_ns() != 0;
+  batch->Put(waits ? ReadGrace::RowOf(entry) : keys::Purge(entry.id), std::string());
   added_.NotifyAll();
 }
 

@@ -1,8 +1,11 @@
 // Inodes that have lost their name and wait to be taken apart by the Reclaimer. The queue is a table:
-// a crash loses nothing, and adding a tree of any size is one row.
+// a crash loses nothing, and adding a tree of any size is one row. A file waits for its readers first (read_grace.h).
 #pragma once
 
+#include <utility>
+
 #include "common/env/sync.h"
+#include "master/files/read_grace.h"
 #include "master/files/session_table.h"
 #include "master/namespace/namespace.h"
 #include "master/store/meta_store.h"
@@ -12,24 +15,35 @@ namespace picket {
 class PurgeQueue {
  public:
   PurgeQueue(Env& env, Namespace& names, SessionTable& sessions, Nanos read_grace = {})
-      : names_(names), sessions_(sessions), read_grace_(read_grace), added_(env) {}
+      : names_(names), sessions_(sessions), grace_(env, names), read_grace_(read_grace), added_(env) {}
 
   Nanos read_grace() const { return read_grace_; }
   // The cluster is full: what is kept for readers is reclaimed now.
-  void EndGrace() { added_.NotifyAll(); }
+  void EndGrace() {
+    grace_ended_ = true;
+    added_.NotifyAll();
+  }
+  bool TakeGraceEnded() { return std::exchange(grace_ended_, false); }
 
   // Unlinks the entry if it is linked, ends its write session, drops its trash index row, and queues
   // it; all in `batch`. Does not touch the directory it was in.
   // `reason`, such as "it was deleted", is what the file's readers and its writer are told.
   void Add(Batch* batch, Entry entry, std::string_view reason = {});
-  void AddUnreadable(Batch* batch, Entry entry, std::string_view reason) { Add(batch, std::move(entry), reason); }
+  // The same for an entry that the batch has unlinked from `directory` already.
+  void AddFrom(Batch* batch, Entry entry, InodeId directory, std::string_view reason);
+  // The same without a grace.
+  void AddUnreadable(Batch* batch, Entry entry, std::string_view reason = {}) {
+    AddFrom(batch, std::move(entry), InodeId(), reason);
+  }
   // Signalled by Add, possibly before the batch is staged.
   Signal& added() { return added_; }
 
  private:
   Namespace& names_;
   SessionTable& sessions_;
+  const ReadGrace grace_;
   const Nanos read_grace_;
+  bool grace_ended_ = false;
   Signal added_;
 };
 

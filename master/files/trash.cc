@@ -78,7 +78,10 @@ Result<Path> Trash::Move(Batch* batch, Resolved from, std::string_view user) {
   NoteEvent(batch, EventOf(EventKind::kDelete, entry), from.path);
   names_.Unlink(batch, &entry);
   entry.inode.set_trashed(true);
+  entry.inode.set_released(true);  // Quotas takes this back for a tree that is too large to count now
   entry.inode.set_trashed_at_ns(env_.WallNanos());
+  const bool parents_recorded = std::cmp_equal(entry.inode.trashed_parents_size() + 1, from.path.names().size());
+  if (parents_recorded) entry.inode.set_readable_until_ns(env_.WallNanos() + purge_.read_grace().count());
   if (defaults->trash_retention_ms) {
     entry.inode.set_trash_expires_ns(entry.inode.trashed_at_ns() +
                                      static_cast<int64_t>(*defaults->trash_retention_ms) * 1'000'000);
@@ -93,6 +96,8 @@ Result<Path> Trash::Move(Batch* batch, Resolved from, std::string_view user) {
 
 void Trash::Forget(record::Inode* inode) {
   inode->clear_trashed();
+  inode->clear_released();
+  inode->clear_readable_until_ns();
   inode->clear_trashed_at_ns();
   inode->clear_trash_expires_ns();
   inode->clear_trashed_from();

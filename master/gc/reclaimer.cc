@@ -9,29 +9,63 @@ namespace picket {
 namespace {
 constexpr Nanos kPauseAfterError = 10s;
 constexpr Nanos kQuietPause = 1s;
+constexpr Nanos kClockCheck = 1min;  // the wall clock may jump
 // Deletions that follow each other are taken apart together: a look at the queue passes all that was deleted from it
 // lately, since LevelDB keeps that for a while, and each step is a sync.
 constexpr Nanos kGatherFor = 200ms;
 }  // namespace
 
 Task<> Reclaimer::Run() {
+  env_.Spawn(trimmer_.Run());
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
       co_await env_.Sleep(kQuietPause);
       continue;
     }
-    auto stepped = co_await Step();
+    const auto next_expiry = QueueExpired();
+    Result<bool> stepped = next_expiry ? co_await Step() : Fail(next_expiry.error());
     if (!stepped) {
       PICKET_LOG(env_, kWarning, "reclaiming deleted files: {}", stepped.error().ToString());
       co_await env_.Sleep(kPauseAfterError);
     } else if (!*stepped) {
       // Nothing ran between the look at the queue and here, so no addition is missed.
-      co_await purge_.added().Wait();
+      if (*next_expiry) {
+        co_await purge_.added().WaitFor(std::min(**next_expiry, kClockCheck));
+      } else {
+        co_await purge_.added().Wait();
+      }
       co_await env_.Sleep(kGatherFor);
     } else if (caught_up_) {
       co_await env_.Sleep(kGatherFor);  // else each deletion that came during the commit would get a step of its own
     }
   }
+}
+
+Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
+  PICKET_TRY(store_.CheckWritable());
+  const bool all = purge_.TakeGraceEnded();
+  auto rows = store_.Scan(keys::kGrace, grace_after_, kMaxPartsPerStep);
+  if (rows && rows->empty() && !std::exchange(grace_after_, "").empty()) rows = store_.Scan(keys::kGrace, "", kMaxPartsPerStep);
+  if (!rows) return Fail(rows.error());
+  std::optional<Nanos> next;
+  Batch batch;
+  std::vector<Entry> expired;
+  for (const MetaRow& row : *rows) {
+    const Nanos left(static_cast<int64_t>(keys::NumberBeforeLast(row.key)) - env_.WallNanos());
+    if (left > 0s && !all) {
+      next = left;
+      break;
+    }
+    auto file = names_.Get(InodeId(keys::LastNumber(row.key)));
+    if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
+    batch.Remove(row.key);
+    if (file) expired.push_back(std::move(*file));
+  }
+  // Only a full step leaves a hint, so that no row stays behind it when the clock has been set back.
+  grace_after_ = expired.size() == kMaxPartsPerStep ? rows->back().key : "";
+  for (Entry& file : expired) purge_.AddUnreadable(&batch, std::move(file));
+  if (!batch.empty()) PICKET_TRY(store_.Stage(std::move(batch)));
+  return next;
 }
 
 Task<Result<bool>> Reclaimer::Step() {

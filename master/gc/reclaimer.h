@@ -8,6 +8,7 @@
 #include "master/chunks/chunk_table.h"
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
+#include "master/gc/trash_trimmer.h"
 #include "master/namespace/namespace.h"
 #include "master/txn/serving.h"
 
@@ -17,9 +18,10 @@ class Reclaimer {
  public:
   Reclaimer(Env& env, MetaStore& store, const Serving& serving, Namespace& names, SessionTable& sessions,
             PurgeQueue& purge, ChunkTable& chunks)
-      : env_(env), store_(store), serving_(serving), names_(names), sessions_(sessions), purge_(purge), chunks_(chunks) {}
+      : env_(env), store_(store), serving_(serving), names_(names), sessions_(sessions), purge_(purge), chunks_(chunks),
+        trimmer_(env, store, serving, names, purge) {}
 
-  // Runs as long as the master may delete and its store is well.
+  // Runs as long as the master may delete and its store is well, and so does the TrashTrimmer that it starts.
   Task<> Run();
   // One step; false when the queue is empty. Durable on return.
   Task<Result<bool>> Step();
@@ -35,6 +37,8 @@ class Reclaimer {
     std::vector<Entry> children;
     bool last = false;  // nothing is left of it
   };
+  // Queues files whose grace is over. Returns the time until the next one is, if any waits.
+  Result<std::optional<Nanos>> QueueExpired();
   Result<Part> Read(Entry entry, size_t limit) const;
   void Take(Batch* batch, Part part);
 
@@ -45,9 +49,11 @@ class Reclaimer {
   SessionTable& sessions_;
   PurgeQueue& purge_;
   ChunkTable& chunks_;
+  TrashTrimmer trimmer_;
   // Where the last step ended. A look from the beginning passes every row that was removed lately; one is taken before
   // anything is called empty, so these are hints only.
   std::string queue_after_;
+  std::string grace_after_;
   InodeId directory_;
   std::string child_after_;
   bool caught_up_ = false;  // the last step took all that there was

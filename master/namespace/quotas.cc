@@ -16,6 +16,13 @@ namespace {
 
 constexpr size_t kListStep = 1000;
 
+void SetTally(const Quotas::Tally& tally, record::Quota* quota) {
+  quota->set_names(tally.use.names);
+  quota->set_bytes(tally.use.bytes);
+  quota->set_trash_names(tally.trash.names);
+  quota->set_trash_bytes(tally.trash.bytes);
+}
+
 }  // namespace
 
 Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
@@ -23,7 +30,8 @@ Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
 }
 
 Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
-    : env_(env), store_(store), names_(names), adjustments_(store, names), displaced_(store, names, *this) {
+    : env_(env), store_(store), names_(names), adjustments_(store, names), displaced_(store, names, *this),
+      trash_due_(env) {
   store_.AddHook(BatchHook::kQuotas, [this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
@@ -39,6 +47,7 @@ void Quotas::Invalidate() {
 Status Quotas::Load() {
   Invalidate();
   admitted_.clear();
+  unreleased_.clear();
   std::map<InodeId, record::Quota> quotas;
   auto rows = store_.Scan(keys::kQuotas, "", 2 * kMaxQuotas);
   if (!rows) return Fail(rows.error());
@@ -53,17 +62,39 @@ Status Quotas::Load() {
 
 // ---- what counts to what ---------------------------------------------------------------------------
 
-Result<uint64_t> Quotas::Up(InodeId id, const Changed* changed) const {
+Result<std::pair<uint64_t, bool>> Quotas::Next(InodeId id, const Changed* changed) const {
+  const auto of = [](const record::Inode& inode) { return std::pair(NextOf(inode), inode.released()); };
   if (changed != nullptr && changed->contains(id)) {
-    if (const auto& after = changed->at(id).after) return UpOf(*after);
-  } else {
-    auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
-    if (!inode) return Fail(inode.error());
-    if (*inode) return UpOf(**inode);
+    const Change& change = changed->at(id);
+    if (change.after && (change.counted || !change.before)) return of(*change.after);
+    if (change.before) return of(*change.before);
   }
+  auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
+  if (!inode) return Fail(inode.error());
+  if (*inode) return of(**inode);
   const auto gone = quotas_.find(id);
-  return gone == quotas_.end() ? 0 : gone->second.above();
+  return std::pair<uint64_t, bool>(gone == quotas_.end() ? 0 : gone->second.above(), false);
 }
+
+Result<uint64_t> Quotas::Up(InodeId id, const Changed* changed) const {
+  const auto next = Next(id, changed);
+  if (!next) return Fail(next.error());
+  return next->second ? 0 : next->first;
+}
+
+Result<Quotas::Chain> Quotas::ChainFrom(uint64_t id, bool released, const Changed* changed) const {
+  Chain chain;
+  while (id != 0) {
+    if (quotas_.contains(InodeId(id))) (released ? chain.trash : chain.use).emplace_back(id);
+    const auto next = Next(InodeId(id), changed);
+    if (!next) return Fail(next.error());
+    id = next->first;
+    released = released || next->second;
+  }
+  return chain;
+}
+
+std::string Quotas::TrashOf(InodeId quota) { return keys::internal::Key(keys::kQuotaTrash, quota.value); }
 
 Result<uint64_t> Quotas::Nearest(uint64_t id) const {
   while (id != 0 && !quotas_.contains(InodeId(id))) {
@@ -95,9 +126,9 @@ Result<bool> Quotas::IsWithin(InodeId id, InodeId top) const {
   return *at != 0;
 }
 
-Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit,
-                                                 const std::function<Status(const Entry&)>& visit) const {
-  Use sum;
+Result<std::optional<Quotas::Tally>> Quotas::Below(InodeId directory, size_t limit,
+                                                   const std::function<Status(const Entry&)>& visit) const {
+  Tally sum;
   size_t looked = 0;
   std::vector<InodeId> waiting{directory};
   while (!waiting.empty()) {
@@ -109,20 +140,21 @@ Result<std::optional<Quotas::Use>> Quotas::Below(InodeId directory, size_t limit
       if (!page) return Fail(page.error());
       more = page->size() == kListStep;
       for (const Entry& entry : *page) {
-        if (++looked > limit) return std::optional<Use>();
-        if (entry.inode.charged() != 0) continue;  // in the trash: it counts elsewhere
+        if (++looked > limit) return std::optional<Tally>();
+        if (UpOf(entry.inode) != at.value) continue;  // in the trash: it counts elsewhere
         if (visit) PICKET_TRY(visit(entry));
         if (const auto own = quotas_.find(entry.id); own != quotas_.end()) {
-          sum += {own->second.names(), own->second.bytes()};
+          sum.use += TallyOf(own->second).use;
+          sum.trash += TallyOf(own->second).trash;
           continue;
         }
-        sum += ChargeOf(entry.inode);
+        sum.use += ChargeOf(entry.inode);
         if (entry.is_directory()) waiting.push_back(entry.id);
       }
       if (more) after = page->back().inode.name();
     }
   }
-  return std::optional<Use>(sum);
+  return std::optional<Tally>(sum);
 }
 
 // ---- the use ---------------------------------------------------------------------------------------
@@ -157,20 +189,50 @@ Status Quotas::ReadChanged(Batch* batch, Changed* changed) const {
     if (!before) return Fail(before.error());
     change.before = std::move(*before);
     if (!change.after || id == kRootInode) continue;
-    record::Inode& after = *change.after;
-    uint64_t charged = 0;
-    if ((after.parent() == 0 || after.trashed()) && !PICKET_MUTANT(quota_charged)) {
-      auto nearest = change.before ? change.before->charged() != 0 ? Result<uint64_t>(change.before->charged())
-                                                                   : Nearest(change.before->parent())
-                                   : Nearest(after.replaces());
-      if (!nearest) return Fail(nearest.error());
-      charged = *nearest;
-    }
-    if (charged == after.charged()) continue;
-    after.set_charged(charged);
-    batch->Put(keys::Inode(id), after);
+    const record::Inode& after = *change.after;
+    const std::pair written(after.charged(), after.released());
+    PICKET_TRY(SetCharged(id, &change));
+    if (written != std::pair(after.charged(), after.released())) batch->Put(keys::Inode(id), after);
+  }
+  for (const Batch::Row& row : batch->rows()) {
+    if (!row.key.starts_with(keys::kSessions)) continue;
+    const auto change = changed->find(InodeId(keys::LastNumber(row.key)));
+    if (change != changed->end()) change->second.open = row.value.has_value();
   }
   return {};
+}
+
+Status Quotas::SetCharged(InodeId id, Change* change) const {
+  const std::optional<record::Inode>& before = change->before;
+  record::Inode& after = *change->after;
+  after.clear_charged();
+  if ((after.parent() != 0 && !after.trashed()) || PICKET_MUTANT(quota_charged)) return {};
+  if (Namespace::IsDetached(after) && (after.type() == kFileInode || (before && before->released()))) return {};
+  const auto nearest = Nearest(before ? NextOf(*before) : after.replaces());
+  if (!nearest) return Fail(nearest.error());
+  after.set_charged(*nearest);
+  const bool newly_trashed = after.trashed() && before && !before->trashed();
+  if (!newly_trashed || *nearest == 0 || after.type() == kFileInode || quotas_.contains(id)) return {};
+  const auto content = Below(id, kCountedAtOnce);
+  if (!content) return Fail(content.error());
+  if (!*content) after.clear_released();
+  return {};
+}
+
+void Quotas::IndexTrash(Batch* batch, InodeId id, const Change& change) {
+  const auto key_of = [id](const std::optional<record::Inode>& inode) {
+    if (!inode || !inode->released() || inode->charged() == 0) return std::string();
+    return keys::internal::Key(TrashOf(InodeId(inode->charged())), static_cast<uint64_t>(inode->trashed_at_ns()), id.value);
+  };
+  if (const std::string before = key_of(change.before), after = key_of(change.after); before != after) {
+    if (!before.empty()) batch->Remove(before);
+    if (!after.empty()) batch->Put(after, std::string());
+  }
+  unreleased_.erase(id);
+  if (change.after && change.after->trashed() && !change.after->released()) {
+    unreleased_.insert(id);
+    trash_due_.NotifyAll();
+  }
 }
 
 Status Quotas::NoteDisplaced(InodeId id, const Change& change, const Changed* changed) {
@@ -197,10 +259,86 @@ Status Quotas::NoteDisplaced(InodeId id, const Change& change, const Changed* ch
   return {};
 }
 
+Result<Quotas::Tally> Quotas::ContentOf(InodeId id, const record::Inode& directory) {
+  ++layout_version_;
+  if (const auto own = quotas_.find(id); own != quotas_.end()) {
+    adjustments_.Invalidate();
+    Tally content = TallyOf(own->second);
+    content.use -= ChargeOf(directory);
+    return content;
+  }
+  const auto below = Below(id, SIZE_MAX, [this](const Entry& entry) {
+    adjustments_.NoteMoved(entry.id);
+    if (quotas_.contains(entry.id)) adjustments_.Invalidate();
+    return Status();
+  });
+  if (!below) return Fail(below.error());
+  return **below;
+}
+
+// An open file may yet be refused and abandoned, so it takes room from the trash only when it is closed.
+Status Quotas::NoteGrowth(InodeId id, const Change& change, const Chain& left, const Chain& entered) {
+  const bool grew = !change.before || change.open == false || ChargeOf(*change.after).bytes > ChargeOf(*change.before).bytes;
+  const auto note = [&](const std::vector<InodeId>& quotas, bool even_if_open) -> Status {
+    for (const InodeId quota : quotas) {
+      if (quotas_.at(quota).trash_names() == 0) continue;
+      if (!grew && std::ranges::count(left.use, quota) + std::ranges::count(left.trash, quota) > 0) continue;
+      const auto session = store_.Get(keys::Session(id));
+      if (!session) return Fail(session.error());
+      if (!even_if_open && change.open.value_or(session->has_value())) break;
+      grown_.insert(quota);
+      trash_due_.NotifyAll();
+    }
+    return {};
+  };
+  PICKET_TRY(note(entered.use, false));
+  return note(entered.trash, true);
+}
+
+Status Quotas::CountChange(InodeId id, Changed* changed, std::map<InodeId, Tally>* touched) {
+  Change& change = changed->at(id);
+  const auto chain_above = [&](const std::optional<record::Inode>& inode) -> Result<Chain> {
+    return inode ? ChainFrom(NextOf(*inode), inode->released(), changed) : Chain();
+  };
+  const auto left = chain_above(change.before);
+  if (!left) return Fail(left.error());
+  const auto entered = chain_above(change.after);
+  if (!entered) return Fail(entered.error());
+  PICKET_TRY(NoteDisplaced(id, change, changed));
+  // What is in a directory comes along. No batch that moves one between quotas changes its entries.
+  const bool moves = change.before && change.after && change.before->type() == kDirectoryInode && *left != *entered;
+  const Result<Tally> content = moves ? ContentOf(id, *change.before) : Tally();
+  if (!content) return Fail(content.error());
+
+  const auto add = [&](InodeId quota, Use use, Use trash) {
+    Tally tally = TallyOf(quotas_.at(quota));
+    touched->try_emplace(quota, tally);
+    SetTally({tally.use += use, tally.trash += trash}, &quotas_.at(quota));
+  };
+  const auto add_along = [&](const Chain& chain, Use use, Use trash) {
+    for (const InodeId quota : chain.use) add(quota, use, trash);
+    for (const InodeId quota : chain.trash) add(quota, {}, Use(use) += trash);
+  };
+  const Use before = (change.before ? ChargeOf(*change.before) : Use()) += content->use;
+  const Use after = (change.after ? ChargeOf(*change.after) : Use()) += content->use;
+  add_along(*left, Use() -= before, Use() -= content->trash);
+  add_along(*entered, after, content->trash);
+  if (quotas_.contains(id)) add(id, Use(after) -= before, {});
+  change.counted = true;
+  if (!change.after) return {};
+  for (const InodeId quota : left->use) {
+    if (!names_.snapshots().all().empty() && std::ranges::count(entered->use, quota) == 0) displaced_.Hold(quota, before);
+  }
+  return NoteGrowth(id, change, *left, *entered);
+}
+
 Status Quotas::Count(Batch* batch, Changed* changed) {
   PICKET_TRY(ReadChanged(batch, changed));
-  std::map<InodeId, Use> deltas;
-  for (auto& [id, change] : *changed) {
+  // One after the other, because a batch may remove both a quota's directory and trash that is charged to it.
+  std::map<InodeId, Tally> touched;
+  for (const auto& [id, change] : *changed) {
+    IndexTrash(batch, id, change);
+    PICKET_TRY(CountChange(id, changed, &touched));
     const auto own = quotas_.find(id);
     if (own != quotas_.end() && change.before && !change.after) {
       // What is still charged to it goes on counting to the next one up.
@@ -211,82 +349,28 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
       ++layout_version_;
     }
   }
-  for (const auto& [id, change] : *changed) {
-    PICKET_TRY(NoteDisplaced(id, change, changed));
-    std::vector<InodeId> left;
-    std::vector<InodeId> entered;
-    if (change.before) {
-      auto chain = Above(UpOf(*change.before));
-      if (!chain) return Fail(chain.error());
-      left = std::move(*chain);
-    }
-    if (change.after) {
-      auto chain = Above(UpOf(*change.after), changed);
-      if (!chain) return Fail(chain.error());
-      entered = std::move(*chain);
-    }
-    const auto own = quotas_.find(id);
-    Use moved;
-    // What is in a directory comes along. No batch that moves one between quotas changes anything in it.
-    if (change.before && change.after && change.before->type() == kDirectoryInode && left != entered) {
-      ++layout_version_;
-      if (own != quotas_.end()) {
-        adjustments_.Invalidate();
-        moved = {own->second.names(), own->second.bytes()};
-        moved -= ChargeOf(*change.before);
-      } else {
-        auto below = Below(id, SIZE_MAX, [this](const Entry& entry) {
-          adjustments_.NoteMoved(entry.id);
-          if (quotas_.contains(entry.id)) adjustments_.Invalidate();
-          return Status();
-        });
-        if (!below) return Fail(below.error());
-        moved = **below;
-      }
-    }
-    const Use before = change.before ? ChargeOf(*change.before) : Use();
-    const Use after = change.after ? ChargeOf(*change.after) : Use();
-    for (InodeId quota : left) {
-      deltas[quota] -= before;
-      deltas[quota] -= moved;
-      if (change.after && !names_.snapshots().all().empty() && std::ranges::count(entered, quota) == 0) {
-        displaced_.Hold(quota, Use(before) += moved);
-      }
-    }
-    for (InodeId quota : entered) {
-      deltas[quota] += after;
-      deltas[quota] += moved;
-    }
-    if (own != quotas_.end()) {
-      deltas[id] -= before;
-      deltas[id] += after;
-    }
-  }
-  for (const auto& [id, delta] : deltas) {
-    record::Quota& quota = quotas_.at(id);
-    if (delta.names == 0 && delta.bytes == 0 && !quota.gone()) continue;
-    quota.set_names(quota.names() + delta.names);
-    quota.set_bytes(quota.bytes() + delta.bytes);
-    if (quota.gone() && quota.names() == 0) {
+  for (const auto& [id, before] : touched) {
+    const record::Quota& quota = quotas_.at(id);
+    if (quota.gone() && quota.names() == 0 && quota.trash_names() == 0) {
       batch->Remove(keys::Quota(id));
       quotas_.erase(id);
       ++layout_version_;
-    } else {
+    } else if (quota.gone() || TallyOf(quota) != before) {
       batch->Put(keys::Quota(id), quota);
     }
   }
   return {};
 }
 
-void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Use below,
+void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Tally below,
                  std::optional<uint64_t> max_names, std::optional<uint64_t> max_bytes) {
   const auto [it, made] = quotas_.try_emplace(directory);
   record::Quota& quota = it->second;
   if (made) {
     Invalidate();
-    below += ChargeOf(inode);
-    quota.set_names(below.names);
-    quota.set_bytes(below.bytes);
+    below.use += ChargeOf(inode);
+    SetTally(below, &quota);
+    trash_due_.NotifyAll();
   }
   quota.clear_max_names();
   quota.clear_max_bytes();
@@ -305,10 +389,14 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
   if (!retained) return Fail(retained.error());
   Usage usage{{stored.names(), stored.bytes()}, *adjustments, *retained += *displaced};
   usage.use += usage.snapshots;
-  usage.use -= adjustments->deleted;
   usage.use -= adjustments->overwrites;
   usage.shrinking = adjustments->purging > 0 || (usage.snapshots != Use() && names_.retained().MayShrink()) ||
                     (*displaced != Use() && displaced_.busy());
+  for (const InodeId tree : unreleased_) {
+    const auto within = IsWithin(tree, quota);
+    if (!within) return Fail(within.error());
+    usage.shrinking = usage.shrinking || *within;
+  }
   return usage;
 }
 
@@ -320,7 +408,6 @@ Result<Quotas::Tree> Quotas::TreeOf(const Entry& top) const {
     if (quotas_.contains(entry.id)) {
       const auto adjustments = adjustments_.Of(entry.id);
       if (!adjustments) return Fail(adjustments.error());
-      tree.use -= adjustments->deleted;
       tree.use -= adjustments->overwrites;
       tree.open_bytes += adjustments->open_bytes;
       return {};
@@ -344,7 +431,7 @@ Result<Quotas::Tree> Quotas::TreeOf(const Entry& top) const {
                                                   Quoted(inode.name()), kCountedAtOnce))
             .WithNextStep("have it counted first ('picket quota set' without a limit), then move it"));
   }
-  tree.use += **below;
+  tree.use += (*below)->use;
   return tree;
 }
 
@@ -352,15 +439,21 @@ bool Quotas::EvictOverwrites(InodeId quota) const {
   return evict_ && !PICKET_MUTANT(quota_evicts) && std::ranges::count_if(adjustments_.OverwritesIn(quota), evict_) > 0;
 }
 
-void Quotas::Admit(InodeId id, const record::Inode& inode) {
-  admitted_[id] = (inode.length() + inode.chunk_size() - 1) / inode.chunk_size() + 1;
+void Quotas::Admit(InodeId id, const record::Inode& inode, uint64_t free_bytes) {
+  admitted_[id] = {(inode.length() + inode.chunk_size() - 1) / inode.chunk_size() + 1, ChargeOf(inode).bytes, free_bytes};
   if (!quotas_.empty()) adjustments_.NoteChanged(id);
+}
+
+bool Quotas::Outgrew(InodeId id, const record::Inode& inode) const {
+  const auto found = admitted_.find(id);
+  const uint64_t bytes = ChargeOf(inode).bytes;
+  return found != admitted_.end() && bytes - std::min(bytes, found->second.bytes) > found->second.free_bytes;
 }
 
 Quotas::Admitted Quotas::AdmittedOf(InodeId id, const record::Inode& inode) const {
   const auto found = admitted_.find(id);
   if (found == admitted_.end()) return {};
-  return {std::min(inode.length() / inode.chunk_size(), found->second), found->second};
+  return {std::min(inode.length() / inode.chunk_size(), found->second.end), found->second.end};
 }
 
 }  // namespace picket

@@ -2,12 +2,12 @@
 //
 // 1. The use of a quota is the sum over every inode that counts to it: one name each, and of a file its stored bytes
 //    times its goal. An inode counts to the quotas of all directories above it, a directory to its own too.
-// 2. What lost its name or went to the trash goes on counting to the quotas it was under (`charged`), until it is taken
-//    apart: deleting a tree is one row whatever is in it, and what it takes on the disks is still taken.
+// 2. A tree in the trash is *released*: it counts as trash of the quotas that it was under (`charged`), and not as their
+//    use (I260). A deleted file counts nowhere. A deleted directory counts until it has been taken apart.
 // 3. Use changes in the very batch that changes the inodes: the store shows each batch to Account before it is staged.
 //    So whatever writes an inode row, now or later, is counted.
 // 4. The usage that is enforced and reported (UsageOf) is that sum, plus what snapshots retain or show elsewhere,
-//    less deleted files and pending overwrites. quota_limits.h checks changes against it.
+//    less pending overwrites. quota_limits.h checks changes against it.
 // A quota without limits is an account: what is left when the limits go, and what a tree too large to be counted in one
 // go is counted by. Runs on the master's executor.
 #pragma once
@@ -16,11 +16,15 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "common/env/sync.h"
 #include "master/namespace/quota/displaced_usage.h"
 #include "master/namespace/quota/quota_adjustments.h"
 #include "master/store/meta_store.h"
@@ -39,8 +43,20 @@ class Quotas {
 
   using Use = QuotaUse;
   static Use ChargeOf(const record::Inode& inode);
-  // Where an inode counts on: its directory, or what it is charged to.
-  static uint64_t UpOf(const record::Inode& inode) { return inode.charged() != 0 ? inode.charged() : inode.parent(); }
+  // Where an inode counts on, as use or as trash: its directory, or what it is charged to.
+  static uint64_t NextOf(const record::Inode& inode) {
+    return inode.charged() != 0 || inode.released() ? inode.charged() : inode.parent();
+  }
+  // Where it counts on as use.
+  static uint64_t UpOf(const record::Inode& inode) { return inode.released() ? 0 : NextOf(inode); }
+  struct Tally {
+    Use use = {};
+    Use trash = {};
+    bool operator==(const Tally&) const = default;
+  };
+  static Tally TallyOf(const record::Quota& quota) {
+    return {{quota.names(), quota.bytes()}, {quota.trash_names(), quota.trash_bytes()}};
+  }
   // By directory; accounts too.
   const std::map<InodeId, record::Quota>& all() const { return quotas_; }
 
@@ -54,6 +70,13 @@ class Quotas {
   Result<Usage> UsageOf(InodeId quota) const;
   // The quotas that an inode counts towards, innermost first.
   Result<std::vector<InodeId>> Covering(InodeId id) const { return Above(id.value); }
+  // Those, and the ones beyond them whose trash it is.
+  struct Chain {
+    std::vector<InodeId> use;
+    std::vector<InodeId> trash;
+    bool operator==(const Chain&) const = default;
+  };
+  Result<Chain> ChainOf(InodeId id) const { return ChainFrom(id.value, false, nullptr); }
   // Whether the inode is `top` or counts where `top` does because it is below it.
   Result<bool> IsWithin(InodeId id, InodeId top) const;
   // The inodes at and above it that have a quota or a snapshot, innermost first.
@@ -66,6 +89,15 @@ class Quotas {
   }
   DisplacedUsage& displaced() const { return displaced_; }
 
+  // Trashed trees that still count as use, because they are too large to be counted at once.
+  const std::set<InodeId>& unreleased() const { return unreleased_; }
+  // The quotas with trash that have grown since the last call.
+  std::set<InodeId> TakeGrown() { return std::exchange(grown_, {}); }
+  // Signalled when one of these two gets an entry, and for a new quota.
+  Signal& trash_due() { return trash_due_; }
+  // The prefix of the keys that list the released trees charged to a quota, oldest first.
+  static std::string TrashOf(InodeId quota);
+
   // `evict` has a pending overwrite abandoned if its writer is gone, and says whether that will happen.
   void SetEvictor(std::function<bool(InodeId)> evict) { evict_ = std::move(evict); }
   // After UsageOf: applies it to the quota's pending overwrites. True if any will be abandoned.
@@ -73,7 +105,10 @@ class Quotas {
 
   // The file's session may write one more chunk's worth of bytes, whatever the usage becomes meanwhile. Until then the
   // chunks that this takes count as open. Not stored. REQUIRES: the session is open.
-  void Admit(InodeId id, const record::Inode& inode);
+  // `free_bytes`: the room in its quotas now.
+  void Admit(InodeId id, const record::Inode& inode, uint64_t free_bytes);
+  // Whether the file has grown by more than that since.
+  bool Outgrew(InodeId id, const record::Inode& inode) const;
   // The indexes of those chunks, from `begin` to below `end`.
   struct Admitted {
     uint64_t begin = 0;
@@ -93,10 +128,10 @@ class Quotas {
 
   // Everything below a directory, itself not counted; nothing: more than `limit` rows had to be looked at. What has a
   // quota of its own is one row.
-  Result<std::optional<Use>> Below(InodeId directory, size_t limit,
-                                   const std::function<Status(const Entry&)>& visit = {}) const;
+  Result<std::optional<Tally>> Below(InodeId directory, size_t limit,
+                                     const std::function<Status(const Entry&)>& visit = {}) const;
   // Gives a directory a quota, or other limits. `below` is what Below has just said of one that had none.
-  void Set(Batch* batch, InodeId directory, const record::Inode& inode, Use below, std::optional<uint64_t> max_names,
+  void Set(Batch* batch, InodeId directory, const record::Inode& inode, Tally below, std::optional<uint64_t> max_names,
            std::optional<uint64_t> max_bytes);
 
   static constexpr size_t kMaxQuotas = 100'000;       // accounts included
@@ -106,6 +141,8 @@ class Quotas {
   struct Change {
     std::optional<record::Inode> before;
     std::optional<record::Inode> after;
+    std::optional<bool> open;  // whether it has a write session, if the batch changes that row
+    bool counted = false;      // from now on, chains go by `after`
   };
   using Changed = std::map<InodeId, Change>;
 
@@ -114,7 +151,17 @@ class Quotas {
   Status Count(Batch* batch, Changed* changed);
   // Inodes as the batch leaves them, with what they count to once they have no directory.
   Status ReadChanged(Batch* batch, Changed* changed) const;
-  // The next inode up that `id` counts to; 0: none. `changed`: as the batch leaves it.
+  Status SetCharged(InodeId id, Change* change) const;
+  void IndexTrash(Batch* batch, InodeId id, const Change& change);
+  // `touched` gets the former tally of each quota that may change.
+  Status CountChange(InodeId id, Changed* changed, std::map<InodeId, Tally>* touched);
+  // What moves along with a directory.
+  Result<Tally> ContentOf(InodeId id, const record::Inode& directory);
+  Status NoteGrowth(InodeId id, const Change& change, const Chain& left, const Chain& entered);
+  // NextOf the inode, and whether it is released. `changed`: as far as the batch has been counted.
+  Result<std::pair<uint64_t, bool>> Next(InodeId id, const Changed* changed) const;
+  Result<Chain> ChainFrom(uint64_t id, bool released, const Changed* changed) const;
+  // The next inode up that `id` counts to as use; 0: none.
   Result<uint64_t> Up(InodeId id, const Changed* changed) const;
   // The first quota at or above an inode; 0: none.
   Result<uint64_t> Nearest(uint64_t id) const;
@@ -130,7 +177,15 @@ class Quotas {
   mutable DisplacedUsage displaced_;
   std::function<bool(InodeId)> evict_;
   uint64_t layout_version_ = 0;
-  std::map<InodeId, uint64_t> admitted_;  // Admitted::end, by file
+  struct Admission {
+    uint64_t end = 0;    // Admitted::end
+    uint64_t bytes = 0;  // the file's charge then
+    uint64_t free_bytes = 0;
+  };
+  std::map<InodeId, Admission> admitted_;  // by file
+  std::set<InodeId> unreleased_;
+  std::set<InodeId> grown_;
+  Signal trash_due_;
 };
 
 }  // namespace picket

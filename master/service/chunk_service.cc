@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "master/files/open_files.h"
+#include "master/files/read_grace.h"
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/quota/quota_limits.h"
@@ -35,7 +36,7 @@ Status CheckUnverified(const Namespace& names, const SessionTable& sessions, con
   return request.caller().verified() ? Status() : CheckSessionUser(names, sessions, request);
 }
 
-// A file that has lost its name is gone at once: its chunks leave it step by step, and the gaps would read as holes.
+// Outside its grace, a file without a name is gone: its chunks leave it step by step, and the gaps would read as holes.
 Result<Entry> FileByInode(const Namespace& names, const SessionTable& sessions, const proto::GetFileRequest& request) {
   const InodeId inode(request.inode());
   auto file = names.Get(inode, request.as_of());
@@ -158,6 +159,10 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     with_tokens = with_tokens && (readable || PICKET_MUTANT(token_needs_read));
   } else if (file && request.path().empty()) {
     if (const auto allowed = CheckAccess(names_, request); !allowed) file = Fail(allowed.error());
+  }
+  if (!file && request.path().empty() && request.as_of() == kNow && request.ended_generation() == 0) {
+    auto removed = names_.Get(InodeId(request.inode()));
+    if (removed && removed->is_file() && ReadGrace(env_, names_).MayRead(caller, *removed)) file = std::move(removed);
   }
   if (file && file->is_directory()) {
     file = Fail(Code::kIsDirectory, Quoted(request.path()) + " is a directory");

@@ -53,7 +53,7 @@ class ChunkService {
   static constexpr uint32_t kChunksPage = 1000;
 
  private:
-  [[maybe_unused]] Env& env_;
+  Env& env_;
   MetaStore& store_;
   const Changes changes_;
   Namespace& names_;

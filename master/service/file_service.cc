@@ -295,7 +295,10 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
                                request.replace_empty_directory(), *parents);
   if (!renamed) return Fail(renamed.error());
   trash_.Restored(batch, &renamed->entry);
-  if (renamed->replaced) purge_.Add(batch, std::move(*renamed->replaced), "it was replaced by a rename");
+  if (renamed->replaced) {
+    purge_.AddFrom(batch, std::move(*renamed->replaced), Namespace::ParentId(renamed->entry.inode),
+                   "it was replaced by a rename");
+  }
   return proto::RenameResponse();
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "master/namespace/access.h"
+#include "master/namespace/departed_entries.h"
 #include "master/service/file_service.h"
 
 namespace picket {
@@ -16,6 +17,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     std::string last;  // name that the page ends with
     size_t next = 0;
     bool more = true;
+    bool former = false;  // lists the entries that the directory had; `last` is a cursor
   };
   auto top = TargetOf(CheckAccess(names_, request));
   uint64_t seen = store_.revision();
@@ -25,23 +27,33 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
   }
   proto::SummaryResponse sum;
   std::vector<Level> levels;
-  const auto count = [&sum, &levels](const Entry& entry) {
+  const bool with_snapshots =
+      request.as_charged() && top->as_of == kNow && !top->snapshots && !names_.snapshots().all().empty();
+  DepartedEntries departed(store_, names_, top->id);
+  const auto count = [&](const Entry& entry) {
+    const bool past = with_snapshots && entry.as_of != kNow;
+    proto::SummaryResponse& to = past ? *sum.mutable_in_snapshots() : sum;
     if (entry.is_file()) {
-      sum.set_files(sum.files() + 1);
-      sum.set_bytes(sum.bytes() + entry.inode.length());
-      sum.set_stored_bytes(sum.stored_bytes() + entry.inode.stored_bytes());
-      sum.set_bytes_with_replicas(sum.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
-    } else {
-      sum.set_directories(sum.directories() + 1);
-      levels.push_back(Level{entry, {}, {}, 0, true});
+      to.set_files(to.files() + 1);
+      to.set_bytes(to.bytes() + entry.inode.length());
+      to.set_stored_bytes(to.stored_bytes() + entry.inode.stored_bytes());
+      to.set_bytes_with_replicas(to.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
+      return;
     }
+    to.set_directories(to.directories() + 1);
+    if (past && !CheckListing(names_, request.caller(), entry)) return;
+    if (with_snapshots) levels.push_back(Level{entry, {}, {}, 0, true, true});
+    levels.push_back(Level{entry, {}, {}, 0, true});
   };
   count(*top);
   while (!levels.empty()) {
     Level& level = levels.back();
     if (level.next < level.page.size()) {
       const Entry entry = std::move(level.page[level.next++]);
-      count(entry);  // may add a level: `level` is not used after it
+      if (request.as_charged() && Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName)) continue;
+      const Result<bool> counts = with_snapshots && entry.as_of != kNow ? departed.Claim(entry) : true;
+      if (!counts) co_return Fail(counts.error());
+      if (*counts) count(entry);  // may add a level: `level` is not used after it
       continue;
     }
     if (!level.more) {
@@ -56,11 +68,16 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       auto directory = names_.Get(level.directory.id, level.directory.as_of);
       if (directory) PICKET_CO_TRY(CheckListing(names_, request.caller(), *directory));
     }
-    auto page = names_.List(level.directory, level.last, kSummaryStep);
+    auto page = level.former ? departed.Page(level.directory.id, &level.last, kSummaryStep)
+                             : names_.List(level.directory, level.last, kSummaryStep);
+    if (!page && with_snapshots && page.error().code == Code::kNotFound) {
+      levels.pop_back();  // the snapshot has been removed meanwhile
+      continue;
+    }
     if (!page) co_return Fail(page.error());
     seen = std::max(seen, store_.revision());
-    level.more = page->size() == kSummaryStep;
-    if (level.more) level.last = page->back().inode.name();
+    level.more = level.former ? !level.last.empty() : page->size() == kSummaryStep;
+    if (level.more && !level.former) level.last = page->back().inode.name();
     level.page = std::move(*page);
     level.next = 0;
     co_await env_.Sleep(Nanos(0));

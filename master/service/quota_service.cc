@@ -9,13 +9,12 @@
 
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
+#include "master/namespace/quota/accounts.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
 
-constexpr size_t kStep = 64;    // entries looked at between two turns
-constexpr size_t kSmall = 100;  // what has no more in it is counted with the directory that it is in
 constexpr Nanos kSettlePoll = 100ms;
 
 // How long a report waits for the usage to settle.
@@ -38,6 +37,13 @@ Result<proto::QuotaInfo> QuotaService::Describe(std::string path, InodeId direct
   if (quota.has_max_bytes()) info.set_max_bytes(quota.max_bytes());
   info.set_names(usage->use.names);
   info.set_bytes(usage->use.bytes);
+  const auto fill = [](QuotaUse use, proto::QuotaInfo::Amount* amount) {
+    amount->set_names(use.names);
+    amount->set_bytes(use.bytes);
+  };
+  fill(usage->snapshots, info.mutable_in_snapshots());
+  fill(usage->adjustments.overwrites, info.mutable_in_overwrites());
+  fill(Quotas::TallyOf(quota).trash, info.mutable_in_trash());
   return info;
 }
 
@@ -55,10 +61,9 @@ Task<proto::QuotaResponse> QuotaService::Recounted(proto::QuotaResponse response
 Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request, Mono deadline) {
   if (request.action() == proto::QuotaRequest::SET) co_return co_await Set(std::move(request), deadline);
   Result<proto::QuotaResponse> listed;
-  std::vector<InodeId> directories;
   for (const Mono end = SettleBy(env_.Now(), deadline);;) {
     bool settled = true;
-    listed = List(request, &settled, &directories);
+    listed = List(request, &settled);
     if (settled || env_.Now() >= end) break;
     co_await env_.Sleep(kSettlePoll);
   }
@@ -68,8 +73,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request
   co_return listed;
 }
 
-Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request, bool* settled,
-                                                std::vector<InodeId>* directories) const {
+Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request, bool* settled) const {
   const auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
   PICKET_TRY(at->CheckExists());
@@ -88,22 +92,20 @@ Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& reque
     found[(*directory)->ToString()] = id;
   }
   proto::QuotaResponse response;
-  directories->clear();
   for (const auto& [name, id] : found) {
     auto info = Describe(name, id, settled);
     if (!info) return Fail(info.error());
     *response.add_quotas() = std::move(*info);
-    directories->push_back(id);
   }
   return response;
 }
 
 Result<Entry> QuotaService::Directory(const proto::QuotaRequest& request) const {
-  auto path = Path::Parse(request.path());
-  if (!path) return Fail(path.error());
-  PICKET_TRY(CheckOutsideTrash(*path));
-  auto entry = TargetOf(CheckAccess(names_, request));
-  if (entry && entry->is_file()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", path->Quoted()));
+  const auto at = CheckAccess(names_, request);
+  if (!at) return Fail(at.error());
+  PICKET_TRY(CheckOutsideTrash(at->path));
+  auto entry = TargetOf(at);
+  if (entry && entry->is_file()) return Fail(Code::kNotDirectory, fmt::format("{} is a file", at->path.Quoted()));
   return entry;
 }
 
@@ -114,7 +116,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
   for (;;) {
     // From here to Stage without a co_await: what is counted is what is there.
     auto directory = Directory(request);
-    Result<std::optional<Quotas::Use>> below = std::optional(Quotas::Use());
+    Result<std::optional<Quotas::Tally>> below = std::optional(Quotas::Tally());
     Quotas& quotas = names_.quotas();
     const auto present = directory ? quotas.all().find(directory->id) : quotas.all().end();
     const bool made = present != quotas.all().end();
@@ -127,7 +129,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
       co_return Fail(std::move(refusal));
     }
     if (!*below) {
-      PICKET_CO_TRY(co_await CountFromBelow(directory->id, deadline));
+      PICKET_CO_TRY(co_await CountFromBelow(env_, store_, names_, directory->id, deadline));
       continue;
     }
     std::optional<uint64_t> max_names;
@@ -149,54 +151,6 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
     if (!answer || settled) co_return answer;
     co_return co_await Recounted(std::move(*answer), directory->id, deadline);
   }
-}
-
-Task<Status> QuotaService::CountFromBelow(InodeId top, Mono deadline) {
-  struct Level {
-    InodeId directory;
-    std::string last;  // name that was looked at
-  };
-  std::vector<Level> levels{{top, ""}};
-  Quotas& quotas = names_.quotas();
-  while (!levels.empty()) {
-    if (env_.Now() >= deadline) {
-      co_return Fail(Error(Code::kDeadlineExceeded, "counting what is there takes longer than the caller waits")
-                         .WithNextStep("repeat it: it goes on from where it is"));
-    }
-    co_await env_.Sleep(Nanos(0));
-    Level& level = levels.back();
-    auto page = names_.List(level.directory, level.last, kStep);
-    if (!page) co_return Fail(page.error());
-    bool deeper = false;
-    for (const Entry& entry : *page) {
-      level.last = entry.inode.name();
-      if (!entry.is_directory() || quotas.all().contains(entry.id)) continue;
-      auto small = quotas.Below(entry.id, kSmall);
-      if (!small) co_return Fail(small.error());
-      if (*small) continue;
-      levels.push_back(Level{entry.id, ""});  // `level` is not used after it
-      deeper = true;
-      break;
-    }
-    if (deeper || page->size() == kStep) continue;
-    // Every large directory in it is one row now; its files are counted whatever their number.
-    const InodeId directory = levels.back().directory;
-    levels.pop_back();
-    auto entry = names_.Get(directory);
-    if (!entry || quotas.all().contains(directory)) continue;
-    if (quotas.all().size() >= Quotas::kMaxQuotas) {
-      co_return Fail(Error(Code::kInvalidArgument, fmt::format("too many directories are below it to be counted: {}",
-                                                               Quotas::kMaxQuotas))
-                         .WithNextStep("limit directories further down"));
-    }
-    auto below = quotas.Below(directory, SIZE_MAX);
-    if (!below) co_return Fail(below.error());
-    Batch batch;
-    quotas.Set(&batch, directory, entry->inode, **below, std::nullopt, std::nullopt);
-    auto committed = co_await store_.Commit(std::move(batch));
-    if (!committed) co_return Fail(committed.error());
-  }
-  co_return Status();
 }
 
 }  // namespace picket

@@ -28,14 +28,10 @@ class QuotaService {
 
  private:
   Task<Result<proto::QuotaResponse>> Run(proto::QuotaRequest request, Mono deadline);
-  // `directories` gets those of the listed quotas, in their order.
-  Result<proto::QuotaResponse> List(const proto::QuotaRequest& request, bool* settled,
-                                    std::vector<InodeId>* directories) const;
+  Result<proto::QuotaResponse> List(const proto::QuotaRequest& request, bool* settled) const;
   Task<Result<proto::QuotaResponse>> Set(proto::QuotaRequest request, Mono deadline);
   // The directory that is limited, if the caller may.
   Result<Entry> Directory(const proto::QuotaRequest& request) const;
-  // Gives accounts to everything below that is too large to be counted at once.
-  Task<Status> CountFromBelow(InodeId top, Mono deadline);
   // Clears `*settled` if background work may still change the usage.
   Result<proto::QuotaInfo> Describe(std::string path, InodeId directory, bool* settled) const;
   // `response` with the usage after the recount that a new limit starts, if that ends soon.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/rpc/error_proto.h"
 #include "master/files/session_access.h"
 #include "master/files/trash.h"
 #include "master/namespace/access.h"
@@ -151,8 +152,10 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
   if (request.to_grow()) {
     const Status grows = CheckMayGrow(file);
     if (!grows) return Fail(WithPath(names_, file.id, request.name(), request.caller(), grows.error()));
+    const auto free_bytes = QuotaLimits(names_).FreeBytes(file);
+    if (!free_bytes) return Fail(free_bytes.error());
     // An HDFS client learns the cause of a refusal only when it asks for a block, so none may come within the block.
-    if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode);
+    if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode, *free_bytes);
   }
   proto::StreamState state = StateOf(*stream);
   if (request.exact() && file.inode.chunk_count() > 0) {
@@ -241,10 +244,13 @@ Result<proto::CloseResponse> StreamService::Close(const proto::CloseStreamReques
                                                    ToString(stream->file.id), request.length(), length))
                     .WithNextStep("write the file again"));
   }
+  const Status fits = QuotaLimits(names_).CheckLastBlock(stream->file);
+  if (!fits && fits.error().code != Code::kQuotaExceeded) return Fail(fits.error());
   const auto closed = files_.Close(batch, std::move(stream->file), 0);
   if (!closed) return Fail(closed.error());
   proto::CloseResponse response;
   *response.mutable_status() = files_.StatusOf(*closed);
+  if (!fits) ToProto(fits.error(), response.mutable_over_quota());
   return response;
 }
 

@@ -23,10 +23,41 @@ std::string Number(std::optional<uint64_t> value, bool bytes) {
   return bytes ? HumanBytes(*value) : fmt::format("{}", *value);
 }
 
+struct Item {
+  const char* key;
+  Quota::Amount Quota::* amount;
+  std::string_view holder;
+  std::string_view effect;
+};
+constexpr Item kItems[] = {
+    {"in_snapshots", &Quota::in_snapshots, "snapshots hold", "this is part of the usage (picket snapshot ls)"},
+    {"in_overwrites", &Quota::in_overwrites, "unfinished overwrites hold", "they count once they are closed (picket lease ls)"},
+    {"in_trash", &Quota::in_trash, "the trash holds", "this does not count, and is deleted when the room is needed"},
+};
+
+Json ItemisedFacts(const Quota& quota) {
+  Json facts = FactsOf(quota);
+  for (const Item& item : kItems) {
+    const auto [names, bytes] = quota.*item.amount;
+    if (names > 0 || bytes > 0) facts[item.key] = {{"names", names}, {"bytes", bytes}};
+  }
+  return facts;
+}
+
+// Not on standard output, where scripts expect only the table.
+void ShowItems(Context& context, const Quota& quota) {
+  for (const Item& item : kItems) {
+    const auto [names, bytes] = quota.*item.amount;
+    if (names == 0 && bytes == 0) continue;
+    context.Warn(quota.path, fmt::format("{} {} bytes and {} name{}; {}", item.holder, HumanBytes(bytes), names,
+                                         names == 1 ? "" : "s", item.effect));
+  }
+}
+
 void Show(Context& context, const std::vector<Quota>& quotas) {
   if (context.options.json) {
     Json entries = Json::array();
-    for (const Quota& quota : quotas) entries.push_back(FactsOf(quota));
+    for (const Quota& quota : quotas) entries.push_back(ItemisedFacts(quota));
     return context.out.PrintJson({{"quotas", std::move(entries)}});
   }
   if (quotas.empty()) return context.out.Print("No quota.\n");
@@ -37,6 +68,7 @@ void Show(Context& context, const std::vector<Quota>& quotas) {
                Number(quota.max_bytes, true), context.out.Name(quota.path)});
   }
   context.out.Write(table.Render());
+  for (const Quota& quota : quotas) ShowItems(context, quota);
 }
 
 // False: a mistake, which has been reported.
@@ -73,7 +105,7 @@ int RunQuota(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments.Text("--names", names, "N", "Maximum number of files and directories, including itself, or \"none\"")
       .Text("--bytes", bytes, "SIZE",
-            "Maximum bytes of all replicas, including trash and snapshots, or \"none\"")
+            "Maximum bytes of all replicas, including snapshots, or \"none\"")
       .Words(words, Arguments::kAnyNumber);
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();

@@ -152,15 +152,6 @@ client::Result<FileStatus> MakeParents(Client& client, const std::string& target
   return made ? client.Mkdir(ParentPath(target), true) : made;
 }
 
-// Replaces the master's advice to empty the trash, which would destroy what is being restored.
-std::string QuotaAdvice(Client& client, const TrashCan::Found& entry) {
-  std::string advice = "it is still in the trash; ";
-  if (entry.deleted_path != entry.former_path && !client.Stat(entry.deleted_path)) {
-    advice += fmt::format("restore the whole directory (picket trash restore {}), ", ShellQuoted(entry.deleted_path));
-  }
-  return advice + "restore it outside the quota (--to PATH), or have the quota raised (picket quota set)";
-}
-
 void Restore(Context& context, Client& client, const TrashCan& can, const std::string& path, const std::string& to,
              Json* restored) {
   const auto found = can.Newest(path);
@@ -171,8 +162,11 @@ void Restore(Context& context, Client& client, const TrashCan& can, const std::s
   }
   std::string target = to.empty() ? entry->former_path : to;
   if (target.empty()) return context.Fail(path, kExitFailure, "its former path is unknown; choose one with --to PATH");
-  const auto fail = [&, &restoring = *entry](client::Error error) {
-    if (error.code == "QUOTA_EXCEEDED") error.next_step = QuotaAdvice(client, restoring);
+  const auto fail = [&](client::Error error) {
+    if (error.code == "QUOTA_EXCEEDED") {
+      error.next_step = "it is still in the trash; restore it outside the quota (--to PATH), or have the quota raised "
+                        "(picket quota set)";
+    }
     context.Fail(path, error);
   };
   auto moved = to.empty() ? client.RestoreFromTrash(entry->path, target) : client.Rename(entry->path, target);

@@ -34,7 +34,8 @@ const proto::ChunkLocation* FileBlocks::ChunkAt(uint64_t index) const {
   return found == chunks.end() ? nullptr : &found->second;
 }
 
-Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint64_t length, FileBlocks* blocks) {
+Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint64_t length, FileBlocks* blocks,
+                          uint64_t min_blocks) {
   ChunkReader& reader = *actor.fs.chunks();
   auto page = co_await reader.Locate(path, 0, ChunkReader::kLocatePage);
   if (!page) co_return AsFileRequest(Fail(std::move(page).error()), path);
@@ -63,7 +64,7 @@ Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint6
 
   const uint64_t range_end = offset + std::min(length, UINT64_MAX - offset);
   blocks->first = std::min(offset / size, blocks->count);
-  blocks->end = length == 0 ? blocks->first : std::min((range_end - 1) / size + 1, blocks->count);
+  blocks->end = length == 0 ? blocks->first : std::min(std::max((range_end - 1) / size + 1, min_blocks), blocks->count);
   if (offset >= status.length() && !blocks->last_open) blocks->end = blocks->first;
   if (blocks->end - blocks->first > FileBlocks::kMaxBlocks) {
     co_return Fail(

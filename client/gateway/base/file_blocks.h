@@ -24,7 +24,8 @@ struct FileBlocks {
   const proto::ChunkLocation* ChunkAt(uint64_t index) const;
 };
 
-// Of the file at `path`.
-Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint64_t length, FileBlocks* blocks);
+// Of the file at `path`. The range is extended to the first `min_blocks` blocks.
+Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint64_t length, FileBlocks* blocks,
+                          uint64_t min_blocks = 0);
 
 }  // namespace picket::gateway

@@ -65,11 +65,13 @@ Task<Result<bool>> SetReplication(Actor& actor, uint64_t replication);
 Task<Status> CheckAccess(Actor& actor, uint32_t rights);
 
 struct Usage {
-  proto::SummaryResponse summary;
+  proto::SummaryResponse summary;  // as in HDFS, the totals include `in_snapshots`
   int64_t name_quota = -1;
   int64_t space_quota = -1;
 };
-Task<Status> GetUsage(Actor& actor, Usage* usage);
+// For a directory with a quota, the names and the space are what the master enforces. Without `itemised`, such a
+// directory is not walked, and all its names are given as files.
+Task<Status> GetUsage(Actor& actor, bool itemised, Usage* usage);
 inline constexpr int64_t kQuotaUnchanged = INT64_MAX;
 // -1 removes a quota.
 Task<Status> SetQuota(Actor& actor, int64_t names, int64_t bytes);

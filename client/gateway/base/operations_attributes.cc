@@ -88,37 +88,6 @@ Task<Status> CheckAccess(Actor& actor, uint32_t rights) {
   co_return allowed;
 }
 
-Task<Status> GetUsage(Actor& actor, Usage* usage) {
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Summary(actor.path), &usage->summary));
-  if (usage->summary.directories() == 0 || actor.path.contains("/.snapshot")) co_return Status();
-  proto::QuotaRequest list;
-  list.set_path(actor.path);
-  proto::QuotaResponse quotas;
-  PICKET_CO_TRY(co_await AsStatus(actor.fs.Quota(list), &quotas));
-  std::string_view path = actor.path;
-  while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
-  for (const proto::QuotaInfo& quota : quotas.quotas()) {
-    if (quota.path() != path) continue;
-    if (quota.has_max_names()) usage->name_quota = static_cast<int64_t>(quota.max_names());
-    if (quota.has_max_bytes()) usage->space_quota = static_cast<int64_t>(quota.max_bytes());
-  }
-  co_return Status();
-}
-
-Task<Status> SetQuota(Actor& actor, int64_t names, int64_t bytes) {
-  if (names < -1 || bytes < -1) {
-    co_return Fail(Code::kInvalidArgument, fmt::format("the quotas {} and {} are not valid", names, bytes));
-  }
-  proto::QuotaRequest request;
-  request.set_action(proto::QuotaRequest::SET);
-  request.set_path(actor.path);
-  request.set_clear_names(names == -1);
-  request.set_clear_bytes(bytes == -1);
-  if (names >= 0 && names != kQuotaUnchanged) request.set_max_names(static_cast<uint64_t>(names));
-  if (bytes >= 0 && bytes != kQuotaUnchanged) request.set_max_bytes(static_cast<uint64_t>(bytes));
-  co_return co_await AsStatus(actor.fs.Quota(request));
-}
-
 Task<Status> GetXattrs(Actor& actor, std::vector<std::string> names, proto::XattrResponse* found) {
   for (const std::string& name : names) PICKET_CO_TRY(CheckXattrName(actor, name));
   PICKET_CO_TRY(co_await AsStatus(actor.fs.GetXattrs(actor.path), found));

@@ -95,23 +95,34 @@ Task<Status> CheckAccessCall(Actor& actor, const PathAndNumbers& request, Empty*
   co_return co_await CheckAccess(actor, static_cast<uint32_t>(request.first()));
 }
 
-template <bool kSummary>
-Task<Status> UsageCall(Actor& actor, const Text& request, hadoop::UsageResponse* response) {
+Task<Status> ContentSummaryCall(Actor& actor, const Text& request, hadoop::ContentSummaryResponse* response) {
   PICKET_CO_TRY(actor.About(request.value()));
   Usage usage;
-  PICKET_CO_TRY(co_await GetUsage(actor, &usage));
+  PICKET_CO_TRY(co_await GetUsage(actor, /*itemised=*/true, &usage));
   const proto::SummaryResponse& sum = usage.summary;
-  const auto names = static_cast<uint64_t>(usage.name_quota);
-  const auto space = static_cast<uint64_t>(usage.space_quota);
+  hadoop::ContentSummaryResponse::Summary* out = response->mutable_summary();
+  out->set_length(sum.bytes());
+  out->set_files(sum.files());
+  out->set_directories(sum.directories());
+  out->set_name_quota(usage.name_quota);
+  out->set_space(sum.bytes_with_replicas());
+  out->set_space_quota(usage.space_quota);
+  out->set_snapshot_length(sum.in_snapshots().bytes());
+  out->set_snapshot_files(sum.in_snapshots().files());
+  out->set_snapshot_directories(sum.in_snapshots().directories());
+  out->set_snapshot_space(sum.in_snapshots().bytes_with_replicas());
+  co_return Status();
+}
+
+Task<Status> QuotaUsageCall(Actor& actor, const Text& request, hadoop::UsageResponse* response) {
+  PICKET_CO_TRY(actor.About(request.value()));
+  Usage usage;
+  PICKET_CO_TRY(co_await GetUsage(actor, /*itemised=*/false, &usage));
   hadoop::SixNumbers* out = response->mutable_usage();
-  out->set_first(kSummary ? sum.bytes() : sum.files() + sum.directories());
-  out->set_second(kSummary ? sum.files() : names);
-  out->set_third(kSummary ? sum.directories() : sum.bytes_with_replicas());
-  out->set_fourth(kSummary ? names : space);
-  if (kSummary) {
-    out->set_fifth(sum.bytes_with_replicas());
-    out->set_sixth(space);
-  }
+  out->set_first(usage.summary.files() + usage.summary.directories());
+  out->set_second(static_cast<uint64_t>(usage.name_quota));
+  out->set_third(usage.summary.bytes_with_replicas());
+  out->set_fourth(static_cast<uint64_t>(usage.space_quota));
   co_return Status();
 }
 
@@ -166,8 +177,8 @@ void AddNamespaceCalls(Calls* calls) {
       {"getStoragePolicies", CallOf<GetPolicyCall<false>>()},
       {"setReplication", CallOf<SetReplicationCall>(kMutates)},
       {"checkAccess", CallOf<CheckAccessCall>()},
-      {"getContentSummary", CallOf<UsageCall<true>>()},
-      {"getQuotaUsage", CallOf<UsageCall<false>>()},
+      {"getContentSummary", CallOf<ContentSummaryCall>()},
+      {"getQuotaUsage", CallOf<QuotaUsageCall>()},
       {"setQuota", CallOf<SetQuotaCall>(kMutates)},
       {"getXAttrs", CallOf<GetXattrsCall<true>>()},
       {"listXAttrs", CallOf<GetXattrsCall<false>>()},

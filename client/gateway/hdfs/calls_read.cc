@@ -1,4 +1,6 @@
 // The calls that readers make: statuses, listings and block locations.
+#include <bit>
+
 #include "client/core/read/chunk_reader.h"
 #include "client/gateway/base/file_blocks.h"
 #include "client/gateway/base/java_exception.h"
@@ -13,11 +15,19 @@ namespace {
 // A page of a listing with locations ends once it has this many blocks.
 constexpr uint64_t kBlocksPerListing = 4096;
 constexpr size_t kLocateLanes = 16;
+constexpr uint64_t kBlocksPerOpen = 1000;
+
+// Java opens a file by asking for ten times its configured block size. It would ask for later blocks by path, and get
+// those of whatever file is there by then, so it is given them now.
+uint64_t BlocksForOpen(uint64_t offset, uint64_t length) {
+  const bool opens = offset == 0 && length % (10 << 20) == 0 && std::has_single_bit(length / 10);
+  return opens ? kBlocksPerOpen : 0;
+}
 
 Task<Status> DescribeLocations(Actor& actor, std::string path, uint64_t offset, uint64_t length,
                                hadoop::LocatedBlocks* out) {
   FileBlocks file;
-  PICKET_CO_TRY(co_await LocateBlocks(actor, std::move(path), offset, length, &file));
+  PICKET_CO_TRY(co_await LocateBlocks(actor, std::move(path), offset, length, &file, BlocksForOpen(offset, length)));
   const std::string pool = Pool::Of(file.status, actor.user()).ToString();
   const auto describe = [&](uint64_t index, hadoop::LocatedBlock* block) {
     DescribeBlock(pool, file.OffsetOf(index), file.LengthOf(index), kReadStamp, file.revision, block);

@@ -67,11 +67,16 @@ Task<Status> CheckAccessOp(WebCall& call) {
 template <bool kSummary>
 Task<Status> UsageOp(WebCall& call) {
   Usage usage;
-  PICKET_CO_TRY(co_await GetUsage(call.actor, &usage));
+  PICKET_CO_TRY(co_await GetUsage(call.actor, kSummary, &usage));
   const proto::SummaryResponse& sum = usage.summary;
-  const std::string counts = kSummary ? fmt::format(R"("directoryCount":{},"ecPolicy":"","fileCount":{},"length":{})",
-                                                    sum.directories(), sum.files(), sum.bytes())
-                                      : fmt::format(R"("fileAndDirectoryCount":{})", sum.directories() + sum.files());
+  std::string counts = kSummary ? fmt::format(R"("directoryCount":{},"ecPolicy":"","fileCount":{},"length":{})",
+                                              sum.directories(), sum.files(), sum.bytes())
+                                : fmt::format(R"("fileAndDirectoryCount":{})", sum.directories() + sum.files());
+  if (const proto::SummaryResponse& past = sum.in_snapshots(); kSummary && past.ByteSizeLong() > 0) {
+    counts += fmt::format(
+        R"(,"snapshotDirectoryCount":{},"snapshotFileCount":{},"snapshotLength":{},"snapshotSpaceConsumed":{})",
+        past.directories(), past.files(), past.bytes(), past.bytes_with_replicas());
+  }
   co_return call.Json(fmt::format(R"({{"{}":{{{},"quota":{},"spaceConsumed":{},"spaceQuota":{},"typeQuota":{{}}}}}})",
                                   kSummary ? "ContentSummary" : "QuotaUsage", counts, usage.name_quota,
                                   sum.bytes_with_replicas(), usage.space_quota));

@@ -14,7 +14,7 @@ constexpr size_t kMaxStale = 1024;  // then they are read although nobody has as
 }  // namespace
 
 QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator+=(const Sum& more) {
-  deleted += more.deleted;
+  unfinished += more.unfinished;
   overwrites += more.overwrites;
   open_bytes += more.open_bytes;
   purging += more.purging;
@@ -22,7 +22,7 @@ QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator+=(const Sum& more) {
 }
 
 QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator-=(const Sum& less) {
-  deleted -= less.deleted;
+  unfinished -= less.unfinished;
   overwrites -= less.overwrites;
   open_bytes -= less.open_bytes;
   purging -= less.purging;
@@ -93,16 +93,18 @@ Status QuotaAdjustments::Refresh() {
     const InodeId id = *stale_.begin();
     if (const auto old = parts_.extract(id)) {
       for (const InodeId quota : old.mapped().quotas) sums_[quota] -= old.mapped().sum;
+      for (const InodeId quota : old.mapped().trash_of) sums_[quota].open_bytes -= old.mapped().sum.open_bytes;
       total_ -= old.mapped().sum;
     }
     const auto sum = Read(id);
     if (!sum) return Fail(sum.error());
     if (*sum == Sum()) continue;
-    auto quotas = names_.quotas().Covering(id);
-    if (!quotas) return Fail(quotas.error());
-    for (const InodeId quota : *quotas) sums_[quota] += *sum;
+    auto chain = names_.quotas().ChainOf(id);
+    if (!chain) return Fail(chain.error());
+    for (const InodeId quota : chain->use) sums_[quota] += *sum;
+    for (const InodeId quota : chain->trash) sums_[quota].open_bytes += sum->open_bytes;
     total_ += *sum;
-    parts_[id] = {std::move(*quotas), *sum};
+    parts_[id] = {std::move(chain->use), std::move(chain->trash), *sum};
   }
   return {};
 }
@@ -114,14 +116,16 @@ Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id) const {
   if (!*row || id == kRootInode) return sum;
   const record::Inode& inode = **row;
   if (Namespace::IsDetached(inode)) {
-    if (inode.charged() == 0 || total_.deleted.names + total_.purging >= kMaxDeleted) return sum;
-    const auto shown = names_.snapshots().Shows(keys::Inode(id), 0, kNoEnd);
-    if (!shown) return Fail(shown.error());
-    if (!*shown) sum.deleted = Quotas::ChargeOf(inode);
-    if (*shown || inode.type() == kDirectoryInode) sum.purging = 1;
+    if (inode.charged() != 0 && total_.purging < kMaxDeleted) sum.purging = 1;
     return sum;
   }
-  if (inode.replaces() != 0) sum.overwrites = Quotas::ChargeOf(inode);
+  const auto session = store_.GetAs<record::Session>(keys::Session(id));
+  if (!session) return Fail(session.error());
+  if (inode.replaces() != 0) {
+    sum.overwrites = Quotas::ChargeOf(inode);
+  } else if (*session && (*session)->created()) {
+    sum.unfinished = Quotas::ChargeOf(inode);
+  }
   const auto open_bytes = OpenBytesOfFile(id, inode);
   if (!open_bytes) return Fail(open_bytes.error());
   sum.open_bytes = *open_bytes;

@@ -22,10 +22,10 @@ class QuotaAdjustments {
   QuotaAdjustments(MetaStore& store, const Namespace& names) : store_(store), names_(names) {}
 
   struct Sum {
-    QuotaUse deleted;         // in the purge queue, and certain to be freed
+    QuotaUse unfinished;      // new files that are still open, other than overwrites
     QuotaUse overwrites;      // pending ones, which are checked when they close
     uint64_t open_bytes = 0;  // the capacity of the chunks that are open, admitted or being cut
-    uint64_t purging = 0;     // inodes in the purge queue that may free more than `deleted` says
+    uint64_t purging = 0;     // inodes in the purge queue that still count
 
     Sum& operator+=(const Sum& more);
     Sum& operator-=(const Sum& less);
@@ -47,12 +47,13 @@ class QuotaAdjustments {
   // Any inode may count towards other quotas than before.
   void Invalidate() { valid_ = false; }
 
-  // Beyond so many, deleted files count until they are purged.
+  // No more of the purge queue is tracked.
   static constexpr size_t kMaxDeleted = 16'384;
 
  private:
   struct Part {
     std::vector<InodeId> quotas;
+    std::vector<InodeId> trash_of;  // these count only its open bytes
     Sum sum;
   };
   Status Refresh();

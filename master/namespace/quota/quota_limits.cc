@@ -24,9 +24,11 @@ uint64_t Excess(uint64_t value, uint64_t over) { return value - std::min(value, 
 
 Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(InodeId id) const {
   if (quotas_.all().empty()) return std::vector<Limit>();
-  const auto covering = quotas_.Covering(id);
-  if (!covering) return Fail(covering.error());
-  return LimitsOf(*covering);
+  auto chain = quotas_.ChainOf(id);
+  if (!chain) return Fail(chain.error());
+  // A file does not escape its limits by growing in the trash.
+  chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
+  return LimitsOf(chain->use);
 }
 
 Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(const std::vector<InodeId>& quotas) const {
@@ -68,7 +70,7 @@ Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes)
   std::string cause = names ? fmt::format("{} of {} names are in use", use.names, limit.max.names)
                             : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(use.bytes),
                                           FormatSizeRounded(limit.max.bytes));
-  std::string remedy = "delete files there without the trash (picket rm -skipTrash)";
+  std::string remedy = "delete files there";
   if (more_bytes > 0) cause += fmt::format(", and {} more are needed", FormatSizeRounded(more_bytes));
   if ((names ? retained.names : retained.bytes) > 0) {
     cause += "; snapshots retain " + (names ? std::to_string(retained.names) : FormatSizeRounded(retained.bytes));
@@ -269,7 +271,7 @@ Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
       return Fail(Exceeded(limit, false, Excess(more, min_bytes)));
     }
     const QuotaAdjustments::Sum& unfinished = limit.usage.adjustments;
-    if (pending && unfinished.overwrites.bytes - written >= std::max(limit.max.bytes, used)) {
+    if (pending && Excess(unfinished.overwrites.bytes, written) >= std::max(limit.max.bytes, used)) {
       return Fail(HeldByWriters(limit, "unfinished overwrites hold " + FormatSizeRounded(unfinished.overwrites.bytes)));
     }
     PICKET_TRY(CheckOvercommit(limit, 0, 0));
@@ -312,6 +314,24 @@ Status QuotaLimits::CheckTruncation(const Entry& file, uint64_t length) const {
   return {};
 }
 
+Result<uint64_t> QuotaLimits::FreeBytes(const Entry& file) const {
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  uint64_t free = UINT64_MAX;
+  for (const Limit& limit : *limits) free = std::min(free, Excess(limit.max.bytes, limit.usage.use.bytes));
+  return free;
+}
+
+Status QuotaLimits::CheckLastBlock(const Entry& file) const {
+  if (!quotas_.Outgrew(file.id, file.inode)) return {};
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    if (limit.usage.use.bytes > limit.max.bytes && !limit.usage.shrinking) return Fail(Exceeded(limit, false, 0));
+  }
+  return {};
+}
+
 Status QuotaLimits::CheckNewFile(const Entry& file) const {
   if (PICKET_MUTANT(quota_close)) return {};
   const bool pending = file.inode.replaces() != 0;
@@ -324,7 +344,7 @@ Status QuotaLimits::CheckNewFile(const Entry& file) const {
   for (Limit& limit : *limits) {
     const auto freed = FreedByClose(limit, file);
     if (!freed) return Fail(freed.error());
-    if (!pending) limit.usage.use.bytes -= Quotas::ChargeOf(counted->inode).bytes;
+    if (!pending) limit.usage.use.bytes = Excess(limit.usage.use.bytes, Quotas::ChargeOf(counted->inode).bytes);
     PICKET_TRY(Check(limit, more, *freed));
   }
   return {};

@@ -29,7 +29,7 @@ class QuotaLimits {
   Status CheckOverwrite(InodeId directory) const;
 
   // The file is about to grow by an unknown amount.
-  Status CheckGrowth(const Entry& file) const { return CheckWrite(file, 1); }
+  Status CheckGrowth(const Entry& file) const { return CheckWrite(file, file.inode.replication()); }
   // The same for the chunk at `index`, unless that is admitted (Quotas::Admit).
   Status CheckNewChunk(const Entry& file, uint64_t index) const {
     return IsAdmitted(file, index) ? Status() : CheckGrowth(file);
@@ -48,6 +48,10 @@ class QuotaLimits {
   Status CheckTruncation(const Entry& file, uint64_t length) const;
   // A new file is complete. `file` is as the batch leaves it.
   Status CheckNewFile(const Entry& file) const;
+  // The least room of the file's quotas; UINT64_MAX without one.
+  Result<uint64_t> FreeBytes(const Entry& file) const;
+  // kQuotaExceeded: the last block of a stream was larger than the room that it was admitted with, and still is.
+  Status CheckLastBlock(const Entry& file) const;
 
   // The master does not know how full an open chunk is. Their capacity may exceed a quota's free space by this much.
   static constexpr uint64_t kMaxOvercommitBytes = uint64_t{16} << 30;

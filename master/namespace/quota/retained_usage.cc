@@ -157,6 +157,10 @@ void RetainedUsage::Account(Batch* batch) {
   for (const Batch::Row& row : batch->rows()) {
     if (!row.value && row.key.starts_with(keys::kInodes)) {
       leaving.insert(row.key);
+    } else if (row.value && row.key.starts_with(keys::kSnapshots)) {
+      record::Snapshot taken;
+      const bool of_root = taken.ParseFromString(*row.value) && taken.directory() == kRootInode.value;
+      if (of_root && quotas_.all().contains(kRootInode)) RequestRecount();  // for the trash that it shows
     } else if (row.key.starts_with(keys::kQuotas)) {
       // A directory with a quota is gone, and is no place any more.
       if (leaving.contains(keys::Inode(InodeId(keys::LastNumber(row.key))))) RequestRecount();
@@ -209,6 +213,11 @@ bool RetainedUsage::MayShrink() const {
 void RetainedUsage::BeginRecount() {
   requested_ = false;
   recount_ = Progress();
+  // A snapshot of the root shows the trash, which counts to no quota otherwise. No image points to it.
+  const auto of_root = [](const auto& snapshot) { return snapshot.second.directory() == kRootInode.value; };
+  if (!quotas_.all().contains(kRootInode) || std::ranges::none_of(snapshots_.all(), of_root)) return;
+  const auto trash = store_.GetAs<record::Dentry>(keys::Dentry(kRootInode, kTrashName));
+  if (trash && *trash) quotas_.displaced().NoteChanged(InodeId((*trash)->inode()));
 }
 
 Status RetainedUsage::Recount(std::string_view key, const record::Row& image, uint64_t from, uint64_t until) {

@@ -50,21 +50,17 @@ class Isolation(SecureTest):
         bob.ok("snapshot", "rm", "q", "s")
         bob.ok("put", local, "q/f")
 
-    def test_a_quota_shows_what_another_users_trash_holds(self) -> None:
+    def test_another_users_trash_gives_way(self) -> None:
         owner, guest, local = self.user("owner"), self.user("guest"), self.make_file("kib", 1024)
         self.limited("/team", "1K")
         self.cluster.ok("chown", "owner", "/team")
         owner.ok("chmod", "1777", "/team")
         guest.ok("put", local, "/team/f")
         guest.ok("rm", "/team/f")
-        for source in local, "-":
-            self.refused(owner.run("put", source, "/team/g", stdin=b"x"), "the trash of user 'guest' holds 1 KiB",
-                         code=EXIT_FAILURE)
-        self.cluster.ok("mv", "/team", "/renamed")
-        self.assertEqual(owner.ok("quota", "ls", "/renamed", "--json").json["quotas"][0]["trash"],
-                         [{"user": "guest", "deleted_from": "/team", "names": 1, "bytes": 1024}])
-        guest.ok(*owner.ok("quota", "ls", "/renamed").err.split("with: picket ")[1].split())
-        owner.ok("put", local, "/renamed/g")
+        self.assertIn("the trash holds 1.0 K", owner.ok("quota", "ls", "/team").err)
+        self.assertEqual(self.used("/team"), 0)
+        owner.ok("put", local, "/team/g")
+        eventually(lambda: "/team/f" not in guest.ok("trash", "ls").out, "the trash has given way")
 
     def limited(self, path: str, size: str) -> None:
         self.cluster.ok("mkdir", "-p", path)

@@ -20,8 +20,15 @@ class Isolation : public Scene {
   static constexpr Code kFull = Code::kQuotaExceeded;
   static constexpr uint64_t kMiB = 1 << 20;
 
+  static MasterOptions WithReadGrace() {
+    MasterOptions options;
+    options.read_grace = 5min;
+    return options;
+  }
+
   Isolation()
-      : ann_(me(), {.master = cluster_.master_endpoint(), .user = "ann", .group = "anns"}),
+      : Scene(3, 11, WithReadGrace()),
+        ann_(me(), {.master = cluster_.master_endpoint(), .user = "ann", .group = "anns"}),
         bob_(me(), {.master = cluster_.master_endpoint(), .user = "bob", .group = "bobs"}) {
     EXPECT_TRUE(Do(fs_->SetMode("/", 0777)));
     EXPECT_TRUE(Do(ann_.Mkdir("/q", false, 0755)));
@@ -138,10 +145,10 @@ TEST_F(Isolation, RestoredParentsNeedQuotaAndGetNoForeignGroup) {
   ASSERT_EQ(Put("/q/a/b/f", 1), kOk);
   ASSERT_TRUE(Do(fs_->SetOwner("/q/a", "", "bobs")));
   ASSERT_TRUE(Do(fs_->SetMode("/q/a", 0771)));
-  Limit("/q", 5, 1);
+  Limit("/q", 3, 1);
   const std::string trashed = Do(ann_.Remove("/q/a", true, false)).value();
   EXPECT_EQ(Restore(ann_, trashed + "/b/f", "/q/a/b/f"), kFull);
-  Limit("/q", 6, 1);
+  Limit("/q", 4, 1);
   ASSERT_EQ(Restore(ann_, trashed + "/b/f", "/q/a/b/f"), kOk);
   EXPECT_EQ(Stat("/q/a").group(), "anns");
   EXPECT_EQ(Stat("/q/a").mode(), 0711U);
@@ -343,6 +350,20 @@ TEST_F(Isolation, AFileInTheTrashGetsNoReplicasBeyondItsQuota) {
   Limit("/q", 100, 700);
   ASSERT_EQ(Put("/q/f", 600), kOk);
   EXPECT_EQ(SetReplication(ann_, Do(ann_.Remove("/q/f", false, false)).value(), 3), kFull);
+}
+
+TEST_F(Isolation, TrashThatASnapshotShowsCountsOnce) {
+  Limit("/q", 100, 700);
+  ASSERT_EQ(Put("/q/d/f", 600), kOk);
+  ASSERT_EQ(Snapshot(ann_, "/q"), kOk);
+  const std::string trashed = Do(ann_.Remove("/q/d", true, false)).value();
+  EXPECT_EQ(Put("/q/g", 101), kFull);
+  Reboot(master());
+  EXPECT_EQ(BytesUsed("/q"), 600U);
+  EXPECT_EQ(Put("/q/g", 100), kOk);
+  world_.RunFor(1min);
+  EXPECT_EQ(Restore(ann_, trashed, "/q/d"), kOk);
+  EXPECT_EQ(BytesUsed("/q"), 700U);
 }
 
 TEST_F(Isolation, OpenChunksAreBounded) {

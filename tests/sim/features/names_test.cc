@@ -102,9 +102,10 @@ TEST_F(NameScene, Quotas) {
   EXPECT_EQ(Use("/q").names(), 3u);
   EXPECT_EQ(CodeOf(Do(fs_->Mkdir("/q/d", false, 0755))), Code::kQuotaExceeded);
   ASSERT_TRUE(Do(fs_->Remove("/q/g", false, false)));
-  EXPECT_EQ(Use("/q").names(), 3u) << "what is in the trash counts";
+  EXPECT_EQ(Use("/q").names(), 2u);
+  EXPECT_EQ(Use("/q").in_trash().names(), 1u);
 
-  ASSERT_EQ(Limit("/q", 100, 6000), Code::kOk);
+  ASSERT_EQ(Limit("/q", 100, 3000), Code::kOk);
   proto::SetAttributesRequest goal;
   goal.set_path("/q/f");
   goal.set_replication(5);

@@ -85,6 +85,7 @@ Cluster::Shape ToShape(const Settings& s) {
   // counts for nothing is deleted.
   shape.master.watch_retention = 24h * 365;  // beyond all jumps of the wall clock
   shape.master.repair_grace = 1s;
+  shape.master.read_grace = 5s;
   shape.master.excess_settle = 5s;
   shape.master.stale_settle = 30s * s.settle_percent / 100;
   shape.master.orphan_grace = 120s * s.settle_percent / 100;

@@ -58,7 +58,12 @@ SecureScene::SecureScene(proto::SecurityState::Mode mode, size_t masters)
     : world_({}, 22),
       cluster_(
           world_,
-          {.chunkservers = 3, .clients = 0, .prepare = masters > 1 ? nullptr : Securing(mode), .masters = masters}),
+          [&] {
+            Cluster::Shape shape{
+                .chunkservers = 3, .clients = 0, .prepare = masters > 1 ? nullptr : Securing(mode), .masters = masters};
+            shape.master.read_grace = 5min;
+            return shape;
+          }()),
       admin_(StartCluster(mode)),
       ann_(User("ann")),
       bob_(User("bob")) {

@@ -24,23 +24,32 @@ inline void CheckQuotas(MetadataHalf& m, const std::map<InodeId, record::Inode>&
     ASSERT_TRUE(quotas[keys::LastNumber(row.key)].ParseFromString(row.value));
   }
   std::map<uint64_t, Quotas::Use> use;
+  std::map<uint64_t, Quotas::Use> trash;
+  std::set<std::string> index;
+  for (const MetaRow& row : AllRows(m.store, keys::kQuotaTrash)) index.insert(row.key);
   for (const auto& [id, inode] : inodes) {
     const bool file = inode.type() == kFileInode;
+    if (inode.released() && inode.charged() != 0) {
+      const auto at = static_cast<uint64_t>(inode.trashed_at_ns());
+      EXPECT_EQ(index.erase(keys::internal::Key(Quotas::TrashOf(InodeId(inode.charged())), at, id.value)), 1u);
+    }
+    auto* sums = &use;
     for (uint64_t at = id.value; at != 0;) {
-      if (quotas.contains(at)) {
-        ++use[at].names;
-        if (file) use[at].bytes += inode.stored_bytes() * inode.replication();
-      }
+      if (quotas.contains(at)) (*sums)[at] += {1, file ? inode.stored_bytes() * inode.replication() : 0};
       const auto up = inodes.find(InodeId(at));
       if (up == inodes.end()) {
         ASSERT_TRUE(quotas.contains(at)) << ToString(id) << " counts to " << ToHex(at) << ", which is not there";
         at = quotas[at].above();
       } else {
-        at = up->second.charged() != 0 ? up->second.charged() : up->second.parent();
+        if (up->second.released()) sums = &trash;
+        at = up->second.charged() != 0 || up->second.released() ? up->second.charged() : up->second.parent();
       }
     }
   }
+  EXPECT_TRUE(index.empty());
   for (const auto& [id, quota] : quotas) {
+    EXPECT_EQ(quota.trash_names(), trash[id].names) << ToHex(id);
+    EXPECT_EQ(quota.trash_bytes(), trash[id].bytes) << ToHex(id);
     EXPECT_EQ(quota.names(), use[id].names) << ToHex(id);
     EXPECT_EQ(quota.bytes(), use[id].bytes) << ToHex(id);
     EXPECT_EQ(quota.gone(), !inodes.contains(InodeId(id))) << ToHex(id);

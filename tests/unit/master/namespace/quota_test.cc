@@ -41,6 +41,25 @@ class QuotaTest : public MetadataTest {
     AddChunk(InodeId(created->status().inode()), true, bytes);
     ASSERT_TRUE(Close(*created));
   }
+  // Makes /big too large to be counted in one go, and returns its names.
+  size_t MakeBig() {
+    MetadataHalf& m = half();
+    Mkdir("/big");
+    Entry top = *m.names.Resolve(*Path::Parse("/big"));
+    size_t made = 1;
+    for (int d = 0; made <= Quotas::kCountedAtOnce; ++d) {
+      Batch batch;
+      Entry directory = m.names.NewInode(&batch, kDirectoryInode, {"ann", "staff", 0755});
+      m.names.Link(&batch, top.id, "d" + std::to_string(d), &directory);
+      ++made;
+      for (int f = 0; f < 20'000; ++f, ++made) {
+        Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
+        m.names.Link(&batch, directory.id, "f" + std::to_string(f), &file);
+      }
+      EXPECT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+    }
+    return made;
+  }
   Code SetGoal(const std::string& path, uint32_t goal) {
     proto::SetAttributesRequest r;
     Identify(r.mutable_mutation());
@@ -60,8 +79,8 @@ TEST_F(QuotaTest, NamesAreLimited) {
   auto refused = Create("/q/d/h");
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().ToString(),
-            "QUOTA_EXCEEDED: the quota of '/q' does not allow it: 4 of 4 names are in use; delete files there without the "
-            "trash (picket rm -skipTrash), or have the quota raised: picket quota set /q");
+            "QUOTA_EXCEEDED: the quota of '/q' does not allow it: 4 of 4 names are in use; delete files there, "
+            "or have the quota raised: picket quota set /q");
   EXPECT_EQ(refused.error().detail, ErrorDetail::kNameQuota);
   EXPECT_EQ(CodeOf(Mkdir("/q/e")), Code::kQuotaExceeded);
   auto opened = OpenRequestFor("/q/h");
@@ -104,25 +123,106 @@ TEST_F(QuotaTest, NothingGrowsWhenTheBytesAreUsedUp) {
   EXPECT_EQ(CodeOf(Open(append)), Code::kQuotaExceeded);
   ASSERT_TRUE(Limit("/q", std::nullopt, 299));
   EXPECT_EQ(CodeOf(Open(OpenRequestFor("/q/f"))), Code::kQuotaExceeded);
-  ASSERT_TRUE(Limit("/q", std::nullopt, 301));
+  ASSERT_TRUE(Limit("/q", std::nullopt, 303));
   EXPECT_EQ(CodeOf(QuotaLimits(half().names).CheckGrowth(file)), Code::kOk);
 }
 
-// Deleting a tree is one row: what is in it counts until it is really gone.
-TEST_F(QuotaTest, WhatIsInTheTrashStillCounts) {
+TEST_F(QuotaTest, ADeleteFreesAtOnceAndARestoreNeedsRoom) {
   Mkdir("/q/d/e");
   Write("/q/d/e/f", 100);
-  ASSERT_TRUE(Limit("/q", 4, std::nullopt));
+  ASSERT_TRUE(Limit("/q", 3, std::nullopt));
   auto deleted = Delete("/q/d", true);
   ASSERT_TRUE(deleted);
-  EXPECT_EQ(Use("/q").names(), 4u);
-  EXPECT_EQ(Use("/q").bytes(), 300u);
-  EXPECT_EQ(CodeOf(Create("/q/g")), Code::kQuotaExceeded);
-  ASSERT_TRUE(Rename(deleted->trash_path(), "/q/back")) << "it has its place there";
-  ASSERT_TRUE(Delete("/q/back", true, true));
-  WaitForReclaim();
   EXPECT_EQ(Use("/q").names(), 1u);
   EXPECT_EQ(Use("/q").bytes(), 0u);
+  EXPECT_EQ(CodeOf(Rename(deleted->trash_path(), "/q/back")), Code::kQuotaExceeded);
+  world.RunFor(1min);
+  EXPECT_EQ(Use("/q").in_trash().names(), 3u) << "over the limit, but nothing has needed the room";
+  EXPECT_EQ(Use("/q").in_trash().bytes(), 300u);
+  ASSERT_TRUE(Limit("/q", 4, std::nullopt));
+  ASSERT_TRUE(Rename(deleted->trash_path(), "/q/back"));
+  EXPECT_EQ(Use("/q").names(), 4u);
+  EXPECT_EQ(Use("/q").in_trash().names(), 0u);
+  ASSERT_TRUE(Delete("/q/back", true, true));
+  EXPECT_EQ(Use("/q").names(), 1u);
+  EXPECT_EQ(Use("/q").bytes(), 0u);
+}
+
+TEST_F(QuotaTest, TheOldestTrashGivesWay) {
+  Mkdir("/q/inner");
+  ASSERT_TRUE(Limit("/q", 7, 1500));
+  ASSERT_TRUE(Limit("/q/inner", 100, std::nullopt));
+  std::vector<Path> trashed;
+  for (const char* path : {"/elsewhere", "/q/e", "/q/inner/d", "/q/c", "/q/inner/b", "/q/a"}) {
+    Write(path, 100);
+    trashed.push_back(*Path::Parse(Delete(path)->trash_path()));
+  }
+  const auto kept = [&] {
+    world.RunFor(1s);
+    std::string marks;
+    for (const Path& path : trashed) marks += half().names.Resolve(path) ? 'x' : '-';
+    return marks;
+  };
+  Restart();
+  EXPECT_EQ(kept(), "xxxxxx");
+  ASSERT_TRUE(Mkdir("/q/name"));
+  EXPECT_EQ(kept(), "x-xxxx");
+  Write("/q/f", 200);
+  EXPECT_EQ(kept(), "x--xxx");
+  ASSERT_EQ(SetGoal("/q/f", 4), Code::kOk);
+  EXPECT_EQ(kept(), "x---xx");
+  Write("/g", 100);
+  ASSERT_TRUE(Rename("/g", "/q/g"));
+  EXPECT_EQ(kept(), "x----x");
+}
+
+TEST_F(QuotaTest, ARefusedRequestCostsNoTrash) {
+  Mkdir("/q");
+  ASSERT_TRUE(Limit("/q", 4, 600));
+  Write("/q/f", 100);
+  ASSERT_TRUE(Delete("/q/f"));
+  EXPECT_EQ(CodeOf(Mkdir("/q/a/b/c/d")), Code::kQuotaExceeded);
+  const auto large = Create("/q/large");
+  AddChunk(InodeId(large->status().inode()), true, 201);
+  ASSERT_TRUE(Mkdir("/q/fits"));
+  world.RunFor(1s);
+  EXPECT_EQ(CodeOf(Close(*large)), Code::kQuotaExceeded);
+  Abandon(*large);
+  world.RunFor(1min);
+  EXPECT_EQ(Use("/q").in_trash().bytes(), 300u);
+}
+
+TEST_F(QuotaTest, AQuotaExpiresTogetherWithItsTrash) {
+  Mkdir("/q/inner");
+  ASSERT_TRUE(Limit("/q/inner", 10, std::nullopt));
+  Write("/q/inner/f", 100);
+  ASSERT_TRUE(Delete("/q/inner/f"));
+  ASSERT_TRUE(Limit("/q", 10, std::nullopt));
+  ASSERT_TRUE(Delete("/q/inner"));
+  EXPECT_EQ(Use("/q").in_trash().names(), 2u);
+  node.JumpWall(73h);
+  world.RunFor(2min);
+  EXPECT_EQ(Use("/q").in_trash().names(), 0u);
+  CheckMetadata(half());
+}
+
+TEST_F(QuotaTest, TheTrashOfAnEarlierReleaseStopsCounting) {
+  Mkdir("/q/d/e");
+  ASSERT_TRUE(Limit("/q", 3, std::nullopt));
+  const Path path = *Path::Parse(Delete("/q/d", true)->trash_path());
+  background = false;
+  Restart();
+  Entry old = *half().names.Resolve(path);
+  old.inode.clear_released();
+  Batch batch;
+  half().names.PutUnchanged(&batch, old);
+  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  EXPECT_EQ(CodeOf(Mkdir("/q/new")), Code::kWaitingFor);
+  background = true;
+  Restart();
+  world.RunFor(1s);
+  EXPECT_EQ(Use("/q").names(), 1u);
+  EXPECT_EQ(Use("/q").in_trash().names(), 2u);
 }
 
 TEST_F(QuotaTest, TreesMoveFromOneToAnother) {
@@ -159,21 +259,7 @@ TEST_F(QuotaTest, Refusals) {
 
 // A tree too large to be counted in one go.
 TEST_F(QuotaTest, ALargeTreeIsCountedFromBelow) {
-  MetadataHalf& m = half();
-  Mkdir("/big");
-  Entry top = *m.names.Resolve(*Path::Parse("/big"));
-  size_t made = 1;
-  for (int d = 0; made <= Quotas::kCountedAtOnce; ++d) {
-    Batch batch;
-    Entry directory = m.names.NewInode(&batch, kDirectoryInode, {"ann", "staff", 0755});
-    m.names.Link(&batch, top.id, "d" + std::to_string(d), &directory);
-    ++made;
-    for (int f = 0; f < 20'000; ++f, ++made) {
-      Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
-      m.names.Link(&batch, directory.id, "f" + std::to_string(f), &file);
-    }
-    ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
-  }
+  const size_t made = MakeBig();
   auto limited = Limit("/big", made, std::nullopt);
   ASSERT_TRUE(limited) << limited.error().ToString();
   EXPECT_EQ(limited->quotas(0).names(), made);
@@ -184,6 +270,15 @@ TEST_F(QuotaTest, ALargeTreeIsCountedFromBelow) {
   const Nanos began = world.now();
   EXPECT_TRUE(Delete("/moved", true, true));
   EXPECT_LT(world.now() - began, 500ms);
+}
+
+TEST_F(QuotaTest, ALargeTreeInTheTrashIsReleasedInTheBackground) {
+  ASSERT_TRUE(Limit("/", 1'000'000, std::nullopt));
+  const size_t made = MakeBig();
+  ASSERT_TRUE(Delete("/big", true));
+  ASSERT_TRUE(world.RunUntil([this] { return half().names.quotas().unreleased().empty(); }, 1min));
+  EXPECT_GT(half().names.quotas().all().size(), 1u) << "it was counted by accounts";
+  EXPECT_EQ(Use("/").in_trash().names(), made);
 }
 
 TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {

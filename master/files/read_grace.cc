@@ -1,0 +1,56 @@
+#include "master/files/read_grace.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "master/namespace/access.h"
+#include "master/store/keys.h"
+
+namespace picket {
+
+std::string ReadGrace::RowOf(const Entry& file) {
+  return keys::internal::Key(keys::kGrace, static_cast<uint64_t>(file.inode.readable_until_ns()), file.id.value);
+}
+
+std::optional<ReadGrace::Origin> ReadGrace::OriginOf(Entry entry, InodeId directory) const {
+  Origin origin;
+  for (;; directory = Namespace::ParentId(entry.inode)) {
+    origin.in_grace = entry.inode.readable_until_ns() > env_.WallNanos();
+    if (origin.in_grace || directory == kRootInode) break;
+    auto above = names_.Get(directory);
+    if (!above) return std::nullopt;
+    entry = std::move(*above);
+    record::Inode& kept = *origin.record.add_trashed_parents();
+    kept.set_parent(entry.id.value);  // as in trashed_parents.cc
+    kept.set_mode(entry.inode.mode());
+    kept.set_owner(entry.inode.owner());
+    kept.set_group(entry.inode.group());
+    if (entry.inode.has_acl()) *kept.mutable_acl() = entry.inode.acl();
+  }
+  if (origin.in_grace) origin.record.mutable_trashed_parents()->MergeFrom(entry.inode.trashed_parents());
+  if (origin.record.trashed_parents_size() > kMaxDepth) return std::nullopt;
+  return origin;
+}
+
+record::Inode ReadGrace::Begin(const Entry& entry, InodeId directory, Nanos period) const {
+  auto origin = directory && period > 0s ? OriginOf(entry, directory) : std::nullopt;
+  if (!origin || PICKET_MUTANT(grace_kept)) return {};
+  origin->record.set_readable_until_ns(env_.WallNanos() + period.count());
+  return std::move(origin->record);
+}
+
+bool ReadGrace::MayRead(const proto::Caller& caller, const Entry& file) const {
+  const auto origin = OriginOf(file, Namespace::ParentId(file.inode));
+  if (!origin || !origin->in_grace) return false;
+  if (IsSuperuser(names_.superusers(), caller) || PICKET_MUTANT(grace_access)) return true;
+  const auto may_enter_now = [&](InodeId id) {
+    const auto directory = names_.Get(id);
+    return directory ? Allows(directory->inode, caller, kMayEnter) : directory.error().code == Code::kNotFound;
+  };
+  return Allows(file.inode, caller, kMayRead) && may_enter_now(kRootInode) &&
+         std::ranges::all_of(origin->record.trashed_parents(), [&](const record::Inode& then) {
+           return Allows(then, caller, kMayEnter) && may_enter_now(InodeId(then.parent()));
+         });
+}
+
+}  // namespace picket

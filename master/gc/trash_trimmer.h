@@ -1,0 +1,45 @@
+// Makes the trash give way to quotas (I260).
+//
+// 1. No request waits for it: requests are checked against the usage without the trash.
+// 2. When a quota has grown, and its usage and its trash together exceed a limit, its oldest trash is deleted until
+// they
+//    fit. So a refused request, a delete and a lower limit cost no trash.
+// 3. It also releases the trashed trees that still count as usage: very large ones, and those of earlier releases.
+// Runs on the master's executor.
+#pragma once
+
+#include "master/files/purge_queue.h"
+#include "master/namespace/namespace.h"
+#include "master/txn/serving.h"
+
+namespace picket {
+
+class TrashTrimmer {
+ public:
+  TrashTrimmer(Env& env, MetaStore& store, const Serving& serving, Namespace& names, PurgeQueue& purge)
+      : env_(env), store_(store), serving_(serving), names_(names), quotas_(names.quotas()), purge_(purge) {}
+
+  // Runs as long as the master may delete and its store is well.
+  Task<> Run();
+
+ private:
+  Status CheckMayChange() const;
+  Task<Status> Pass();
+  Task<Status> ReleaseAll(std::string_view index);
+  Task<Status> Release(InodeId tree);
+  Task<Status> Trim(InodeId quota);
+  Result<bool> IsOverfull(InodeId quota) const;
+  // Of the quota and of those below it; 0 if there is none.
+  Result<InodeId> OldestTrash(InodeId quota) const;
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  Namespace& names_;
+  Quotas& quotas_;
+  PurgeQueue& purge_;
+  bool scanned_ = false;           // the whole trash, for trees to release
+  std::map<InodeId, Mono> grown_;  // the quotas to trim, and since when
+};
+
+}  // namespace picket
