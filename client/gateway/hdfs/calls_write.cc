@@ -9,6 +9,7 @@
 #include "client/gateway/hdfs/block_forwarder.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
+#include "common/rpc/error_proto.h"
 
 namespace picket::gateway {
 namespace {
@@ -182,7 +183,9 @@ Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, 
   // Go also calls this after a failed write, with a length that was never stored.
   if (request.has_last()) length = request.last().id() + request.last().length();
   response->set_value(1);
-  Status closed = co_await AsStatus(streams::Close(&actor.fs, *name, length));
+  proto::CloseResponse answer;
+  Status closed = co_await AsStatus(streams::Close(&actor.fs, *name, length), &answer);
+  if (answer.has_over_quota()) co_return Fail(FromProto(answer.over_quota()));
   if (closed || closed.error().code != Code::kNotLeaseHolder) co_return closed;
   // HBase repeats this as a new call if the answer is lost. A recovery would have changed the generation.
   const auto file = co_await actor.fs.Stat(actor.path);
