@@ -33,6 +33,8 @@ class Gateway(SecureTest):
     def test_webhdfs_takes_the_user_from_the_certificate(self) -> None:
         ann, bob = self.user("ann", "--groups=staff"), self.user("bob", "--groups=dev")
         at, as_ann, as_bob = self.gateway["http"], tls_context(ann.credentials), tls_context(bob.credentials)
+        self.cluster.ok("admin", "new-file-group", "creator")  # so that the group comes from the user table
+        self.addCleanup(self.cluster.ok, "admin", "new-file-group", "directory")
         data = os.urandom(3 << 20)
         code, _, location = web(at, "/webhdfs/v1/user/ann/file?op=CREATE&permission=640&user.name=bob", as_ann, "PUT")
         self.assertEqual(code, 307)
