@@ -26,6 +26,7 @@
 #include "tests/model/features/session_model.h"
 #include "tests/model/features/sharing_model.h"
 #include "tests/model/features/stream_model.h"
+#include "tests/model/features/suspension_model.h"
 #include "tests/model/features/watch_model.h"
 #include "tests/model/search.h"
 
@@ -56,6 +57,7 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "watch") return RunSmall<WatchModel, WatchRules>(kWatchRules, assignments);
   if (model == "restore") return RunSmall<RestoreModel, RestoreRules>(kRestoreRules, assignments, kRestoreBounds);
   if (model == "packing") return RunSmall<PackingModel, PackingRules>(kPackingRules, assignments, kPackingBounds);
+  if (model == "suspension") return RunSmall<SuspensionModel, SuspensionRules>(kSuspensionRules, assignments);
   if (model == "sharing") return RunSmall<SharingModel, SharingRules>(kSharingRules, assignments);
   if (model != "chunk") return std::nullopt;
   Configuration config;
@@ -117,6 +119,7 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("watch", std::span(kWatchRules));
   add("restore", std::span(kRestoreRules));
   add("packing", std::span(kPackingRules));
+  add("suspension", std::span(kSuspensionRules));
   add("sharing", std::span(kSharingRules));
   for (const Line& line : lines) {
     if (line.holds) continue;
@@ -190,7 +193,8 @@ int main(int argc, char** argv) {
   picket::model::Selection selection;
   CLI::App* run = app.add_subcommand("run", "one configuration");
   run->add_option("MODEL", model,
-                  "chunk, puts, packing, sharing, records, sessions, streams, group, restore, refusals or watch")
+                  "chunk, puts, packing, sharing, suspension, records, sessions, streams, "
+                  "group, restore, refusals or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");
