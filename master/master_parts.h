@@ -313,8 +313,10 @@ struct Master::Parts {
         quotas(env, store, Changes(store, answers, serving), names, o.default_replication),
         acls(store, Changes(store, answers, serving), names, files),
         xattrs(store, Changes(store, answers, serving), names, files),
-        snapshots(env, store, Changes(store, answers, serving), names, sessions,
-                  [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
+        suspender(env, store, sessions, chunks, leases, standing, granter, commit_seal),
+        snapshots(
+            env, store, Changes(store, answers, serving), names, sessions,
+            [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }, &suspender),
         sweeper(env, store, serving, names, chunks, goals, locations.attention()),
         chunk_service(env, store, Changes(store, answers, serving), names, sessions, chunks, view, add_chunk, granter,
                       standing, commit_seal, &copier, &keys),
@@ -427,6 +429,7 @@ struct Master::Parts {
   QuotaService quotas;
   AclService acls;
   XattrService xattrs;
+  ChunkSuspender suspender;
   SnapshotService snapshots;
   SnapshotSweeper sweeper;
   ChunkService chunk_service;

@@ -58,7 +58,10 @@ struct TokenCheck {
   Status operator()(const proto::WritePacketRequest& r) const {
     return CheckWriteAccess(peer, r.token(), r.forwarded());
   }
-  Status operator()(const proto::SealRequest& r) const { return CheckWriteAccess(peer, r.token(), r.from_primary()); }
+  Status operator()(const proto::SealRequest& r) const {
+    // The master issues the tokens, and seals for snapshots.
+    return peer.role == Role::kMaster ? Status() : CheckWriteAccess(peer, r.token(), r.from_primary());
+  }
   Status operator()(const proto::AppendRecordRequest& r) const { return CheckWriteAccess(peer, r.token(), false); }
   Status operator()(const proto::PutChunkRequest& r) const { return CheckWriteAccess(peer, r.token(), Forwarded(r)); }
   Status operator()(const proto::PutChunksRequest& r) const {

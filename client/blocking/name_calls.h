@@ -48,8 +48,6 @@ class NameCalls : public Client {
   Result<FileStatus> SetAttributes(std::string_view path, proto::SetAttributesRequest request,
                                    const Conditions& conditions);
   Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
-  Result<std::vector<Snapshot>> CallSnapshot(std::string_view path, std::string_view name,
-                                             proto::SnapshotRequest::Action action);
   Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);
 
   const std::shared_ptr<LoopThread> loop_;

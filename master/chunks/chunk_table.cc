@@ -169,7 +169,7 @@ Status ChunkTable::CheckOwn(ChunkId id, const record::Chunk& record) const {
 }
 
 Status ChunkTable::CheckMayReopen(ChunkId id, const record::Chunk& record) const {
-  if (snapshots_ != nullptr) PICKET_TRY(snapshots_->CheckMayOpen(InodeId(record.inode())));
+  PICKET_TRY(CheckNotHeld(InodeId(record.inode())));
   return CheckOwn(id, record);
 }
 

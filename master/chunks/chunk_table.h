@@ -84,7 +84,9 @@ class ChunkTable {
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
   Status CheckOwn(ChunkId id, const record::Chunk& record) const;
-  // The same for a writer that opens it again, who also waits while a snapshot is being taken.
+  // kWaitingFor while a snapshot of the file is being taken.
+  Status CheckNotHeld(InodeId file) const { return snapshots_ == nullptr ? Status() : snapshots_->CheckMayOpen(file); }
+  // Both, for a writer that opens a sealed chunk again.
   Status CheckMayReopen(ChunkId id, const record::Chunk& record) const;
 
   // Sets the record of a chunk that belongs to a file, and its place in it.

@@ -52,6 +52,7 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   s.lock = r.lock();
   s.lock_delay = Millis(r.lock_delay_ms());
   for (const uint64_t chunk : r.open_chunks()) s.open_chunks.emplace_back(chunk);
+  for (const uint64_t chunk : r.suspended_chunks()) s.suspended_chunks.emplace_back(chunk);
   s.recovering = r.recovering();
   s.stalled_holder = ClientId(r.stalled_holder());
   s.reason = r.reason();
@@ -77,6 +78,7 @@ record::Session ToRecord(const SessionTable::Session& s) {
   r.set_lock(s.lock);
   r.set_lock_delay_ms(InMillis(s.lock_delay));
   for (const ChunkId chunk : s.open_chunks) r.add_open_chunks(chunk.value);
+  for (const ChunkId chunk : s.suspended_chunks) r.add_suspended_chunks(chunk.value);
   r.set_recovering(s.recovering);
   r.set_stalled_holder(s.stalled_holder.value);
   r.set_reason(s.reason);
@@ -147,6 +149,10 @@ Mono SessionTable::Session::renewed() const {
 }
 
 bool SessionTable::Session::HasOpen(ChunkId chunk) const { return std::ranges::count(open_chunks, chunk) > 0; }
+
+bool SessionTable::Session::HasSuspended(ChunkId chunk) const {
+  return std::ranges::count(suspended_chunks, chunk) > 0;
+}
 
 bool SessionTable::Session::Holds(ClientId client) const {
   return std::ranges::find(holders, client, &Holder::client) != holders.end();
@@ -402,7 +408,19 @@ void SessionTable::AddOpenChunk(Batch* batch, InodeId inode, ChunkId chunk) {
   PICKET_CHECK(session.has_value());
   if (session->HasOpen(chunk)) return;
   session->open_chunks.push_back(chunk);
+  // Record appenders all go on in the newest chunk.
+  std::erase_if(session->suspended_chunks, [&](ChunkId other) { return other == chunk || session->shared(); });
   Put(batch, *session);
+}
+
+void SessionTable::Suspend(Batch* batch, InodeId inode, ChunkId chunk) {
+  Session session = sessions_.at(inode);
+  std::erase(session.open_chunks, chunk);
+  // No writer has more open. The oldest one was left behind, as by a takeover.
+  std::vector<ChunkId>& suspended = session.suspended_chunks;
+  if (suspended.size() == kMaxOpenChunks) suspended.erase(suspended.begin());
+  suspended.push_back(chunk);
+  Put(batch, session);
 }
 
 void SessionTable::RemoveOpenChunk(Batch* batch, InodeId inode, ChunkId chunk) {

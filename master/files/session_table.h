@@ -148,7 +148,7 @@ class SessionTable {
   // The chunk is open from now on, or no more. REQUIRES: the session is.
   void AddOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
   void RemoveOpenChunk(Batch* batch, InodeId inode, ChunkId chunk);
-  // The open chunk becomes a suspended one, until the writer seals it. REQUIRES: the session is open.
+  // The open chunk becomes a suspended one, until it is reopened. REQUIRES: the session is open.
   void Suspend(Batch* batch, InodeId inode, ChunkId chunk);
   // Ends the session, if any. Of a lock that was not released: `delayed` begins its lock-delay.
   void Drop(Batch* batch, InodeId inode, bool delayed = false);

@@ -32,6 +32,10 @@ Result<record::Chunk> Attempts::Admit(const ChunkWriter& writer) const {
   if (!record) return record;
   const std::string name = "chunk " + ToString(writer.chunk);
   if (record->sealed() && !sessions_.Find(writer.inode)->HasOpen(writer.chunk)) {
+    if (sessions_.Find(writer.inode)->HasSuspended(writer.chunk) && !PICKET_MUTANT(suspend_retry)) {
+      return Fail(Error(Code::kSuperseded, name + " was sealed for a snapshot")
+                      .WithNextStep("ask for a grant, which reopens it"));
+    }
     return Fail(Error(Code::kConflict, name + " is already sealed")
                     .WithNextStep("reopen it, or add a new chunk"));
   }

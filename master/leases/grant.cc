@@ -32,6 +32,11 @@ std::string Names(const std::vector<ServerId>& servers) {
   return out;
 }
 
+bool MayHaveLostBytes(const Round& round, const GrantPlan& plan) {
+  const auto intact = [&](size_t i) { return round.seats[i].answer.clean || round.seats[i].answer.kept_power; };
+  return !plan.set.empty() && std::ranges::none_of(plan.set, intact);
+}
+
 }  // namespace
 
 Granter::Granter(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
@@ -156,6 +161,7 @@ std::vector<ServerId> Granter::LeftOut(const Work& work, const std::vector<recor
 }
 
 Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
+  if (!work->ask.for_snapshot) PICKET_CO_TRY(chunks_.CheckNotHeld(work->ask.writer.inode));
   auto attempt = co_await attempts_.Begin(work->ask.writer, work->ask.reopen);
   if (!attempt) co_return Fail(attempt.error());
   auto record = attempts_.Check(*attempt);
@@ -176,6 +182,11 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   if (plan->step == GrantPlan::Step::kIntegrity) {
     auto stopped = co_await Stop(*attempt, *plan);
     co_return Fail(stopped.error());
+  }
+  // Only the writer knows how much was acknowledged, and it must not be given less.
+  if (work->ask.for_snapshot && !record->sealed() && MayHaveLostBytes(*round, *plan) && !PICKET_MUTANT(suspend_power)) {
+    co_return Fail(Code::kIntegrity,
+                   "chunk " + ToString(work->ask.writer.chunk) + ": all its chunkservers have lost power");
   }
   if (plan->step == GrantPlan::Step::kNotEnough) {
     locations_.attention().Add(work->ask.writer.chunk, true);

@@ -62,6 +62,7 @@ class Granter {
     // Adds the answer's row to the committing batch; may run more than once, the last one holds.
     std::function<void(Batch*, const proto::WriteGrant&)> remember;
     std::function<Status()> may_reopen;  // asked in the turn that opens the chunk, after any wait
+    bool for_snapshot = false;           // all other grants wait while a snapshot of the file is being taken
   };
   // kSuperseded, kWaitingFor (with retry_after_ms), kNotEnoughReplicas, kIntegrity, and the refusals of
   // Attempts::Admit. On success `current`, `members` and the answer are durable and the primary has its lease.

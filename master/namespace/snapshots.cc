@@ -41,8 +41,30 @@ Status Snapshots::Load() {
       return Fail(Code::kCorrupt, "the record of a snapshot does not parse");
     }
   }
+  const auto marks = store_.GetAs<record::SnapshottableMarks>(keys::Counter(keys::kSnapshottable));
+  if (!marks) return Fail(marks.error());
+  marked_.clear();
+  if (*marks) {
+    for (const uint64_t directory : (*marks)->directories()) marked_.emplace(directory);
+  }
   snapshots_ = std::move(snapshots);
+  FindSnapshottable();
   return {};
+}
+
+void Snapshots::FindSnapshottable() {
+  snapshottable_ = marked_;
+  for (const auto& [as_of, snapshot] : snapshots_) {
+    if (snapshot.only().empty()) snapshottable_.emplace(snapshot.directory());
+  }
+}
+
+void Snapshots::SetMarked(Batch* batch, std::set<InodeId> directories) {
+  record::SnapshottableMarks marks;
+  for (const InodeId directory : directories) marks.add_directories(directory.value);
+  batch->Put(keys::Counter(keys::kSnapshottable), marks);
+  marked_ = std::move(directories);
+  FindSnapshottable();
 }
 
 uint64_t Snapshots::Find(InodeId directory, std::string_view name) const {
@@ -56,10 +78,26 @@ void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
   const uint64_t as_of = store_.next_revision();
   batch->Put(keys::Snapshot(as_of), snapshot);
   snapshots_[as_of] = std::move(snapshot);
+  FindSnapshottable();
+}
+
+// The image says that the chunk was added just after the snapshot.
+void Snapshots::HideChunk(Batch* batch, InodeId file, uint64_t index) const {
+  if (PICKET_MUTANT(empty_hidden)) return;
+  record::Row image;
+  image.set_remove(true);
+  batch->Put(keys::Image(keys::FileChunk(file, index), store_.next_revision() + 1), image);
+}
+
+void Snapshots::Rename(Batch* batch, uint64_t as_of, std::string name) {
+  record::Snapshot& snapshot = snapshots_.at(as_of);
+  snapshot.set_name(std::move(name));
+  batch->Put(keys::Snapshot(as_of), snapshot);
 }
 
 void Snapshots::Remove(Batch* batch, uint64_t as_of) {
   snapshots_.erase(as_of);
+  FindSnapshottable();
   batch->Remove(keys::Snapshot(as_of));
   batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
   sweep_due_.NotifyAll();
@@ -249,7 +287,8 @@ std::shared_ptr<void> Snapshots::Hold(const record::Snapshot& wanted) {
 }
 
 Status Snapshots::CheckMayOpen(InodeId file) const {
-  if (held_.empty() || PICKET_MUTANT(snapshot_holds)) return {};
+  const bool none = std::ranges::all_of(held_, [](const auto& hold) { return hold.second.expired(); });
+  if (none || PICKET_MUTANT(snapshot_holds)) return {};
   auto way = WayUp(keys::Inode(file), kNow);
   if (!way) return Fail(way.error());
   const bool held = std::ranges::any_of(

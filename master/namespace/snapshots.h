@@ -9,7 +9,7 @@
 //    file without a name, and is repaired, scrubbed and moved like any other. Exactly one image names it.
 // 4. The bytes of a chunk are not in these tables. Whoever would change those of a sealed one asks CheckOwn first, in
 //    one go with what makes it changeable; chunk_copier.h gives the snapshots a copy.
-// 5. While a snapshot is being taken no chunk is opened in its tree (Hold), so it waits for no new writers.
+// 5. While a snapshot is being taken no writer gets a grant in its tree (Hold), so it waits for no new writers.
 // Runs on the master's executor.
 #pragma once
 
@@ -46,8 +46,10 @@ class Snapshots {
   // The revision; kNow: there is none of that name.
   uint64_t Find(InodeId directory, std::string_view name) const;
 
-  // Of everything as it is. REQUIRES: nothing in the batch changes the tree, and no chunk in it is open.
+  // Of everything as it is. REQUIRES: nothing in the batch changes the tree, and each open chunk in it is hidden.
   void Add(Batch* batch, record::Snapshot snapshot);
+  // The snapshot that this batch adds shows no chunk at that place.
+  void HideChunk(Batch* batch, InodeId file, uint64_t index) const;
   // What only it shows is given back later (snapshot_sweeper.h).
   void Remove(Batch* batch, uint64_t as_of);
   void Rename(Batch* batch, uint64_t as_of, std::string name);

@@ -110,7 +110,6 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   ask.slow = ServerId(request.slow_server());
   ask.reason = request.reason().substr(0, 200);
   ask.deadline = deadline;
-  ask.reopen = request.reopen();
   ask.remember = [this, mutation = request.mutation()](Batch* batch, proto::WriteGrant grant) {
     changes_.Remember(batch, mutation, proto::GRANT, &grant);
   };
@@ -125,10 +124,17 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
       co_return std::move(*standing);
     }
   }
+  const auto session = sessions_.Find(ask.writer.inode);
+  const bool resumes = session && session->HasSuspended(ask.writer.chunk) && !PICKET_MUTANT(suspend_resumes);
+  ask.reopen = request.reopen() || resumes;
   if (ask.reopen && copier_ != nullptr) {
     auto chunk = ChunkToReopen(names_, sessions_, chunks_, ask.writer, request);
     const uint64_t checked_at = store_.revision();
-    if (chunk && *chunk) PICKET_CO_TRY(co_await copier_->MakeWritable(ask.writer.inode, {**chunk}, deadline));
+    Status writable;
+    if (chunk && *chunk) writable = co_await copier_->MakeWritable(ask.writer.inode, {**chunk}, deadline);
+    // A writer that repairs its pipeline takes SAFE_MODE as final.
+    if (resumes && !writable && writable.error().code == Code::kSafeMode) writable.error().code = Code::kWaitingFor;
+    PICKET_CO_TRY(writable);
     // The copy of a shared chunk has taken its place.
     if (store_.revision() != checked_at) chunk = ChunkToReopen(names_, sessions_, chunks_, ask.writer, request);
     if (!chunk) co_return Fail(chunk.error());

@@ -8,10 +8,11 @@
 #include <utility>
 
 #include "common/base/mutation.h"
-#include "common/base/shell_word.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
+#include "master/namespace/snapshot_diff.h"
+#include "master/namespace/snapshottable.h"
 #include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
 
@@ -97,6 +98,14 @@ Status CheckUserShare(const Namespace& names, const std::string& user) {
           .WithNextStep("remove some (picket snapshot ls, picket snapshot rm), or ask a superuser to take it"));
 }
 
+Status CheckNameIsFree(const Snapshots& snapshots, const record::Snapshot& wanted, std::string_view path) {
+  PICKET_TRY(CheckName(wanted.name()));
+  if (snapshots.Find(InodeId(wanted.directory()), wanted.name()) == kNow) return {};
+  return Fail(Error(Code::kAlreadyExists, fmt::format("there is a snapshot {} of {} or of something in its directory",
+                                                      Quoted(wanted.name()), Quoted(path)))
+                  .WithNextStep("choose another name"));
+}
+
 }  // namespace
 
 void SnapshotService::Register(RpcServer* server) {
@@ -104,49 +113,38 @@ void SnapshotService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::SnapshotResponse>> SnapshotService::Run(proto::SnapshotRequest request, Mono deadline) {
-  if (request.action() == proto::SnapshotRequest::CREATE) co_return co_await Create(std::move(request), deadline);
-  if (request.action() == proto::SnapshotRequest::REMOVE) {
-    auto removed = co_await changes_.Run<proto::SnapshotRequest, proto::SnapshotResponse>(
-        std::move(request), proto::SNAPSHOT, [this](const auto& r, Batch* batch) { return Remove(r, batch); });
-    co_return removed;
+  using Request = proto::SnapshotRequest;
+  const Request::Action action = request.action();
+  Result<proto::SnapshotResponse> response;
+  if (action == Request::CREATE) {
+    response = co_await Create(std::move(request), deadline);
+  } else if (action == Request::REMOVE || action == Request::RENAME || action == Request::ALLOW ||
+             action == Request::DISALLOW) {
+    response = co_await changes_.Run<Request, proto::SnapshotResponse>(
+        std::move(request), proto::SNAPSHOT, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+  } else {
+    response = Read(request);
+    if (response) response->set_revision(store_.revision());
+    PICKET_CO_TRY(co_await store_.ReadBarrier());
   }
-  auto listed = List(request);
-  if (listed) listed->set_revision(store_.revision());
-  PICKET_CO_TRY(co_await store_.ReadBarrier());
-  co_return listed;
-}
-
-proto::SnapshotInfo SnapshotService::Describe(const Path& directory, const record::Snapshot& snapshot) {
-  Path content = directory.Child(kSnapshotsName).Child(snapshot.name());
-  if (!snapshot.only().empty()) content = content.Child(snapshot.only());
-  proto::SnapshotInfo info;
-  info.set_path((snapshot.only().empty() ? directory : directory.Child(snapshot.only())).ToString());
-  info.set_name(snapshot.name());
-  info.set_content(content.ToString());
-  info.set_made_at_ns(snapshot.made_at_ns());
-  return info;
+  if (response) response->set_action(action);
+  co_return response;
 }
 
 // ---- taking one ------------------------------------------------------------------------------------
 
 Result<record::Snapshot> SnapshotService::Wanted(const proto::SnapshotRequest& request) const {
-  auto path = Path::Parse(request.path());
-  if (!path) return Fail(path.error());
-  PICKET_TRY(CheckOutsideTrash(*path));
-  auto subject = SubjectAt(CheckAccess(names_, request));
+  const auto at = CheckAccess(names_, request);
+  if (at) PICKET_TRY(CheckOutsideTrash(at->path));
+  auto subject = SubjectAt(at);
   if (!subject) return Fail(subject.error());
   record::Snapshot wanted;
   wanted.set_made_at_ns(env_.WallNanos());
   wanted.set_name(request.name().empty() ? NameFrom(wanted.made_at_ns()) : request.name());
-  PICKET_TRY(CheckName(wanted.name()));
   wanted.set_directory(subject->directory.id.value);
   wanted.set_only(subject->only);
   const Snapshots& snapshots = names_.snapshots();
-  if (snapshots.Find(subject->directory.id, wanted.name()) != kNow) {
-    return Fail(Error(Code::kAlreadyExists, fmt::format("there is a snapshot {} of {} or of something in its directory",
-                                                        Quoted(wanted.name()), path->Quoted()))
-                    .WithNextStep("choose another name, or none"));
-  }
+  PICKET_TRY(CheckNameIsFree(snapshots, wanted, request.path()));
   if (snapshots.all().size() >= Snapshots::kMaxSnapshots) {
     return Fail(Error(Code::kInvalidArgument,
                       fmt::format("there are {} snapshots already, the limit", Snapshots::kMaxSnapshots))
@@ -158,102 +156,126 @@ Result<record::Snapshot> SnapshotService::Wanted(const proto::SnapshotRequest& r
   return wanted;
 }
 
-Result<std::vector<InodeId>> SnapshotService::Busy(const Path& top) const {
-  // Those in recovery first, alone: one that cannot be closed would have the writers of all others fenced for nothing.
-  std::vector<InodeId> recovering, open;
-  InodeId after;
-  for (;;) {
-    const std::vector<SessionTable::Session> page = sessions_.List(after, kSessionsPage);
-    for (const SessionTable::Session& session : page) {
-      std::vector<InodeId>& files = session.recovering ? recovering : open;
-      if ((session.open_chunks.empty() && !session.recovering) || files.size() == kRecoveredAtOnce) continue;
-      auto path = names_.PathOf(session.inode);
-      if (!path) return Fail(path.error());
-      if (*path && (*path)->IsWithin(top)) files.push_back(session.inode);
-    }
-    if (page.size() < kSessionsPage) return recovering.empty() ? open : recovering;
-    after = page.back().inode;
-  }
+bool SnapshotService::MustRecover(const SessionTable::Session& session) const {
+  if (session.recovering) return true;
+  return !session.open_chunks.empty() && (suspender_ == nullptr || sessions_.PastSoftLimit(session));
 }
 
-Task<Status> SnapshotService::Close(std::vector<InodeId> files, std::string name, proto::Caller caller, Mono until) {
-  std::vector<Task<Result<Entry>>> recoveries;
-  for (InodeId file : files) {
-    Recoverer::Ask ask;
-    ask.inode = file;
-    ask.reason = "snapshot " + Quoted(name) + " is taken";
-    ask.deadline = until;
-    recoveries.push_back(recover_(std::move(ask)));
-  }
-  const auto closed = co_await WhenAll(&env_, std::move(recoveries));
-  for (size_t i = 0; i < closed.size(); ++i) {
-    const Result<Entry>& file = closed[i];
-    if (file || file.error().code == Code::kNotFound) continue;
-    Error error = file.error();
-    if (const auto path = names_.PathOf(files[i]); path && *path && !IsVisible(names_, caller, **path)) {
-      error.message = "it is in a directory that you may not list";
-      error.next_step = "try again, or ask a superuser to look at it with 'picket lease ls'";
+Result<SnapshotService::Writers> SnapshotService::WritersIn(const record::Snapshot& wanted) const {
+  Writers writers;
+  const auto directory = names_.PathOf(InodeId(wanted.directory()));
+  if (!directory) return Fail(directory.error());
+  if (!*directory || PICKET_MUTANT(snapshot_revokes)) return writers;
+  const Path top = wanted.only().empty() ? **directory : (*directory)->Child(wanted.only());
+  for (auto page = sessions_.List(InodeId(), kSessionsPage); !page.empty();
+       page = sessions_.List(page.back().inode, kSessionsPage)) {
+    for (const SessionTable::Session& session : page) {
+      if (session.open_chunks.empty() && !session.recovering) continue;
+      const auto path = names_.PathOf(session.inode);
+      if (!path) return Fail(path.error());
+      if (!*path || !(*path)->IsWithin(top)) continue;
+      if (MustRecover(session)) {
+        writers.to_recover.push_back(session.inode);
+      } else if (const auto index = suspender_->IndexIfEmpty(session.open_chunks.front())) {
+        writers.empty_chunks.emplace_back(session.inode, *index);  // a new chunk is open alone
+      } else {
+        writers.to_suspend.push_back(session.inode);
+      }
     }
-    error.message = "no snapshot is taken as long as a file is not closed: " + error.message;
-    co_return Fail(std::move(error));
   }
-  co_return Status();
+  return writers;
+}
+
+Task<> SnapshotService::Settle(InodeId file, std::string name, proto::Caller caller, Mono until, Status* all) {
+  const auto session = sessions_.Find(file);
+  if (!*all || !session || (session->open_chunks.empty() && !session->recovering)) co_return;
+  Recoverer::Ask ask;
+  ask.inode = file;
+  ask.reason = "snapshot " + Quoted(name) + " is taken";
+  ask.deadline = until;
+  Error error;
+  bool recovers = MustRecover(*session);
+  if (!recovers) {
+    const Status suspended = co_await suspender_->Suspend(file, until);
+    const auto now = sessions_.Find(file);
+    if (suspended || !now || now->generation != session->generation) co_return;
+    error = suspended.error();
+    recovers = ChunkSuspender::NeedsRecovery(error);
+    ask.reason += " (" + error.message + ")";
+  }
+  if (recovers) {
+    const auto closed = co_await recover_(std::move(ask));
+    if (closed || closed.error().code == Code::kNotFound) co_return;
+    error = closed.error();
+  }
+  const std::optional<Path> path = names_.PathOf(file).value_or(std::nullopt);
+  if (!recovers) {
+    // Clients do not retry this code, which would hold up the writers again and again.
+    error = Error(Code::kNotEnoughReplicas, (path ? path->Quoted() + ": " : "") + error.message)
+                .WithNextStep("its writer goes on; see which servers are missing (picket admin report), then try again");
+  }
+  if (path && !IsVisible(names_, caller, *path)) {
+    error.message = "it is in a directory that you may not list";
+    error.next_step = "try again, or ask a superuser to look at it with 'picket lease ls'";
+  }
+  error.message.insert(0, recovers ? "no snapshot is taken as long as a file is not closed: "
+                                   : "no snapshot was taken, because an open file could not be sealed in time: ");
+  if (*all) *all = Fail(std::move(error));
+}
+
+Result<proto::SnapshotResponse> SnapshotService::Add(record::Snapshot wanted, const Writers& writers, Batch* batch) {
+  proto::SnapshotResponse response;
+  auto directory = names_.PathOf(InodeId(wanted.directory()));
+  if (directory && *directory) *response.add_snapshots() = DescribeSnapshot(**directory, wanted);
+  PICKET_TRY(NoteSnapshotEvent(names_, batch, EventKind::kCreate, wanted));
+  for (const auto& [file, index] : writers.empty_chunks) names_.snapshots().HideChunk(batch, file, index);
+  names_.snapshots().Add(batch, std::move(wanted));
+  return response;
 }
 
 Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotRequest request, Mono deadline) {
-  const Mono last = deadline - OpenService::kAnswerMargin;
+  const Mono begun = env_.Now();
+  Mono until = deadline - OpenService::kAnswerMargin;
   std::shared_ptr<void> hold;
-  Mono until = last;  // of this round
   for (;;) {
     auto admitted = co_await changes_.Admit<proto::SnapshotResponse>(request.mutation(), proto::SNAPSHOT);
     if (!admitted) co_return Fail(admitted.error());
     if (admitted->answer) co_return std::move(*admitted->answer);
-    // From here to Stage without a co_await: nothing is open in what is taken.
+    // From here to Stage without a co_await: nothing can change in what is taken.
     auto wanted = Wanted(request);
-    Result<std::vector<InodeId>> busy = std::vector<InodeId>();
-    const auto path = Path::Parse(request.path());
-    if (wanted && !PICKET_MUTANT(snapshot_revokes)) busy = Busy(*path);
-    if (!wanted || !busy) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), wanted ? busy.error() : wanted.error());
-      co_return Fail(std::move(refusal));
-    }
-    if (busy->empty()) {
+    const Result<Writers> writers = wanted ? WritersIn(*wanted) : Fail(wanted.error());
+    if (!writers) co_return Fail(co_await changes_.Refuse(request.mutation(), writers.error()));
+    // Recoveries first: one that cannot finish would hold up all other writers for nothing.
+    const bool suspends = writers->to_recover.empty();
+    const std::vector<InodeId>& files = suspends ? writers->to_suspend : writers->to_recover;
+    if (files.empty()) {
       Batch batch;
-      proto::SnapshotResponse response;
-      auto directory = names_.PathOf(InodeId(wanted->directory()));
-      if (directory && *directory) *response.add_snapshots() = Describe(**directory, *wanted);
-      if (const Status noted = NoteSnapshotEvent(names_, &batch, EventKind::kCreate, *wanted); !noted) {
-        auto refusal = co_await changes_.Refuse(request.mutation(), noted.error());
-        co_return Fail(std::move(refusal));
+      auto added = Add(std::move(*wanted), *writers, &batch);
+      if (!added) co_return Fail(co_await changes_.Refuse(request.mutation(), added.error()));
+      co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::SNAPSHOT, std::move(*added));
+    }
+    if (suspends && !hold) {
+      if (until - env_.Now() < std::min<Nanos>(kHeldAtMost, (until - begun) / 2)) {
+        co_return Fail(Error(Code::kWaitingFor, "lease recoveries have used up the time for taking the snapshot")
+                           .WithNextStep("try again"));
       }
-      names_.snapshots().Add(&batch, std::move(*wanted));
-      auto answer =
-          co_await changes_.Commit(std::move(batch), request.mutation(), proto::SNAPSHOT, std::move(response));
-      co_return answer;
-    }
-    const bool only_recovering = sessions_.Find(busy->front())->recovering;
-    auto closed = co_await Close(std::move(*busy), wanted->name(), request.caller(), until);
-    if (!closed && (closed.error().code != Code::kWaitingFor || env_.Now() >= last)) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), closed.error());
-      co_return Fail(std::move(refusal));
-    }
-    if (hold && env_.Now() >= until) {
-      hold.reset();
-      until = last;
-    } else if (!hold && !only_recovering) {
       hold = names_.snapshots().Hold(*wanted);
-      until = std::min(last, env_.Now() + kHeldAtMost);
+      until = std::min(until, env_.Now() + kHeldAtMost);
     }
+    Status all;
+    const auto settle = [&](size_t i) { return Settle(files[i], wanted->name(), request.caller(), until, &all); };
+    co_await InLanes(&env_, kSettledAtOnce, files.size(), settle);
+    if (!all) co_return Fail(co_await changes_.Refuse(request.mutation(), all.error()));
   }
 }
 
 // ---- the others ------------------------------------------------------------------------------------
 
-Result<proto::SnapshotResponse> SnapshotService::Remove(const proto::SnapshotRequest& request, Batch* batch) {
-  auto path = Path::Parse(request.path());
-  if (!path) return Fail(path.error());
-  Snapshots& snapshots = names_.snapshots();
-  const auto reached = names_.Resolve(&request.caller(), kRootInode, *path, Purpose::kLive);
+Result<uint64_t> SnapshotService::FindOwned(const proto::SnapshotRequest& request) const {
+  const auto reached = names_.Resolve(&request.caller(), request.path(), Purpose::kLive);
+  const Result<Path> path = reached ? Result<Path>(reached->path) : Path::Parse(request.path());
+  if (!path) return Fail(reached.error());
+  const Snapshots& snapshots = names_.snapshots();
   // The creator of a snapshot whose file is gone may remove it without access to its directory.
   const auto at = reached ? reached : names_.Resolve(nullptr, kRootInode, *path, Purpose::kLive);
   const auto subject = SubjectAt(at);
@@ -275,14 +297,40 @@ Result<proto::SnapshotResponse> SnapshotService::Remove(const proto::SnapshotReq
     const std::optional<Entry>& judged = there || PICKET_MUTANT(access_snapshot) ? at->target : at->directory;
     if (judged) PICKET_TRY(CheckSnapshotOwner(names_, request.caller(), *judged));
   }
-  if (as_of == kNow) {
-    return Fail(
-        Error(Code::kNotFound, fmt::format("there is no snapshot {} of {}", Quoted(request.name()), path->Quoted()))
-            .WithNextStep(fmt::format("see which there are: picket snapshot ls {}", ShellWord(path->ToString()))));
+  if (as_of == kNow) return Fail(NoSuchSnapshot(*path, request.name()));
+  return as_of;
+}
+
+Result<proto::SnapshotResponse> SnapshotService::Change(const proto::SnapshotRequest& request, Batch* batch) {
+  const bool renames = request.action() == proto::SnapshotRequest::RENAME;
+  if (!renames && request.action() != proto::SnapshotRequest::REMOVE) return MarkSnapshottable(names_, request, batch);
+  const auto as_of = FindOwned(request);
+  if (!as_of) return Fail(as_of.error());
+  if (renames && request.to() == request.name()) return proto::SnapshotResponse();
+  Snapshots& snapshots = names_.snapshots();
+  record::Snapshot snapshot = snapshots.all().at(*as_of);
+  PICKET_TRY(NoteSnapshotEvent(names_, batch, EventKind::kDelete, snapshot));
+  if (renames) {
+    snapshot.set_name(request.to());
+    PICKET_TRY(CheckNameIsFree(snapshots, snapshot, request.path()));
+    PICKET_TRY(NoteSnapshotEvent(names_, batch, EventKind::kCreate, snapshot));
+    snapshots.Rename(batch, *as_of, request.to());
+  } else {
+    snapshots.Remove(batch, *as_of);
   }
-  PICKET_TRY(NoteSnapshotEvent(names_, batch, EventKind::kDelete, snapshots.all().at(as_of)));
-  snapshots.Remove(batch, as_of);
   return proto::SnapshotResponse();
+}
+
+Result<proto::SnapshotResponse> SnapshotService::Read(const proto::SnapshotRequest& request) const {
+  switch (request.action()) {
+    case proto::SnapshotRequest::LIST: return List(request);
+    case proto::SnapshotRequest::DIFF: return DiffSnapshots(store_, names_, request);
+    case proto::SnapshotRequest::LIST_OWN: return ListOwnSnapshots(names_, request);
+    case proto::SnapshotRequest::LIST_DIRECTORIES: return ListSnapshottable(names_, request);
+    default:
+      return Fail(Error(Code::kUnsupported, "this master does not know that action on snapshots")
+                      .WithNextStep("upgrade the master"));
+  }
 }
 
 Result<proto::SnapshotResponse> SnapshotService::List(const proto::SnapshotRequest& request) const {
@@ -295,7 +343,7 @@ Result<proto::SnapshotResponse> SnapshotService::List(const proto::SnapshotReque
     if (!*directory) continue;
     const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
     if (!subject.IsWithin(at->path) || !IsVisible(names_, request.caller(), subject, at->path)) continue;
-    found.emplace(subject.ToString(), Describe(**directory, snapshot));
+    found.emplace(subject.ToString(), DescribeSnapshot(**directory, snapshot));
   }
   if (found.empty()) PICKET_TRY(at->CheckExists());
   proto::SnapshotResponse response;

@@ -1,15 +1,12 @@
-// SNAPSHOT: takes snapshots of a directory or a file, lists and removes them (snapshot.proto).
+// SNAPSHOT: takes, lists, compares, renames and removes snapshots of a directory or a file (snapshot.proto).
 //
-//   every file below the path with an open chunk, or in recovery: its lease is revoked, it is closed (GFS §3.4)
-//     → hold: no chunk is opened there, while those that were opened meanwhile are closed
-//     → one batch: the snapshot and the answer, judged in one go with that nothing is open
+//   files in recovery, and open chunks of sessions past their soft limit: recovered, while other writers go on
+//     → hold: writers in the tree get no grant, while their open chunks are suspended (chunk_suspender.h)
+//     → one batch: the snapshot and the answer, judged in one go with that no chunk in the tree can change
 //
-// 1. A writer that had a chunk open is fenced before the snapshot is there: nothing that it sends later is in it, and
-//    everything it was told to be written is. Sessions without an open chunk go on.
-// 2. What overwrites a file, and has no name yet, is not in the tree and goes on too.
-// 3. A crash before the batch leaves closed files and no snapshot.
-// 4. A file that cannot be closed, because servers are away, stops the snapshot and no other writer: the hold is for
-//    what is closed soon, and ends by itself.
+// 1. Everything that was acknowledged to a writer before that batch is in the snapshot, and nothing that it sends later.
+// 2. What overwrites a file, and has no name yet, is not in the tree.
+// 3. The hold lasts at most kHeldAtMost. After that, or a crash, there is no snapshot and the writers go on.
 // Runs on the master's executor.
 #pragma once
 
@@ -22,6 +19,7 @@
 #include "master/namespace/namespace.h"
 #include "master/recovery/recovery.h"
 #include "master/txn/change.h"
+#include "master/write/chunk_suspender.h"
 #include "proto/snapshot.pb.h"
 
 namespace picket {
@@ -29,29 +27,47 @@ namespace picket {
 class SnapshotService {
  public:
   using Recover = std::function<Task<Result<Entry>>(Recoverer::Ask)>;
+  // Without a suspender, every file with an open chunk is recovered.
   SnapshotService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
-                  Recover recover)
-      : env_(env), store_(store), changes_(changes), names_(names), sessions_(sessions), recover_(std::move(recover)) {}
+                  Recover recover, ChunkSuspender* suspender = nullptr)
+      : env_(env),
+        store_(store),
+        changes_(changes),
+        names_(names),
+        sessions_(sessions),
+        recover_(std::move(recover)),
+        suspender_(suspender) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
 
   // kWaitingFor at the deadline: a file below it cannot be closed yet; the same request waits on.
+  // kNotEnoughReplicas: an open chunk was not sealed within kHeldAtMost.
   Task<Result<proto::SnapshotResponse>> Run(proto::SnapshotRequest request, Mono deadline);
 
-  static constexpr size_t kRecoveredAtOnce = 64;
-  static constexpr Nanos kHeldAtMost = 3s;  // then writers go on, and all is closed once more without a hold
+  static constexpr size_t kSettledAtOnce = 64;  // files
+  static constexpr Nanos kHeldAtMost = 10s;
 
  private:
+  // The files in a tree whose content may change without the master.
+  struct Writers {
+    std::vector<InodeId> to_recover;
+    std::vector<InodeId> to_suspend;
+    std::vector<std::pair<InodeId, uint64_t>> empty_chunks;  // by index; these need nothing more
+  };
   Task<Result<proto::SnapshotResponse>> Create(proto::SnapshotRequest request, Mono deadline);
   // What is to be taken, checked.
   Result<record::Snapshot> Wanted(const proto::SnapshotRequest& request) const;
-  // Files in the tree whose content may change without the master, at most kRecoveredAtOnce.
-  Result<std::vector<InodeId>> Busy(const Path& top) const;
-  Task<Status> Close(std::vector<InodeId> files, std::string name, proto::Caller caller, Mono until);
-  Result<proto::SnapshotResponse> Remove(const proto::SnapshotRequest& request, Batch* batch);
+  bool MustRecover(const SessionTable::Session& session) const;
+  Result<Writers> WritersIn(const record::Snapshot& wanted) const;
+  // Recovers or suspends the file, unless `*all` is an error already. Stores its failure there.
+  Task<> Settle(InodeId file, std::string name, proto::Caller caller, Mono until, Status* all);
+  Result<proto::SnapshotResponse> Add(record::Snapshot wanted, const Writers& writers, Batch* batch);
+  // The revision of the snapshot that the request names, if its caller may remove or rename it.
+  Result<uint64_t> FindOwned(const proto::SnapshotRequest& request) const;
+  Result<proto::SnapshotResponse> Change(const proto::SnapshotRequest& request, Batch* batch);
+  Result<proto::SnapshotResponse> Read(const proto::SnapshotRequest& request) const;
   Result<proto::SnapshotResponse> List(const proto::SnapshotRequest& request) const;
-  static proto::SnapshotInfo Describe(const Path& directory, const record::Snapshot& snapshot);
 
   Env& env_;
   MetaStore& store_;
@@ -59,6 +75,7 @@ class SnapshotService {
   Namespace& names_;
   SessionTable& sessions_;
   const Recover recover_;
+  ChunkSuspender* const suspender_;
 };
 
 }  // namespace picket

@@ -168,6 +168,27 @@ Task<Result<proto::CommitSealResponse>> CommitSeal::Run(proto::CommitSealRequest
   co_return answer;
 }
 
+Task<Status> CommitSeal::Suspend(MetaStore& store, proto::CommitSealRequest request) {
+  auto before = Check(request);
+  if (!before) co_return Fail(before.error());
+  if (before->sealed) co_return Status();
+  auto file = names_.Get(InodeId(request.inode()));
+  if (!file) co_return Fail(file.error());
+  Batch batch;
+  Seal(&batch, request, before->record, &file->inode);
+  names_.PutInode(&batch, &*file);
+  // Record appenders leave a full chunk once it is sealed. One that reopened it would block the others.
+  if (sessions_.Find(file->id)->shared() && request.length() == before->record.chunk_size()) {
+    sessions_.RemoveOpenChunk(&batch, file->id, ChunkId(request.chunk()));
+  } else {
+    sessions_.Suspend(&batch, file->id, ChunkId(request.chunk()));
+  }
+  PICKET_CO_TRY(co_await store.Commit(std::move(batch)));
+  Committed(request, std::move(before->record), false);
+  env_.Reached("chunk_suspended");
+  co_return Status();
+}
+
 void CommitSeal::Committed(const proto::CommitSealRequest& request, record::Chunk before, bool put) {
   const ChunkId chunk(request.chunk());
   if (put) {

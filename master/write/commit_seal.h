@@ -47,6 +47,8 @@ class CommitSeal {
   // (not the members, sealed with other content, a close while others hold the file), kIntegrity (below an earlier
   // seal), kInvalidArgument (length), kQuotaExceeded (of a reserved chunk).
   Task<Result<proto::CommitSealResponse>> Run(proto::CommitSealRequest request);
+  // The same for a seal by the master: the chunk becomes suspended (chunk_suspender.h). Durable on return.
+  Task<Status> Suspend(MetaStore& store, proto::CommitSealRequest request);
 
   // ---- its steps, for a chunk that gets its file with them (whole_files.h)
   // Of a chunk that was put whole: every member has it, and may still be one.

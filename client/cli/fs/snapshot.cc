@@ -1,4 +1,6 @@
-// Files and trees as they were: take a snapshot, list them, remove one. They are read by their paths below ".snapshot".
+// Takes, lists, compares, renames and removes snapshots. They are read by their paths below ".snapshot".
+#include <array>
+
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -55,12 +57,38 @@ int Create(Context& context, Client& client, const std::string& path, const std:
   return context.Finish();
 }
 
-int Remove(Context& context, Client& client, const std::string& path, const std::string& name) {
-  if (auto removed = client.RemoveSnapshot(path, name); removed) {
+int Changed(Context& context, const std::string& path, const client::Result<>& outcome) {
+  if (outcome) {
     context.Succeed();
   } else {
-    context.Fail(path, removed.error());
+    context.Fail(path, outcome.error());
   }
+  return context.Finish();
+}
+
+int Diff(Context& context, Client& client, const std::string& path, const std::string& from, const std::string& to) {
+  static constexpr std::array kKinds = {"modified", "created", "deleted", "renamed"};
+  static constexpr std::string_view kLabels = "M+-R";
+  const auto shown = [&](const std::string& name) { return context.out.Name(name.empty() ? "." : "./" + name); };
+  Json changes = Json::array();
+  std::string cursor;
+  do {
+    const auto page = client.SnapshotDiff(path, from == "." ? "" : from, to == "." ? "" : to, cursor);
+    if (!page) return Changed(context, path, std::unexpected(page.error()));
+    for (const client::SnapshotChange& change : page->changes) {
+      const auto kind = static_cast<size_t>(change.kind);
+      if (context.options.json) {
+        changes.push_back({{"change", kKinds.at(kind)}, {"path", change.path}, {"directory", change.directory}});
+        if (!change.target.empty()) changes.back()["target"] = change.target;
+      } else {
+        context.out.Print("{}\t{}{}\n", kLabels.at(kind), shown(change.path),
+                          change.target.empty() ? "" : " -> " + shown(change.target));
+      }
+    }
+    cursor = page->cursor;
+  } while (!cursor.empty());
+  context.Succeed();
+  if (context.options.json) context.out.PrintJson({{"changes", std::move(changes)}});
   return context.Finish();
 }
 
@@ -69,19 +97,27 @@ int Remove(Context& context, Client& client, const std::string& path, const std:
 int RunSnapshot(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> words;
   Arguments arguments(context);
-  arguments.Words(words, 3);
+  arguments.Words(words, 4);
   arguments.Kinds([](size_t index, const auto&) { return index == 1 ? WordKind::kRemotePath : WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
   if (verb != "ls" && words.size() < 2) return context.UsageError(verb + ": a path is missing");
   if (verb == "ls" && words.size() > 2) return context.UsageError("ls: one path at a time");
-  if (verb == "rm" && words.size() < 3) return context.UsageError("rm: the name of the snapshot is missing");
+  const bool two_names = verb == "diff" || verb == "rename";
+  if (!two_names && words.size() > 3) return context.UsageError(verb + ": one name at a time");
+  if ((verb == "rm" || two_names) && words.size() < 3) {
+    return context.UsageError(verb + ": the name of the snapshot is missing");
+  }
+  if (verb == "rename" && words.size() < 4) return context.UsageError("rename: the new name is missing");
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(words.size() > 1 ? words[1] : "/", client->user());
   const std::string name = words.size() > 2 ? words[2] : "";
   if (verb == "ls") return List(context, *client, path);
-  return verb == "create" ? Create(context, *client, path, name) : Remove(context, *client, path, name);
+  if (verb == "create") return Create(context, *client, path, name);
+  if (verb == "diff") return Diff(context, *client, path, name, words.size() > 3 ? words[3] : "");
+  return Changed(context, path,
+                 verb == "rm" ? client->RemoveSnapshot(path, name) : client->RenameSnapshot(path, name, words[3]));
 }
 
 }  // namespace picket::cli

@@ -39,10 +39,9 @@ constexpr Equivalent kRefusedOptions[] = {
 
 constexpr Equivalent kRefusedCommands[] = {
     {"moveToLocal", "hdfs does not implement it either; use picket get, then picket rm"},
-    {"renameSnapshot", "a snapshot keeps its name; picket createSnapshot takes a new one under another name"},
     {"lsSnapshot", "use picket snapshot ls"},
     {"lsSnapshottableDir", "every directory can have snapshots; picket snapshot ls lists them"},
-    {"snapshotDiff", "compare the output of picket ls -R for the two paths below .snapshot"},
+    {"snapshotDiff", "use picket snapshot diff"},
     {"balancer", "use picket balance"},
     {"distcp", "use picket cp within a cluster, and Hadoop's distcp with a gateway between clusters"},
     {"getconf", "use picket gateway config or picket attr show"},

@@ -26,7 +26,6 @@ using Words = std::vector<std::string>;  // the command without its dash, then i
 constexpr std::chrono::milliseconds kSafeModePollPeriod{500};
 
 constexpr std::pair<const char*, const char*> kRefusedAdminOptions[] = {
-    {"-disallowSnapshot", "the owner of a directory can always take snapshots; picket snapshot ls lists them"},
     {"-enteringmaintenance", "use -inmaintenance; picket server show tells whether a server may be stopped"},
     {"-evictWriters", "use picket lease recover or picket server decommission"},
     {"-fetchImage", "use picket admin backup DIRECTORY"},
@@ -118,19 +117,21 @@ int ChangeQuotas(Context& context, const Words& words) {
   return context.Finish();
 }
 
-// Every directory allows snapshots already.
 int AllowSnapshot(Context& context, const Words& words) {
-  if (words.size() != 2) return context.UsageError("-allowSnapshot takes one directory");
+  if (words.size() != 2) return context.UsageError(fmt::format("-{} takes one directory", words[0]));
+  const bool allow = words[0] == "allowSnapshot";
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   if (const auto status = client->Stat(ResolvePath(words[1], client->user())); !status) {
     context.Fail(words[1], status.error());
   } else if (status->type != client::FileType::kDirectory) {
     context.Fail(words[1], kExitFailure, "NOT_DIRECTORY: it is a file");
+  } else if (const auto marked = client->MarkSnapshottable(status->path, allow); !marked) {
+    context.Fail(words[1], marked.error());
   } else if (context.options.json) {
     context.out.PrintJson(FactsOf(*status));
   } else {
-    context.out.Print("Allowing snapshot on {} succeeded\n", context.out.Name(words[1]));
+    context.out.Print("{} snapshot on {} succeeded\n", allow ? "Allowing" : "Disallowing", context.out.Name(words[1]));
   }
   return context.Finish();
 }
@@ -160,7 +161,7 @@ int RunDfsAdmin(Context& context, const std::vector<std::string>& args) {
     return ReportAsHdfs(context, groups);
   }
   if (verb == "safemode") return SafeModeAsHdfs(context, words);
-  return verb == "allowSnapshot" ? AllowSnapshot(context, words) : ChangeQuotas(context, words);
+  return verb.ends_with("allowSnapshot") ? AllowSnapshot(context, words) : ChangeQuotas(context, words);
 }
 
 }  // namespace picket::cli

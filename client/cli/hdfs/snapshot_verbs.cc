@@ -1,4 +1,4 @@
-// createSnapshot and deleteSnapshot, with the arguments and the output of hdfs.
+// createSnapshot, deleteSnapshot and renameSnapshot, with the arguments and the output of hdfs.
 #include "client/cli/output/facts.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -7,10 +7,18 @@
 namespace picket::cli {
 namespace {
 
-int ChangeSnapshot(Context& context, const std::vector<std::string>& args, bool create) {
+enum class SnapshotVerb { kCreate, kDelete, kRename };
+
+int ChangeSnapshot(Context& context, const std::vector<std::string>& args, SnapshotVerb verb) {
+  const bool create = verb == SnapshotVerb::kCreate;
+  const bool rename = verb == SnapshotVerb::kRename;
+  const int most = rename ? 3 : 2;
   std::vector<std::string> words;
   Arguments arguments(context);
-  arguments.Positionals("words", words, create ? 1 : 2, 2, "A directory, then the name of the snapshot")
+  arguments
+      .Positionals("words", words, create ? 1 : most, most,
+                   rename ? "A directory, then the old and the new name of the snapshot"
+                          : "A directory, then the name of the snapshot")
       .Kinds([](size_t index, const auto&) { return index == 0 ? WordKind::kRemotePath : WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
@@ -24,6 +32,13 @@ int ChangeSnapshot(Context& context, const std::vector<std::string>& args, bool 
     context.Fail(path, status.error());
   } else if (status->type != client::FileType::kDirectory) {
     context.Fail(path, kExitFailure, "NOT_DIRECTORY: it is a file; picket snapshot handles snapshots of files");
+  } else if (rename) {
+    if (const auto renamed = client->RenameSnapshot(path, name, words[2]); !renamed) {
+      context.Fail(path, renamed.error());
+    } else if (!context.options.json) {
+      context.out.Print("Renamed snapshot {} to {} under {}\n", context.out.Name(name), context.out.Name(words[2]),
+                        context.out.Name(path));
+    }
   } else if (!create) {
     if (const auto removed = client->RemoveSnapshot(path, name); !removed) {
       context.Fail(path, removed.error());
@@ -43,11 +58,15 @@ int ChangeSnapshot(Context& context, const std::vector<std::string>& args, bool 
 }  // namespace
 
 int RunCreateSnapshot(Context& context, const std::vector<std::string>& args) {
-  return ChangeSnapshot(context, args, true);
+  return ChangeSnapshot(context, args, SnapshotVerb::kCreate);
 }
 
 int RunDeleteSnapshot(Context& context, const std::vector<std::string>& args) {
-  return ChangeSnapshot(context, args, false);
+  return ChangeSnapshot(context, args, SnapshotVerb::kDelete);
+}
+
+int RunRenameSnapshot(Context& context, const std::vector<std::string>& args) {
+  return ChangeSnapshot(context, args, SnapshotVerb::kRename);
 }
 
 }  // namespace picket::cli

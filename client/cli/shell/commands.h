@@ -40,6 +40,7 @@ int RunConsole(Context& context, const std::vector<std::string>& args);
 int RunCount(Context& context, const std::vector<std::string>& args);
 int RunCp(Context& context, const std::vector<std::string>& args);
 int RunCreateSnapshot(Context& context, const std::vector<std::string>& args);
+int RunRenameSnapshot(Context& context, const std::vector<std::string>& args);
 int RunDeleteSnapshot(Context& context, const std::vector<std::string>& args);
 int RunDemo(Context& context, const std::vector<std::string>& args);
 int RunDev(Context& context, const std::vector<std::string>& args);

@@ -456,7 +456,7 @@ class Client {
   // Returns the cluster's setting, after changing it if a value is given (superusers only).
   virtual Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> = {}) { return std::unexpected(internal::NoAcls()); }
 
-  // These three answer kUnsupported if the master is older than release 0.3.0.
+  // These three answer kUnsupported if the master is older than release 0.3.0, except that a new mark is ignored.
   virtual Result<> RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name);
   // Whether Hadoop's tools see the directory as snapshottable while it has no snapshots. TakeSnapshot does not need it.
   virtual Result<> MarkSnapshottable(std::string_view path, bool marked);

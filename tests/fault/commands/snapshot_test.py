@@ -56,6 +56,26 @@ class Snapshots(ClusterTest):
         eventually(lambda: cluster.ok("explain", chunk, "--json").json["state"] == "garbage", "the chunk is given back")
         cluster.ok("rm", "-r", "/d")
 
+    def test_diff_and_rename(self):
+        cluster = self.cluster
+        cluster.ok("mkdir", "/diff")
+        for name in ("a", "b", "c"):
+            cluster.ok("put", "-", f"/diff/{name}", stdin=b"one")
+        cluster.ok("snapshot", "create", "/diff", "first")
+        cluster.ok("write", "--offset", "0", "-", "/diff/a", stdin=b"two")
+        cluster.ok("mv", "/diff/b", "/diff/e")
+        cluster.ok("rm", "/diff/c")
+        cluster.ok("mkdir", "/diff/d")
+        cluster.ok("snapshot", "rename", "/diff", "first", "second")
+        cluster.ok("dfs", "-renameSnapshot", "/diff", "second", "old")
+        self.assertEqual(cluster.ok("snapshot", "diff", "/diff", "old").out.splitlines(),
+                         ["M\t./a", "M\t.", "R\t./b -> ./e", "-\t./c", "+\t./d"])
+        self.assertIn({"change": "renamed", "path": "e", "target": "b", "directory": False},
+                      cluster.ok("snapshot", "diff", "--json", "/diff", ".", "old").json["changes"])
+        self.assertEqual(cluster.run("snapshot", "diff", "/diff", "first").code, EXIT_NOT_FOUND)
+        self.assertEqual(cluster.run("snapshot", "rename", "/diff", "old").code, EXIT_USAGE)
+        self.assertEqual(cluster.run("dfsadmin", "-disallowSnapshot", "/diff").code, EXIT_CONFLICT)
+
     def test_one_file_and_mistakes(self):
         cluster = self.cluster
         cluster.ok("put", "-", "/f", stdin=b"one")

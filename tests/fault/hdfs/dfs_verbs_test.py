@@ -166,7 +166,7 @@ class Verbs(DfsTest):
 
     def test_what_is_not_supported_names_its_equivalent(self) -> None:
         for line, advice in (("-moveToLocal @ x", "picket get"),
-                             ("-renameSnapshot @ a b", "createSnapshot"), ("-rm -r -safely @", "trash restore"),
+                             ("-rm -r -safely @", "trash restore"),
                              ("-get -crc @ x", "picket checksum"), ("-count -q -t ssd @", "count -u"),
                              ("-count -e @", "attr show"), ("-count -s @", ".snapshot"), ("-ls -e @", "replication"),
                              ("-conf site.xml -ls @", "--config"), ("-D fs.trash.interval=0 -rm -r @", "-skipTrash"),

@@ -176,7 +176,6 @@ FAILING = [
     (HADOOP_FAILURE, EXIT_CORRUPT, "-text $T/z/cut.gz"),
     (HADOOP_FAILURE, EXIT_PARTIAL, "-cat $T/missing $T/a.txt"),
     (HADOOP_FAILURE, EXIT_USAGE, "-moveToLocal $T/a.txt $L/got"),
-    (HADOOP_FAILURE, EXIT_USAGE, "-renameSnapshot $T/z kept other"),
     (HADOOP_FAILURE, EXIT_USAGE, "-find $T -type f"),
     *((HADOOP_USAGE, EXIT_USAGE, line) for line in (
         "-nonsense", "-ls -Z", "-test -e -d $T", "-head $T/a.txt $T/lines", "-touch -t yesterday $T/a.txt")),
@@ -189,6 +188,8 @@ DIFFERENT = [
     ("-ls -C $T/odd/*en", 0, "$T/odd/.hidden\n", EXIT_NOT_FOUND, ""),
     ("-ls -C file://$L/f", 0, "file://$L/f\n", EXIT_USAGE, ""),
     ("-rm $T/a.txt", 0, "Deleted $T/a.txt\n", 0, "Moved: '$T/a.txt' to trash at: /.Trash/.*\n"),
+    ("-renameSnapshot $T/z kept other", 0, "Renamed snapshot kept to other under $G$T/z\n",
+     0, "Renamed snapshot kept to other under $T/z\n"),
     ("-deleteSnapshot $T/z kept", 0, "Deleted snapshot kept under $G$T/z\n", 0, "Deleted snapshot kept under $T/z\n"),
     ("-ls -d -u $T/parts", 0, ".* 1970-01-01 .*\n", 0, ".* 2017-07-14 .*\n"),
     ("-ls -h $T/kib", 0, ".* 1 K .*\n", 0, ".* 1.0 K .*\n"),

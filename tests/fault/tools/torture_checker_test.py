@@ -528,5 +528,18 @@ class Figures(CheckerTest):
         self.assertEqual(found["stalls"], {"1": {"seconds": 5.0, "t": 11.0}})
 
 
+class Snapshots(CheckerTest):
+    def test_each_violation_is_found(self):
+        path, whole = "/torture/snapshots/w1/.snapshot/s/", {"stream": "ab", "random": "b", "records": "ab"}
+        self.made.add(1, "read_snapshot", path, result=whole, flushed=2)
+        self.made.add(1, "write_on", path, "failed", "STALE_GENERATION", lease_until=0)
+        self.clean()
+        self.made.add(1, "read_snapshot", path, result={**whole, "random": "c"}, flushed=2)
+        self.made.add(1, "read_snapshot", path + "other", result=whole, flushed=3)
+        self.made.add(1, "write_on", path, "failed", "STALE_GENERATION", lease_until=1000)
+        self.assertEqual([violation["invariant"] for violation in self.made.check()["violations"]],
+                         ["snapshot-changed", "snapshot-content", "snapshot-ended-writer"])
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=1)

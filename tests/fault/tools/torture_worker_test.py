@@ -15,7 +15,7 @@ from harness import eventually
 from torture.checks import checker
 
 WORKER = os.environ["PICKET_TORTURE_WORKER"]
-WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers")
+WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers", "snapshots")
 SECONDS = 3
 
 
@@ -117,6 +117,10 @@ class EachWorkload(Workload):
             if op == "read_records":
                 del result["records"][:1]
         self.assertEqual(self.tampered(lose_the_first), {"record-lost"})
+
+    def test_snapshots(self):
+        self.run_and_kill("snapshots")
+        self.assertIn(("read_snapshot", "ok"), [(line["op"], line.get("outcome")) for line in self.lines("w1")])
 
     def test_overwrite(self):
         self.run_and_kill("overwrite")

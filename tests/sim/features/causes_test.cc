@@ -34,12 +34,16 @@ class Causes : public FenceScene {
     request.set_max_bytes(bytes);
     ASSERT_TRUE(Do(fs_->Quota(request)));
   }
+  // It ends only a writer that has not renewed its lease for the soft limit.
   void TakeSnapshot(const std::string& name) {
+    LoseRequests(proto::RENEW, "", 1000);
+    world_.RunFor(61s);
     proto::SnapshotRequest request;
     request.set_action(proto::SnapshotRequest::CREATE);
     request.set_path("/");
     request.set_name(name);
     ASSERT_TRUE(Do(second_.Snapshot(request)));
+    NothingIsLostAnyMore();
   }
 
   template <class T>

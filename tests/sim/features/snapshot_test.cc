@@ -76,20 +76,6 @@ TEST_F(SnapshotScene, StaysTheSameWhateverBecomesOfTheFile) {
   EXPECT_TRUE(world_.RunUntil(gone, 10min));
 }
 
-// What it was told to be written is in the snapshot, and nothing that it sends later.
-TEST_F(SnapshotScene, FencesAWriter) {
-  Create();
-  WriteAndFlush(0, 1000);
-  ASSERT_TRUE(Ask(proto::SnapshotRequest::CREATE));
-  ExpectFile(1000, kKept);
-  ASSERT_TRUE(Do(writer_->Write(PatternBuffer(1, 1000, 500))));
-  auto late = Do(writer_->Flush());
-  ASSERT_FALSE(late);
-  EXPECT_TRUE(IsFenced(late.error().code) || late.error().code == Code::kNotLeaseHolder) << late.error().ToString();
-  ExpectFile(1000, kKept);
-  ExpectFile(1000);
-}
-
 class SnapshotStorm : public SnapshotScene, public testing::WithParamInterface<uint64_t> {
  protected:
   SnapshotStorm() : SnapshotScene(4, GetParam()), rng_(GetParam()) {}
@@ -181,28 +167,6 @@ class SnapshotRace : public Scene {
     return fs_->Snapshot(request);
   }
 };
-
-// While it closes one file a second gets a chunk. A third must wait, or writers could keep it off for ever.
-TEST_F(SnapshotRace, WritersWaitFromTheSecondRoundOn) {
-  uint64_t slow = 1000;  // the length of the file whose recovery does not get on
-  AlterAnswers<proto::BeginRecoveryResponse>(proto::BEGIN_RECOVERY, [&](auto& answer, Message& message) {
-    if (answer.promise().length() == slow) message.PutOff();
-  });
-  OpenFile(1000, 3, "/first");
-  const auto taken = Spawn(Ask(proto::SnapshotRequest::CREATE, "s"));
-  world_.RunFor(200ms);
-  OpenFile(2000, 3, "/second");
-  slow = 2000;
-  world_.RunFor(700ms);
-  Create();
-  BeginFlush(0, 3000);
-  world_.RunFor(300ms);
-  NothingIsLostAnyMore();
-  EXPECT_TRUE(Await(taken));
-  AwaitFlush();
-  ExpectFile(2000, "/.snapshot/s/second");
-  ExpectFile(0, "/.snapshot/s/f");
-}
 
 // Before the copy for a snapshot is answered, that snapshot is removed, the chunk grows, and another one is taken.
 TEST_F(SnapshotRace, ACopyOfWhatHasChangedSinceIsNotShown) {

@@ -42,7 +42,8 @@ std::string_view ExpectedAtChunkserver(proto::Method method) {
   if (method == proto::CHECK_SEQUENCER) return "uh";
   if (method == proto::READ_REPLICA) return "c";
   if (method == proto::PUT_CHUNKS) return "uhc";
-  if (method == proto::WRITE_PACKET || method == proto::SEAL || method == proto::PUT_CHUNK) return "uhc";
+  if (method == proto::SEAL) return "uhcm";
+  if (method == proto::WRITE_PACKET || method == proto::PUT_CHUNK) return "uhc";
   if (method < proto::CREATE_REPLICA || method >= proto::HELLO) return "";
   return method < proto::WRITE_PACKET ? "m" : "uh";
 }

@@ -4,10 +4,12 @@
 //   a file            is a prefix of what was written, with every acknowledged byte, also for a reader at any gateway
 //   a recovered file  keeps its length for ever
 //   a writer          loses its lease only to a recovery, or after a long silence
+//   a snapshot        of an open file has exactly what was acknowledged before it
 #include <fmt/format.h>
 
 #include <deque>
 
+#include "client/core/snapshot_calls.h"
 #include "tests/sim/checkers/pattern.h"
 #include "tests/sim/workloads/hdfs_client.h"
 #include "tests/sim/workloads/workload.h"
@@ -37,12 +39,13 @@ class GatewayStreams final : public Workload {
     bool contested = false;  // somebody has asked for its recovery; nobody appends to it any more
     bool appending = false;  // a request to open it may still be on its way
     std::optional<uint64_t> recovered_at;
+    bool snapshot_asked = false;
   };
   static constexpr size_t kMaxFiles = 40;
   static constexpr uint32_t kReplicas = 3;
 
-  Task<> WriteFile(HdfsClient* client, File* file);
-  Task<Status> Stream(HdfsClient* client, HdfsWriter* writer, File* file, Mono* renewed);
+  Task<> WriteFile(HdfsClient* client, FileSystem* fs, File* file);
+  Task<Status> Stream(HdfsClient* client, FileSystem* fs, HdfsWriter* writer, File* file, Mono* renewed);
   Task<> Recover(HdfsClient* client, FileSystem* fs, File* file);
   // What must be there, given what the faults may have destroyed so far.
   uint64_t Promised(uint64_t acknowledged, uint64_t synced) const {
@@ -53,6 +56,7 @@ class GatewayStreams final : public Workload {
   const Surroundings in_;
   Rng rng_;
   std::deque<File> files_;
+  std::deque<File> snapshots_;  // files as they were, with their paths in the snapshots
   uint64_t closed_ = 0, repaired_ = 0, fenced_ = 0, reads_ = 0;
 };
 
@@ -66,7 +70,7 @@ void GatewayStreams::Check(const File& file, uint64_t least, std::string_view by
   }
 }
 
-Task<Status> GatewayStreams::Stream(HdfsClient* client, HdfsWriter* writer, File* file, Mono* renewed) {
+Task<Status> GatewayStreams::Stream(HdfsClient* client, FileSystem* fs, HdfsWriter* writer, File* file, Mono* renewed) {
   hadoop::Text renew;
   renew.set_value(client->name);
   for (uint64_t writes = rng_.Below(6); writes > 0 && !stopping(); --writes) {
@@ -77,6 +81,12 @@ Task<Status> GatewayStreams::Stream(HdfsClient* client, HdfsWriter* writer, File
     file->acknowledged = file->issued;
     // A sync covers the bytes of its own stream.
     if (sync && !file->appending) file->synced = file->issued;
+    if (rng_.Chance(0.2)) {
+      file->snapshot_asked = true;
+      if (const auto taken = co_await snapshots::Take(*fs, file->path, fmt::format("s{}", rng_.Next()))) {
+        snapshots_.emplace_back(*file).path = taken->snapshots(0).content();
+      }
+    }
     co_await client->env.Sleep(std::chrono::milliseconds(rng_.Below(3000)));
     const Mono asked = client->env.Now();
     if (asked - *renewed < 60s && co_await client->Call("renewLease", renew)) *renewed = asked;
@@ -84,7 +94,7 @@ Task<Status> GatewayStreams::Stream(HdfsClient* client, HdfsWriter* writer, File
   co_return co_await writer->Close();
 }
 
-Task<> GatewayStreams::WriteFile(HdfsClient* client, File* file) {
+Task<> GatewayStreams::WriteFile(HdfsClient* client, FileSystem* fs, File* file) {
   do {
     HdfsWriter writer(client, file->path, file->pattern);
     writer.gateway = rng_.Below(client->hosts.size());
@@ -93,12 +103,13 @@ Task<> GatewayStreams::WriteFile(HdfsClient* client, File* file) {
     Status done = co_await (file->created ? writer.Append() : writer.Create(1 << 20, kReplicas));
     if (done) {
       file->created = true;
-      done = co_await Stream(client, &writer, file, &renewed);
+      done = co_await Stream(client, fs, &writer, file, &renewed);
     }
     repaired_ += writer.recoveries;
     if (!done && done.error().code == Code::kStaleGeneration) {
       ++fenced_;
-      if (!file->contested && client->env.Now() - renewed < 55s) {
+      const bool lost_power = file->snapshot_asked && in_.harm->MayLose(kReplicas, false);
+      if (!file->contested && !lost_power && client->env.Now() - renewed < 55s) {
         in_.world->Fail("writer-error", file->path + " is fenced for no reason: " + done.error().message);
       }
     }
@@ -129,7 +140,7 @@ Task<> GatewayStreams::Work(Env* env, FileSystem* fs, size_t client) {
   while (!stopping() && files_.size() < kMaxFiles) {
     hdfs.gateway = rng_.Below(hdfs.hosts.size());
     files_.push_back({fmt::format("/c{}-hdfs{}", client, files_.size()), rng_.Next()});
-    co_await WriteFile(&hdfs, &files_.back());
+    co_await WriteFile(&hdfs, fs, &files_.back());
     File& other = files_[files_.size() - 1 - rng_.Below(std::min<size_t>(files_.size(), 4))];
     if (!other.created) continue;
     const File before = other;
@@ -142,6 +153,13 @@ Task<> GatewayStreams::Work(Env* env, FileSystem* fs, size_t client) {
 }
 
 Task<> GatewayStreams::Verify(Env*, FileSystem* fs) {
+  for (const File& file : snapshots_) {
+    if (const auto bytes = co_await fs->ReadFile(file.path, UINT64_MAX)) {
+      Check(file, Promised(file.acknowledged, file.synced), bytes->view());
+    } else if (!in_.harm->MayLose(kReplicas, false)) {
+      in_.world->Fail("unreadable", file.path + ": " + bytes.error().ToString());
+    }
+  }
   for (const File& file : files_) {
     if (!file.created) continue;
     const auto recovered = co_await fs->RecoverLease(file.path, true);

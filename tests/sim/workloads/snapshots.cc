@@ -261,6 +261,11 @@ Task<> Snapshots::Verify(Env*, FileSystem* fs) {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeSnapshots(const Surroundings& s) { return std::make_unique<Snapshots>(s); }
+std::unique_ptr<Workload> MakeSnapshots(const Surroundings& s) {
+  std::vector<std::unique_ptr<Workload>> parts;
+  parts.push_back(std::make_unique<Snapshots>(s));
+  parts.push_back(MakeSnapshotWriters(s));
+  return MakeTogether(std::move(parts));
+}
 
 }  // namespace picket::sim

@@ -62,6 +62,8 @@ std::unique_ptr<Workload> MakeRecordAppend(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeSharedNames(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeSharedBytes(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeSnapshots(const Surroundings& surroundings);
+// A part of MakeSnapshots.
+std::unique_ptr<Workload> MakeSnapshotWriters(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 // Every client does the work of each.
 std::unique_ptr<Workload> MakeTogether(std::vector<std::unique_ptr<Workload>> parts);

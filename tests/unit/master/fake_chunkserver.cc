@@ -5,6 +5,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "master/leases/grant_plan.h"
+#include "proto/data.pb.h"
 #include "proto/quarantine.pb.h"
 
 namespace picket::test {
@@ -21,6 +22,20 @@ uint32_t DigestOf(const std::string& bytes) {
   std::string table;
   for (uint32_t crc : BlockCrcs(bytes)) PutFixed(&table, crc);
   return Crc32c(table);
+}
+
+// As a primary does, for all replicas of the token's version.
+static Task<Result<proto::SealResponse>> SealEverywhere(FakeFleet* fleet, proto::SealRequest request) {
+  proto::SealResponse response;
+  for (const auto& [id, disk] : fleet->disks) {
+    const auto replica = disk->replicas.find(request.token().chunk());
+    if (replica == disk->replicas.end() || replica->second.version != request.token().version()) continue;
+    if (replica->second.bytes.size() != request.length()) co_return Fail(Code::kConflict, "another length");
+    replica->second.state = proto::SEALED;
+    response.set_digest(DigestOf(replica->second.bytes));
+    response.add_sealed_servers(id.value);
+  }
+  co_return response;
 }
 
 FakeChunkserver::FakeChunkserver(Env& env, FakeFleet* fleet, FakeDisk* disk)
@@ -41,7 +56,9 @@ FakeChunkserver::FakeChunkserver(Env& env, FakeFleet* fleet, FakeDisk* disk)
   Handle<proto::PURGE_QUARANTINE>(&FakeChunkserver::Purge);
   server_.Handle<proto::MANAGE_DISKS, ServerKind::kChunkserver>(
       [this](auto request, Mono) { return Disks(this, std::move(request)); });
-  server_.SetGate([this](const RpcRequest& r) {
+  server_.Handle<proto::SEAL>([this](auto request, Mono) { return SealEverywhere(fleet_, std::move(request)); });
+  server_.SetGate([this](const RpcRequest& r) -> Status {
+    if (r.method == proto::SEAL) return {};
     return VerifyServerProof(fleet_->secret, r.method, r.body, r.payload.buffer().view());
   });
   PICKET_CHECK(server_.Start(Endpoint(disk_->host, kPort)).has_value());

@@ -1,7 +1,7 @@
 """The judge of a run: from the histories alone, was every promise kept? See README.md, "The checker"."""
 
 from . import (checker_appends, checker_counters, checker_figures, checker_files, checker_hdfs, checker_history,
-               checker_names, checker_records, checker_registers, checker_tokens)
+               checker_names, checker_records, checker_registers, checker_snapshots, checker_tokens)
 
 FATAL = {"INTEGRITY": "integrity", "HISTORY_LOST": "history-lost"}
 
@@ -16,6 +16,7 @@ def check(run_dir):
         _check_files(history, workload, violations)
     checker_counters.check(history, violations)
     checker_counters.check_final(history, violations)
+    checker_snapshots.check(history, violations)
     checker_tokens.check(history, violations)
     judged, undecided = checker_names.check(history, violations)
     through_gateways = checker_hdfs.check(run_dir, violations)

@@ -2,5 +2,5 @@
 picket_executable(picket-torture-worker COLD
   SOURCES
     contest.cc counter.cc final.cc history.cc labelled.cc main.cc names.cc namespace_storm.cc overwrite.cc pace.cc
-    readers.cc records.cc scan.cc sequential.cc steps.cc workload.cc
+    readers.cc records.cc scan.cc sequential.cc snapshots.cc steps.cc workload.cc
   LINK picket_client fmt::fmt nlohmann_json::nlohmann_json CLI11::CLI11)

@@ -5,13 +5,14 @@
 namespace picket::torture {
 
 std::span<const Workload> Workloads() {
-  static constexpr std::array<Workload, 7> kAll = {{
+  static constexpr std::array<Workload, 8> kAll = {{
       {"sequential", "writes files with flushes and syncs, renames them into place, reads them again", RunSequential},
       {"records", "appends unique records to files that all workers share", RunRecords},
       {"overwrite", "writes blocks at random offsets, again and again", RunOverwrite},
       {"contest", "contests a few files with other workers: claims, recovers, appends, stalls", RunContest},
       {"namespace", "renames, removes, makes and changes names, also on conditions; updates counters", RunNamespace},
       {"readers", "reads all the time what the others write beside it", RunReaders},
+      {"snapshots", "takes snapshots under its own writers, and under those of the others", RunSnapshots},
       {"final", "reads once all there is below its root, when everything is healed, and ends", RunFinal},
   }};
   return kAll;

@@ -34,6 +34,7 @@ void RunOverwrite(const Surroundings& in);
 void RunContest(const Surroundings& in);
 void RunNamespace(const Surroundings& in);
 void RunReaders(const Surroundings& in);
+void RunSnapshots(const Surroundings& in);
 void RunFinal(const Surroundings& in);
 
 std::span<const Workload> Workloads();

@@ -1,4 +1,4 @@
-// Snapshots and the bytes of files: who was writing is fenced, what is changed later is copied first, what is deleted
+// Snapshots and the bytes of files: open chunks are sealed, what is changed later is copied first, what is deleted
 // stays as long as a snapshot shows it, and the master may die at every step of it.
 #include "master/service/snapshot_service.h"
 #include "master/write/chunk_copier.h"
@@ -101,8 +101,9 @@ class SnapshotContentTest : public RecoveryTest {
   }
 };
 
-TEST_F(SnapshotContentTest, WhoWasWritingIsFenced) {
+TEST_F(SnapshotContentTest, AWriterPastItsSoftLimitIsFenced) {
   Open("hello");
+  world.RunFor(61s);
   auto taken = Take();
   ASSERT_TRUE(taken) << taken.error().ToString();
   EXPECT_EQ(ExpectKept("hello"), chunk);
@@ -121,34 +122,30 @@ TEST_F(SnapshotContentTest, ASessionWithNothingOpenGoesOn) {
   EXPECT_EQ(GetFile("/g")->chunks_size(), 1);
 }
 
-// While the files that were open are closed, the others go on; what they open is closed under a hold, which ends.
+// The hold ends by itself, and the snapshot fails.
 TEST_F(SnapshotContentTest, NothingIsOpenedWhileOneIsTaken) {
   const OpenFile second = Create("/g");
-  const OpenFile third = Create("/h");
   Open("hello");
-  const auto hold_all = [&] {
-    std::vector<std::shared_ptr<bool>> releases;
-    for (uint64_t id : All()) releases.push_back(RecoveryTest::Hold(id, proto::BEGIN_RECOVERY));
-    return releases;
-  };
-  const auto first_round = hold_all();
+  std::vector<std::shared_ptr<bool>> releases;
+  for (int attempt = 0; attempt < 20; ++attempt) {
+    for (uint64_t id : All()) releases.push_back(RecoveryTest::Hold(id, proto::ADVANCE_VERSION));
+  }
   auto request = RequestFor(proto::SnapshotRequest::CREATE, "/", "s");
   request.mutable_mutation()->set_client(kWriter + 1);  // who has not got the answer when the writer goes on
   auto taking = Begin<proto::SnapshotResponse>(proto::SNAPSHOT, request);
   world.RunFor(500ms);
-  ASSERT_TRUE(AddChunk(second));
-  const auto second_round = hold_all();
-  for (const auto& release : first_round) *release = true;
-  world.RunFor(500ms);
-  auto refused = AddChunk(third);
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, Code::kWaitingFor) << refused.error().ToString();
+  for (const auto& refused : {AddChunk(second), Grant(file, grant, {}, 5)}) {
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code, Code::kWaitingFor) << refused.error().ToString();
+  }
   world.RunFor(SnapshotService::kHeldAtMost);
-  ASSERT_FALSE(taking->has_value());
-  EXPECT_TRUE(AddChunk(third));
-  for (const auto& release : second_round) *release = true;
-  Await(taking);
-  ExpectKept("hello");
+  ASSERT_TRUE(taking->has_value());
+  ASSERT_FALSE(**taking);
+  EXPECT_EQ((*taking)->error().code, Code::kNotEnoughReplicas);
+  EXPECT_THAT((*taking)->error().message, testing::HasSubstr("'/f'"));
+  EXPECT_TRUE(AddChunk(second));
+  for (const auto& release : releases) *release = true;
+  EXPECT_TRUE(Grant(file, grant, {}, 5));
 }
 
 class SnapshotWaitTest : public SnapshotContentTest {

@@ -1,0 +1,80 @@
+// The part of NameCalls that is about snapshots.
+#include <utility>
+
+#include "client/blocking/convert.h"
+#include "client/blocking/name_calls.h"
+#include "client/blocking/text_checks.h"
+#include "client/core/snapshot_calls.h"
+
+namespace picket::client {
+namespace {
+
+// Runs call(files, path, names...) on the loop.
+template <class Call, class... Names>
+Result<proto::SnapshotResponse> RunSnapshotCall(LoopThread& loop, Call call, std::string_view path, Names... names) {
+  for (const picket::Status& good : {CheckText("path", path), CheckText("snapshot name", names)...}) {
+    if (!good) return PublicFailure(good.error());
+  }
+  auto answer = loop.Run<picket::Result<proto::SnapshotResponse>>(
+      [call = std::move(call), path = std::string(path), ... names = std::string(names)](FileSystem& files) {
+        return call(files, path, names...);
+      });
+  if (!answer) return PublicFailure(answer.error());
+  return std::move(*answer);
+}
+
+Result<> WithoutResponse(const Result<proto::SnapshotResponse>& answer) {
+  if (!answer) return std::unexpected(answer.error());
+  return {};
+}
+
+Snapshot PublicSnapshot(const proto::SnapshotInfo& info) {
+  return {info.path(), info.name(), info.content(), info.made_at_ns()};
+}
+
+}  // namespace
+
+Result<std::vector<Snapshot>> NameCalls::Snapshots(std::string_view path) {
+  const auto answer = RunSnapshotCall(*loop_, snapshots::List, path);
+  if (!answer) return std::unexpected(answer.error());
+  std::vector<Snapshot> found;
+  for (const proto::SnapshotInfo& info : answer->snapshots()) found.push_back(PublicSnapshot(info));
+  return found;
+}
+
+Result<Snapshot> NameCalls::TakeSnapshot(std::string_view path, std::string_view name) {
+  const auto answer = RunSnapshotCall(*loop_, snapshots::Take, path, name);
+  if (!answer) return std::unexpected(answer.error());
+  return PublicSnapshot(answer->snapshots(0));
+}
+
+Result<> NameCalls::RemoveSnapshot(std::string_view path, std::string_view name) {
+  return WithoutResponse(RunSnapshotCall(*loop_, snapshots::Remove, path, name));
+}
+
+Result<> NameCalls::RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name) {
+  return WithoutResponse(RunSnapshotCall(*loop_, snapshots::Rename, path, name, new_name));
+}
+
+Result<> NameCalls::MarkSnapshottable(std::string_view path, bool marked) {
+  const auto mark = [marked](FileSystem& files, const std::string& at) { return snapshots::Mark(files, at, marked); };
+  return WithoutResponse(RunSnapshotCall(*loop_, mark, path));
+}
+
+Result<SnapshotDiffPage> NameCalls::SnapshotDiff(std::string_view path, std::string_view from, std::string_view to,
+                                                 std::string_view cursor) {
+  const auto diff = [cursor = std::string(cursor)](FileSystem& files, const auto&... texts) {
+    return snapshots::Diff(files, texts..., cursor);
+  };
+  const auto answer = RunSnapshotCall(*loop_, diff, path, from, to);
+  if (!answer) return std::unexpected(answer.error());
+  SnapshotDiffPage page;
+  page.cursor = answer->cursor();
+  for (const proto::SnapshotChange& change : answer->changes()) {
+    page.changes.push_back(
+        {static_cast<SnapshotChange::Kind>(change.kind()), change.path(), change.target(), change.directory()});
+  }
+  return page;
+}
+
+}  // namespace picket::client

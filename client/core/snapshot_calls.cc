@@ -1,0 +1,71 @@
+#include "client/core/snapshot_calls.h"
+
+#include <utility>
+
+namespace picket::snapshots {
+namespace {
+
+using proto::SnapshotRequest;
+
+SnapshotRequest RequestOf(SnapshotRequest::Action action, std::string path, std::string name = {},
+                          std::string to = {}) {
+  SnapshotRequest request;
+  request.set_action(action);
+  request.set_path(std::move(path));
+  request.set_name(std::move(name));
+  request.set_to(std::move(to));
+  return request;
+}
+
+Answer AllPages(FileSystem& files, SnapshotRequest request) {
+  proto::SnapshotResponse all;
+  do {
+    auto page = co_await files.Snapshot(request);
+    if (!page) co_return page;
+    request.set_cursor(std::exchange(*page->mutable_cursor(), ""));
+    all.MergeFrom(*page);
+  } while (!request.cursor().empty());
+  co_return all;
+}
+
+}  // namespace
+
+Answer Take(FileSystem& files, std::string path, std::string name) {
+  auto taken = co_await files.Snapshot(RequestOf(SnapshotRequest::CREATE, std::move(path), std::move(name)));
+  if (taken && taken->snapshots_size() != 1) co_return Fail(Code::kInternal, "the master's response has no snapshot");
+  co_return taken;
+}
+
+Answer Remove(FileSystem& files, std::string path, std::string name) {
+  return files.Snapshot(RequestOf(SnapshotRequest::REMOVE, std::move(path), std::move(name)));
+}
+
+Answer Rename(FileSystem& files, std::string path, std::string name, std::string new_name) {
+  return files.Snapshot(RequestOf(SnapshotRequest::RENAME, std::move(path), std::move(name), std::move(new_name)));
+}
+
+Answer Mark(FileSystem& files, std::string path, bool snapshottable) {
+  const auto action = snapshottable ? SnapshotRequest::ALLOW : SnapshotRequest::DISALLOW;
+  auto marked = co_await files.Snapshot(RequestOf(action, std::move(path)));
+  // An older master keeps no marks, and allows snapshots all the same.
+  if (snapshottable && !marked && marked.error().code == Code::kUnsupported) co_return proto::SnapshotResponse();
+  co_return marked;
+}
+
+Answer Diff(FileSystem& files, std::string path, std::string from, std::string to, std::string cursor) {
+  SnapshotRequest request = RequestOf(SnapshotRequest::DIFF, std::move(path), std::move(from), std::move(to));
+  request.set_cursor(std::move(cursor));
+  return files.Snapshot(std::move(request));
+}
+
+Answer List(FileSystem& files, std::string path) {
+  return AllPages(files, RequestOf(SnapshotRequest::LIST, std::move(path)));
+}
+
+Answer ListOwn(FileSystem& files, std::string directory) {
+  return AllPages(files, RequestOf(SnapshotRequest::LIST_OWN, std::move(directory)));
+}
+
+Answer ListDirectories(FileSystem& files) { return AllPages(files, RequestOf(SnapshotRequest::LIST_DIRECTORIES, "/")); }
+
+}  // namespace picket::snapshots
