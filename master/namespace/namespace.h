@@ -163,7 +163,7 @@ class Namespace {
   // A new inode that is not linked yet: the caller links or puts it, and stages the batch.
   // `id`: one from NewId that no inode has.
   Entry NewInode(Batch* batch, uint32_t type, const Ownership& as, InodeId id = {});
-  // The same, with the group and the ACL that it inherits from `directory` (inheritance.h).
+  // The same, with the group and the ACL that it inherits from `directory` (I251).
   Entry NewInodeIn(Batch* batch, const Entry& directory, uint32_t type, const Ownership& as, InodeId id = {});
   // Never handed out before.
   InodeId NewId();

@@ -145,10 +145,12 @@ class Names(ClusterTest):
         path = self.put("d/a")
         self.put("d/b")
         self.cluster.ok("rm", "-r", directory)
+        self.cluster.ok("quota", "set", "--names=1", self.top)
         for options in ([], ["--to", f"{self.top}/new/a"]):
             refused = self.cluster.run("trash", "restore", *options, path, code=EXIT_FAILURE)
-            self.one_line(refused, "QUOTA_EXCEEDED", f"(picket trash restore {directory})")
+            self.one_line(refused, "QUOTA_EXCEEDED", "it is still in the trash")
             self.assertNotIn("trash empty", refused.err)
+        self.cluster.ok("quota", "set", "--names=4", self.top)
         self.cluster.ok("trash", "restore", directory)
         self.assertEqual(self.cluster.ok("cat", path).out, "content")
 
@@ -157,7 +159,7 @@ class Names(ClusterTest):
         path = self.put("f", bytes(MIB))
         refused = self.cluster.run("put", "-", f"{self.top}/g", stdin=b"x")
         self.assertEqual(refused.code, EXIT_FAILURE)
-        self.one_line(refused, "QUOTA_EXCEEDED", f"the quota of '{self.top}'", "1 MiB of 1 MiB", "trash")
+        self.one_line(refused, "QUOTA_EXCEEDED", f"the quota of '{self.top}'", "1 MiB of 1 MiB", "delete files")
         self.assertEqual(self.cluster.run("test", "-e", f"{self.top}/g").code, EXIT_FAILURE)
         eventually(lambda: self.cluster.ok("quota", "ls", self.top, "--json").json["quotas"] ==
                    [{"path": self.top, "names": 2, "max_names": 3, "bytes": MIB, "max_bytes": MIB}], "the name is free again")

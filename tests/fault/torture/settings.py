@@ -14,6 +14,7 @@ SHORT = {
         "stale_settle": "3s",
         "orphan_grace": "1m",
         "token_key_rotation": "30s",
+        "read_grace": "5s",
         "trash_retention": "30s",
         "safemode_extension": "2s",
         "repair_grace": "3s",

@@ -412,14 +412,23 @@ TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
     ASSERT_TRUE(AwaitSwept());
     ASSERT_TRUE(world.RunUntil([&] { return !half().names.retained().recount_due(); }, 60s));
     ASSERT_TRUE(world.RunUntil([&] { return !half().names.quotas().displaced().busy(); }, 60s));
+    const auto trashed = [&](InodeId id) {
+      const auto path = half().names.PathOf(id).value_or(std::nullopt);
+      return path && Trash::Contains(*path) && path->names().size() > 2;
+    };
+    const Snapshots& snapshots = half().names.snapshots();  // the trash counts only if one shows it
     uint64_t bytes = 0;
     for (const MetaRow& row : AllRows(half().store, keys::kChunks)) {
       record::Chunk chunk;
       ASSERT_TRUE(chunk.ParseFromString(row.value));
+      const InodeId file(chunk.inode());
+      if (file && trashed(file) && !*snapshots.ShowsNow(keys::FileChunk(file, chunk.index()))) continue;
       if (chunk.inode() != 0) bytes += chunk.length() * chunk.replication();
     }
     std::set<std::string> inodes;
-    for (const MetaRow& row : AllRows(half().store, keys::kInodes)) inodes.insert(row.key);
+    for (const MetaRow& row : AllRows(half().store, keys::kInodes)) {
+      if (!trashed(InodeId(keys::LastNumber(row.key))) || *snapshots.ShowsNow(row.key)) inodes.insert(row.key);
+    }
     for (const MetaRow& row : AllRows(half().store, "hi")) inodes.emplace(keys::ImageOf(row.key));
     const QuotaUse use = half().names.quotas().UsageOf(kRootInode)->use;
     EXPECT_EQ(use.bytes, bytes);
@@ -463,6 +472,8 @@ TEST_F(SnapshotTest, TemporaryNamesLeaveNoImages) {
 
 TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
   constexpr uint64_t kFiles = 150;
+  background = false;  // a delete would wake the sweeper, which begins a recount of its own
+  Restart();
   Mkdir("/d");
   for (uint64_t i = 0; i < kFiles; ++i) WriteFile("/d/" + std::to_string(i), 1);
   proto::QuotaRequest limit;
@@ -471,18 +482,20 @@ TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
   limit.set_path("/");
   ASSERT_TRUE(Call<proto::QuotaResponse>(proto::QUOTA, limit));
   const QuotaUse before = half().names.quotas().UsageOf(kRootInode)->use;
-  ASSERT_TRUE(Take("/", "s"));  // nothing leaves it, which would wake the sweeper
+  ASSERT_TRUE(Take("/", "s"));
   // The recount has passed the chunks' images but not the inodes' when the files go.
   RetainedUsage& retained = half().names.retained();
   retained.BeginRecount();
   retained.RecountedThrough(keys::Inode(InodeId()));
   for (uint64_t i = 0; i < kFiles; ++i) ASSERT_TRUE(Delete("/d/" + std::to_string(i), false, true));
-  WaitForReclaim();
+  ASSERT_TRUE(*sim::RunTask(world, node, half().reclaimer.Step()));
+  ASSERT_TRUE(PurgeQueueEmpty());
   Batch batch;
   retained.FinishRecount(&batch);
   ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
   EXPECT_TRUE(retained.all().begin()->second == (QuotaUse{0, before.bytes}));
   // A whole one takes several steps.
+  background = true;
   Restart();
   ASSERT_TRUE(world.RunUntil([&] { return !half().names.retained().recount_due(); }, 60s));
   EXPECT_TRUE(half().names.quotas().UsageOf(kRootInode)->use == before);
