@@ -168,8 +168,6 @@ Result<Quota> NameCalls::SetQuota(std::string_view path, const QuotaChange& chan
   return std::move(set->front());
 }
 
-// ---- snapshots -------------------------------------------------------------------------------------
-
 // ---- extended attributes ---------------------------------------------------------------------------
 
 Result<std::vector<Xattr>> NameCalls::CallXattr(std::string_view path, proto::XattrRequest request) {

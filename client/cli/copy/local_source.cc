@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "client/cli/copy/local_acl.h"
+
 namespace picket::cli {
 
 client::Result<LocalSource> LocalSource::Open(const std::string& path) {
@@ -31,6 +33,10 @@ client::Result<LocalSource> LocalSource::Inspect(LocalSource source) {
 }
 
 int LocalSource::fd() const { return file_ ? file_.get() : STDIN_FILENO; }
+
+uint32_t LocalSource::mode() const {
+  return wait_fd() < 0 ? ModeWithoutLocalAcl(name_, opened_.st_mode & 07777) : 0666;
+}
 
 int LocalSource::wait_fd() const { return file_ && S_ISREG(opened_.st_mode) ? -1 : fd(); }
 

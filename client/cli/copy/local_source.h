@@ -25,8 +25,8 @@ class LocalSource {
   int wait_fd() const;
   // The bytes it is known to give; 0 for a pipe.
   uint64_t known_bytes() const { return known_bytes_; }
-  // Of a named regular file; otherwise 0666.
-  uint32_t mode() const { return wait_fd() < 0 ? opened_.st_mode & 07777 : 0666; }
+  // Of a named regular file, as ModeWithoutLocalAcl; otherwise 0666.
+  uint32_t mode() const;
 
  private:
   LocalSource(std::string name, LocalFd file) : name_(std::move(name)), file_(std::move(file)) {}

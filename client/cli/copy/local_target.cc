@@ -12,12 +12,12 @@
 #include <utility>
 
 #include "client/cli/copy/accounts.h"
+#include "client/cli/copy/local_acl.h"
 
 namespace picket::cli {
 namespace {
 
 constexpr int64_t kSecondNs = 1'000'000'000;
-constexpr const char* kAclAttribute = "system.posix_acl_access";
 constexpr auto kUnchangedId = static_cast<uid_t>(-1);
 
 client::Result<> ResultOfCall(int returned, std::string_view action) {

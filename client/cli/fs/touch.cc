@@ -79,7 +79,7 @@ int TouchPaths(Context& context, const std::vector<std::string>& args, bool only
   arguments.Flag("-c,--no-create", options.no_create, "Do not create missing files");
   if (!only_empty) {
     arguments.Flag("-m", options.modification, "Set the modification time, which is the default")
-        .Flag("-a", options.access, "As in hdfs; there are no access times, so without -m files are only created")
+        .Flag("-a", options.access, "As in hdfs; access times are ignored, so without -m files are only created")
         .Text("-t", time, "TIMESTAMP", "Use this local time, written yyyyMMdd:HHmmss, instead of now");
   }
   AddConditions(arguments, conditions);

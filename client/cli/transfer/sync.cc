@@ -104,7 +104,7 @@ class TreeSync {
 
   // A root that is a symbolic link is followed, since the user has named it.
   TreeEntry Look(bool local, const std::string& path) const {
-    if (local) return LocalEntry(path, /*follow_symlink=*/true, options_.preserve);
+    if (local) return LocalEntry(path, /*follow_symlink=*/true, options_.preserve, upload_);
     const auto status = client_.Stat(path);
     return status ? RemoteEntry(client_, *status, !upload_) : TreeEntry{.item = {path, ""}, .error = status.error()};
   }
@@ -115,7 +115,9 @@ class TreeSync {
   }
 
   DifferenceOptions Differences() {
-    const ListTree local = [this](const std::string& path) { return ListLocalEntries(path, options_.preserve); };
+    const ListTree local = [this](const std::string& path) {
+      return ListLocalEntries(path, options_.preserve, upload_);
+    };
     const ListTree remote = [this](const std::string& path) { return ListRemoteEntries(client_, path, !upload_); };
     DifferenceOptions differences{.list_source = upload_ ? local : remote,
                                   .list_target = upload_ ? remote : local,

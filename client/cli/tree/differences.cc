@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "client/cli/copy/local_acl.h"
 #include "client/cli/copy/local_file.h"
 #include "client/cli/copy/remote_tree.h"
 #include "client/cli/shell/interrupt.h"
@@ -107,22 +108,23 @@ class DifferenceWalker {
 
 }  // namespace
 
-TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners) {
+TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners, bool is_source) {
   const auto status = StatLocal(path, follow_symlink);
   if (!status) return {.item = {path, ""}, .error = status.error()};
   TreeEntry entry{.item = ItemOf(*status, path, "", owners)};
   if (status->type == LocalStatus::Type::kSymlink) entry.other_type = "a symbolic link";
   if (status->type == LocalStatus::Type::kSpecial) entry.other_type = status->type_name;
+  if (is_source && entry.other_type == nullptr) entry.item.mode = ModeWithoutLocalAcl(path, status->mode);
   return entry;
 }
 
-client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& directory, bool owners) {
+client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& directory, bool owners, bool is_source) {
   const auto names = ListLocal(directory);
   if (!names) return std::unexpected(names.error());
   std::vector<TreeEntry> entries;
   entries.reserve(names->size());
   for (const std::string& name : *names) {
-    entries.push_back(LocalEntry(JoinPath(directory, name), /*follow_symlink=*/false, owners));
+    entries.push_back(LocalEntry(JoinPath(directory, name), /*follow_symlink=*/false, owners, is_source));
   }
   return entries;
 }

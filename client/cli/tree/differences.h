@@ -30,8 +30,8 @@ struct TreeEntry {
 using ListTree = std::function<client::Result<std::vector<TreeEntry>>(const std::string& directory)>;
 
 // `owners`: the entries get the names of their owners and groups.
-TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners);
-client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& directory, bool owners);
+TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners, bool is_source = false);
+client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& directory, bool owners, bool is_source);
 TreeEntry RemoteEntry(client::Client& client, const client::FileStatus& status, bool is_source);
 // Without the trash.
 client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/cli/copy/accounts.h"
+#include "client/cli/copy/local_acl.h"
 #include "client/cli/shell/remote_path.h"
 
 namespace picket::cli {
@@ -22,6 +23,7 @@ class LocalWalker {
       return sink_.Skip(source, options_.may_follow ? "a symbolic link; -L follows it" : "a symbolic link");
     }
     PlannedItem item = ItemOf(*status, source, target, options_.owners);
+    item.mode = ModeWithoutLocalAcl(source, item.mode);
     item.replication = options_.replication;
     if (!item.directory) return sink_.add(std::move(item));
     if (open_.contains(status->identity)) return sink_.Skip(source, "a symbolic link to a directory around it");

@@ -1,4 +1,4 @@
-// The operations of operations.h on attributes and quotas.
+// The operations of operations.h on attributes.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -40,13 +40,13 @@ proto::MutationId MutationOf(const hadoop::RequestHeader& header, const std::str
 uint64_t RevisionOf(const hadoop::Token& token);
 
 // Like HDFS, drops all bits but rwx and sticky. Go's client sends its own file type bits along.
-void DescribeAclEntry(const proto::AclEntry& entry, hadoop::AclEntry* out);
 inline uint32_t ModeOf(const hadoop::Number& permission) { return static_cast<uint32_t>(permission.value() & 01777); }
 
 // Hadoop sends the namespace of an extended attribute as a number.
 std::string FullName(const hadoop::Xattr& xattr);
 void DescribeXattrName(const std::string& full_name, hadoop::Xattr* out);
 
+void DescribeAclEntry(const proto::AclEntry& entry, hadoop::AclEntry* out);
 void Describe(const proto::FileStatus& status, hadoop::FileStatus* out);
 void AddNode(const DataNode& node, hadoop::LocatedBlock* out);
 // Everything but the nodes.

@@ -10,8 +10,9 @@ namespace {
 // A number that is too large counts as the largest.
 std::optional<uint64_t> BytePosition(std::string_view digits) {
   uint64_t value = UINT64_MAX;
-  const char* const end = digits.data() + digits.size();
-  if (digits.empty() || std::from_chars(digits.data(), end, value).ptr != end) return std::nullopt;
+  const char* const begin = digits.data();
+  const char* const end = begin + digits.size();
+  if (digits.empty() || std::from_chars(begin, end, value).ptr != end) return std::nullopt;
   return value;
 }
 

@@ -74,7 +74,7 @@ Task<Status> SnapshotDiffOp(WebCall& call) {
   if (!changes) co_return Fail(changes.error());
   co_return call.Json(
       fmt::format(R"({{"SnapshotDiffReport":{{"diffList":{},"fromSnapshot":{},"snapshotRoot":{},"toSnapshot":{}}}}})",
-                  SnapshotArray(*changes), JsonString(from), JsonString(call.actor.path), JsonString(to)));
+                  SnapshotArray(*changes), JsonString(from), JsonString(call.actor.request.path), JsonString(to)));
 }
 
 Task<Status> SnapshotDiffPageOp(WebCall& call) {
