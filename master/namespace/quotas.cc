@@ -444,6 +444,10 @@ void Quotas::Admit(InodeId id, const record::Inode& inode, uint64_t free_bytes) 
   if (!quotas_.empty()) adjustments_.NoteChanged(id);
 }
 
+void Quotas::NoteRefused(InodeId id) {
+  if (const auto found = admitted_.find(id); found != admitted_.end()) found->second.free_bytes = UINT64_MAX;
+}
+
 bool Quotas::Outgrew(InodeId id, const record::Inode& inode) const {
   const auto found = admitted_.find(id);
   const uint64_t bytes = ChargeOf(inode).bytes;

@@ -109,6 +109,8 @@ class Quotas {
   void Admit(InodeId id, const record::Inode& inode, uint64_t free_bytes);
   // Whether the file has grown by more than that since.
   bool Outgrew(InodeId id, const record::Inode& inode) const;
+  // Its client has been refused the next block, and needs no second error from the close.
+  void NoteRefused(InodeId id);
   // The indexes of those chunks, from `begin` to below `end`.
   struct Admitted {
     uint64_t begin = 0;

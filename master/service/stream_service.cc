@@ -151,6 +151,7 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
   }
   if (request.to_grow()) {
     const Status grows = CheckMayGrow(file);
+    if (!grows && grows.error().code == Code::kQuotaExceeded) names_.quotas().NoteRefused(file.id);
     if (!grows) return Fail(WithPath(names_, file.id, request.name(), request.caller(), grows.error()));
     const auto free_bytes = QuotaLimits(names_).FreeBytes(file);
     if (!free_bytes) return Fail(free_bytes.error());
@@ -192,8 +193,10 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
     ask.reason = "its writer went on through another gateway";
     ask.deadline = deadline - OpenService::kAnswerMargin;
     if (!stream->session.recovering && !recoverer_.Runs(file.id)) {
-      // The admission of the writer's block does not survive a change of master.
-      const Status room = QuotaLimits(names_).CheckReopen(file, file.inode.length() / file.inode.chunk_size());
+      // The admission of the writer's block does not survive a change of master, nor cover a copy for a snapshot.
+      const uint64_t index = file.inode.length() / file.inode.chunk_size();
+      Status room = QuotaLimits(names_).CheckReopen(file, index);
+      if (room) room = QuotaLimits(names_).CheckCopyOnWrite(file, index);
       Batch batch;
       const bool sealed = stream->session.open_chunks.empty();
       if (!sealed || !PICKET_MUTANT(takeover_generation)) {

@@ -36,7 +36,7 @@ class Actor {
   Context& context;
   FileSystem fs;
   proto::Conditions conditions;
-  RequestInfo request{.user = user()};
+  RequestInfo request{.user = user(), .host = fs.call().origin};
   std::string path;  // as the master takes it
   std::string client_ip;
 };

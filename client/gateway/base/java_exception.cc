@@ -81,6 +81,8 @@ struct Wording {
 constexpr ErrorDetail kAnyDetail = ErrorDetail::kNone;
 constexpr auto kWordings = std::to_array<Wording>({
     {Code::kConflict, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
+    {Code::kConflict, kAnyDetail, "delete", "The directory {path} cannot be deleted", kSnapshotException},
+    {Code::kAlreadyExists, kAnyDetail, "createsnapshot", "Failed to add snapshot", kSnapshotException},
     {Code::kAlreadyExists, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
     {Code::kQuotaExceeded, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
     {Code::kNotDirectory, kAnyDetail, kSnapshotOperations, "`{path}': Is not a directory", kNotDirectoryException},
@@ -118,7 +120,7 @@ constexpr auto kWordings = std::to_array<Wording>({
      "org.apache.hadoop.hdfs.protocol.SnapshotAccessControlException"},
     {Code::kPermissionDenied, kAnyDetail, "setquota setsafemode",
      "Access denied for user {user}. Superuser privilege is required"},
-    {Code::kPermissionDenied, kAnyDetail, "", "Permission denied: user={user}, path=\"{path}\""},
+    {Code::kPermissionDenied, kAnyDetail, "", "Permission denied: user={user}, path=\"{path}\", client={host}"},
     {Code::kPermissionDenied, kAnyDetail, "", "Permission denied"},
     {Code::kInvalidArgument, ErrorDetail::kInvalidAcl, "", "", "org.apache.hadoop.hdfs.protocol.AclException"},
     {Code::kInvalidArgument, ErrorDetail::kInvalidPath, "rename rename2 concat", "Invalid path name",
@@ -153,8 +155,9 @@ JavaException ToJava(const Error& error, const RequestInfo& request) {
     exception.message = error.message + (error.next_step.empty() ? "" : "; " + error.next_step);
   } else if (rule != kWordings.end()) {
     const std::string parent = request.path.substr(0, request.path.rfind('/'));
-    const std::string words = fmt::format(fmt::runtime(rule->words), fmt::arg("user", request.user),
-                                          fmt::arg("path", request.path), fmt::arg("parent", parent));
+    const std::string words =
+        fmt::format(fmt::runtime(rule->words), fmt::arg("user", request.user), fmt::arg("path", request.path),
+                    fmt::arg("parent", parent), fmt::arg("host", request.host));
     exception.message = fmt::format("{} ({})", words, exception.message);
   }
   exception.message = Printable(AbbreviatedMessage(exception.message, kMaxExceptionBytes));

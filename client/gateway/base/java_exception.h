@@ -18,6 +18,7 @@ struct RequestInfo {
   std::string_view operation = {};  // the RPC method or the WebHDFS operation; a literal
   std::string user = {};
   std::string path = {};  // as the client gave it
+  std::string host = {};  // the client's; known if the user is
 
   // `operations`: in lower case, separated by spaces.
   bool IsOneOf(std::string_view operations) const;

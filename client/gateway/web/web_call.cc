@@ -87,6 +87,7 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, RequestInfo* in
   WebCall call{Actor(context, std::move(*caller)), http, std::move(url), std::move(*conditions)};
   call.actor.client_ip = http.client_ip();
   info->user = call.actor.user();
+  info->host = call.actor.client_ip;
   call.actor.request.operation = info->operation;
   PICKET_CO_TRY(call.actor.About(info->path));
   co_return co_await RunWithConditions(call, operation->second);

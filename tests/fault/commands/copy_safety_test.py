@@ -238,6 +238,9 @@ class Safety(SafetyTest):
                 self.skipTest("the file system has no ACLs")
             self.picket(*args, self.top, "./old")
             self.assertEqual(({name: os.getxattr(path, name) for name in xattrs}, path.read_bytes()), (xattrs, b"x"))
+        # The group bits of the local mode are the mask, which the owning group must not get.
+        self.picket("put", "-p", "-f", "./old", self.top)
+        self.assertEqual(self.cluster.ok("stat", "%a", self.top).out.strip(), "600")
 
     def test_copies_of_a_private_file_are_private(self) -> None:
         self.picket("put", self.write("public"), self.top)
