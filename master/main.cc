@@ -162,7 +162,7 @@ void Bind(Config* config, Settings* s) {
                    "The delay before excess replicas are removed, for example after a chunkserver returns.");
   o.read_grace = 5min;
   config->Duration("read_grace", &o.read_grace, 0s, 24h,
-                   "How long a reader can go on after its file was replaced or deleted for good.");
+                   "How long a reader can go on after its file was replaced or moved to the trash.");
   config->Duration("trash_retention", &o.trash_retention, 0s, 24h * 3650,
                    "How long deleted files stay in the trash, unless their directory overrides it.");
   config->Duration("watch_retention", &o.watch_retention, 1s, 24h * 365,

@@ -125,7 +125,10 @@ Result<Reclaimer::Part> Reclaimer::Read(Entry entry, size_t limit) const {
 }
 
 void Reclaimer::Take(Batch* batch, Part part) {
-  for (Entry& child : part.children) purge_.Add(batch, std::move(child));
+  for (Entry& child : part.children) {
+    child.inode.clear_readable_until_ns();  // only the grace of its directory counts now
+    purge_.Add(batch, std::move(child));
+  }
   for (ChunkRow& chunk : part.chunks) chunks_.TurnToGarbage(batch, chunk.id, std::move(chunk.record));
   if (!part.last) {
     sessions_.Drop(batch, part.entry.id);

@@ -326,7 +326,7 @@ Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& re
   if (request.skip_trash() || Trash::Contains(at->path)) {
     names_.Touch(batch, &*at->directory);
     NoteEvent(batch, EventOf(EventKind::kDelete, *entry), at->path);
-    purge_.Add(batch, std::move(*entry), "it was deleted");
+    purge_.AddUnreadable(batch, std::move(*entry), "it was deleted");
     return response;
   }
   std::string user = request.user().empty() ? request.caller().user() : request.user();

@@ -8,7 +8,6 @@ import subprocess
 from harness import EXIT_NOT_FOUND, EXIT_USAGE, MIB, ClusterTest, background, eventually, main
 
 QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s",
-         "master_read_grace": "0s",
          "master_repair_grace": "1s", "master_stale_settle": "1s", "chunkserver_scrub_bandwidth": "0B"}
 
 

@@ -46,7 +46,7 @@ class JavaDeletes(JavaTest):
         other.wait_until_healthy()
         bob = self.jvm.file_system(f"hdfs://{OTHER_HOST}:{other.rpc[1]}", "bob", SETTINGS)
         top = self.top
-        contents = {name: name.encode() for name in ("renamed", "put", "purged/f", "trashed/f", "quota/f")}
+        contents = {name: name.encode() for name in ("renamed", "put", "trashed/f", "quota/f")}
         contents["created"] = random.Random(0).randbytes(11 * CHUNK + 1)  # Java asks for ten blocks when it opens
         for name, content in contents.items():
             write(self.ann, f"{top}/{name}", content)
@@ -59,7 +59,6 @@ class JavaDeletes(JavaTest):
                                     renameoptions="OVERWRITE").status, 200)
         write(self.ann, f"{top}/created", b"new")
         self.cluster.ok("put", "-f", "-", f"{top}/put", stdin=b"new")
-        self.cluster.ok("rm", "-r", "-skipTrash", f"{top}/purged")
         self.admin.setQuota(f"{top}/quota", 2, UNCHANGED)
         for name in "trashed/f", "trashed", "quota/f":
             self.assertTrue(self.ann.delete(f"{top}/{name}", True))

@@ -13,7 +13,6 @@ from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_OK, EXIT_USAGE, MIB, Clu
 LIBRARY = os.environ["PICKET_FAILPOINTS_LIBRARY"]
 
 QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s",
-         "master_read_grace": "0s",
          "master_repair_grace": "1s", "master_excess_settle": "2s", "master_stale_settle": "1s",
          "chunkserver_reserve": "0B", "master_lease": "2s"}
 

@@ -27,14 +27,15 @@ class Grace : public SecureScene {
   std::map<std::string, uint64_t> RemovedFiles(const std::string& top, uint32_t top_mode, uint32_t mode) {
     EXPECT_TRUE(Do(ann_, ann_.fs->Mkdir(top, false, top_mode)));
     std::map<std::string, uint64_t> files;
-    for (const char* way : {"/renamed", "/overwritten", "/deleted", "/tree/d", "/trashed", "/evicted"}) {
+    for (const char* way : {"/renamed", "/overwritten", "/trashed", "/evicted", "/evicted_tree/d"}) {
       files[way] = FileIn(top + way, 0755, mode);
     }
     Put(ann_, top + "/new", 0644);
     EXPECT_TRUE(Do(ann_, ann_.fs->Rename(top + "/new", top + "/renamed/f", true)));
     EXPECT_TRUE(Do(ann_, ann_.fs->WriteFile(top + "/overwritten/f", Buffer::Copy("new"), {.overwrite = true})));
-    Remove(top + "/deleted/f", true);
-    Remove(top + "/tree", true);
+    EXPECT_TRUE(Do(admin_, admin_.fs->SetQuota(top + "/evicted_tree", {3}, {})));
+    Remove(top + "/evicted_tree/d", false);
+    Put(ann_, top + "/evicted_tree/f", 0644);
     Remove(top + "/trashed/f", false);
     Remove(top + "/trashed", false);
     EXPECT_TRUE(Do(admin_, admin_.fs->SetQuota(top + "/evicted", {2}, {})));
@@ -79,14 +80,14 @@ TEST_F(Grace, AccessCanBeRevoked) {
   for (const auto& [way, inode] : files) EXPECT_FALSE(Reads(bob_, inode)) << way;
 }
 
-TEST_F(Grace, EmptyingTheTrashRenewsOnlyItsOwnersAccess) {
-  const uint64_t inode = FileIn("/all/d");
-  Remove("/all/d", false);
-  world_.RunFor(6min);
+TEST_F(Grace, APermanentDeleteHasNone) {
+  const std::vector<uint64_t> inodes = {FileIn("/all/file"), FileIn("/all/tree/d"), FileIn("/all/trashed")};
+  Remove("/all/file/f", true);
+  Remove("/all/tree", true);
+  Remove("/all/trashed", false);
   Remove("/.Trash/ann", true);
   world_.RunFor(1s);
-  EXPECT_FALSE(Reads(bob_, inode));
-  EXPECT_TRUE(Reads(ann_, inode));
+  for (const uint64_t inode : inodes) EXPECT_FALSE(Reads(ann_, inode));
 }
 
 TEST_F(Grace, TheSourceOfAConcatenationHasNone) {
@@ -100,7 +101,7 @@ TEST_F(Grace, TheSourceOfAConcatenationHasNone) {
 
 TEST_F(Grace, AFullClusterEndsIt) {
   const uint64_t inode = FileIn("/all/d");
-  Remove("/all/d", true);
+  ASSERT_TRUE(Do(ann_, ann_.fs->WriteFile("/all/d/f", Buffer::Copy("new"), {.overwrite = true})));
   for (Node* node : cluster_.servers()) node->disk().faults.full = true;
   world_.RunFor(1min);
   EXPECT_TRUE(Reads(ann_, inode));
