@@ -106,7 +106,11 @@ Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplic
     if (same) co_return *other->answer;
   }
   const bool small = IsOneBlock(request);
-  const size_t alike = std::ranges::count(copies_, small, [](const auto& entry) { return IsOneBlock(entry.second->order); });
+  // A writer waits for the copy of another chunk's content, so re-replication must not take its place.
+  const size_t alike = std::ranges::count_if(copies_, [&](const auto& entry) {
+    const proto::CloneReplicaRequest& other = entry.second->order;
+    return IsOneBlock(other) == small && (other.of_chunk() == 0) == (request.of_chunk() == 0);
+  });
   if (alike >= (small ? kMaxSmallCopies : kMaxCopies)) {
     Error e(Code::kUnavailable, "this server makes " + std::to_string(copies_.size()) + " copies already");
     e.retry_after_ms = static_cast<uint32_t>(kRetryAfter / 1ms);

@@ -69,7 +69,7 @@ class DebianClients(GatewayTest):
     def test_a_quota_does_not_stop_a_stream_within_a_block(self) -> None:
         """The first flush alone exceeds the quota. Only the refusal of the next block can name the cause."""
         self.cluster.ok("mkdir", "/tiny")
-        self.cluster.ok("quota", "set", "--bytes=1", "/tiny")
+        self.cluster.ok("quota", "set", "--bytes=100", "/tiny")
         command = ["/usr/bin/hdfs", "put", "-", "/tiny/f"]
         environment = {**ENVIRONMENT, **HdfsCli(self.hdfs).variables}
         put = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment)
