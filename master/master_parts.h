@@ -112,8 +112,9 @@ inline Recoverer::Options RecoveryOptions(const MasterOptions& o, ChunkCopier* c
   return out;
 }
 
-inline AddChunk::Options AddChunkOptions(const MasterOptions& o, PurgeQueue* purge) {
+inline AddChunk::Options AddChunkOptions(const MasterOptions& o, PurgeQueue* purge, ChunkSuspender* suspender) {
   AddChunk::Options out;
+  out.suspender = suspender;
   out.on_full = [purge] { purge->EndGrace(); };
   out.min_write_replicas = o.min_write_replicas;
   return out;
@@ -283,7 +284,7 @@ struct Master::Parts {
         granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o)),
         standing(env, chunks, leases, giver, attempts),
         add_chunk(env, store, Changes(store, answers, serving), names, sessions, chunks, servers, locations, orders,
-                  giver, granter, standing, serving, known, AddChunkOptions(o, &purge)),
+                  giver, granter, standing, serving, known, AddChunkOptions(o, &purge, &suspender)),
         commit_seal(env, Changes(store, answers, serving), names, sessions, files, chunks, attempts, reserved, servers,
                     locations, leases),
         recoverer(env, store, names, sessions, files, chunks, servers, locations, leases, orders, attempts, view,

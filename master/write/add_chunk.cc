@@ -11,6 +11,7 @@
 #include "master/namespace/quota/quota_limits.h"
 #include "master/servers/cluster_full.h"
 #include "master/store/keys.h"
+#include "master/write/chunk_suspender.h"
 
 namespace picket {
 namespace {
@@ -167,6 +168,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mo
     turn = std::move(*mine);
   }
   if (!present) {
+    if (turn.held()) co_await SealReopened(request, deadline);
     auto spot = Check(request);
     if (!spot) co_return Fail(spot.error());
     if (!spot->present) {
@@ -184,6 +186,19 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mo
   }
   auto granted = co_await GrantAgain(request, present, "its chunk is there already", deadline);
   co_return granted;
+}
+
+Task<> AddChunk::SealReopened(proto::AddChunkRequest request, Mono deadline) {
+  const auto spot = Check(request);
+  if (spot || spot.error().code != Code::kConflict || options_.suspender == nullptr) co_return;
+  const auto session = sessions_.Find(InodeId(request.inode()));
+  if (!session || session->open_chunks.empty()) co_return;
+  const ChunkId chunk = session->open_chunks.front();
+  const auto open = chunks_.Get(chunk);
+  if (!open || !*open || (*open)->length() == 0 || (*open)->index() + 1 != request.index()) co_return;
+  const Mono until = std::min<Mono>(deadline, env_.Now() + options_.order_timeout);
+  // After a failure the request is refused with kConflict, which appenders retry.
+  (void)co_await options_.suspender->SuspendInTurn(session->inode, chunk, until);
 }
 
 Task<Result<proto::WriteGrant>> AddChunk::GrantAgain(proto::AddChunkRequest request, ChunkId chunk, std::string reason,

@@ -40,12 +40,15 @@
 
 namespace picket {
 
+class ChunkSuspender;
+
 class AddChunk {
  public:
   struct Options {
     uint32_t min_write_replicas = 2;
     Nanos order_timeout = 5s;
     std::function<void()> on_full = [] {};  // a chunk was refused because the cluster is full
+    ChunkSuspender* suspender = nullptr;
   };
   AddChunk(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions, ChunkTable& chunks,
            ServerTable& servers, LocationMap& locations, Orders& orders, LeaseGiver& giver, Granter& granter,
@@ -80,6 +83,9 @@ class AddChunk {
   };
   // Where the chunk goes, if this writer may add it now.
   Result<Spot> Check(const proto::AddChunkRequest& request) const;
+  // A record appender that has seen a chunk sealed never returns to it, and one that has reopened it since may never
+  // seal it. So the master does. REQUIRES: the file's turn.
+  Task<> SealReopened(proto::AddChunkRequest request, Mono deadline);
   Task<Result<proto::WriteGrant>> Make(proto::AddChunkRequest request, Entry file, Mono deadline);
   // Of a chunk that exists; remembered as the answer.
   Task<Result<proto::WriteGrant>> GrantAgain(proto::AddChunkRequest request, ChunkId chunk, std::string reason,

@@ -35,6 +35,14 @@ Task<Status> ChunkSuspender::Suspend(InodeId file, Mono deadline) {
   co_return job->result;
 }
 
+Task<Status> ChunkSuspender::SuspendInTurn(InodeId file, ChunkId chunk, Mono deadline) {
+  const auto job = std::make_shared<Job>(env_);
+  job->file = file;
+  job->deadline = deadline;
+  job->reason = "a record appender needs the next chunk";
+  return SuspendChunk(job, chunk);
+}
+
 Task<> ChunkSuspender::Run(std::shared_ptr<Job> job) {
   // Keeps out other snapshots, and record appenders, who would be given the master's grant.
   if (const auto turn = co_await standing_.Turn(job->file, job->deadline)) {
@@ -50,7 +58,7 @@ Task<> ChunkSuspender::Run(std::shared_ptr<Job> job) {
 
 Task<Status> ChunkSuspender::SuspendChunk(std::shared_ptr<Job> job, ChunkId chunk) {
   Granter::Ask ask;
-  ask.reason = "a snapshot is being taken";
+  ask.reason = job->reason;
   ask.deadline = job->deadline;
   ask.for_snapshot = true;
   while (env_.Now() < job->deadline) {

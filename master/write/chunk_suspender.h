@@ -39,6 +39,8 @@ class ChunkSuspender {
 
   // Tries until the deadline, and returns no later. Also succeeds if the session has ended or is being recovered.
   Task<Status> Suspend(InodeId file, Mono deadline);
+  // The same for one chunk, but it may return after the deadline. REQUIRES: the file's turn (StandingGrants::Turn).
+  Task<Status> SuspendInTurn(InodeId file, ChunkId chunk, Mono deadline);
   // Whether only a lease recovery helps after this error: flushed bytes may be lost, or a chunkserver of release 0.2.0
   // refuses the master's seal.
   static bool NeedsRecovery(const Error& error) {
@@ -52,6 +54,7 @@ class ChunkSuspender {
     explicit Job(Env& env) : ended(env) {}
     InodeId file;
     Mono deadline;
+    const char* reason = "a snapshot is being taken";
     Status result = Fail(Code::kDeadlineExceeded, "its chunkservers have not answered");
     bool done = false;
     Signal ended;

@@ -95,6 +95,28 @@ TEST_F(SnapshotUnderWriter, AnEmptyChunkStaysInItsFileAndOutOfTheSnapshot) {
   EXPECT_EQ(shown->chunks_size(), 0);
 }
 
+TEST_F(SnapshotUnderWriter, AnAppenderThatOnlyFlushesKeepsNobodyFromTheNextChunk) {
+  const auto appender = Do(fs_->AppendRecords("/f", {}));
+  ASSERT_TRUE(appender);
+  ASSERT_TRUE(Do((*appender)->Append(PatternBuffer(1, 0, 100), false)));
+  Take();
+  const uint64_t length = Chunk().length();
+  ASSERT_TRUE(Do((*appender)->Flush()));
+  ASSERT_FALSE(Chunk().sealed());
+
+  // The request of an appender that looked at the chunk before the flush.
+  const proto::FileStatus file = Do(fs_->Stat("/f")).value();
+  proto::AddChunkRequest next;
+  next.set_inode(file.inode());
+  next.set_generation(file.generation());
+  next.set_holder(fs_->master().client().value);
+  next.set_index(1);
+  ASSERT_EQ(CodeOf(Do(fs_->master().Mutate<proto::WriteGrant>(proto::ADD_CHUNK, next, me().Now() + 10s))), Code::kOk);
+  EXPECT_EQ(Chunk().length(), length);
+  EXPECT_EQ(Do((*appender)->Append(PatternBuffer(1, 0, 100), false)).value(), file.chunk_size());
+  EXPECT_TRUE(Do((*appender)->Close()));
+}
+
 TEST_F(SnapshotUnderWriter, WritersWaitUntilASlowSnapshotFails) {
   OpenFile(1000);
   LoseAnswers(proto::SEAL, "", 1000);
