@@ -142,7 +142,8 @@ Status DiffWalk::Resume(std::string_view cursor) {
       if (later && later->empty()) later = Locate((*earlier)->id, later_);
       if (!later) return Fail(later.error());
       if (later->empty()) return {};  // deleted from the present state since the last page
-      for (const Entry& directory : *later) PICKET_TRY(MayList(directory));
+      // From the top, because a refusal names the directory.
+      for (const Entry& directory : std::views::reverse(*later)) PICKET_TRY(MayList(directory));
       PICKET_TRY(Enter(**earlier, later->front(), Below(above.path, above.after), text[0] == '+'));
     }
     levels_.back().after = text.substr(1);

@@ -42,7 +42,8 @@ Result<Entry> FileByInode(const Namespace& names, const SessionTable& sessions, 
   auto file = names.Get(inode, request.as_of());
   const bool nameless = file && file->is_file() && Namespace::IsDetached(file->inode);
   const bool gone = (nameless && !PICKET_MUTANT(read_nameless)) || (!file && file.error().code == Code::kNotFound);
-  if (gone && request.as_of() == kNow) {
+  // No snapshot shows a file without a name: its row is the present one.
+  if (gone && (nameless || request.as_of() == kNow)) {
     return Fail(Error(Code::kNotFound,
                       fmt::format("file {} does not exist any more: {}", ToString(inode), sessions.ends().OfFile(inode)))
                     .WithNextStep("open its path again; to read a file while it changes, read a snapshot of it"));

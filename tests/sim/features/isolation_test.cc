@@ -103,6 +103,19 @@ TEST_F(Isolation, OnlyItsOwnerConfiguresASharedDirectory) {
   EXPECT_EQ(CodeOf(Do(ann_.Xattr(xattr))), kOk);
 }
 
+TEST_F(Isolation, AnUnrelatedSnapshotDoesNotShowAReplacedFile) {
+  ASSERT_TRUE(Do(ann_.SetMode("/q", 0700)));
+  ASSERT_EQ(Put("/q/f", 1), kOk);
+  ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0755)));
+  ASSERT_EQ(Snapshot(bob_, "/bob"), kOk);
+  proto::GetFileRequest request;
+  request.set_inode(Stat("/q/f").inode());
+  request.set_as_of(Stat("/bob/.snapshot/s").as_of());
+  ASSERT_EQ(Put("/q/f", 2), kOk);
+  EXPECT_EQ(CodeOf(Do(bob_.master().Read<proto::GetFileResponse>(proto::GET_FILE, request, me().Now() + 10s))),
+            Code::kNotFound);
+}
+
 TEST_F(Isolation, AnotherUsersDirectoryGetsNoNewParent) {
   ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0777)));
   EXPECT_EQ(CodeOf(Do(bob_.Rename("/q", "/bob/q", false))), kDenied);
