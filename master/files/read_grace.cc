@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "master/namespace/acl.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -17,6 +18,7 @@ std::optional<ReadGrace::Origin> ReadGrace::OriginOf(Entry entry, InodeId direct
   for (;; directory = Namespace::ParentId(entry.inode)) {
     origin.in_grace = entry.inode.readable_until_ns() > env_.WallNanos();
     if (origin.in_grace || directory == kRootInode) break;
+    if (origin.record.trashed_parents_size() == kMaxDepth) return std::nullopt;
     auto above = names_.Get(directory);
     if (!above) return std::nullopt;
     entry = std::move(*above);
@@ -35,6 +37,13 @@ std::optional<ReadGrace::Origin> ReadGrace::OriginOf(Entry entry, InodeId direct
 record::Inode ReadGrace::Begin(const Entry& entry, InodeId directory, Nanos period) const {
   auto origin = directory && period > 0s ? OriginOf(entry, directory) : std::nullopt;
   if (!origin || PICKET_MUTANT(grace_kept)) return {};
+  // Each entry of a removed tree gets a copy, and the Reclaimer puts hundreds of them into one batch.
+  constexpr size_t kMaxAclBytes = 4 << 10;
+  size_t acl_bytes = 0;
+  for (record::Inode& above : *origin->record.mutable_trashed_parents()) {
+    acl_bytes += above.acl().ByteSizeLong();
+    if (acl_bytes > kMaxAclBytes) FlattenAcl(&above);
+  }
   origin->record.set_readable_until_ns(env_.WallNanos() + period.count());
   return std::move(origin->record);
 }

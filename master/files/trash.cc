@@ -119,7 +119,7 @@ Task<> Trash::ExpireLoop() {
       if (serving_.quiet()) break;
       auto expired = co_await ExpireSome();
       if (!expired) PICKET_LOG(env_, kWarning, "emptying the trash: {}", expired.error().ToString());
-      if (!expired || *expired < kMaxExpiredAtOnce) break;
+      if (!expired || *expired == 0) break;
     }
   }
 }
@@ -134,7 +134,10 @@ Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vect
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
     ++*count;
     if (entry && entry->inode.trashed() && RowOf(*entry) == row.key) {
+      // Quotas walks such a tree when the batch is staged.
+      const bool walked = entry->is_directory() && entry->inode.charged() != 0;
       expired->push_back(std::move(*entry));
+      if (walked) break;
     } else {
       batch->Remove(row.key);
     }
