@@ -139,7 +139,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   housekeeper_.Offer(&beat);
   for (ServerId server : pace_.TakeSlow()) beat.add_slow_servers(server.value);
   beat.set_activity(DescribeActivity(served_, store_, &changes_.refusals(), env_.Now()));
-  beat.set_congestion_ms(static_cast<uint32_t>(Congestion::Of(env_).Allowance(master_.endpoint(), env_.Now()) / 1ms));
+  beat.set_congestion_ms(static_cast<uint32_t>(Congestion::Of(env_).Confirmed(master_.endpoint(), env_.Now()) / 1ms));
   beat.set_beat(++beats_);
   const Mono sent = env_.Now();
   const Nanos timeout = std::clamp<Nanos>(session->heartbeat, 1s, Registrar::kCallTimeout);

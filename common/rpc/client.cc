@@ -330,7 +330,7 @@ Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt
   }
   // A slow handshake is the first sign of a full link that a new process gets.
   const Mono now = self->env.Now();
-  if (now - begun >= kSlowHandshake) Congestion::Of(self->env).NoteAt(self->to, std::min(4 * (now - begun), kAfterSlowHandshake), now);
+  if (now - begun >= kSlowHandshake) Congestion::Of(self->env).NoteSlowHandshake(self->to, std::min(4 * (now - begun), kAfterSlowHandshake), now);
   self->connection = std::make_shared<Connection>(self->env, self->to, std::move(*frames), self->monitor);
   self->env.Spawn(Connection::Read(self->connection));
   mine->End({});

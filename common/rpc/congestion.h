@@ -33,10 +33,11 @@ class Congestion {
   void Note(Nanos pause, Mono now) { everywhere_.Raise(pause, now); }
   void NoteAt(const Endpoint& peer, Nanos pause, Mono now) {
     if (pause < kMinAllowance) return;
-    if (peers_.size() >= kMaxPeers && !peers_.contains(peer)) peers_.clear();
-    peers_[peer].Raise(pause, now);
+    PeerAt(peer).confirmed.Raise(pause, now);
     worst_peer_.Raise(pause, now);
   }
+  // A partition that has just healed looks the same, so this only makes calls to that peer more patient.
+  void NoteSlowHandshake(const Endpoint& peer, Nanos pause, Mono now) { PeerAt(peer).suspected.Raise(pause, now); }
   // What the master has said about that server.
   static void NoteHop(Env& env, const proto::Hop& hop) {
     if (hop.congestion_ms() == 0) return;
@@ -49,7 +50,12 @@ class Congestion {
   Nanos Allowance(Mono now) const { return everywhere_.At(now); }
   Nanos Allowance(const Endpoint& peer, Mono now) const {
     const auto found = peers_.find(peer);
-    return std::max(Allowance(now), found == peers_.end() ? 0ns : found->second.At(now));
+    return std::max(Confirmed(peer, now), found == peers_.end() ? 0ns : found->second.suspected.At(now));
+  }
+  // The same without slow handshakes: what is passed on to others, and keeps a server from being blamed.
+  Nanos Confirmed(const Endpoint& peer, Mono now) const {
+    const auto found = peers_.find(peer);
+    return std::max(Allowance(now), found == peers_.end() ? 0ns : found->second.confirmed.At(now));
   }
 
  private:
@@ -63,9 +69,18 @@ class Congestion {
       if (to >= std::max(kMinAllowance, At(now))) *this = {std::min(to, kMaxAllowance), now};
     }
   };
+  struct Peer {
+    Estimate confirmed;
+    Estimate suspected;
+  };
+  Peer& PeerAt(const Endpoint& peer) {
+    if (peers_.size() >= kMaxPeers && !peers_.contains(peer)) peers_.clear();
+    return peers_[peer];
+  }
+
   Estimate everywhere_;
   Estimate worst_peer_;
-  std::map<Endpoint, Estimate> peers_;
+  std::map<Endpoint, Peer> peers_;
 };
 
 }  // namespace picket

@@ -61,7 +61,7 @@ Nanos ServerTable::SilenceOf(const Server& server) const {
 }
 
 Nanos ServerTable::CongestionOf(const Server& server) const {
-  return Congestion::Of(env_).Allowance(server.endpoint, env_.Now());
+  return Congestion::Of(env_).Confirmed(server.endpoint, env_.Now());
 }
 
 proto::Hop ServerTable::HopOf(const Server& server) const {

@@ -190,6 +190,7 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::MetadataBackupRequest::descriptor()->file(),
       proto::QuotaRequest::descriptor()->file(),
       proto::XattrRequest::descriptor()->file(),
+      proto::AclRequest::descriptor()->file(),
       proto::SnapshotRequest::descriptor()->file(),
       proto::StatManyRequest::descriptor()->file(),
       proto::CommitFileRequest::descriptor()->file(),

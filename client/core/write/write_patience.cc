@@ -58,7 +58,7 @@ bool PlacementPatience::Exhausted(const Error& refusal, Mono asked, Mono now) {
 
 bool IsCongested(Env& env, const proto::WriteGrant& pipeline) {
   return std::ranges::any_of(pipeline.chain(), [&](const proto::Hop& hop) {
-    return Congestion::Of(env).Allowance(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), env.Now()) > 0ns;
+    return Congestion::Of(env).Confirmed(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), env.Now()) > 0ns;
   });
 }
 

@@ -31,7 +31,7 @@ std::string_view ExpectedAtMaster(proto::Method method) {
       {proto::CHECK_SEQUENCER, "uhc"}, {proto::MEMBER_COPY, "m"},
       {proto::AUTHORITY_KEYS, "m"},    {proto::RENEW_CERTIFICATE, "uhoc"},
       {proto::SECURITY_ADMIN, "u"},    {proto::ENABLE_SECURITY, "u"},
-      {proto::MANAGE_DISKS, "uh"}};
+      {proto::MANAGE_DISKS, "uh"},     {proto::PREFETCH_REPLICA, ""}};
   if (special.contains(method)) return special.at(method);
   if (method < proto::REGISTER_BEGIN || method >= proto::STAT_MANY) return "uh";
   return method < proto::CREATE_REPLICA ? "c" : "";
@@ -40,6 +40,7 @@ std::string_view ExpectedAtMaster(proto::Method method) {
 std::string_view ExpectedAtChunkserver(proto::Method method) {
   if (method == proto::HELLO) return "uhocm";
   if (method == proto::CHECK_SEQUENCER) return "uh";
+  if (method == proto::PREFETCH_REPLICA) return "m";
   if (method == proto::READ_REPLICA) return "c";
   if (method == proto::PUT_CHUNKS) return "uhc";
   if (method == proto::SEAL) return "uhcm";
