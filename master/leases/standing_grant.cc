@@ -33,6 +33,17 @@ std::optional<proto::WriteGrant> StandingGrants::Find(const ChunkWriter& writer,
   return giver_.ToGrant(writer, *record, std::max(record->length(), lease->length));
 }
 
+void StandingGrants::NoteResuming(InodeId inode, Nanos time) {
+  const Mono now = env_.Now();
+  std::erase_if(resuming_until_, [now](const auto& entry) { return entry.second <= now; });
+  resuming_until_[inode] = now + time;
+}
+
+bool StandingGrants::IsResuming(InodeId inode) const {
+  const auto found = resuming_until_.find(inode);
+  return found != resuming_until_.end() && env_.Now() < found->second && !PICKET_MUTANT(snapshot_lets_writer_resume);
+}
+
 Result<proto::WriteGrant> StandingGrants::Repeat(proto::WriteGrant grant) const {
   const ChunkId chunk(grant.token().chunk());
   auto record = chunks_.Get(chunk);

@@ -41,6 +41,10 @@ class StandingGrants {
   // A kept answer, while its version is the chunk's newest; else kSuperseded.
   Result<proto::WriteGrant> Repeat(proto::WriteGrant grant) const;
 
+  // For so long from now, the file's writer is trying to go on after a snapshot. The next snapshot lets it.
+  void NoteResuming(InodeId inode, Nanos time);
+  bool IsResuming(InodeId inode) const;
+
  private:
   Env& env_;
   ChunkTable& chunks_;
@@ -48,6 +52,7 @@ class StandingGrants {
   LeaseGiver& giver_;
   Attempts& attempts_;
   std::map<InodeId, FifoLock> turns_;
+  std::map<InodeId, Mono> resuming_until_;
 };
 
 }  // namespace picket

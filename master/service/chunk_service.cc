@@ -128,6 +128,9 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   const auto session = sessions_.Find(ask.writer.inode);
   const bool resumes = session && session->HasSuspended(ask.writer.chunk) && !PICKET_MUTANT(suspend_resumes);
   ask.reopen = request.reopen() || resumes;
+  constexpr Nanos kToAskAgain = 5s;
+  constexpr Nanos kToSend = 200ms;
+  if (resumes) standing_.NoteResuming(session->inode, kToAskAgain);
   if (ask.reopen && copier_ != nullptr) {
     auto chunk = ChunkToReopen(names_, sessions_, chunks_, ask.writer, request);
     const uint64_t checked_at = store_.revision();
@@ -146,6 +149,7 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
     };
   }
   auto granted = co_await granter_.Grant(std::move(ask));
+  if (resumes && granted) standing_.NoteResuming(session->inode, kToSend);
   co_return granted;
 }
 

@@ -170,10 +170,14 @@ Result<SnapshotService::Writers> SnapshotService::WritersIn(const record::Snapsh
   for (auto page = sessions_.List(InodeId(), kSessionsPage); !page.empty();
        page = sessions_.List(page.back().inode, kSessionsPage)) {
     for (const SessionTable::Session& session : page) {
-      if (session.open_chunks.empty() && !session.recovering) continue;
+      const bool resuming = suspender_ != nullptr && suspender_->IsResuming(session.inode);
+      const bool settled = session.open_chunks.empty() && !session.recovering;
+      if (settled && !resuming) continue;
       const auto path = names_.PathOf(session.inode);
       if (!path) return Fail(path.error());
       if (!*path || !(*path)->IsWithin(top)) continue;
+      writers.resuming = writers.resuming || resuming;
+      if (settled) continue;
       if (MustRecover(session)) {
         writers.to_recover.push_back(session.inode);
       } else if (const auto index = suspender_->IndexIfEmpty(session.open_chunks.front())) {
@@ -245,6 +249,11 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
     auto wanted = Wanted(request);
     const Result<Writers> writers = wanted ? WritersIn(*wanted) : Fail(wanted.error());
     if (!writers) co_return Fail(co_await changes_.Refuse(request.mutation(), writers.error()));
+    // Otherwise frequent snapshots would starve a writer: each one makes it wait for another copy of its chunk.
+    if (writers->resuming && !hold && env_.Now() - begun < (until - begun) / 4) {
+      co_await env_.Sleep(100ms);
+      continue;
+    }
     // Recoveries first: one that cannot finish would hold up all other writers for nothing.
     const bool suspends = writers->to_recover.empty();
     const std::vector<InodeId>& files = suspends ? writers->to_suspend : writers->to_recover;

@@ -54,6 +54,7 @@ class SnapshotService {
     std::vector<InodeId> to_recover;
     std::vector<InodeId> to_suspend;
     std::vector<std::pair<InodeId, uint64_t>> empty_chunks;  // by index; these need nothing more
+    bool resuming = false;  // one has not got over the previous snapshot yet
   };
   Task<Result<proto::SnapshotResponse>> Create(proto::SnapshotRequest request, Mono deadline);
   // What is to be taken, checked.

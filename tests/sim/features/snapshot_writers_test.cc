@@ -38,6 +38,18 @@ TEST_F(SnapshotUnderWriter, AStreamGoesOnAlsoAfterARestartOfTheMaster) {
   ExpectFile(2000, "/.snapshot/t/f");
 }
 
+TEST_F(SnapshotUnderWriter, SnapshotsWithoutAPauseDoNotStarveAWriter) {
+  OpenFile(1000);
+  for (size_t i = 0; i < 10; ++i) {
+    Take(fmt::format("{}", i));
+    Write(1000 + i, 1);
+    const auto flushed = Spawn(writer_->Flush());
+    for (int j = 0; j < 8; ++j) Take(fmt::format("{}.{}", i, j));
+    ExpectFile(1001 + i, fmt::format("/.snapshot/{}.7/f", i));
+    ASSERT_TRUE(Await(flushed));
+  }
+}
+
 TEST_F(SnapshotUnderWriter, ASealThatWasOvertakenIsRepeated) {
   OpenFile(1000);
   LoseRequests(proto::COMMIT_SEAL, "");
