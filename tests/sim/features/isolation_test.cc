@@ -116,6 +116,36 @@ TEST_F(Isolation, AnUnrelatedSnapshotDoesNotShowAReplacedFile) {
             Code::kNotFound);
 }
 
+TEST_F(Isolation, TheTrashGivesWayOnlyToAFinishedFile) {
+  Limit("/q", 100, 2 * kMiB);
+  ASSERT_EQ(Put("/q/old", kMiB + 1), kOk);
+  const std::string trashed = Do(ann_.Remove("/q/old", false, false)).value();
+  const auto writer = Stream("/q/new", kMiB + 1);
+  ASSERT_TRUE(Do(ann_.Mkdir("/q/fits", false, 0755)));
+  world_.RunFor(1s);
+  EXPECT_EQ(CodeOf(Do(ann_.Stat(trashed))), kOk);
+  ASSERT_TRUE(Do(writer->Close()));
+  world_.RunFor(1s);
+  EXPECT_EQ(CodeOf(Do(ann_.Stat(trashed))), Code::kNotFound);
+}
+
+TEST_F(Isolation, AFileIdRevealsNoHiddenName) {
+  ASSERT_EQ(Put("/q/secret", 1), kOk);
+  const std::string by_id = fmt::format("inode:{}", Stat("/q/secret").inode());
+  EXPECT_EQ(CodeOf(Do(bob_.Stat(by_id))), kOk);
+  ASSERT_TRUE(Do(ann_.SetMode("/q", 0711)));
+  EXPECT_EQ(CodeOf(Do(bob_.Stat(by_id))), kDenied);
+}
+
+TEST_F(Isolation, TrustedAttributesAreForSuperusersAndOneOfTwoCreatorsWins) {
+  EXPECT_EQ(CodeOf(Do(ann_.SetXattr("/q", "trusted.a", "1", std::nullopt, {}))), kDenied);
+  EXPECT_EQ(CodeOf(Do(fs_->SetXattr("/q", "trusted.a", "1", std::nullopt, {}))), kOk);
+  const auto first = Spawn(ann_.SetXattr("/q", "user.a", "1", false, {}));
+  const auto second = Spawn(ann_.SetXattr("/q", "user.a", "2", false, {}));
+  const std::vector codes = {CodeOf(Await(first)), CodeOf(Await(second))};
+  EXPECT_THAT(codes, testing::UnorderedElementsAre(kOk, Code::kAlreadyExists));
+}
+
 TEST_F(Isolation, AnotherUsersDirectoryGetsNoNewParent) {
   ASSERT_TRUE(Do(bob_.Mkdir("/bob", false, 0777)));
   EXPECT_EQ(CodeOf(Do(bob_.Rename("/q", "/bob/q", false))), kDenied);

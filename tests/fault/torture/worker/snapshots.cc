@@ -2,6 +2,7 @@
 // again after they have written on. Also takes snapshots under the writers of other workloads, whose checks then apply.
 #include <fmt/format.h>
 
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -98,9 +99,9 @@ void WriteUnderSnapshots(const Surroundings& in, const std::string& directory, c
 void RemoveLeftovers(const Surroundings& in, const std::string& directory, const std::string& mine) {
   for (const auto& snapshot : in.cluster.Snapshots("/").value_or(std::vector<client::Snapshot>())) {
     if (snapshot.name.starts_with(mine) && !in.pace.stopping())
-      (void)in.cluster.RemoveSnapshot(snapshot.path, snapshot.name);
+      std::ignore = in.cluster.RemoveSnapshot(snapshot.path, snapshot.name);
   }
-  if (!in.pace.stopping()) (void)in.cluster.Remove(directory, true, true);
+  if (!in.pace.stopping()) std::ignore = in.cluster.Remove(directory, true, true);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ namespace {
 class InodePathTest : public MetadataTest {
  protected:
   InodePathTest() {
-    Mkdir("/d");
+    EXPECT_TRUE(Mkdir("/d"));
     Put("/d/secret");
     directory = "inode:" + std::to_string(Stat("/d")->inode());
     file = "inode:" + std::to_string(Stat("/d/secret")->inode());
