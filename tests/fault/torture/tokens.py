@@ -74,5 +74,7 @@ class Watch:
         for path in cluster.open_paths()[:PATHS_A_LOOK]:
             for chunk in cluster.chunks(path, seconds=5):
                 chunks[chunk["id"]] = [chunk["version"], chunk["generation"]]
+            if self._world.foreign_master:  # it was started after the report
+                return None
         return {"t": round(began, 3), "epoch": report["epoch"],
                 "servers": {s["id"]: s["epoch_mark"] for s in report["servers"]}, "chunks": chunks}
