@@ -67,7 +67,8 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   picket_fault_test(hostile_peer 300)
   picket_fault_test(backpressure 120)
   # The first of these installs the conda-forge clients, and the others wait for it.
-  foreach(name all_clients java_api java_corruption java_deletes java_failover java_fencing java_inotify java_tools java_logs java_snapshots spark)
+  foreach(name all_clients java_acl java_api java_corruption java_deletes java_failover java_fencing java_inotify
+          java_logs java_snapshots java_tools spark)
     picket_fault_test(${name} 1200)
   endforeach()
 
