@@ -25,12 +25,15 @@ bool TryCongestionControl(int fd, const std::string& name) {
   return ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name.data(), static_cast<socklen_t>(name.size())) == 0;
 }
 
-// What a new socket of this machine has.
-std::string SystemsCongestionControl() {
-  const UniqueFd fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
+std::string CongestionControlOf(int fd) {
   char name[32] = {};
   socklen_t size = sizeof name;
-  return ::getsockopt(fd.get(), IPPROTO_TCP, TCP_CONGESTION, name, &size) == 0 ? name : "";
+  return ::getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &size) == 0 ? name : "";
+}
+
+// What a new socket of this machine has.
+std::string SystemsCongestionControl() {
+  return CongestionControlOf(UniqueFd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP)).get());
 }
 
 }  // namespace
@@ -64,9 +67,12 @@ Status SetCongestionControl(int fd, const std::string& name) {
   return {};
 }
 
-void SettleCongestionControl(int fd, const std::string& name, bool same_machine) {
+void SettleCongestionControl(int fd, const std::string& name, bool same_machine, bool serves_rpc) {
   static const std::string system = SystemsCongestionControl();
-  if (name == "auto" && !same_machine) TryCongestionControl(fd, system);
+  if (name != "auto" || same_machine) return;
+  // BBR divides a full link unevenly, so that some readers take much longer than others.
+  if (serves_rpc && system == "bbr" && CongestionControlOf(fd) == "cubic") return;
+  TryCongestionControl(fd, system);
 }
 
 }  // namespace picket::posix
