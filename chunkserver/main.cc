@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "chunkserver/add_disk.h"
 #include "chunkserver/chunkserver.h"
 #include "chunkserver/join.h"
 #include "common/base/utf8.h"
@@ -177,6 +178,12 @@ int main(int argc, char** argv) {
   join_config.Required();
   BindJoin(&join_config, &init);
   join_config.Required();
+  std::string disk;
+  Config disk_config;
+  disk_config.Text("dir", &init.dir, "The directory of a stopped chunkserver.");
+  disk_config.Required();
+  disk_config.Text("disk", &disk, "The directory to create; its parent must exist.");
+  disk_config.Required();
 
   DaemonSpec spec;
   spec.name = "picket-chunkserver";
@@ -196,5 +203,8 @@ int main(int argc, char** argv) {
   spec.tools.push_back({"join", "Get a new certificate for an existing directory, and exit", &join_config,
                         [&init](Env& env) { return Join(&env, init, /*is_new=*/false); }});
   spec.tools.back().example = "--dir /var/lib/picket/chunkserver --join - < invitation";
+  spec.tools.push_back({"add-disk", "Create a further data directory for a stopped server, and exit", &disk_config,
+                        [&](Env& env) { return AddDiskOffline(&env, init.dir, disk); }});
+  spec.tools.back().example = "--dir /srv/disk1/picket --disk /srv/disk2/picket";
   return RunDaemon(argc, argv, spec);
 }

@@ -111,6 +111,11 @@ void Bind(Config* config, Settings* s) {
                    "How often the metadata is reread to detect corruption. 0: never.");
   config->Size("metadata_scrub_bandwidth", &o.metadata_scrub_bandwidth, 0, uint64_t{1} << 40,
                "The maximum rate of metadata scrubbing, in bytes per second. 0: no limit.");
+  config->Text("backup_dir", &o.backup.dir,
+               "A directory for scheduled metadata backups, preferably on another disk. Empty: none are taken.");
+  config->Duration("backup_interval", &o.backup.interval, 1s, 24h * 365, "The time between scheduled backups.");
+  config->Integer("backup_keep", &o.backup.keep, 1, 1000, "The number of scheduled backups that are kept.");
+  o.audit.Bind(config, "A file that gets one JSON line for each request, allowed or refused. Empty: no audit log.");
   config->Integer("default_replication", &s->default_replication, 1, 16,
                   "The default replication factor of new files.");
   config->Integer("min_write_replicas", &s->min_write_replicas, 1, 16,
@@ -173,6 +178,12 @@ void Bind(Config* config, Settings* s) {
                "Without TLS, members of this group are superusers, like the user who runs the master.");
   config->Duration("certificate_lifetime", &o.certificate_lifetime, 4s, 24h * 3650,
                    "How long a certificate is valid. It is renewed after half of that.");
+  config->Duration("token_renew_interval", &o.token_renew_interval, 1s, 24h * 3650,
+                   "How long a delegation token that a Hadoop client obtains is valid without a renewal.");
+  config->Duration("token_max_lifetime", &o.token_max_lifetime, 1s, 24h * 3650,
+                   "The longest life of a delegation token, with renewals or from `picket token create`.");
+  config->Integer("max_tokens_per_user", &o.max_tokens_per_user, 1, 1'000'000,
+                  "How many delegation tokens one user may have at a time.");
   config->AddressText("etcd", &s->etcd.addresses,
                       std::string(kEtcdDoc) + " Required for a member of a group of masters. Empty: a single master.");
   s->etcd.BindTls(config);

@@ -58,7 +58,7 @@ Task<Status> Master::StartAlone(ExpectedMetadata expected) {
   if (expected != ExpectedMetadata::kAcknowledged) PICKET_CO_TRY(co_await WriteMetadataMarker(&env_.fs(), p.dir.path()));
   PICKET_CO_TRY(co_await p.security_admin.Begin());
   co_await p.registration.history().Start();
-  RegisterSingleMaster(&p.server, p.store, p.secret);
+  RegisterSingleMaster(env_, &p.server, p.store, p.secret);
   PICKET_CO_TRY(Serve());
   env_.Spawn(base_->authority.Run(&p.store, nullptr));
   env_.Spawn(p.metadata_scrubber.Run());
@@ -153,6 +153,7 @@ Status Master::Serve() {
   p.report.SetAddress(advertised);
   p.advertised = advertised;
   env_.Spawn(p.security_admin.Run());
+  env_.Spawn(p.delegation.PurgeLoop());
   env_.Spawn(p.answers.SweepLoop());
   env_.Spawn(p.reclaimer.Run());
   env_.Spawn(p.trash.ExpireLoop());
@@ -212,6 +213,7 @@ void Master::RegisterHandlers() {
   p.backups.Register(&p.server);
   p.certificates.Register(&p.server);
   p.security_admin.Register(&p.server);
+  p.delegation.Register(&p.server);
   p.report.AddNote([&p] { return p.disks.Describe(); });
   p.report.AddNote([&p] { return p.metadata_scrubber.Describe(); });
   p.registration.Register(&p.server);

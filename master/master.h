@@ -8,9 +8,11 @@
 
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
+#include "common/obs/audit_log.h"
 #include "common/obs/metrics.h"
 #include "master/group/group_file.h"
 #include "master/group/group_options.h"
+#include "master/store/backup_status.h"
 #include "master/store/metadata_marker.h"
 #include "proto/rpc.pb.h"
 
@@ -63,6 +65,12 @@ struct MasterOptions {
   Nanos gc_settle = 20s;                 // deleted chunks keep their record at least that long
 
   Nanos certificate_lifetime = 24h * 90;
+  Nanos token_renew_interval = 24h;
+  Nanos token_max_lifetime = 24h * 7;
+  int64_t max_tokens_per_user = 10'000;
+
+  AuditOptions audit;
+  BackupOptions backup;
 
   GroupOptions group;
   // Only for a member of a group, which needs both. Its term is over, or it must open its metadata anew: tear down the

@@ -9,6 +9,7 @@
 #include "common/rpc/server.h"
 #include "common/security/peer_gate.h"
 #include "master/admin/adopt_service.h"
+#include "master/admin/backup_schedule.h"
 #include "master/admin/backup_service.h"
 #include "master/admin/disk_service.h"
 #include "master/admin/gateway_list.h"
@@ -59,6 +60,7 @@
 #include "master/replication/open_mover.h"
 #include "master/replication/repair_view.h"
 #include "master/replication/repairer.h"
+#include "master/security/delegation_service.h"
 #include "master/security/security_admin.h"
 #include "master/servers/known_servers.h"
 #include "master/servers/lease_table.h"
@@ -222,7 +224,8 @@ inline Endpoint Advertised(const MasterOptions& o, uint16_t port) {
 
 struct Master::Base {
   Base(Env& env, const MasterOptions& o, DataDir d, ClusterSecret s)
-      : dir(std::move(d)),
+      : audit(env, o.audit),
+        dir(std::move(d)),
         secret(std::move(s)),
         store(env, MetaStore::Options{dir.Path(kMetadataDir), o.cache_bytes}),
         metadata_scrubber(
@@ -232,6 +235,7 @@ struct Master::Base {
                   {dir.Path(kSecurityDir), secret.cluster, Advertised(o, o.listen.port), o.certificate_lifetime,
                    o.group.etcd_ca}) {}
 
+  AuditLog audit;
   DataDir dir;
   ClusterSecret secret;
   MetaStore store;
@@ -271,6 +275,8 @@ struct Master::Parts {
         certificates(env, store, secret, security, base.authority, principals, [this] { return Addresses(); }),
         security_admin(env, store, secret, security, base.authority, principals, certificates, servers, known, serving,
                        SecurityOptions(base.member.get(), [this] { return Addresses(); })),
+        delegation(env, store, Changes(store, answers, serving), secret, principals,
+                   {o.token_renew_interval, o.token_max_lifetime, o.max_tokens_per_user}),
         registration(env, store, secret, servers, known, leases, serving, keys, Millis(o.heartbeat)),
         view(env, store, servers, locations, leases, o.repair_grace),
         safe_mode(env, store, chunks, servers, view, known, serving,
@@ -343,6 +349,7 @@ struct Master::Parts {
         scrub(env, names, chunks, servers, orders),
         disks(env, names, chunks, view, servers, orders),
         backups(env, store, names, secret),
+        backup_schedule(env, backups, serving, secret, o.backup, o.disk_reserve),
         server(env),
         peers(env, security, server, ServerKind::kMaster),
         callers(env, security, principals, secret, server),
@@ -396,6 +403,7 @@ struct Master::Parts {
   KnownServers known;
   CertificateService certificates;
   SecurityAdmin security_admin;
+  DelegationService delegation;
   Registration registration;
   ChunkView view;
   SafeMode safe_mode;
@@ -451,6 +459,7 @@ struct Master::Parts {
   ScrubService scrub;
   DiskService disks;
   BackupService backups;
+  BackupSchedule backup_schedule;
   RpcServer server;
   PeerGate peers;
   CallerGate callers;

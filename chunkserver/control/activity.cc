@@ -8,7 +8,8 @@
 
 namespace picket::cs {
 
-std::string DescribeActivity(const RpcStats& stats, ReplicaStore& store, RefusalLog* refusals, Mono now) {
+std::string DescribeActivity(const RpcStats& stats, ReplicaStore& store, RefusalLog* refusals, Mono now,
+                             int64_t clock_offset_ms) {
   proto::ServerActivity activity;
   for (const auto& [method, counted] : stats) {
     const bool carries_data = counted.sent_bytes + counted.received_bytes > 0;
@@ -21,6 +22,7 @@ std::string DescribeActivity(const RpcStats& stats, ReplicaStore& store, Refusal
   }
   const auto in_use = std::ranges::count_if(store.disks(), [](const DiskPtr& disk) { return !disk->gone; });
   activity.set_disks(static_cast<uint32_t>(in_use));
+  activity.set_clock_offset_ms(clock_offset_ms);
   refusals->Offer(now, &activity);
   return activity.SerializeAsString();
 }

@@ -10,6 +10,7 @@
 namespace picket::cs {
 
 // A serialised ServerActivity. It offers the entries of `refusals`.
-std::string DescribeActivity(const RpcStats& stats, ReplicaStore& store, RefusalLog* refusals, Mono now);
+std::string DescribeActivity(const RpcStats& stats, ReplicaStore& store, RefusalLog* refusals, Mono now,
+                             int64_t clock_offset_ms);
 
 }  // namespace picket::cs

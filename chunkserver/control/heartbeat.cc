@@ -1,6 +1,7 @@
 #include "chunkserver/control/heartbeat.h"
 
 #include "chunkserver/control/activity.h"
+#include "common/base/clock_offset.h"
 #include "common/obs/log.h"
 #include "common/rpc/congestion.h"
 #include "common/rpc/retry.h"
@@ -138,7 +139,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   for (ChunkId chunk : changes.removed) beat.add_removed(chunk.value);
   housekeeper_.Offer(&beat);
   for (ServerId server : pace_.TakeSlow()) beat.add_slow_servers(server.value);
-  beat.set_activity(DescribeActivity(served_, store_, &changes_.refusals(), env_.Now()));
+  beat.set_activity(DescribeActivity(served_, store_, &changes_.refusals(), env_.Now(), clock_offset_ms_));
   beat.set_congestion_ms(static_cast<uint32_t>(Congestion::Of(env_).Confirmed(master_.endpoint(), env_.Now()) / 1ms));
   beat.set_beat(++beats_);
   const Mono sent = env_.Now();
@@ -152,6 +153,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   changes_.refusals().Delivered();
   registrar_.options().learn_security(answer->security());
   verifier_.LearnClock(answer->wall_ns(), sent);
+  clock_offset_ms_ = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, answer->wall_ns());
   for (const auto& e : answer->extended()) {
     leases_.Extend(ChunkId(e.chunk()), Version(e.version()), sent, std::chrono::milliseconds(answer->lease_ms()));
   }

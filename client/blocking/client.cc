@@ -391,7 +391,8 @@ class BlockingClient final : public NameCalls {
     for (const proto::GatewayInfo& from : answer->gateways()) {
       const auto address = [&from](uint32_t port) { return Endpoint(from.host(), static_cast<uint16_t>(port)).ToString(); };
       gateways.push_back({address(from.rpc_port()), address(from.data_port()), address(from.http_port()), from.rack(),
-                          from.tls(), !from.hadoop_off()});
+                          from.tls(), !from.hadoop_off() || from.sasl(), from.ip(), !from.hadoop_off(),
+                          from.sasl(), from.kerberos_principal()});
     }
     return gateways;
   }

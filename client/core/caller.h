@@ -18,8 +18,12 @@ struct CallContext {
   // For a call that makes one change, and that may be repeated elsewhere. Batches and open files use IDs of their own.
   std::optional<proto::MutationId> mutation = {};
   std::optional<Mono> deadline = {};  // replaces operation_timeout, but not for the files that the call opens
-  std::string origin = {};            // see CreateRequest
   bool from_hadoop = false;           // see CreateRequest
+  // About a gateway's client; see proto::Caller.
+  std::string real_user = {};
+  std::string client_address = {};
+  proto::Caller::Authentication authentication = proto::Caller::SIMPLE;
+  uint32_t token_number = 0;
 };
 
 inline proto::Caller CallerOf(const CallContext& call) {
@@ -30,6 +34,10 @@ inline proto::Caller CallerOf(const CallContext& call) {
   for (const std::string& group : call.groups) {
     if (group != call.group) caller.add_groups(group);
   }
+  caller.set_real_user(call.real_user);
+  caller.set_client_address(call.client_address);
+  caller.set_authentication(call.authentication);
+  caller.set_token_number(call.token_number);
   return caller;
 }
 

@@ -12,14 +12,17 @@
 namespace picket {
 namespace proto {
 class ActivityResponse;
+class ClusterStatusResponse;
 class DisksResponse;
 class EventsResponse;
 class ExplainResponse;
+class ForgetGatewayResponse;
 class FsckRequest;
 class FsckResponse;
 class GroupStatusResponse;
 class ScrubRequest;
 class ScrubResponse;
+class SummaryResponse;
 }  // namespace proto
 
 class FileSystem;
@@ -61,6 +64,11 @@ class ClusterAdmin {
   Task<Result<proto::ActivityResponse>> Activity(const ActivityQuery& query);
   Task<Result<proto::EventsResponse>> Events(const EventsQuery& query);
   Task<Result<proto::GroupStatusResponse>> GroupStatus();
+  // kUnsupported: a master of release 0.2.0 or earlier.
+  Task<Result<proto::ClusterStatusResponse>> ClusterStatus(bool with_gateways);
+  Task<Result<proto::ForgetGatewayResponse>> ForgetGateway(std::string address);
+  // See SummaryRequest.max_entries.
+  Task<Result<proto::SummaryResponse>> BoundedSummary(std::string path, uint64_t max_entries);
   Task<Result<proto::AdoptResponse>> Adopt(proto::AdoptRequest request);
   Task<Result<proto::FsckResponse>> Fsck(proto::FsckRequest request);
   // The files of a tree that are not healthy. `cursor`: that of the previous page, or "".

@@ -58,10 +58,16 @@ FileSystem::FileSystem(std::shared_ptr<Shared> shared, CallContext call)
     std::tie(master_, records_, chunks_) = known->second;
     return;
   }
-  ClientId client = shared_->users.empty() ? options_.id : ClientId();
-  while (!client) client = ClientId(env_.Random());
-  if (!options_.id) shared_->options.id = client;
-  master_ = std::make_shared<MasterClient>(env_, shared_->master, client, caller);
+  const CallContext user{call_.user, call_.group, call_.groups};
+  if (CallerOf(user).SerializeAsString() != key) {
+    // Locations that a gateway has got on its RPC port must serve its data port too.
+    master_ = std::make_shared<MasterClient>(As(user).master(), caller);
+  } else {
+    ClientId client = shared_->users.empty() ? options_.id : ClientId();
+    while (!client) client = ClientId(env_.Random());
+    if (!options_.id) shared_->options.id = client;
+    master_ = std::make_shared<MasterClient>(env_, shared_->master, client, caller);
+  }
   records_ = std::make_shared<RecordSessions>(env_, master_, shared_->sessions);
   chunks_ = std::make_shared<ChunkReader>(env_, shared_->reads, master_, options_.operation_timeout, options_.local_host);
   if (shared_->users.size() >= kMaxUsers) shared_->users.clear();
@@ -204,7 +210,6 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_chunk_size(options.chunk_size);
   request.set_holder(id().value);
   request.set_mtime_ns(options.mtime_ns);
-  request.set_origin(call_.origin);
   request.set_writer_id(options.session.writer_id);
   request.set_reserve(true);
   request.set_expected_bytes(options.expected_bytes);
@@ -238,7 +243,6 @@ proto::OpenRequest FileSystem::OpenRequestOf(std::string path, proto::SessionMod
   request.set_path(std::move(path));
   request.set_mode(mode);
   request.set_holder(id().value);
-  request.set_origin(call_.origin);
   request.set_writer_id(options.session.writer_id);
   *request.mutable_limits() = options.session.limits;
   *request.mutable_conditions() = options.session.conditions;

@@ -34,7 +34,6 @@ Task<Result<proto::RecoverLeaseResponse>> FileSystem::RecoverLease(std::string p
   proto::RecoverLeaseRequest request;
   request.set_path(std::move(path));
   request.set_wait(wait);
-  request.set_origin(call_.origin);
   return Change<proto::RecoverLeaseResponse>(proto::RECOVER_LEASE, std::move(request));
 }
 

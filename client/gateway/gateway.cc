@@ -54,6 +54,7 @@ Status Gateway::Start() {
 }
 
 Task<Status> Gateway::StartSecure() {
+  PICKET_CO_TRY(co_await context_.audit.Open());
   PICKET_CO_TRY(co_await context_.admission.Start(
       [this] { ports_.CloseIf([this](const PeerIdentity& peer) { return context_.admission.IsRevoked(peer); }); }));
   co_return Start();
@@ -62,6 +63,7 @@ Task<Status> Gateway::StartSecure() {
 Task<> Gateway::Stop() {
   ports_.CloseAll();
   co_await context_.roster.Leave();
+  co_await context_.audit.Flush();
 }
 
 Result<std::string> Gateway::Health() const {
@@ -91,6 +93,7 @@ void Gateway::Measure(MetricsPage* page) const {
   if (const proto::SecurityState* state = context_.admission.state()) {
     MeasureSecurity(*state, context_.admission.certificate(), context_.env.WallNanos(), page);
   }
+  context_.audit.Measure(page);
   page->Gauge("picket_healthy", "1 when /healthz says so.", Health() ? 1 : 0);
   page->Gauge("picket_gateway_connections", "Open client connections.", number(ports_.connections()));
   page->Gauge("picket_gateway_streams", "Transfers of file content in progress.", number(counters.streams));

@@ -57,6 +57,7 @@ void Bind(Config* config, Settings* s) {
                "These protocols are neither authenticated nor encrypted. Empty: they are off.");
   config->List("hadoop_users", &o.hadoop_users,
                "With `hadoop_networks`: the users as whom anybody in those networks may act.");
+  o.audit.Bind(config, "A file that gets one JSON line for each failed authentication. Empty: no audit log.");
   config->Bool("trash", &o.trash, "Whether deleted files go to Picket's trash. If false, they are deleted at once.");
   config->Bool("sync_on_close", &o.sync_on_close,
                "Whether the replicas of a block are synced when an HDFS client finishes it, like HDFS's "

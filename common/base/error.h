@@ -88,6 +88,8 @@ enum class ErrorDetail : uint8_t {
   kNameTooLong = 9,   // kInvalidArgument: a name in the path is too long
   kNoParent = 10,     // kNotFound: the directory for a new name does not exist
   kBeyondEnd = 11,    // kInvalidArgument: a truncation would make the file longer
+  kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
+  kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
 };
 
 struct Error {

@@ -195,6 +195,7 @@ struct Life {
       if (!self->abandoned) co_await daemon->Stop();
       if (const Status outcome = self->abandoned.value_or(Status()); !outcome) {
         PICKET_LOG(self->env, kError, "cannot go on: {}", outcome.error().ToString());
+        if (outcome.error().code == Code::kInvalidArgument) self->exit_code = kExitUsage;  // a restart would not help
       } else if (self->signalled) {
         self->exit_code = kExitFine;
         PICKET_LOG(self->env, kInfo, "stopped");

@@ -27,6 +27,7 @@ Task<> Env::Sleep(Nanos duration) {
 
 void Env::AbandonAll() {
   congestion_.reset();
+  known_masters_.reset();
   while (waiters_ != nullptr) {
     WaiterHook* w = waiters_;
     Unlink(w);

@@ -60,6 +60,7 @@ using TimerId = uint64_t;
 
 class CallObserver;  // common/rpc/call_observer.h
 class Congestion;    // common/rpc/congestion.h
+class KnownMasters;  // common/rpc/known_masters.h
 
 // Base of every suspended waiter; linked in its Env so that teardown can destroy the frame.
 class WaiterHook {
@@ -113,6 +114,8 @@ class Env {
   void set_call_observer(CallObserver* observer) { call_observer_ = observer; }
   // What the connections of this process have learned about the network; null until first used.
   std::shared_ptr<Congestion>& congestion() { return congestion_; }
+  // The list of masters that all MasterChannels share; null unless the program keeps one.
+  std::shared_ptr<KnownMasters>& known_masters() { return known_masters_; }
 
   // Starts a task. An exception that leaves it is Fatal.
   void Spawn(Task<> task);
@@ -131,6 +134,7 @@ class Env {
   WaiterHook* waiters_ = nullptr;
   CallObserver* call_observer_ = nullptr;
   std::shared_ptr<Congestion> congestion_;
+  std::shared_ptr<KnownMasters> known_masters_;
 };
 
 // A timer that is cancelled at the end of its scope.

@@ -2,6 +2,11 @@
 
 namespace picket {
 
+std::string EnclosingDirectory(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
+}
+
 Task<Result<std::string>> ReadFile(Fs* fs, std::string path) {
   auto file = co_await fs->Open(path, OpenMode::kReadOnly);
   if (!file) co_return Fail(file.error());
@@ -15,8 +20,6 @@ Task<Result<std::string>> ReadFile(Fs* fs, std::string path) {
 
 Task<Status> WriteFileAtomic(Fs* fs, std::string path, std::string content) {
   const std::string temporary = path + ".tmp";
-  const size_t slash = path.rfind('/');
-  const std::string dir = slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
   {
     auto file = co_await fs->Open(temporary, OpenMode::kCreate);
     if (!file) co_return Fail(file.error());
@@ -26,7 +29,7 @@ Task<Status> WriteFileAtomic(Fs* fs, std::string path, std::string content) {
     PICKET_CO_TRY(co_await (*file)->Sync());
   }
   PICKET_CO_TRY(co_await fs->Rename(temporary, path));
-  co_return co_await fs->SyncDir(dir);
+  co_return co_await fs->SyncDir(EnclosingDirectory(path));
 }
 
 }  // namespace picket

@@ -64,6 +64,7 @@ class Fs {
   virtual Task<Status> Rename(std::string from, std::string to) = 0;  // replaces `to`
   virtual Task<Status> Unlink(std::string path) = 0;
   virtual Task<Status> MakeDir(std::string path) = 0;  // existing directory: success
+  virtual Task<Status> RemoveDir(std::string path) = 0;  // an empty one
   // Creates, renames and unlinks in `dir` are durable only after this.
   virtual Task<Status> SyncDir(std::string dir) = 0;
   // Names of the entries (not paths), sorted, without "." and "..".
@@ -78,6 +79,9 @@ class Fs {
   // of an open database, directly. Lives as long as this Fs.
   virtual leveldb::Env* leveldb_env() = 0;
 };
+
+// The directory that holds `path`.
+std::string EnclosingDirectory(const std::string& path);
 
 // Whole-file helpers (common/env/fs.cc).
 Task<Result<std::string>> ReadFile(Fs* fs, std::string path);

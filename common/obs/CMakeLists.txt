@@ -6,3 +6,5 @@ picket_library(picket_obs COLD
 picket_library(picket_metrics COLD
   SOURCES metrics.cc
   LINK picket_env ${PROMETHEUS_CORE_LIBRARY})
+
+picket_library(picket_audit SOURCES audit_log.cc LINK picket_obs picket_metrics)

@@ -1,5 +1,5 @@
 picket_library(picket_rpc
-  SOURCES client.cc error_proto.cc liveness.cc master_channel.cc put_call.cc server.cc
+  SOURCES client.cc error_proto.cc listing_pacer.cc liveness.cc master_channel.cc put_call.cc server.cc
   LINK picket_env picket_proto fmt::fmt)
 
 # For the servers.

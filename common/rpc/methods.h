@@ -18,7 +18,8 @@ struct MethodRule {
   enum Roles : uint8_t {
     kNobody = 0,
     kUsers = 1U << static_cast<unsigned>(Role::kUser),
-    kClients = kUsers | 1U << static_cast<unsigned>(Role::kHost),
+    kHosts = 1U << static_cast<unsigned>(Role::kHost),
+    kClients = kUsers | kHosts,
     kMonitors = 1U << static_cast<unsigned>(Role::kMonitor),
     kChunkservers = 1U << static_cast<unsigned>(Role::kChunkserver),
     kMasters = 1U << static_cast<unsigned>(Role::kMaster),

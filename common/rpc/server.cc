@@ -9,6 +9,7 @@
 #include "common/rpc/congestion.h"
 #include "common/rpc/crowd_sample.h"
 #include "common/rpc/error_proto.h"
+#include "common/rpc/listing_pacer.h"
 #include "common/rpc/message_bytes.h"
 
 namespace picket {
@@ -78,6 +79,7 @@ struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> 
   const std::unique_ptr<FrameConn> frames;
   const std::shared_ptr<RpcStats> stats;
   ReplyGuard* guard = nullptr;
+  std::weak_ptr<ListingPacer> pacer;
   std::shared_ptr<const PeerIdentity> identity;  // from the first request on
   Signal room;  // a request has ended, or the connection was closed
   size_t in_flight = 0;
@@ -117,10 +119,12 @@ Responder& Responder::operator=(Responder&& other) noexcept {
   if (this != &other) {
     if (!conn_.expired()) ReplyNow(Unanswered());
     conn_ = std::exchange(other.conn_, {});
+    record_ = std::move(other.record_);
     id_ = other.id_;
     bytes_ = other.bytes_;
     payload_bytes_ = other.payload_bytes_;
     begun_ = other.begun_;
+    paced_ = other.paced_;
     method_ = other.method_;
     stats_ = other.stats_;
   }
@@ -133,12 +137,28 @@ Responder::~Responder() {
 
 void Responder::Reply(Result<RpcReply> reply) {
   const auto conn = conn_.lock();
-  if (!conn || conn->closed || conn->guard == nullptr || !conn->guard->Holds(method_)) return ReplyNow(std::move(reply));
-  conn->guard->Hold([held = std::move(*this), reply = std::move(reply)]() mutable { held.ReplyNow(std::move(reply)); });
+  if (!conn || conn->closed || conn->guard == nullptr || !conn->guard->Holds(method_)) return ReplyInTurn(std::move(reply));
+  conn->guard->Hold([held = std::move(*this), reply = std::move(reply)]() mutable { held.ReplyInTurn(std::move(reply)); });
+}
+
+void Responder::ReplyInTurn(Result<RpcReply> reply) {
+  const auto conn = paced_ && reply && reply->body.size() >= ListingPacer::kLargeBytes ? conn_.lock() : nullptr;
+  const auto pacer = conn && !conn->closed ? conn->pacer.lock() : nullptr;
+  if (!pacer || conn->frames->Local()) return ReplyNow(std::move(reply));
+  if (const auto record = std::move(record_)) record->Finish(reply);
+  ListingPacer::Listing listing;
+  listing.progress = {conn, id_};
+  listing.unacknowledged_bytes = [weak = conn_]() -> size_t {
+    const auto open = weak.lock();
+    return open && !open->closed ? open->frames->UnacknowledgedBytes() : 0;
+  };
+  listing.send = [held = std::move(*this), reply = std::move(reply)]() mutable { held.ReplyNow(std::move(reply)); };
+  pacer->Add(std::move(listing));
 }
 
 void Responder::ReplyNow(Result<RpcReply> reply) {
   auto conn = std::exchange(conn_, {}).lock();
+  if (const auto record = std::move(record_)) record->Finish(reply);
   if (!conn) return;
   if (conn->guard != nullptr && !conn->closed) {
     if (Status allowed = conn->guard->CheckReply(method_); !allowed) reply = Fail(std::move(allowed).error());
@@ -193,7 +213,9 @@ struct RpcServer::State {
   const std::shared_ptr<RpcStats> stats = std::make_shared<RpcStats>();
   Gate gate;
   Gate parsed_gate;
+  Recorder recorder;
   ReplyGuard* guard = nullptr;
+  std::shared_ptr<ListingPacer> pacer;
   std::unique_ptr<Listener> listener;
   std::map<uint64_t, std::shared_ptr<Responder::Conn>> conns;  // by number, in the order of arrival
   uint64_t last_number = 0;
@@ -246,6 +268,7 @@ Task<> RpcServer::State::Accept(std::shared_ptr<State> self) {
     }
     auto conn = std::make_shared<Responder::Conn>(self->env, std::move(*frames), self->stats);
     conn->guard = self->guard;
+    conn->pacer = self->pacer;
     const uint64_t number = ++self->last_number;
     self->conns.emplace(number, conn);
     self->env.Spawn(Serve(self, number, conn));
@@ -288,6 +311,7 @@ bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::s
   responder.method_ = header.method();
   responder.bytes_ = frame.header.size() + frame.payload.size() + rule.response_bytes;
   responder.payload_bytes_ = frame.payload.size();
+  responder.paced_ = header.accepts_progress() && rule.response_bytes == MethodRule::kListing;
   responder.begun_ = self->env.Now();
   const auto stats = self->stats->find(header.method());
   responder.stats_ = stats != self->stats->end() ? &stats->second : &self->stats->at(proto::METHOD_UNKNOWN);
@@ -308,6 +332,7 @@ bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::s
     conn->lost = header.id();
   }
   const auto route = self->Admit(request, rule);
+  if (self->recorder) responder.record_ = self->recorder(request, route ? nullptr : &route.error());
   if (header.timeout_ms() == 0) {
     responder.Drop();
   } else if (!route) {
@@ -371,9 +396,12 @@ void RpcServer::SetGate(Gate gate, Gate parsed_gate) {
   state_->parsed_gate = std::move(parsed_gate);
 }
 
+void RpcServer::SetRecorder(Recorder recorder) { state_->recorder = std::move(recorder); }
+
 void RpcServer::SetReplyGuard(ReplyGuard* guard) {
   PICKET_CHECK(!state_->listener);
   state_->guard = guard;
+  state_->pacer = std::make_shared<ListingPacer>(state_->env, *guard);
 }
 
 Status RpcServer::Start(Endpoint at) {
@@ -395,6 +423,7 @@ void RpcServer::Stop() {
   state_->stopped = true;
   if (state_->listener) state_->listener->Close();
   CloseConnections();
+  state_->pacer.reset();
 }
 
 void RpcServer::CloseConnectionsOf(const std::function<bool(const PeerIdentity&)>& refused) {

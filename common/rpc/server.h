@@ -49,6 +49,19 @@ class ReplyGuard {
   virtual bool Holds(proto::Method method) = 0;
   // Calls `release` when the response may be checked.
   virtual void Hold(Fn release) = 0;
+  // By how much the guard's own last request, over the same link, took longer than usual (listing_pacer.h).
+  struct LinkDelay {
+    Mono sent;
+    Nanos delay{};
+  };
+  virtual LinkDelay LastLinkDelay() const = 0;
+};
+
+// Is told the outcome of one request, even if its caller has gone.
+class RequestRecord {
+ public:
+  virtual ~RequestRecord() = default;
+  virtual void Finish(const Result<RpcReply>& reply) = 0;
 };
 
 // Answers one request, once, from anywhere on the executor; dropping it unanswered answers
@@ -69,13 +82,16 @@ class Responder {
  private:
   friend class RpcServer;
   struct Conn;
+  void ReplyInTurn(Result<RpcReply> reply);
   void ReplyNow(Result<RpcReply> reply);
   void Drop();  // ends the request without an answer: its caller has given up
   std::weak_ptr<Conn> conn_;  // empty: answered, moved from, or never armed
+  std::unique_ptr<RequestRecord> record_;
   uint64_t id_ = 0;
   size_t bytes_ = 0;  // of the request
   size_t payload_bytes_ = 0;
   Mono begun_;
+  bool paced_ = false;  // a listing whose caller accepts progress notices
   proto::Method method_ = proto::METHOD_UNKNOWN;
   RpcMethodStats* stats_ = nullptr;  // lives as long as the connection
 };
@@ -124,6 +140,9 @@ class RpcServer {
   // `gate` runs before the request is parsed. `parsed_gate` runs afterwards, and may change the message.
   using Gate = std::function<Status(RpcRequest&)>;
   void SetGate(Gate gate, Gate parsed_gate = {});
+  // Sees every request after the gates, with their refusal if there is one. Returns null if it wants no outcome.
+  using Recorder = std::function<std::unique_ptr<RequestRecord>(const RpcRequest&, const Error* refusal)>;
+  void SetRecorder(Recorder recorder);
   // The guard must outlive this server.
   void SetReplyGuard(ReplyGuard* guard);
 

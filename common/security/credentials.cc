@@ -11,6 +11,7 @@
 #include "common/base/text_input.h"
 #include "common/identity/server_proof.h"
 #include "common/obs/text_file.h"
+#include "common/rpc/methods.h"
 #include "common/rpc/retry.h"
 
 namespace picket {
@@ -33,25 +34,28 @@ bool ParseWithCrc(std::string_view bytes, google::protobuf::MessageLite* message
   return WithCrc(content) == bytes && message->ParseFromString(content);
 }
 
-// Tries the channels in turn, always with the same key.
-Task<Result<Enrolment>> Certify(Env* env, std::vector<MasterChannel*> masters, proto::Method method,
-                                proto::CertificateRequest request, const ClusterSecret* secret) {
-  const std::string key = pki::NewKey();
-  request.set_public_key(pki::PublicKeyOf(key).value());
-  const std::string body = request.SerializeAsString();
-  const Buffer proof = secret != nullptr ? Buffer::Copy(ServerProof(*secret, method, body)) : Buffer();
+// Tries the channels in turn. Returns the body of the response.
+Task<Result<std::string>> CallInTurn(Env* env, std::vector<MasterChannel*> masters, proto::Method method,
+                                     std::string body, Buffer proof) {
   const Mono end = env->Now() + kEnrolPatience;
-  Enrolment enrolment;
-  MasterChannel* master = nullptr;
+  std::deque<MasterChannel> referred;
   std::optional<Error> failed_handshake;
   bool reached = false;
   for (size_t attempt = 1;; ++attempt) {
-    master = masters[(attempt - 1) % masters.size()];
+    MasterChannel* const master = masters[(attempt - 1) % masters.size()];
     const uint64_t found = master->found();
     auto reply = co_await master->Call(method, body, proof, kEnrolAttempt);
-    if (reply && enrolment.response.ParseFromString(reply->body)) break;
-    if (reply) co_return Fail(Code::kCorrupt, "the master's response with the certificate does not parse");
-    if (reply.error().code == Code::kNotActive) reply.error().code = Code::kUnavailable;
+    if (reply) co_return std::move(reply->body);
+    if (reply.error().code == Code::kNotActive) {
+      reply.error().code = Code::kUnavailable;
+      // A channel without a certificate cannot search for the active master, but a standby's refusal names it.
+      const auto active = ParseEndpoint(reply.error().holder);
+      if (active && MethodRule::Of(method).Has(MethodRule::kNoCertificate) && referred.size() < MasterList::kMax &&
+          std::ranges::find(masters, *active, &MasterChannel::endpoint) == masters.end()) {
+        masters.push_back(&referred.emplace_back(*env, *active));
+        attempt = masters.size() - 1;  // it is next
+      }
+    }
     reached = reached || master->connected();
     if (reply.error().code == Code::kPermissionDenied && !master->connected() && masters.size() > 1) {
       failed_handshake = reply.error();  // this may be the only member with a wrong CA
@@ -63,21 +67,46 @@ Task<Result<Enrolment>> Certify(Env* env, std::vector<MasterChannel*> masters, p
     if (env->Now() >= end) co_return Fail(reply.error());
     co_await master->Pause(NextDelay(RetryPolicy(), static_cast<int>(attempt / masters.size()), env->Random()), found);
   }
-  if (secret != nullptr && !PICKET_MUTANT(enrolment_proof) &&
-      !ConstantTimeEqual(enrolment.response.proof(),
-                         EnrolmentProof(*secret, request.public_key(), enrolment.response))) {
-    co_return Fail(Code::kPermissionDenied,
-                   "the master at " + master->endpoint().ToString() + " does not know this cluster's secret");
-  }
-  auto credentials = MakeCredentials(key, enrolment.response);
-  if (!credentials) co_return Fail(credentials.error());
+}
+
+// Returns the private key.
+std::string AddNewKey(proto::CertificateRequest* request) {
+  std::string key = pki::NewKey();
+  request->set_public_key(pki::PublicKeyOf(key).value());
+  return key;
+}
+
+Result<proto::CertificateResponse> ParseCertificateResponse(const Result<std::string>& body) {
+  if (!body) return Fail(body.error());
+  proto::CertificateResponse response;
+  if (response.ParseFromString(*body)) return response;
+  return Fail(Code::kCorrupt, "the master's response with the certificate does not parse");
+}
+
+Result<Enrolment> VerifiedEnrolment(const std::string& key, const Result<proto::CertificateResponse>& response) {
+  if (!response) return Fail(response.error());
+  auto credentials = MakeCredentials(key, *response);
+  if (!credentials) return Fail(credentials.error());
   if (const Status verified = credentials->Verify(); !verified) {
-    co_return Fail(
+    return Fail(
         Error(Code::kIntegrity, "the master issued a certificate that does not verify: " + verified.error().message)
             .WithNextStep("no credentials were replaced; ask an administrator to check the cluster's CA"));
   }
-  enrolment.credentials = std::move(*credentials);
-  co_return enrolment;
+  return Enrolment{std::move(*credentials), *response};
+}
+
+Task<Result<Enrolment>> Certify(Env* env, MasterChannel* master, proto::Method method,
+                                proto::CertificateRequest request, const ClusterSecret* secret) {
+  const std::string key = AddNewKey(&request);
+  const std::string body = request.SerializeAsString();
+  const Buffer proof = secret != nullptr ? Buffer::Copy(ServerProof(*secret, method, body)) : Buffer();
+  const auto response = ParseCertificateResponse(co_await CallInTurn(env, std::vector{master}, method, body, proof));
+  if (response && secret != nullptr && !PICKET_MUTANT(enrolment_proof) &&
+      !ConstantTimeEqual(response->proof(), EnrolmentProof(*secret, request.public_key(), *response))) {
+    co_return Fail(Code::kPermissionDenied,
+                   "the master at " + master->endpoint().ToString() + " does not know this cluster's secret");
+  }
+  co_return VerifiedEnrolment(key, response);
 }
 
 Result<Credentials> ParseCredentials(std::string identity, std::string trusted, std::string masters) {
@@ -176,26 +205,32 @@ Task<Status> SaveSecurityState(Fs* fs, std::string dir, proto::SecurityState sta
   co_return co_await WriteFileAtomic(fs, PathIn(dir, kSecurityStateFile), WithCrc(state.SerializeAsString()));
 }
 
-Task<Result<Enrolment>> Enrol(Env* env, proto::Invitation invitation, proto::CertificateRequest request) {
+Task<Result<std::string>> CallWithInvitation(Env* env, proto::Invitation invitation, proto::Method method,
+                                             std::string body) {
   const auto masters = ParseMasterList(invitation.masters());
   if (!masters) co_return Fail(Code::kInvalidArgument, "master address " + masters.error().message);
   auto trusted = pki::FromDer(invitation.authority());
   if (!trusted) co_return Fail(Code::kInvalidArgument, "the invitation holds no CA certificate");
   *trusted += pki::FromDer(invitation.next_authority()).value_or("");
   PICKET_CO_TRY(env->net().SetCredentials({"", *trusted, invitation.cluster()}, {}));
-  request.set_secret(invitation.secret());
-  // Without a certificate, no member of a group says which one is active.
   std::deque<MasterChannel> channels;
   std::vector<MasterChannel*> each;
   for (const Endpoint& at : masters->all()) each.push_back(&channels.emplace_back(*env, at));
-  auto enrolment = co_await Certify(env, each, proto::ENROL, std::move(request), nullptr);
+  co_return co_await CallInTurn(env, each, method, std::move(body), Buffer());
+}
+
+Task<Result<Enrolment>> Enrol(Env* env, proto::Invitation invitation, proto::CertificateRequest request) {
+  const std::string key = AddNewKey(&request);
+  request.set_secret(invitation.secret());
+  const auto body = co_await CallWithInvitation(env, std::move(invitation), proto::ENROL, request.SerializeAsString());
+  auto enrolment = VerifiedEnrolment(key, ParseCertificateResponse(body));
   if (enrolment) PICKET_CO_TRY(env->net().SetCredentials(enrolment->credentials.tls, {}));
   co_return enrolment;
 }
 
 Task<Result<Enrolment>> EnrolBySecret(Env* env, MasterChannel* master, proto::Method method, ClusterSecret secret,
                                       proto::CertificateRequest request) {
-  co_return co_await Certify(env, std::vector{master}, method, std::move(request), &secret);
+  co_return co_await Certify(env, master, method, std::move(request), &secret);
 }
 
 std::string EnrolmentProof(const ClusterSecret& secret, std::string_view public_key,
@@ -212,7 +247,7 @@ std::string EnrolmentProof(const ClusterSecret& secret, std::string_view public_
 Task<Result<Enrolment>> RenewCredentials(Env* env, MasterChannel* master, std::vector<std::string> addresses) {
   proto::CertificateRequest request;
   for (std::string& address : addresses) request.add_addresses(std::move(address));
-  return Certify(env, {master}, proto::RENEW_CERTIFICATE, std::move(request), nullptr);
+  return Certify(env, master, proto::RENEW_CERTIFICATE, std::move(request), nullptr);
 }
 
 }  // namespace picket

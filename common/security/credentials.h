@@ -66,6 +66,11 @@ Task<Status> SaveCredentials(Fs* fs, std::string dir, Credentials credentials);
 Task<Result<proto::SecurityState>> LoadSecurityState(Fs* fs, std::string dir);
 Task<Status> SaveSecurityState(Fs* fs, std::string dir, proto::SecurityState state);
 
+// Calls the active master without a certificate, and returns the body of the response. The Env then trusts only the
+// invitation's CA. Follows a standby's referral, and retries for longer than a fail-over takes.
+Task<Result<std::string>> CallWithInvitation(Env* env, proto::Invitation invitation, proto::Method method,
+                                             std::string body);
+
 struct Enrolment {
   Credentials credentials;
   proto::CertificateResponse response;

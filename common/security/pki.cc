@@ -77,17 +77,17 @@ void AddName(const AltNames& names, int type, const std::string& text) {
   PICKET_CHECK(sk_GENERAL_NAME_push(names.get(), name) > 0);
 }
 
-bool IsIpAddress(const std::string& text) {
-  const std::unique_ptr<ASN1_OCTET_STRING, Freed<ASN1_OCTET_STRING_free>> address(a2i_IPADDRESS(text.c_str()));
-  ERR_clear_error();
-  return address != nullptr;
-}
-
 bool IsDecimal(std::string_view text) {
   return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
 }  // namespace
+
+bool IsIpAddress(const std::string& text) {
+  const std::unique_ptr<ASN1_OCTET_STRING, Freed<ASN1_OCTET_STRING_free>> address(a2i_IPADDRESS(text.c_str()));
+  ERR_clear_error();
+  return address != nullptr;
+}
 
 std::string NewKey() {
   const Key key(EVP_EC_gen("P-256"));

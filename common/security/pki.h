@@ -39,6 +39,7 @@ struct Subject {
 };
 // Usable by clients and by servers. kInvalidArgument for a key that is not P-256, or a malformed address.
 Result<std::string> Issue(const Authority& issuer, const Subject& subject);
+bool IsIpAddress(const std::string& text);
 bool IsAddress(const std::string& text);
 // Stricter than IsAddress, for what an operator types: also refuses malformed labels and mistyped IPv4 addresses.
 bool IsWellFormedAddress(const std::string& text);

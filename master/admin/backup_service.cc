@@ -103,7 +103,9 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
 
 Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::MetadataBackupRequest request) {
   PICKET_CO_TRY(CheckAccess(names_, request));
-  co_return co_await NextPiece(std::move(request));
+  auto piece = co_await NextPiece(std::move(request));
+  if (piece && !piece->manifest().empty()) last_served_ns_ = env_.WallNanos();
+  co_return piece;
 }
 
 Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request) {

@@ -31,6 +31,8 @@ class BackupService {
   Task<Result<proto::MetadataBackupResponse>> Serve(proto::MetadataBackupRequest request);
   // Serve without the check of the caller.
   Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request);
+  // When a client last received the end of a backup from this master; 0: never.
+  int64_t last_served_ns() const { return last_served_ns_; }
   size_t under_way() const { return backups_.size(); }
 
   static constexpr size_t kPiece = 256 << 10;     // bytes read at a time, about: …
@@ -51,6 +53,7 @@ class BackupService {
   const Namespace& names_;
   const ClusterSecret& secret_;
   std::map<uint64_t, std::shared_ptr<Backup>> backups_;
+  int64_t last_served_ns_ = 0;
 };
 
 }  // namespace picket

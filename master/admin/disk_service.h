@@ -36,6 +36,7 @@ class DiskService {
   Task<> Run();
   // One clause for each server with a disk that has failed, is full or is read-only; empty: none is known.
   std::string Describe() const;
+  const std::map<ServerId, std::string>& troubles() const { return troubles_; }
 
   static constexpr Nanos kTimeout = 60s;
   static constexpr Nanos kWatchEvery = 30s;

@@ -10,6 +10,7 @@
 #include "common/rpc/methods.h"
 #include "master/gate/claims.h"
 #include "proto/gateways.pb.h"
+#include "proto/machines.pb.h"
 
 namespace picket {
 namespace {

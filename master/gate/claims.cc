@@ -5,12 +5,15 @@
 
 #include "proto/acl.pb.h"
 #include "proto/chunkserver_master.pb.h"
+#include "proto/cluster_status.pb.h"
+#include "proto/delegation.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
+#include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/operations.pb.h"
@@ -106,16 +109,15 @@ void SetCaller(const RpcRequest& request, const proto::Caller& verified) {
 void SetCallerHost(const RpcRequest& request) {
   VisitMasterRequest(request, [&peer = request.peer](auto& message) {
     if constexpr (requires { message.caller(); }) {
+      if (!message.has_caller()) return;
       std::string host = peer.substr(0, peer.rfind(':'));
-      if constexpr (requires { message.origin(); }) {
-        // The origin is only a claim, so the peer stays visible.
-        constexpr size_t kMaxAddressBytes = 45;
-        const std::string& origin = message.origin();
-        const bool is_address = !origin.empty() && origin.size() <= kMaxAddressBytes &&
-                                origin.find_first_not_of("0123456789abcdef.:") == std::string::npos;
-        if (is_address && origin != host) host = origin + " via " + host;
-      }
-      if (message.has_caller()) message.mutable_caller()->set_host(std::move(host));
+      // The client's address may be only a claim, so the peer stays visible.
+      constexpr size_t kMaxAddressBytes = 45;
+      const std::string& client = message.caller().client_address();
+      const bool is_address = !client.empty() && client.size() <= kMaxAddressBytes &&
+                              client.find_first_not_of("0123456789abcdef.:") == std::string::npos;
+      if (is_address && client != host) host = client + " via " + host;
+      message.mutable_caller()->set_host(std::move(host));
     }
   });
 }

@@ -9,6 +9,8 @@
 
 namespace picket {
 
+class EtcdAdmin;
+
 struct GroupOptions {
   std::vector<Endpoint> etcd;  // empty: a single master
   KvFactory connect;
@@ -21,6 +23,10 @@ struct GroupOptions {
   uint64_t etcd_quota = uint64_t{2} << 30;
   uint64_t trim_bytes = 8 << 20;  // the journal is trimmed whenever it has grown by this much
   Nanos member_patience = 10min;  // a silent member holds trimming back for this long
+
+  std::function<std::unique_ptr<EtcdAdmin>(Env&)> etcd_admin = {};  // null: etcd's members are not watched
+  std::shared_ptr<TlsCredentials> etcd_credentials = {};            // what new connections to etcd use
+  bool etcd_managed = false;  // Picket issues etcd's certificates, and adds and removes its members
 };
 
 // For a renew_deadline that was not set: a longer lease alone would not let the active master wait longer for etcd.

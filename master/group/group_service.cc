@@ -14,7 +14,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   return response;
 }
 
-void RegisterSingleMaster(RpcServer* server, const MetaStore& store, const ClusterSecret& secret) {
+void RegisterSingleMaster(Env& env, RpcServer* server, const MetaStore& store, const ClusterSecret& secret) {
   const auto greet = [&](const auto&) {
     proto::HelloResponse hello = MasterHello(secret, store.epoch());
     hello.set_timeline(store.activations().back().timeline());
@@ -25,6 +25,7 @@ void RegisterSingleMaster(RpcServer* server, const MetaStore& store, const Clust
   server->HandleAtOnce<proto::GROUP_STATUS>([&](const auto&) {
     Result<proto::GroupStatusResponse> status;
     status->set_cluster(secret.cluster);
+    status->set_wall_ns(env.WallNanos());
     status->mutable_self()->set_role("active");
     status->mutable_self()->set_epoch(store.epoch().number);
     status->mutable_self()->set_applied(store.durable_revision());

@@ -10,6 +10,6 @@ namespace picket {
 proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch);
 
 // HELLO and the methods of group.proto, for a master that is in no group. Before server->Start.
-void RegisterSingleMaster(RpcServer* server, const MetaStore& store, const ClusterSecret& secret);
+void RegisterSingleMaster(Env& env, RpcServer* server, const MetaStore& store, const ClusterSecret& secret);
 
 }  // namespace picket

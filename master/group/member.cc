@@ -21,6 +21,19 @@ constexpr Nanos kFlushPatience = 10s;
 constexpr Nanos kLeavePatience = 5s;
 constexpr Nanos kActivationPatience = 5s;
 
+proto::GroupStatusResponse::Takeover DescribeTakeover(const JournalView& view, Mono now) {
+  proto::GroupStatusResponse::Takeover takeover;
+  takeover.set_from(view.seat.address());
+  takeover.set_epoch(view.seat.epoch().number());
+  if (view.head.state() == proto::GroupHead::RESIGNED) {
+    takeover.set_cause(view.head.reason().empty() ? "it resigned" : view.head.reason());
+  } else {
+    takeover.set_cause(fmt::format("it did not renew its lease in etcd for {:.1f} s",
+                                   std::chrono::duration<double>(now - view.unchanged_since).count()));
+  }
+  return takeover;
+}
+
 }  // namespace
 
 Member::Member(Env& env, MetaStore& store, const ClusterSecret& secret, SecurityView& security, Options options)
@@ -169,6 +182,7 @@ Task<bool> Member::Stand(JournalView view) {
   term_ = std::make_unique<Term>(env_, options_.group, journal_);
   elected_ = co_await term_->TakeOver(view, options_.address, *candidacy);
   if (!elected_) co_return false;
+  takeover_ = DescribeTakeover(view, env_.Now());
   const bool resigned = view.head.state() == proto::GroupHead::RESIGNED;
   PICKET_LOG(env_, kInfo, "this master takes over in epoch {}{}", candidacy->epoch.number,
              view.seat.address().empty()

@@ -67,6 +67,7 @@ class Member {
   Task<> RefreshStandbys();
 
   const MemberRoster& roster() const { return roster_; }
+  proto::GroupStatusResponse GroupStatus() const;
   void Measure(MetricsPage* page) const;
   // Of a member that does not serve.
   Result<std::string> Health() const;
@@ -88,7 +89,6 @@ class Member {
   Status CheckActive() const;
   proto::HelloResponse Hello() const;
   Task<> AwaitActive(Nanos wait, Responder responder);
-  proto::GroupStatusResponse GroupStatus() const;
   Result<proto::FailoverResponse> Failover(const Namespace& names, const proto::FailoverRequest& request);
   Task<Result<proto::MetadataBackupResponse>> Copy(BackupService* backups, proto::MemberCopyRequest request);
   uint64_t JournalRevision() const;
@@ -108,6 +108,7 @@ class Member {
   std::optional<Mono> activating_since_;  // while the term's first entry is written to the local database
   std::optional<Active> active_;
   std::optional<std::string> successor_;
+  proto::GroupStatusResponse::Takeover takeover_;
   Status opened_;
   std::optional<Error> problem_;  // with following the journal
   std::optional<Error> disk_problem_;

@@ -91,6 +91,9 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   status.set_group(options_.id);
   status.set_cluster(secret_.cluster);
   status.set_crc(store_.applied().crc);
+  status.set_wall_ns(env_.WallNanos());
+  if (!takeover_.from().empty()) *status.mutable_takeover() = takeover_;
+  if (trimmer_ != nullptr) status.set_etcd_used_bytes(trimmer_->used_bytes());
   for (const Endpoint& at : options_.group.etcd) status.add_etcd(at.ToString());
   for (const std::string& warning : journal_.endpoints().warnings()) status.add_warnings(warning);
   if (elected_ && term_->slowness())
@@ -144,7 +147,9 @@ Result<proto::FailoverResponse> Member::Failover(const Namespace& names, const p
         Error(Code::kConflict, fmt::format("the master at {} cannot take over: {}", to, why)).WithNextStep(step));
   }
   successor_ = to;
-  term_->End(Error(Code::kNotActive, "it has resigned in favour of " + to).WithHolder(to));
+  const std::string reason = fmt::format("it has resigned in favour of {} at the request of user '{}'", to,
+                                         Printable(Abbreviated(request.caller().user())));
+  term_->End(Error(Code::kNotActive, reason).WithHolder(to));
   response.set_successor(to);
   return response;
 }

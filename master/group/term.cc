@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/identity/data_dir.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
@@ -158,6 +159,7 @@ Task<> Term::Resign(std::string successor) {
   proto::GroupHead next = head_;
   next.set_state(proto::GroupHead::RESIGNED);
   next.set_successor(std::move(successor));
+  next.set_reason(WithValidUtf8(ended_.value_or(Error()).message));
   (void)co_await Write(std::move(next), std::nullopt);
 }
 
@@ -179,6 +181,8 @@ void Term::NoteLatency(Nanos latency) {
 void Term::Extend(Mono sent) {
   const Mono now = env_.Now();
   NoteLatency(now - sent);
+  least_latency_ = std::min<Nanos>(now - sent, least_latency_ + 1ms);
+  link_delay_ = {sent, now - sent - least_latency_};
   const bool had = tenure_end_ == Mono() || now < tenure_end_;
   tenure_end_ = sent + options_.renew_deadline;
   if (ended_) return;

@@ -65,6 +65,7 @@ class Term final : public Journal, public ReplyGuard {
   Status CheckReply(proto::Method method) override;
   bool Holds(proto::Method method) override;
   void Hold(Fn release) override;
+  LinkDelay LastLinkDelay() const override { return link_delay_; }
 
  private:
   bool HasTenure() const { return !ended_ && env_.Now() < tenure_end_; }
@@ -90,6 +91,8 @@ class Term final : public Journal, public ReplyGuard {
   bool lapsed_ = false;
   std::optional<Error> trouble_;
   Nanos last_latency_{};
+  Nanos least_latency_ = 1h;  // rises slowly, to follow an etcd that has become slower
+  LinkDelay link_delay_;
   std::optional<Error> slowness_;
   std::optional<Error> ended_;
   Status room_;

@@ -39,6 +39,11 @@ class SecurityAdmin {
 
   // Why a write session must be recovered although it may be renewed; empty if it need not.
   std::string ReasonToEnd(const SessionTable::Session& session) const;
+  static bool IsSuperuser(const proto::Principal& principal);
+
+  // Whoever changes principals or the state holds this from reading them until Commit has returned.
+  FifoLock& turn() { return turn_; }
+  Task<Status> Commit(Batch batch, std::vector<proto::Principal> principals, std::optional<proto::SecurityState> state);
 
  private:
   using Request = proto::SecurityAdminRequest;
@@ -47,7 +52,6 @@ class SecurityAdmin {
   Task<Result<RpcReply>> Serve(RpcRequest raw);
   Task<Result<RpcReply>> Enable(RpcRequest raw);
   Task<Status> Act(Request request, const PeerIdentity* caller, Response* response);
-  Task<Status> Commit(Batch batch, std::vector<proto::Principal> principals, std::optional<proto::SecurityState> state);
   Status Publish();
   Task<Status> Require(bool force);
   Task<Status> FinishEnrolling();
@@ -55,7 +59,6 @@ class SecurityAdmin {
   std::vector<std::string> WaitingFor() const;
   void Describe(Response* response) const;
   // security_users.cc
-  static bool IsSuperuser(const proto::Principal& principal);
   Status CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const;
   void KeepKnownFacts(const proto::SecurityState& state, proto::Principal* user) const;
   Task<Status> ImportSuperuserGrant();

@@ -40,6 +40,7 @@ inline constexpr std::string_view kXattrs = "x";       // inode → Xattrs
 inline constexpr std::string_view kSnapshots = "y";    // revision that it shows → Snapshot
 inline constexpr std::string_view kSecurity = "z";     // see master/security/principals.cc
 inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty
+inline constexpr std::string_view kGateways = "W";     // RPC address → KnownGateway (gateways.proto)
 inline constexpr std::string_view kQuotaTrash = "T";   // quota, trashed_at_ns, inode → empty
 
 // In the table of counters: an operator adopted, and the next activation has this number.

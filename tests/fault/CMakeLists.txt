@@ -11,6 +11,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
     target_link_libraries(switchable-${role} PRIVATE picket_${role} picket_daemon picket_mutation_switch)
     set_target_properties(switchable-${role} PROPERTIES OUTPUT_NAME picket-${role} RUNTIME_OUTPUT_DIRECTORY switchable)
   endforeach()
+  target_link_libraries(switchable-gateway PRIVATE picket_env_gss)
 
   file(GLOB scripts CONFIGURE_DEPENDS *_test.py */*_test.py)
 
@@ -66,16 +67,14 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   picket_fault_test(timeline 120)
   picket_fault_test(hostile_peer 300)
   picket_fault_test(backpressure 120)
-  # The first of these installs the conda-forge clients, and the others wait for it.
-  foreach(name all_clients java_acl java_api java_corruption java_deletes java_failover java_fencing java_inotify
-          java_logs java_snapshots java_tools spark)
-    picket_fault_test(${name} 1200)
-  endforeach()
 
   # Every other NAME_test.py has the default limit.
   foreach(script ${scripts})
     string(REGEX REPLACE "^.*/(.*)_test\\.py$" "\\1" name ${script})
-    if(NOT TEST fault_${name})
+    if(name MATCHES "^(all_clients|java_|spark)")
+      # The first of these installs the conda-forge clients, and the others wait for it.
+      picket_fault_test(${name} 1200)
+    elseif(NOT TEST fault_${name})
       picket_fault_test(${name} 600)
     endif()
   endforeach()

@@ -7,13 +7,16 @@
 #include "proto/acl.pb.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
+#include "proto/cluster_status.pb.h"
 #include "proto/data.pb.h"
+#include "proto/delegation.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
+#include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/metadata_scrub_record.pb.h"
@@ -195,7 +198,10 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::StatManyRequest::descriptor()->file(),
       proto::CommitFileRequest::descriptor()->file(),
       proto::CopyFileRequest::descriptor()->file(),
+      proto::DelegationRequest::descriptor()->file(),
       proto::EventsRequest::descriptor()->file(),
+      proto::ClusterStatusRequest::descriptor()->file(),
+      proto::JoinClusterRequest::descriptor()->file(),
       proto::TakeOverRequest::descriptor()->file(),
       proto::WatchRequest::descriptor()->file(),
       proto::GatewaysRequest::descriptor()->file(),

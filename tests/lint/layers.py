@@ -88,12 +88,12 @@ _LEVELDB_ALLOWED = re.compile(
 # component's root may include all of them.
 FOLDERS = {
     "master/": ("database store txn events namespace servers chunks files leases write recovery gc replication "
-                "service health watch security gate admin etcd group").split(),
+                "service health watch security gate admin status audit etcd group machines").split(),
     "chunkserver/": "disk fence replica store data control maintenance".split(),
     "client/core/": "session read write records credentials".split(),
-    "client/gateway/": "base hdfs web console".split(),
-    "client/cli/": "output shell copy tree transfer fs locks security admin hdfs dev demo".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group security network".split(),
+    "client/gateway/": "base auth hdfs web console".split(),
+    "client/cli/": "output shell copy tree transfer fs locks security admin hdfs dev cluster demo".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security network".split(),
 }
 
 

@@ -15,7 +15,7 @@ picket_library(picket_sim SOURCES ${world_sources} LINK picket_env picket_base l
 picket_test(sim_self SOURCES ${world_tests} LINK picket_sim)
 
 # Whole clusters of the real roles on it, with workloads, faults and checkers.
-sim_sources(cluster checkers workloads cluster runner fencing durability features group)
+sim_sources(cluster checkers workloads cluster runner fencing durability features group operations)
 picket_library(picket_sim_cluster
   SOURCES ${cluster_sources}
   COLD_FOLDERS runner

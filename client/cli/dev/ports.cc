@@ -85,6 +85,10 @@ std::string HttpGet(uint16_t http_port, std::string_view path, const std::string
   for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO}) setsockopt(fd.get(), SOL_SOCKET, option, &patience, sizeof patience);
   const sockaddr_in address = Loopback(http_port);
   if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return "";
+  return HttpGetOn(fd, path, identity);
+}
+
+std::string HttpGetOn(const LocalFd& fd, std::string_view path, const std::string& identity) {
   const std::string request = "GET " + std::string(path) + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
   std::unique_ptr<SSL, decltype(&SSL_free)> tls(nullptr, SSL_free);
   if (!identity.empty()) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/cli/copy/local_file.h"
 #include "client/cli/dev/result.h"
 
 namespace picket::cli::dev {
@@ -20,6 +21,8 @@ DevResult<uint16_t> ChoosePort(const std::set<uint16_t>& taken);
 // The response with its status line and headers, as far as it arrives without a pause of a second.
 // With `identity`, a PEM file with a key and a certificate, it uses TLS, but does not verify the server.
 std::string HttpGet(uint16_t http_port, std::string_view path, const std::string& identity = "");
+// The same on a connected socket, with that socket's timeouts.
+std::string HttpGetOn(const LocalFd& fd, std::string_view path, const std::string& identity = "");
 // Whether the server at that HTTP port answers with 200.
 bool IsHealthy(uint16_t http_port, std::string_view path = "/healthz", const std::string& identity = "");
 

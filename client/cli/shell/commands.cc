@@ -123,6 +123,8 @@ constexpr Command kCommands[] = {
      RunQuarantine},
     {kDiagnosisGroup, "console", "[--port PORT]", "Serve the web console on this machine, with your permissions",
      "console --port 8080", RunConsole},
+    {kAdministrationGroup, "cluster", "SUBCOMMAND [ARGUMENTS]", "Set up a cluster, add machines and check its health",
+     "cluster status", RunCluster},
     {kAdministrationGroup, "admin", "SUBCOMMAND [ARGUMENTS]",
      "Cluster report, safe mode, metadata backup, fail-over and TLS", "admin report", RunAdmin},
     {kAdministrationGroup, "dfsadmin", "SUBCOMMAND [ARGUMENTS]",

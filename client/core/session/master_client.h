@@ -36,9 +36,14 @@ class MasterClient {
       : MasterClient(env, std::make_shared<MasterConnection>(env, master, connect_timeout), client, caller) {}
   MasterClient(Env& env, std::shared_ptr<MasterConnection> connection, ClientId client, const proto::Caller& caller)
       : env_(env), client_(client), connection_(std::move(connection)), caller_(caller.SerializeAsString()) {}
+  // For other calls of the same user. It shares the client ID and the mutation IDs.
+  MasterClient(const MasterClient& user, const proto::Caller& caller)
+      : env_(user.env_), client_(user.client_), connection_(user.connection_), caller_(caller.SerializeAsString()),
+        sequence_(user.sequence_) {}
   MasterClient(const MasterClient&) = delete;
 
   const Endpoint& endpoint() const { return channel_.endpoint(); }
+  MasterChannel& channel() { return channel_; }
   ClientId client() const { return client_; }
   // When the master last said that work for which a request waits is progressing.
   Mono progressed() const { return progressed_; }
@@ -134,8 +139,14 @@ class MasterClient {
   const std::shared_ptr<MasterConnection> connection_;
   const std::string caller_;  // serialised, for every request about a path
   MasterChannel& channel_ = connection_->channel;
-  MutationIds ids_{client_};
-  Signal done_{env_};
+  struct Sequence {
+    Sequence(Env& env, ClientId client) : ids(client), done(env) {}
+    MutationIds ids;
+    Signal done;
+  };
+  const std::shared_ptr<Sequence> sequence_ = std::make_shared<Sequence>(env_, client_);
+  MutationIds& ids_ = sequence_->ids;
+  Signal& done_ = sequence_->done;
   Mono progressed_;
   Batcher<proto::Method, Queued, Result<std::string>> batches_{env_, std::bind_front(&MasterClient::SendBatch, this)};
 };

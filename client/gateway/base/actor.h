@@ -9,6 +9,7 @@
 
 namespace picket::gateway {
 
+struct VerifiedClient;
 using Message = google::protobuf::MessageLite;
 
 // kInvalidArgument unless `text` is UTF-8, which every string of Picket's protocol must be.
@@ -30,15 +31,17 @@ class Actor {
   Actor(Context& shared, CallContext call) : context(shared), fs(shared.client.As(std::move(call))) {}
 
   const std::string& user() const { return fs.call().user; }
+  const std::string& client_address() const { return fs.call().client_address; }
   // Checks the path that the request is about, and sets `path` and `request.path`.
   Status About(const std::string& text);
 
   Context& context;
   FileSystem fs;
   proto::Conditions conditions;
-  RequestInfo request{.user = user(), .host = fs.call().origin};
+  RequestInfo request{.user = user(), .host = client_address()};
   std::string path;  // as the master takes it
-  std::string client_ip;
+
+  std::shared_ptr<const VerifiedClient> verified;  // set if a client of Hadoop RPC has authenticated
 };
 
 }  // namespace picket::gateway

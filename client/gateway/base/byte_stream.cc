@@ -20,6 +20,7 @@ Task<Status> ByteStream::Fill() {
     if (!frame) co_return Fail(std::move(frame).error());
     input_ = frame->payload.buffer();
     if (!frame->header.empty()) input_ = Buffer::Copy(frame->header + std::string(input_.view()));
+    if (incoming_) incoming_->Apply(input_.view(), input_.data());
   }
   co_return Status();
 }
@@ -74,7 +75,18 @@ Task<Result<Buffer>> ByteStream::ReadDelimited(size_t max_size) {
   co_return Fail(Code::kInvalidArgument, fmt::format("a message is longer than the limit of {} bytes", max_size));
 }
 
+void ByteStream::Encrypt(std::unique_ptr<StreamCipher> incoming, std::unique_ptr<StreamCipher> outgoing) {
+  incoming_ = std::move(incoming);
+  outgoing_ = std::move(outgoing);
+  incoming_->Apply(input_.view(), input_.data());
+}
+
 bool ByteStream::Send(std::string head, Buffer body) {
+  if (outgoing_) outgoing_->Apply(head, head.data());
+  if (outgoing_ && !body.empty()) {
+    const Buffer clear = std::exchange(body, env_.Allocate(body.size()));  // others may share it
+    outgoing_->Apply(clear.view(), body.data());
+  }
   while (body.size() > kMaxFramePayload) {
     conn_->Send(Frame(std::exchange(head, {}), body.Slice(0, kMaxFramePayload)));
     body = body.Slice(kMaxFramePayload, body.size() - kMaxFramePayload);

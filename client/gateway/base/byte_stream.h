@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "common/env/env.h"
 
@@ -11,6 +12,13 @@ namespace picket::gateway {
 
 // For the rest of a request once its first byte has arrived, apart from file content.
 inline constexpr Nanos kRequestTimeout = 30s;
+
+class StreamCipher {
+ public:
+  virtual ~StreamCipher() = default;
+  // Encrypts or decrypts the next bytes of one direction. `out` has room for them, and may be `in` itself.
+  virtual void Apply(std::string_view in, void* out) = 0;
+};
 
 class ByteStream {
  public:
@@ -37,6 +45,9 @@ class ByteStream {
   // Before a close with unread input, which would reset the connection and destroy the response: discards input until
   // the peer closes, for kRequestTimeout at most.
   Task<> Linger();
+  // Applies to all that has not been read or sent yet.
+  void Encrypt(std::unique_ptr<StreamCipher> incoming, std::unique_ptr<StreamCipher> outgoing);
+  bool encrypted() const { return outgoing_ != nullptr; }
   FrameConn& conn() { return *conn_; }
   void Close() { conn_->Close(); }
 
@@ -54,6 +65,8 @@ class ByteStream {
   const std::unique_ptr<FrameConn> conn_;
   std::string peer_host_;
   Buffer input_;
+  std::unique_ptr<StreamCipher> incoming_;
+  std::unique_ptr<StreamCipher> outgoing_;
   Mono deadline_;
   Mono idle_since_ = Mono::max();
 };

@@ -14,7 +14,9 @@
 
 namespace picket::gateway {
 
+class Authenticator;
 class BlockWriter;
+class PendingPeers;
 
 struct Counters {
   struct Requests {
@@ -27,6 +29,7 @@ struct Counters {
   uint64_t bytes_relayed = 0;  // of those
   uint64_t bytes_written = 0;
   uint64_t fenced_writes = 0;
+  std::map<std::string_view, uint64_t> failed_authentications;  // by protocol
   size_t streams = 0;
 
   void Count(std::string_view protocol, std::string_view operation, bool succeeded) {
@@ -54,7 +57,7 @@ struct Context {
     return StreamSlot(&counters);
   }
 
-  // A user whom a Hadoop client names, in a connection context or in a block's pool.
+  // A user whom an unauthenticated Hadoop client names, in a connection context or in a block's pool.
   Task<Result<CallContext>> HadoopUser(std::string name) {
     PICKET_CO_TRY(admission.CheckHadoopUser(name));
     co_return co_await users.Get(std::move(name));
@@ -62,6 +65,7 @@ struct Context {
 
   Env& env;
   const Options options;
+  AuditLog audit{env, options.audit};
   Admission admission{env, options};
   // Used only through As. A restart of the master is waited out, also by the first call.
   const FileSystem client{env,
@@ -71,6 +75,9 @@ struct Context {
                            .local_host = options.host}};
   Users users{env, options};
   Roster roster{env, options};
+  // Both are set by Gateway.
+  std::shared_ptr<Authenticator> authenticator;
+  std::shared_ptr<PendingPeers> pending_peers;
   Counters counters;
   std::map<ClientId, Mono> renewed;                                 // when renewLease was last passed on, by holder
   std::map<std::string, std::weak_ptr<BlockWriter>> block_writers;  // of the blocks that are being received

@@ -5,8 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "client/gateway/base/network.h"
+#include "client/gateway/base/kerberos/name_rules.h"
+#include "client/gateway/base/protection.h"
+#include "common/env/gss.h"
 #include "common/env/net.h"
+#include "common/obs/audit_log.h"
+#include "common/security/network.h"
 
 namespace picket::gateway {
 
@@ -36,13 +40,19 @@ struct Options {
   // With credentials, the only clients and users of Hadoop RPC and the data transfer protocol.
   std::vector<Network> hadoop_networks;
   std::vector<std::string> hadoop_users;
+  Protection hadoop_protection = Protection::kPrivacy;  // the lowest that RPC accepts
+  bool hadoop_clear_requests = false;                   // admits clients that never wrap their requests
   bool secure() const { return !credentials.empty(); }
+
+  GssAcceptor* kerberos = nullptr;  // null without a keytab; outlives the gateway
+  NameRules auth_to_local;
 
   bool trash = true;
   bool sync_on_close = false;
   size_t max_connections = 4096;
   size_t max_streams = 512;
   Nanos idle_timeout = 8min;
+  AuditOptions audit = {};
   Nanos operation_timeout = 90s;
 
   // The groups of a user, the primary one first; empty if the user is unknown. May block.

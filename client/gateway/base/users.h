@@ -18,8 +18,9 @@ class Users {
 
   Users(Env& env, const Options& options) : env_(env), options_(options) {}
 
-  // kPermissionDenied for a name that no user can have. A user whom the operating system does not know is the only
-  // member of a group of the same name.
+  // kPermissionDenied for a name that no user can have.
+  static Status CheckName(const std::string& name);
+  // Checks the name. A user whom the operating system does not know is the only member of a group of the same name.
   Task<Result<CallContext>> Get(std::string name);
 
  private:

@@ -32,7 +32,7 @@ Task<Status> DescribeLocations(Actor& actor, std::string path, uint64_t offset, 
   const auto describe = [&](uint64_t index, hadoop::LocatedBlock* block) {
     DescribeBlock(pool, file.OffsetOf(index), file.LengthOf(index), kReadStamp, file.revision, block);
     for (const DataNode& node :
-         actor.context.roster.ForRead(actor.client_ip, file.ChunkAt(index), file.status.replication()))
+         actor.context.roster.ForRead(actor.client_address(), file.ChunkAt(index), file.status.replication()))
       AddNode(node, block);
   };
   for (uint64_t index = file.first; index < file.end; ++index) describe(index, out->add_blocks());

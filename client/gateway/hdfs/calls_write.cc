@@ -111,7 +111,7 @@ Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, 
   DescribeWritten(actor, state, length, 0, state.generation(), response->mutable_block());
   // HBase starts a new log whenever its pipeline is shorter than the replication factor.
   const size_t count = std::max<size_t>(kPipelineNodes, state.status().replication());
-  const auto nodes = actor.context.roster.ForWrite(actor.client_ip, count, {}, UuidsOf(request.excluded()));
+  const auto nodes = actor.context.roster.ForWrite(actor.client_address(), count, {}, UuidsOf(request.excluded()));
   for (const DataNode& node : nodes) AddNode(node, response->mutable_block());
   SetWritingGateway(*nodes.front().gateway, response->mutable_block());
   co_return Status();
@@ -132,7 +132,7 @@ Task<Status> AdditionalNodeCall(Actor& actor, const hadoop::AdditionalNodeReques
     *out->add_nodes() = node;
     AddStorage(out);
   }
-  for (const DataNode& node : actor.context.roster.ForWrite(actor.client_ip, request.count(),
+  for (const DataNode& node : actor.context.roster.ForWrite(actor.client_address(), request.count(),
                                                             UuidsOf(request.existing()), UuidsOf(request.excluded()))) {
     AddNode(node, out);
   }

@@ -84,10 +84,9 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
   if (!caller) co_return Fail(std::move(caller).error());
   if (call.mutates && !frame.header.client_id().empty())
     caller->mutation = MutationOf(frame.header, caller->user, frame.body);
-  caller->origin = connection.stream->peer_host();
+  caller->client_address = connection.stream->peer_host();
   Actor actor(context, std::move(*caller));
   actor.request.operation = info->operation;
-  actor.client_ip = connection.stream->peer_host();
   const std::unique_ptr<Message> response(call.response->New());
   Status done = co_await call.run(actor, *request, response.get());
   if (done) connection.Answer(frame.header, *response);

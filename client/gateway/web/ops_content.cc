@@ -58,7 +58,7 @@ const proto::GatewayInfo* GatewayBeside(const WebCall& call, const proto::ChunkL
     });
   };
   if (has_replica(roster.self())) return nullptr;
-  const proto::GatewayInfo* best = roster.ForRead(call.actor.client_ip, chunk).front().gateway;
+  const proto::GatewayInfo* best = roster.ForRead(call.actor.client_address(), chunk).front().gateway;
   return has_replica(*best) ? best : nullptr;
 }
 

@@ -17,7 +17,7 @@ Task<Status> LocateRange(WebCall& call, FileBlocks* blocks) {
 }
 
 std::vector<DataNode> NodesOf(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
-  return actor.context.roster.ForRead(actor.client_ip, blocks.ChunkAt(index), blocks.status.replication());
+  return actor.context.roster.ForRead(actor.client_address(), blocks.ChunkAt(index), blocks.status.replication());
 }
 
 std::string DataAddress(const DataNode& node) {

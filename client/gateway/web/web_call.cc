@@ -83,11 +83,10 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, RequestInfo* in
   PICKET_CO_TRY(context.roster.CheckMasterAround());
   auto caller = co_await context.users.Get(WebUserOf(context, http, url));
   if (!caller) co_return Fail(caller.error());
-  caller->origin = http.client_ip();
+  caller->client_address = http.client_ip();
   WebCall call{Actor(context, std::move(*caller)), http, std::move(url), std::move(*conditions)};
-  call.actor.client_ip = http.client_ip();
   info->user = call.actor.user();
-  info->host = call.actor.client_ip;
+  info->host = call.actor.client_address();
   call.actor.request.operation = info->operation;
   PICKET_CO_TRY(call.actor.About(info->path));
   co_return co_await RunWithConditions(call, operation->second);

@@ -13,6 +13,12 @@ struct GatewayInfo {
   std::string rack;          // of the chunkservers on the same host
   bool tls = false;          // WebHDFS needs TLS and a client certificate
   bool hadoop = true;        // Hadoop RPC and the data transfer protocol are served
+  std::string ip = {};       // of its host
+
+  // How clients of Hadoop RPC may authenticate.
+  bool simple = true;                   // by naming a user; on a secure cluster, only from hadoop_networks
+  bool tokens = false;                  // by a delegation token
+  std::string kerberos_principal = {};  // by a ticket for this principal; empty without Kerberos
 };
 
 }  // namespace picket::client

@@ -67,7 +67,7 @@ class Help(unittest.TestCase):
             with self.subTest(topic):
                 example, = re.findall(r"^Example:\n  picket (.*)$", page, re.M)
                 self.assertEqual(tuple(word.lstrip("-") for word in example.split()[:len(topic)]), topic)
-                if topic[0] in ("dev", "demo"):  # they would start a cluster
+                if topic[0] in ("dev", "demo", "cluster"):  # they would start a cluster
                     self.assertLessEqual(set(re.findall(r"--\S+", example)), set(terms(page, "Options")))
                 else:
                     self.assertNotIn(USAGE_HINT, self.errors(example))

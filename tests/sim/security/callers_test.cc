@@ -8,6 +8,7 @@
 #include "common/rpc/message_bytes.h"
 #include "master/gate/claims.h"
 #include "proto/gateways.pb.h"
+#include "proto/machines.pb.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/security/secure_scene.h"
 

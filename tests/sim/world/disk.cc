@@ -185,6 +185,17 @@ Status SimDisk::MakeDir(const std::string& raw) {
   return {};
 }
 
+Status SimDisk::RemoveDir(const std::string& raw) {
+  const std::string path = Normal(raw);
+  const auto names = List(path);
+  if (!names) return Fail(names.error());
+  PICKET_TRY(Enter(true, faults.fail_writes, "rmdir " + path));
+  if (!names->empty()) return Fail(Code::kNotEmpty, "rmdir " + path + ": directory not empty");
+  MakeDurable({path});
+  Do({.kind = NameOp::Kind::kUnlink, .path = path});
+  return {};
+}
+
 Status SimDisk::SyncDir(const std::string& raw) {
   PICKET_TRY(NeedDescriptor(raw));
   const std::string dir = Normal(raw);

@@ -64,6 +64,7 @@ class SimDisk {
   Status Rename(const std::string& from, const std::string& to);
   Status Unlink(const std::string& path);
   Status MakeDir(const std::string& path);
+  Status RemoveDir(const std::string& path);
   Status SyncDir(const std::string& dir);
   Result<std::vector<std::string>> List(const std::string& dir);
   bool Exists(const std::string& path) const;

@@ -126,6 +126,11 @@ Task<Status> SimFs::MakeDir(std::string path) {
   co_return node_.disk().MakeDir(path);
 }
 
+Task<Status> SimFs::RemoveDir(std::string path) {
+  co_await node_.Sleep(node_.disk().AccessTime(0));
+  co_return node_.disk().RemoveDir(path);
+}
+
 Task<Status> SimFs::SyncDir(std::string dir) {
   const Around time(node_, node_.disk().QueueSync());
   co_await node_.Sleep(time.before);

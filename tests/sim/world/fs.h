@@ -26,6 +26,7 @@ class SimFs final : public Fs, public VolumeFs {
   Task<Status> Rename(std::string from, std::string to) override;
   Task<Status> Unlink(std::string path) override;
   Task<Status> MakeDir(std::string path) override;
+  Task<Status> RemoveDir(std::string path) override;
   Task<Status> SyncDir(std::string dir) override;
   Task<Result<std::vector<std::string>>> List(std::string dir) override;
   Task<bool> Exists(std::string path) override;

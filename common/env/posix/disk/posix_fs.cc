@@ -146,6 +146,11 @@ Task<Status> PosixFs::MakeDir(std::string path) {
   return disks_.For(path).Run<Status>([path = std::move(path)] { return MakeDirectory(path); });
 }
 
+Task<Status> PosixFs::RemoveDir(std::string path) {
+  return disks_.For(path).Run<Status>(
+      [path = std::move(path)] { return Checked([&] { return ::rmdir(path.c_str()); }, "remove", path); });
+}
+
 Task<Status> PosixFs::SyncDir(std::string dir) {
   return disks_.For(dir).Run<Status>([dir = std::move(dir)]() -> Status {
     auto fd = OpenFd(dir, O_RDONLY | O_DIRECTORY);

@@ -1,4 +1,4 @@
-#include "client/gateway/base/network.h"
+#include "common/security/network.h"
 
 #include <fmt/format.h>
 #include <openssl/x509v3.h>
@@ -9,7 +9,7 @@
 
 #include "common/base/printable.h"
 
-namespace picket::gateway {
+namespace picket {
 namespace {
 
 using IpBytes = std::array<uint8_t, 16>;
@@ -67,4 +67,4 @@ bool Network::Contains(const std::string& address) const {
   return bytes && FirstBits(*bytes, bits) == prefix;
 }
 
-}  // namespace picket::gateway
+}  // namespace picket

@@ -8,7 +8,7 @@
 
 #include "common/base/error.h"
 
-namespace picket::gateway {
+namespace picket {
 
 struct Network {
   std::array<uint8_t, 16> prefix{};  // IPv4 is mapped into IPv6
@@ -20,4 +20,4 @@ struct Network {
   bool Contains(const std::string& address) const;
 };
 
-}  // namespace picket::gateway
+}  // namespace picket

@@ -1,0 +1,76 @@
+#include "client/core/delegation.h"
+
+#include <utility>
+
+#include "client/core/old_master.h"
+
+namespace picket {
+namespace {
+
+Task<Result<proto::CheckCredentialResponse>> CheckCredential(FileSystem* fs, proto::CheckCredentialRequest request,
+                                                             Mono deadline) {
+  auto response =
+      co_await fs->master().Read<proto::CheckCredentialResponse>(proto::CHECK_CREDENTIAL, request, deadline);
+  // A host has no user with whom to probe the master, so this goes by the words of release 0.2.0.
+  const std::string unknown = "may not call method " + std::to_string(proto::CHECK_CREDENTIAL) + " at a master";
+  if (response || !response.error().message.ends_with(unknown)) co_return response;
+  co_return Fail(co_await UnsupportedIfOldMaster(fs, Error(Code::kUnsupported, unknown)));
+}
+
+}  // namespace
+
+Task<Result<proto::DelegationResponse>> CallDelegation(FileSystem* fs, proto::DelegationRequest request) {
+  const bool changes = request.action() != proto::DelegationRequest::LIST;
+  auto response = co_await fs->ChangeIf<proto::DelegationResponse>(changes, proto::DELEGATION, request);
+  if (response || response.error().detail != ErrorDetail::kNone) co_return response;
+  // A master that knows the method says what to do.
+  if (response.error().code == Code::kUnsupported && !response.error().next_step.empty()) co_return response;
+  co_return Fail(co_await UnsupportedIfOldMaster(fs, response.error()));
+}
+
+Task<Result<HadoopToken>> IssueDelegationToken(FileSystem* fs, std::string renewer) {
+  PICKET_CO_TRY(CheckRenewerName(renewer));
+  proto::DelegationRequest request;
+  request.set_action(proto::DelegationRequest::ISSUE);
+  request.set_renewer(std::move(renewer));
+  const auto response = co_await CallDelegation(fs, std::move(request));
+  if (!response) co_return Fail(response.error());
+  co_return HadoopToken{EncodeTokenIdentifier(response->token()), response->password()};
+}
+
+Task<Result<int64_t>> RenewDelegationToken(FileSystem* fs, std::string identifier) {
+  proto::DelegationRequest request;
+  request.set_action(proto::DelegationRequest::RENEW);
+  request.set_identifier(std::move(identifier));
+  const auto response = co_await CallDelegation(fs, std::move(request));
+  if (!response) co_return Fail(response.error());
+  co_return response->token().expires_ms();
+}
+
+Task<Status> CancelDelegationToken(FileSystem* fs, std::string identifier) {
+  proto::DelegationRequest request;
+  request.set_action(proto::DelegationRequest::CANCEL);
+  request.set_identifier(std::move(identifier));
+  const auto response = co_await CallDelegation(fs, std::move(request));
+  if (!response) co_return Fail(response.error());
+  co_return Status();
+}
+
+Task<Result<proto::CheckCredentialResponse>> CheckDelegationToken(FileSystem* fs, std::string identifier,
+                                                                  Mono deadline) {
+  proto::CheckCredentialRequest request;
+  request.set_identifier(std::move(identifier));
+  return CheckCredential(fs, std::move(request), deadline);
+}
+
+Task<Result<proto::CheckCredentialResponse>> CheckGatewayClient(FileSystem* fs, const CallContext& client,
+                                                                Mono deadline) {
+  proto::CheckCredentialRequest request;
+  request.set_user(client.user);
+  request.set_real_user(client.real_user);
+  request.set_client_address(client.client_address);
+  request.set_authentication(client.authentication);
+  return CheckCredential(fs, std::move(request), deadline);
+}
+
+}  // namespace picket

@@ -1,0 +1,26 @@
+// The settings and the state of scheduled metadata backups.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/env/env.h"
+
+namespace picket {
+
+struct BackupOptions {
+  std::string dir = {};  // empty: no backups are scheduled
+  Nanos interval = 6h;
+  int64_t keep = 8;
+};
+
+// Times are of the wall clock; 0 means never.
+struct BackupStatus {
+  BackupOptions options;
+  int64_t last_success_ns = 0;  // when the newest complete backup in the directory was taken
+  int64_t last_failure_ns = 0;
+  std::string failure = {};  // the cause and the next step; empty unless the last attempt failed
+  bool running = false;      // also until the directory has first been read, so that an old time is no alarm yet
+};
+
+}  // namespace picket
