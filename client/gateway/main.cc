@@ -1,14 +1,18 @@
 // picket-gateway: reads the flags and the configuration file, and runs a Gateway.
 #include <fmt/format.h>
 #include <netdb.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
 #include <memory>
 
+#include "client/gateway/base/kerberos/own_principal.h"
 #include "client/gateway/gateway.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/http_server.h"
+#include "common/env/posix/gss/keytab.h"
+#include "common/env/posix/gss/mit_acceptor.h"
 #include "common/env/posix/process/os_user.h"
 #include "common/obs/log.h"
 
@@ -17,12 +21,17 @@ namespace {
 
 constexpr uint16_t kDefaultMasterPort = 7400;
 constexpr size_t kMaxGroups = 256;
+constexpr char kDefaultPrincipal[] = "nn/_HOST";
 constexpr char kProgram[] = "picket-gateway";
 
 struct Settings {
   Options options;
   std::string advertise;
   std::vector<std::string> hadoop_networks;
+  std::string hadoop_protection{ProtectionName(options.hadoop_protection)};
+  posix::GssSettings gss;
+  std::string kerberos_principal = kDefaultPrincipal;
+  std::string auth_to_local = "DEFAULT";
   int64_t max_connections = static_cast<int64_t>(options.max_connections);
   int64_t max_streams = static_cast<int64_t>(options.max_streams);
 
@@ -51,10 +60,25 @@ void Bind(Config* config, Settings* s) {
                "Not needed if the proxy sends X-Forwarded-Proto or Forwarded.");
   config->Text("credentials", &o.credentials,
                "A credentials directory of the role host, which a secure cluster requires. The gateway renews it.\n"
-               "WebHDFS and /metrics then need TLS and a client certificate.");
+               "Clients then authenticate by a token, by Kerberos or, over HTTPS, by a certificate.");
+  config->Text("keytab", &s->gss.keytab,
+               "With `credentials`: a Kerberos keytab with the keys of `kerberos_principal` and, for WebHDFS, of "
+               "HTTP/host.\nIt can be replaced while the gateway runs. Empty: no Kerberos.");
+  config->Name("kerberos_principal", &s->kerberos_principal,
+               "With `keytab`: the gateway's principal for Hadoop RPC. _HOST stands for `advertise`.\n"
+               "Without @REALM, the realm is that of its key in the keytab.");
+  config->Text("auth_to_local", &s->auth_to_local,
+               "The rules that map Kerberos principals to users, as in Hadoop's hadoop.security.auth_to_local.\n"
+               "DEFAULT maps name@REALM and name/host@REALM of the gateway's own realm to the name.");
+  config->Word("hadoop_protection", &s->hadoop_protection, {"authentication", "integrity", "privacy"},
+               "The lowest hadoop.rpc.protection that is accepted. Below privacy, tokens and data keys cross the "
+               "network unencrypted.");
+  config->Bool("hadoop_clear_requests", &o.hadoop_clear_requests,
+               "Whether to admit Kerberos clients that never protect their RPC requests, such as rclone and hdfs-cli.\n"
+               "Anybody on the network path can read those requests and take the connection over.");
   config->List("hadoop_networks", &s->hadoop_networks,
-               "With `credentials`: the networks, such as 10.1.0.0/16, that may use Hadoop RPC and data transfer.\n"
-               "These protocols are neither authenticated nor encrypted. Empty: they are off.");
+               "With `credentials`: the networks, such as 10.1.0.0/16, that may use Hadoop RPC and data transfer\n"
+               "without authentication or encryption.");
   config->List("hadoop_users", &o.hadoop_users,
                "With `hadoop_networks`: the users as whom anybody in those networks may act.");
   o.audit.Bind(config, "A file that gets one JSON line for each failed authentication. Empty: no audit log.");
@@ -126,6 +150,51 @@ Status CheckSettings(const Settings& s, std::vector<std::string>* warnings) {
   return CheckHost("advertise", s.host());
 }
 
+// Reads the keytab, and completes `gss`.
+Status ResolveKerberos(Settings* s, std::vector<std::string>* warnings) {
+  const std::string& keytab = s->gss.keytab;
+  if (keytab.empty()) {
+    if (s->kerberos_principal == kDefaultPrincipal) return {};
+    return Fail(Code::kInvalidArgument, "kerberos_principal needs `keytab`; set both or neither");
+  }
+  if (!s->options.secure()) {
+    return Fail(Code::kInvalidArgument, "keytab needs `credentials`; without those, the gateway is open to everybody");
+  }
+  const auto held = posix::PrincipalsInKeytab(keytab);
+  if (!held) return Fail(held.error());
+  const auto principal = FindOwnPrincipal(s->kerberos_principal, s->host(), *held);
+  if (!principal) return Fail(principal.error());
+  s->gss.principal = *principal;
+  s->gss.replay_cache = s->options.credentials + "/kerberos-replay-cache";
+  if (std::ranges::none_of(*held, [](const std::string& name) { return name.starts_with("HTTP/"); })) {
+    warnings->push_back(fmt::format("WebHDFS cannot accept Kerberos; for that, add HTTP/{}@{} to the keytab {}",
+                                    principal->host, principal->realm, keytab));
+  }
+  if (struct stat file = {}; ::stat(keytab.c_str(), &file) == 0 && (file.st_mode & S_IROTH) != 0) {
+    warnings->push_back(
+        fmt::format("everybody may read the keytab {}, and so act as any user; run chmod 600 on it", keytab));
+  }
+  return {};
+}
+
+Status ResolveAuthentication(Settings* s, std::vector<std::string>* warnings) {
+  Options& o = s->options;
+  PICKET_TRY(ResolveKerberos(s, warnings));
+  const auto rules = NameRules::Parse(s->auth_to_local, s->gss.principal.realm);
+  if (!rules) return Fail(rules.error());
+  o.auth_to_local = *rules;
+  for (const Protection level : {Protection::kAuthentication, Protection::kIntegrity}) {
+    if (ProtectionName(level) != s->hadoop_protection) continue;
+    o.hadoop_protection = level;
+    warnings->emplace_back(
+        "hadoop_protection is below privacy: tokens and data keys may cross the network unencrypted");
+  }
+  if (o.hadoop_clear_requests) {
+    warnings->emplace_back("hadoop_clear_requests is on: the RPC connections of Go clients can be read and taken over");
+  }
+  return {};
+}
+
 // Hadoop's clients connect to a DataNode's IP address, and cannot parse one of IPv6; so IPv4 comes first.
 Result<std::string> AddressOf(const std::string& host) {
   int failure = 0;
@@ -163,7 +232,8 @@ class GatewayDaemon final : public Daemon {
     options.monitor = [this](std::string path) { return Monitor(std::move(path)); };
     for (const std::string& text : settings_.hadoop_networks) {
       options.hadoop_networks.push_back(Network::Parse(text).value());
-      PICKET_LOG(env_, kWarning, "Hadoop RPC is on: whoever connects from {} can act as any of hadoop_users", text);
+      PICKET_LOG(env_, kWarning, "hadoop_networks is set: whoever connects from {} can act as any of hadoop_users",
+                 text);
     }
     const bool secure = options.secure();
     for (const Endpoint& at : {options.listen, options.data, options.http}) {
@@ -172,9 +242,15 @@ class GatewayDaemon final : public Daemon {
                  "listening on {}, which other machines can reach: whoever connects can act as any user",
                  at.ToString());
     }
+    if (!settings_.gss.keytab.empty()) {
+      kerberos_ = std::make_unique<posix::MitAcceptor>(env_, env_.loop(), settings_.gss);
+      options.kerberos = kerberos_.get();
+      PICKET_LOG(env_, kInfo, "Kerberos is on, with the principal {}", kerberos_->principal().ToString());
+    }
     gateway_ = std::make_unique<Gateway>(env_, std::move(options));
-    if (secure) co_return co_await gateway_->StartSecure();
-    co_return gateway_->Start();
+    if (!secure) co_return gateway_->Start();
+    PICKET_CO_TRY(co_await gateway_->StartSecure());
+    co_return kerberos_ ? kerberos_->CheckReplayCache() : Status();
   }
   Task<> Stop() override { return gateway_->Stop(); }
   Task<> Measure(MetricsPage* page) override {
@@ -191,6 +267,7 @@ class GatewayDaemon final : public Daemon {
 
   PosixEnv& env_;
   const Settings& settings_;
+  std::unique_ptr<posix::MitAcceptor> kerberos_;
   std::unique_ptr<Gateway> gateway_;
 };
 
@@ -202,7 +279,10 @@ int Main(int argc, char** argv) {
   spec.name = kProgram;
   spec.summary = "The HDFS gateway of a Picket cluster: serves Hadoop RPC, data transfer and WebHDFS.";
   spec.config = &config;
-  spec.check = [&](std::vector<std::string>* warnings) { return CheckSettings(settings, warnings); };
+  spec.check = [&](std::vector<std::string>* warnings) -> Status {
+    PICKET_TRY(CheckSettings(settings, warnings));
+    return ResolveAuthentication(&settings, warnings);
+  };
   spec.make = [&](PosixEnv& env) -> std::unique_ptr<Daemon> { return std::make_unique<GatewayDaemon>(env, settings); };
   return RunDaemon(argc, argv, spec);
 }

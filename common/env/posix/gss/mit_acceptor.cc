@@ -85,6 +85,8 @@ Task<Result<GssClient>> MitAcceptor::AcceptInTurn(std::string address,
   --waiting_tickets_;
   turn.Release();
   if (turns_.at(address).waiting() == 0) turns_.erase(address);
+  const bool usable = client || client.error().code != Code::kUnavailable;
+  if (std::exchange(keytab_usable_, usable) && !usable) env_.Log(LogLevel::kError, client.error().ToString());
   co_return client;
 }
 

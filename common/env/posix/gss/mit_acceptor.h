@@ -35,6 +35,7 @@ class MitAcceptor final : public GssAcceptor {
   const GssSettings settings_;
   std::map<std::string, FifoLock> turns_;  // by address
   size_t waiting_tickets_ = 0;
+  bool keytab_usable_ = true;  // at the last ticket
   WorkerPool ticket_workers_;
   WorkerPool message_workers_;
 };
