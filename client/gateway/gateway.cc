@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "client/gateway/auth/authenticator.h"
+#include "client/gateway/auth/ciphers.h"
+#include "client/gateway/auth/pending_peers.h"
 #include "client/gateway/console/console.h"
 #include "client/gateway/hdfs/data_port.h"
 #include "client/gateway/hdfs/rpc_port.h"
@@ -20,6 +23,11 @@ Task<> ServeWeb(Context* context, std::shared_ptr<ByteStream> stream) {
 
 Status Gateway::Start() {
   const Options& options = context_.options;
+  context_.authenticator = std::make_shared<Authenticator>(context_);
+  context_.pending_peers = std::make_shared<PendingPeers>(context_.env, options.max_connections);
+  if (const Status ciphers = options.secure() ? CheckHadoopCiphers() : Status(); !ciphers) {
+    PICKET_LOG(context_.env, kWarning, "{}", ciphers.error().ToString());
+  }
   const auto listen = [this](const Endpoint& at, Task<> (*serve)(Context*, std::shared_ptr<ByteStream>)) {
     return ports_.Listen(
         at, serve == ServeWeb && context_.options.secure(),
@@ -40,16 +48,14 @@ Status Gateway::Start() {
   self.set_http_port(*http);
   self.set_tls(options.secure());
   self.set_hadoop_off(options.secure() && options.hadoop_users.empty());
+  self.set_sasl(options.secure());
+  if (options.kerberos != nullptr) self.set_kerberos_principal(options.kerberos->principal().ToString());
   context_.roster.Start(self);
   context_.env.Spawn(ports_.ExpireLoop());
   const std::string web =
       fmt::format("{}://{}/webhdfs/v1", self.tls() ? "https" : "http", Endpoint(options.host, *http).ToString());
-  if (self.hadoop_off()) {
-    PICKET_LOG(context_.env, kInfo, "the gateway serves {}; Hadoop RPC is off", web);
-  } else {
-    PICKET_LOG(context_.env, kInfo, "the gateway serves hdfs://{} and {}, with data transfer on port {}",
-               Endpoint(options.host, *rpc).ToString(), web, *data);
-  }
+  PICKET_LOG(context_.env, kInfo, "the gateway serves hdfs://{} and {}, with data transfer on port {}",
+             Endpoint(options.host, *rpc).ToString(), web, *data);
   return {};
 }
 
@@ -80,6 +86,10 @@ void Gateway::Measure(MetricsPage* page) const {
     page->Counter("picket_gateway_requests_total", "Requests of HDFS and WebHDFS clients.", number(requests.total),
                   labels);
     page->Counter("picket_gateway_request_errors_total", "Requests that failed.", number(requests.failed), labels);
+  }
+  for (const auto& [protocol, failures] : counters.failed_authentications) {
+    page->Counter("picket_gateway_authentication_failures_total", "Clients refused for a missing or bad credential.",
+                  number(failures), {{"protocol", std::string(protocol)}});
   }
   page->Counter("picket_gateway_read_bytes_total", "File content sent to clients.", number(counters.bytes_read));
   page->Counter("picket_gateway_relayed_bytes_total", "File content sent to clients without a copy.",

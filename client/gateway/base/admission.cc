@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/core/credentials/credential_keeper.h"
+#include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/security/security_view.h"
 
@@ -70,15 +71,18 @@ Status Admission::CheckCertificate(const PeerIdentity& peer, Role role) const {
 bool Admission::IsRevoked(const PeerIdentity& peer) const { return secure_ && !secure_->view.CheckNotRevoked(peer); }
 
 Status Admission::CheckHadoopClient(const std::string& address) const {
-  if (!options_.secure()) return {};
-  if (options_.hadoop_networks.empty()) {
-    return NotAdmitted("Hadoop RPC is off at this gateway, because the cluster is secure",
-                       "use WebHDFS over https, or have the operator set hadoop_networks and hadoop_users");
-  }
-  if (std::ranges::any_of(options_.hadoop_networks, [&](const Network& one) { return one.Contains(address); })) {
+  const auto& networks = options_.hadoop_networks;
+  if (!options_.secure() || PICKET_MUTANT(gateway_hadoop_networks) ||
+      std::ranges::any_of(networks, [&](const Network& one) { return one.Contains(address); })) {
     return {};
   }
-  return NotAdmitted(address + " is in none of this gateway's hadoop_networks", "use WebHDFS over https");
+  return NotAdmitted(
+      "SIMPLE authentication is not enabled: " +
+          (networks.empty() ? "the cluster is secure" : address + " is in none of this gateway's hadoop_networks"),
+      fmt::format("configure the client with picket gateway config{}, and {}set HADOOP_TOKEN_FILE_LOCATION to a file "
+                  "from picket token create",
+                  options_.kerberos != nullptr ? " --auth kerberos" : " --auth token",
+                  options_.kerberos != nullptr ? "run kinit or " : ""));
 }
 
 Status Admission::CheckHadoopUser(const std::string& name) const {
@@ -87,7 +91,7 @@ Status Admission::CheckHadoopUser(const std::string& name) const {
     return {};
   }
   return NotAdmitted(fmt::format("user '{}' is not among this gateway's hadoop_users", Printable(Abbreviated(name))),
-                     "use WebHDFS over https, or have the operator add the user");
+                     "use a token from picket token create, or have the operator add the user");
 }
 
 const proto::SecurityState* Admission::state() const { return secure_ ? &secure_->view.state() : nullptr; }

@@ -37,7 +37,7 @@ struct Options {
   std::vector<std::string> groups;
 
   std::string credentials;  // a directory; empty: nobody is authenticated
-  // With credentials, the only clients and users of Hadoop RPC and the data transfer protocol.
+  // With credentials, the only unauthenticated clients and users of Hadoop RPC and the data transfer protocol.
   std::vector<Network> hadoop_networks;
   std::vector<std::string> hadoop_users;
   Protection hadoop_protection = Protection::kPrivacy;  // the lowest that RPC accepts

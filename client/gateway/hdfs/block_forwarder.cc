@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/gateway/hdfs/block_writer.h"
+#include "client/gateway/hdfs/secure/data_handshake.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
@@ -74,13 +75,19 @@ Task<Status> ForwardBlock(Context& context, ByteStream& client, hadoop::WriteBlo
   // Without the name, the request cannot be forwarded a second time.
   const std::string uuid =
       std::exchange(*request.mutable_header()->mutable_base()->mutable_token()->mutable_service(), {});
+  const auto unreachable = [&uuid](const Error& cause) {
+    return Fail(Error(Code::kUnavailable, fmt::format("gateway {}, which writes this block, cannot be reached: {}",
+                                                      Printable(Abbreviated(uuid)), cause.message))
+                    .WithNextStep("check that the gateways can reach each other's data ports: picket gateway ls"));
+  };
   auto conn = co_await ConnectToGateway(context, uuid);
-  if (!conn) {
-    co_return Fail(Error(Code::kUnavailable, fmt::format("gateway {}, which writes this block, cannot be reached: {}",
-                                                         Printable(Abbreviated(uuid)), conn.error().message))
-                       .WithNextStep("check that the gateways can reach each other's data ports: picket gateway ls"));
-  }
+  if (!conn) co_return unreachable(conn.error());
   ByteStream writer(context.env, std::move(*conn));
+  if (client.encrypted()) {
+    const ScopedTimer deadline(context.env, kRequestTimeout, [&writer] { writer.Close(); });
+    const Status secured = co_await StartDataHandshake(context.env, writer, request.header().base().token());
+    if (!secured) co_return unreachable(secured.error());
+  }
   std::string head{0, kDataTransferVersion, static_cast<char>(kWriteBlock)};
   AppendDelimited(request, &head);
   writer.Send(std::move(head));

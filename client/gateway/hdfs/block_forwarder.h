@@ -14,7 +14,7 @@ namespace picket::gateway {
 void SetWritingGateway(const proto::GatewayInfo& gateway, hadoop::LocatedBlock* block);
 bool IsWrittenElsewhere(const Context& context, const hadoop::WriteBlock& request);
 // Copies bytes both ways until either side ends. Fails only before the first. Connects only to a gateway that the
-// master lists, whatever the token says.
+// master lists, whatever the token says. That connection is encrypted if the client's is.
 Task<Status> ForwardBlock(Context& context, ByteStream& client, hadoop::WriteBlock request);
 
 }  // namespace picket::gateway

@@ -38,7 +38,8 @@ Status CheckFileEnd(const hadoop::WriteBlock& request, const proto::StreamState&
 
 }  // namespace
 
-Task<Result<std::shared_ptr<BlockWriter>>> BlockWriter::Join(Context& context, const hadoop::WriteBlock& request) {
+Task<Result<std::shared_ptr<BlockWriter>>> BlockWriter::Join(Context& context, const hadoop::WriteBlock& request,
+                                                             const BlockAccess& access) {
   auto writer = std::make_shared<BlockWriter>(context);
   if (IsFanOut(request) && !PICKET_MUTANT(gateway_shared_writer)) {
     std::erase_if(context.block_writers, [](const auto& entry) {
@@ -48,7 +49,7 @@ Task<Result<std::shared_ptr<BlockWriter>>> BlockWriter::Join(Context& context, c
     writer = context.block_writers.try_emplace(WriterKey(request), writer).first->second.lock();
   }
   ++writer->connections_;
-  Status adopted = co_await writer->Adopt(request);
+  Status adopted = co_await writer->Adopt(request, access);
   if (adopted) co_return writer;
   writer->Leave();
   context.counters.fenced_writes += LosesSession(adopted.error().code) ? 1 : 0;
@@ -59,20 +60,16 @@ void BlockWriter::Leave() {
   if (--connections_ == 0 && session_) session_->Detach();
 }
 
-Task<Status> BlockWriter::Adopt(const hadoop::WriteBlock& request) {
+Task<Status> BlockWriter::Adopt(const hadoop::WriteBlock& request, const BlockAccess& access) {
   const auto turn = co_await lock_.Lock();
   if (session_) co_return session_->error() ? Fail(*session_->error()) : Status();
   const hadoop::Block& block = request.header().base().block();
-  const auto pool = Pool::Of(block);
-  if (!pool) co_return Fail(pool.error());
-  auto caller = co_await context_.HadoopUser(pool->user);
-  if (!caller) co_return Fail(std::move(caller).error());
-  FileSystem fs = context_.client.As(std::move(*caller));
-  const ClientId holder = HolderOf(pool->user, request.header().client());
+  FileSystem fs = context_.client.As(access.caller);
+  const ClientId holder = HolderOf(access.pool.user, request.header().client());
 
   proto::StreamName name;
   name.set_holder(holder.value);
-  name.set_inode(pool->file.inode.value);
+  name.set_inode(access.pool.file.inode.value);
   name.set_generation(GenerationOf(request));
   auto state = co_await streams::FindToWrite(&fs, name, block.id());
   if (!state) co_return Fail(std::move(state).error());

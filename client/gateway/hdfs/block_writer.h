@@ -10,6 +10,7 @@
 
 #include "client/core/write/write_session.h"
 #include "client/gateway/base/context.h"
+#include "client/gateway/hdfs/secure/block_tokens.h"
 #include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {
@@ -24,7 +25,8 @@ inline bool IsFanOut(const hadoop::WriteBlock& request) {
 class BlockWriter {
  public:
   // The writer of the request's block. The caller must Leave it once.
-  static Task<Result<std::shared_ptr<BlockWriter>>> Join(Context& context, const hadoop::WriteBlock& request);
+  static Task<Result<std::shared_ptr<BlockWriter>>> Join(Context& context, const hadoop::WriteBlock& request,
+                                                         const BlockAccess& access);
   // When the last connection leaves, the session stops. That seals and closes nothing.
   void Leave();
 
@@ -37,7 +39,7 @@ class BlockWriter {
   const std::shared_ptr<WriteSession>& session() const { return session_; }
 
  private:
-  Task<Status> Adopt(const hadoop::WriteBlock& request);
+  Task<Status> Adopt(const hadoop::WriteBlock& request, const BlockAccess& access);
 
   Context& context_;
   FifoLock lock_{context_.env};

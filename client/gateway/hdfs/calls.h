@@ -37,6 +37,7 @@ void AddWriteCalls(Calls* calls);      // calls_write.cc
 void AddClusterCalls(Calls* calls);    // calls_cluster.cc
 void AddSnapshotCalls(Calls* calls);   // calls_snapshots.cc
 void AddInotifyCalls(Calls* calls);    // calls_inotify.cc
+void AddTokenCalls(Calls* calls);      // secure/calls_tokens.cc
 
 // The feature that a method of Hadoop's belongs to, if the gateway refuses it; "" for any other name.
 std::string_view RefusedFeature(std::string_view method);

@@ -20,6 +20,7 @@ Task<Status> ServerDefaultsCall(Actor& actor, const hadoop::Empty&, hadoop::Defa
   defaults->set_packet_size(kWritePacketBytes);
   defaults->set_replication(cluster.default_replication());
   defaults->set_buffer_size(kFileBufferBytes);
+  defaults->set_encrypt_data_transfer(actor.verified != nullptr);
   defaults->set_checksum_type(static_cast<uint32_t>(CrcType::kCrc32c));
   defaults->set_storage_policy(kHotPolicyId);
   co_return Status();
@@ -176,11 +177,10 @@ constexpr auto kRefusedFeatures = std::to_array<Feature>({
     {"caching",
      " addCacheDirective modifyCacheDirective removeCacheDirective addCachePool modifyCachePool removeCachePool "},
     {"symbolic links", " createSymlink getLinkTarget "},
-    {"encryption", " createEncryptionZone reencryptEncryptionZone listReencryptionStatus getDataEncryptionKey "},
+    {"encryption", " createEncryptionZone reencryptEncryptionZone listReencryptionStatus "},
     {"erasure coding",
      " setErasureCodingPolicy unsetErasureCodingPolicy getECTopologyResultForPolicies"
      " addErasureCodingPolicies removeErasureCodingPolicy enableErasureCodingPolicy disableErasureCodingPolicy "},
-    {"delegation tokens", " renewDelegationToken cancelDelegationToken "},
     {"batched listings", " getBatchedListing "},
     {"NameNode administration; use `picket admin` and `picket fsck`",
      " getDatanodeStorageReport saveNamespace rollEdits restoreFailedStorage refreshNodes"
@@ -208,12 +208,11 @@ void AddClusterCalls(Calls* calls) {
       {"listOpenFiles", CallOf<OpenFilesCall>()},
       {"getHAServiceState", CallOf<ActiveCall>()},
       {"getEnclosingRoot", CallOf<EnclosingRootCall>()},
-      // Every read is up to date, and no path has a zone, a policy or a need for a token.
+      // Every read is up to date, and no path has a zone or a policy.
       {"msync", CallOf<EmptyCall>()},
       {"getEZForPath", CallOf<EmptyCall>()},
       {"listEncryptionZones", CallOf<EmptyListCall>()},
       {"getErasureCodingPolicy", CallOf<EmptyCall>()},
-      {"getDelegationToken", CallOf<EmptyCall>()},
       // As HDFS answers when these features are not in use.
       {"getErasureCodingPolicies", CallOf<EmptyCall>()},
       {"getErasureCodingCodecs", CallOf<EmptyCall>()},

@@ -7,6 +7,7 @@
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
+#include "client/gateway/hdfs/secure/block_tokens.h"
 #include "common/env/sync.h"
 
 namespace picket::gateway {
@@ -29,8 +30,9 @@ Task<Status> DescribeLocations(Actor& actor, std::string path, uint64_t offset, 
   FileBlocks file;
   PICKET_CO_TRY(co_await LocateBlocks(actor, std::move(path), offset, length, &file, BlocksForOpen(offset, length)));
   const std::string pool = Pool::Of(file.status, actor.user()).ToString();
+  const hadoop::Token token = IssueBlockToken(actor, pool, AccessMode::kRead, file.revision);
   const auto describe = [&](uint64_t index, hadoop::LocatedBlock* block) {
-    DescribeBlock(pool, file.OffsetOf(index), file.LengthOf(index), kReadStamp, file.revision, block);
+    DescribeBlock(pool, file.OffsetOf(index), file.LengthOf(index), kReadStamp, token, block);
     for (const DataNode& node :
          actor.context.roster.ForRead(actor.client_address(), file.ChunkAt(index), file.status.replication()))
       AddNode(node, block);
@@ -112,21 +114,18 @@ Task<Status> FileFactCall(Actor& actor, const hadoop::Text& request, hadoop::Num
   co_return Status();
 }
 
-// Java makes this call under the block's name, so the user is the pool's.
 Task<Status> VisibleLengthCall(Actor& actor, const hadoop::BlockRequest& request, hadoop::Number* response) {
-  const auto pool = Pool::Of(request.block());
-  if (!pool) co_return Fail(pool.error());
-  const auto caller = co_await actor.context.HadoopUser(pool->user);
-  if (!caller) co_return Fail(caller.error());
-  const auto chunks = actor.context.client.As(*caller).chunks();
-  const uint64_t index = request.block().id() / pool->chunk_size;
-  const auto file = co_await chunks->Locate(pool->file, index, 1);
+  const auto access = co_await AuthorizeBlock(actor, request.block());
+  if (!access) co_return Fail(access.error());
+  const auto chunks = actor.context.client.As(access->caller).chunks();
+  const uint64_t index = request.block().id() / access->pool.chunk_size;
+  const auto file = co_await chunks->Locate(access->pool.file, index, 1);
   if (!file) co_return Fail(file.error());
   response->set_value(0);  // if a recovery has dropped the empty chunk
   if (file->chunks().empty() || file->chunks(0).index() != index) co_return Status();
   response->set_value(file->chunks(0).length());
   if (file->chunks(0).sealed()) co_return Status();
-  const auto probe = co_await ChunkReader::Read(chunks, pool->file, index, 0, 0);
+  const auto probe = co_await ChunkReader::Read(chunks, access->pool.file, index, 0, 0);
   if (!probe) co_return Fail(probe.error());
   response->set_value(probe->readable);
   co_return Status();

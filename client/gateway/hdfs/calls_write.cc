@@ -9,6 +9,7 @@
 #include "client/gateway/hdfs/block_forwarder.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
+#include "client/gateway/hdfs/secure/block_tokens.h"
 #include "common/rpc/error_proto.h"
 
 namespace picket::gateway {
@@ -44,7 +45,8 @@ Task<Status> FindStream(Actor& actor, Result<proto::StreamName> name, bool to_gr
 
 void DescribeWritten(const Actor& actor, const proto::StreamState& state, uint64_t offset, uint64_t length,
                      uint64_t stamp, hadoop::LocatedBlock* out) {
-  DescribeBlock(Pool::Of(state.status(), actor.user()).ToString(), offset, length, stamp, state.revision(), out);
+  const std::string pool = Pool::Of(state.status(), actor.user()).ToString();
+  DescribeBlock(pool, offset, length, stamp, IssueBlockToken(actor, pool, AccessMode::kWrite, state.revision()), out);
 }
 
 std::set<std::string> UuidsOf(const google::protobuf::RepeatedPtrField<hadoop::Node>& nodes) {

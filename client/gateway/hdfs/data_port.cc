@@ -7,6 +7,8 @@
 #include "client/gateway/hdfs/block_receiver.h"
 #include "client/gateway/hdfs/block_relay.h"
 #include "client/gateway/hdfs/mapping.h"
+#include "client/gateway/hdfs/secure/block_tokens.h"
+#include "client/gateway/hdfs/secure/data_handshake.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/block.h"
 #include "common/base/mutation.h"
@@ -24,21 +26,30 @@ void SendResponse(ByteStream& stream, const hadoop::BlockOpResponse& response) {
   stream.Send(std::move(bytes));
 }
 
+void SendFailure(ByteStream& stream, const Error& error) {
+  hadoop::BlockOpResponse response;
+  response.set_status(error.code == Code::kUnsupported ? kOpUnsupported : kOpError);
+  if (error.detail == ErrorDetail::kInvalidToken) response.set_status(kOpBadToken);  // Java then gets a new one
+  response.mutable_first_bad_link();
+  response.set_message(ToJava(error, {.path = "the block's file"}).message);
+  SendResponse(stream, response);
+}
+
 // [begin, end) of a block that a reader was shown.
-Task<Result<RangeReader>> OpenRange(Context& context, const hadoop::BaseHeader& header, uint64_t begin, uint64_t end) {
-  const auto pool = Pool::Of(header.block());
-  if (!pool) co_return Fail(pool.error());
+Task<Result<RangeReader>> OpenRange(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
+                                    uint64_t begin, uint64_t end) {
+  const auto access = co_await AuthorizeBlock(context, stream, header, AccessMode::kRead);
+  if (!access) co_return Fail(access.error());
+  const Pool& pool = access->pool;
   const uint64_t start = header.block().id();
-  if (start % pool->chunk_size != 0 || begin > end || end > pool->chunk_size) {
+  if (start % pool.chunk_size != 0 || begin > end || end > pool.chunk_size) {
     co_return Fail(Code::kInvalidArgument, fmt::format("block {} has no bytes from {} to {}", start, begin, end));
   }
-  const auto caller = co_await context.HadoopUser(pool->user);
-  if (!caller) co_return Fail(caller.error());
-  const auto chunks = context.client.As(*caller).chunks();
+  const auto chunks = context.client.As(access->caller).chunks();
   if (!PICKET_MUTANT(gateway_fresh_locations)) {
-    chunks->ForgetOlder(pool->file, start / pool->chunk_size, RevisionOf(header.token()));
+    chunks->ForgetOlder(pool.file, start / pool.chunk_size, access->revision);
   }
-  co_return RangeReader(context.env, chunks, {pool->file, pool->chunk_size, start + begin, start + end});
+  co_return RangeReader(context.env, chunks, {pool.file, pool.chunk_size, start + begin, start + end});
 }
 
 // A client's next read of a block is verified here unless it has confirmed the relayed one. So it gets good bytes when
@@ -57,7 +68,7 @@ Task<Status> SendBlock(Context& context, ByteStream& stream, const hadoop::ReadB
   const uint32_t unit = stored_crcs ? kBlockSize : kCrcUnit;
   const uint64_t offset = request.offset() - request.offset() % unit;
   const uint64_t end = request.offset() + std::min(request.length(), UINT64_MAX - request.offset());
-  auto range = co_await OpenRange(context, request.header().base(), offset, end);
+  auto range = co_await OpenRange(context, stream, request.header().base(), offset, end);
   if (!range) co_return Fail(std::move(range).error());
   Result<ChunkBytes> piece;
   if (!range->done()) piece = co_await range->Next();
@@ -108,7 +119,7 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
   constexpr uint32_t kComposite = 2;
   if (request.options().stripe_length() != 0) co_return Fail(Code::kUnsupported, "erasure coding is not supported");
   const uint64_t length = request.header().block().length();
-  auto range = co_await OpenRange(context, request.header(), 0, length);
+  auto range = co_await OpenRange(context, stream, request.header(), 0, length);
   if (!range) co_return Fail(std::move(range).error());
   auto checksum = co_await BlockChecksum(&*range, request.options().type() == kComposite);
   if (!checksum) co_return Fail(std::move(checksum).error());
@@ -126,7 +137,6 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
 
 // `name` is set to that of the operation.
 Task<Status> RunDataOp(Context& context, ByteStream& stream, std::string_view* name, uint64_t* relayed) {
-  PICKET_CO_TRY(context.admission.CheckHadoopClient(stream.peer_host()));
   const auto start = co_await stream.Read(3);
   if (!start) co_return Fail(start.error());
   if (start->view()[0] != 0 || start->view()[1] != kDataTransferVersion) {
@@ -162,15 +172,38 @@ Task<Status> RunDataOp(Context& context, ByteStream& stream, std::string_view* n
   }
   // Java asks for this when it adds a node to its pipeline. Every gateway has the block already.
   *name = "transferBlock";
+  if (stream.encrypted()) {
+    hadoop::TransferBlock request;
+    PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
+    PICKET_CO_TRY(co_await AuthorizeBlock(context, stream, request.header().base(), AccessMode::kWrite));
+  }
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);
   SendResponse(stream, response);
   co_return Status();
 }
 
+// A client must begin with the handshake, or be in hadoop_networks.
+Task<bool> AdmitDataClient(Context& context, ByteStream& stream) {
+  PendingPeer peer(*context.pending_peers, stream);
+  if (!co_await stream.Fill()) co_return false;
+  if (stream.buffered().front() == kDataSaslMagic.front()) {
+    if (co_await AcceptDataHandshake(context, stream, peer)) co_return true;
+  } else {
+    const Status admitted = context.admission.CheckHadoopClient(stream.peer_host());
+    if (admitted) co_return true;
+    context.authenticator->ReportFailure("data", stream.peer_host(), "", admitted.error(), "simple");
+    SendFailure(stream, admitted.error());
+  }
+  context.counters.Count("data", "other", false);
+  co_await peer.Linger();
+  co_return false;
+}
+
 }  // namespace
 
 Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream) {
+  if (context->options.secure() && !co_await AdmitDataClient(*context, *stream)) co_return;
   const Nanos idle_timeout = context->options.idle_timeout;
   for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout); timeout = idle_timeout) {
     std::string_view name = "other";
@@ -178,15 +211,9 @@ Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream) {
     const Status done = co_await RunDataOp(*context, *stream, &name, &relayed);
     context->counters.Count("data", name, done.has_value());
     if (!done) {
-      const Code code = done.error().code;
-      if (code != Code::kConnectionLost) {
-        hadoop::BlockOpResponse response;
-        response.set_status(code == Code::kUnsupported ? kOpUnsupported : kOpError);
-        response.mutable_first_bad_link();
-        response.set_message(ToJava(done.error(), {.path = "the block's file"}).message);
-        SendResponse(*stream, response);
-        co_await stream->Linger();
-      }
+      if (done.error().code == Code::kConnectionLost) co_return;
+      SendFailure(*stream, done.error());
+      co_await stream->Linger();
       co_return;
     }
     if (name != "readBlock") co_return;

@@ -67,10 +67,6 @@ proto::MutationId MutationOf(const hadoop::RequestHeader& header, const std::str
   return id;
 }
 
-uint64_t RevisionOf(const hadoop::Token& token) {
-  return token.identifier().size() == sizeof(uint64_t) ? LoadFixed<uint64_t>(token.identifier().data()) : UINT64_MAX;
-}
-
 std::string FullName(const hadoop::Xattr& xattr) {
   return fmt::format("{}.{}", xattr.space() < kXattrSpaces.size() ? kXattrSpaces[xattr.space()] : "unknown",
                      xattr.name());
@@ -113,8 +109,8 @@ void Describe(const proto::FileStatus& status, hadoop::FileStatus* out) {
   out->set_block_size(status.chunk_size());
 }
 
-void DescribeBlock(const std::string& pool, uint64_t offset, uint64_t length, uint64_t stamp, uint64_t revision,
-                   hadoop::LocatedBlock* out) {
+void DescribeBlock(const std::string& pool, uint64_t offset, uint64_t length, uint64_t stamp,
+                   const hadoop::Token& token, hadoop::LocatedBlock* out) {
   hadoop::Block* block = out->mutable_block();
   block->set_pool(pool);
   block->set_id(offset);
@@ -122,11 +118,7 @@ void DescribeBlock(const std::string& pool, uint64_t offset, uint64_t length, ui
   block->set_length(length);
   out->set_offset(offset);
   out->set_corrupt(false);
-  hadoop::Token* token = out->mutable_token();
-  PutFixed(token->mutable_identifier(), revision);
-  token->mutable_password();
-  token->mutable_kind();
-  token->mutable_service();
+  *out->mutable_token() = token;
 }
 
 // Java expects one entry for each node.

@@ -36,9 +36,6 @@ inline bool IsJavaClient(const std::string& client_name) { return client_name.st
 // Equal for a call and its retries at any gateway.
 proto::MutationId MutationOf(const hadoop::RequestHeader& header, const std::string& user, std::string_view request);
 
-// A block's token holds the revision of the metadata that the client saw. No gateway serves it older locations.
-uint64_t RevisionOf(const hadoop::Token& token);
-
 // Like HDFS, drops all bits but rwx and sticky. Go's client sends its own file type bits along.
 inline uint32_t ModeOf(const hadoop::Number& permission) { return static_cast<uint32_t>(permission.value() & 01777); }
 
@@ -50,8 +47,8 @@ void DescribeAclEntry(const proto::AclEntry& entry, hadoop::AclEntry* out);
 void Describe(const proto::FileStatus& status, hadoop::FileStatus* out);
 void AddNode(const DataNode& node, hadoop::LocatedBlock* out);
 // Everything but the nodes.
-void DescribeBlock(const std::string& pool, uint64_t offset, uint64_t length, uint64_t stamp, uint64_t revision,
-                   hadoop::LocatedBlock* out);
+void DescribeBlock(const std::string& pool, uint64_t offset, uint64_t length, uint64_t stamp,
+                   const hadoop::Token& token, hadoop::LocatedBlock* out);
 void AddStorage(hadoop::LocatedBlock* out);
 
 }  // namespace picket::gateway

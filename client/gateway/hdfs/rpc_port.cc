@@ -5,14 +5,15 @@
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
+#include "client/gateway/hdfs/secure/rpc_login.h"
 #include "client/gateway/hdfs/wire.h"
+#include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
 
 namespace picket::gateway {
 namespace {
 
-constexpr uint32_t kRpcVersion = 9;
 constexpr size_t kRpcPreambleBytes = 7;  // "hrpc", the version, a service class, the authentication protocol
 constexpr std::string_view kClientProtocol = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
 constexpr std::string_view kDatanodeProtocol = "org.apache.hadoop.hdfs.protocol.ClientDatanodeProtocol";
@@ -37,6 +38,7 @@ const Calls& AllCalls() {
     AddClusterCalls(&calls);
     AddSnapshotCalls(&calls);
     AddInotifyCalls(&calls);
+    AddTokenCalls(&calls);
     return calls;
   }();
   return kCalls;
@@ -46,50 +48,51 @@ struct RpcConnection {
   RpcConnection(Context& shared, std::shared_ptr<ByteStream> bytes)
       : context(shared), stream(std::move(bytes)), call_ended(shared.env) {}
 
-  static hadoop::ResponseHeader HeaderFor(const hadoop::RequestHeader& request, uint32_t status) {
-    hadoop::ResponseHeader header;
-    header.set_call_id(static_cast<uint32_t>(request.has_call_id() ? request.call_id() : -1));
-    header.set_status(status);
-    header.set_version(kRpcVersion);
-    header.set_client_id(request.client_id());
-    header.set_retry_count(request.retry_count());
-    return header;
-  }
-  void Answer(const hadoop::RequestHeader& request, const Message& response) const {
-    stream->Send(RpcResponseFrame(HeaderFor(request, 0), &response));
-  }
-  void Throw(const hadoop::RequestHeader& request, Detail detail, const JavaException& exception) const {
-    hadoop::ResponseHeader header = HeaderFor(request, detail >= kBadHeader ? 2 : 1);
+  Task<> Throw(const hadoop::RequestHeader& request, Detail detail, const JavaException& exception) {
+    hadoop::ResponseHeader header = ResponseHeaderFor(request);
+    header.set_status(detail >= kBadHeader ? 2 : 1);
     header.set_detail(detail);
     header.set_exception(std::string(exception.class_name));
     header.set_message(exception.message);
-    stream->Send(RpcResponseFrame(header, nullptr));
+    return transport.Send(RpcResponseFrame(header, nullptr));
   }
 
   Context& context;
   const std::shared_ptr<ByteStream> stream;
+  RpcTransport transport{context.env, *stream};
+  RpcLogin login{context, transport, stream->peer_host()};
   std::optional<std::string> user;  // from the connection context
   size_t request_bytes = 0;         // of the calls in progress
   Signal call_ended;
 };
 
+Task<Result<CallContext>> UnauthenticatedCaller(const RpcConnection& connection, const RpcFrame& frame) {
+  // A client asks a DataNode under the name of a block, which must not displace real users from the cache.
+  if (frame.method.protocol() == kDatanodeProtocol) return connection.context.users.Get("nobody");
+  return connection.context.HadoopUser(*connection.user);
+}
+
 Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame& frame, RequestInfo* info) {
   const std::unique_ptr<Message> request(call.request->New());
   PICKET_CO_TRY(ParseMessage("the request", frame.body, request.get()));
   PICKET_CO_TRY(connection.context.roster.CheckMasterAround());
-  // A client asks a DataNode under the name of a block, which must not displace real users from the cache.
-  const bool to_datanode = frame.method.protocol() == kDatanodeProtocol;
-  Context& context = connection.context;
-  auto caller = co_await (to_datanode ? context.users.Get("nobody") : context.HadoopUser(*connection.user));
+  auto verified = connection.login.client();
+  Result<CallContext> caller;
+  if (verified) {
+    caller = verified->caller;
+  } else {
+    caller = co_await UnauthenticatedCaller(connection, frame);
+  }
   if (!caller) co_return Fail(std::move(caller).error());
   if (call.mutates && !frame.header.client_id().empty())
     caller->mutation = MutationOf(frame.header, caller->user, frame.body);
   caller->client_address = connection.stream->peer_host();
-  Actor actor(context, std::move(*caller));
+  Actor actor(connection.context, std::move(*caller));
+  actor.verified = std::move(verified);
   actor.request.operation = info->operation;
   const std::unique_ptr<Message> response(call.response->New());
   Status done = co_await call.run(actor, *request, response.get());
-  if (done) connection.Answer(frame.header, *response);
+  if (done) co_await connection.transport.Send(RpcResponseFrame(ResponseHeaderFor(frame.header), response.get()));
   *info = std::move(actor.request);
   co_return done;
 }
@@ -100,8 +103,8 @@ Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator 
   RequestInfo info{.operation = call->first};
   const Status done = co_await Execute(*connection, call->second, frame, &info);
   if (!done) {
-    PICKET_LOG(context.env, kDebug, "{} by {}: {}", call->first, *connection->user, done.error().ToString());
-    connection->Throw(frame.header, kApplication, ToJava(done.error(), info));
+    PICKET_LOG(context.env, kDebug, "{} by {}: {}", call->first, info.user, done.error().ToString());
+    co_await connection->Throw(frame.header, kApplication, ToJava(done.error(), info));
   }
   context.counters.Count("rpc", call->first, done.has_value());
   connection->request_bytes -= bytes.size();
@@ -109,7 +112,7 @@ Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator 
   connection->call_ended.NotifyAll();
 }
 
-void RefuseCall(const RpcConnection& connection, const RpcFrame& frame) {
+Task<> RefuseCall(RpcConnection& connection, const RpcFrame& frame) {
   const std::string method = Printable(Abbreviated(frame.method.method()));
   const std::string& protocol = frame.method.protocol();
   connection.context.counters.Count("rpc", "unsupported", false);
@@ -122,41 +125,54 @@ void RefuseCall(const RpcConnection& connection, const RpcFrame& frame) {
     const Error error(Code::kUnsupported, fmt::format("{}: Picket does not support {}", method, feature));
     return connection.Throw(frame.header, kApplication, ToJava(error));
   }
-  connection.Throw(frame.header, kNoSuchMethod,
-                   {"org.apache.hadoop.ipc.RpcNoSuchMethodException",
-                    fmt::format("Unknown method {} called on {} protocol.", method, protocol)});
+  return connection.Throw(frame.header, kNoSuchMethod,
+                          {"org.apache.hadoop.ipc.RpcNoSuchMethodException",
+                           fmt::format("Unknown method {} called on {} protocol.", method, protocol)});
 }
 
-Status HandleFrame(const std::shared_ptr<RpcConnection>& connection, RpcFrame* frame, const Buffer& bytes) {
-  PICKET_TRY(ParseRpcFrame(bytes.view(), frame));
-  const int32_t id = frame->header.call_id();
-  if (id == kPingCallId) return {};
-  if (id == kSaslCallId) {
-    // Java also negotiates without Kerberos. Immediate success tells it to go on in plain.
-    hadoop::Sasl success;
-    success.set_state(0);
-    connection->Answer(frame->header, success);
+Status CheckProtocolAllowed(const VerifiedClient* client, const RpcFrame& frame) {
+  if (client == nullptr || client->caller.authentication != proto::Caller::BLOCK_TOKEN ||
+      frame.method.protocol() == kDatanodeProtocol || PICKET_MUTANT(gateway_block_token_calls)) {
     return {};
   }
+  return Fail(InvalidToken("a block token allows no call but getReplicaVisibleLength"));
+}
+
+Task<Status> HandleFrame(std::shared_ptr<RpcConnection> connection, RpcFrame* frame, Buffer bytes) {
+  RpcLogin& login = connection->login;
+  PICKET_CO_TRY(ParseRpcFrame(bytes.view(), frame));
+  const int32_t id = frame->header.call_id();
+  if (id == kSaslCallId) {
+    if (login.authenticated()) co_return Fail(Code::kInvalidArgument, "the SASL negotiation has ended");
+    // Java also negotiates without Kerberos. Immediate success tells it to go on in plain.
+    co_await connection->transport.Send(SaslResponseFrame(kSaslSuccess, {}));
+    co_return Status();
+  }
+  if (id == kPingCallId) co_return Status();
   if (connection->user.has_value() == (id == kContextCallId)) {
-    return Fail(Code::kInvalidArgument, "the connection context must be sent once, before the first call");
+    co_return Fail(Code::kInvalidArgument, "the connection context must be sent once, before the first call");
   }
   if (id == kContextCallId) {
     hadoop::ConnectionContext context;
-    PICKET_TRY(ParseMessage("the connection context", frame->body, &context));
+    PICKET_CO_TRY(ParseMessage("the connection context", frame->body, &context));
     connection->user = context.user().effective();
-    return {};
+    co_return Status();
   }
+  if (login.NeedsCheck()) {
+    connection->stream->NeverExpire();
+    PICKET_CO_TRY(co_await login.Check(*connection->user));
+  }
+  PICKET_CO_TRY(CheckProtocolAllowed(login.client().get(), *frame));
   const auto call = AllCalls().find(frame->method.method());
   const bool of_datanode = call != AllCalls().end() && call->first == "getReplicaVisibleLength";
   if (call == AllCalls().end() || frame->method.protocol() != (of_datanode ? kDatanodeProtocol : kClientProtocol)) {
-    RefuseCall(*connection, *frame);
-    return {};
+    co_await RefuseCall(*connection, *frame);
+    co_return Status();
   }
   ++connection->stream->busy;
   connection->request_bytes += bytes.size();
-  connection->context.env.Spawn(RunCall(connection, call, std::move(*frame), bytes));
-  return {};
+  connection->context.env.Spawn(RunCall(connection, call, std::move(*frame), std::move(bytes)));
+  co_return Status();
 }
 
 // Returns what ended the connection, and the header of the frame that did.
@@ -171,53 +187,87 @@ Task<Status> ReadFrames(std::shared_ptr<RpcConnection> connection, hadoop::Reque
       stream.ExpireAfter(idle_timeout);
       co_await stream.Drained(kMaxRpcBacklogBytes);
     }
-    PICKET_CO_TRY(co_await stream.AwaitRequest(idle_timeout));
-    const auto prefix = co_await stream.Read(4);
-    if (!prefix) co_return Fail(prefix.error());
-    const uint32_t size = LoadBigEndian32(prefix->data());
-    if (size > kMaxRpcFrameBytes) {
-      co_return Fail(Code::kInvalidArgument,
-                     fmt::format("a request of {} bytes; the limit is {}", size, kMaxRpcFrameBytes));
+    if (connection->transport.has_input()) {
+      stream.ExpireAfter(kRequestTimeout);
+    } else {
+      PICKET_CO_TRY(co_await stream.AwaitRequest(idle_timeout));
     }
-    const auto bytes = co_await stream.Read(size);
+    auto bytes = co_await connection->transport.Read(kMaxRpcFrameBytes);
     if (!bytes) co_return Fail(bytes.error());
     RpcFrame frame;
-    // A copy, so that a waiting call does not hold a whole receive buffer.
-    if (Status handled = HandleFrame(connection, &frame, Buffer::Copy(bytes->view())); !handled) {
+    if (Status handled = co_await HandleFrame(connection, &frame, std::move(*bytes)); !handled) {
       *failed = frame.header;
       co_return handled;
     }
   }
 }
 
+Task<> RefuseClient(RpcConnection& connection, const hadoop::RequestHeader& request, const Error& error) {
+  connection.context.counters.Count("rpc", "refused", false);
+  connection.login.ReportFailure(error);
+  return connection.Throw(request, kUnauthorized, ToJava(error));
+}
+
+Task<> RefuseProtocol(RpcConnection& connection, std::string_view preamble) {
+  connection.context.counters.Count("rpc", "malformed", false);
+  if (!preamble.starts_with("GET ")) {
+    return connection.Throw({}, kBadVersion,
+                            {"org.apache.hadoop.ipc.RPC$VersionMismatch", "this port speaks version 9 of Hadoop RPC"});
+  }
+  const std::string text = fmt::format("This is the Hadoop RPC port of a Picket gateway. Its HTTP port is {}.\n",
+                                       connection.context.roster.self().http_port());
+  return connection.transport.Send(fmt::format(
+      "HTTP/1.1 404 Not Found\r\nContent-Type: text/plain\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{}",
+      text.size(), text));
+}
+
+// Reads the preamble. On a secure cluster, the client must then authenticate or be in hadoop_networks.
+Task<bool> AdmitRpcClient(RpcConnection& connection) {
+  Context& context = connection.context;
+  ByteStream& stream = *connection.stream;
+  std::optional<PendingPeer> peer;
+  if (context.options.secure()) {
+    peer.emplace(*context.pending_peers, stream);
+  } else if (!co_await stream.AwaitRequest(kRequestTimeout)) {
+    co_return false;
+  }
+  const auto preamble = co_await stream.Read(kRpcPreambleBytes);
+  if (!preamble) co_return false;
+  const std::string_view start = preamble->view();
+  if (!start.starts_with("hrpc") || start[4] != kRpcVersion) {
+    co_await RefuseProtocol(connection, start);
+  } else if (peer && start.back() == static_cast<char>(kSaslCallId)) {
+    const Status negotiated = co_await connection.login.Negotiate(*peer);
+    if (negotiated) co_return true;
+    hadoop::RequestHeader request;
+    request.set_call_id(kSaslCallId);
+    co_await RefuseClient(connection, request, negotiated.error());
+  } else {
+    const Status admitted = context.admission.CheckHadoopClient(stream.peer_host());
+    if (admitted) co_return true;
+    co_await RefuseClient(connection, {}, admitted.error());
+  }
+  co_await (peer ? peer->Linger() : stream.Linger());
+  co_return false;
+}
+
 }  // namespace
 
 Task<> ServeRpc(Context* context, std::shared_ptr<ByteStream> stream) {
   const auto connection = std::make_shared<RpcConnection>(*context, stream);
-  if (!co_await stream->AwaitRequest(kRequestTimeout)) co_return;
-  const auto preamble = co_await stream->Read(kRpcPreambleBytes);
-  if (!preamble) co_return;
-  const std::string_view start = preamble->view();
-  const Status admitted = context->admission.CheckHadoopClient(stream->peer_host());
-  if (!admitted) {
-    connection->Throw({}, kUnauthorized, ToJava(admitted.error()));
-  } else if (start.starts_with("GET ")) {
-    const std::string text = fmt::format("This is the Hadoop RPC port of a Picket gateway. Its HTTP port is {}.\n",
-                                         context->roster.self().http_port());
-    stream->Send(
-        fmt::format("HTTP/1.1 404 Not Found\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n"
-                    "Connection: close\r\n\r\n{}",
-                    text.size(), text));
-  } else if (!start.starts_with("hrpc") || start[4] != kRpcVersion) {
-    connection->Throw({}, kBadVersion,
-                      {"org.apache.hadoop.ipc.RPC$VersionMismatch", "this port speaks version 9 of Hadoop RPC"});
+  if (!co_await AdmitRpcClient(*connection)) co_return;
+  hadoop::RequestHeader failed;
+  const Error ended = (co_await ReadFrames(connection, &failed)).error();
+  if (ended.code == Code::kInvalidArgument) {
+    context->counters.Count("rpc", "malformed", false);
+    co_await connection->Throw(failed, kBadHeader, {"org.apache.hadoop.ipc.RpcServerException", ended.message});
+  } else if (ended.code != Code::kConnectionLost && connection->login.authenticated()) {
+    // The client would take calls that are still running for failed.
+    while (connection->request_bytes > 0) co_await connection->call_ended.Wait();
+    co_await RefuseClient(*connection, failed, ended);
   } else {
-    hadoop::RequestHeader failed;
-    const Status ended = co_await ReadFrames(connection, &failed);
-    if (ended.error().code != Code::kInvalidArgument) co_return;
-    connection->Throw(failed, kBadHeader, {"org.apache.hadoop.ipc.RpcServerException", ended.error().message});
+    co_return;
   }
-  context->counters.Count("rpc", admitted ? "malformed" : "refused", false);
   co_await stream->Linger();
 }
 

@@ -62,6 +62,16 @@ Status ParseRpcFrame(std::string_view bytes, RpcFrame* frame) {
   return {};
 }
 
+hadoop::ResponseHeader ResponseHeaderFor(const hadoop::RequestHeader& request) {
+  hadoop::ResponseHeader header;
+  header.set_call_id(static_cast<uint32_t>(request.has_call_id() ? request.call_id() : -1));
+  header.set_status(0);
+  header.set_version(kRpcVersion);
+  header.set_client_id(request.client_id());
+  header.set_retry_count(request.retry_count());
+  return header;
+}
+
 std::string RpcResponseFrame(const hadoop::ResponseHeader& header, const google::protobuf::MessageLite* body) {
   std::string frame;
   frame.reserve(256);
@@ -70,6 +80,13 @@ std::string RpcResponseFrame(const hadoop::ResponseHeader& header, const google:
   if (body != nullptr) AppendDelimited(*body, &frame);
   StoreFixed(frame.data(), std::byteswap(static_cast<uint32_t>(frame.size() - 4)));
   return frame;
+}
+
+std::string SaslResponseFrame(SaslState state, hadoop::Sasl message) {
+  hadoop::RequestHeader request;
+  request.set_call_id(kSaslCallId);
+  message.set_state(state);
+  return RpcResponseFrame(ResponseHeaderFor(request), &message);
 }
 
 Result<size_t> PacketSize(std::string_view prefix) {

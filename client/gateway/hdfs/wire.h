@@ -18,6 +18,7 @@ Status ParseMessage(std::string_view what, std::string_view bytes, google::proto
 
 // ---- RPC: a frame is a four-byte length and delimited messages
 
+inline constexpr uint32_t kRpcVersion = 9;
 inline constexpr size_t kMaxRpcFrameBytes = 1 << 20;
 inline constexpr int32_t kContextCallId = -3;
 inline constexpr int32_t kPingCallId = -4;
@@ -30,8 +31,13 @@ struct RpcFrame {
 };
 // `bytes`: without the length. Fills `frame` as far as it gets.
 Status ParseRpcFrame(std::string_view bytes, RpcFrame* frame);
+// Of a success.
+hadoop::ResponseHeader ResponseHeaderFor(const hadoop::RequestHeader& request);
 // With the length. `body` may be null.
 std::string RpcResponseFrame(const hadoop::ResponseHeader& header, const google::protobuf::MessageLite* body);
+
+enum SaslState : uint8_t { kSaslSuccess, kSaslNegotiate, kSaslInitiate, kSaslChallenge, kSaslResponse, kSaslWrap };
+std::string SaslResponseFrame(SaslState state, hadoop::Sasl message);
 
 // ---- data transfer: a packet is four bytes of length, two of header length, the header, checksums and data
 
@@ -43,7 +49,14 @@ inline constexpr size_t kMaxPacketBytes = 16 << 20;  // of checksums and data, a
 inline constexpr size_t kMaxPacketHeaderBytes = 256;
 inline constexpr int64_t kHeartbeat = -1;  // as a sequence number
 
-enum OpStatus : uint32_t { kOpSuccess = 0, kOpError = 1, kOpChecksumError = 2, kOpInvalid = 3, kOpUnsupported = 7 };
+enum OpStatus : uint32_t {
+  kOpSuccess = 0,
+  kOpError = 1,
+  kOpChecksumError = 2,
+  kOpInvalid = 3,
+  kOpBadToken = 5,
+  kOpUnsupported = 7
+};
 
 // How many bytes follow the prefix. REQUIRES: prefix.size() == kPacketPrefixBytes.
 Result<size_t> PacketSize(std::string_view prefix);

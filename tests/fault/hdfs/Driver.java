@@ -39,6 +39,7 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.client.HdfsDataOutputStream;
 import org.apache.hadoop.ipc.RemoteException;
+import org.apache.hadoop.security.Credentials;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.shaded.com.fasterxml.jackson.databind.ObjectMapper;
 import org.apache.hadoop.util.ToolRunner;
@@ -69,19 +70,22 @@ public final class Driver {
     }
   }
 
-  public static FileSystem fileSystem(URI uri, String user, String[] settings) throws Exception {
+  public static FileSystem fileSystem(URI uri, UserGroupInformation user, String[] settings) throws Exception {
     Configuration configuration = new Configuration(base);
     for (int i = 0; i < settings.length; i += 2) configuration.set(settings[i], settings[i + 1]);
-    return FileSystem.newInstance(uri, configuration, user);
+    PrivilegedExceptionAction<FileSystem> open = () -> FileSystem.newInstance(uri, configuration);
+    return user.doAs(open);
+  }
+
+  public static Credentials credentials(String tokenFile) throws IOException {
+    return Credentials.readTokenStorageFile(new java.io.File(tokenFile), base);
   }
 
   /** Returns the exit code, standard output and standard error. */
-  public static List<Object> shell(String user, String[] arguments, byte[] input) throws Exception {
+  public static List<Object> shell(UserGroupInformation caller, String[] arguments, byte[] input) throws Exception {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ByteArrayOutputStream err = new ByteArrayOutputStream();
     PrintStream log = System.err;
-    // Cached file systems belong to the user object, so a new one makes this line's -D options take effect.
-    UserGroupInformation caller = UserGroupInformation.createRemoteUser(user);
     System.setIn(new ByteArrayInputStream(input));
     System.setOut(new PrintStream(out, true, StandardCharsets.UTF_8));
     System.setErr(new PrintStream(err, true, StandardCharsets.UTF_8));
@@ -92,7 +96,7 @@ public final class Driver {
     } finally {
       System.setOut(log);
       System.setErr(log);
-      FileSystem.closeAllForUGI(caller);
+      FileSystem.closeAllForUGI(caller);  // so that the next line's -D options take effect
     }
   }
 

@@ -32,6 +32,7 @@ JARS = ("hadoop-client-api", "hadoop-client-runtime", "slf4j-api", "jcl-over-slf
 # For short runs, in which optimising costs more CPU than it saves. Not for benchmarks.
 QUICK_START = ("-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-XX:-UsePerfData")
 CALL_SECONDS_MAX = 120
+LOGIN_USER = "/login"  # as `user`: whoever the JVM's token file or Kerberos ticket names
 
 
 def jars(old_hadoop: bool = False) -> list[str]:
@@ -105,13 +106,15 @@ class JavaObject:
 
 
 class Jvm:
-    def __init__(self, config: str | None = None, cwd: str | None = None, old_hadoop: bool = False) -> None:
+    def __init__(self, config: str | None = None, cwd: str | None = None, old_hadoop: bool = False,
+                 variables: dict[str, str] | None = None, flags: tuple[str, ...] = ()) -> None:
         """`config`: a directory with *-site.xml, as `picket gateway config --dir` writes it. `old_hadoop`: 3.3."""
         self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="picket-jvm-"))
         if config:
             shutil.copytree(config, self.scratch, dirs_exist_ok=True)
-        command = java_command(pathlib.Path(__file__).with_name("Driver.java"), self.scratch, old_hadoop=old_hadoop)
-        environment = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8", "TZ": "UTC"}
+        command = java_command(pathlib.Path(__file__).with_name("Driver.java"), self.scratch, (*QUICK_START, *flags),
+                               old_hadoop)
+        environment = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8", "TZ": "UTC", **(variables or {})}
         with open(self.scratch / "log", "w") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
                                             cwd=cwd or self.scratch, env=environment)
@@ -137,14 +140,25 @@ class Jvm:
         """For static methods, and for constructors as the method `new`."""
         return JavaObject(self, name)
 
-    def shell(self, *arguments: str, user: str = "", stdin: bytes = b"") -> ShellResult:
-        """One `hadoop fs` command line, which may begin with -fs and -D."""
-        return ShellResult(*self.call("Driver", "shell", user or getpass.getuser(), arguments, stdin))
+    def user(self, user: str | JavaObject, token_file: str = "") -> JavaObject:
+        """A UserGroupInformation. A name gives a new one, which has no cached file systems."""
+        users = self.java_class("org.apache.hadoop.security.UserGroupInformation")
+        if isinstance(user, str):
+            user = users.getLoginUser() if user == LOGIN_USER else users.createRemoteUser(user or getpass.getuser())
+        assert isinstance(user, JavaObject)
+        if token_file:
+            user.addCredentials(self.call("Driver", "credentials", token_file))
+        return user
 
-    def file_system(self, uri: str, user: str = "", settings: dict[str, str] | None = None) -> JavaObject:
+    def shell(self, *arguments: str, user: str | JavaObject = "", stdin: bytes = b"") -> ShellResult:
+        """One `hadoop fs` command line, which may begin with -fs and -D."""
+        return ShellResult(*self.call("Driver", "shell", self.user(user), arguments, stdin))
+
+    def file_system(self, uri: str, user: str | JavaObject = "",
+                    settings: dict[str, str] | None = None) -> JavaObject:
         """A new FileSystem, with a DFSClient and a lease of its own."""
         pairs = [text for pair in (settings or {}).items() for text in pair]
-        files: JavaObject = self.call("Driver", "fileSystem", uri, user or getpass.getuser(), pairs)
+        files: JavaObject = self.call("Driver", "fileSystem", uri, self.user(user), pairs)
         return files
 
     def call(self, target: int | str, method: str, *arguments: object) -> Any:

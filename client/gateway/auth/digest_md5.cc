@@ -1,0 +1,174 @@
+#include "client/gateway/auth/digest_md5.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <map>
+
+#include "client/gateway/base/checksums.h"
+#include "common/base/hex.h"
+#include "common/base/mutation.h"
+#include "common/identity/cluster_secret.h"
+
+namespace picket::gateway {
+namespace {
+
+using Directives = std::map<std::string, std::string>;
+
+constexpr std::string_view kFirstNonceCount = "00000001";
+constexpr size_t kDigestMacBytes = 10;
+constexpr size_t kClearTrailerBytes = 6;  // the message type and the sequence number
+// Go's client takes the first level of a challenge.
+constexpr std::array kLevelsFromHighest = {Protection::kPrivacy, Protection::kIntegrity, Protection::kAuthentication};
+
+std::string_view QopOf(Protection level) {
+  if (level == Protection::kAuthentication) return "auth";
+  return level == Protection::kIntegrity ? "auth-int" : "auth-conf";
+}
+
+std::unexpected<Error> BadDigest(std::string_view problem) {
+  return Fail(
+      Error(Code::kPermissionDenied, fmt::format("the DIGEST-MD5 message {}", problem))
+          .WithNextStep("check the client's version, and that nothing between it and the gateway changes data"));
+}
+
+std::string TakePrefix(std::string_view* text, size_t size) {
+  std::string prefix(text->substr(0, size));
+  text->remove_prefix(prefix.size());
+  return prefix;
+}
+
+void SkipAnyOf(std::string_view* text, std::string_view set) { TakePrefix(text, text->find_first_not_of(set)); }
+
+Result<std::string> TakeDirectiveValue(std::string_view* text) {
+  if (!text->starts_with('"')) return TakePrefix(text, text->find_first_of(", \t\r\n"));
+  text->remove_prefix(1);
+  for (std::string value; !text->empty();) {
+    value += TakePrefix(text, text->find_first_of("\"\\"));
+    if (TakePrefix(text, 1) == "\"") return value;
+    value += TakePrefix(text, 1);
+  }
+  return BadDigest("ends inside a quoted value");
+}
+
+Result<Directives> ParseDirectives(std::string_view text) {
+  if (text.size() > kMaxDigestMessageBytes) return BadDigest(fmt::format("exceeds {} bytes", kMaxDigestMessageBytes));
+  Directives directives;
+  for (SkipAnyOf(&text, ", \t\r\n"); !text.empty(); SkipAnyOf(&text, ", \t\r\n")) {
+    std::string name = TakePrefix(&text, text.find_first_of("=, \t"));
+    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    SkipAnyOf(&text, " \t");
+    if (TakePrefix(&text, 1) != "=") return BadDigest("has a directive without a value");
+    SkipAnyOf(&text, " \t");
+    auto value = TakeDirectiveValue(&text);
+    if (!value) return Fail(std::move(value).error());
+    if (!directives.emplace(std::move(name), std::move(*value)).second) return BadDigest("repeats a directive");
+  }
+  return directives;
+}
+
+// H(A1) of section 2.1.2.1.
+std::string SessionKey(const DigestExchange& e) {
+  const std::string secret = Md5Of(fmt::format("{}:{}:{}", e.user, e.service.realm, e.password));
+  return Md5Of(fmt::format("{}:{}:{}{}{}", secret, e.nonce, e.client_nonce, e.authzid.empty() ? "" : ":", e.authzid));
+}
+
+std::string DigestProof(const DigestExchange& e, std::string_view method) {
+  const std::string a2 = fmt::format("{}:{}{}", method, e.service.uri,
+                                     e.level == Protection::kAuthentication ? "" : ":00000000000000000000000000000000");
+  return BytesToHex(Md5Of(fmt::format("{}:{}:{}:{}:{}:{}", BytesToHex(SessionKey(e)), e.nonce, kFirstNonceCount,
+                                      e.client_nonce, QopOf(e.level), BytesToHex(Md5Of(a2)))));
+}
+
+}  // namespace
+
+std::string DigestExchange::Challenge(Protection lowest) const {
+  std::string levels;
+  for (const Protection offered : kLevelsFromHighest) {
+    if (offered >= lowest) levels.append(levels.empty() ? "" : ",").append(QopOf(offered));
+  }
+  return fmt::format(R"(realm="{}",nonce="{}",qop="{}",charset=utf-8,cipher="rc4",algorithm=md5-sess)", service.realm,
+                     nonce, levels);
+}
+
+Result<std::string> DigestExchange::ReadResponse(std::string_view response, Protection lowest) {
+  auto parsed = ParseDirectives(response);
+  if (!parsed) return Fail(std::move(parsed).error());
+  Directives& said = *parsed;
+  if (said["nonce"] != nonce || said["nc"] != kFirstNonceCount || said["realm"] != service.realm ||
+      said["digest-uri"] != service.uri || said["cnonce"].empty()) {
+    return BadDigest("does not answer this connection's challenge");
+  }
+  said.try_emplace("qop", QopOf(Protection::kAuthentication));
+  const auto* const chosen = std::ranges::find(kLevelsFromHighest, std::string_view(said["qop"]), QopOf);
+  if (chosen == kLevelsFromHighest.end() || (*chosen < lowest && !PICKET_MUTANT(gateway_lowest_protection))) {
+    return Fail(Error(Code::kPermissionDenied, "the client chose a protection level that was not offered")
+                    .WithNextStep(fmt::format("set its hadoop.rpc.protection to {}", ProtectionName(lowest))));
+  }
+  level = *chosen;
+  if (level == Protection::kPrivacy && said["cipher"] != "rc4") return BadDigest("names a cipher other than rc4");
+  user = said["username"];
+  authzid = said["authzid"];
+  client_nonce = said["cnonce"];
+  return said["response"];
+}
+
+Result<std::string> DigestExchange::Respond(std::string_view challenge) {
+  auto parsed = ParseDirectives(challenge);
+  if (!parsed) return Fail(std::move(parsed).error());
+  nonce = (*parsed)["nonce"];
+  if (nonce.empty() || nonce.find_first_of("\"\\") != std::string::npos) return BadDigest("has no usable nonce");
+  return fmt::format(
+      R"(charset=utf-8,username="{}",realm="{}",nonce="{}",nc={},cnonce="{}",digest-uri="{}",response={},qop={}{})",
+      user, service.realm, nonce, kFirstNonceCount, client_nonce, service.uri, ClientProof(), QopOf(level),
+      level == Protection::kPrivacy ? ",cipher=rc4" : "");
+}
+
+std::string DigestExchange::ClientProof() const { return DigestProof(*this, "AUTHENTICATE"); }
+std::string DigestExchange::ServerProof() const { return "rspauth=" + DigestProof(*this, ""); }
+
+DigestLayer::DigestLayer(const DigestExchange& exchange, Direction direction)
+    : DigestLayer(SessionKey(exchange), direction == kToServer ? "client-to-server" : "server-to-client",
+                  exchange.level) {}
+
+DigestLayer::DigestLayer(const std::string& session_key, std::string_view direction, Protection level)
+    : mac_(Md5Of(fmt::format("{}Digest session key to {} signing key magic constant", session_key, direction))) {
+  if (level != Protection::kPrivacy) return;
+  cipher_ = NewRc4(Md5Of(fmt::format("{}Digest H(A1) to {} sealing key magic constant", session_key, direction)));
+}
+
+std::string DigestLayer::NextTrailer(std::string_view message) {
+  std::string number;
+  AppendBigEndian32(sequence_, &number);
+  if (!PICKET_MUTANT(gateway_layer_sequence)) ++sequence_;
+  std::string trailer = mac_.Of(number, message);
+  trailer.resize(kDigestMacBytes);
+  trailer.append({'\0', '\1'}).append(number);
+  return trailer;
+}
+
+void DigestLayer::ApplyCipher(std::string* token) {
+  if (cipher_) cipher_->Apply({token->data(), token->size() - kClearTrailerBytes}, token->data());
+}
+
+std::string DigestLayer::Wrap(std::string message) {
+  message += NextTrailer(message);
+  ApplyCipher(&message);
+  return message;
+}
+
+Result<std::string> DigestLayer::Unwrap(std::string token) {
+  if (token.size() < kDigestMacBytes + kClearTrailerBytes) return BadDigest("is too short to be protected");
+  ApplyCipher(&token);
+  const std::string_view all = token;
+  const size_t size = all.size() - kDigestMacBytes - kClearTrailerBytes;
+  if (!ConstantTimeEqual(NextTrailer(all.substr(0, size)), all.substr(size)) && !PICKET_MUTANT(gateway_layer_mac)) {
+    return BadDigest("was changed, repeated or reordered");
+  }
+  token.resize(size);
+  return token;
+}
+
+}  // namespace picket::gateway
