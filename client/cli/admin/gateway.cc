@@ -38,14 +38,14 @@ void ListGateways(Context& context, const std::vector<client::GatewayInfo>& gate
 void PrintHadoopFiles(Context& context, const std::vector<HadoopFile>& files) {
   if (context.options.json) {
     Json document = Json::object();
-    for (const HadoopFile& file : files) document[file.name] = file.xml;
+    for (const HadoopFile& file : files) document[file.name] = file.text;
     context.out.PrintJson(document);
     return;
   }
-  for (const HadoopFile& file : files) context.out.Print("{}{}", &file == files.data() ? "" : "\n", file.xml);
+  for (const HadoopFile& file : files) context.out.Print("{}{}", &file == files.data() ? "" : "\n", file.text);
 }
 
-// Without `force`, nothing is written if either file exists: it may hold the settings of another cluster.
+// Without `force`, nothing is written if any file exists: it may hold the settings of another cluster.
 void WriteHadoopFiles(Context& context, const std::vector<HadoopFile>& files, const std::filesystem::path& directory,
                       bool force) {
   std::error_code error;
@@ -61,7 +61,7 @@ void WriteHadoopFiles(Context& context, const std::vector<HadoopFile>& files, co
     const std::string path = (directory / file.name).string();
     const std::string partial = path + ".new";
     std::ofstream stream(partial, std::ios::trunc);
-    stream << file.xml;
+    stream << file.text;
     stream.close();
     if (!stream || rename(partial.c_str(), path.c_str()) != 0) {
       context.Fail(path, kExitFailure, fmt::format("cannot be written: {}", strerror(errno)));
@@ -69,7 +69,12 @@ void WriteHadoopFiles(Context& context, const std::vector<HadoopFile>& files, co
       return;
     }
     written.push_back(path);
-    if (!context.options.json) context.out.Print("wrote {}\n", context.out.Name(path));
+    if (context.options.json) continue;
+    context.out.Print("wrote {}\n", context.out.Name(path));
+    if (file.name != "krb5.conf") continue;
+    const std::string option = "-Djava.security.krb5.conf=" + std::filesystem::absolute(path, error).string();
+    context.out.Print("Clients need a file from 'picket token create', and Java needs the option {}\n",
+                      context.out.Name(option));
   }
   if (context.options.json) context.out.PrintJson({{"written", std::move(written)}});
 }
@@ -79,29 +84,27 @@ void WriteHadoopFiles(Context& context, const std::vector<HadoopFile>& files, co
 int RunGateway(Context& context, const std::vector<std::string>& args) {
   std::string directory;
   std::string nameservice = "picket";
+  std::string auth_word;
   bool force = false;
   std::vector<std::string> words;
   Arguments arguments(context);
-  arguments.Text("--dir", directory, "DIR", "Write the two files into this local directory")
+  arguments.Text("--dir", directory, "DIR", "Write the files into this local directory")
       .Flag("-f,--force", force, "With --dir: replace files that exist")
       .Text("--nameservice", nameservice, "NAME", "The cluster's name in hdfs://NAME (default: picket)")
+      .Text("--auth", auth_word, "METHOD",
+            "simple, kerberos, token or certificate (default: the first that a gateway accepts)")
       .Words(words, 1);
   if (auto code = arguments.Parse(args)) return *code;
   if (force && directory.empty()) return context.UsageError("--force goes with --dir");
   if (!IsNameservice(nameservice)) {
     return context.UsageError("--nameservice: use at most 63 letters, digits and inner hyphens, as in a host name");
   }
+  if (!auth_word.empty() && !ParseHadoopAuth(auth_word)) {
+    return context.UsageError("--auth: use simple, kerberos, token or certificate");
+  }
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   auto gateways = client->Gateways();
-  // A client that fails over must not come to a gateway that refuses it.
-  if (gateways && words.front() == "config" && !gateways->empty()) {
-    if (std::ranges::any_of(*gateways, &client::GatewayInfo::hadoop)) {
-      std::erase_if(*gateways, [](const client::GatewayInfo& gateway) { return !gateway.hadoop; });
-    } else {
-      context.Warn("", "Hadoop RPC is off at every gateway (hadoop_networks), so this configures swebhdfs:// only");
-    }
-  }
   if (!gateways) {
     context.Fail(client->master(), gateways.error());
   } else if (words.front() == "ls") {
@@ -109,10 +112,21 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
   } else if (gateways->empty()) {
     context.Fail(client->master(), kExitUnavailable,
                  "no gateway is running; start picket-gateway, or for a local cluster: picket dev up --gateways 1");
-  } else if (directory.empty()) {
-    PrintHadoopFiles(context, HadoopFiles(nameservice, *gateways));
   } else {
-    WriteHadoopFiles(context, HadoopFiles(nameservice, *gateways), directory, force);
+    const HadoopAuth auth = ParseHadoopAuth(auth_word).value_or(DefaultHadoopAuth(*gateways));
+    // A client that fails over must not come to a gateway that refuses it.
+    std::erase_if(*gateways, [auth](const client::GatewayInfo& gateway) { return !Accepts(gateway, auth); });
+    if (auth_word.empty() && auth == HadoopAuth::kCertificate) {
+      context.Warn("", "the gateways are too old to accept tokens, so this configures swebhdfs:// only");
+    }
+    if (gateways->empty()) {
+      context.Fail(client->master(), kExitFailure,
+                   fmt::format("no gateway accepts --auth {}; {}", auth_word, HowToEnable(auth)));
+    } else if (directory.empty()) {
+      PrintHadoopFiles(context, HadoopFiles(nameservice, *gateways, auth));
+    } else {
+      WriteHadoopFiles(context, HadoopFiles(nameservice, *gateways, auth), directory, force);
+    }
   }
   return context.Finish();
 }

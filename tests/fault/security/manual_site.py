@@ -16,10 +16,10 @@ from torture.links.loopback import free_port
 class Relay:
     """Passes connections on to a port of the loopback interface, and keeps every byte."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, listen: tuple[str, int] = ("127.0.0.1", 0)) -> None:
         self._port = port
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self._listener.getsockname()[1]}"
+        self._listener = socket.create_server(listen)
+        self.address = f"{listen[0]}:{self._listener.getsockname()[1]}"
         self.streams: list[bytearray] = []
         threading.Thread(target=self._accept, daemon=True).start()
 

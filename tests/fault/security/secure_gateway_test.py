@@ -91,9 +91,10 @@ class Gateway(SecureTest):
             block, nodes = transfer.located(found.message(1).message(2))
             return block, nodes[0]
 
-        self.assertIsNone(self.cluster.ok("gateway", "ls", "--json").json["gateways"][0]["hdfs"])
-        self.assertIn("swebhdfs://picket", self.cluster.ok("gateway", "config").out)
-        with self.assertRaisesRegex(rpc.RemoteError, "AccessControlException.*Hadoop RPC is off"):
+        self.assertIn(">swebhdfs://picket", self.cluster.ok("gateway", "config", "--auth=certificate").out)
+        self.refused(self.cluster.run("gateway", "config", "--auth=simple"), "set hadoop_networks", code=1)
+        self.refused(self.cluster.run("gateway", "config", "--auth=kerberos"), "set keytab", code=1)
+        with self.assertRaisesRegex(rpc.RemoteError, "AccessControlException.*SIMPLE .*picket token create"):
             locate("spark")
 
         self.restart_gateway("10.0.0.0/8, 127.0.0.0/255.0.0.0", "spark,dora")
@@ -104,6 +105,7 @@ class Gateway(SecureTest):
         with self.assertRaisesRegex(OSError, "PERMISSION_DENIED"):
             transfer.read_block(client("spark"), as_spark, doras[1])
         self.assertIn(">hdfs://picket", self.cluster.ok("gateway", "config").out)
+        self.assertNotIn("hadoop.security.authentication", self.cluster.ok("gateway", "config").out)
 
         self.restart_gateway("127.0.0.1", "spark")
         sparks = locate("spark")
