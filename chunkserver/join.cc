@@ -29,13 +29,16 @@ Task<Result<std::string>> JoinChunkserver(Env* env, std::string dir, std::string
                                           bool is_new) {
   auto invitation = ParseInvitation(invitation_text);
   if (!invitation) co_return Fail(invitation.error());
-  if (invitation->role() != proto::Principal::CHUNKSERVER) {
+  if (invitation->role() != proto::Principal::CHUNKSERVER && invitation->machine_roles().empty()) {
     co_return Fail(Error(Code::kInvalidArgument, "this invitation is not for a chunkserver")
                        .WithNextStep("make one with 'picket server invite'"));
   }
   if (!masters.empty()) invitation->set_masters(std::move(masters));
   if (is_new) {
     ServerId server;
+    if (invitation->new_server() && !FromHex(invitation->name(), &server.value)) {
+      co_return Fail(Code::kInvalidArgument, "this invitation has no valid chunkserver id");
+    }
     while (!server) server = ServerId(env->Random());
     std::map<std::string, std::string> files;
     files[cs::kStateFile] = cs::ServerState::Initial(server);

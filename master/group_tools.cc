@@ -251,8 +251,9 @@ Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions op
   PICKET_CO_TRY(co_await m.WriteGroupFile({id, /*pending=*/false}));
   co_return fmt::format(
       "{} is the first member of group {}, at revision {}\n"
-      "Start the master with `etcd` set, then run 'picket-master group join' for each further member{}{}",
-      dir, id, m.store.applied().revision, *closed, losses.Describe());
+      "Start the master{}, then run 'picket-master group join' for each further member{}{}",
+      dir, id, m.store.applied().revision, m.options.etcd_managed ? "" : " with `etcd` set", *closed,
+      losses.Describe());
 }
 
 Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secret_file, MasterList masters,
@@ -263,16 +264,21 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
   if (!ca_file.empty()) {
     authorities = co_await LoadAuthorities(env, ca_file);
     if (!authorities) co_return Fail(authorities.error());
-    PICKET_CO_TRY(ActAsMaster(env, secret->cluster, *authorities));
   } else if (co_await UsesTls(env, masters)) {
     co_return Fail(Error(Code::kPermissionDenied, "the masters at " + masters.ToString() + " use TLS")
                        .WithNextStep("give --ca with a copy of security/authority.pem from one of them"));
   }
+  co_return co_await JoinGroupWithKeys(env, dir, *secret, masters, *authorities, secret_file);
+}
+
+Task<Result<std::string>> JoinGroupWithKeys(Env* env, std::string dir, ClusterSecret secret, MasterList masters,
+                                            std::vector<pki::Authority> authorities, std::string secret_source) {
+  if (!authorities.empty()) PICKET_CO_TRY(ActAsMaster(env, secret.cluster, authorities));
   const auto status = co_await AskAnyMaster(env, masters);
   if (!status) co_return Fail(status.error());
-  if (status->cluster() != secret->cluster) {
+  if (status->cluster() != secret.cluster) {
     co_return Fail(Error(Code::kWrongCluster, fmt::format("{} is of cluster {}, the master at {} of another",
-                                                          secret_file, secret->cluster, masters.ToString()))
+                                                          secret_source, secret.cluster, masters.ToString()))
                        .WithNextStep("copy cluster.secret from that master's directory"));
   }
   if (!IsClusterId(status->group())) {
@@ -282,12 +288,12 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
 
   // The identity comes first. A member without metadata counts as damaged, and fetches them itself when it is started.
   std::map<std::string, std::string> files;
-  files[std::string(kSecretFile)] = FormatClusterSecret(*secret);
+  files[std::string(kSecretFile)] = FormatClusterSecret(secret);
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
   files[std::string(kGroupFile)] = FormatGroupFile({status->group()});
-  std::function<Task<Status>()> fill = [&] { return SaveMemberSecurity(env, dir, *authorities); };
+  std::function<Task<Status>()> fill = [&] { return SaveMemberSecurity(env, dir, authorities); };
   std::vector<std::string> filled = {std::string(kSecurityDir)};
-  const Status made = co_await InitDataDir(env, dir, "master", secret->cluster, ServerId(), std::move(files),
+  const Status made = co_await InitDataDir(env, dir, "master", secret.cluster, ServerId(), std::move(files),
                                            std::move(fill), std::move(filled));
   if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
   auto opened = co_await OpenStopped(env, dir, {});
@@ -299,12 +305,12 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
                        .WithNextStep("give a new directory, or move this one away"));
   }
   PICKET_CO_TRY(co_await DataDir::Claim(env, &m.dir));
-  PICKET_CO_TRY(co_await InstallMemberCopy(env, *secret, m.dir.path()));
+  PICKET_CO_TRY(co_await InstallMemberCopy(env, secret, m.dir.path()));
   if (!co_await env->fs().Exists(m.dir.Path(kMetadataDir))) {
     proto::MemberCopyRequest request;
     request.set_group(status->group());
-    PICKET_CO_TRY(co_await FetchMemberCopy(env, *secret, masters, request, m.dir.path()));
-    PICKET_CO_TRY(co_await InstallMemberCopy(env, *secret, m.dir.path()));
+    PICKET_CO_TRY(co_await FetchMemberCopy(env, secret, masters, request, m.dir.path()));
+    PICKET_CO_TRY(co_await InstallMemberCopy(env, secret, m.dir.path()));
   }
   co_return fmt::format("{} is a member of group {}\nStart the master with etcd = \"{}\"", dir, status->group(),
                         fmt::join(status->etcd(), ","));

@@ -1,9 +1,11 @@
 // `picket-master group create|join|dissolve`. Each returns what to tell the operator, and can be repeated after a
-// crash. Only a join with TLS that was interrupted before its directory had an identity needs an empty one again.
+// crash.
 #pragma once
 
 #include <string>
 
+#include "common/identity/cluster_secret.h"
+#include "common/security/pki.h"
 #include "master/group/group_options.h"
 #include "master/restore.h"
 
@@ -19,6 +21,10 @@ Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions op
 // needs `ca_file`, a copy of a member's authority.pem.
 Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secret_file, MasterList masters,
                                     std::string ca_file = {});
+// The same with the contents of those files.
+Task<Result<std::string>> JoinGroupWithKeys(Env* env, std::string dir, ClusterSecret secret, MasterList masters,
+                                            std::vector<pki::Authority> authorities,
+                                            std::string secret_source = "the invitation");
 
 // Applies the rest of the journal to the stopped member in `dir`, closes the group, and makes `dir` a single master's.
 // kConflict while the group has an active master. `accept_loss` as for CreateGroup.

@@ -2,17 +2,22 @@
 #include <fmt/format.h>
 
 #include <bit>
+#include <filesystem>
 #include <memory>
 
 #include "common/daemon/daemon.h"
+#include "common/env/posix/process/config_file.h"
 #include "common/env/posix/process/os_user.h"
 #include "common/env/posix/tls/tls_files.h"
 #include "common/obs/config.h"
 #include "common/obs/units.h"
 #include "common/security/monitor_gate.h"
 #include "master/etcd/etcd_addresses.h"
+#include "master/etcd/etcd_admin.h"
 #include "master/etcd/etcd_kv.h"
+#include "master/group/etcd_files.h"
 #include "master/group_tools.h"
+#include "master/join_tools.h"
 #include "master/master.h"
 #include "master/restore.h"
 #include "master/security_tools.h"
@@ -31,8 +36,23 @@ struct EtcdSettings {
                  "A group that uses TLS needs this and `etcd_ca`. Both files are read at the start.");
   }
 
+  // Unless an etcd is named, chooses the one that Picket manages for the master in `dir`, if there is one.
+  void FindManaged(const std::string& dir) {
+    const EtcdFiles files(dir);
+    std::error_code ignored;
+    if (!(addresses + ca + identity).empty() || !std::filesystem::exists(files.endpoints, ignored)) return;
+    managed = true;
+    ca = files.trusted;
+    identity = files.identity;
+  }
+
   // Reads the files. `dir` is the master's.
   Status Load(const std::string& dir) {
+    if (managed) {
+      const auto listed = ReadConfigFile(EtcdFiles(dir).endpoints);
+      if (!listed) return Fail(listed.error());
+      addresses = *listed;
+    }
     auto parsed = ParseEtcdAddresses(addresses, /*tls=*/!ca.empty());
     if (!parsed) return Fail(parsed.error());
     endpoints = std::move(*parsed);
@@ -41,7 +61,8 @@ struct EtcdSettings {
     if (!ca.empty()) {
       const auto credentials = posix::LoadTlsFiles(ca, identity);
       if (!credentials) return Fail(credentials.error());
-      connect = EtcdOverTls(*credentials);
+      tls = std::make_shared<TlsCredentials>(*credentials);
+      connect = EtcdOverSharedTls(tls);
       trusted = credentials->trusted;
     }
     if (addresses.empty() || Into({}).etcd_tls || !HasSecurityState(dir)) return {};
@@ -54,6 +75,9 @@ struct EtcdSettings {
     group.connect = connect;
     group.etcd_tls = !identity.empty();
     group.etcd_ca = trusted;
+    group.etcd_admin = [credentials = tls](Env& env) { return NewEtcdAdmin(env, credentials); };
+    group.etcd_credentials = tls;
+    group.etcd_managed = managed;
     return group;
   }
 
@@ -66,6 +90,8 @@ struct EtcdSettings {
   std::string trusted;  // the content of `ca`
   std::string identity;
   KvFactory connect = ConnectEtcd;
+  std::shared_ptr<TlsCredentials> tls;
+  bool managed = false;
 };
 
 // What the file and the flags set, where MasterOptions has another type.
@@ -185,7 +211,7 @@ void Bind(Config* config, Settings* s) {
   config->Integer("max_tokens_per_user", &o.max_tokens_per_user, 1, 1'000'000,
                   "How many delegation tokens one user may have at a time.");
   config->AddressText("etcd", &s->etcd.addresses,
-                      std::string(kEtcdDoc) + " Required for a member of a group of masters. Empty: a single master.");
+                      std::string(kEtcdDoc) + " Empty: a single master, or a group whose etcd Picket manages.");
   s->etcd.BindTls(config);
   config->Duration("lease_duration", &o.group.lease_duration, 100ms, 10min,
                    "A standby takes over when the active master has not written to etcd for this long.");
@@ -222,7 +248,7 @@ Status CheckSettings(const Config& config, const Settings& s, std::vector<std::s
                             FormatSize(std::bit_floor(o.default_chunk_size))));
   }
   PICKET_TRY(CheckGroupTimes(o.group));
-  if (!s.etcd.addresses.empty()) {
+  if (!s.etcd.addresses.empty() || s.etcd.managed) {
     if (o.listen.port == 0) return Fail(Code::kInvalidArgument, "a member of a group needs a fixed port; set one in `listen`");
     if (const Endpoint& told = o.advertise.host.empty() ? o.listen : o.advertise; IsWildcardHost(told.host)) {
       return Fail(Code::kInvalidArgument,
@@ -280,14 +306,13 @@ void Bind(Config* config, RestoreOptions* o) {
   config->Required();
 }
 
-// The three `group` commands.
+// The `group` commands.
 struct GroupTools {
   GroupTools() {
     for (Config* config : {&create, &dissolve}) {
       config->Text("dir", &dir, "The directory of a stopped master.");
       config->Required();
-      config->AddressText("etcd", &etcd.addresses, kEtcdDoc);
-      config->Required();
+      config->AddressText("etcd", &etcd.addresses, std::string(kEtcdDoc) + " Required unless Picket manages etcd.");
       etcd.BindTls(config);
       config->Bool("accept_loss", &accept_loss,
                    "Continue although the directory lacks acknowledged changes. Without this, the command states the "
@@ -296,25 +321,73 @@ struct GroupTools {
     create.Bool("anew", &anew, "Replace the group that the directory belongs to, after etcd has lost its data.");
     join.Text("dir", &dir, "The directory to create; its parent must exist.");
     join.Required();
-    join.Text("secret", &secret, "The cluster secret: cluster.secret from another master's directory.");
-    join.Required();
+    join.Text("secret", &secret, "The cluster secret: cluster.secret from another master's directory. Required without --join.");
     join.Text("ca", &ca, "For a cluster with TLS: a copy of security/authority.pem from another master's directory.");
     join.Addresses("master", &masters, "The addresses of the group's running masters, separated by commas.", kMasterPort);
-    join.Required();
+    join.Text("join", &invitation, "Instead of --secret and --ca: a file with the output of `picket cluster invite`; - for standard input.");
+    join.Text("token", &token, "With --join: a file that identifies this machine when the command is repeated. It is created if it is missing.");
+    init_etcd.Text("dir", &dir, "The directory of a master that uses TLS.");
+    init_etcd.Required();
+    init_etcd.Bool("anew", &anew, "Replace an etcd that has lost its quorum for good. Its data are kept.");
+    for (Config* config : {&init_etcd, &join}) {
+      config->Address("address", &machine.address, "The address that this master advertises.", kMasterPort);
+      if (config == &init_etcd) config->Required();
+      config->Text("etcd_data", &machine.etcd_data, "The directory for the data of this machine's etcd member.");
+      if (config == &init_etcd) config->Required();
+      config->Text("etcd_listen", &machine.etcd_listen, "The IP address on which etcd listens. Empty: the host of --address.");
+      config->Integer("etcd_client_port", &machine.etcd_client_port, 1, 65535, "The port on which masters reach etcd.");
+      config->Integer("etcd_peer_port", &machine.etcd_peer_port, 1, 65535, "The port on which etcd's members reach each other.");
+    }
+  }
+
+  Status LoadEtcd() {
+    etcd.FindManaged(dir);
+    if (!etcd.addresses.empty() || etcd.managed) return etcd.Load(dir);
+    return Fail(Code::kInvalidArgument, "--etcd is required, unless 'picket-master group init-etcd' has prepared this directory");
+  }
+
+  Status CheckJoin() const {
+    if (invitation.empty()) {
+      if (!secret.empty() && !masters.host.empty()) return {};
+      return Fail(Code::kInvalidArgument, fmt::format("{} is required without --join", secret.empty() ? "--secret" : "--master"));
+    }
+    if (!(secret + ca).empty()) return Fail(Code::kInvalidArgument, "--join replaces --secret and --ca");
+    if (token.empty() || machine.address.host.empty()) return Fail(Code::kInvalidArgument, "--join needs --token and --address");
+    return {};
+  }
+
+  // etcd has another working directory.
+  MasterMachine Machine() const {
+    MasterMachine out = machine;
+    std::error_code ignored;
+    out.dir = std::filesystem::absolute(dir, ignored);
+    if (!out.etcd_data.empty()) out.etcd_data = std::filesystem::absolute(out.etcd_data, ignored);
+    return out;
+  }
+
+  Task<Result<std::string>> Join(Env* env) const {
+    if (invitation.empty()) co_return co_await JoinGroup(env, dir, secret, masters, ca);
+    const auto text = ReadConfigFile(invitation == "-" ? "/dev/stdin" : invitation);
+    // The argument may be the invitation itself, which must not be repeated.
+    if (!text) co_return Fail(Code::kInvalidArgument, "--join names no file that can be read; give a file with the invitation, or -");
+    co_return co_await JoinByInvitation(env, Machine(), *text, token, masters.host.empty() ? "" : masters.ToString());
   }
 
   void AddTo(DaemonSpec* spec) {
-    const auto load = [this] { return etcd.Load(dir); };
+    const auto load = [this] { return LoadEtcd(); };
     spec->tool_groups["group"] = "Create, join or dissolve a group of masters";
     spec->tools.push_back({"group create", "Make a single master the first member of a new group, and exit", &create,
                            [this](Env& env) { return CreateGroup(&env, dir, etcd.ForTool(), anew, accept_loss); }, load,
                            "--dir /var/lib/picket/master --etcd etcd1:2379,etcd2:2379,etcd3:2379"});
     spec->tools.push_back({"group join", "Create a further member's directory from a running group, and exit", &join,
-                           [this](Env& env) { return JoinGroup(&env, dir, secret, masters, ca); }, nullptr,
+                           [this](Env& env) { return Join(&env); }, [this] { return CheckJoin(); },
                            "--dir /var/lib/picket/master --master master1 --secret cluster.secret"});
     spec->tools.push_back({"group dissolve", "End the group, make this member a single master, and exit", &dissolve,
                            [this](Env& env) { return DissolveGroup(&env, dir, etcd.ForTool(), accept_loss); }, load,
                            "--dir /var/lib/picket/master --etcd etcd1:2379"});
+    spec->tools.push_back({"group init-etcd", "Write the certificates and settings of a new etcd, and exit", &init_etcd,
+                           [this](Env& env) { return InitEtcd(&env, Machine(), anew); }, nullptr,
+                           "--dir /var/lib/picket/master --address 10.0.0.1 --etcd-data /var/lib/picket/etcd"});
   }
 
   std::string dir;
@@ -322,11 +395,15 @@ struct GroupTools {
   std::string ca;
   EtcdSettings etcd;
   MasterList masters;
+  std::string invitation;
+  std::string token;
+  MasterMachine machine;
   bool anew = false;
   bool accept_loss = false;
   Config create;
   Config join;
   Config dissolve;
+  Config init_etcd;
 };
 
 Task<Result<std::string>> Init(Env* env, std::string dir) {
@@ -419,10 +496,17 @@ int main(int argc, char** argv) {
   spec.http = &settings.http;
   spec.check = [&](std::vector<std::string>* warnings) -> Status {
     if (!config.IsSet("renew_deadline")) FitRenewDeadline(&settings.options.group);
+    if (std::error_code ignored; std::filesystem::exists(settings.options.dir + "/" + std::string(kGroupFile), ignored)) {
+      settings.etcd.FindManaged(settings.options.dir);
+    }
     PICKET_TRY(CheckSettings(config, settings, warnings));
     return settings.etcd.Load(settings.options.dir);
   };
   spec.make = [&](Env& env) -> std::unique_ptr<Daemon> {
+    // etcd's members may have changed since the process started.
+    if (const Status loaded = settings.etcd.managed ? settings.etcd.Load(settings.options.dir) : Status(); !loaded) {
+      env.Log(LogLevel::kWarning, loaded.error().ToString());
+    }
     return std::make_unique<MasterDaemon>(env, settings.ToOptions());
   };
   DirectoryTools directory_tools;

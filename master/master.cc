@@ -156,6 +156,7 @@ Status Master::Serve() {
   env_.Spawn(p.delegation.PurgeLoop());
   env_.Spawn(p.answers.SweepLoop());
   env_.Spawn(p.reclaimer.Run());
+  p.machines.Start();
   env_.Spawn(p.trash.ExpireLoop());
   env_.Spawn(p.events.Run());
   env_.Spawn(p.goals.Run());
@@ -211,6 +212,7 @@ void Master::RegisterHandlers() {
   p.scrub.Register(&p.server);
   p.disks.Register(&p.server);
   p.backups.Register(&p.server);
+  p.machines.Register(&p.server);
   p.certificates.Register(&p.server);
   p.security_admin.Register(&p.server);
   p.delegation.Register(&p.server);

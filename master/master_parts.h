@@ -49,6 +49,7 @@
 #include "master/leases/grant.h"
 #include "master/leases/lease_giver.h"
 #include "master/leases/standing_grant.h"
+#include "master/machines/machine_service.h"
 #include "master/master.h"
 #include "master/namespace/namespace.h"
 #include "master/recovery/lease_service.h"
@@ -277,6 +278,8 @@ struct Master::Parts {
                        SecurityOptions(base.member.get(), [this] { return Addresses(); })),
         delegation(env, store, Changes(store, answers, serving), secret, principals,
                    {o.token_renew_interval, o.token_max_lifetime, o.max_tokens_per_user}),
+        machines(env, store, secret, base.authority, principals, certificates, security_admin, known,
+                 base.member.get()),
         registration(env, store, secret, servers, known, leases, serving, keys, Millis(o.heartbeat)),
         view(env, store, servers, locations, leases, o.repair_grace),
         safe_mode(env, store, chunks, servers, view, known, serving,
@@ -404,6 +407,7 @@ struct Master::Parts {
   CertificateService certificates;
   SecurityAdmin security_admin;
   DelegationService delegation;
+  MachineService machines;
   Registration registration;
   ChunkView view;
   SafeMode safe_mode;

@@ -92,6 +92,27 @@ Task<Status> CheckOut(Env* env, SecurityToolOptions options) {
       Error(Code::kAlreadyExists, options.out + " already holds credentials").WithNextStep("give another directory"));
 }
 
+// An init that was interrupted may have left credentials for a cluster that has never run.
+Task<Status> DiscardInterruptedCredentials(Env* env, SecurityToolOptions options) {
+  Fs& fs = env->fs();
+  const auto secret = co_await LoadClusterSecret(&fs, options.dir + "/" + std::string(kSecretFile));
+  const auto left = co_await LoadCredentials(&fs, OutOf(options));
+  if (!secret || !left || left->facts.identity.cluster != secret->cluster) co_return Status();
+  PICKET_CO_TRY(co_await fs.Unlink(OutOf(options) + "/" + std::string(kIdentityPem)));
+  co_return co_await fs.SyncDir(OutOf(options));
+}
+
+// REQUIRES: InitDataDir has found the directory empty or unfinished.
+Task<Status> FillSecureMaster(Env* env, SecurityToolOptions options, ClusterSecret secret, pki::Authority authority,
+                              proto::Principal superuser) {
+  PICKET_CO_TRY(co_await DiscardInterruptedCredentials(env, options));
+  PICKET_CO_TRY(co_await CheckOut(env, options));
+  // Before the credentials, so that another attempt recognises them.
+  PICKET_CO_TRY(
+      co_await WriteFileAtomic(&env->fs(), options.dir + "/" + std::string(kSecretFile), FormatClusterSecret(secret)));
+  co_return co_await WriteSecurity(env, options, secret.cluster, std::move(authority), std::move(superuser));
+}
+
 std::string AfterNewAuthority(const SecurityToolOptions& options, std::string_view add_chunkserver) {
   return fmt::format(
       "The credentials of superuser '{}' are in {}: use them with 'picket login {}'\n"
@@ -103,17 +124,18 @@ std::string AfterNewAuthority(const SecurityToolOptions& options, std::string_vi
 }  // namespace
 
 Task<Result<std::string>> InitSecureMaster(Env* env, SecurityToolOptions options) {
+  for (std::string* path : {&options.dir, &options.out}) {
+    while (path->size() > 1 && path->ends_with('/')) path->pop_back();
+  }
   const ClusterSecret secret = MintClusterSecret(*env);
   const auto superuser = UserOf(options);
   if (!superuser) co_return Fail(superuser.error());
   const auto authority = co_await ChooseAuthority(env, options, secret.cluster, *superuser);
   if (!authority) co_return Fail(authority.error());
-  PICKET_CO_TRY(co_await CheckOut(env, options));
+  if (!co_await env->fs().Exists(options.dir)) PICKET_CO_TRY(co_await CheckOut(env, options));
   std::map<std::string, std::string> files;
   files[std::string(kSecretFile)] = FormatClusterSecret(secret);
-  std::function<Task<Status>()> fill = [&] {
-    return WriteSecurity(env, options, secret.cluster, *authority, *superuser);
-  };
+  std::function<Task<Status>()> fill = [&] { return FillSecureMaster(env, options, secret, *authority, *superuser); };
   std::vector<std::string> filled = {std::string(kSecurityDir)};
   if (const std::string out = OutOf(options); out.starts_with(options.dir + "/")) {
     // Only a plain name: "DIR/../x" is somebody else's directory.

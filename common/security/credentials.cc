@@ -40,6 +40,7 @@ Task<Result<std::string>> CallInTurn(Env* env, std::vector<MasterChannel*> maste
   const Mono end = env->Now() + kEnrolPatience;
   std::deque<MasterChannel> referred;
   std::optional<Error> failed_handshake;
+  std::optional<Error> awaited;  // by the active master, which tells more than a standby's refusal
   bool reached = false;
   for (size_t attempt = 1;; ++attempt) {
     MasterChannel* const master = masters[(attempt - 1) % masters.size()];
@@ -56,6 +57,7 @@ Task<Result<std::string>> CallInTurn(Env* env, std::vector<MasterChannel*> maste
         attempt = masters.size() - 1;  // it is next
       }
     }
+    if (reply.error().code == Code::kWaitingFor) awaited = reply.error();
     reached = reached || master->connected();
     if (reply.error().code == Code::kPermissionDenied && !master->connected() && masters.size() > 1) {
       failed_handshake = reply.error();  // this may be the only member with a wrong CA
@@ -64,7 +66,7 @@ Task<Result<std::string>> CallInTurn(Env* env, std::vector<MasterChannel*> maste
     }
     if (attempt % masters.size() != 0) continue;
     if (failed_handshake && (!reached || env->Now() >= end)) co_return Fail(*failed_handshake);
-    if (env->Now() >= end) co_return Fail(reply.error());
+    if (env->Now() >= end) co_return Fail(awaited.value_or(reply.error()));
     co_await master->Pause(NextDelay(RetryPolicy(), static_cast<int>(attempt / masters.size()), env->Random()), found);
   }
 }
@@ -220,6 +222,10 @@ Task<Result<std::string>> CallWithInvitation(Env* env, proto::Invitation invitat
 }
 
 Task<Result<Enrolment>> Enrol(Env* env, proto::Invitation invitation, proto::CertificateRequest request) {
+  if (!invitation.machine_roles().empty()) {
+    co_return Fail(Error(Code::kInvalidArgument, "this invitation is for a machine that joins the cluster")
+                       .WithNextStep("give it to 'picket cluster join'"));
+  }
   const std::string key = AddNewKey(&request);
   request.set_secret(invitation.secret());
   const auto body = co_await CallWithInvitation(env, std::move(invitation), proto::ENROL, request.SerializeAsString());

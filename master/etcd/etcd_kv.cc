@@ -85,6 +85,7 @@ Error EtcdError(const GrpcResponse& response) {
     return Error(Code::kUnavailable, "etcd has authentication enabled, which Picket does not support (" + text + ")")
         .WithNextStep("give Picket an etcd of its own, or run 'etcdctl auth disable'");
   }
+  if (text.contains("not supported for learner")) return {Code::kUnavailable, "only a learner responds"};
   switch (response.status) {
     case GrpcStatus::kInvalidArgument:
     case GrpcStatus::kOutOfRange:
@@ -170,7 +171,11 @@ std::unique_ptr<Kv> ConnectEtcd(Env& env, const Endpoint& endpoint) {
 }
 
 KvFactory EtcdOverTls(const TlsCredentials& credentials) {
-  return [tls = std::make_shared<const TlsCredentials>(credentials)](Env& env, const Endpoint& endpoint) {
+  return EtcdOverSharedTls(std::make_shared<const TlsCredentials>(credentials));
+}
+
+KvFactory EtcdOverSharedTls(std::shared_ptr<const TlsCredentials> tls) {
+  return [tls = std::move(tls)](Env& env, const Endpoint& endpoint) {
     return std::make_unique<EtcdKv>(env, endpoint, tls);
   };
 }

@@ -46,7 +46,7 @@ EtcdEndpoints::EtcdEndpoints(Env& env, const GroupOptions& options, std::string 
       call_ended_(env) {
   for (const Endpoint& at : options.etcd) {
     name_ += (name_.empty() ? "etcd at " : ", ") + at.ToString();
-    links_.push_back({.address = at.ToString(), .kv = options.connect(env, at)});
+    links_.push_back({.address = at, .kv = options.connect(env, at)});
   }
 }
 
@@ -139,6 +139,7 @@ Task<> EtcdEndpoints::Attempt(std::shared_ptr<EtcdEndpoints> self, std::shared_p
 }
 
 Task<Result<KvTxnResult>> EtcdEndpoints::Txn(KvTxn txn, Nanos timeout) {
+  const auto keep_alive = shared_from_this();
   // A write that creates the journal would make any cluster look like the group's, so a read chooses the cluster first.
   const bool may_create =
       links_.size() > 1 && !txn.puts.empty() && !states_[current_].cluster.value_or(EtcdCluster()).has_journal;
@@ -188,7 +189,7 @@ std::vector<std::string> EtcdEndpoints::DescribeIgnored() const {
   std::vector<std::string> lines;
   for (size_t index = 0; index < links_.size(); ++index) {
     if (states_[index].down || Verdict(index) != EtcdVerdict::kIgnore) continue;
-    lines.push_back(fmt::format("the etcd member at {} is ignored because it {}", links_[index].address,
+    lines.push_back(fmt::format("the etcd member at {} is ignored because it {}", links_[index].address.ToString(),
                                 WhyEtcdEndpointIsIgnored(states_, index)));
   }
   return lines;
@@ -220,12 +221,12 @@ Status EtcdEndpoints::CheckConfirmed() const {
   if (Verdict(current_) == EtcdVerdict::kUse || PICKET_MUTANT(etcd_loss_confirmed)) return {};
   std::vector<std::string> down;
   for (size_t index = 0; index < links_.size(); ++index) {
-    if (states_[index].down) down.push_back(links_[index].address);
+    if (states_[index].down) down.push_back(links_[index].address.ToString());
   }
   return Fail(Error(Code::kUnavailable,
                     fmt::format("the etcd member at {} lacks the current journal, but may belong to a separate etcd "
                                 "cluster, and there is no response from {}",
-                                links_[current_].address, fmt::join(down, ", ")))
+                                links_[current_].address.ToString(), fmt::join(down, ", ")))
                   .WithNextStep("start those members; if they are gone for good, remove them from the setting `etcd`"));
 }
 

@@ -27,6 +27,7 @@ class EtcdEndpoints : public std::enable_shared_from_this<EtcdEndpoints> {
   Task<Result<KvTxnResult>> Txn(KvTxn txn, Nanos timeout);
   // The endpoint whose response was taken last.
   Kv& current() { return *links_[current_].kv; }
+  const Endpoint& current_address() const { return links_[current_].address; }
   // How long one call may take.
   Nanos call_timeout() const { return call_timeout_; }
   const std::string& name() const { return name_; }
@@ -37,7 +38,7 @@ class EtcdEndpoints : public std::enable_shared_from_this<EtcdEndpoints> {
 
  private:
   struct Link {
-    std::string address;
+    Endpoint address;
     std::unique_ptr<Kv> kv;
     uint64_t raft_term = 0;  // in which its members were counted
     bool probing = false;

@@ -15,10 +15,24 @@ constexpr size_t kHexDigits = 16;
 }  // namespace
 
 JournalClient::JournalClient(Env& env, const GroupOptions& options, ClusterSecret secret, const std::string& group)
-    : secret_(std::move(secret)),
+    : env_(env),
+      secret_(std::move(secret)),
       prefix_(fmt::format("/picket/{}/{}/", secret_.cluster, group)),
       endpoints_(std::make_shared<EtcdEndpoints>(env, options, HeadKey())),
-      name_(endpoints_->name()) {}
+      opened_{endpoints_} {}
+
+JournalClient::~JournalClient() {
+  for (const auto& endpoints : opened_) endpoints->Close();
+}
+
+Task<Status> JournalClient::Reconnect(GroupOptions options) {
+  std::erase_if(opened_, [](const auto& endpoints) { return endpoints.use_count() == 1; });
+  const auto next = std::make_shared<EtcdEndpoints>(env_, options, HeadKey());
+  opened_.push_back(next);
+  PICKET_CO_TRY(co_await next->Txn({}, next->call_timeout()));
+  endpoints_ = next;
+  co_return Status();
+}
 
 std::string JournalClient::LogKey(uint64_t revision) const { return fmt::format("{}log/{:016x}/", prefix_, revision); }
 
@@ -39,7 +53,7 @@ Result<std::string_view> JournalClient::Verified(const KvRow& row) const {
   if (ConstantTimeEqual(value.substr(content.size()), Mac(row.key, content)) || PICKET_MUTANT(journal_mac))
     return content;
   return Fail(Error(Code::kIntegrity, fmt::format("the key {} in {} was not written by a master of this cluster",
-                                                  Printable(Abbreviated(row.key)), name_))
+                                                  Printable(Abbreviated(row.key)), name()))
                   .WithNextStep("check this master's cluster secret, and who else writes to etcd"));
 }
 
@@ -47,7 +61,7 @@ Status JournalClient::Parse(const KvRow& row, google::protobuf::MessageLite* mes
   const auto content = Verified(row);
   if (!content) return Fail(content.error());
   if (message->ParseFromArray(content->data(), static_cast<int>(content->size()))) return {};
-  return Fail(Code::kIntegrity, fmt::format("the key {} in {} does not parse", Printable(row.key), name_));
+  return Fail(Code::kIntegrity, fmt::format("the key {} in {} does not parse", Printable(row.key), name()));
 }
 
 KvTxn::Put JournalClient::Piece(const JournalEntry& entry, uint64_t first_revision, Epoch epoch, size_t index) const {
@@ -66,7 +80,7 @@ Result<JournalClient::PieceView> JournalClient::ParsePiece(const KvRow& row) con
   if (content->empty() || key.size() < revision_at + kHexDigits ||
       !FromHex(key.substr(revision_at, kHexDigits), &piece.first_revision) ||
       !FromHex(key.substr(key.size() - kHexDigits), &piece.index)) {
-    return Fail(Code::kIntegrity, fmt::format("the key {} in {} is not part of a journal", Printable(row.key), name_));
+    return Fail(Code::kIntegrity, fmt::format("the key {} in {} is not part of a journal", Printable(row.key), name()));
   }
   piece.entry = key.substr(0, key.size() - kHexDigits);
   piece.last = content->back() == '.';

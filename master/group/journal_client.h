@@ -18,15 +18,18 @@ class JournalClient {
   static constexpr size_t kPieceBytes = 64 << 10;
 
   JournalClient(Env& env, const GroupOptions& options, ClusterSecret secret, const std::string& group);
-  ~JournalClient() { endpoints_->Close(); }
+  ~JournalClient();
   JournalClient(const JournalClient&) = delete;
   JournalClient& operator=(const JournalClient&) = delete;
 
   // The first answer of the group's etcd. The transaction may be applied several times, also after an error, which
   // names etcd and is kNoSpace or kUnavailable.
   Task<Result<KvTxnResult>> Txn(KvTxn txn, Nanos timeout) { return endpoints_->Txn(std::move(txn), timeout); }
+  // Changes to the endpoints in `options` if one of them responds. Transactions in flight finish at the old ones.
+  Task<Status> Reconnect(GroupOptions options);
+  // These two are valid until the next suspension.
   EtcdEndpoints& endpoints() const { return *endpoints_; }
-  const std::string& name() const { return name_; }  // "etcd at A, B, C"
+  const std::string& name() const { return endpoints_->name(); }  // "etcd at A, B, C"
 
   std::string SeatKey() const { return prefix_ + "seat"; }
   std::string HeadKey() const { return prefix_ + "head"; }
@@ -55,10 +58,11 @@ class JournalClient {
  private:
   std::string Mac(std::string_view key, std::string_view content) const;
 
+  Env& env_;
   const ClusterSecret secret_;
   const std::string prefix_;
-  const std::shared_ptr<EtcdEndpoints> endpoints_;
-  const std::string name_;
+  std::shared_ptr<EtcdEndpoints> endpoints_;
+  std::vector<std::shared_ptr<EtcdEndpoints>> opened_;  // all that may have calls in flight
 };
 
 }  // namespace picket

@@ -9,6 +9,7 @@
 #include "common/obs/units.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/methods.h"
+#include "master/database/meta_database.h"
 #include "master/gate/caller_gate.h"
 #include "master/store/keys.h"
 
@@ -43,7 +44,8 @@ Member::Member(Env& env, MetaStore& store, const ClusterSecret& secret, Security
       options_(std::move(options)),
       journal_(env, options_.group, secret, options_.id),
       follower_(env, journal_, store),
-      roster_(env, journal_, options_.address),
+      roster_(env, journal_, options_.address, /*forgets=*/!options_.group.etcd_managed),
+      etcd_(env, options_.group, journal_, roster_, EtcdFiles(options_.dir)),
       election_(env, options_.group, roster_, options_.id),
       hot_(env, options_.report_age),
       wake_(env),
@@ -53,6 +55,15 @@ Member::Member(Env& env, MetaStore& store, const ClusterSecret& secret, Security
 Status Member::Start(Status opened) {
   if (!opened && opened.error().code != Code::kCorrupt && !IsDiskFailure(opened.error().code)) return opened;
   opened_ = std::move(opened);
+  if (const auto& credentials = options_.group.etcd_credentials; credentials && options_.group.etcd_managed) {
+    const std::string host = ParseEndpoint(options_.address).value_or(Endpoint()).host;
+    if (!pki::Names(credentials->identity, host)) {
+      return Fail(Error(Code::kInvalidArgument, etcd_.files().identity + " is not for a master at " + host)
+                      .WithNextStep("advertise the address with which this master joined; to change it, remove the "
+                                    "master and join again"));
+    }
+    env_.Spawn(KeepEtcdIdentity(&env_, etcd_.files(), host, options_.authority->lifetime(), credentials));
+  }
   Register(&standby_server_);
   standby_server_.HandleAtOnce<proto::STANDBY_REPORT>(
       [this](const auto& report) -> Result<proto::StandbyReportResponse> {
@@ -71,6 +82,7 @@ Status Member::Start(Status opened) {
              options_.address, options_.id, store_.applied().revision);
   env_.Spawn(Publish());
   env_.Spawn(Run());
+  if (options_.group.etcd_admin) env_.Spawn(etcd_.Run());
   return {};
 }
 
@@ -79,7 +91,7 @@ Task<> Member::Run() {
   ended_ = true;
   wake_.NotifyAll();
   if (leaving_) co_return;
-  if (problem_ && problem_->code == Code::kUnsupported) {
+  if (problem_ && (removed_ || problem_->code == Code::kUnsupported)) {
     options_.quit(*problem_);
   } else {
     options_.restart();
@@ -111,6 +123,15 @@ Task<bool> Member::FollowUntilElected() {
                          "move this directory away, and join the new group if there is one; if 'picket-master group "
                          "dissolve' or 'create --anew' was interrupted here, run it again; to go back to this "
                          "directory and give up all later changes, run either with --accept-loss");
+      co_return false;
+    }
+    if (followed) followed = ApplyRemovals();
+    // Only a member that has caught up can take over, so it cannot miss its removal (I301).
+    removed_ = followed && roster_.IsRemoved(options_.address) && !PICKET_MUTANT(removed_master_exits);
+    if (removed_) {
+      problem_ = Error(Code::kInvalidArgument, "the master at " + options_.address + " has been removed from its group")
+                     .WithNextStep("erase " + options_.dir +
+                                   ", which holds the cluster's keys; joining again needs a new invitation");
       co_return false;
     }
     if (followed) {
@@ -254,7 +275,7 @@ Task<> Member::Publish() {
     *row.mutable_epoch() = caught_up_with_;
     if (const auto problem = opened_ ? Problem() : opened_.error()) ToProto(*problem, row.mutable_problem());
     const bool first = !roster_.known();
-    (void)co_await roster_.Exchange(std::move(row));
+    (void)co_await roster_.Exchange(std::move(row), CheckActive().has_value());
     if (first && roster_.known()) wake_.NotifyAll();
     Supervise();
     co_await env_.Sleep(MemberRoster::kPeriod);
@@ -264,6 +285,42 @@ Task<> Member::Publish() {
 Task<> Member::RefreshStandbys() {
   auto addresses = co_await roster_.ReadOtherAddresses();
   if (addresses && active_) active_->serving.SetStandbys(std::move(*addresses));
+}
+
+std::string Member::MembershipKey() { return std::string(keys::kSecurity) + 'm'; }
+
+Result<proto::GroupMembership> Member::ReadMembership() const {
+  const auto database = store_.database();
+  if (!database) return Fail(Code::kUnavailable, "the metadata are not open");
+  const auto row = active_ ? store_.Get(MembershipKey()) : database->Get(MembershipKey());
+  if (!row) return Fail(row.error());
+  proto::GroupMembership membership;
+  if (*row && !membership.ParseFromString(**row)) {
+    return Fail(Code::kCorrupt, "the list of masters in the metadata does not parse");
+  }
+  if (membership.group() != options_.id) membership.Clear();
+  membership.set_group(options_.id);
+  return membership;
+}
+
+Status Member::ApplyRemovals() {
+  const auto membership = ReadMembership();
+  if (!membership) return Fail(membership.error());
+  std::set<std::string> removed;
+  for (const auto& master : membership->masters()) {
+    if (master.removed()) removed.insert(master.address());
+  }
+  roster_.SetRemoved(std::move(removed));
+  if (active_) active_->serving.SetStandbys(roster_.OtherAddresses());
+  return {};
+}
+
+Error Member::ResignForRemoval() {
+  successor_ = roster_.BestStandby().value();
+  Error reason = Error(Code::kNotActive, "it has resigned in favour of " + *successor_ + " in order to be removed")
+                     .WithHolder(*successor_);
+  term_->End(reason);
+  return reason;
 }
 
 // The active master's look at itself and at the other members.

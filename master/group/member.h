@@ -16,11 +16,13 @@
 #include "master/admin/backup_service.h"
 #include "master/files/session_table.h"
 #include "master/group/election.h"
+#include "master/group/etcd_monitor.h"
 #include "master/group/hot_locations.h"
 #include "master/group/trimmer.h"
 #include "master/security/authority.h"
 #include "master/service/chunk_service.h"
 #include "master/txn/serving.h"
+#include "proto/machines.pb.h"
 
 namespace picket {
 
@@ -66,6 +68,16 @@ class Member {
   // Updates the standbys in Serving without waiting for the roster's next period. Keeps them if etcd fails.
   Task<> RefreshStandbys();
 
+  static std::string MembershipKey();
+  // As it is staged in a term, and otherwise as it is applied.
+  Result<proto::GroupMembership> ReadMembership() const;
+  // Takes the removed masters out of the roster.
+  Status ApplyRemovals();
+  // Returns the refusal that sends the caller to the successor. REQUIRES: a term, and a fit standby.
+  Error ResignForRemoval();
+
+  Status CheckActive() const;
+  EtcdMonitor& etcd() { return etcd_; }
   const MemberRoster& roster() const { return roster_; }
   proto::GroupStatusResponse GroupStatus() const;
   void Measure(MetricsPage* page) const;
@@ -86,7 +98,6 @@ class Member {
   // member_service.cc
   void Register(RpcServer* server);
   void RegisterTerm(const Active& active);
-  Status CheckActive() const;
   proto::HelloResponse Hello() const;
   Task<> AwaitActive(Nanos wait, Responder responder);
   Result<proto::FailoverResponse> Failover(const Namespace& names, const proto::FailoverRequest& request);
@@ -100,6 +111,7 @@ class Member {
   JournalClient journal_;
   Follower follower_;
   MemberRoster roster_;
+  EtcdMonitor etcd_;
   Election election_;
   HotLocations hot_;
   std::unique_ptr<Term> term_;  // from the attempt to take over on
@@ -115,6 +127,7 @@ class Member {
   proto::EpochId caught_up_with_;
   bool look_now_ = false;
   bool leaving_ = false;
+  bool removed_ = false;
   bool ended_ = false;
   Signal wake_;
   RpcServer standby_server_;

@@ -94,7 +94,7 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   status.set_wall_ns(env_.WallNanos());
   if (!takeover_.from().empty()) *status.mutable_takeover() = takeover_;
   if (trimmer_ != nullptr) status.set_etcd_used_bytes(trimmer_->used_bytes());
-  for (const Endpoint& at : options_.group.etcd) status.add_etcd(at.ToString());
+  etcd_.Describe(&status);
   for (const std::string& warning : journal_.endpoints().warnings()) status.add_warnings(warning);
   if (elected_ && term_->slowness())
     status.add_warnings(term_->slowness()->message + "; " + term_->slowness()->next_step);

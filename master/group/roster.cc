@@ -7,7 +7,8 @@ std::map<std::string, MemberRoster::Entry> MemberRoster::ParseOthers(const std::
   for (const KvRow& row : rows) {
     const std::string address = row.key.substr(journal_.MemberKey("").size());
     Entry entry{.mod_revision = row.mod_revision, .heard = env_.Now()};
-    if (address == self_ || found.size() + 1 >= MasterList::kMax || !journal_.Parse(row, &entry.row)) continue;
+    if (address == self_ || IsRemoved(address)) continue;
+    if (found.size() + 1 >= MasterList::kMax || !journal_.Parse(row, &entry.row)) continue;
     found.emplace(address, std::move(entry));
   }
   return found;
@@ -23,7 +24,12 @@ Task<Result<std::vector<std::string>>> MemberRoster::ReadOtherAddresses() const 
   co_return addresses;
 }
 
-Task<Status> MemberRoster::Exchange(proto::GroupMember own) {
+void MemberRoster::SetRemoved(std::set<std::string> removed) {
+  removed_ = std::move(removed);
+  std::erase_if(others_, [this](const auto& other) { return IsRemoved(other.first); });
+}
+
+Task<Status> MemberRoster::Exchange(proto::GroupMember own, bool active) {
   // Nothing is written to an etcd that does not know the group. That etcd refuses a write says nothing about the read.
   const Mono begun = env_.Now();
   KvTxn read;
@@ -42,7 +48,10 @@ Task<Status> MemberRoster::Exchange(proto::GroupMember own) {
     } else {
       entry.changed = read_before_;
     }
-    if (env_.Now() - entry.heard >= kForgetAfter) write.removes.push_back({journal_.MemberKey(address)});
+    if (forgets_ && env_.Now() - entry.heard >= kForgetAfter) write.removes.push_back({journal_.MemberKey(address)});
+  }
+  for (const KvRow& row : result->rows[0]) {
+    if (active && IsRemoved(row.key.substr(journal_.MemberKey("").size()))) write.removes.push_back({row.key});
   }
   others_ = std::move(found);
   read_before_ = true;

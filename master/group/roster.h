@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,11 +24,16 @@ class MemberRoster {
     bool changed = false;  // this process has seen it change; a row may be of a member that stopped long ago
   };
 
-  MemberRoster(Env& env, JournalClient& journal, std::string self)
-      : env_(env), journal_(journal), self_(std::move(self)) {}
+  // With `forgets`, the row of a member that has been silent for kForgetAfter is deleted.
+  MemberRoster(Env& env, JournalClient& journal, std::string self, bool forgets)
+      : env_(env), journal_(journal), self_(std::move(self)), forgets_(forgets) {}
 
-  // Writes this member's row, if the group has a head, and reads the others'.
-  Task<Status> Exchange(proto::GroupMember own);
+  // Writes this member's row, if the group has a head, and reads the others'. The active master also deletes the rows
+  // of removed members; a standby may not know yet that one has joined again.
+  Task<Status> Exchange(proto::GroupMember own, bool active);
+  // These members are left out from now on.
+  void SetRemoved(std::set<std::string> removed);
+  bool IsRemoved(const std::string& address) const { return removed_.contains(address); }
   // The other members that etcd lists now. Changes nothing.
   Task<Result<std::vector<std::string>>> ReadOtherAddresses() const;
 
@@ -50,6 +56,8 @@ class MemberRoster {
   Env& env_;
   JournalClient& journal_;
   const std::string self_;
+  const bool forgets_;
+  std::set<std::string> removed_;
   std::map<std::string, Entry> others_;
   bool read_before_ = false;
   Nanos exchange_time_{};  // of the last Exchange that succeeded

@@ -94,6 +94,52 @@ Result<std::vector<std::pair<std::string, proto::InvitationRow>>> ReadInvitation
   return rows;
 }
 
+Result<proto::Invitation> CertificateService::BlankInvitation() const {
+  proto::Invitation invitation;
+  invitation.set_masters(masters_());
+  if (invitation.masters().empty()) {
+    return Fail(Error(Code::kInvalidArgument,
+                      "the master listens on every address, and does not know which to put into an invitation")
+                    .WithNextStep("set `advertise` in its configuration"));
+  }
+  // Masters present a chain to the oldest CA until it is retired.
+  const auto& authorities = view_.state().authorities();
+  const auto oldest = pki::ToDer(authorities.empty() ? "" : authorities[0].certificate());
+  if (!oldest) return Fail(Code::kUnsupported, "this cluster has no CA");
+  invitation.set_authority(*oldest);
+  if (authorities.size() > 1) invitation.set_next_authority(pki::ToDer(authorities[1].certificate()).value_or(""));
+  invitation.set_cluster(secret_.cluster);
+  return invitation;
+}
+
+Status CertificateService::RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns,
+                                            Batch* batch) const {
+  const auto own_key = InvitationKeyFor(store_, invitation.secret());
+  if (!own_key) return Fail(own_key.error());
+  const auto rows = ReadInvitations(store_);
+  if (!rows) return Fail(rows.error());
+  size_t open = 0;
+  for (const auto& [key, row] : *rows) {
+    if (key == *own_key) continue;
+    if (row.expires_ns() <= env_.WallNanos()) {
+      batch->Remove(key);
+    } else {
+      ++open;
+    }
+  }
+  if (open >= kMaxInvitations) {
+    return Fail(
+        Error(Code::kQuotaExceeded, fmt::format("{} invitations were made in the last day, which is the limit", open))
+            .WithNextStep("wait until some have expired"));
+  }
+  proto::InvitationRow row;
+  row.set_role(invitation.role());
+  row.set_name(invitation.name());
+  row.set_expires_ns(expires_ns);
+  batch->Put(*own_key, row);
+  return {};
+}
+
 void CertificateService::Register(RpcServer* server) {
   server->HandleWhole<proto::ENROL, proto::ENROL_BY_SECRET, proto::RENEW_CERTIFICATE, proto::WHO_AM_I>(
       [this](RpcRequest request) { return Serve(std::move(request)); });

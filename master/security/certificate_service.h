@@ -37,6 +37,13 @@ class CertificateService {
   // Records the certificate with `principal`, commits that with `batch`, and returns the serialised response.
   Task<Result<RpcReply>> Certify(Batch batch, proto::Principal principal, std::string public_key, proto::Method method);
 
+  // The masters' addresses; empty if unknown.
+  std::string masters() const { return masters_(); }
+  // With what its holder needs to find and to trust the masters.
+  Result<proto::Invitation> BlankInvitation() const;
+  // Puts the invitation's row into `batch`, and removes the expired ones.
+  Status RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, Batch* batch) const;
+
  private:
   Task<Result<RpcReply>> Serve(RpcRequest raw);
   Result<proto::Principal> Invited(const proto::CertificateRequest& request, Batch* batch);

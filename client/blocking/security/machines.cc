@@ -1,0 +1,175 @@
+// Implements picket/machines.h.
+#include "picket/machines.h"
+
+#include <fmt/format.h>
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/security/connect.h"
+#include "client/blocking/settings.h"
+#include "client/blocking/text_checks.h"
+#include "common/base/printable.h"
+#include "common/security/machine_join.h"
+
+namespace picket::client {
+namespace {
+
+using MachineRequest = proto::MachineAdminRequest;
+using MachineAnswer = picket::Result<proto::MachineAdminResponse>;
+using JoinAnswer = picket::Result<proto::JoinClusterResponse>;
+
+constexpr size_t kMachineSecretBytes = 32;
+
+picket::Result<proto::Principal::Role> ParseMachineRole(std::string_view name) {
+  for (const auto role : {proto::Principal::MASTER, proto::Principal::CHUNKSERVER, proto::Principal::HOST}) {
+    if (MachineRoleName(role) == name) return role;
+  }
+  return Fail(Code::kInvalidArgument,
+              fmt::format("'{}' is not a role; give master, chunkserver or gateway", Printable(Abbreviated(name))));
+}
+
+picket::Result<std::string> OneMasterAddress(std::string_view text) {
+  PICKET_TRY(CheckText("address", text));
+  const auto list = ParseMasterList(text, kDefaultMasterPort);
+  if (!list) return Fail(list.error());
+  if (!list->others.empty()) return Fail(Code::kInvalidArgument, "give the address of one master");
+  return list->ToString();
+}
+
+MachineAnswer AdministerMachines(const Options& options, MachineRequest request) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return Fail(loop.error());
+  auto answer = (*loop)->Run<MachineAnswer>([&request](FileSystem& files) {
+    if (request.action() == MachineRequest::INVITE) request.set_secret(files.env().RandomBytes(kMachineSecretBytes));
+    return files.Ask<proto::MachineAdminResponse>(proto::MACHINE_ADMIN, request);
+  });
+  if (answer || !answer.error().message.contains(fmt::format("method {}", static_cast<int>(proto::MACHINE_ADMIN)))) {
+    return answer;
+  }
+  return Fail(picket::Error(Code::kUnsupported, "the master's release cannot invite or remove machines")
+                  .WithNextStep("upgrade the masters"));
+}
+
+MachineInvitation PublicInvitation(const proto::MachineInvitation& row) {
+  MachineInvitation invitation{
+      .id = row.id(), .count = row.count(), .expires_ns = row.expires_ns(), .created_by = row.created_by()};
+  for (const int role : row.roles()) invitation.roles.emplace_back(MachineRoleName(role));
+  for (const auto& place : row.places()) invitation.hosts.push_back(place.host());
+  return invitation;
+}
+
+JoinAnswer AskToJoin(const JoiningMachine& machine, proto::JoinClusterRequest request) {
+  std::string masters;
+  if (!machine.masters.empty()) {
+    const auto list = ParseMasterList(machine.masters, kDefaultMasterPort);
+    if (!list) return Fail(list.error());
+    masters = list->ToString();
+  }
+  const auto invitation = ParseMachineInvitation(machine.invitation, masters);
+  if (!invitation) return Fail(invitation.error());
+  PICKET_TRY(CheckMachineHost(machine.host));
+  request.set_host(machine.host);
+  request.set_token(machine.token);
+  for (const std::string& name : machine.names) {
+    PICKET_TRY(CheckText("name", name));
+    request.add_names(name);
+  }
+  const auto loop = StartLoop({}, {});
+  if (!loop) return Fail(loop.error());
+  return (*loop)->Run<JoinAnswer>(
+      [&](FileSystem& files) { return CallJoinCluster(&files.env(), *invitation, request); });
+}
+
+}  // namespace
+
+Result<MachineInvitation> InviteMachines(const Options& options, const std::vector<std::string>& roles, uint32_t count,
+                                         uint64_t lifetime_ms) {
+  MachineRequest request;
+  request.set_action(MachineRequest::INVITE);
+  for (const std::string& name : roles) {
+    const auto role = ParseMachineRole(name);
+    if (!role) return PublicFailure(role.error());
+    request.add_roles(*role);
+  }
+  request.set_count(count);
+  request.set_lifetime_ms(lifetime_ms);
+  const MachineAnswer answer = AdministerMachines(options, std::move(request));
+  if (!answer) return PublicFailure(answer.error());
+  if (answer->invitations().empty())
+    return PublicFailure(picket::Error(Code::kCorrupt, "the master sent no invitation"));
+  MachineInvitation invitation = PublicInvitation(answer->invitations(0));
+  invitation.text = answer->text();
+  return invitation;
+}
+
+Result<std::vector<MachineInvitation>> ListMachineInvitations(const Options& options) {
+  std::vector<MachineInvitation> all;
+  for (MachineRequest request;; request.set_id(all.back().id)) {
+    const MachineAnswer page = AdministerMachines(options, request);
+    if (!page) return PublicFailure(page.error());
+    for (const auto& row : page->invitations()) all.push_back(PublicInvitation(row));
+    if (!page->more() || page->invitations().empty()) return all;
+  }
+}
+
+Result<> WithdrawMachineInvitation(const Options& options, std::string_view id) {
+  if (const auto good = CheckText("ID", id); !good) return PublicFailure(good.error());
+  MachineRequest request;
+  request.set_action(MachineRequest::WITHDRAW);
+  request.set_id(std::string(id));
+  const MachineAnswer answer = AdministerMachines(options, std::move(request));
+  if (!answer) return PublicFailure(answer.error());
+  return {};
+}
+
+Result<MasterRemoval> RemoveMaster(const Options& options, std::string_view address, bool dry_run) {
+  const auto master = OneMasterAddress(address);
+  if (!master) return PublicFailure(master.error());
+  MachineRequest request;
+  request.set_action(MachineRequest::REMOVE_MASTER);
+  request.set_master(*master);
+  request.set_dry_run(dry_run);
+  const MachineAnswer answer = AdministerMachines(options, std::move(request));
+  if (!answer) return PublicFailure(answer.error());
+  return MasterRemoval{.masters = {answer->masters().begin(), answer->masters().end()},
+                       .etcd_member = answer->etcd_member(),
+                       .warnings = {answer->warnings().begin(), answer->warnings().end()}};
+}
+
+Result<JoinOffer> CheckMachineInvitation(const JoiningMachine& machine) {
+  proto::JoinClusterRequest request;
+  if (!machine.master_address.empty()) {
+    const auto master = OneMasterAddress(machine.master_address);
+    if (!master) return PublicFailure(master.error());
+    request.set_role(proto::Principal::MASTER);
+    request.set_master(*master);
+  }
+  const JoinAnswer answer = AskToJoin(machine, std::move(request));
+  if (!answer) return PublicFailure(answer.error());
+  JoinOffer offer{.cluster_id = ParseMachineInvitation(machine.invitation, "")->cluster(),
+                  .master_time_ns = answer->now_ns(),
+                  .expires_ns = answer->expires_ns(),
+                  .masters = answer->masters(),
+                  .software = answer->software(),
+                  .etcd = {answer->etcd().begin(), answer->etcd().end()},
+                  .etcd_managed = answer->etcd_managed(),
+                  .waiting_for = answer->waiting_for()};
+  for (const int role : answer->roles()) offer.roles.emplace_back(MachineRoleName(role));
+  return offer;
+}
+
+Result<std::string> RedeemMachineInvitation(const JoiningMachine& machine, std::string_view role) {
+  const auto parsed = ParseMachineRole(role);
+  if (!parsed) return PublicFailure(parsed.error());
+  if (*parsed == proto::Principal::MASTER) {
+    return PublicFailure(
+        picket::Error(Code::kInvalidArgument, "a master joins with 'picket-master group join --join'"));
+  }
+  proto::JoinClusterRequest request;
+  request.set_action(proto::JoinClusterRequest::REDEEM);
+  request.set_role(*parsed);
+  const JoinAnswer answer = AskToJoin(machine, std::move(request));
+  if (!answer) return PublicFailure(answer.error());
+  return answer->invitation();
+}
+
+}  // namespace picket::client
