@@ -5,33 +5,51 @@ import json
 import pathlib
 import re
 import shutil
+from collections.abc import Callable
 
 import guide
 from machines import Failure, Machine, eventually
 
 MASTER, CHUNKSERVER, GATEWAY = "picket-master", "picket-chunkserver@disk1", "picket-gateway"
+ETCD = "picket-etcd"
+MAX_COMMANDS = 20
 INSTALL = "sudo apt-get install -y ./picket-client_*.deb ./picket-server_*.deb"
 
 
 @dataclasses.dataclass
 class Site:
     docs: pathlib.Path
-    master: Machine
+    boot: Callable[[str, str], Machine]
+    masters: list[Machine]
     chunkservers: list[Machine]
     client: Machine
 
     @property
-    def servers(self) -> list[Machine]:
-        return [self.master, *self.chunkservers]
+    def master(self) -> Machine:
+        """The administrator is logged in there."""
+        return self.masters[0]
 
-    def follow(self, page: str) -> None:
-        machines = {"checkout": [], "servers": self.servers, "master": [self.master],
-                    "chunkservers": self.chunkservers, "client": [self.client]}
-        for where, script in guide.steps(self.docs / page):
-            if where == "client":
+    @property
+    def servers(self) -> list[Machine]:
+        return [*self.masters, *self.chunkservers]
+
+    def follow(self, page: str, start: str = "", end: str = "", **others: list[Machine]) -> int:
+        """Pastes the invitation that a block prints into the next block. Returns the number of command lines."""
+        machines = {"checkout": [], "servers": self.servers, "master": [self.master], "masters": self.masters,
+                    "standbys": self.masters[1:], "workstation": self.masters[1:2], "chunkservers": self.chunkservers,
+                    "gateway": self.chunkservers[2:], "client": [self.client]} | others
+        commands, clipboard = 0, ""
+        for where, script in guide.steps(self.docs / page, start, end):
+            if where == "client" and "ann.invitation" in script:
                 shutil.copy(self.master.home / "ann.invitation", self.client.home)
-            for machine in machines[where]:
-                machine.sh(script)
+            printed = [machine.sh(script, stdin=clipboard) for machine in machines[where]]
+            clipboard = "\n".join(re.findall(r"picket-invitation\S+", "\n".join(printed)))
+            commands += len(script.splitlines()) * len(printed)
+        return commands
+
+    def roles(self) -> dict[str, str]:
+        masters = json.loads(self.master.sh("picket admin masters --json"))["masters"]
+        return {master["address"].removesuffix(":7400"): master["role"] for master in masters}
 
     def await_intact(self) -> None:
         eventually(lambda: [server["state"] for server in json.loads(self.master.sh("picket admin report --json"))[
@@ -46,16 +64,73 @@ def expect(found: object, wanted: object) -> None:
 
 
 def the_installation_guide_works(site: Site) -> None:
-    site.follow("install.md")
+    commands = site.follow("install.md", end="Add users")
+    if commands > MAX_COMMANDS:
+        raise Failure(f"the installation takes {commands} commands; the limit is {MAX_COMMANDS}")
+    site.follow("install.md", "Add users", "Replace a master")
+    expect(sorted(site.roles().values()), ["active", "standby", "standby"])
+    expect([site.master.show(unit, "SubState") for unit in ("etcd", ETCD)], ["running"] * 2)
+    expect(site.master.sh("find ~/.config ! -user $USER; sudo find /var/lib/picket ! -user picket"), "")
     site.await_intact()
     expect(site.master.sh("picket admin security status | grep -c required"), "1")
     for machine in (*site.servers, site.client):
         expect(machine.sh("command -v cc c++ gcc g++ clang cmake git || true"), "")
 
 
+def a_destroyed_master_is_replaced_while_a_client_writes(site: Site) -> None:
+    client = site.client
+    # One file stays open throughout, and each round also starts a new client.
+    (client.home / "writer").write_text("""set -eo pipefail
+for i in $(seq 3000); do
+  if [ -e stop ]; then break; fi
+  echo $i | picket put - /user/ann/round-$i >&2
+  echo $i
+  sleep 0.5
+done | tee rounds | picket appendToFile - /user/ann/rounds
+""")
+
+    def rounds() -> int:
+        return int(client.sh("if [ -e code ]; then cat errors; false; fi; wc -l < rounds"))
+
+    def await_writes() -> None:
+        before = rounds()
+        eventually(lambda: rounds() > before + 2, "the writer goes on")
+
+    site.master.sh(f"picket admin failover --to {site.master.address}:7400")
+    client.sh("touch rounds; setsid --fork sh -c 'bash writer; echo $? > code' < /dev/null > errors 2>&1")
+    await_writes()
+    site.masters.pop(0).destroy()
+    await_writes()
+    new = site.boot("master4", "10.0.0.4")
+    new.await_boot()
+    site.masters.append(new)
+    site.follow("install.md", end="2. Create the cluster", masters=[new], chunkservers=[])
+    site.follow("install.md", "Replace a master", workstation=[site.master], replacement=[new])
+    # No file on another machine names the new master, and now etcd has no quorum without its member.
+    site.master.sh(f"picket admin failover --to {new.address}:7400")
+    expect(site.roles(), {"10.0.0.2": "standby", "10.0.0.3": "standby", "10.0.0.4": "active"})
+    site.masters[1].sh(f"sudo systemctl stop {MASTER} {ETCD}")
+    await_writes()
+    site.masters[1].sh(f"sudo systemctl start {MASTER} {ETCD}")
+    client.sh("touch stop")
+    eventually(lambda: client.sh("cat code"), "the writer has ended")
+    expect(client.sh("cat code; grep -v 'warning: waiting for' errors || true"), "0")
+    client.sh("picket cat /user/ann/rounds | cmp - rounds; picket cat '/user/ann/round-*' | sort -n | cmp - rounds")
+    eventually(lambda: site.master.sh("picket cluster status"), "the cluster's status is healthy")
+
+
 def the_units_are_valid_and_run_as_picket(site: Site) -> None:
     expect(site.master.sh("systemd-analyze verify --man=no /lib/systemd/system/picket-* 2>&1"), "")
-    expect(site.master.sh(f"stat -c %U /proc/{site.master.show(MASTER, 'MainPID')}"), "picket")
+    for unit in (MASTER, ETCD):
+        expect(site.master.sh(f"stat -c %U /proc/{site.master.show(unit, 'MainPID')}"), "picket")
+
+
+def the_units_can_write_backups_and_audit_logs(site: Site) -> None:
+    for machine, role in ((site.master, "master"), (site.chunkservers[2], "gateway")):
+        machine.sh(f"""echo 'audit_log = "/var/log/picket/{role}.audit"' | sudo tee -a /etc/picket/{role}.toml
+sudo systemctl restart picket-{role}; sudo test -f /var/log/picket/{role}.audit""")
+    eventually(lambda: any(machine.sh("sudo ls /var/lib/picket/backups || true") for machine in site.masters),
+               "a master has a backup")
 
 
 def a_restart_returns_when_the_server_listens(site: Site) -> None:
@@ -110,16 +185,6 @@ def the_drop_in_mounts_the_disk_and_makes_it_writable(site: Site) -> None:
 
 def a_gateway_serves_with_its_credentials(site: Site) -> None:
     machine = site.chunkservers[2]
-    machine.sh(f"""ssh 10.0.0.1 "picket user add node --role host --acts-for '*' --names {machine.address}" |
-  sudo -u picket picket login --out /var/lib/picket/gateway
-sudo tee /etc/picket/gateway.toml <<EOF
-master = "10.0.0.1:7400"
-listen = "{machine.address}:8020"
-data = "{machine.address}:9866"
-http = "{machine.address}:9870"
-credentials = "/var/lib/picket/gateway"
-EOF
-sudo systemctl enable {GATEWAY}; sudo systemctl start {GATEWAY}""")
     eventually(lambda: site.client.sh(
         "cd .config/picket/credentials/*; curl -fsSL --cert identity.pem --cacert ca.pem "
         f"'https://{machine.address}:9870/webhdfs/v1/user/ann/big.bin?op=OPEN' | cmp - ~/big.bin") == "",
@@ -131,6 +196,7 @@ def the_servers_return_after_a_reboot(site: Site) -> None:
         machine.reboot()
     site.await_intact()
     expect(site.chunkservers[2].show(GATEWAY, "SubState"), "running")
+    expect([site.master.show(unit, "SubState") for unit in (MASTER, ETCD)], ["running"] * 2)
 
 
 def an_upgrade_leaves_the_servers_running(site: Site) -> None:
@@ -149,7 +215,8 @@ def removing_and_purging_keep_the_data(site: Site) -> None:
         expect(machine.sh(contents), before)
         expect(machine.sh("find /etc/systemd/system -type l -name 'picket*'"), "")
     for machine in site.servers:
-        machine.sh(f"{INSTALL}; sudo systemctl start {MASTER if machine is site.master else CHUNKSERVER}")
+        units = f"{ETCD} {MASTER}" if machine in site.masters else CHUNKSERVER
+        machine.sh(f"{INSTALL}; sudo systemctl start {units}")
     site.await_intact()
 
 
@@ -173,7 +240,30 @@ def there_is_one_version_and_a_manual_page_for_each_program(site: Site) -> None:
     client.sh("source /usr/share/bash-completion/completions/picket; complete -p picket")
 
 
-ALL = (the_installation_guide_works, the_units_are_valid_and_run_as_picket, a_restart_returns_when_the_server_listens,
+def the_manual_installation_works(site: Site) -> None:
+    site.follow("operations/manual-install.md")
+    site.await_intact()
+
+
+def a_single_master_becomes_a_group_and_takes_a_chunkserver_with_two_disks(site: Site) -> None:
+    master = site.master
+    before = master.sh("cat /etc/picket/master.toml")
+    master.sh("sudo picket cluster create", code=3)  # etcd is missing
+    master.sh("sudo apt-get install -y etcd-server; picket cluster create", code=4)
+    master.sh("sudo picket cluster create; picket cluster invite master")
+    expect(master.sh("cat /etc/picket/master.toml"), before)
+    site.await_intact()
+    join = "picket cluster invite chunkserver | sudo picket cluster join --disk /srv/disk1 --disk /srv/disk2"
+    master.sh(join, code=6)  # they are not mounted
+    master.sh(f"sudo mount /srv/disk1; sudo mount /srv/disk2; umask 077; {join}")
+    master.reboot()
+    eventually(lambda: master.sh(f"picket disk ls {master.address}:7401 | grep -c serving") == "2", "both disks serve")
+
+
+BY_HAND = (the_manual_installation_works, a_single_master_becomes_a_group_and_takes_a_chunkserver_with_two_disks)
+ALL = (the_installation_guide_works, a_destroyed_master_is_replaced_while_a_client_writes,
+       the_units_are_valid_and_run_as_picket, the_units_can_write_backups_and_audit_logs,
+       a_restart_returns_when_the_server_listens,
        a_wrong_configuration_is_not_restarted, restarts_go_on_until_the_cause_is_gone,
        the_drop_in_mounts_the_disk_and_makes_it_writable, a_gateway_serves_with_its_credentials,
        the_servers_return_after_a_reboot, an_upgrade_leaves_the_servers_running, removing_and_purging_keep_the_data,

@@ -6,6 +6,7 @@ import os
 import pathlib
 import shlex
 import shutil
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -22,10 +23,11 @@ class Failure(Exception):
     pass
 
 
-def run(*command: object, env: dict[str, str] | None = None, code: int = 0, seconds: int = SECONDS) -> str:
+def run(*command: object, env: dict[str, str] | None = None, code: int = 0, seconds: int = SECONDS,
+        stdin: str = "") -> str:
     """Standard output. Raises Failure unless the command exits with `code`."""
     words = list(map(str, command))
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", env=env,
+    done = subprocess.run(words, input=stdin, capture_output=True, text=True, errors="replace", env=env,
                           timeout=seconds)
     if done.returncode != code:
         raise Failure(f"{shlex.join(words)}\nexit code {done.returncode}, expected {code}\n"
@@ -111,7 +113,7 @@ class Machine:
         self._cgroups = stack.enter_context(own_cgroups(f"picket-{os.getpid()}-{name}"))
         self._init = 0
         self._boot()
-        stack.callback(self._shut_down)
+        stack.callback(self.destroy)
 
     def _boot(self) -> None:
         def join_cgroups() -> None:
@@ -147,15 +149,23 @@ class Machine:
             self._nspawn.wait()
         self._init = 0
 
+    def destroy(self) -> None:
+        """Without a shutdown, and without closing its connections."""
+        if self._init and self._nspawn.poll() is None:
+            run("ip", "link", "delete", f"vb-{self.name}")
+            os.kill(self._init, signal.SIGKILL)
+        self._shut_down()
+        shutil.rmtree(self.root, ignore_errors=True)
+
     def reboot(self) -> None:
         self._shut_down()
         self._boot()
         self.await_boot()
 
-    def sh(self, script: str, code: int = 0) -> str:
+    def sh(self, script: str, code: int = 0, stdin: str = "") -> str:
         """Runs the script as the ordinary user, in a login shell that stops at the first error."""
         return run("nsenter", f"--target={self._init}", "--mount", "--uts", "--ipc", "--net", "--pid", "--root", "--wd",
-                   "runuser", "-l", USER, "-c", f"set -exo pipefail\n{script}", env=ENVIRONMENT, code=code)
+                   "runuser", "-l", USER, "-c", f"set -exo pipefail\n{script}", env=ENVIRONMENT, code=code, stdin=stdin)
 
     def show(self, unit: str, key: str) -> str:
         return self.sh(f"systemctl show --value --property={key} {unit}")

@@ -1,16 +1,182 @@
 // picket cluster: the command line.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+
+#include "client/cli/cluster/commands.h"
 #include "client/cli/cluster/status.h"
+#include "client/cli/output/text.h"
+#include "client/cli/security/invitation_input.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/base/text_input.h"
+#include "common/security/pki.h"
 
 namespace picket::cli {
+namespace {
+
+constexpr std::string_view kMachineRoles[] = {"master", "chunkserver", "gateway"};
+constexpr std::string_view kDerivedSettings[] = {"dir",  "disks", "listen",  "advertise",     "http",
+                                                 "data", "etcd",  "etcd_ca", "etcd_identity", "credentials"};
+constexpr size_t kMaxMachineDisks = 256;
+constexpr uint32_t kMaxInvitedMachines = 1000;
+
+// These functions return the mistake, or "".
+
+std::string ParseRoles(const std::vector<std::string>& lists, setup::SetupOptions& options) {
+  for (const std::string& list : lists) {
+    for (const std::string& role : SplitNameList(list)) {
+      if (std::ranges::count(kMachineRoles, role) == 0) {
+        return fmt::format("\"{}\" is not a role; it can be: {}", role, fmt::join(kMachineRoles, ", "));
+      }
+      if (std::ranges::count(options.roles, role) == 0) options.roles.push_back(role);
+    }
+  }
+  return "";
+}
+
+std::string ParsePorts(const std::vector<std::string>& ports, setup::SetupOptions& options) {
+  std::vector<std::string> names;
+  names.reserve(options.ports.size());
+  for (const auto& [name, port] : options.ports) names.push_back(name);
+  for (const std::string& text : ports) {
+    const size_t equals = text.find('=');
+    const auto port = options.ports.find(text.substr(0, equals));
+    if (equals == std::string::npos || port == options.ports.end()) {
+      return fmt::format("--port {}: write NAME=N, where NAME is one of {}", text, fmt::join(names, ", "));
+    }
+    const auto [end, error] = std::from_chars(text.data() + equals + 1, text.data() + text.size(), port->second);
+    if (error != std::errc() || end != text.data() + text.size() || port->second < 1024) {
+      return fmt::format("--port {}: give a number from 1024 to 65535", text);
+    }
+  }
+  std::map<uint16_t, std::string> taken;
+  for (const auto& [name, port] : options.ports) {
+    if (!taken.emplace(port, name).second)
+      return fmt::format("--port: {} and {} both have {}", taken[port], name, port);
+  }
+  return "";
+}
+
+std::string ParseRoleSettings(const std::vector<std::string>& settings, setup::SetupOptions& options) {
+  for (const std::string& text : settings) {
+    const size_t dot = text.find('.');
+    const size_t equals = text.find('=');
+    const std::string role = text.substr(0, dot);
+    if (equals == std::string::npos || std::ranges::count(kMachineRoles, role) == 0) {
+      return fmt::format("--set {}: write ROLE.KEY=VALUE, where ROLE is one of {}", text,
+                         fmt::join(kMachineRoles, ", "));
+    }
+    const std::string key = text.substr(dot + 1, equals - dot - 1);
+    if (std::ranges::count(kDerivedSettings, key) > 0) {
+      return fmt::format("--set {}: this setting follows from --address, --port, --disk, --root or --etcd", text);
+    }
+    options.settings[role][key] = text.substr(equals + 1);
+  }
+  return "";
+}
+
+std::string MakePathsAbsolute(setup::SetupOptions& options) {
+  if (options.disks.size() > kMaxMachineDisks) return fmt::format("--disk: give at most {} disks", kMaxMachineDisks);
+  std::vector<std::string*> paths = {&options.root, &options.etcd_ca, &options.etcd_identity};
+  std::erase_if(paths, [](const std::string* path) { return path->empty(); });
+  for (std::string& disk : options.disks) paths.push_back(&disk);
+  for (std::string* path : paths) {
+    std::error_code error;
+    *path = std::filesystem::absolute(*path, error).lexically_normal();
+    if (path->size() > 1 && path->ends_with('/')) path->pop_back();
+    // Unit files and lists of disks give these characters a meaning.
+    if (path->empty() || path->find_first_of(" ,%\"'\\") != std::string::npos || Escaped(*path) != *path) {
+      return fmt::format("\"{}\": give one path, without spaces, commas, quotes, backslashes or %", *path);
+    }
+  }
+  return "";
+}
+
+std::string CheckHostNames(setup::SetupOptions& options) {
+  std::string& address = options.address;
+  if (address.starts_with('[') && address.ends_with(']')) address = address.substr(1, address.size() - 2);
+  std::vector<std::string> hosts = options.names;
+  if (!address.empty()) hosts.push_back(address);
+  for (const std::string& host : hosts) {
+    if (!pki::IsWellFormedAddress(host))
+      return fmt::format("\"{}\" is not a host name or IP address; ports go into --port", host);
+  }
+  return "";
+}
+
+std::string CheckOperands(const std::string& verb, size_t count) {
+  if (verb == "invite") return count > 0 ? "" : fmt::format("give one or more of {}", fmt::join(kMachineRoles, ", "));
+  if (verb == "withdraw") return count == 1 ? "" : "give one ID, as in: picket cluster invitations";
+  if (verb == "remove") return count == 1 ? "" : "give one master's address, as in: picket admin masters";
+  if (verb == "join") return count <= 1 ? "" : "give at most one file with the invitation, and --disk before each disk";
+  return count == 0 ? "" : verb + " takes only options";
+}
+
+}  // namespace
 
 int RunCluster(Context& context, const std::vector<std::string>& args) {
+  if (auto code = RefuseInvitationArgument(context, args)) return *code;
+  // An unset variable after --root must not select the real system.
+  if (std::ranges::any_of(args, [](const std::string& arg) { return arg.empty() || arg == "--root="; })) {
+    return context.UsageError("an argument is empty");
+  }
+  setup::SetupOptions options;
   std::vector<std::string> words;
+  std::vector<std::string> roles;
+  std::vector<std::string> ports;
+  std::vector<std::string> settings;
+  bool gateway = false;
+  uint32_t count = 1;
+  uint32_t lifetime_ms = 86'400'000;
   Arguments arguments(context);
-  arguments.Words(words, 1);
+  arguments.Text("--address", options.address, "HOST", "The name or IP address by which others reach this machine")
+      .Texts("--disk", options.disks, "DIR", "The mount point of a disk for the chunkserver; repeat it for each disk")
+      .Text("--rack", options.rack, "NAME", "The chunkserver's rack")
+      .Flag("--gateway", gateway, "Also run a gateway")
+      .Texts("--role", roles, "ROLE", "Take only these of the invitation's roles")
+      .Texts("--name", options.names, "HOST", "A further name by which clients reach the gateway")
+      .Texts("--set", settings, "ROLE.KEY=VALUE", "A setting for a new configuration file")
+      .Texts("--port", ports, "NAME=N", "Use another port, as in master=7500 or etcd-peer=7503")
+      .Text("--superuser", options.superuser, "NAME", "The first superuser's name (admin)")
+      .Text("--ca", options.ca, "FILE", "The certificate and key of your own CA")
+      .Text("--etcd", options.etcd, "ADDRESSES", "Use your own etcd")
+      .Text("--etcd-ca", options.etcd_ca, "FILE", "The CA certificate of your own etcd")
+      .Text("--etcd-identity", options.etcd_identity, "FILE", "The key and client certificate for your own etcd")
+      .Text("--root", options.root, "DIR", "Keep all files below DIR, and run the servers as you, without systemd")
+      .Duration("--timeout", options.timeout_ms, "How long to wait for each server (3m)")
+      .Number("--count", count, 1, kMaxInvitedMachines, "The number of machines (1)")
+      .Duration("--expires", lifetime_ms, "How long the invitation is valid, at most 30d (1d)")
+      .Flag("--dry-run", options.dry_run, "Check and print what would be done, but change nothing")
+      .Words(words, Arguments::kAnyNumber)
+      .Kinds([](size_t, const std::vector<std::string>&) { return WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
-  return RunClusterStatus(context);
+  const std::string verb = words.front();
+  words.erase(words.begin());
+  if (verb == "invite") roles = words;
+  if (verb == "create") {
+    if (!context.options.master.empty()) return context.UsageError("--master: give this machine's --address instead");
+    roles = {"master"};
+    if (!options.disks.empty()) roles.emplace_back("chunkserver");
+    if (gateway) roles.emplace_back("gateway");
+  }
+  for (const std::string& mistake :
+       {CheckOperands(verb, words.size()), ParseRoles(roles, options), ParsePorts(ports, options),
+        ParseRoleSettings(settings, options), MakePathsAbsolute(options), CheckHostNames(options)}) {
+    if (!mistake.empty()) return context.UsageError(mistake);
+  }
+
+  if (verb == "status") return RunClusterStatus(context);
+  if (verb == "create") setup::CreateCluster(context, options);
+  if (verb == "join") setup::JoinCluster(context, options, words.empty() ? "-" : words.front());
+  if (verb == "invite") setup::InviteToCluster(context, options.roles, count, lifetime_ms, options.dry_run);
+  if (verb == "invitations") setup::ListInvitations(context);
+  if (verb == "withdraw") setup::WithdrawInvitation(context, words.front());
+  if (verb == "remove") setup::RemoveFromCluster(context, words.front(), options.dry_run);
+  return context.Finish();
 }
 
 }  // namespace picket::cli

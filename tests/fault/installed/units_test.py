@@ -31,9 +31,12 @@ class Installed(unittest.TestCase):
         for program in SERVERS.values():
             (prefix / "bin" / os.path.basename(program)).symlink_to(program)
         units = sorted((prefix / "lib/systemd/system").iterdir())
+        etcd = units.pop(units.index(prefix / "lib/systemd/system/picket-etcd.service"))
         self.assertEqual(len(units), len(SERVERS))
         for unit in units:
             self.assertIn(f"\nExecStart={prefix}/bin/picket-", unit.read_text())
+        if shutil.which("etcd", path="/usr/local/bin:/usr/bin"):
+            units.append(etcd)
         done = subprocess.run(["systemd-analyze", "verify", "--man=no", *units], capture_output=True, text=True)
         # An unknown key is only a warning. The machine's own units may have warnings too.
         self.assertEqual((done.returncode, re.findall(r".*picket.*", done.stderr)), (0, []), done.stderr)

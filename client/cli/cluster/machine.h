@@ -1,0 +1,29 @@
+// What the roles of one machine share while they are planned and set up. It outlives the plan's steps.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "client/cli/cluster/host.h"
+#include "client/cli/cluster/options.h"
+#include "client/cli/cluster/plan.h"
+#include "common/env/net.h"
+
+namespace picket::cli::setup {
+
+struct Machine {
+  Machine(Context& context, SetupOptions given) : options(std::move(given)), plan(context) {}
+  Endpoint At(const std::string& port_name) const { return {options.address, options.ports.at(port_name)}; }
+  std::string token_file() const { return host.StatePath("join-token"); }
+
+  SetupOptions options;
+  SetupPlan plan;
+  Host host;
+  std::string ip;          // of options.address
+  std::string cluster_id;  // empty until a new cluster has been created
+  std::string masters;
+  // Returns the ordinary invitation for this machine's chunkserver or gateway.
+  std::function<DevResult<std::string>(const std::string& role)> redeem;
+};
+
+}  // namespace picket::cli::setup

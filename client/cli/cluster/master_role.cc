@@ -1,0 +1,231 @@
+// Sets up a master and its etcd member.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "client/cli/cluster/disks.h"
+#include "client/cli/cluster/network.h"
+#include "client/cli/cluster/roles.h"
+#include "client/cli/dev/etcd.h"
+#include "common/base/text_input.h"
+#include "common/env/posix/process/config_file.h"
+#include "common/security/credentials.h"
+
+namespace picket::cli::setup {
+namespace {
+
+// Each step keeps a copy.
+class MasterSetup {
+ public:
+  explicit MasterSetup(Machine& machine) : machine_(machine), server_(machine, "master") {
+    server_.Set("dir", machine.host.StatePath("master"));
+    server_.Set("backup_dir", machine.host.StatePath("backups"));
+    server_.Set("etcd_ca", machine.options.etcd_ca, ServerSetup::Mismatch::kRefuse);
+    server_.Set("etcd_identity", machine.options.etcd_identity, ServerSetup::Mismatch::kRefuse);
+    dir_ = server_.Value("dir");
+    etcd_ = {&machine.host, "picket-etcd", {dev::FindEtcdProgram().value_or("")}, dir_ + "/etcd/etcd.env"};
+  }
+
+  ServerSetup PlanFirst() {
+    SetupPlan& plan = machine_.plan;
+    server_.Set("etcd", machine_.options.etcd, ServerSetup::Mismatch::kRefuse);
+    machine_.cluster_id = OwnerOf(dir_).cluster_id;
+    const bool is_new = machine_.cluster_id.empty();
+    CheckDataDirectory(machine_, dir_, "master");
+    CheckEtcd();
+    if (is_new) {
+      PlanInit();
+    } else if (!PathExists(fmt::format("{}/{}/{}", dir_, kSecurityDir, kSecurityStateFile))) {
+      plan.Refuse(kExitConflict, dir_, "holds a cluster without TLS; run picket admin security enable first");
+    }
+    const bool is_member = FileText(dir_ + "/group").contains("member");
+    if (manages_etcd() && !is_member) {
+      plan.Add("Issue etcd's certificates", [*this] { return ConfigureMember({"group", "init-etcd"}, ""); });
+    }
+    if (manages_etcd()) PlanEtcdStart();
+    if (!is_member) {
+      plan.Add(
+          server_.service().IsRunning() ? "Stop the single master, and make it a group" : "Create the group of masters",
+          [*this] { return CreateGroup(); });
+    }
+    server_.PlanStart();
+    if (is_new || PathExists(first_credentials())) PlanLogin();
+    return server_;
+  }
+
+  bool PlanJoin(const client::JoiningMachine& joining, const std::optional<client::JoinOffer>& offer) {
+    if (offer && !offer->etcd_managed) server_.Set("etcd", fmt::format("{}", fmt::join(offer->etcd, ",")));
+    CheckDataDirectory(machine_, dir_, "master");
+    CheckEtcd();
+    const bool joined = server_.is_configured() && !OwnerOf(dir_).role.empty() &&
+                        (!manages_etcd() || PathExists(etcd_.environment_file));
+    // The group drops an etcd member that has never started.
+    const bool maybe_dropped = offer && !offer->waiting_for.empty() && manages_etcd() && !etcd_.IsRunning();
+    if (!joined || maybe_dropped) {
+      if (offer && manages_etcd()) CheckEtcdReachable(offer->etcd);
+      machine_.plan.Add("Join the group, and copy its metadata to " + dir_, [*this, joining]() -> DevResult<> {
+        PICKET_SETUP_TRY(server_.service().Stop());
+        return ConfigureMember(
+            {"group", "join", "--join", "-", "--token", machine_.token_file(), "--master", machine_.masters},
+            joining.invitation);
+      });
+    }
+    if (manages_etcd()) PlanEtcdStart();
+    server_.PlanStart();
+    if (offer) machine_.plan.AddWait("Wait until it has caught up", [*this, joining] { return AwaitMember(joining); });
+    return !joined;
+  }
+
+ private:
+  bool manages_etcd() const { return server_.Value("etcd").empty(); }
+  // Not the default of `init`, where the operator of a master that was set up by hand may keep credentials.
+  std::string first_credentials() const { return dir_ + "/first-login"; }
+
+  DevResult<> RunTool(std::vector<std::string> args, const std::string& input = "") const {
+    PICKET_SETUP_TRY(EnsureDirectory(dir_, machine_.host.server, 0700));
+    args.insert(args.begin(), server_.program());
+    args.insert(args.end(), {"--dir", dir_});
+    PICKET_SETUP_TRY(RunAs(machine_.host.server, args, input));
+    return {};
+  }
+
+  void CheckEtcd() const {
+    if (!manages_etcd()) {
+      if (server_.Value("etcd_ca").empty() || server_.Value("etcd_identity").empty()) {
+        machine_.plan.Refuse(kExitUsage, "", "this cluster uses your own etcd; give --etcd-ca and --etcd-identity");
+      }
+      return CheckEtcdReachable(SplitHostList(server_.Value("etcd")));
+    }
+    if (etcd_.command.front().empty()) {
+      machine_.plan.Refuse(kExitNotFound, "etcd", "is missing, and a master needs it; install the package etcd-server");
+    }
+    if (etcd_.IsRunning()) return;
+    for (const char* name : {"etcd", "etcd-peer"}) CheckPortFree(machine_, name, machine_.At(name).port);
+  }
+
+  // A minority may be down.
+  void CheckEtcdReachable(const std::vector<std::string>& members) const {
+    constexpr uint16_t kDefaultPort = 2379;
+    std::vector<DevError> failures;
+    for (const std::string& member : members) {
+      const auto at = ParseEndpoint(member.substr(member.contains("//") ? member.find("//") + 2 : 0), kDefaultPort);
+      if (!at || (manages_etcd() && *at == machine_.At("etcd"))) continue;
+      if (const auto reached = CheckReachable(*at); !reached) failures.push_back(reached.error());
+    }
+    for (const DevError& failure : failures) {
+      if (failures.size() * 2 > members.size()) {
+        machine_.plan.Refuse(failure.code, "etcd at " + failure.object, failure.text);
+      } else {
+        machine_.plan.Warn("etcd at " + failure.object, failure.text);
+      }
+    }
+  }
+
+  void PlanInit() const {
+    const SetupOptions& options = machine_.options;
+    server_.RefuseIfConfigured(dir_);
+    std::vector<std::string> args = {"init",      "--secure",       "--superuser",   options.superuser,
+                                     "--address", machine_.masters, "--credentials", first_credentials()};
+    // The servers' user need not be able to read the operator's file.
+    const auto ca = options.ca.empty() ? std::string() : ReadConfigFile(options.ca);
+    if (!ca) return machine_.plan.Refuse(kExitUsage, "--ca", ca.error().message);
+    if (!options.ca.empty()) args.insert(args.end(), {"--ca", "/dev/stdin"});
+    machine_.plan.Add("Create the cluster in " + dir_, [*this, args, ca]() -> DevResult<> {
+      PICKET_SETUP_TRY(RunTool(args, *ca));
+      machine_.cluster_id = OwnerOf(dir_).cluster_id;
+      return {};
+    });
+  }
+
+  // Runs a tool that may write etcd's settings.
+  DevResult<> ConfigureMember(std::vector<std::string> args, const std::string& input) const {
+    args.insert(args.end(), {"--address", machine_.At("master").ToString()});
+    if (manages_etcd()) {
+      const std::string data = machine_.host.StatePath("etcd");
+      PICKET_SETUP_TRY(etcd_.Stop());
+      PICKET_SETUP_TRY(EnsureDirectory(data, machine_.host.server, 0700));
+      args.insert(args.end(), {"--etcd-data", data, "--etcd-listen", machine_.ip, "--etcd-client-port",
+                               std::to_string(machine_.At("etcd").port), "--etcd-peer-port",
+                               std::to_string(machine_.At("etcd-peer").port)});
+    }
+    return RunTool(std::move(args), input);
+  }
+
+  void PlanEtcdStart() const {
+    if (dir_ != machine_.host.StatePath("master")) {
+      PlanDropIn(machine_, etcd_, "master.conf",
+                 fmt::format("[Unit]\nRequiresMountsFor={}\n[Service]\nEnvironmentFile=\nEnvironmentFile={}\n", dir_,
+                             etcd_.environment_file));
+    }
+    machine_.plan.Add("Start " + etcd_.unit, [*this]() -> DevResult<> {
+      PICKET_SETUP_TRY(etcd_.Start());
+      return etcd_.Await([this] { return CheckReachable(machine_.At("etcd")); }, machine_.options.timeout_ms);
+    });
+  }
+
+  DevResult<> CreateGroup() const {
+    PICKET_SETUP_TRY(server_.service().Stop());
+    if (manages_etcd()) return RunTool({"group", "create"});
+    return RunTool({"group", "create", "--etcd", server_.Value("etcd"), "--etcd-ca", server_.Value("etcd_ca"),
+                    "--etcd-identity", server_.Value("etcd_identity")});
+  }
+
+  DevResult<> AwaitMember(client::JoiningMachine joining) const {
+    joining.token = FileText(machine_.token_file());
+    const auto ready = [&]() -> DevResult<> {
+      const auto offer = client::CheckMachineInvitation(joining);
+      if (!offer) return FailWith(offer.error());
+      if (!offer->waiting_for.empty()) return DevFail(kExitUnavailable, "", offer->waiting_for);
+      machine_.masters = offer->masters;
+      return {};
+    };
+    return (manages_etcd() ? etcd_ : server_.service()).Await(ready, machine_.options.timeout_ms);
+  }
+
+  void PlanLogin() const {
+    const Account& user = machine_.host.user;
+    if (!RunAs(user, {"test", "-w", user.home})) {
+      machine_.plan.Refuse(kExitPermission, user.name,
+                           "has no writable home directory for the credentials; create one");
+    }
+    machine_.plan.Add(fmt::format("Log {} in as the superuser", user.name), [*this] { return LogIn(); });
+  }
+
+  // Moves the credentials that `init` has made to the user. Each account touches only its own files, so that a link
+  // gains neither of them anything.
+  DevResult<> LogIn() const {
+    const Host& host = machine_.host;
+    const std::string source = first_credentials();
+    const std::string copy = host.ConfigPath(".superuser");
+    const std::string key = fmt::format("{}/{}", source, kIdentityPem);
+    if (PathExists(key)) {
+      PICKET_SETUP_TRY(RunAs(host.self, {"rm", "-rf", copy}));
+      PICKET_SETUP_TRY(EnsureDirectory(copy, host.self, 0711));
+      for (const std::string_view name : {kTrustedPem, kIdentityPem}) {
+        const auto text = RunAs(host.server, {"cat", fmt::format("{}/{}", source, name)});
+        if (!text) return std::unexpected(text.error());
+        PICKET_SETUP_TRY(EnsureFile(fmt::format("{}/{}", copy, name), *text, host.user, 0600));
+      }
+      const auto done = RunAs(host.user, {host.cli, "login", "--master", machine_.masters, copy});
+      PICKET_SETUP_TRY(RunAs(host.self, {"rm", "-r", copy}));
+      if (!done) return std::unexpected(done.error());
+    }
+    PICKET_SETUP_TRY(RunAs(host.server, {"rm", "-rf", key, source}));
+    return {};
+  }
+
+  Machine& machine_;
+  ServerSetup server_;
+  std::string dir_;
+  Service etcd_;
+};
+
+}  // namespace
+
+ServerSetup PlanFirstMaster(Machine& machine) { return MasterSetup(machine).PlanFirst(); }
+
+bool PlanJoiningMaster(Machine& machine, const client::JoiningMachine& joining,
+                       const std::optional<client::JoinOffer>& offer) {
+  return MasterSetup(machine).PlanJoin(joining, offer);
+}
+
+}  // namespace picket::cli::setup

@@ -1,0 +1,36 @@
+#include "client/cli/cluster/plan.h"
+
+namespace picket::cli::setup {
+
+void SetupPlan::Refuse(ExitCode code, const std::string& object, const std::string& text) {
+  context_.Fail(object, code, text);
+  report_["errors"].push_back(object.empty() ? text : object + ": " + text);
+}
+
+void SetupPlan::Warn(const std::string& object, const std::string& text) {
+  context_.Warn(object, text);
+  report_["warnings"].push_back(object.empty() ? text : object + ": " + text);
+}
+
+bool SetupPlan::Run(bool dry_run) {
+  if (context_.HasFailed()) {
+    context_.diagnostics.Line("Nothing was changed.");
+    return false;
+  }
+  const bool prints = !context_.options.json;
+  if (prints) context_.out.Print("The checks have passed.{}\n", dry_run ? " Without --dry-run, the steps are:" : "");
+  for (const auto* steps : {&steps_, &waits_}) {
+    for (const Step& step : *steps) {
+      if (prints) context_.out.Print("  {}\n", step.description);
+      context_.out.Flush();
+      if (!dry_run && !Check(step.action())) {
+        context_.diagnostics.Line("Correct this and run the same command again; it continues from here.");
+        return false;
+      }
+      report_["steps"].push_back(step.description);
+    }
+  }
+  return true;
+}
+
+}  // namespace picket::cli::setup

@@ -1,0 +1,143 @@
+#include "client/cli/cluster/server_setup.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cstring>
+
+#include "client/cli/cluster/network.h"
+#include "client/cli/dev/process.h"
+
+namespace picket::cli::setup {
+namespace {
+
+constexpr char kFileHeader[] = "# Written once by picket cluster. You may edit this file.\n";
+
+std::optional<TomlValue> ParseSetting(const std::string& toml) {
+  const auto parsed = ParseToml("key = " + toml, "");
+  if (!parsed || parsed->size() != 1 || parsed->begin()->second.kind == TomlValue::Kind::kOther) return std::nullopt;
+  return parsed->begin()->second;
+}
+
+}  // namespace
+
+ServerSetup::ServerSetup(Machine& machine, std::string role) : machine_(&machine), role_(std::move(role)) {
+  const auto found = dev::FindServerProgram(role_);
+  if (!found) machine.plan.Refuse(kExitNotFound, "picket-" + role_, "is missing; install the package picket-server");
+  const bool instance = role_ == "chunkserver";
+  service_ = {&machine.host,
+              "picket-" + role_ + (instance ? "@disk1" : ""),
+              {found.value_or(""), "--config", machine.host.ConfigPath(role_ + (instance ? "-disk1.toml" : ".toml"))}};
+  configured_ = PathExists(config_path());
+  if (auto parsed = ParseToml(FileText(config_path()), config_path())) {
+    values_ = std::move(*parsed);
+  } else {
+    machine.plan.Refuse(kExitUsage, "", parsed.error().message);
+  }
+}
+
+std::string ServerSetup::Value(const std::string& key) const {
+  const auto found = values_.find(key);
+  return found == values_.end() ? "" : found->second.text;
+}
+
+void ServerSetup::Set(const std::string& key, const std::string& text, Mismatch mismatch) {
+  if (!text.empty()) SetToml(key, TomlQuote(text), mismatch);
+}
+
+void ServerSetup::SetList(const std::string& key, const std::vector<std::string>& texts, Mismatch mismatch) {
+  std::vector<std::string> quoted = texts;
+  for (std::string& text : quoted) text = TomlQuote(text);
+  if (!texts.empty()) SetToml(key, fmt::format("[{}]", fmt::join(quoted, ", ")), mismatch);
+}
+
+void ServerSetup::SetToml(const std::string& key, const std::string& toml, Mismatch mismatch) {
+  const TomlValue value = ParseSetting(toml).value_or(TomlValue());
+  wanted_[key] = toml;
+  TomlValue& present = values_[key];
+  if (!configured_) present = value;
+  if (present.text == value.text && present.strings == value.strings) return;
+  const std::string text = fmt::format(
+      "exists without {} = {}, and is never overwritten; edit it, or give the options that match it", key, toml);
+  if (mismatch == Mismatch::kWarn) machine_->plan.Warn(config_path(), text);
+  if (mismatch == Mismatch::kRefuse) machine_->plan.Refuse(kExitConflict, config_path(), text);
+}
+
+void ServerSetup::RefuseIfConfigured(const std::string& empty_directory) const {
+  if (!configured_) return;
+  machine_->plan.Refuse(kExitConflict, empty_directory,
+                        fmt::format("holds no {0}, although {1} exists; mount its disk, or for a new {0} stop {2} and "
+                                    "move that file away",
+                                    role_, config_path(), service_.unit));
+}
+
+void ServerSetup::SetAddresses() {
+  const bool running = service_.IsRunning();
+  if (running && !configured_) {
+    machine_->plan.Refuse(kExitConflict, service_.unit, "is running, but " + config_path() + " is missing; stop it");
+  }
+  for (const std::string key : {"listen", "data", "http"}) {
+    const std::string name = key == "listen" ? role_ : fmt::format("{}-{}", role_, key);
+    if (!machine_->options.ports.contains(name)) continue;
+    const Endpoint wanted = machine_->At(name);
+    const std::string advertised = Value(Value("advertise").empty() ? key : "advertise");
+    const bool moved = key == "listen" && ParseEndpoint(advertised, wanted.port).value_or(Endpoint()) != wanted;
+    Set(key, wanted.ToString(), moved ? Mismatch::kRefuse : Mismatch::kIgnore);
+    if (const auto at = ParseEndpoint(Value(key), wanted.port); at && !running)
+      CheckPortFree(*machine_, name, at->port);
+  }
+}
+
+std::string ServerSetup::Render() const {
+  std::string text = fmt::format("{}# picket-{} --sample-config describes all settings.\n", kFileHeader, role_);
+  for (const auto& [key, toml] : wanted_) text += fmt::format("{} = {}\n", key, toml);
+  return text;
+}
+
+void ServerSetup::PlanStart() {
+  SetupPlan& plan = machine_->plan;
+  const Host& host = machine_->host;
+  SetAddresses();
+  for (const auto& [key, typed] : machine_->options.settings[role_]) {
+    SetToml(key, ParseSetting(typed) ? typed : TomlQuote(typed), Mismatch::kWarn);
+  }
+  if (program().empty()) return;
+  const std::string source = configured_ ? config_path() : "/dev/stdin";
+  if (const auto valid = RunAs(host.server, {program(), "--check-config", "--config", source}, Render()); !valid) {
+    plan.Refuse(kExitUsage, "the settings of the " + role_, valid.error().text);
+  }
+  if (!configured_) {
+    plan.Add("Write " + config_path(), [*this, &host] { return EnsureFile(config_path(), Render(), host.self, 0644); });
+  }
+  plan.Add("Start " + service_.unit, [*this] { return service_.Start(); });
+  plan.AddWait(fmt::format("Wait until the {} is healthy", role_), [*this] { return AwaitHealthy(); });
+}
+
+DevResult<> ServerSetup::AwaitHealthy() const {
+  const auto http = ParseEndpoint(Value("http"));
+  const auto ready = [&] {
+    return http && http->port != 0 ? CheckHealthz(*http) : CheckReachable(machine_->At(role_));
+  };
+  return service_.Await(ready, machine_->options.timeout_ms);
+}
+
+void CheckPortFree(Machine& machine, const std::string& name, uint16_t port) {
+  const Endpoint at(machine.ip, port);
+  if (const int error = TryToListen(at); error != 0) {
+    machine.plan.Refuse(kExitConflict, at.ToString(),
+                        fmt::format("{}; free the port, or choose another with --port {}=N", strerror(error), name));
+  }
+}
+
+void PlanDropIn(Machine& machine, const Service& service, const std::string& name, const std::string& text) {
+  if (!machine.host.has_systemd()) return;
+  const std::string path = service.DropInPath(name);
+  const std::string content = kFileHeader + text;
+  if (!PathExists(path)) {
+    machine.plan.Add("Write " + path, [=, &machine] { return EnsureFile(path, content, machine.host.self, 0644); });
+  } else if (FileText(path) != content) {
+    machine.plan.Warn(path, "differs from what this command would write, and is kept; check the paths in it");
+  }
+}
+
+}  // namespace picket::cli::setup

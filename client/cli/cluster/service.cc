@@ -1,0 +1,89 @@
+#include "client/cli/cluster/service.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <sstream>
+#include <thread>
+
+#include "client/cli/dev/process.h"
+#include "common/base/text_input.h"
+#include "common/obs/units.h"
+
+namespace picket::cli::setup {
+namespace {
+
+constexpr auto kReadyPollInterval = std::chrono::milliseconds(200);
+constexpr auto kServiceStopTimeout = std::chrono::seconds(30);
+
+std::string PidFileOf(const Service& service) { return service.host->Path("/run/picket/" + service.unit + ".pid"); }
+std::string LogFileOf(const Service& service) { return service.host->Path("/var/log/picket/" + service.unit + ".log"); }
+
+std::unexpected<DevError> FailWithLog(const Service& service, const std::string& what) {
+  const Host& host = *service.host;
+  const std::string last =
+      host.has_systemd()
+          ? RunAs(host.self, {"journalctl", "--lines=1", "--output=cat", "_SYSTEMD_UNIT=" + service.unit + ".service"})
+                .value_or("")
+          : dev::LastLine(LogFileOf(service));
+  return DevFail(
+      kExitUnavailable, service.unit,
+      fmt::format("{}; its log ({}) ends with: {}", what,
+                  host.has_systemd() ? "journalctl -u " + service.unit : LogFileOf(service), TrimSpace(last)));
+}
+
+}  // namespace
+
+bool Service::IsRunning() const {
+  if (host->has_systemd()) {
+    return RunAs(host->self, {"systemctl", "show", "--value", "--property=MainPID", unit}).value_or("0\n") != "0\n";
+  }
+  const auto id = dev::ReadPidFile(PidFileOf(*this));
+  return id && dev::IsRunning(*id);
+}
+
+DevResult<> Service::Start() const {
+  if (host->has_systemd()) {
+    // This also reloads the drop-in files.
+    PICKET_SETUP_TRY(RunAs(host->self, {"systemctl", "enable", unit}));
+    if (!RunAs(host->self, {"systemctl", "start", unit})) return FailWithLog(*this, "did not start");
+    return {};
+  }
+  if (IsRunning()) return {};
+  for (const char* directory : {"/run/picket", "/var/log/picket"}) {
+    PICKET_SETUP_TRY(EnsureDirectory(host->Path(directory), host->server, 0750));
+  }
+  std::vector<std::string> args = {"--chdir=/"};
+  std::istringstream variables(FileText(environment_file));
+  for (std::string line; std::getline(variables, line);) {
+    if (line.contains('=') && !line.starts_with('#')) args.push_back(line);
+  }
+  args.insert(args.end(), command.begin(), command.end());
+  PICKET_SETUP_TRY(dev::StartProcess("/usr/bin/env", args, LogFileOf(*this), dev::Life::kItsOwn, PidFileOf(*this)));
+  return {};
+}
+
+DevResult<> Service::Stop() const {
+  if (host->has_systemd()) {
+    PICKET_SETUP_TRY(RunAs(host->self, {"systemctl", "stop", unit}));
+  } else if (const auto id = dev::ReadPidFile(PidFileOf(*this))) {
+    dev::StopProcesses({*id}, kServiceStopTimeout);
+  }
+  return {};
+}
+
+DevResult<> Service::Await(const std::function<DevResult<>()>& ready, uint32_t timeout_ms) const {
+  const std::chrono::milliseconds timeout(timeout_ms);
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (true) {
+    const auto state = ready();
+    if (!IsRunning()) return FailWithLog(*this, "has exited");
+    if (state) return {};
+    if (std::chrono::steady_clock::now() >= deadline) {
+      return FailWithLog(*this, fmt::format("is not ready after {}: {}", FormatDuration(timeout), state.error().text));
+    }
+    std::this_thread::sleep_for(kReadyPollInterval);
+  }
+}
+
+}  // namespace picket::cli::setup

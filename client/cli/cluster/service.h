@@ -1,0 +1,28 @@
+// A server on this machine: a systemd unit, or without systemd a background process with a pid file and a log.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/cli/cluster/host.h"
+
+namespace picket::cli::setup {
+
+struct Service {
+  bool IsRunning() const;
+  // Leaves a running server alone. A unit is also enabled.
+  DevResult<> Start() const;
+  DevResult<> Stop() const;
+  // Repeats `ready` until it succeeds. Fails with the end of the log if the server exits or the time is over.
+  DevResult<> Await(const std::function<DevResult<>()>& ready, uint32_t timeout_ms) const;
+  std::string DropInPath(const std::string& name) const { return "/etc/systemd/system/" + unit + ".service.d/" + name; }
+
+  const Host* host = nullptr;
+  std::string unit;
+  // What the unit would run.
+  std::vector<std::string> command;
+  std::string environment_file = {};
+};
+
+}  // namespace picket::cli::setup

@@ -1,0 +1,238 @@
+// picket cluster create and picket cluster join.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <chrono>
+#include <random>
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/settings.h"
+#include "client/cli/cluster/commands.h"
+#include "client/cli/cluster/network.h"
+#include "client/cli/cluster/roles.h"
+#include "client/cli/output/text.h"
+#include "client/cli/security/invitation_input.h"
+#include "common/obs/units.h"
+#include "common/security/credentials.h"
+
+namespace picket::cli::setup {
+namespace {
+
+constexpr std::chrono::seconds kSkewToWarn{5};
+constexpr std::chrono::minutes kSkewToRefuse{5};
+
+std::chrono::nanoseconds WallClock() { return std::chrono::system_clock::now().time_since_epoch(); }
+
+bool HasRole(const std::vector<std::string>& roles, const std::string& role) {
+  return std::ranges::count(roles, role) > 0;
+}
+
+DevResult<> CheckOptionsFitRoles(const SetupOptions& options) {
+  std::map<std::string, std::string> needs;
+  if (!options.disks.empty()) needs["--disk"] = "chunkserver";
+  if (!options.rack.empty()) needs["--rack"] = "chunkserver";
+  if (!options.names.empty()) needs["--name"] = "gateway";
+  if (!options.etcd_ca.empty()) needs["--etcd-ca"] = "master";
+  for (const auto& [role, settings] : options.settings) needs["--set " + role] = role;
+  for (const auto& [option, role] : needs) {
+    if (HasRole(options.roles, role)) continue;
+    return DevFail(kExitUsage, option,
+                   fmt::format("is for a {}, but this machine is to run: {}", role, fmt::join(options.roles, ", ")));
+  }
+  if (HasRole(options.roles, "chunkserver") && options.disks.empty()) {
+    return DevFail(kExitUsage, "", "a chunkserver needs its disks; add --disk DIR with the mount point of each");
+  }
+  return {};
+}
+
+DevResult<> TakeAddress(Machine& machine, const DevResult<std::string>& address) {
+  if (!address) return std::unexpected(address.error());
+  const auto ip = OwnIpOf(*address);
+  if (!ip) return std::unexpected(ip.error());
+  if (IsLoopbackHost(*ip) && !IsLoopbackHost(*address)) {
+    return DevFail(kExitUsage, *address,
+                   "resolves to the loopback address " + *ip + " here; correct /etc/hosts, or give an IP address");
+  }
+  machine.options.address = *address;
+  machine.ip = *ip;
+  return {};
+}
+
+// The token makes repeated attempts of this machine count as one use of an invitation.
+void PlanStateDirectory(Machine& machine) {
+  if (PathExists(machine.token_file())) return;
+  const std::string directory = machine.host.Path("/var/lib/picket");
+  machine.plan.Add("Prepare " + directory, [=, &machine]() -> DevResult<> {
+    PICKET_SETUP_TRY(EnsureDirectory(directory, machine.host.server, 0755));
+    std::random_device random("/dev/urandom");
+    const std::string token = fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
+    return EnsureFile(machine.token_file(), token, machine.host.server, 0600);
+  });
+}
+
+client::JoiningMachine Applicant(const Machine& machine, const std::string& invitation) {
+  return {.invitation = invitation,
+          .token = FileText(machine.token_file()),
+          .host = machine.options.address,
+          .names = machine.options.names,
+          .masters = machine.masters};
+}
+
+DevResult<std::string> RedeemFor(const Machine& machine, const std::string& invitation, const std::string& role) {
+  auto redeemed = client::RedeemMachineInvitation(Applicant(machine, invitation), role);
+  if (!redeemed) return FailWith(redeemed.error());
+  return std::move(*redeemed);
+}
+
+DevResult<> PlanCreation(Machine& machine) {
+  const SetupOptions& options = machine.options;
+  const Host& host = machine.host;
+  PICKET_SETUP_TRY(CheckOptionsFitRoles(options));
+  PICKET_SETUP_TRY(TakeAddress(machine, options.address.empty() ? OnlyAddress() : options.address));
+  machine.masters = machine.At("master").ToString();
+  // There is no other machine to compare with, but the clock cannot be much older than this program.
+  const auto program = StatLocal(host.cli, /*follow_symlink=*/true);
+  if (program && (WallClock() + std::chrono::days(1)).count() < program->mtime_ns) {
+    machine.plan.Refuse(kExitFailure, "the clock",
+                        UtcTime(WallClock().count(), "shows %F, before this program was built; set it with NTP"));
+  }
+  PlanStateDirectory(machine);
+  const ServerSetup master = PlanFirstMaster(machine);
+  machine.redeem = [&machine, &host, master](const std::string& role) -> DevResult<std::string> {
+    PICKET_SETUP_TRY(master.AwaitHealthy());
+    const auto invitation =
+        RunAs(host.user, {host.cli, "cluster", "invite", role, "--expires=10m", "--master", machine.masters});
+    return invitation ? RedeemFor(machine, *invitation, role) : invitation;
+  };
+  if (HasRole(options.roles, "chunkserver")) PlanChunkserver(machine);
+  if (HasRole(options.roles, "gateway")) PlanGateway(machine);
+  return {};
+}
+
+DevResult<> TakeRoles(SetupOptions& options, const proto::Invitation& invitation) {
+  std::vector<std::string> offered;
+  for (const int role : invitation.machine_roles()) {
+    offered.emplace_back(role == proto::Principal::HOST ? "gateway" : RoleName(static_cast<Role>(role)));
+  }
+  if (offered.empty()) {
+    return DevFail(kExitUsage, "", "this invitation is not for a machine; make one with picket cluster invite");
+  }
+  if (options.roles.empty()) options.roles = offered;
+  for (const std::string& role : options.roles) {
+    if (HasRole(offered, role)) continue;
+    return DevFail(kExitPermission, "",
+                   fmt::format("this invitation is not for a {0}; make one with picket cluster invite {0}", role));
+  }
+  return CheckOptionsFitRoles(options);
+}
+
+// The master has read its clock between `asked` and now.
+void CheckOffer(Machine& machine, const client::JoinOffer& offer, std::chrono::nanoseconds asked) {
+  const std::chrono::nanoseconds theirs(offer.master_time_ns);
+  const auto skew = std::chrono::round<std::chrono::seconds>(std::max(asked - theirs, theirs - WallClock()));
+  if (skew > kSkewToWarn) {
+    const std::string text = fmt::format("is {} {} the master's; synchronise both with NTP", FormatDuration(skew),
+                                         asked > theirs ? "ahead of" : "behind");
+    if (skew > kSkewToRefuse) return machine.plan.Refuse(kExitFailure, "the clock", text);
+    machine.plan.Warn("the clock", text);
+  }
+  const auto masters = ParseMasterList(offer.masters);
+  if (!masters) return;
+  if (IsLoopbackHost(machine.ip) && !IsLoopbackHost(masters->host)) {
+    machine.plan.Refuse(kExitUsage, machine.ip, "other machines cannot reach a loopback address; correct --address");
+  }
+  for (const Endpoint& at : masters->all()) {
+    if (at == machine.At("master")) continue;
+    if (const auto up = CheckReachable(at); !up) machine.plan.Warn("the master " + at.ToString(), up.error().text);
+  }
+}
+
+DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& source) {
+  SetupOptions& options = machine.options;
+  const auto text = ReadInvitation(context, source);
+  if (!text) return FailWith(text.error());
+  const auto invitation = ParseInvitation(*text);
+  if (!invitation) return FailWith(client::Public(invitation.error()));
+  PICKET_SETUP_TRY(TakeRoles(options, *invitation));
+  const std::string& named = context.options.master;
+  const auto masters = ParseMasterList(named.empty() ? invitation->masters() : named, client::kDefaultMasterPort);
+  if (!masters) return FailWith(client::Public(masters.error()));
+  PICKET_SETUP_TRY(TakeAddress(machine, options.address.empty() ? AddressTowards(*masters) : options.address));
+  machine.cluster_id = invitation->cluster();
+  machine.masters = masters->ToString();
+  machine.redeem = [&machine, text](const std::string& role) { return RedeemFor(machine, *text, role); };
+
+  client::JoiningMachine joining = Applicant(machine, *text);
+  if (HasRole(options.roles, "master")) joining.master_address = machine.At("master").ToString();
+  const auto asked = WallClock();
+  const auto offer = client::CheckMachineInvitation(joining);
+  if (offer) CheckOffer(machine, *offer, asked);
+  if (offer && named.empty()) machine.masters = offer->masters;
+
+  PlanStateDirectory(machine);
+  // A machine that has all its credentials can finish after the invitation has ended.
+  bool needs_invitation = false;
+  if (HasRole(options.roles, "master")) {
+    needs_invitation |= PlanJoiningMaster(machine, joining, offer ? std::optional(*offer) : std::nullopt);
+  }
+  if (HasRole(options.roles, "chunkserver")) needs_invitation |= PlanChunkserver(machine);
+  if (HasRole(options.roles, "gateway")) needs_invitation |= PlanGateway(machine);
+  if (needs_invitation && !offer) return FailWith(offer.error());
+  return {};
+}
+
+// Returns whether the machine is set up and the result should be printed as text.
+bool SetUp(Context& context, Machine& machine, const std::function<DevResult<>()>& make_plan) {
+  const SetupOptions& options = machine.options;
+  umask(022);
+  DevResult<LocalFd> lock;
+  if (auto host = Host::Find(options.root); machine.plan.Check(host)) {
+    machine.host = std::move(*host);
+    if (!options.dry_run) lock = machine.host.Lock();
+    if (machine.plan.Check(lock)) machine.plan.Check(make_plan());
+  }
+  const bool done = machine.plan.Run(options.dry_run);
+  if (context.options.json) {
+    Json report = {{"cluster_id", machine.cluster_id.empty() ? Json() : Json(machine.cluster_id)},
+                   {"master", machine.masters},
+                   {"address", options.address},
+                   {"roles", options.roles},
+                   {"dry_run", options.dry_run}};
+    report.update(machine.plan.report());
+    context.out.PrintJson(report);
+    return false;
+  }
+  if (!done || options.dry_run) return false;
+  context.out.Print("{} is in cluster {} as {}.\n", options.address, machine.cluster_id,
+                    fmt::join(options.roles, ", "));
+  return true;
+}
+
+}  // namespace
+
+void CreateCluster(Context& context, SetupOptions options) {
+  Machine machine(context, std::move(options));
+  if (!SetUp(context, machine, [&] { return PlanCreation(machine); })) return;
+  // `login` does not replace the user's default cluster.
+  const bool is_default = FileText(machine.host.user.home + "/.config/picket/client.toml").contains(machine.masters);
+  context.out.Print(
+      "Keep an offline copy of cluster.secret and security/authority.pem from the master's directory:\n"
+      "a restore needs them, and backups do not contain them.\n"
+      "Next, as {0}, invite the other machines:\n"
+      "  picket{1} cluster invite master --count 2\n"
+      "  picket{1} cluster invite chunkserver --count 3\n",
+      machine.host.user.name, is_default ? "" : " --master " + ShellQuoted(machine.masters));
+}
+
+void JoinCluster(Context& context, SetupOptions options, const std::string& source) {
+  Machine machine(context, std::move(options));
+  if (!SetUp(context, machine, [&] { return PlanJoining(context, machine, source); })) return;
+  if (HasRole(machine.options.roles, "master") && std::ranges::count(machine.masters, ',') == 1) {
+    context.out.Print("Join a third master too: etcd needs three members to survive the loss of any one.\n");
+  }
+  context.out.Print("Next, join the remaining machines. Then, where you are logged in:\n  picket cluster status\n");
+}
+
+}  // namespace picket::cli::setup

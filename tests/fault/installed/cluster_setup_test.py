@@ -1,0 +1,267 @@
+"""picket cluster without systemd. Each machine is a root directory and a loopback address."""
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import signal
+import socket
+import subprocess
+import tempfile
+import unittest
+from collections.abc import Iterator
+
+from group.group_case import ETCD, require_etcd
+from harness import (EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_UNAVAILABLE, EXIT_USAGE, PICKET, Cluster,
+                     Result, background, eventually, main)
+from torture.faults import clock
+from torture.group import pki
+
+EXIT_PERMISSION = 4
+# Apart from other runs, if the test cannot have a network of its own.
+NETWORK = f"127.{random.randrange(1, 255)}.{random.randrange(255)}"
+
+
+def children(pid: int) -> Iterator[bytes]:
+    """The arguments and the environment of each child process."""
+    with contextlib.suppress(OSError):
+        for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
+            yield b"".join(pathlib.Path(f"/proc/{child}/{name}").read_bytes() for name in ("cmdline", "environ"))
+
+
+class Machine:
+    def __init__(self, scratch: pathlib.Path, number: int) -> None:
+        self.root = pathlib.Path(tempfile.mkdtemp(dir=scratch))
+        self.address = f"{NETWORK}.{number}"
+        self.picket = Cluster(str(self.root / "user"))
+        self.options = [f"--root={self.root}", f"--address={self.address}"]
+
+    def disk(self, name: str = "disk1") -> str:
+        (self.root / name).mkdir(exist_ok=True)
+        return f"--disk={self.root / name}"
+
+    def run(self, *args: str, stdin: bytes = b"", code: int = 0) -> Result:
+        return self.picket.run("cluster", *args, *self.options, stdin=stdin, code=code)
+
+    def run_with_kills(self, *args: str, stdin: bytes = b"") -> set[bytes]:
+        """Kills the command once in every step, and repeats it until it succeeds. Returns the steps."""
+        seen: set[bytes] = set()
+        for _ in range(40):
+            with background(self.picket.start("cluster", *args, *self.options, stdin=subprocess.PIPE)) as process:
+                process.stdin.write(stdin)
+                process.stdin.close()
+                step = next((line for line in process.stdout if line.startswith(b"  ") and line not in seen), None)
+                if step:
+                    seen.add(step)
+                    with contextlib.suppress(subprocess.TimeoutExpired):
+                        process.wait(random.uniform(0, 0.05))
+                    assert not any(b"picket-invitation" in child for child in children(process.pid)), step
+                    process.kill()
+                if process.wait() == 0:
+                    return seen
+                assert process.returncode == -signal.SIGKILL, (process.stderr.read(), seen)
+        raise AssertionError(f"the command does not finish: {seen}")
+
+    def pids(self) -> dict[str, int]:
+        """Of the servers that run."""
+        found = {}
+        for file in self.root.glob("run/picket/*.pid"):
+            with contextlib.suppress(OSError, ValueError):
+                entry = json.loads(file.read_text())
+                stat = pathlib.Path(f"/proc/{entry['pid']}/stat").read_text().rpartition(")")[2].split()
+                if int(stat[19]) == entry["start_ticks"] and (stat[0] != "Z" or int(stat[17]) > 1):
+                    found[file.stem] = entry["pid"]
+        return found
+
+    def power_off(self) -> None:
+        for pid in self.pids().values():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        eventually(lambda: not self.pids(), "the servers have ended")
+
+
+class SetupCase(unittest.TestCase):
+    scratch: pathlib.Path
+    first: Machine
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.scratch = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="picket-fault-")))
+        cls.first = Machine(cls.scratch, 1)
+        cls.addClassCleanup(cls.first.power_off)
+
+    def machine(self, number: int) -> Machine:
+        machine = Machine(self.scratch, number)
+        self.addCleanup(machine.power_off)
+        return machine
+
+    def admin(self, *args: str) -> Result:
+        return self.first.picket.ok(*args)
+
+    def invite(self, *args: str) -> bytes:
+        return self.admin("cluster", "invite", *args).raw
+
+    @contextlib.contextmanager
+    def unchanged(self, machine: Machine) -> Iterator[None]:
+        def content() -> dict[pathlib.Path, object]:
+            return {path: path.is_file() and path.read_bytes() for path in machine.root.rglob("*")}
+        before = content()
+        yield
+        self.assertEqual(content(), before)
+
+    def refused(self, machine: Machine, code: int, text: str, *args: str, stdin: bytes = b"") -> None:
+        with self.unchanged(machine):
+            self.assertIn(text, machine.run(*args, stdin=stdin, code=code).err)
+
+
+class Checks(SetupCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.first.run("create")
+
+    def test_a_dry_run_changes_nothing(self) -> None:
+        machine, invitation = self.machine(2), self.invite("master", "chunkserver")
+        disk, before = machine.disk(), self.admin("cluster", "invitations").out
+        with self.unchanged(machine):
+            for verb in ("create", "join"):
+                report = machine.run(verb, disk, "--dry-run", "--json", stdin=invitation).json
+                self.assertEqual(report["roles"], ["master", "chunkserver"])
+                self.assertIn("Start picket-etcd", report["steps"])
+        self.invite("gateway", "--dry-run")
+        self.assertEqual(self.admin("cluster", "invitations").out, before)
+
+    def test_ports_disks_and_settings(self) -> None:
+        machine = self.machine(2)
+        with socket.create_server((machine.address, 7403)):
+            self.refused(machine, EXIT_CONFLICT, "--port etcd-peer=N", "create")
+            machine.run("create", "--port=etcd-peer=7503", "--dry-run")
+        self.refused(machine, EXIT_USAGE, "both have 7400", "create", "--port=etcd=7400")
+        self.refused(machine, EXIT_USAGE, "hartbeat", "create", "--set=master.hartbeat=1s")
+        self.refused(machine, EXIT_USAGE, "is for a chunkserver", "create", "--rack=r1")
+        self.refused(machine, EXIT_NOT_FOUND, "mount the disk", "create", f"--disk={machine.root}/absent")
+        self.refused(machine, EXIT_USAGE, "twice", "create", machine.disk(), machine.disk() + "/")
+        (machine.root / "disk1/picket/photos").mkdir(parents=True)
+        self.refused(machine, EXIT_CONFLICT, "holds no server", "create", machine.disk())
+        (machine.root / "etc").mkdir()
+        (machine.root / "etc/fstab").write_text(f"LABEL=two {machine.root}/disk2/ ext4 nofail\n")
+        self.refused(machine, EXIT_UNAVAILABLE, "is not mounted", "create", machine.disk("disk2"))
+
+    def test_invitations_that_do_not_admit(self) -> None:
+        machine = self.machine(2)
+        made = self.admin("cluster", "invite", "gateway", "--json").json
+        text = made["invitation"].encode()
+        self.assertNotIn(made["invitation"], machine.run("join", made["invitation"], code=EXIT_USAGE).err)
+        self.refused(machine, EXIT_PERMISSION, "not for a master", "join", "--role=master", stdin=text)
+        self.refused(machine, EXIT_USAGE, "not for a machine", "join", stdin=self.admin("user", "add", "ann").raw)
+        self.refused(machine, EXIT_USAGE, "--disk", "join", stdin=self.invite("chunkserver"))
+        self.refused(machine, EXIT_UNAVAILABLE, f"{NETWORK}.9", "join", f"--master={NETWORK}.9", stdin=text)
+        self.assertIn(made["id"], self.admin("cluster", "invitations").out)
+        self.admin("cluster", "withdraw", made["id"])
+        self.refused(machine, EXIT_PERMISSION, "withdrawn", "join", stdin=text)
+
+    @unittest.skipUnless(clock.library(), "libfaketime is not installed")
+    def test_a_wrong_clock(self) -> None:
+        machine = self.machine(2)
+        skewed = {"LD_PRELOAD": clock.library(), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                  "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        with self.unchanged(machine):
+            done = subprocess.run([PICKET, "cluster", "join", *machine.options], input=self.invite("gateway"),
+                                  env=machine.picket.environment | skewed, capture_output=True, timeout=180)
+        self.assertEqual(done.returncode, EXIT_FAILURE, done.stderr)
+        self.assertIn(b"ahead of the master's", done.stderr)
+
+    def test_a_repeated_join_keeps_data_and_edited_files(self) -> None:
+        machine = self.machine(3)
+        made = self.admin("cluster", "invite", "chunkserver", "--json").json
+        text = made["invitation"].encode()
+        machine.run("join", machine.disk(), "--rack=old", stdin=text)
+        other = self.machine(4)
+        self.refused(other, EXIT_PERMISSION, "invitation", "join", other.disk(), stdin=text)
+        self.admin("cluster", "withdraw", made["id"])
+        machine.power_off()
+        config = machine.root / "etc/picket/chunkserver-disk1.toml"
+        config.write_text(config.read_text().replace('"old"', '"new"').replace(":9401", ":9501"))
+        self.refused(other, EXIT_CONFLICT, "holds a chunkserver of cluster", "create", machine.disk())
+        (machine.root / "disk1").rename(machine.root / "unmounted")
+        self.refused(machine, EXIT_CONFLICT, "mount its disk", "join", machine.disk(), stdin=self.invite("chunkserver"))
+        (machine.root / "unmounted").rename(machine.root / "disk1")
+        self.assertIn("never overwritten", machine.run("join", machine.disk(), "--rack=old", stdin=text).err)
+        self.assertEqual([server["rack"] for server in self.first.picket.report()["servers"]], ["new"])
+
+    def test_a_repeated_create_restarts_nothing(self) -> None:
+        pids = self.first.pids()
+        self.assertEqual(self.first.run("create", "--json").json["cluster_id"],
+                         self.admin("whoami", "--json").json["cluster_id"])
+        self.first.run("create", "--port=master=7500", code=EXIT_CONFLICT)
+        self.assertEqual(self.first.pids(), pids)
+
+
+class OwnEtcd(SetupCase):
+    def test_the_operators_etcd_and_ca_are_used(self) -> None:
+        host = f"{NETWORK}.9"
+        etcd_ca, ca = (pki.make_ca(f"{self.scratch}/{name}.pem", name) for name in ("etcd-ca", "picket-ca"))
+        identity = pki.issue(f"{self.scratch}/etcd.pem", etcd_ca, f"IP:{host}")
+        clients, peers = f"https://{host}:2379", f"http://{host}:2380"
+        files = [f"--etcd-ca={etcd_ca}", f"--etcd-identity={identity}"]
+        create = ["create", f"--ca={ca}", f"--etcd={clients}", *files]
+        self.refused(self.first, EXIT_UNAVAILABLE, f"etcd at {host}:2379", *create)
+        self.enterContext(background(subprocess.Popen(
+            [ETCD, f"--data-dir={self.scratch}/etcd", f"--listen-client-urls={clients}", f"--listen-peer-urls={peers}",
+             f"--advertise-client-urls={clients}", f"--initial-advertise-peer-urls={peers}", "--client-cert-auth",
+             f"--initial-cluster=default={peers}", f"--cert-file={identity}", f"--key-file={identity}",
+             f"--trusted-ca-file={etcd_ca}"], stderr=subprocess.DEVNULL, env={})))
+        eventually(lambda: self.first.picket.run("cluster", *create, *self.first.options, "--dry-run").code == 0,
+                   "etcd listens")
+        self.first.run(*create)
+        self.assertIn(pki.certificate_of(ca), (self.first.root / "var/lib/picket/master/security/ca.pem").read_text())
+        second, text = self.machine(2), self.invite("master")
+        self.refused(second, EXIT_USAGE, "--etcd-ca", "join", stdin=text)
+        second.run("join", *files, stdin=text)
+        self.assertEqual([*self.first.pids(), *second.pids()], ["picket-master"] * 2)
+        self.assertIn(f"{second.address}:7400 is active", self.admin("admin", "failover").out)
+
+
+class Growth(SetupCase):
+    def masters(self) -> list[str]:
+        return [master["address"] for master in self.admin("admin", "masters", "--json").json["masters"]]
+
+    def test_a_cluster_is_built_despite_kills_and_its_masters_are_replaced(self) -> None:
+        first, second, third = self.first, self.machine(2), self.machine(3)
+        self.assertIn(b"  Start picket-master\n", first.run_with_kills("create", first.disk()))
+        self.assertTrue(self.admin("whoami", "--json").json["superuser"])
+        self.assertEqual(list(first.root.glob("[ev]*/**/identity.pem")), [])
+        text = self.invite("master", "chunkserver", "gateway", "--count=2")
+        second.run_with_kills("join", second.disk(), second.disk("disk2"), stdin=text)
+        self.assertEqual(len(second.pids()), 4)
+        self.assertEqual(self.admin("disk", "ls", f"{second.address}:7401").out.count("serving"), 2)
+        self.assertIn(second.address, self.admin("gateway", "ls").out)
+        third.run("join", "--role=master,chunkserver", third.disk(), stdin=text)
+        self.assertEqual(len(first.picket.report()["servers"]), 3)
+        self.assertEqual(len(self.masters()), 3)
+
+        with background(first.picket.start("appendToFile", "-", "/log", stdin=subprocess.PIPE)) as writer:
+            writer.stdin.write(b"before\n")
+            writer.stdin.flush()
+            eventually(lambda: first.picket.run("cat", "/log").out, "the first line is visible")
+            for unit in ("picket-master", "picket-etcd"):
+                os.kill(first.pids()[unit], signal.SIGKILL)
+            self.admin("cluster", "remove", first.address, "--dry-run")
+            self.assertEqual(len(self.masters()), 3)
+            self.admin("cluster", "remove", first.address)
+            self.machine(1).run("join", stdin=self.invite("master"))
+
+            self.admin("cluster", "remove", third.address)
+            eventually(lambda: "picket-master" not in third.pids(), "the removed master has exited")
+            (third.root / "var/lib/picket/master").rename(third.root / "removed")
+            third.run("join", stdin=self.invite("master"))
+            errors = writer.communicate(b"after\n", timeout=180)[1]
+            self.assertEqual(writer.returncode, 0, errors)
+        self.assertEqual(self.admin("cat", "/log").out, "before\nafter\n")
+        self.assertEqual(self.masters(), [f"{NETWORK}.{number}:7400" for number in (1, 2, 3)])
+
+
+if __name__ == "__main__":
+    require_etcd()
+    main()
