@@ -17,3 +17,7 @@ picket_test(contract_sim SOURCES sim_fixture.cc LINK picket_contract picket_sim)
 
 picket_test(contract_kv SOURCES etcd_client_test.cc etcd_process.cc etcd_tls_test.cc kv_contract.cc sim_etcd_test.cc
   LINK picket_etcd picket_env_posix picket_security picket_sim)
+
+picket_test(contract_kerberos SOURCES kerberos/gss_test.cc kerberos/name_rules_test.cc kerberos/web_credential_test.cc
+  LINK picket_gateway picket_env_gss)
+target_compile_definitions(contract_kerberos PRIVATE PICKET_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

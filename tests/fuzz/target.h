@@ -28,6 +28,7 @@ extern const Target kTlsFrame;                                     // tls_target
 extern const Target kSlot, kServerState, kRedo, kPutLog, kReplicaDir;  // disk_targets.cc
 extern const Target kBackup;                                       // backup_target.cc
 extern const Target kPath, kConfig, kUnits, kArguments, kCliText;  // text_targets.cc
+extern const Target kNameRules, kWebCredential;                    // kerberos_targets.cc
 extern const Target kMessage;                                      // message_target.cc
 extern const Target kMaster, kChunkserver;                         // service_targets.cc
 extern const Target kHadoopRpc, kHdfsPacket, kHttp;                // gateway_targets.cc

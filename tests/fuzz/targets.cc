@@ -5,7 +5,7 @@ namespace picket::fuzz {
 std::span<const Target> Targets() {
   static const Target all[] = {kFrame,  kRecordFrame, kSequencer, kSlot,    kServerState, kRedo,   kPutLog, kReplicaDir,
                                kPath,   kConfig,      kUnits,     kArguments, kCliText, kMessage, kMaster, kChunkserver,
-                               kBackup, kHadoopRpc,   kHdfsPacket, kHttp, kTlsFrame};
+                               kBackup, kHadoopRpc,   kHdfsPacket, kHttp, kTlsFrame, kNameRules, kWebCredential};
   return all;
 }
 

@@ -6,6 +6,7 @@
 
 #include "client/gateway/console/assets.h"
 #include "client/gateway/console/queries.h"
+#include "client/gateway/web/auth/web_caller.h"
 #include "client/gateway/web/http_port.h"
 #include "client/gateway/web/json.h"
 #include "client/gateway/web/web_call.h"
@@ -47,7 +48,7 @@ Task<Status> ServeGatewayConsoleApi(Context& context, Exchange& http, Url url) {
     admitted.error().next_step = "run 'picket console' on your own machine, or give the browser your certificate";
     co_return admitted;
   }
-  const auto caller = co_await context.users.Get(WebUserOf(context, http, url));
+  const auto caller = co_await NamedWebCaller(context, http, url);
   if (!caller) co_return Fail(caller.error());
   const auto download_url = [user = caller->user](const std::string& path) {
     return fmt::format("{}{}?op=OPEN&datanode=true&user.name={}", kWebHdfsPrefix, PercentEncoded(path),

@@ -50,7 +50,7 @@ void Exchange::AddHeader(std::string_view name, std::string_view value) {
 void Exchange::Begin(unsigned status, std::string_view type, std::optional<uint64_t> length) {
   begun_ = true;
   chunked_ = !length && request().http11;
-  keep_alive_ = parser_.done() && request().keep_alive && request().http11;
+  keep_alive_ = !last_ && parser_.done() && request().keep_alive && request().http11;
   if (!type.empty()) AddHeader("Content-Type", type);
   if (length && status != 304) AddHeader("Content-Length", std::to_string(*length));
   if (chunked_) AddHeader("Transfer-Encoding", "chunked");

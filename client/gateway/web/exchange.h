@@ -22,6 +22,13 @@ class Exchange {
   // The next piece of the body; empty at its end. The first call answers `Expect: 100-continue`.
   Task<Result<Buffer>> ReadBody();
 
+  // Sets how long the client may stay silent, and whether the connection ends after this response.
+  void LimitConnection(Nanos idle_timeout, bool last) {
+    idle_timeout_ = idle_timeout;
+    last_ = last;
+  }
+  Nanos idle_timeout() const { return idle_timeout_; }
+
   // REQUIRES: `value` has no line break.
   void AddHeader(std::string_view name, std::string_view value);
   // Replaces the Content-Security-Policy, which otherwise allows nothing. REQUIRES: `policy` outlives the exchange.
@@ -43,7 +50,8 @@ class Exchange {
 
  private:
   ByteStream& stream_;
-  const Nanos idle_timeout_;
+  Nanos idle_timeout_;
+  bool last_ = false;
   HttpParser parser_;
   std::string headers_;
   std::string_view policy_ = "default-src 'none'; frame-ancestors 'none'; sandbox";

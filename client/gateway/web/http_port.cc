@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 
+#include "client/gateway/auth/pending_peers.h"
+#include "client/gateway/web/auth/web_caller.h"
 #include "client/gateway/web/client_origin.h"
 #include "client/gateway/web/json.h"
 #include "client/gateway/web/web_call.h"
@@ -32,16 +35,43 @@ bool IsOwnHost(std::string_view header, const Options& options) {
          std::ranges::any_of(options.allowed_hosts, same);
 }
 
-// Responds with the refusal if not.
-bool Admitted(Context& context, Exchange& http, Role role) {
-  const Status admitted = context.admission.CheckCertificate(*http.peer(), role);
-  if (admitted) return true;
-  context.counters.Count("webhdfs", "refused", false);
-  RespondWithError(http, admitted.error());
-  return false;
+// Limits a connection of a secure gateway until one of its requests has authenticated (I290).
+class HttpPeerLimits {
+ public:
+  HttpPeerLimits(Context& context, ByteStream& stream) : context_(context) {
+    if (context.options.secure()) pending_.emplace(*context.pending_peers, stream);
+  }
+
+  void Apply(Exchange& http) {
+    if (pending_ && context_.admission.CheckCertificate(*http.peer(), http.peer()->role)) pending_.reset();
+    if (pending_) http.LimitConnection(std::min(kRequestTimeout, http.idle_timeout()), ++requests_ >= kMaxRequests);
+  }
+  void Lift(Exchange& http) {
+    pending_.reset();
+    http.LimitConnection(context_.options.idle_timeout, false);
+  }
+
+ private:
+  static constexpr int kMaxRequests = 2;  // curl answers a challenge only on the same connection
+
+  Context& context_;
+  std::optional<PendingPeer> pending_;
+  int requests_ = 0;
+};
+
+Task<> ServeMonitor(Context& context, Exchange& http, std::string path) {
+  const Status admitted = context.admission.CheckCertificate(*http.peer(), Role::kMonitor);
+  if (path == "/metrics" && !admitted) {
+    context.counters.Count("webhdfs", "refused", false);
+    RespondWithError(http, admitted.error());
+    co_return;
+  }
+  const MonitorAnswer answer = co_await context.options.monitor(std::move(path));
+  http.Respond(answer.status, answer.type, admitted ? answer.body : "");
 }
 
-Task<Status> AnswerRequest(Context& context, Exchange& http, ConsoleHandler console) {
+Task<Status> AnswerRequest(Context& context, Exchange& http, ConsoleHandler console, HttpPeerLimits& limits) {
+  limits.Apply(http);
   const HttpRequest& request = http.request();
   if (request.http11 && request.Header("host").empty())
     co_return Fail(Code::kInvalidArgument, "the request has no Host header");
@@ -56,13 +86,12 @@ Task<Status> AnswerRequest(Context& context, Exchange& http, ConsoleHandler cons
   PICKET_CO_TRY(CheckNotFromWebPage(request, context.options));
   const bool reads = request.method == "GET" || http.head_only();
   if (path.starts_with(kWebHdfsPrefix) && (path == kWebHdfsPrefix || path[kWebHdfsPrefix.size()] == '/')) {
-    if (!Admitted(context, http, Role::kUser)) co_return Status();
-    co_await ServeWebHdfs(context, http, std::move(*url));
+    auto caller = co_await AuthenticateWebRequest(context, http, *url);
+    if (!caller) co_return Status();
+    limits.Lift(http);
+    co_await ServeWebHdfs(context, http, std::move(*url), std::move(*caller));
   } else if (reads && (path == "/metrics" || path == "/healthz") && context.options.monitor) {
-    if (path == "/metrics" && !Admitted(context, http, Role::kMonitor)) co_return Status();
-    const MonitorAnswer answer = co_await context.options.monitor(path);
-    const bool details = path == "/metrics" || context.admission.CheckCertificate(*http.peer(), Role::kMonitor);
-    http.Respond(answer.status, answer.type, details ? answer.body : "");
+    co_await ServeMonitor(context, http, path);
   } else {
     http.Respond(404, "text/plain; charset=utf-8",
                  "here are the console at /, /webhdfs/v1/PATH?op=..., /metrics and /healthz\n");
@@ -96,15 +125,16 @@ Status CheckNotFromWebPage(const HttpRequest& request, const Options& options) {
 }
 
 Task<> ServeHttp(Context* context, std::shared_ptr<ByteStream> stream, ConsoleHandler console) {
-  return ServeRequests(
-      std::move(stream), context->options.idle_timeout,
-      [context, console](Exchange& http) { return AnswerRequest(*context, http, console); },
+  HttpPeerLimits limits(*context, *stream);
+  co_await ServeRequests(
+      stream, context->options.idle_timeout,
+      [context, console, &limits](Exchange& http) { return AnswerRequest(*context, http, console, limits); },
       [context] { context->counters.Count("webhdfs", "malformed", false); });
 }
 
 Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
                      std::function<Task<Status>(Exchange&)> answer, std::function<void()> on_error) {
-  for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout); timeout = idle_timeout) {
+  for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout);) {
     Exchange http(*stream, idle_timeout);
     Status answered = co_await http.ReadHead();
     if (!answered && answered.error().code == Code::kConnectionLost) co_return;
@@ -117,7 +147,8 @@ Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
       RespondWithError(http, answered.error());
     }
     if (!http.complete()) co_return;  // the client sees that the body is too short
-    stream->ExpireAfter(idle_timeout);
+    timeout = http.idle_timeout();
+    stream->ExpireAfter(timeout);
     co_await stream->Drained(0);
     if (http.reusable()) continue;
     if (!http.request_read()) co_await stream->Linger();

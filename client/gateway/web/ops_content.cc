@@ -8,6 +8,7 @@
 #include "client/gateway/base/checksums.h"
 #include "client/gateway/base/file_blocks.h"
 #include "client/gateway/base/operations.h"
+#include "client/gateway/web/auth/web_credential.h"
 #include "client/gateway/web/byte_range.h"
 #include "client/gateway/web/client_origin.h"
 #include "client/gateway/web/json.h"
@@ -19,10 +20,15 @@ namespace {
 // `data=true` is how clients of HttpFS send the content at once.
 bool IsSecondStep(WebCall& call) { return call.url.Boolean("datanode", false) || call.url.Boolean("data", false); }
 
+// A certificate is presented again in the second step. Clients do not reliably repeat their other credentials.
+bool NeedsTicket(const WebCall& call) {
+  return call.actor.context.options.secure() && call.actor.fs.call().authentication != proto::Caller::CERTIFICATE;
+}
+
 // To this gateway under the name that the client has used, unless `other` is set and no proxy is in between.
-Status Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) {
+Task<Status> Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) {
   const bool as_json = call.url.Boolean("noredirect", false);
-  PICKET_TRY(call.url.problem());
+  PICKET_CO_TRY(call.url.problem());
   const proto::GatewayInfo& self = call.actor.context.roster.self();
   ClientOrigin origin = ClientOrigin::Of(call.http.request(), call.actor.context.options);
   if ((other != nullptr && !origin.proxied) || origin.host.empty()) {
@@ -34,6 +40,13 @@ Status Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) {
   const auto add = [&](std::string_view name, const std::string& value) {
     if (!value.empty()) location += fmt::format("&{}={}", name, PercentEncoded(value));
   };
+  if (NeedsTicket(call)) {
+    const auto ticket = co_await call.actor.context.authenticator->IssueTicket(
+        call.actor.fs.call(), call.actor.request.path, TicketModeOf(call.url).value());
+    if (!ticket) co_return Fail(ticket.error());
+    add(kTicketParameter, *ticket);
+    call.http.AddHeader("Cache-Control", "no-store");
+  }
   add("ifmatch", call.conditions.if_match);
   add("ifnonematch", call.conditions.if_none_match);
   add("resourceVersion", call.conditions.resource_version);
@@ -42,10 +55,10 @@ Status Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) {
         "replication", "blocksize", "length", "offset"}) {
     add(name, call.url.Text(name));
   }
-  if (as_json) return call.Json(fmt::format(R"({{"Location":{}}})", JsonString(location)));
+  if (as_json) co_return call.Json(fmt::format(R"({{"Location":{}}})", JsonString(location)));
   call.http.AddHeader("Location", location);
   call.http.Respond(307, kBytesType, "");
-  return {};
+  co_return Status();
 }
 
 // A gateway beside a replica of the block; null if this one will do.
@@ -59,7 +72,8 @@ const proto::GatewayInfo* GatewayBeside(const WebCall& call, const proto::ChunkL
   };
   if (has_replica(roster.self())) return nullptr;
   const proto::GatewayInfo* best = roster.ForRead(call.actor.client_address(), chunk).front().gateway;
-  return has_replica(*best) ? best : nullptr;
+  // A gateway of release 0.2.0 does not know tickets.
+  return has_replica(*best) && (best->sasl() || !NeedsTicket(call)) ? best : nullptr;
 }
 
 Error BeyondTheEnd(const WebCall& call, uint64_t offset, uint64_t length) {
@@ -111,7 +125,7 @@ Task<Status> OpenOp(WebCall& call) {
     if (call.Refused(&blocks.status)) co_return Status();
     const uint64_t length = blocks.status.length();
     if (offset > length && !blocks.last_open) co_return Fail(BeyondTheEnd(call, offset, length));
-    co_return Redirect(call, GatewayBeside(call, blocks.ChunkAt(blocks.first)));
+    co_return co_await Redirect(call, GatewayBeside(call, blocks.ChunkAt(blocks.first)));
   }
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
@@ -156,7 +170,7 @@ Task<Status> ChecksumOp(WebCall& call) {
   if (file->status.open()) {
     co_return Fail(Code::kConflict, fmt::format("'{}' is being written, and has no checksum yet", call.actor.path));
   }
-  if (!second) co_return Redirect(call);
+  if (!second) co_return co_await Redirect(call);
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
   const uint64_t size = file->status.chunk_size();
@@ -261,7 +275,7 @@ Task<Status> CreateOp(WebCall& call) {
   options.replication = static_cast<uint32_t>(call.url.Number("replication", 0, 1, INT16_MAX));
   options.chunk_size = ChunkSizeFor(static_cast<uint64_t>(call.url.Number("blocksize", 0, 1)));
   options.session.conditions = call.actor.conditions;
-  if (!IsSecondStep(call)) co_return Redirect(call);
+  if (!IsSecondStep(call)) co_return co_await Redirect(call);
   PICKET_CO_TRY(call.url.problem());
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
@@ -283,7 +297,7 @@ Task<Status> AppendOp(WebCall& call) {
     proto::FileStatus status;
     PICKET_CO_TRY(co_await Stat(call.actor, &status));
     if (status.type() != proto::REGULAR) co_return AsFileRequest(Fail(Code::kIsDirectory, ""), call.actor.path);
-    co_return Redirect(call);
+    co_return co_await Redirect(call);
   }
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());

@@ -169,9 +169,6 @@ Task<Status> FsStatusOp(WebCall& call) {
                                   capacity.remaining, capacity.used));
 }
 
-// As HDFS answers without Kerberos.
-Task<Status> NoTokenOp(WebCall& call) { co_return call.Json(R"({"Token":null})"); }
-
 }  // namespace
 
 void AddNamespaceOperations(WebOperations* operations) {
@@ -192,7 +189,6 @@ void AddNamespaceOperations(WebOperations* operations) {
       {"gettrashroots", {"GET", TrashRootsOp, kRefused}},
       {"getserverdefaults", {"GET", ServerDefaultsOp, kRefused}},
       {"getstatus", {"GET", FsStatusOp, kRefused}},
-      {"getdelegationtoken", {"GET", NoTokenOp, kRefused}},
   });
 }
 

@@ -12,7 +12,8 @@
 namespace picket::gateway {
 namespace {
 
-Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space) {
+// An error quotes `label`, because a parameter's value may be a secret.
+Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space, std::string_view label) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] != '%') {
@@ -22,7 +23,7 @@ Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space) {
     uint64_t byte = 0;
     if (text.size() - i < 3 || !FromHex(Lowered(text.substr(i + 1, 2)), &byte)) {
       return Fail(Error(Code::kInvalidArgument,
-                        fmt::format("'{}' has a '%' without two hex digits", Printable(Abbreviated(text))))
+                        fmt::format("'{}' has a '%' without two hex digits", Printable(Abbreviated(label))))
                       .WithNextStep("write '%' as %25"));
     }
     decoded += static_cast<char>(byte);
@@ -42,13 +43,15 @@ std::string_view TakeUntil(char separator, std::string_view* text) {
 
 Result<Url> Url::Parse(std::string_view target) {
   Url url;
-  auto path = PercentDecoded(TakeUntil('?', &target), false);
+  const std::string_view encoded_path = TakeUntil('?', &target);
+  auto path = PercentDecoded(encoded_path, false, encoded_path);
   if (!path) return Fail(std::move(path).error());
   url.path_ = std::move(*path);
   while (!target.empty()) {
     std::string_view parameter = TakeUntil('&', &target);
-    const auto name = PercentDecoded(TakeUntil('=', &parameter), true);
-    auto value = PercentDecoded(parameter, true);
+    const std::string_view encoded_name = TakeUntil('=', &parameter);
+    const auto name = PercentDecoded(encoded_name, true, encoded_name);
+    auto value = PercentDecoded(parameter, true, encoded_name);
     if (!name || !value) return Fail(name ? value.error() : name.error());
     url.parameters_.emplace_back(Lowered(*name), std::move(*value));
   }

@@ -19,6 +19,7 @@ const WebOperations& AllWebOperations() {
     AddContentOperations(&operations);
     AddLocationOperations(&operations);
     AddSnapshotOperations(&operations);
+    AddTokenOperations(&operations);
     AddWatchOperations(&operations);
     return operations;
   }();
@@ -63,7 +64,14 @@ Task<Status> RunWithConditions(WebCall& call, const WebOperation& operation) {
   co_return done;
 }
 
-Task<Status> Dispatch(Context& context, Exchange& http, Url url, RequestInfo* info) {
+Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext caller, RequestInfo* info) {
+  // Hadoop's client tries its credentials with this method before an operation on tokens.
+  if (http.request().method == "OPTIONS" && context.options.secure()) {
+    info->operation = "options";
+    http.AddHeader("Allow", "GET, HEAD, PUT, POST, DELETE, OPTIONS");
+    http.Respond(200, "", "");
+    co_return Status();
+  }
   const std::string op = url.Text("op");
   const auto operation = AllWebOperations().find(Lowered(op));
   const std::string_view method = http.head_only() ? "GET" : std::string_view(http.request().method);
@@ -81,10 +89,7 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, RequestInfo* in
   auto conditions = WebConditions::Of(http.request(), url);
   if (!conditions) co_return Fail(conditions.error());
   PICKET_CO_TRY(context.roster.CheckMasterAround());
-  auto caller = co_await context.users.Get(WebUserOf(context, http, url));
-  if (!caller) co_return Fail(caller.error());
-  caller->client_address = http.client_ip();
-  WebCall call{Actor(context, std::move(*caller)), http, std::move(url), std::move(*conditions)};
+  WebCall call{Actor(context, std::move(caller)), http, std::move(url), std::move(*conditions)};
   info->user = call.actor.user();
   info->host = call.actor.client_address();
   call.actor.request.operation = info->operation;
@@ -94,8 +99,8 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, RequestInfo* in
 
 }  // namespace
 
-std::string WebUserOf(const Context& context, const Exchange& http, const Url& url) {
-  return context.options.secure() ? http.peer()->name : url.Text("doas", url.Text("user.name", "nobody"));
+std::string WebPathOf(const Url& url) {
+  return url.path() == kWebHdfsPrefix ? "/" : url.path().substr(kWebHdfsPrefix.size());
 }
 
 void WebCall::AddETag(const proto::FileStatus& status) const {
@@ -133,10 +138,9 @@ void RespondWithError(Exchange& http, const Error& error, const RequestInfo& req
   http.Respond(status, kJsonType, ExceptionJson(exception));
 }
 
-Task<> ServeWebHdfs(Context& context, Exchange& http, Url url) {
-  RequestInfo info{.operation = "unsupported", .path = url.path().substr(kWebHdfsPrefix.size())};
-  if (info.path.empty()) info.path = "/";
-  const Status done = co_await Dispatch(context, http, std::move(url), &info);
+Task<> ServeWebHdfs(Context& context, Exchange& http, Url url, CallContext caller) {
+  RequestInfo info{.operation = "unsupported", .path = WebPathOf(url)};
+  const Status done = co_await Dispatch(context, http, std::move(url), std::move(caller), &info);
   context.counters.Count("webhdfs", info.operation, done.has_value());
   if (done) co_return;
   if (http.begun() && done.error().code != Code::kConnectionLost) {

@@ -51,12 +51,12 @@ void AddAttributeOperations(WebOperations* operations);  // ops_attributes.cc
 void AddContentOperations(WebOperations* operations);    // ops_content.cc
 void AddLocationOperations(WebOperations* operations);   // ops_locations.cc
 void AddSnapshotOperations(WebOperations* operations);   // ops_snapshots.cc
+void AddTokenOperations(WebOperations* operations);      // auth/ops_tokens.cc
 void AddWatchOperations(WebOperations* operations);      // ops_watch.cc
 
-// The name in the client's certificate on a secure cluster, otherwise the one in the URL.
-std::string WebUserOf(const Context& context, const Exchange& http, const Url& url);
-// Answers a request whose path begins with kWebHdfsPrefix.
-Task<> ServeWebHdfs(Context& context, Exchange& http, Url url);
+// The path in the file system. REQUIRES, also for ServeWebHdfs: the URL's path begins with kWebHdfsPrefix.
+std::string WebPathOf(const Url& url);
+Task<> ServeWebHdfs(Context& context, Exchange& http, Url url, CallContext caller);
 // With the status and the exception that WebHDFS has for it. Does nothing if the response has begun.
 void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request = {});
 
