@@ -9,6 +9,7 @@
 #include "common/base/printable.h"
 #include "common/rpc/methods.h"
 #include "master/gate/claims.h"
+#include "master/security/impersonation.h"
 #include "proto/gateways.pb.h"
 #include "proto/machines.pb.h"
 
@@ -28,6 +29,7 @@ proto::Caller VerifiedCaller(const proto::Principal& row) {
   caller.set_in_session_steps(true);
   caller.set_verified(true);
   caller.set_superuser(row.superuser());
+  caller.set_authentication(proto::Caller::CERTIFICATE);
   return caller;
 }
 
@@ -66,7 +68,7 @@ Status CallerGate::Admit(RpcRequest& request) {
   if (claims.caller == nullptr) return CheckReporter(request);
   const Role role = request.identity->role;
   if (role != Role::kUser && role != Role::kHost) return RefuseCaller("only users can make this request", "");
-  auto caller = role == Role::kHost ? ActFor(**row, claims.caller->user(), request) : VerifiedCaller(**row);
+  auto caller = role == Role::kHost ? ActFor(**row, *claims.caller, request) : VerifiedCaller(**row);
   if (!caller) return Fail(caller.error());
   if (PICKET_MUTANT(caller_replaced)) return {};
   SetCaller(request, *caller);
@@ -105,7 +107,7 @@ Result<const proto::Principal*> CallerGate::RowOf(const PeerIdentity& peer) cons
                       "ask an administrator for a new invitation");
 }
 
-Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const std::string& name,
+Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const proto::Caller& client,
                                          const RpcRequest& request) const {
   if (request.method == proto::GATEWAYS && request.As<proto::GatewaysRequest>().has_self()) {
     // The host speaks for itself, and this request can do nothing else.
@@ -113,24 +115,14 @@ Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const std
     itself.set_superuser(true);
     return itself;
   }
-  const auto refuse = [&](std::string_view why, std::string next_step) {
-    return RefuseCaller(fmt::format("host '{}' may not act for user '{}', {}", Printable(host.name()),
-                                    Printable(Abbreviated(name)), why),
-                        std::move(next_step));
-  };
-  const auto listed = [&name](const std::string& entry) { return entry == "*" || entry == name; };
-  if (std::ranges::none_of(host.acts_for(), listed) && !PICKET_MUTANT(host_acts_for)) {
-    return refuse("who is not among its users", "an administrator can list the user in the host's --acts-for");
-  }
-  const proto::Principal* const user = principals_.Find(Role::kUser, name);
-  if (user == nullptr || user->revoked()) {
-    return refuse(user == nullptr ? "who is not known to this cluster" : "who has been revoked",
-                  "an administrator can add the user with 'picket user add'");
-  }
-  if (user->superuser() && !host.superuser() && !PICKET_MUTANT(host_superuser)) {
-    return refuse("who is a superuser", "act as another user, or ask an administrator to give the host --superuser");
-  }
-  return VerifiedCaller(*user);
+  const auto user = EffectiveUser(principals_, host, client);
+  if (!user) return Fail(user.error());
+  proto::Caller caller = VerifiedCaller(**user);
+  if (client.real_user() != client.user()) caller.set_real_user(client.real_user());
+  caller.set_client_address(client.client_address());
+  caller.set_authentication(client.authentication());
+  caller.set_token_number(client.token_number());
+  return caller;
 }
 
 uint64_t CallerGate::ClientIdOf(const std::string& user, uint64_t client) {

@@ -2,7 +2,7 @@
 //
 // 1. A user, host or monitor must have a row that is not revoked.
 // 2. Every Caller in the request is replaced by the connection's user, or by the user for whom a host acts, with the
-//    groups of that user's row.
+//    groups of that user's row. Only a host's statements about its client are kept.
 // 3. The client in a user's mutation id is replaced by a keyed hash of user and client, so no other user can name it.
 //    Hosts keep theirs, because a call that is retried through another gateway must have the same id.
 // Runs on the master's executor.
@@ -39,7 +39,8 @@ class CallerGate {
   void NotePlaintext(const RpcRequest& request);
   // The row, which is null for a server without one.
   Result<const proto::Principal*> RowOf(const PeerIdentity& peer) const;
-  Result<proto::Caller> ActFor(const proto::Principal& host, const std::string& name, const RpcRequest& request) const;
+  Result<proto::Caller> ActFor(const proto::Principal& host, const proto::Caller& client,
+                               const RpcRequest& request) const;
   uint64_t ClientIdOf(const std::string& user, uint64_t client);
 
   Env& env_;

@@ -4,6 +4,7 @@
 
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/server.h"
+#include "master/security/delegation_table.h"
 #include "master/security/principals.h"
 #include "master/txn/change.h"
 
@@ -16,10 +17,39 @@ class DelegationService {
     Nanos max_lifetime;
     int64_t max_per_user;
   };
-  DelegationService(Env&, MetaStore&, Changes, const ClusterSecret&, const Principals&, Options) {}
+  DelegationService(Env& env, MetaStore& store, Changes changes, const ClusterSecret& secret,
+                    const Principals& principals, Options options);
 
-  void Register(RpcServer*) {}
-  Task<> PurgeLoop() { co_return; }
+  void Register(RpcServer* server);
+  Task<> PurgeLoop();
+
+ private:
+  using Request = proto::DelegationRequest;
+  using Response = proto::DelegationResponse;
+
+  Task<Result<RpcReply>> Serve(RpcRequest raw);
+  Result<Response> List(const Request& request);
+  Result<Response> Change(const Request& request, Batch* batch);
+  Result<proto::DelegationToken> Issue(const Request& request, Batch* batch);
+  Result<proto::DelegationToken> Renew(const Request& request, Batch* batch);
+  Result<proto::DelegationToken> Cancel(const Request& request, Batch* batch);
+  Result<proto::DelegationToken> NamedToken(const Request& request);
+  Result<std::string> NamedUser(const Request& request) const;
+  Status AddPassword(const proto::Caller& caller, Response* response);
+
+  Task<Result<RpcReply>> ServeCheck(RpcRequest raw);
+  Result<proto::CheckCredentialResponse> Check(const PeerIdentity& peer, const proto::CheckCredentialRequest& request);
+  std::string UserKey(const proto::UserSalt& salt) const;
+
+  Task<Status> Purge();
+
+  Env& env_;
+  MetaStore& store_;
+  const Changes changes_;
+  const ClusterSecret& secret_;
+  const Principals& principals_;
+  const Options options_;
+  DelegationTable table_;
 };
 
 }  // namespace picket

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
+#include "master/security/delegation_table.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -49,6 +51,11 @@ Result<uint64_t> Principals::Stage(Batch batch, const std::vector<proto::Princip
                                    std::optional<proto::SecurityState> state) {
   for (const proto::Principal& principal : principals) {
     batch.Put(PrincipalRows() + static_cast<char>(principal.role()) + principal.name(), principal);
+    if (principal.role() != proto::Principal::USER || PICKET_MUTANT(delegation_user_reset)) continue;
+    // I284. Hosts that may not act for superusers may know the key of a new one.
+    const proto::Principal* const known = Find(Role::kUser, principal.name());
+    const bool promoted = known != nullptr && !known->superuser() && principal.superuser();
+    if (principal.revoked() || promoted) DelegationTable::RemoveSalt(&batch, principal.name());
   }
   if (state) {
     state->set_number(uint64_t{store_.epoch().number} << 32 | ++last_state_);

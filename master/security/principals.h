@@ -34,7 +34,7 @@ class Principals {
   // As it is staged.
   const proto::SecurityState& state() const { return state_; }
 
-  // Stages `batch` with these rows. Returns its revision.
+  // Stages `batch` with these rows. Returns its revision. Revoking or promoting a user ends the user's tokens.
   Result<uint64_t> Stage(Batch batch, const std::vector<proto::Principal>& principals,
                          std::optional<proto::SecurityState> state);
 

@@ -177,17 +177,21 @@ Task<Result<RpcReply>> SecurityAdmin::Serve(RpcRequest raw) {
     co_return Fail(
         Error(Code::kUnsupported, "this cluster does not use TLS").WithNextStep("see 'picket admin security enable'"));
   }
-  if (!open && (caller == nullptr || !IsSuperuser(*caller)) && !PICKET_MUTANT(security_superuser)) {
+  // The certificate may have been revoked while the request waited for its turn.
+  if (peer != nullptr) PICKET_CO_TRY(view_.CheckNotRevoked(*peer));
+  const bool privileged = open || (caller != nullptr && IsSuperuser(*caller)) || PICKET_MUTANT(security_superuser);
+  if (!privileged && !InvitesSelf(request, peer)) {
     co_return Fail(Error(Code::kPermissionDenied, "only a superuser who has logged in may manage users and security")
                        .WithNextStep("see who you are with 'picket whoami'"));
   }
   Response response;
   PICKET_CO_TRY(co_await Act(request, peer, &response));
-  if (request.action() != Request::STATUS && request.action() != Request::LIST && peer != nullptr) {
+  const auto action = request.action();
+  if (action != Request::STATUS && action != Request::LIST && action != Request::IMPORT && peer != nullptr) {
     PICKET_LOG(env_, kInfo, "security: {} {} by user '{}'", Request::Action_Name(request.action()),
                Abbreviated(request.principal().name()), peer->name);
   }
-  Describe(&response);
+  if (privileged) Describe(&response);
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return RpcReply(response.SerializeAsString(), Payload());
 }
@@ -205,7 +209,11 @@ Task<Status> SecurityAdmin::Act(Request request, const PeerIdentity* caller, Res
     case Request::INVITE:
       // A standby that has only just started must be in the invitation too.
       if (options_.refresh_masters) co_await options_.refresh_masters();
-      co_return co_await Invite(std::move(request), response);
+      co_return co_await Invite(request, InvitesSelf(request, caller), response);
+    case Request::MODIFY:
+      co_return co_await Modify(std::move(request), response);
+    case Request::IMPORT:
+      co_return co_await Import(std::move(request), response);
     case Request::REVOKE:
       co_return co_await Revoke(std::move(request));
     case Request::REQUIRE:

@@ -62,7 +62,12 @@ class SecurityAdmin {
   Status CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const;
   void KeepKnownFacts(const proto::SecurityState& state, proto::Principal* user) const;
   Task<Status> ImportSuperuserGrant();
-  Task<Status> Invite(Request request, Response* response);
+  Status PrepareAttributes(const proto::Principal& wanted, bool keep_tokens);
+  Status EndKeysLostByHost(const proto::Principal& before, const proto::Principal* after);
+  static bool InvitesSelf(const Request& request, const PeerIdentity* caller);
+  Task<Status> Invite(Request request, bool self_made, Response* response);
+  Task<Status> Modify(Request request, Response* response);
+  Task<Status> Import(Request request, Response* response);
   Task<Status> Revoke(Request request);
   void List(const Request& request, Response* response) const;
 

@@ -2,17 +2,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "master/security/delegation_table.h"
+#include "master/security/impersonation.h"
 #include "master/security/security_admin.h"
+#include "master/security/user_changes.h"
 
 namespace picket {
 namespace {
 
 constexpr size_t kInvitationSecretBytes = 32;
 constexpr Nanos kSuperuserGrantLifetime = 1h;
+constexpr int kMaxSelfInvitations = 16;  // of one user within their lifetime
+constexpr int kMaxImportsPerRequest = 250;
 constexpr int kPrincipalsListed = 500;
 constexpr size_t kPrincipalsListedBytes = 1 << 20;
 
@@ -29,6 +35,13 @@ Error NoSuchPrincipal(const proto::Principal& principal) {
   return Error(Code::kNotFound, "there is no " + RoleAndName(principal)).WithNextStep("see 'picket user ls'");
 }
 
+Status CheckActive(const proto::Principal* known, const proto::Principal& named) {
+  if (known == nullptr) return Fail(NoSuchPrincipal(named));
+  if (!known->revoked()) return {};
+  return Fail(Error(Code::kConflict, RoleAndName(named) + " has been revoked")
+                  .WithNextStep("'picket user add' admits it again"));
+}
+
 }  // namespace
 
 bool SecurityAdmin::IsSuperuser(const proto::Principal& principal) {
@@ -39,7 +52,9 @@ bool SecurityAdmin::IsSuperuser(const proto::Principal& principal) {
 Status SecurityAdmin::CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const {
   const proto::Principal& target = request.principal();
   const bool revokes = request.action() == Request::REVOKE;
-  const bool demotes = request.action() == Request::ADD && !target.superuser();
+  const bool demotes =
+      (request.action() == Request::ADD && !target.superuser()) ||
+      (request.action() == Request::MODIFY && request.change().has_superuser() && !request.change().superuser());
   if (!(revokes || demotes) || RoleOf(target.role()) != caller.role || target.name() != caller.name) return {};
   if (request.force() || PICKET_MUTANT(superuser_remains)) return {};
   const bool whole = demotes || request.serial() == 0;
@@ -102,7 +117,80 @@ Task<Status> SecurityAdmin::ImportSuperuserGrant() {
   co_return Status();
 }
 
-Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
+// I284. The caller stages the host's row without a suspension, so the host cannot get the new keys. `after` is null if
+// the host loses all its users.
+Status SecurityAdmin::EndKeysLostByHost(const proto::Principal& before, const proto::Principal* after) {
+  if (before.role() != proto::Principal::HOST || before.revoked() || PICKET_MUTANT(delegation_host_reset)) return {};
+  return DelegationTable(env_, store_).RemoveSalts([&](const std::string& name) {
+    const proto::Principal* const user = principals_.Find(Role::kUser, name);
+    return user != nullptr && CheckHostActsFor(before, *user) && (after == nullptr || !CheckHostActsFor(*after, *user));
+  });
+}
+
+// The last step before `wanted` is committed.
+Status SecurityAdmin::PrepareAttributes(const proto::Principal& wanted, bool keep_tokens) {
+  PICKET_TRY(CheckTypedAddresses(wanted));
+  PICKET_TRY(CheckProxyNetworks(wanted));
+  PICKET_TRY(authority_.CheckNames(wanted));
+  const proto::Principal* const known = principals_.Find(RoleOf(wanted.role()), wanted.name());
+  return known == nullptr || keep_tokens ? Status() : EndKeysLostByHost(*known, &wanted);
+}
+
+Task<Status> SecurityAdmin::Modify(Request request, Response* response) {
+  const proto::Principal& named = request.principal();
+  if (named.role() != proto::Principal::USER && named.role() != proto::Principal::HOST) {
+    co_return Fail(Code::kInvalidArgument, "only users and hosts have attributes to modify");
+  }
+  const proto::Principal* const known = principals_.Find(RoleOf(named.role()), named.name());
+  PICKET_CO_TRY(CheckActive(known, named));
+  const auto wanted = ModifiedPrincipal(*known, request.change());
+  if (!wanted) co_return Fail(wanted.error());
+  PICKET_CO_TRY(CheckPrincipal(*wanted));
+  PICKET_CO_TRY(PrepareAttributes(*wanted, request.keep_tokens()));
+  *response->add_principals() = *wanted;
+  co_return co_await Commit(Batch(), std::vector{*wanted}, std::nullopt);
+}
+
+Task<Status> SecurityAdmin::Import(Request request, Response* response) {
+  if (request.imports_size() > kMaxImportsPerRequest) {
+    co_return Fail(Code::kInvalidArgument, fmt::format("a request can import at most {} users", kMaxImportsPerRequest));
+  }
+  const auto invitations = ReadInvitations(store_);
+  if (!invitations) co_return Fail(invitations.error());
+  std::set<std::string> invited;
+  for (const auto& [key, row] : *invitations) invited.insert(row.name());
+
+  std::vector<proto::Principal> changed;
+  std::vector<Request> revocations;
+  size_t count = principals_.all().size();
+  for (const proto::ImportedUser& user : request.imports()) {
+    UserImport plan = PlanUserImport(principals_.Find(Role::kUser, user.name()), user, count >= Principals::kMax);
+    proto::ImportedUser& result = *response->add_imports();
+    result.set_name(user.name());
+    result.set_outcome(plan.outcome);
+    result.set_reason(plan.reason);
+    if (plan.outcome == proto::ImportedUser::ADDED) ++count;
+    if (plan.row.name().empty()) continue;
+    // Most imported users never log in, and need none of the limited entries in the security state.
+    if (plan.row.revoked() && (!plan.row.certificates().empty() || invited.contains(user.name()))) {
+      *revocations.emplace_back().mutable_principal() = std::move(plan.row);
+    } else {
+      changed.push_back(std::move(plan.row));
+    }
+  }
+  if (request.preview_import() || (changed.empty() && revocations.empty())) co_return Status();
+  if (!changed.empty()) PICKET_CO_TRY(co_await Commit(Batch(), changed, std::nullopt));
+  for (const Request& revocation : revocations) PICKET_CO_TRY(co_await Revoke(revocation));
+  PICKET_LOG(env_, kInfo, "security: an import has changed {} users", changed.size() + revocations.size());
+  co_return Status();
+}
+
+bool SecurityAdmin::InvitesSelf(const Request& request, const PeerIdentity* caller) {
+  return request.action() == Request::INVITE && caller != nullptr && caller->role == Role::kUser &&
+         request.principal().role() == proto::Principal::USER && request.principal().name() == caller->name;
+}
+
+Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* response) {
   proto::Principal wanted = request.principal();
   PICKET_CO_TRY(CheckManagedRole(wanted));
   const bool chunkserver = wanted.role() == proto::Principal::CHUNKSERVER;
@@ -120,14 +208,9 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
     wanted.clear_certificates();
     if (wanted.role() == proto::Principal::USER && wanted.groups().empty()) wanted.add_groups(wanted.name());
     if (known != nullptr) *wanted.mutable_certificates() = known->certificates();
-    PICKET_CO_TRY(CheckTypedAddresses(wanted));
-    PICKET_CO_TRY(authority_.CheckNames(wanted));
     changed.push_back(wanted);
-  } else if (known == nullptr) {
-    co_return Fail(NoSuchPrincipal(wanted));
-  } else if (known->revoked()) {
-    co_return Fail(Error(Code::kConflict, RoleAndName(wanted) + " has been revoked")
-                       .WithNextStep("'picket user add' admits it again"));
+  } else {
+    PICKET_CO_TRY(CheckActive(known, wanted));
   }
 
   proto::Invitation invitation;
@@ -153,8 +236,19 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
   const auto rows = ReadInvitations(store_);
   if (!rows) co_return Fail(rows.error());
   Batch batch;
+  int own_invitations = 0;
   for (const auto& [key, row] : *rows) {
-    if (row.expires_ns() <= env_.WallNanos()) batch.Remove(key);
+    if (row.expires_ns() <= env_.WallNanos()) {
+      batch.Remove(key);
+    } else if (row.self_made() && row.name() == wanted.name()) {
+      ++own_invitations;
+    }
+  }
+  if (self_made && known != nullptr && !known->superuser() && own_invitations >= kMaxSelfInvitations) {
+    co_return Fail(
+        Error(Code::kQuotaExceeded, fmt::format("{} has made {} invitations in the last day, which is the limit",
+                                                RoleAndName(wanted), own_invitations))
+            .WithNextStep("wait, or ask an administrator for an invitation"));
   }
   if (rows->size() - batch.rows().size() >= CertificateService::kMaxInvitations) {
     co_return Fail(Error(Code::kQuotaExceeded,
@@ -164,10 +258,12 @@ Task<Status> SecurityAdmin::Invite(Request request, Response* response) {
   proto::InvitationRow row;
   row.set_role(wanted.role());
   row.set_name(wanted.name());
+  row.set_self_made(self_made);
   row.set_expires_ns(env_.WallNanos() + kInvitationLifetime.count());
   const auto key = InvitationKeyFor(store_, invitation.secret());
   if (!key) co_return Fail(key.error());
   batch.Put(*key, row);
+  if (!chunkserver && request.action() == Request::ADD) PICKET_CO_TRY(PrepareAttributes(wanted, request.keep_tokens()));
   PICKET_CO_TRY(co_await Commit(std::move(batch), changed, std::nullopt));
   response->set_invitation(FormatInvitation(invitation));
   if (const auto* const now = principals_.Find(RoleOf(wanted.role()), wanted.name()))
@@ -202,8 +298,9 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
   if (!rows) co_return Fail(rows.error());
   Batch batch;
   for (const auto& [key, row] : *rows) {
-    // A used one would give the revoked key another certificate.
-    const bool withdrawn = whole || !row.used_by().empty();
+    // A used one would give the revoked key another certificate, and so would one that its holder has made.
+    const bool withdrawn =
+        whole || !row.used_by().empty() || (row.self_made() && !PICKET_MUTANT(self_invitation_withdrawn));
     if (withdrawn && row.role() == principal.role() && row.name() == principal.name()) batch.Remove(key);
   }
   if (whole) {
@@ -236,6 +333,7 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
             .WithNextStep("wait until some of the certificates have expired"));
   }
   *revoked.Add() = std::move(revocation);
+  if (!request.keep_tokens()) PICKET_CO_TRY(EndKeysLostByHost(*known, nullptr));
   PICKET_CO_TRY(co_await Commit(std::move(batch), std::vector{std::move(principal)}, std::move(state)));
   // It must get no new chunk while it is not yet silent for long enough to be suspect.
   if (uint64_t id = 0; role == Role::kChunkserver && FromHex(request.principal().name(), &id)) {

@@ -29,6 +29,23 @@ AdminRequest RequestTo(AdminRequest::Action action, bool force = false) {
   return request;
 }
 
+picket::Status AssignNames(const std::vector<std::string>& names, google::protobuf::RepeatedPtrField<std::string>* to) {
+  for (const std::string& name : names) PICKET_TRY(CheckText("name", name, kMaxPrincipalBytes));
+  to->Assign(names.begin(), names.end());
+  return {};
+}
+
+picket::Status AssignChange(const PrincipalChange& change, proto::PrincipalChange* to) {
+  if (change.superuser) to->set_superuser(*change.superuser);
+  if (change.imported) to->set_imported(*change.imported);
+  if (change.groups) PICKET_TRY(AssignNames(*change.groups, to->mutable_groups()->mutable_names()));
+  if (change.acts_for) PICKET_TRY(AssignNames(*change.acts_for, to->mutable_acts_for()->mutable_names()));
+  if (change.proxy_from) PICKET_TRY(AssignNames(*change.proxy_from, to->mutable_proxy_from()->mutable_names()));
+  if (change.names) PICKET_TRY(AssignNames(*change.names, to->mutable_addresses()->mutable_names()));
+  PICKET_TRY(AssignNames(change.add_groups, to->mutable_add_groups()));
+  return AssignNames(change.remove_groups, to->mutable_remove_groups());
+}
+
 picket::Result<AdminRequest> RequestAbout(AdminRequest::Action action, const Principal& principal, bool force) {
   AdminRequest request = RequestTo(action, force);
   proto::Principal* const to = request.mutable_principal();
@@ -40,23 +57,13 @@ picket::Result<AdminRequest> RequestAbout(AdminRequest::Action action, const Pri
                                                     Printable(Abbreviated(principal.role))));
   }
   PICKET_TRY(CheckText("name", principal.name, kMaxPrincipalBytes));
-  for (const auto* list : {&principal.groups, &principal.acts_for, &principal.names}) {
-    for (const std::string& text : *list) PICKET_TRY(CheckText("name", text, kMaxPrincipalBytes));
-  }
   to->set_name(principal.name);
   to->set_superuser(principal.superuser);
-  to->mutable_groups()->Assign(principal.groups.begin(), principal.groups.end());
-  to->mutable_acts_for()->Assign(principal.acts_for.begin(), principal.acts_for.end());
-  to->mutable_addresses()->Assign(principal.names.begin(), principal.names.end());
+  PICKET_TRY(AssignNames(principal.groups, to->mutable_groups()));
+  PICKET_TRY(AssignNames(principal.acts_for, to->mutable_acts_for()));
+  PICKET_TRY(AssignNames(principal.proxy_from, to->mutable_proxy_from()));
+  PICKET_TRY(AssignNames(principal.names, to->mutable_addresses()));
   return request;
-}
-
-AdminAnswer SendAdmin(LoopThread* loop, const AdminRequest& request) {
-  auto answer = loop->Run<AdminAnswer>([&request](FileSystem& files) {
-    return files.Ask<proto::SecurityAdminResponse>(proto::SECURITY_ADMIN, request);
-  });
-  if (answer || answer.error().code != Code::kUnsupported || !answer.error().next_step.empty()) return answer;
-  return Fail(std::move(answer.error()).WithNextStep("upgrade the master if it is of release 0.1.0"));
 }
 
 AdminAnswer Administer(const Options& options, const picket::Result<AdminRequest>& request) {
@@ -92,6 +99,15 @@ Result<SecurityStatus> ChangeAndAwait(const Options& options, const AdminRequest
 
 }  // namespace
 
+AdminAnswer SendAdmin(LoopThread* loop, const AdminRequest& request) {
+  auto answer = loop->Run<AdminAnswer>([&request](FileSystem& files) {
+    return files.Ask<proto::SecurityAdminResponse>(proto::SECURITY_ADMIN, request);
+  });
+  if (answer || answer.error().code != Code::kUnsupported || !answer.error().next_step.empty()) return answer;
+  if (request.action() >= AdminRequest::MODIFY) return answer;  // release 0.2.0 asks for an upgrade itself
+  return Fail(std::move(answer.error()).WithNextStep("upgrade the master if it is of release 0.1.0"));
+}
+
 Principal PublicPrincipal(const proto::Principal& from) {
   Principal principal{.role = std::string(RoleName(RoleOf(from.role()))),
                       .name = from.name(),
@@ -99,7 +115,9 @@ Principal PublicPrincipal(const proto::Principal& from) {
                       .superuser = from.superuser(),
                       .acts_for = {from.acts_for().begin(), from.acts_for().end()},
                       .names = {from.addresses().begin(), from.addresses().end()},
-                      .revoked = from.revoked()};
+                      .revoked = from.revoked(),
+                      .imported = from.imported(),
+                      .proxy_from = {from.proxy_from().begin(), from.proxy_from().end()}};
   for (const auto& certificate : from.certificates()) {
     principal.certificates.push_back({certificate.serial(), certificate.expires_ns(), certificate.renewed()});
   }
@@ -151,11 +169,29 @@ Result<std::vector<Principal>> ListPrincipals(const Options& options) {
 }
 
 Result<> Revoke(const Options& options, std::string_view role, std::string_view name, uint64_t serial, bool force) {
+  return Revoke(options, role, name, serial, force, /*keep_tokens=*/false);
+}
+
+Result<> Revoke(const Options& options, std::string_view role, std::string_view name, uint64_t serial, bool force,
+                bool keep_tokens) {
   auto request = RequestAbout(AdminRequest::REVOKE, {std::string(role), std::string(name)}, force);
-  if (request) request->set_serial(serial);
+  if (!request) return PublicFailure(request.error());
+  request->set_serial(serial);
+  request->set_keep_tokens(keep_tokens);
   const AdminAnswer answer = Administer(options, request);
   if (!answer) return PublicFailure(answer.error());
   return {};
+}
+
+Result<Principal> ModifyPrincipal(const Options& options, std::string_view role, std::string_view name,
+                                  const PrincipalChange& change) {
+  auto request = RequestAbout(AdminRequest::MODIFY, {std::string(role), std::string(name)}, change.force);
+  if (!request) return PublicFailure(request.error());
+  request->set_keep_tokens(change.keep_tokens);
+  if (const auto valid = AssignChange(change, request->mutable_change()); !valid) return PublicFailure(valid.error());
+  const AdminAnswer answer = Administer(options, request);
+  if (!answer) return PublicFailure(answer.error());
+  return PublicPrincipal(answer->principals().empty() ? request->principal() : answer->principals(0));
 }
 
 Result<SecurityStatus> GetSecurityStatus(const Options& options) {

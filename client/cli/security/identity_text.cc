@@ -23,10 +23,16 @@ Json CertificateAsJson(const client::CertificateInfo& certificate) {
 Json PrincipalAsJson(const client::Principal& principal) {
   Json certificates = Json::array();
   for (const auto& certificate : principal.certificates) certificates.push_back(CertificateAsJson(certificate));
-  return {{"name", principal.name},         {"role", principal.role},
-          {"groups", principal.groups},     {"superuser", principal.superuser},
-          {"acts_for", principal.acts_for}, {"names", principal.names},
-          {"revoked", principal.revoked},   {"certificates", std::move(certificates)}};
+  return {{"name", principal.name},
+          {"role", principal.role},
+          {"groups", principal.groups},
+          {"superuser", principal.superuser},
+          {"acts_for", principal.acts_for},
+          {"names", principal.names},
+          {"revoked", principal.revoked},
+          {"certificates", std::move(certificates)},
+          {"proxy_from", principal.proxy_from},
+          {"imported", principal.imported}};
 }
 
 std::string ExpiryText(int64_t expires_ns) { return UtcTime(expires_ns, "%Y-%m-%d %H:%M:%SZ"); }
@@ -56,6 +62,7 @@ void PrintIdentity(Context& context, const client::Identity& identity) {
   fact("Role", who.role + (who.superuser ? ", superuser" : ""));
   fact("Groups", fmt::format("{}", fmt::join(who.groups, ",")));
   fact("Acts for", fmt::format("{}", fmt::join(who.acts_for, ",")));
+  fact("Acts from", fmt::format("{}", fmt::join(who.proxy_from, ",")));
   fact("Cluster", identity.cluster_id);
   fact("Master", identity.master);
   fact("Security mode", identity.mode);

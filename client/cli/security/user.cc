@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/identity_text.h"
+#include "client/cli/security/user_import.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "common/base/text_input.h"
@@ -15,11 +17,57 @@
 namespace picket::cli {
 namespace {
 
-// False if an element is empty.
-bool SplitLists(const std::vector<std::string>& lists, std::vector<std::string> (*split)(std::string_view),
-                std::vector<std::string>* into) {
-  for (const std::string& list : lists) std::ranges::move(split(list), std::back_inserter(*into));
-  return std::ranges::none_of(*into, &std::string::empty);
+// The options of `picket user`.
+struct UserOptions {
+  client::Principal who{.role = ""};
+  client::PrincipalChange change;
+  client::ImportOptions import;
+  std::vector<std::string> serials;
+  uint32_t min_uid = 0;
+  bool no_superuser = false;
+  bool no_proxy = false;
+  bool no_imported = false;
+};
+
+// Replaces the option's values by their elements. False if one is empty.
+bool SplitLists(std::vector<std::string>* lists, std::vector<std::string> (*split)(std::string_view)) {
+  for (const std::string& list : std::exchange(*lists, {})) std::ranges::move(split(list), std::back_inserter(*lists));
+  return std::ranges::none_of(*lists, &std::string::empty);
+}
+
+// Empty if the options fit the role and each other.
+std::string UserOptionsMistake(const std::string& verb, const UserOptions& options) {
+  const client::Principal& who = options.who;
+  const bool groups =
+      !who.groups.empty() || !options.change.add_groups.empty() || !options.change.remove_groups.empty();
+  if (who.role != "user" && groups) return "--groups goes with the role user";
+  if (who.role != "user" && (!who.proxy_from.empty() || options.no_proxy || who.imported || options.no_imported)) {
+    return "--from, --no-proxy, --imported and --no-imported go with the role user";
+  }
+  if (who.role != "host" && (!who.names.empty() || options.change.keep_tokens)) {
+    return "--names and --keep-tokens go with --role host";
+  }
+  if (who.role == "monitor" && (who.superuser || !who.acts_for.empty())) {
+    return "--superuser and --acts-for go with a user or a host";
+  }
+  if (who.superuser && options.no_superuser) return "give --superuser or --no-superuser, not both";
+  if (who.imported && options.no_imported) return "give --imported or --no-imported, not both";
+  if (options.no_proxy && !(who.acts_for.empty() && who.proxy_from.empty())) {
+    return "--no-proxy does not go with --acts-for and --from";
+  }
+  if (verb == "modify") {
+    const bool lists = groups || !who.acts_for.empty() || !who.proxy_from.empty() || !who.names.empty();
+    const bool flags = who.superuser || options.no_superuser || options.no_proxy || who.imported || options.no_imported;
+    return lists || flags ? "" : "modify: give what to change, such as --add-groups A,B";
+  }
+  if (verb != "add") return "";
+  if (who.role == "host" && who.acts_for.empty()) {
+    return "--role host: name the users for whom it may act, as --acts-for A,B or --acts-for '*'";
+  }
+  if (who.role == "user" && who.acts_for.empty() != who.proxy_from.empty()) {
+    return "a proxy user needs both --acts-for and --from NETWORKS (or '*'); a gateway needs --role host";
+  }
+  return TrimSpace(who.name) == who.name ? "" : "add: the name begins or ends with white space; remove that";
 }
 
 // Decimal as `user ls` prints it, or 16 hex digits as OpenSSL and browsers do. 0 if it is neither.
@@ -33,29 +81,23 @@ uint64_t ParseSerial(std::string_view typed) {
   return error == std::errc() && end == text.data() + text.size() ? serial : 0;
 }
 
-void ListUsers(Context& context, const std::string& role, const std::string& name) {
-  auto all = client::ListPrincipals(context.ClientOptions());
-  if (!all) return context.Fail("", all.error());
-  std::erase_if(*all, [&](const client::Principal& one) {
-    const bool server = one.role == "chunkserver" || one.role == "master";
-    return (role.empty() ? server : one.role != role) || (!name.empty() && one.name != name);
-  });
-  if (all->empty() && !name.empty()) return context.Fail(name, kExitNotFound, "no such user; see: picket user ls");
+void PrintUsers(Context& context, const std::vector<client::Principal>& principals) {
   Json users = Json::array();
   Table table({{"NAME"}, {"ROLE"}, {"STATE"}, {"GROUPS"}, {"ACTS FOR"}, {"CERTIFICATE"}, {"EXPIRES"}});
   const auto joined = [&context](const std::vector<std::string>& list) {
     return list.empty() ? "-" : context.out.Name(fmt::format("{}", fmt::join(list, ",")));
   };
-  for (const client::Principal& one : *all) {
+  for (const client::Principal& one : principals) {
     users.push_back(PrincipalAsJson(one));
     const char* const state = one.revoked ? "revoked" : one.certificates.empty() ? "no certificate" : "active";
-    std::vector<std::string> row = {context.out.Name(one.name),
-                                    one.role + (one.superuser ? ", superuser" : ""),
-                                    state,
-                                    joined(one.groups),
-                                    joined(one.acts_for),
-                                    "-",
-                                    "-"};
+    std::vector<std::string> row = {
+        context.out.Name(one.name),
+        one.role + (one.superuser ? ", superuser" : "") + (one.imported ? ", imported" : ""),
+        state,
+        joined(one.groups),
+        joined(one.acts_for) + (one.proxy_from.empty() ? "" : " from " + joined(one.proxy_from)),
+        "-",
+        "-"};
     if (one.certificates.empty()) table.Add(row);
     for (const client::CertificateInfo& certificate : one.certificates) {
       row[5] = certificate.serial == 0 ? "(older ones)" : std::to_string(certificate.serial);
@@ -68,8 +110,48 @@ void ListUsers(Context& context, const std::string& role, const std::string& nam
   context.out.Write(table.Render());
 }
 
-void RevokePrincipal(Context& context, const std::string& role, const std::string& name, uint64_t serial, bool force) {
-  const auto done = client::Revoke(context.ClientOptions(), role, name, serial, force);
+void ListUsers(Context& context, const std::string& role, const std::string& name) {
+  auto all = client::ListPrincipals(context.ClientOptions());
+  if (!all) return context.Fail("", all.error());
+  std::erase_if(*all, [&](const client::Principal& one) {
+    const bool server = one.role == "chunkserver" || one.role == "master";
+    return (role.empty() ? server : one.role != role) || (!name.empty() && one.name != name);
+  });
+  if (all->empty() && !name.empty()) return context.Fail(name, kExitNotFound, "no such user; see: picket user ls");
+  PrintUsers(context, *all);
+}
+
+void ModifyUser(Context& context, const UserOptions& options) {
+  const client::Principal& who = options.who;
+  client::PrincipalChange change = options.change;
+  if (who.superuser || options.no_superuser) change.superuser = who.superuser;
+  if (who.imported || options.no_imported) change.imported = who.imported;
+  if (!who.groups.empty()) change.groups = who.groups;
+  if (!who.acts_for.empty() || options.no_proxy) change.acts_for = who.acts_for;
+  if (!who.proxy_from.empty() || options.no_proxy) change.proxy_from = who.proxy_from;
+  if (!who.names.empty()) change.names = who.names;
+  const auto modified = client::ModifyPrincipal(context.ClientOptions(), who.role, who.name, change);
+  if (!modified) return context.Fail("", modified.error());
+  if (modified->imported && (change.groups || !change.add_groups.empty() || !change.remove_groups.empty())) {
+    context.Warn(who.name, "the next import replaces these groups; --no-imported prevents that");
+  }
+  if (change.names) {
+    context.Warn(who.name,
+                 "its certificate gets the names when it is renewed, or when it logs in with a new invitation");
+  }
+  PrintUsers(context, {*modified});
+}
+
+void InviteSelf(Context& context) {
+  const auto me = client::WhoAmI(context.ClientOptions());
+  if (!me) return context.Fail("", me.error());
+  const std::string& name = me->principal.name;
+  PrintInvitation(context, "user", name, client::Invite(context.ClientOptions(), "user", name), "picket login");
+}
+
+void RevokePrincipal(Context& context, const std::string& role, const std::string& name, uint64_t serial = 0,
+                     bool force = false, bool keep_tokens = false) {
+  const auto done = client::Revoke(context.ClientOptions(), role, name, serial, force, keep_tokens);
   if (!done) return context.Fail("", done.error());
   if (context.options.json) {
     return context.out.PrintJson(
@@ -82,63 +164,76 @@ void RevokePrincipal(Context& context, const std::string& role, const std::strin
 }  // namespace
 
 int RunUser(Context& context, const std::vector<std::string>& args) {
-  client::Principal who{.role = ""};
-  std::vector<std::string> groups;
-  std::vector<std::string> acts_for;
-  std::vector<std::string> names;
-  std::vector<std::string> serials;
-  bool force = false;
+  UserOptions options;
+  client::Principal& who = options.who;
+  client::PrincipalChange& change = options.change;
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments
       .Text("--role", who.role, "NAME", "user (the default), host (a gateway) or monitor; ls also accepts chunkserver")
-      .Texts("--groups", groups, "A,B", "The user's groups, the primary one first")
+      .Texts("--groups", who.groups, "A,B", "The user's groups, the primary one first")
+      .Texts("--add-groups", change.add_groups, "A,B", "Add the user to these groups")
+      .Texts("--remove-groups", change.remove_groups, "A,B", "Remove the user from these groups")
       .Flag("--superuser", who.superuser, "The user is a superuser; a host may act for superusers")
-      .Texts("--acts-for", acts_for, "A,B", "With --role host: the users for whom it may act, or * for all")
-      .Texts("--names", names, "HOSTS", "With --role host: the host names and IP addresses in its certificate")
-      .Texts("--serial", serials, "N", "Revoke only this certificate")
-      .Flag("--force", force, "Proceed even if no superuser is left")
-      .Words(words, 2)
+      .Flag("--no-superuser", options.no_superuser, "Undo --superuser")
+      .Texts("--acts-for", who.acts_for, "A,B", "Whom a host or proxy user may act for: users, * or (proxy) @groups")
+      .Texts("--from", who.proxy_from, "NETWORKS", "From where a proxy user may act, such as 10.1.0.0/24, or *")
+      .Flag("--no-proxy", options.no_proxy, "The user may no longer act for others")
+      .Texts("--names", who.names, "HOSTS", "With --role host: the host names and IP addresses in its certificate")
+      .Flag("--imported", who.imported, "Let picket user import update and revoke the user")
+      .Flag("--no-imported", options.no_imported, "Make picket user import leave the user alone")
+      .Texts("--serial", options.serials, "N", "Revoke only this certificate")
+      .Flag("--keep-tokens", change.keep_tokens, "With --role host: do not cancel the tokens of the users it loses")
+      .Number("--min-uid", options.min_uid, 0, UINT32_MAX, "Ignore accounts with a lower user ID")
+      .Flag("--prune", options.import.prune, "Revoke imported users who are no longer listed")
+      .Flag("--dry-run", options.import.dry_run, "Only print what would change")
+      .Flag("--force", change.force, "Proceed even if no superuser is left, or most imported users are pruned")
+      .Words(words, 3)
       .Kinds([](size_t, const std::vector<std::string>&) { return WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string& verb = words[0];
+  if (verb == "import") {
+    if (words.size() != 3) return context.UsageError("import: give two files, as <(getent passwd) <(getent group)");
+    options.import.force = change.force;
+    return RunUserImport(context, words[1], words[2], options.min_uid, options.import);
+  }
+  if (words.size() > 2) return context.UsageError(fmt::format("{}: give one name; \"{}\" is a second", verb, words[2]));
   if (words.size() > 1) who.name = words[1];
   if (who.role.empty() && verb != "ls") who.role = "user";
   const bool listed_role = verb == "ls" && (who.role.empty() || who.role == "chunkserver");
   if (who.role != "user" && who.role != "host" && who.role != "monitor" && !listed_role) {
     return context.UsageError("--role: give user, host or monitor; chunkservers have picket server invite and revoke");
   }
-  if (who.name.empty() && (verb != "ls" || words.size() > 1)) return context.UsageError(verb + ": give a name");
-  if (!SplitLists(groups, SplitNameList, &who.groups) || !SplitLists(acts_for, SplitNameList, &who.acts_for) ||
-      !SplitLists(names, SplitHostList, &who.names)) {
+  const bool needs_name = verb != "ls" && (verb != "invite" || who.role != "user");
+  if (who.name.empty() && (needs_name || words.size() > 1)) return context.UsageError(verb + ": give a name");
+  if (!SplitLists(&who.groups, SplitNameList) || !SplitLists(&change.add_groups, SplitNameList) ||
+      !SplitLists(&change.remove_groups, SplitNameList) || !SplitLists(&who.acts_for, SplitNameList) ||
+      !SplitLists(&who.proxy_from, SplitHostList) || !SplitLists(&who.names, SplitHostList)) {
     return context.UsageError("a list has an empty element; write it as A,B");
   }
   for (std::string& name : who.names) {
     if (name.starts_with('[') && name.ends_with(']')) name = name.substr(1, name.size() - 2);  // IPv6, as in a URL
   }
-  if (who.role != "host" && !(acts_for.empty() && names.empty())) {
-    return context.UsageError("--acts-for and --names go with --role host");
-  }
-  if (who.role != "user" && !groups.empty()) return context.UsageError("--groups goes with the role user");
-  if (who.role == "monitor" && who.superuser) return context.UsageError("--superuser goes with a user or a host");
-  if (who.role == "host" && verb == "add" && acts_for.empty()) {
-    return context.UsageError("--role host: name the users for whom it may act, as --acts-for A,B or --acts-for '*'");
-  }
+  if (const std::string mistake = UserOptionsMistake(verb, options); !mistake.empty())
+    return context.UsageError(mistake);
+  const std::vector<std::string>& serials = options.serials;
   const uint64_t serial = serials.size() == 1 ? ParseSerial(serials.front()) : 0;
   if (!serials.empty() && serial == 0) {
     return context.UsageError("--serial: give one certificate's number, as in picket user ls");
-  }
-  if (verb == "add" && TrimSpace(who.name) != who.name) {
-    return context.UsageError("add: the name begins or ends with white space; remove that");
   }
 
   const char* const login = who.role == "user" ? "picket login" : "picket login --out DIR";
   if (verb == "ls") {
     ListUsers(context, who.role, who.name);
   } else if (verb == "revoke") {
-    RevokePrincipal(context, who.role, who.name, serial, force);
+    RevokePrincipal(context, who.role, who.name, serial, change.force, change.keep_tokens);
+  } else if (verb == "modify") {
+    ModifyUser(context, options);
   } else if (verb == "add") {
-    PrintInvitation(context, who.role, who.name, client::AddPrincipal(context.ClientOptions(), who, force), login);
+    PrintInvitation(context, who.role, who.name, client::AddPrincipal(context.ClientOptions(), who, change.force),
+                    login);
+  } else if (who.name.empty()) {
+    InviteSelf(context);
   } else {
     PrintInvitation(context, who.role, who.name, client::Invite(context.ClientOptions(), who.role, who.name), login);
   }
@@ -151,7 +246,7 @@ int RunServerCredentials(Context& context, const std::string& verb, const std::s
   }
   const std::string name = id.empty() ? "" : HexId(*ParseHexId(id));
   if (verb == "revoke") {
-    RevokePrincipal(context, "chunkserver", name, 0, false);
+    RevokePrincipal(context, "chunkserver", name);
   } else {
     PrintInvitation(context, "chunkserver", name, client::AddPrincipal(context.ClientOptions(), {"chunkserver", name}),
                     fmt::format("picket-chunkserver {} --dir DIR --join -", id.empty() ? "init" : "join"));

@@ -143,6 +143,8 @@ constexpr Command kCommands[] = {
     {kIdentityGroup, "whoami", "", "Print your user name, role and groups", "whoami", RunWhoAmI},
     {kIdentityGroup, "user", "SUBCOMMAND [ARGUMENTS]", "Manage users, gateway hosts and monitors", "user add ann",
      RunUser},
+    {kIdentityGroup, "token", "SUBCOMMAND [ARGUMENTS]", "Manage the tokens of Hadoop and WebHDFS clients",
+     "token create --out job.token", RunToken},
     {kLearningGroup, "dev", "SUBCOMMAND [ARGUMENTS]", "Run a local cluster", "dev up", RunDev},
     {kLearningGroup, "demo", "SUBCOMMAND [ARGUMENTS]", "Demonstrate fencing on a temporary cluster", "demo fencing",
      RunDemo},

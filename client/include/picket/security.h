@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,11 +24,14 @@ struct Principal {
   std::string name;                        // of a chunkserver: its id
   std::vector<std::string> groups = {};    // the primary one first
   bool superuser = false;                  // a user is one; a host may act for one
-  std::vector<std::string> acts_for = {};  // of a host: users; "*" stands for all
+  std::vector<std::string> acts_for = {};  // users, for a proxy user also "@group"; "*" stands for all
   std::vector<std::string> names = {};     // of a host: the host names and IP addresses in its certificates
   // Ignored by AddPrincipal.
   bool revoked = false;
   std::vector<CertificateInfo> certificates = {};
+  bool imported = false;  // ImportUsers updates it
+
+  std::vector<std::string> proxy_from = {};  // of a proxy user: the networks from which it may act; "*" stands for all
 };
 
 struct Identity {
@@ -62,12 +66,53 @@ Result<std::string> Logout(const Options& options = {}, std::string_view cluster
 // Creates or changes a principal, ends its revocation, and returns an invitation, which is a secret. A chunkserver
 // without a name is a new one. kConflict if no superuser would be left, unless forced.
 Result<std::string> AddPrincipal(const Options& options, const Principal& principal, bool force = false);
-// A further invitation for an existing principal.
+// A further invitation for an existing principal. Ordinary users may invite themselves, for another machine.
 Result<std::string> Invite(const Options& options, std::string_view role, std::string_view name);
 Result<std::vector<Principal>> ListPrincipals(const Options& options = {});
-// Revokes the principal, or with a serial only that certificate of it.
+// Revokes the principal, or with a serial only that certificate of it. Revoking a user ends the user's delegation
+// tokens, and revoking a host or its certificate ends those of all its users.
 Result<> Revoke(const Options& options, std::string_view role, std::string_view name, uint64_t serial = 0,
                 bool force = false);
+// With `keep_tokens`, a host's users keep their tokens.
+Result<> Revoke(const Options& options, std::string_view role, std::string_view name, uint64_t serial, bool force,
+                bool keep_tokens);
+
+// What is not set stays as it is.
+struct PrincipalChange {
+  using Names = std::vector<std::string>;
+  std::optional<bool> superuser = {};
+  std::optional<bool> imported = {};
+  std::optional<Names> groups = {};
+  Names add_groups = {};
+  Names remove_groups = {};
+  std::optional<Names> acts_for = {};
+  std::optional<Names> proxy_from = {};
+  std::optional<Names> names = {};
+  bool force = false;        // even if no superuser is left
+  bool keep_tokens = false;  // of the users for whom a host may no longer act
+};
+// Changes a user or host in one step, and returns the result. kNotFound; kConflict if it is revoked.
+Result<Principal> ModifyPrincipal(const Options& options, std::string_view role, std::string_view name,
+                                  const PrincipalChange& change);
+
+struct Account {
+  std::string name;
+  std::vector<std::string> groups = {};  // the primary one first
+};
+struct ImportOptions {
+  bool prune = false;  // revoke the imported users who are not among the accounts
+  bool force = false;  // even if those are more than ten and more than half, which is otherwise kConflict
+  bool dry_run = false;
+};
+struct ImportResult {
+  std::string name;
+  std::string outcome;  // "added", "updated", "unchanged", "revoked" or "skipped"
+  std::string reason;   // why it was skipped, or why imports leave it alone
+};
+// Adds users and updates the groups of imported ones. It makes no invitation or superuser, and ends no revocation.
+// Of accounts with the same name the first counts. After an error some are done, and the call can be repeated.
+Result<std::vector<ImportResult>> ImportUsers(const Options& options, const std::vector<Account>& accounts,
+                                              const ImportOptions& how = {});
 
 struct SecurityStatus {
   struct Authority {

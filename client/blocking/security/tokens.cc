@@ -1,0 +1,111 @@
+#include "picket/tokens.h"
+
+#include <set>
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/security/connect.h"
+#include "client/blocking/text_checks.h"
+#include "client/core/delegation.h"
+
+namespace picket::client {
+namespace {
+
+using DelegationResult = picket::Result<proto::DelegationResponse>;
+
+DelegationResult SendDelegation(LoopThread* loop, const proto::DelegationRequest& request) {
+  PICKET_TRY(CheckText("user", request.user(), kMaxPrincipalBytes));
+  return loop->Run<DelegationResult>([&request](FileSystem& files) { return CallDelegation(&files, request); });
+}
+
+DelegationResult SendDelegation(const Options& options, const proto::DelegationRequest& request) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return Fail(loop.error());
+  return SendDelegation(loop->get(), request);
+}
+
+TokenInfo PublicTokenInfo(const proto::DelegationToken& token) {
+  constexpr int64_t kNanosPerMilli = 1'000'000;
+  return {.number = token.number(),
+          .owner = token.owner(),
+          .renewer = token.renewer(),
+          .real_user = token.real_user(),
+          .issued_ns = token.issued_ms() * kNanosPerMilli,
+          .expires_ns = token.expires_ms() * kNanosPerMilli,
+          .max_expires_ns = token.max_expires_ms() * kNanosPerMilli};
+}
+
+}  // namespace
+
+Result<IssuedToken> CreateToken(const Options& options, uint64_t lifetime_ms) {
+  proto::DelegationRequest request;
+  request.set_action(proto::DelegationRequest::ISSUE);
+  request.set_no_renewal(true);
+  request.set_lifetime_ms(lifetime_ms);
+  const auto response = SendDelegation(options, request);
+  if (!response) return PublicFailure(response.error());
+  const HadoopToken token{EncodeTokenIdentifier(response->token()), response->password(),
+                          std::string(kWebHdfsTokenKind)};
+  return IssuedToken{PublicTokenInfo(response->token()), EncodeTokenUrl(token)};
+}
+
+Result<std::string> TokenFile(std::string_view url_string, const TokenFileOptions& options) {
+  const auto token = ParseTokenUrl(url_string);
+  if (!token) return PublicFailure(picket::Error(Code::kInvalidArgument, token.error().message));
+  std::vector<HadoopToken> entries;
+  std::set<std::string> services;
+  const auto add = [&](std::string_view kind, const std::string& service) {
+    if (services.insert(service).second)
+      entries.push_back({token->identifier, token->password, std::string(kind), service});
+  };
+  // Java looks for the IP address, unless hadoop.security.token.service.use_ip is false.
+  const auto add_port = [&add](std::string_view kind, const std::string& address, const std::string& ip) {
+    add(kind, address);
+    if (!ip.empty()) add(kind, ip + ':' + address.substr(address.rfind(':') + 1));
+  };
+  add(kHdfsTokenKind, "ha-hdfs:" + options.nameservice);
+  add(kWebHdfsTokenKind, "ha-swebhdfs:" + options.nameservice);
+  for (const GatewayInfo& gateway : options.gateways) {
+    add_port(kHdfsTokenKind, gateway.rpc_address, gateway.ip);
+    add_port(kWebHdfsTokenKind, gateway.http_address, gateway.ip);
+  }
+  for (const std::string& address : options.rpc_addresses) add(kHdfsTokenKind, address);
+  for (const std::string& address : options.http_addresses) add(kWebHdfsTokenKind, address);
+  return EncodeTokenFile(entries);
+}
+
+Result<std::vector<TokenInfo>> ListTokens(const Options& options, std::string_view user) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  proto::DelegationRequest request;
+  request.set_all_users(user == "*");
+  if (!request.all_users()) request.set_user(std::string(user));
+  std::vector<TokenInfo> tokens;
+  do {
+    const auto page = SendDelegation(loop->get(), request);
+    if (!page) return PublicFailure(page.error());
+    for (const proto::DelegationToken& token : page->tokens()) tokens.push_back(PublicTokenInfo(token));
+    request.set_cursor(page->cursor());
+  } while (!request.cursor().empty());
+  return tokens;
+}
+
+Result<TokenInfo> CancelToken(const Options& options, uint32_t number) {
+  if (number == 0) return PublicFailure(picket::Error(Code::kNotFound, "no token has the number 0"));
+  proto::DelegationRequest request;
+  request.set_action(proto::DelegationRequest::CANCEL);
+  request.set_number(number);
+  const auto response = SendDelegation(options, request);
+  if (!response) return PublicFailure(response.error());
+  return PublicTokenInfo(response->token());
+}
+
+Result<> CancelAllTokens(const Options& options, std::string_view user) {
+  proto::DelegationRequest request;
+  request.set_action(proto::DelegationRequest::CANCEL_ALL);
+  request.set_user(std::string(user));
+  const auto response = SendDelegation(options, request);
+  if (!response) return PublicFailure(response.error());
+  return {};
+}
+
+}  // namespace picket::client

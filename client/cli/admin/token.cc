@@ -1,0 +1,218 @@
+// picket token: creates, lists and cancels the delegation tokens of Hadoop and WebHDFS clients.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+
+#include "client/cli/admin/hadoop_config.h"
+#include "client/cli/copy/local_file.h"
+#include "client/cli/output/table.h"
+#include "client/cli/output/text.h"
+#include "client/cli/security/identity_text.h"
+#include "client/cli/shell/arguments.h"
+#include "client/cli/shell/commands.h"
+#include "common/obs/units.h"
+#include "common/security/network.h"
+#include "picket/tokens.h"
+
+namespace picket::cli {
+namespace {
+
+struct TokenCreation {
+  std::string out;
+  bool url = false;
+  bool force = false;
+  uint64_t lifetime_ms = 0;
+  client::TokenFileOptions file;
+};
+
+// 0 if it is none.
+uint32_t ParsePositive(std::string_view text) {
+  uint32_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() ? number : 0;
+}
+
+bool AddTokenAddress(const std::string& uri, client::TokenFileOptions* file) {
+  const bool rpc = uri.starts_with("hdfs://");
+  if (!rpc && !uri.starts_with("swebhdfs://")) return false;
+  const std::string address = uri.substr(uri.find('/') + 2);
+  const size_t colon = address.rfind(':');
+  const uint32_t port = ParsePositive(address.substr(colon + 1));
+  (rpc ? file->rpc_addresses : file->http_addresses).push_back(address);
+  return port != 0 && port <= UINT16_MAX && !address.contains('/') && Network::Parse(address.substr(0, colon));
+}
+
+Json TokenAsJson(const client::TokenInfo& token) {
+  const auto optional = [](const std::string& name) { return name.empty() ? Json() : Json(name); };
+  return {{"number", token.number},
+          {"owner", token.owner},
+          {"renewer", optional(token.renewer)},
+          {"real_user", optional(token.real_user)},
+          {"issued", UtcTime(token.issued_ns)},
+          {"expires", UtcTime(token.expires_ns)},
+          {"max_expires", UtcTime(token.max_expires_ns)}};
+}
+
+client::Result<> SaveTokenFile(const client::IssuedToken& token, const TokenCreation& how) {
+  const auto bytes = client::TokenFile(token.url_string, how.file);
+  if (!bytes) return std::unexpected(bytes.error());
+  const std::string directory = std::filesystem::path(how.out).parent_path();
+  PendingFile::RemoveAbandoned(directory);
+  auto file = PendingFile::Create(how.out, 0600);
+  if (!file) return std::unexpected(file.error());
+  auto saved = WriteLocalAt(file->fd(), 0, *bytes);
+  if (saved) saved = file->Commit(how.force);
+  return saved ? SyncLocalDirectory(directory) : saved;
+}
+
+void CreateAndPrintToken(Context& context, TokenCreation how) {
+  if (!how.out.empty()) {
+    if (const auto existing = StatLocal(how.out, /*follow_symlink=*/false)) {
+      if (existing->type != LocalStatus::Type::kFile) {
+        return context.Fail(how.out, kExitConflict, "is not a regular file; choose another --out");
+      }
+      if (!how.force) return context.Fail(how.out, kExitConflict, "exists; use -f to replace it");
+    }
+    client::Client* const client = context.Connect();
+    if (client == nullptr) return;
+    auto gateways = client->Gateways();
+    if (!gateways) return context.Fail("", gateways.error());
+    how.file.gateways = std::move(*gateways);
+  }
+  const auto token = client::CreateToken(context.ClientOptions(), how.lifetime_ms);
+  if (!token) return context.Fail("", token.error());
+  if (!how.out.empty()) {
+    if (const auto saved = SaveTokenFile(*token, how); !saved) {
+      context.Fail("", saved.error());
+      if (client::CancelToken(context.ClientOptions(), token->info.number)) return;
+      return context.Warn("", fmt::format("the token is unused; run: picket token cancel {}", token->info.number));
+    }
+    if (how.file.gateways.empty()) {
+      context.Warn(how.out,
+                   fmt::format("no gateway is running, so the file serves hdfs://{} but no gateway's own address",
+                               how.file.nameservice));
+    }
+  }
+  if (context.options.json) {
+    Json facts = TokenAsJson(token->info);
+    facts["file"] = how.out.empty() ? Json() : Json(how.out);
+    facts["url_string"] = how.url ? Json(token->url_string) : Json();
+    return context.out.PrintJson(facts);
+  }
+  const std::string summary = fmt::format("Created token {} of user {}, valid until {}", token->info.number,
+                                          context.out.Name(token->info.owner), ExpiryText(token->info.expires_ns));
+  if (!how.url) {
+    std::error_code ignored;
+    return context.out.Print("{}. Use it with:\n  export HADOOP_TOKEN_FILE_LOCATION={}\n", summary,
+                             ShellQuoted(std::filesystem::absolute(how.out, ignored).string()));
+  }
+  context.out.Print("{}\n", token->url_string);
+  if (!context.out.is_terminal()) return;
+  context.out.Flush();
+  context.diagnostics.Line(summary + ". It is a secret.");
+}
+
+void PrintTokens(Context& context, const std::string& user) {
+  const auto tokens = client::ListTokens(context.ClientOptions(), user);
+  if (!tokens) return context.Fail("", tokens.error());
+  if (context.options.json) {
+    Json list = Json::array();
+    for (const client::TokenInfo& token : *tokens) list.push_back(TokenAsJson(token));
+    return context.out.PrintJson({{"tokens", std::move(list)}});
+  }
+  Table table({{"NUMBER"}, {"OWNER"}, {"RENEWER"}, {"REAL USER"}, {"ISSUED"}, {"EXPIRES"}});
+  const auto cell = [&context](const std::string& name) { return name.empty() ? "-" : context.out.Name(name); };
+  for (const client::TokenInfo& token : *tokens) {
+    table.Add({std::to_string(token.number), cell(token.owner), cell(token.renewer), cell(token.real_user),
+               ExpiryText(token.issued_ns), ExpiryText(token.expires_ns)});
+  }
+  context.out.Write(table.Render());
+}
+
+void CancelNumberedTokens(Context& context, const std::vector<uint32_t>& numbers) {
+  Json cancelled = Json::array();
+  for (const uint32_t number : numbers) {
+    const auto token = client::CancelToken(context.ClientOptions(), number);
+    if (!token) {
+      context.Fail("", token.error());
+      if (ExitCodeOf(token.error().kind) == kExitUnavailable) break;
+      continue;
+    }
+    context.Succeed();
+    cancelled.push_back(TokenAsJson(*token));
+    if (!context.options.json)
+      context.out.Print("Cancelled token {} of user {}\n", number, context.out.Name(token->owner));
+  }
+  if (context.options.json) context.out.PrintJson({{"cancelled", std::move(cancelled)}});
+}
+
+void CancelTokensOfUser(Context& context, const std::string& user) {
+  const auto done = client::CancelAllTokens(context.ClientOptions(), user);
+  if (!done) return context.Fail("", done.error());
+  if (context.options.json) return context.out.PrintJson({{"user", user}});
+  context.out.Print("Cancelled all tokens of user {}\n", context.out.Name(user));
+}
+
+}  // namespace
+
+int RunToken(Context& context, const std::vector<std::string>& args) {
+  TokenCreation creation;
+  std::vector<std::string> lifetimes;
+  std::vector<std::string> addresses;
+  std::string user;
+  bool all = false;
+  std::vector<std::string> words;
+  Arguments arguments(context);
+  arguments.Text("--out", creation.out, "FILE", "Write a token file for HADOOP_TOKEN_FILE_LOCATION")
+      .Flag("--url", creation.url, "Print the token as text, for WebHDFS's parameter delegation")
+      .Flag("-f,--force", creation.force, "Replace the file if it exists")
+      .Texts("--lifetime", lifetimes, "TIME", "How long the token is valid (default: 7d, or the master's limit)")
+      .Text("--nameservice", creation.file.nameservice, "NAME", "As for picket gateway config (default: picket)")
+      .Texts("--address", addresses, "URI", "The file also serves hdfs://IP:PORT or swebhdfs://IP:PORT")
+      .Text("--user", user, "NAME", "All tokens of this user")
+      .Flag("--all", all, "The tokens of all users")
+      .Words(words, Arguments::kAnyNumber)
+      .Kinds([](size_t, const std::vector<std::string>&) { return WordKind::kText; });
+  if (auto code = arguments.Parse(args)) return *code;
+  const std::string& verb = words[0];
+  if (verb != "cancel" && words.size() > 1) return context.UsageError(verb + " takes only options");
+
+  if (verb == "create") {
+    if (creation.out == "-" || (creation.out.empty() && !creation.url)) {
+      return context.UsageError("create: give --out FILE for Hadoop and Spark, --url to print it for WebHDFS, or both");
+    }
+    if (!IsNameservice(creation.file.nameservice)) {
+      return context.UsageError("--nameservice: give the name that you gave to picket gateway config");
+    }
+    for (const std::string& text : lifetimes) {
+      const auto lifetime = ParseDuration(text);
+      if (!lifetime || *lifetime < 1s) return context.UsageError("--lifetime: give at least 1s, such as 12h or 7d");
+      creation.lifetime_ms = static_cast<uint64_t>(*lifetime / 1ms);
+    }
+    for (const std::string& address : addresses) {
+      if (AddTokenAddress(address, &creation.file)) continue;
+      return context.UsageError(
+          "--address: give hdfs://IP:PORT or swebhdfs://IP:PORT; Hadoop selects tokens by IP address");
+    }
+    CreateAndPrintToken(context, std::move(creation));
+  } else if (verb == "ls") {
+    if (all && !user.empty()) return context.UsageError("ls: give --user or --all, not both");
+    PrintTokens(context, all ? "*" : user);
+  } else {
+    std::vector<uint32_t> numbers;
+    for (size_t i = 1; i < words.size(); ++i) numbers.push_back(ParsePositive(words[i]));
+    if (numbers.empty() == user.empty() || std::ranges::count(numbers, 0U) > 0) {
+      return context.UsageError("cancel: give either numbers from picket token ls, or --user NAME");
+    }
+    if (user.empty()) {
+      CancelNumberedTokens(context, numbers);
+    } else {
+      CancelTokensOfUser(context, user);
+    }
+  }
+  return context.Finish();
+}
+
+}  // namespace picket::cli

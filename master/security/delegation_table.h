@@ -1,0 +1,58 @@
+// The rows of delegation tokens and of users' salts. Nothing is kept in memory, and reads see what is staged.
+//
+// A token is in force while it has a row, has not expired, and names its owner's current salt (I281). So removing a
+// salt ends all of a user's tokens at once, and their rows are purged later. Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "master/store/meta_store.h"
+#include "proto/delegation.pb.h"
+
+namespace picket {
+
+class DelegationTable {
+ public:
+  static constexpr size_t kPageRows = 500;
+
+  DelegationTable(Env& env, MetaStore& store) : env_(env), store_(store) {}
+
+  int64_t NowMs() const { return env_.WallNanos() / 1'000'000; }
+
+  // The user's salt. Stages a new one if there is none.
+  Result<proto::UserSalt> EnsureSalt(const std::string& user);
+  static void RemoveSalt(Batch* batch, const std::string& user);
+  // Stages the removal of the selected users' salts.
+  Status RemoveSalts(const std::function<bool(const std::string& user)>& selected);
+
+  // A token in force, or else InvalidToken.
+  Result<proto::DelegationToken> FindByIdentifier(std::string_view identifier);
+  Result<proto::DelegationToken> FindByNumber(uint32_t number);
+
+  // Sets the token's number and key ID. kQuotaExceeded if its owner has `limit` tokens.
+  Status Add(Batch* batch, proto::DelegationToken* token, int64_t limit);
+  static void Update(Batch* batch, const proto::DelegationToken& token);
+  Status Remove(Batch* batch, std::span<const proto::DelegationToken> tokens);
+
+  struct Page {
+    std::vector<proto::DelegationToken> in_force;
+    std::vector<proto::DelegationToken> ended;
+    std::string cursor;  // empty after the last page
+  };
+  // By owner and number. An empty `owner` selects all.
+  Result<Page> ReadPage(const std::string& owner, const std::string& cursor);
+
+ private:
+  // Its key ID is 0 if the user has none.
+  Result<proto::UserSalt> CurrentSalt(const std::string& user);
+  Result<proto::DelegationToken> Find(const std::string& owner, uint32_t number);
+  Status CheckInForce(const proto::DelegationToken& token);
+
+  Env& env_;
+  MetaStore& store_;
+};
+
+}  // namespace picket
