@@ -114,6 +114,7 @@ Task<Status> Master::LoadTables() {
   PICKET_CO_TRY(co_await p.keys.Open());
   PICKET_CO_TRY(p.known.Load());
   PICKET_CO_TRY(p.duties.Load());
+  PICKET_CO_TRY(p.gateways.Load());
   PICKET_CO_TRY(co_await p.security_admin.Load());
   co_return p.safe_mode.Load();
 }
@@ -172,6 +173,7 @@ Status Master::Serve() {
   env_.Spawn(p.keys.Run());
   env_.Spawn(p.known.Run());
   env_.Spawn(p.safe_mode.Run());
+  env_.Spawn(p.gateways.Run());
   env_.Spawn(p.disks.Run());
   env_.Spawn(p.room.Run());
   PICKET_LOG(env_, kInfo, "the master of cluster {} serves at {} in epoch {}", p.secret.cluster,
@@ -198,7 +200,8 @@ void Master::RegisterHandlers() {
   p.watches.Register(&p.server);
   p.gateways.Register(&p.server);
   p.report.Register(&p.server);
-  p.fencing_events.Register(&p.server);
+  p.fencing_events.Register(&p.server, base_->GroupStatus());
+  p.status.Register(&p.server);
   p.activity.Register(&p.server);
   p.heartbeats.OnActivity([&p](const Server& from, const std::string& bytes) { p.activity.OnHeartbeat(from, bytes); });
   p.repair_service.Register(&p.server);
@@ -239,6 +242,7 @@ Task<> Master::Measure(MetricsPage* page) {
   if (base_ != nullptr && base_->member != nullptr) base_->member->Measure(page);
   if (!started_) page->Gauge("picket_healthy", "1 if /healthz reports healthy.", Health() ? 1 : 0);
   if (started_) co_await parts_->metrics.Measure(page);
+  if (started_) co_await parts_->status.Measure(page);
 }
 
 const SecurityView* Master::security() const { return base_ ? &base_->security : nullptr; }

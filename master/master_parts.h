@@ -82,6 +82,7 @@
 #include "master/service/truncate_service.h"
 #include "master/service/whole_files.h"
 #include "master/service/xattr_service.h"
+#include "master/status/status_service.h"
 #include "master/store/meta_store.h"
 #include "master/store/metadata_scrubber.h"
 #include "master/txn/answer_table.h"
@@ -217,6 +218,11 @@ inline SecurityAdmin::Options SecurityOptions(Member* member, std::function<std:
   return out;
 }
 
+inline ClusterFacts::Backups BackupFacts(const BackupStatus& scheduled, const BackupService& manual) {
+  return {std::max(scheduled.last_success_ns, manual.last_served_ns()),
+          scheduled.options.dir.empty() ? 0ns : scheduled.options.interval, scheduled.failure};
+}
+
 inline Endpoint Advertised(const MasterOptions& o, uint16_t port) {
   Endpoint advertised = o.advertise.host.empty() ? o.listen : o.advertise;
   if (advertised.port == 0 || o.advertise.host.empty()) advertised.port = port;
@@ -235,6 +241,10 @@ struct Master::Base {
         authority(env, security,
                   {dir.Path(kSecurityDir), secret.cluster, Advertised(o, o.listen.port), o.certificate_lifetime,
                    o.group.etcd_ca}) {}
+
+  proto::GroupStatusResponse GroupStatus() const {
+    return member ? member->GroupStatus() : proto::GroupStatusResponse();
+  }
 
   AuditLog audit;
   DataDir dir;
@@ -336,7 +346,8 @@ struct Master::Parts {
                 StreamService::Options{LiveServers(&env, &servers), o.min_write_replicas}),
         events(env, store, serving, EventLog::Options{o.watch_retention, o.watch_retention_size}),
         watches(env, store, names, events),
-        gateways(env, names, servers, FileLayout{o.default_replication, o.default_chunk_size}),
+        gateways(env, store, Changes(store, answers, serving), serving, names, servers,
+                 FileLayout{o.default_replication, o.default_chunk_size}),
         repair_service(env, store, repair_view, servers, repairer, clones, excess),
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
         adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
@@ -364,6 +375,10 @@ struct Master::Parts {
         fencing_events(env, store, names, servers, fencing_log, advertised),
         activity(env, {store, names, sessions, servers, known, repairer, server, census, report}, fencing_log,
                  o.heartbeat),
+        status(env, {store, serving, room, metadata_scrubber, safe_mode, servers, disks, repairer, principals, gateways,
+                     report, activity, census, base.audit.problem(), o.group.etcd_quota,
+                     [&base] { return base.GroupStatus(); },
+                     [this] { return BackupFacts(backup_schedule.status(), backups); }}),
         metrics(env, store, room, metadata_scrubber, names, sessions, leases, servers, safe_mode, serving, repairer,
                 clones, excess, census, server) {}
 
@@ -472,6 +487,7 @@ struct Master::Parts {
   ClusterReport report;
   FencingEventService fencing_events;
   ActivityService activity;
+  StatusService status;
   MasterMetrics metrics;
 };
 

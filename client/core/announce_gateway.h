@@ -8,10 +8,13 @@ namespace picket {
 
 // Renews the entry, or removes it if `leaving`. The response has the list unless that is still at `known_version`.
 inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& master, const proto::GatewayInfo& self,
-                                                             uint64_t known_version, bool leaving, Mono deadline) {
+                                                             uint64_t known_version, int64_t clock_offset_ms,
+                                                             bool leaving, Mono deadline) {
   proto::GatewaysRequest request;
   *request.mutable_self() = self;
   request.set_known_version(known_version);
+  request.set_software(PICKET_VERSION);
+  request.set_clock_offset_ms(clock_offset_ms);
   request.set_leaving(leaving);
   return master.Read<proto::GatewaysResponse>(proto::GATEWAYS, request, deadline);
 }

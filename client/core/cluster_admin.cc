@@ -1,6 +1,7 @@
 #include "client/core/cluster_admin.h"
 
 #include "client/core/file_system.h"
+#include "proto/cluster_status.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
@@ -38,6 +39,21 @@ Task<Result<proto::AdoptResponse>> AllPages(FileSystem* fs, proto::AdoptRequest 
     all.MergeFrom(*page);
   } while (all.next() != 0);
   co_return all;
+}
+
+// For a method that release 0.2.0 lacks. A secure master of that release refuses it as if a permission were missing.
+template <class Response>
+Task<Result<Response>> WithUpgradeHint(FileSystem* fs, Task<Result<Response>> call) {
+  auto response = co_await std::move(call);
+  if (response) co_return response;
+  bool unknown = response.error().code == Code::kUnsupported;
+  if (response.error().code == Code::kPermissionDenied) {
+    const auto group = co_await fs->admin().GroupStatus();
+    unknown = group && group->wall_ns() == 0;
+  }
+  if (!unknown) co_return response;
+  co_return Fail(Error(Code::kUnsupported, "this master is too old to check the cluster and to remember its gateways")
+                     .WithNextStep("upgrade the master; until then, use 'picket admin report'"));
 }
 
 }  // namespace
@@ -105,6 +121,25 @@ Task<Result<proto::EventsResponse>> ClusterAdmin::Events(const EventsQuery& quer
 
 Task<Result<proto::GroupStatusResponse>> ClusterAdmin::GroupStatus() {
   return fs_->Ask<proto::GroupStatusResponse>(proto::GROUP_STATUS, proto::GroupStatusRequest());
+}
+
+Task<Result<proto::ClusterStatusResponse>> ClusterAdmin::ClusterStatus(bool with_gateways) {
+  proto::ClusterStatusRequest request;
+  request.set_gateways(with_gateways);
+  return WithUpgradeHint(fs_, fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, request));
+}
+
+Task<Result<proto::ForgetGatewayResponse>> ClusterAdmin::ForgetGateway(std::string address) {
+  proto::ForgetGatewayRequest request;
+  request.set_address(std::move(address));
+  return WithUpgradeHint(fs_, fs_->Change<proto::ForgetGatewayResponse>(proto::FORGET_GATEWAY, std::move(request)));
+}
+
+Task<Result<proto::SummaryResponse>> ClusterAdmin::BoundedSummary(std::string path, uint64_t max_entries) {
+  proto::SummaryRequest request;
+  request.set_path(std::move(path));
+  request.set_max_entries(max_entries);
+  return fs_->Ask<proto::SummaryResponse>(proto::SUMMARY, request);
 }
 
 Task<Result<proto::AdoptResponse>> ClusterAdmin::Adopt(proto::AdoptRequest request) {

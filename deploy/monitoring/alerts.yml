@@ -4,14 +4,317 @@
 groups:
   - name: picket
     rules:
+      # One alert for each check of `picket cluster status`, which names the affected servers. The master decides them.
+      # What ends in `unless on (job) picket_check_failures` is for a master of release 0.2.0, which has no checks.
       - alert: PicketNoActiveMaster
-        expr: count by (job) (up{job=~"picket.*"}) unless on (job) picket_metadata_revision
+        expr: >-
+          min by (job) (picket_check_failures{check="active_master"}) > 0
+          or count by (job) (up{job=~"picket.*"}) unless on (job) picket_metadata_revision
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: No master of {{ $labels.job }} is serving, or it cannot be scraped.
+          remedy: Start the masters; a group also needs a majority of its etcd members.
           action: Run `picket admin masters`.
 
+      - alert: PicketMetadataReadOnly
+        expr: >-
+          max by (job, instance) (picket_check_failures{check="metadata_writable"}) > 0
+          or picket_metadata_writable == 0
+          unless on (job) picket_check_failures
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The master {{ $labels.instance }} rejects changes.
+          remedy: Free space on the master's disk or in etcd, or replace the disk.
+          action: Run `picket admin report`.
+
+      - alert: PicketHistoryLost
+        expr: max by (job) (picket_check_failures{check="history"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The master of {{ $labels.job }} has lost history.
+          remedy: Start the master on its newest metadata, or adopt the restored ones.
+          action: Run `picket admin adopt --dry-run`.
+
+      - alert: PicketNoChunkserver
+        expr: max by (job) (picket_check_failures{check="any_chunkserver"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No chunkserver of {{ $labels.job }} is live.
+          remedy: Start or add chunkservers.
+          action: Run `picket admin report`.
+
+      - alert: PicketChunksUnreadable
+        expr: >-
+          max by (job) (picket_check_failures{check="chunks_readable"}) > 0
+          or sum by (job) (picket_chunks{health=~"missing|lost|contradictory"}) > 0
+          unless on (job) picket_check_failures
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Unreadable chunks in {{ $labels.job }}: {{ $value }}."
+          remedy: Bring back the servers or disks that held the replicas.
+          action: Run `picket fsck /`.
+
+      - alert: PicketSpaceExhausted
+        expr: max by (job) (picket_check_failures{check="space_left"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No chunkserver of {{ $labels.job }} has free space.
+          remedy: Add a server or a disk, or delete files.
+          action: Run `picket df -h`.
+
+      - alert: PicketChunkserverDead
+        expr: >-
+          max by (job) (picket_check_failures{check="chunkservers"}) > 0
+          or sum by (job) (picket_chunkservers{state="dead"}) > 0
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Dead chunkservers in {{ $labels.job }}: {{ $value }}."
+          remedy: Start the server, or decommission it if it is gone for good.
+          action: Run `picket admin report`.
+
+      - alert: PicketNoStandby
+        expr: >-
+          max by (job) (picket_check_failures{check="failover"}) > 0
+          or sum by (job) (picket_healthy and on (job, instance) picket_group_active) < 2
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The masters of {{ $labels.job }} may not survive the loss of a machine.
+          remedy: Start the standbys, or add masters up to three with 'picket cluster invite master'.
+          action: Run `picket admin masters`.
+
+      - alert: PicketStandbyDown
+        expr: max by (job) (picket_check_failures{check="standbys"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Masters that cannot take over in {{ $labels.job }}: {{ $value }}."
+          remedy: Start or repair the master, or remove it with 'picket cluster remove'.
+          action: Run `picket admin masters`.
+
+      - alert: PicketEtcdMemberDown
+        expr: max by (job) (picket_check_failures{check="etcd"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Problems with etcd members in {{ $labels.job }}: {{ $value }}."
+          remedy: Start or repair the etcd member on its machine; the cluster stops without a majority of them.
+          action: Run `systemctl status picket-etcd`.
+
+      - alert: PicketGatewayDown
+        expr: max by (job) (picket_check_failures{check="gateways"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Stopped or dead gateways in {{ $labels.job }}: {{ $value }}."
+          remedy: Start the gateway on its machine, or remove a retired one with 'picket gateway forget'.
+          action: Run `systemctl status picket-gateway`.
+
+      - alert: PicketSafeMode
+        expr: max by (job) (picket_check_failures{check="safe_mode"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The master of {{ $labels.job }} is in safe mode.
+          remedy: Start the missing chunkservers, or leave safe mode.
+          action: Run `picket admin safemode get`.
+
+      - alert: PicketDiskUnusable
+        expr: max by (job) (picket_check_failures{check="disks"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Chunkservers with an unusable disk in {{ $labels.job }}: {{ $value }}."
+          remedy: Replace the disk, or free space on it.
+          action: Run `picket admin report`.
+
+      - alert: PicketMetadataScrubFailing
+        expr: max by (job) (picket_check_failures{check="metadata_scrub"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The master of {{ $labels.job }} cannot verify its metadata.
+          remedy: Check the master's disk, and keep the newest backup safe.
+          action: Run `picket admin report`.
+
+      - alert: PicketReplicasAhead
+        expr: max by (job) (picket_check_failures{check="metadata_current"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas that are newer than the metadata in {{ $labels.job }}: {{ $value }}."
+          remedy: Adopt or discard the replicas.
+          action: Run `picket admin adopt --dry-run`.
+
+      - alert: PicketChunksAtRisk
+        expr: >-
+          max by (job) (picket_check_failures{check="last_replica"}) > 0
+          or sum by (job) (picket_repair_waiting_chunks{priority="one_replica_left"}) > 0
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Chunks of {{ $labels.job }} with one replica left: {{ $value }}."
+          remedy: Stop no other chunkserver until the chunks are repaired.
+          action: Run `picket admin repair status`.
+
+      - alert: PicketChunksUnderReplicated
+        expr: max by (job) (picket_check_failures{check="replication"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Chunks with too few replicas in {{ $labels.job }}: {{ $value }}."
+          remedy: Wait for the repair, which starts by itself.
+          action: Run `picket admin repair status`.
+
+      - alert: PicketRepairBlocked
+        expr: >-
+          max by (job) (picket_check_failures{check="repair"}) > 0
+          or sum by (job) (picket_repair_blocked_chunks) > 0
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Chunks of {{ $labels.job }} that cannot be re-replicated: {{ $value }}."
+          remedy: Start or add chunkservers, or lower the files' replication.
+          action: Run `picket admin repair status`.
+
+      - alert: PicketChunksStuck
+        expr: >-
+          max by (job) (picket_check_failures{check="open_chunks"}) > 0
+          or sum by (job) (picket_chunks{health="stuck"}) > 0
+          unless on (job) picket_check_failures
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Stuck open chunks in {{ $labels.job }}: {{ $value }}."
+          remedy: Start the chunks' servers, and recover the files' leases.
+          action: Run `picket fsck --open /`.
+
+      - alert: PicketSpaceNearlyFull
+        expr: max by (job) (picket_check_failures{check="space"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The disks of {{ $labels.job }} are nearly full.
+          remedy: Add a server or a disk, or delete files.
+          action: Run `picket df -h`.
+
+      - alert: PicketMetadataDiskLow
+        expr: >-
+          max by (job, instance) (picket_check_failures{check="metadata_space"}) > 0
+          or picket_metadata_free_bytes < 2 * 1024 ^ 3
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The master {{ $labels.instance }} has less than 2 GiB of free disk space.
+          remedy: Free space on the master's disk before it reaches disk_reserve.
+          action: Run `picket admin masters`.
+
+      - alert: PicketEtcdFilling
+        expr: >-
+          max by (job, instance) (picket_check_failures{check="etcd_space"}) > 0
+          or picket_group_etcd_used_bytes > 1024 ^ 3
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The etcd of {{ $labels.job }} uses more than half of its quota.
+          remedy: Look for a lagging master, and for keys that are not Picket's.
+          action: Run `picket admin masters`.
+
+      - alert: PicketCertificateExpiring
+        expr: >-
+          max by (job) (picket_check_failures{check="certificates"}) > 0
+          or picket_certificate_days_left < 30
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate of {{ or $labels.instance $labels.job }} is not being renewed.
+          remedy: Find in the holder's log why it does not renew, or revoke a retired holder.
+          action: Run `picket admin security status`.
+
+      - alert: PicketClockSkew
+        expr: max by (job) (picket_check_failures{check="clocks"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Servers whose clock differs from the master's in {{ $labels.job }}: {{ $value }}."
+          remedy: Turn on time synchronisation on that machine and on the active master.
+          action: Run `timedatectl status`.
+
+      - alert: PicketBackupFailing
+        expr: max by (job) (picket_check_failures{check="scheduled_backup"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The scheduled metadata backup of {{ $labels.job }} fails or is overdue.
+          remedy: Make sure that the active master can write to its backup directory.
+          action: Run `journalctl -u picket-master`.
+
+      - alert: PicketAuditLogFailing
+        expr: max by (job) (picket_check_failures{check="audit_log"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The audit log of {{ $labels.job }} cannot be written.
+          remedy: Make sure that the active master can write to its audit log.
+          action: Run `journalctl -u picket-master`.
+
+      - alert: PicketBackupOld
+        expr: max by (job) (picket_check_failures{check="backup"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: The metadata of {{ $labels.job }} have no recent backup.
+          remedy: Back up the metadata, or let the master do so on a schedule.
+          action: Run `picket admin backup ./picket-backup`.
+
+      - alert: PicketMixedVersions
+        expr: max by (job) (picket_check_failures{check="versions"}) > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "Servers whose release differs from the master's in {{ $labels.job }}: {{ $value }}."
+          remedy: Finish the upgrade.
+          action: Run `picket cluster status`.
+
+      - alert: PicketCaExpiring
+        expr: >-
+          max by (job) (picket_check_failures{check="ca"}) > 0
+          or max by (job) (picket_ca_days_left) < 180
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: The newest CA of {{ $labels.job }} expires within 180 days.
+          remedy: Replace the CA.
+          action: Run `picket admin security rotate-ca`.
+
+      - alert: PicketSpaceLow
+        expr: >-
+          max by (job) (picket_check_failures{check="space_headroom"}) > 0
+          or sum by (job) (picket_chunkserver_free_bytes) / sum by (job) (picket_chunkserver_size_bytes) < 0.15
+          unless on (job) picket_check_failures
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: Less than 15% of the space of {{ $labels.job }} is free.
+          remedy: Add a server or a disk, or delete files.
+          action: Run `picket df -h`.
+
+      # Single processes, as Prometheus sees them.
       - alert: PicketMasterUnhealthy
         expr: picket_healthy == 0 and on (job, instance) picket_metadata_revision
         for: 5m
@@ -19,62 +322,6 @@ groups:
         annotations:
           summary: The master {{ $labels.instance }} is unhealthy.
           action: Run `picket admin report`.
-
-      - alert: PicketMetadataReadOnly
-        expr: picket_metadata_writable == 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: The master {{ $labels.instance }} rejects changes.
-          action: Check its disk; `picket admin report` gives the cause.
-
-      - alert: PicketChunksUnreadable
-        expr: sum by (job) (picket_chunks{health=~"missing|lost|contradictory"}) > 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: "Unreadable chunks in {{ $labels.job }}: {{ $value }}."
-          action: Run `picket fsck /`.
-
-      - alert: PicketChunksAtRisk
-        expr: sum by (job) (picket_repair_waiting_chunks{priority="one_replica_left"}) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "Chunks of {{ $labels.job }} with one replica left: {{ $value }}."
-          action: Run `picket admin repair status`.
-
-      - alert: PicketRepairBlocked
-        expr: sum by (job) (picket_repair_blocked_chunks) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "Chunks of {{ $labels.job }} that cannot be re-replicated: {{ $value }}."
-          action: Run `picket admin repair status`.
-
-      - alert: PicketChunksStuck
-        expr: sum by (job) (picket_chunks{health="stuck"}) > 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "Stuck open chunks in {{ $labels.job }}: {{ $value }}."
-          action: Run `picket fsck --open /`.
-
-      - alert: PicketChunkserverDead
-        expr: sum by (job) (picket_chunkservers{state="dead"}) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "Dead chunkservers in {{ $labels.job }}: {{ $value }}."
-          action: Run `picket admin report`.
-
-      - alert: PicketNoStandby
-        expr: sum by (job) (picket_healthy and on (job, instance) picket_group_active) < 2
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: Fewer than two masters of {{ $labels.job }} are healthy.
-          action: Run `picket admin masters`.
 
       - alert: PicketServerUnhealthy
         expr: picket_healthy == 0 unless on (job, instance) picket_metadata_revision
@@ -92,32 +339,6 @@ groups:
           summary: The server {{ $labels.instance }} cannot be scraped.
           action: Check the server, and the monitor's certificate.
 
-      - alert: PicketMetadataDiskLow
-        expr: picket_metadata_free_bytes < 2 * 1024 ^ 3
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The master {{ $labels.instance }} has less than 2 GiB of free disk space.
-          action: Free space on its disk before it reaches `disk_reserve`.
-
-      # The master rejects changes at three quarters of `etcd_quota`, which is 1.5 GiB by default.
-      - alert: PicketEtcdFilling
-        expr: picket_group_etcd_used_bytes > 1024 ^ 3
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The etcd of {{ $labels.job }} uses more than 1 GiB.
-          action: Look for keys that are not Picket's, and for a lagging member in `picket admin masters`.
-
-      # A third of the default `certificate_lifetime`. Renewal begins at half.
-      - alert: PicketCertificateExpiring
-        expr: picket_certificate_days_left < 30
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The certificate of {{ $labels.instance }} is not being renewed.
-          action: Read the server's log.
-
       # A server accepts connections up to half of its descriptors.
       - alert: PicketDescriptorsLow
         expr: process_open_fds{job=~"picket.*"} / process_max_fds > 0.4
@@ -126,19 +347,3 @@ groups:
         annotations:
           summary: The server {{ $labels.instance }} may be near its connection limit.
           action: Raise `LimitNOFILE`, or find the client that holds the connections.
-
-      - alert: PicketCaExpiring
-        expr: max by (job) (picket_ca_days_left) < 180
-        for: 15m
-        labels: {severity: info}
-        annotations:
-          summary: The newest CA of {{ $labels.job }} expires within 180 days.
-          action: Run `picket admin security rotate-ca`.
-
-      - alert: PicketSpaceLow
-        expr: sum by (job) (picket_chunkserver_free_bytes) / sum by (job) (picket_chunkserver_size_bytes) < 0.15
-        for: 15m
-        labels: {severity: info}
-        annotations:
-          summary: Less than 15% of the space of {{ $labels.job }} is free.
-          action: Add a server or a disk, or delete files.

@@ -69,6 +69,7 @@ void ActivityService::OnHeartbeat(const Server& server, const std::string& activ
     reported.counters = counters;
   }
   reported.disks = parsed.disks();
+  reported.clock_offset_ms = parsed.clock_offset_ms();
   RecordRefusals(server.id, parsed, &reported);
 }
 
@@ -121,6 +122,25 @@ void ActivityService::AddServer(proto::ServerReport report, bool all, proto::Act
   out.set_write_rate(live ? reported->second.write_rate : 0);
 }
 
+void ActivityService::AddServers(bool all, proto::ActivityResponse* response) const {
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (IsGone(in_.servers, server)) continue;
+    AddServer(ReportOf(server, in_.servers.LivenessOf(server), in_.servers.DutyOf(id), env_.Now()), all, response);
+  }
+  for (const auto& [id, known] : in_.known.all()) {
+    if (in_.servers.Find(id) != nullptr || in_.servers.DutyOf(id) == Duty::kLetGo) continue;
+    proto::ServerReport absent = known;
+    absent.set_state("not registered");
+    absent.set_duty(std::string(DutyName(in_.servers.DutyOf(id))));
+    AddServer(std::move(absent), all, response);
+  }
+}
+
+int64_t ActivityService::ClockOffsetMsOf(ServerId server) const {
+  const auto reported = reported_.find(server);
+  return reported == reported_.end() ? 0 : reported->second.clock_offset_ms;
+}
+
 void ActivityService::AddSamples(proto::ActivityResponse* response) const {
   const Mono now = env_.Now();
   const int64_t wall_ms = env_.WallNanos() / 1'000'000;
@@ -144,18 +164,7 @@ Task<Result<proto::ActivityResponse>> ActivityService::Serve(proto::ActivityRequ
   proto::ActivityResponse response;
   *response.mutable_cluster() = in_.report.Summarize(census);
   response.set_counted(census.has_value());
-  for (const auto& [id, server] : in_.servers.all()) {
-    if (IsGone(in_.servers, server)) continue;
-    AddServer(ReportOf(server, in_.servers.LivenessOf(server), in_.servers.DutyOf(id), env_.Now()),
-              request.all_servers(), &response);
-  }
-  for (const auto& [id, known] : in_.known.all()) {
-    if (in_.servers.Find(id) != nullptr || in_.servers.DutyOf(id) == Duty::kLetGo) continue;
-    proto::ServerReport absent = known;
-    absent.set_state("not registered");
-    absent.set_duty(std::string(DutyName(in_.servers.DutyOf(id))));
-    AddServer(std::move(absent), request.all_servers(), &response);
-  }
+  AddServers(request.all_servers(), &response);
   if (request.samples()) AddSamples(&response);
   if (request.endangered() && census) {
     for (const ChunkCensus::Endangered& file : census->endangered) {

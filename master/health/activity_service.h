@@ -42,6 +42,10 @@ class ActivityService {
   void Register(RpcServer* server);
   // `activity`: a serialised ServerActivity; empty from a chunkserver of the first release.
   void OnHeartbeat(const Server& server, const std::string& activity);
+  // The totals of the chunkservers, and either all of them or the first few that are missed.
+  void AddServers(bool all, proto::ActivityResponse* response) const;
+  // By how much its clock is ahead of the master's; 0 if that is not known.
+  int64_t ClockOffsetMsOf(ServerId server) const;
 
  private:
   // A server's last report.
@@ -52,6 +56,7 @@ class ActivityService {
     double read_rate = 0;
     double write_rate = 0;
     uint32_t disks = 0;
+    int64_t clock_offset_ms = 0;
     uint64_t last_refusal = 0;
     uint64_t dropped_refusals = 0;
   };

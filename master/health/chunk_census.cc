@@ -21,6 +21,7 @@ void KeepMostEndangered(std::vector<ChunkCensus::Endangered>* files) {
 Task<std::optional<ChunkCensus::Counts>> ChunkCensus::Ask(Nanos patience) {
   if (!running_ && env_.Now() >= next_) {
     running_ = true;
+    begun_ = env_.Now();
     env_.Spawn(Run(this));
   }
   const Mono end = env_.Now() + patience;
@@ -28,13 +29,19 @@ Task<std::optional<ChunkCensus::Counts>> ChunkCensus::Ask(Nanos patience) {
   co_return last_;
 }
 
+Task<std::optional<ChunkCensus::Counts>> ChunkCensus::AskFresh(Nanos patience) {
+  (void)co_await Ask(0ns);
+  const Mono end = begun_ + patience;
+  while (running_ && env_.Now() < end) (void)co_await ended_.WaitFor(end - env_.Now());
+  co_return last_;
+}
+
 Task<> ChunkCensus::Run(ChunkCensus* self) {
-  const Mono begun = self->env_.Now();
   if (Status walked = co_await self->Walk(); !walked) {
     PICKET_LOG(self->env_, kWarning, "the chunks cannot be counted: {}", walked.error().ToString());
   }
   self->running_ = false;
-  self->next_ = self->env_.Now() + std::max(kFresh, kRests * (self->env_.Now() - begun));
+  self->next_ = self->env_.Now() + std::max(kFresh, kRests * (self->env_.Now() - self->begun_));
   self->ended_.NotifyAll();
 }
 

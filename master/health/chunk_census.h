@@ -53,6 +53,8 @@ class ChunkCensus {
   // The last whole count; the very first one is waited for, as long as `patience`. Nothing: it takes longer, or the
   // disk fails.
   Task<std::optional<Counts>> Ask(Nanos patience);
+  // The same, but it also waits for a later count, until that has run for `patience`.
+  Task<std::optional<Counts>> AskFresh(Nanos patience);
 
   static constexpr size_t kMaxEndangered = 50;
   static constexpr size_t kStep = 256;  // chunks looked at between two turns
@@ -68,6 +70,7 @@ class ChunkCensus {
   const HealthView& health_;
   std::optional<Counts> last_;
   Mono next_;  // no walk begins before
+  Mono begun_;  // the latest walk
   bool running_ = false;
   Signal ended_;
 };

@@ -1,17 +1,29 @@
 #include "master/health/event_service.h"
 
+#include <fmt/format.h>
+
 #include "common/base/printable.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 #include "proto/events.pb.h"
+#include "proto/group.pb.h"
 
 namespace picket {
 
-void FencingEventService::Register(RpcServer* server) {
+void FencingEventService::Register(RpcServer* server, const proto::GroupStatusResponse& group) {
+  const auto& takeover = group.takeover();
+  std::string detail = "this master became active";
+  if (group.has_takeover()) {
+    const std::string& self = group.self().address();
+    detail = takeover.from() == self
+                 ? fmt::format("{} became active again; its previous term ended because {}", self, takeover.cause())
+                 : fmt::format("fail-over to {} from {}, because {}", self, takeover.from(), takeover.cause());
+  }
   log_.Add({.kind = FencingEvent::Kind::kTakeover,
             .subject = FencingEvent::Subject::kEpoch,
+            .token = takeover.epoch(),
             .mark = store_.epoch().number,
-            .detail = "this master became active"});
+            .detail = std::move(detail)});
   server->Handle<proto::EVENTS>([this](auto request, Mono) { return Serve(std::move(request)); });
 }
 

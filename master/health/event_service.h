@@ -13,6 +13,7 @@ namespace proto {
 class EventsRequest;
 class EventsResponse;
 class FencingEvent;
+class GroupStatusResponse;
 }  // namespace proto
 
 class FencingEventService {
@@ -25,8 +26,8 @@ class FencingEventService {
                       const Endpoint& address)
       : env_(env), store_(store), names_(names), servers_(servers), log_(log), address_(address) {}
 
-  // Before server->Start. Records the beginning of this master's epoch.
-  void Register(RpcServer* server);
+  // Before server->Start. Records the beginning of this master's epoch. `group` is empty for a single master.
+  void Register(RpcServer* server, const proto::GroupStatusResponse& group);
 
  private:
   Task<Result<proto::EventsResponse>> Serve(proto::EventsRequest request);

@@ -46,6 +46,8 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     levels.push_back(Level{entry, {}, {}, 0, true});
   };
   count(*top);
+  const bool bounded = request.max_entries() != 0;
+  uint64_t listed = 0;
   while (!levels.empty()) {
     Level& level = levels.back();
     if (level.next < level.page.size()) {
@@ -64,9 +66,20 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       co_return Fail(Code::kDeadlineExceeded,
                      fmt::format("counting {} takes longer than the caller waits", Quoted(request.path())));
     }
+    if (bounded && listed >= request.max_entries()) {
+      sum.set_partial(true);
+      levels.pop_back();
+      continue;
+    }
     if (level.last.empty()) {
       auto directory = names_.Get(level.directory.id, level.directory.as_of);
-      if (directory) PICKET_CO_TRY(CheckListing(names_, request.caller(), *directory));
+      const Status allowed = directory ? CheckListing(names_, request.caller(), *directory) : Status();
+      if (!allowed && bounded && level.directory.id != top->id) {
+        sum.set_partial(true);
+        levels.pop_back();
+        continue;
+      }
+      PICKET_CO_TRY(allowed);
     }
     auto page = level.former ? departed.Page(level.directory.id, &level.last, kSummaryStep)
                              : names_.List(level.directory, level.last, kSummaryStep);
@@ -75,6 +88,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       continue;
     }
     if (!page) co_return Fail(page.error());
+    listed += page->size();
     seen = std::max(seen, store_.revision());
     level.more = level.former ? !level.last.empty() : page->size() == kSummaryStep;
     if (level.more && !level.former) level.last = page->back().inode.name();

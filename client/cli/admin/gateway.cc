@@ -11,6 +11,7 @@
 #include "client/cli/output/table.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "picket/cluster_status.h"
 
 namespace picket::cli {
 namespace {
@@ -33,6 +34,18 @@ void ListGateways(Context& context, const std::vector<client::GatewayInfo>& gate
   } else {
     context.out.Write(table.Render());
   }
+}
+
+int RunForgetGateway(Context& context, const std::string& address) {
+  const auto forgotten = client::ForgetGateway(context.ClientOptions(), address);
+  if (!forgotten) {
+    context.Fail("", forgotten.error());
+  } else if (context.options.json) {
+    context.out.PrintJson({{"forgotten", *forgotten}});
+  } else {
+    context.out.Print("Forgot gateway {}\n", context.out.Name(*forgotten));
+  }
+  return context.Finish();
 }
 
 void PrintHadoopFiles(Context& context, const std::vector<HadoopFile>& files) {
@@ -93,7 +106,7 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
       .Text("--nameservice", nameservice, "NAME", "The cluster's name in hdfs://NAME (default: picket)")
       .Text("--auth", auth_word, "METHOD",
             "simple, kerberos, token or certificate (default: the first that a gateway accepts)")
-      .Words(words, 1);
+      .Words(words, 2);
   if (auto code = arguments.Parse(args)) return *code;
   if (force && directory.empty()) return context.UsageError("--force goes with --dir");
   if (!IsNameservice(nameservice)) {
@@ -102,6 +115,7 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
   if (!auth_word.empty() && !ParseHadoopAuth(auth_word)) {
     return context.UsageError("--auth: use simple, kerberos, token or certificate");
   }
+  if (words.front() == "forget") return RunForgetGateway(context, words.back());
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   auto gateways = client->Gateways();

@@ -1,7 +1,80 @@
+// picket cluster status: the verdict, each failed check with its remedy, and what is in order.
 #include "client/cli/cluster/status.h"
 
-namespace picket::cli {
+#include <algorithm>
 
-int RunClusterStatus(Context& context) { return context.UsageError("status is not available"); }
+#include "picket/cluster_status.h"
+
+namespace picket::cli {
+namespace {
+
+Json ClusterStatusAsJson(const client::ClusterStatus& status) {
+  const auto or_null = [](const std::string& text) { return text.empty() ? Json() : Json(text); };
+  Json checks = Json::array();
+  for (const client::ClusterCheck& check : status.checks) {
+    checks.push_back({{"name", check.name},
+                      {"severity", check.severity},
+                      {"alert", check.alert},
+                      {"failures", check.failures},
+                      {"findings", check.findings},
+                      {"summary", or_null(check.summary)},
+                      {"remedy", check.remedy},
+                      {"command", check.command}});
+  }
+  return {{"verdict", status.verdict},
+          {"cluster_id", or_null(status.cluster_id)},
+          {"active_master", or_null(status.active_master)},
+          {"checks", std::move(checks)}};
+}
+
+void PrintClusterStatus(Output& out, const client::ClusterStatus& status, bool verbose) {
+  const auto row = [&out](const std::string& state, const std::string& name, const std::string& text) {
+    out.Print("{:<8}  {:<17}  {}\n", out.Name(state), out.Name(name), out.Name(text));
+  };
+  const auto failed = std::ranges::count_if(status.checks, [](const auto& check) { return check.failures > 0; });
+  if (status.active_master.empty()) {
+    out.Write("The cluster is critical. The other checks need an active master.\n");
+  } else {
+    out.Print("The cluster is {}: {} of {} checks pass.\n", out.Name(status.verdict),
+              std::ssize(status.checks) - failed, status.checks.size());
+  }
+  for (const client::ClusterCheck& check : status.checks) {
+    if (check.failures == 0) continue;
+    out.Write("\n");
+    for (size_t i = 0; i < check.findings.size(); ++i) {
+      row(i == 0 ? check.severity : "", i == 0 ? check.name : "", check.findings[i]);
+    }
+    row("", "", "Remedy: " + check.remedy);
+    row("", "", "Run: " + check.command);
+  }
+  if (failed < std::ssize(status.checks)) out.Write("\n");
+  for (const client::ClusterCheck& check : status.checks) {
+    if (check.failures > 0 || (check.summary.empty() && !verbose)) continue;
+    row("ok", check.name, check.summary.empty() ? "-" : check.summary);
+  }
+}
+
+int ExitCodeOfVerdict(const client::ClusterStatus& status) {
+  if (status.active_master.empty()) return kExitUnavailable;
+  if (status.verdict == "healthy") return kExitOk;
+  return status.verdict == "degraded" ? kExitPartial : kExitFailure;
+}
+
+}  // namespace
+
+int RunClusterStatus(Context& context) {
+  const auto status = client::GetClusterStatus(context.ClientOptions());
+  if (!status) {
+    context.Fail("", status.error());
+    return context.Finish();
+  }
+  if (context.options.json) {
+    context.out.PrintJson(ClusterStatusAsJson(*status));
+  } else {
+    PrintClusterStatus(context.out, *status, context.options.verbose);
+  }
+  const int code = context.Finish();
+  return code != kExitOk ? code : ExitCodeOfVerdict(*status);
+}
 
 }  // namespace picket::cli

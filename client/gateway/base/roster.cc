@@ -6,6 +6,7 @@
 
 #include "client/core/announce_gateway.h"
 #include "client/core/caller.h"
+#include "common/base/clock_offset.h"
 #include "common/obs/log.h"
 
 namespace picket::gateway {
@@ -61,8 +62,10 @@ void Roster::Update(const proto::GatewaysResponse& response) {
 
 Task<> Roster::AnnounceLoop() {
   for (bool first = true; !leaving_; first = false) {
-    const auto response =
-        co_await AnnounceGateway(master_, self_, version_, /*leaving=*/false, env_.Now() + 2 * kAnnounceEvery);
+    const Mono sent = env_.Now();
+    const auto response = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_, /*leaving=*/false,
+                                                   env_.Now() + 2 * kAnnounceEvery);
+    if (response) clock_offset_ms_ = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, response->wall_ns());
     if (response && response->version() != version_) Update(*response);
     if (response && !state_)
       PICKET_LOG(env_, kInfo, "the master at {} lists this gateway", master_.endpoint().ToString());
@@ -80,9 +83,9 @@ Status Roster::CheckMasterAround() const { return env_.Now() < expected_until_ ?
 Task<> Roster::Leave() {
   leaving_ = true;
   if (!state_) co_return;
-  // If this fails, the master forgets the gateway a little later.
-  [[maybe_unused]] const auto left =
-      co_await AnnounceGateway(master_, self_, version_, /*leaving=*/true, env_.Now() + kAnnounceEvery);
+  // If this fails, the master takes the gateway for dead a little later.
+  [[maybe_unused]] const auto left = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_,
+                                                              /*leaving=*/true, env_.Now() + kAnnounceEvery);
 }
 
 const proto::GatewayInfo* Roster::Find(const std::string& uuid) const {

@@ -60,6 +60,7 @@ class Roster {
   std::vector<proto::GatewayInfo> all_;  // this one first
   std::multimap<std::string, size_t> by_host_;
   uint64_t version_ = 0;
+  int64_t clock_offset_ms_ = 0;  // from the master, at the last announcement
   Status state_ = Fail(Code::kUnavailable, "starting");
   Mono expected_until_;  // the master may just be restarting
   bool leaving_ = false;

@@ -53,6 +53,11 @@ std::string ScalarJson(const google::protobuf::Message& message, const FieldDesc
 void AppendFieldJson(const google::protobuf::Message& message, const FieldDescriptor* field, std::string* out) {
   const google::protobuf::Reflection& fields = *message.GetReflection();
   const bool repeated = field->is_repeated();
+  const bool nullable = field->has_optional_keyword() || field->message_type() == message.GetDescriptor();
+  if (nullable && !repeated && !fields.HasField(message, field)) {
+    *out += "null";
+    return;
+  }
   if (repeated) *out += '[';
   const int count = repeated ? fields.FieldSize(message, field) : 1;
   for (int i = 0; i < count; ++i) {

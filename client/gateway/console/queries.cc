@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "client/core/snapshot_calls.h"
 #include "client/gateway/base/actor.h"
 #include "client/gateway/console/message_json.h"
 #include "common/base/printable.h"
+#include "proto/cluster_status.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
 #include "proto/group.pb.h"
@@ -13,6 +15,7 @@ namespace picket::gateway {
 namespace {
 
 constexpr int64_t kMaxConsoleRows = 500;
+constexpr int64_t kMaxSizedEntries = 100'000;
 
 // Reads the parameters of a query, and starts its request.
 class QueryBuilder {
@@ -35,6 +38,13 @@ class QueryBuilder {
     if (name == "leases") return Json(fs_->LeasePage(Text("path"), Id("after"), Limit()));
     if (name == "disks") return Json(fs_->admin().Disks(DiskCommand{.server = Id("server")}));
     if (name == "masters") return Json(fs_->admin().GroupStatus());
+    if (name == "status") return Json(fs_->admin().ClusterStatus(url_->Boolean("gateways", false)));
+    if (name == "quotas") return Json(fs_->ListQuotas(Text("path")));
+    if (name == "snapshots") return Json(snapshots::List(*fs_, Text("path")));
+    if (name == "size") {
+      const int64_t entries = url_->Number("entries", kMaxSizedEntries, 1, kMaxSizedEntries);
+      return Json(fs_->admin().BoundedSummary(Text("path"), static_cast<uint64_t>(entries)));
+    }
     if (name == "duties") return Json(fs_->admin().ServerAdmin({}));
     if (name == "repair") return Json(fs_->admin().RepairStatus());
     if (name == "stat") return Json(Stat(Text("path")));

@@ -11,7 +11,7 @@ from harness import MIB, PICKET, ClusterTest, eventually, freeze, main
 from security.secure_case import SecureTest
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;$(exit 1) #?%41*"
-PAGES = ("", "servers", "files", "writers", "repair", "fencing")
+PAGES = ("", "servers", "files", "writers", "repair", "fencing", "gateways", "quotas", "snapshots", "checks")
 
 
 class BrowserTest(ClusterTest):
@@ -74,7 +74,7 @@ class Pages(BrowserTest):
                                     env=self.cluster.environment, capture_output=True)
             self.assertEqual(pasted.returncode, 0, (line, pasted.stderr))
             self.download(content)
-        self.visit("fencing", path="/names")
+        self.visit("fencing", path="/names", grants="yes")
         self.browser.wait_for("tr", "grant", f"/names/{MARKUP}/{MARKUP}")
 
     def test_a_directory_is_paged(self) -> None:
@@ -105,12 +105,46 @@ class Pages(BrowserTest):
         writer = start_writer(self, "/it's stalled", "--writer-id", "<job>", "--soft-limit", "5s")
         freeze(writer.pid)
         self.browser.wait_for("tr", "/it's stalled", "<job>", "picket lease recover '/it'\\''s stalled'")
+        holder, = self.cluster.ok("lease", "ls", "--json").json["leases"][0]["holders"]
+        who = f"{holder['user']} on 127.0.0.1"
+        self.assertIn(who, self.cluster.ok("lease", "ls").out)
+        self.browser.wait_for("tr", "/it's stalled", who)
         self.browser.click("#pages a", "Fencing")
+        self.browser.wait_for("tr", "takeover", "became active")
+        self.assertNotIn("grant", self.browser.texts("td .badge"))
+        self.browser.click("#grants", "Show grants")
         self.browser.wait_for("tr", "grant", "/it's stalled", "primary lease")
         self.cluster.ok("lease", "recover", "--wait", "/it's stalled")
         self.browser.wait_for("tr", "takeover", "/it's stalled", "lease recovery", "<job>")
         resume_fenced(self, writer)
         self.browser.wait_for("tr", "refusal", "/it's stalled", "STALE_", "<job>")
+
+    def test_the_checks_are_those_of_the_command(self) -> None:
+        self.visit("checks")
+        self.browser.wait_for("tr", "gateways", "ok", "1 gateway is running")
+        checks = self.cluster.run("cluster", "status", "--json").json["checks"]
+        self.assertCountEqual(self.browser.texts("td:first-child"), [check["name"] for check in checks])
+        self.browser.click("#pages a", "Gateways")
+        self.browser.wait_for("tr", "running", self.cluster.status()["webhdfs"])
+
+    def test_sizes_quotas_and_snapshots_show_what_the_viewer_may_see(self) -> None:
+        for directory in ("/sized/open", "/sized/mixed", "/sized/mixed/closed", "/sized/closed/hidden"):
+            self.cluster.ok("mkdir", "-p", directory)
+            self.cluster.ok("put", "-", f"{directory}/file", stdin=bytes(1024))
+        self.cluster.ok("chmod", "700", "/sized/closed", "/sized/mixed/closed")
+        for directory in ("/sized/open", "/sized/closed/hidden"):
+            self.cluster.ok("quota", "set", "--names", "10", directory)
+            self.cluster.ok("snapshot", "create", directory, "monday")
+        self.visit("files", path="/sized")
+        self.assertNotIn("≥", self.browser.wait_for("tr", "open/", "1 KiB"))
+        self.browser.wait_for("tr", "mixed/", "≥ 1 KiB")
+        self.browser.wait_for("tr", "closed/", "no permission")
+        self.browser.click("#pages a", "Quotas")
+        self.assertNotIn("hidden", self.browser.wait_for(".card", "/sized/open", "2 of 10", "3 KiB", "no limit"))
+        self.browser.click("#pages a", "Snapshots")
+        self.assertNotIn("hidden", self.browser.wait_for(".card", "/sized/open", "monday"))
+        self.browser.click("td a", "monday")
+        self.browser.wait_for("tr", "file", "1 KiB")
 
     def test_keyboard(self) -> None:
         self.cluster.ok("mkdir", "-p", "/keys/found")
@@ -197,6 +231,7 @@ class OnASecureCluster(BrowserTest, SecureTest):
         self.browser.wait_for("#viewer", "Viewing as ann")
         self.assertEqual(self.browser.evaluate("location.href"), origin + "#/")
         self.browser.click("#pages a", "Fencing")
+        self.browser.click("#grants")
         self.assertNotIn("bob", self.browser.wait_for(".card", "Events", "/user/ann/file"))
         self.browser.click("td a", "/user/ann/file")
         self.download(content)

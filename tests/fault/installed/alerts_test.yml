@@ -2,7 +2,7 @@
 rule_files: [../../../deploy/monitoring/alerts.yml]
 evaluation_interval: 1m
 tests:
-  - name: thresholds
+  - name: thresholds of single processes, and of a master without checks
     interval: 1m
     input_series:
       - {series: 'up{job="picket-good", instance="m"}', values: 1x70}
@@ -70,7 +70,10 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {job: picket-bad, severity: critical}
-            exp_annotations: {summary: "Unreadable chunks in picket-bad: 7.", action: Run `picket fsck /`.}
+            exp_annotations:
+              summary: "Unreadable chunks in picket-bad: 7."
+              remedy: Bring back the servers or disks that held the replicas.
+              action: Run `picket fsck /`.
     promql_expr_test:
       - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
         eval_time: 1h
@@ -105,4 +108,14 @@ tests:
       - {series: 'picket_healthy{job="picket-single", instance="m"}', values: 1 1 stale 0 0 1x18}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+
+  - name: where the master has checks, they alone decide
+    interval: 1m
+    input_series:
+      - {series: 'picket_check_failures{job="picket", instance="m", check="chunkservers"}', values: 0x20}
+      - {series: 'picket_chunkservers{job="picket", instance="m", state="dead"}', values: 1x20}
+      - {series: 'picket_certificate_days_left{job="picket", instance="m"}', values: 6x20}
+    promql_expr_test:
+      - expr: ALERTS
         eval_time: 20m

@@ -12,7 +12,7 @@ import urllib.parse
 from typing import Any
 
 from group.group_case import EXIT_SKIPPED, GroupCluster, require_etcd
-from harness import background, eventually, main
+from harness import ClusterTest, background, eventually, main
 from security.secure_case import SecureTest, web
 
 SOURCE = pathlib.Path(os.environ["PICKET_SOURCE_DIR"])
@@ -28,10 +28,40 @@ class Rules(unittest.TestCase):
             done = subprocess.run(["promtool", *command], capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+
+class OneListOfChecks(ClusterTest):
+    chunkservers = 1
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.checks = self.cluster.run("cluster", "status", "--json").json["checks"]
+
     def test_every_alert_is_tested_and_documented(self) -> None:
         alerts = set(re.findall(r"- alert: (\w+)", RULES.read_text()))
-        self.assertEqual(set(re.findall(r'alertname="(\w+)"', RULE_TESTS.read_text())), alerts)
-        self.assertEqual(set(re.findall(r"^\| `(Picket\w+)`", (SOURCE / "docs/metrics.md").read_text(), re.M)), alerts)
+        of_checks = {check["alert"] for check in self.checks}
+        self.assertEqual(set(re.findall(r'alertname="(\w+)"', RULE_TESTS.read_text())) | of_checks, alerts)
+        manual = (SOURCE / "docs/operations/status.md").read_text()
+        self.assertEqual(set(re.findall(r"\| `(Picket\w+)`", manual)), alerts)
+        self.assertEqual(re.findall(r"^\| `([a-z_]+)` \| (\w+) \|.*`(Picket\w+)`", manual, re.M),
+                         [(check["name"], check["severity"], check["alert"]) for check in self.checks])
+
+    def test_the_alerts_have_the_remedies_of_the_checks(self) -> None:
+        self.assertEqual(re.findall(r'check="(\w+)".*?remedy: (.*?)\n +action: Run `(.*?)`', RULES.read_text(), re.S),
+                         [(check["name"], check["remedy"], check["command"]) for check in self.checks])
+
+    def test_each_check_raises_its_own_alert_and_no_other(self) -> None:
+        names = [check["name"] for check in self.checks]
+        series = [{"series": f'picket_check_failures{{job="picket-{failing}", check="{name}"}}',
+                   "values": f"{int(name == failing)}x13"} for failing in names for name in names]
+        firing = [{"labels": '{{job="picket-{name}", alertname="{alert}", severity="{severity}"}}'.format(**check),
+                   "value": 1} for check in self.checks]
+        file = pathlib.Path(self.scratch, "checks.yml")
+        file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "5m", "tests": [{
+            "interval": "5m", "input_series": series, "promql_expr_test": [{
+                "expr": 'count by (job, alertname, severity) (ALERTS{alertstate="firing"})', "eval_time": "1h",
+                "exp_samples": firing}]}]}))
+        done = subprocess.run(["promtool", "test", "rules", file], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
 class CompleteCluster(GroupCluster):

@@ -4,6 +4,7 @@
 /** @typedef {Record<string, string | number | boolean | null | undefined>} Parameters */
 
 const TIMEOUT_MS = 15000;
+const CACHE_MS = 10000;
 const SECRET = "picket-secret";
 
 export class QueryError extends Error {
@@ -58,7 +59,24 @@ export function query(name, parameters = {}) {
  * For a part of a page that may fail by itself: the error is returned.
  * @param {string} name @param {Parameters} parameters @returns {Promise<Message | QueryError>}
  */
-export const tryQuery = (name, parameters) => query(name, parameters).catch((error) => error);
+export const tryQuery = (name, parameters = {}) => query(name, parameters).catch((error) => error);
+
+/** @type {Map<string, {until: number, response: Promise<Message>}>} */
+const cache = new Map();
+
+/**
+ * For a query that costs the master too much to be repeated with every refresh.
+ * @param {string} name @param {Parameters} parameters
+ */
+export function cachedQuery(name, parameters) {
+  const now = performance.now();
+  for (const [key, { until }] of cache) if (until <= now) cache.delete(key);
+  const key = name + queryString(parameters);
+  const entry = cache.get(key) ?? { until: now + CACHE_MS, response: query(name, parameters) };
+  cache.set(key, entry);
+  entry.response.catch((error) => error.unreachable && cache.delete(key));
+  return entry.response;
+}
 
 /** Exchanges the key in a link of `picket console` for this browser's secret, and takes it out of the address bar. */
 export async function logIn() {

@@ -56,7 +56,7 @@ export function eventTable(events, limit) {
   return table(columns, newest, (event) => [
     h("time", { title: dateTime(event.time_ns / 1e6) }, clock(event.time_ns / 1e6)),
     [badge(TONES[event.kind], event.kind.toLowerCase()), h("div.detail.narrow", {}, clock(event.time_ns / 1e6))],
-    [event.inode === NO_ID ? "The cluster" : pathLink(event.path),
+    [event.inode === NO_ID ? "The active master" : pathLink(event.path),
       detail([name(event.detail), event.count > 1 && `, ${count(event.count)} times`,
         event.chunk !== NO_ID && h("span.wide", {}, ", chunk ", mono(event.chunk))]),
       h("div.detail.narrow", {}, event.user && [name(event.user), " at "], serverOf(event))],
@@ -69,15 +69,15 @@ export function eventTable(events, limit) {
 
 /**
  * A lane for each kind, with a dot for each event.
- * @param {Message[]} events @param {number} now
+ * @param {Message[]} events @param {number} now @param {boolean} withGrants
  */
-function timeline(events, now) {
+function timeline(events, now, withGrants) {
   const begin = Math.min(now - MIN_SPAN_MS, ...events.map((event) => event.time_ns / 1e6));
   const dot = (/** @type {Message} */ event) => h("circle",
     { cx: `${(100 * Math.min((event.time_ns / 1e6 - begin) / (now - begin), 1)).toFixed(2)}%`, cy: "50%", r: 5 },
     h("title", {}, `${clock(event.time_ns / 1e6)} ${event.detail}`));
   return h("div.timeline", {},
-    Object.entries(TONES).map(([kind, tone]) => {
+    Object.entries(TONES).filter(([kind]) => withGrants || kind !== "GRANT").map(([kind, tone]) => {
       const ofKind = events.filter((event) => event.kind === kind);
       return [h("span", {}, counted(ofKind.length, kind.toLowerCase())),
         h(`svg.lane.${tone}`, { "aria-hidden": "true" }, h("line", { x1: 0, x2: "100%", y1: "50%", y2: "50%" }),
@@ -91,17 +91,17 @@ export const fencing = {
   title: "Fencing",
   async render(parameters) {
     const path = parameters.get("path") ?? "";
-    const grants = parameters.get("grants") === "no" ? "no" : "";
-    const { events, now, dropped } = await fetchEvents(path, grants === "no");
-    const verb = `admin events --follow${grants ? " --no-grants" : ""}`;
+    const grants = parameters.get("grants") === "yes" ? "yes" : "";
+    const { events, now, dropped } = await fetchEvents(path, !grants);
+    const verb = `admin events --follow${grants ? "" : " --no-grants"}`;
     return [
       heading("Fencing",
-        h("a.button", { id: "grants", href: route("fencing", { path, grants: grants ? "" : "no" }) },
-          grants ? "Show grants" : "Hide grants"),
+        h("a.button", { id: "grants", href: route("fencing", { path, grants: grants ? "" : "yes" }) },
+          grants ? "Hide grants" : "Show grants"),
         searchForm("fencing", { grants }, "path", "Only this file or directory", path)),
       h("p.lead", {}, "A grant issues a token. A takeover withdraws it and raises the mark. ",
         "A server refuses every request whose token is below its mark."),
-      card("Timeline", timeline(events, now)),
+      card("Timeline", timeline(events, now, grants !== "")),
       card("Events",
         dropped > 0 && h("p.problem", {}, `Chunkservers had no room to report ${counted(dropped, "refusal")}.`),
         events.length ? eventTable(events, MAX_ROWS) : empty("This master has no such event that you can see."),

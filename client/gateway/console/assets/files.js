@@ -2,8 +2,9 @@ import { QueryError, query, tryQuery } from "./api.js";
 import { chunkMap } from "./chunk_map.js";
 import { h } from "./dom.js";
 import { bytes, count, counted, dateTime, pathCommand, permissions, token } from "./format.js";
+import { measureDirectories, sizeCells } from "./sizes.js";
 import {
-  badge, card, command, empty, facts, heading, link, mono, name, pager, problem, route, searchForm, table,
+  badge, card, command, empty, facts, heading, link, mono, name, pager, problem, refusalCard, route, searchForm, table,
 } from "./widgets.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -29,21 +30,26 @@ async function attributesCard(path) {
     card("Extended attributes", table(["Name", "Value"], response.xattrs, (one) => [name(one.name), name(one.value)]));
 }
 
-/** @param {string} path @param {string} after */
-async function directory(path, after) {
+/** @param {string} path @param {string} after @param {boolean} withSizes */
+async function directory(path, after, withSizes) {
   const [{ entries, more }, attributes] =
     await Promise.all([query("list", { path, after, limit: ENTRIES_PER_PAGE }), attributesCard(path)]);
   const here = route("files", { path, after });
   const next = more && route("files", { path, after: entries[entries.length - 1].name });
   if (predecessors.size >= MAX_REMEMBERED_PAGES) predecessors.clear();
   if (next) predecessors.set(next, here);
-  const columns = ["Name", "Size.number", "Replicas.number.wide", "Owner.wide", "Group.wide", "Mode.wide", "Modified.wide"];
+  const pathOf = (/** @type {Message} */ entry) => `${path.replace(/\/+$/, "")}/${entry.name}`;
+  const directories = entries.filter((/** @type {Message} */ entry) => entry.type === "DIRECTORY");
+  if (withSizes) await measureDirectories(here, directories.map(pathOf));
+  const columns =
+    ["Name", "Size.number", "Files.number.wide", "Replicas.number.wide", "Owner.wide", "Group.wide", "Mode.wide", "Modified.wide"];
   const cellsOf = (/** @type {Message} */ entry) => {
     const file = entry.type === "REGULAR";
     return [
-      [link("files", { path: `${path.replace(/\/+$/, "")}/${entry.name}` },
+      [link("files", { path: pathOf(entry) },
         file ? name(entry.name) : h("b", {}, name(entry.name), "/")), entry.open && [" ", badge("info", "open")]],
-      file ? bytes(entry.length) : "–", file ? entry.replication : "–", name(entry.owner), name(entry.group),
+      ...(!file && withSizes ? sizeCells(pathOf(entry)) : [file ? bytes(entry.length) : "–", "–"]),
+      file ? entry.replication : "–", name(entry.owner), name(entry.group),
       mono(permissions(entry)), dateTime(entry.mtime_ns / 1e6),
     ];
   };
@@ -80,7 +86,7 @@ async function file(path, status, first) {
       ["Size", [bytes(status.length), status.open && " sealed"]], ["Replicas", status.replication],
       ["Owner", name(status.owner)], ["Group", name(status.group)], ["Mode", mono(permissions(status))],
       ["Modified", dateTime(status.mtime_ns / 1e6)], ["Generation", token(status.generation)],
-      ["Writer", status.open ? link("writers", {}, mono(status.holder)) : "none"],
+      ["Writer", status.open ? link("writers", { path }, mono(status.holder)) : "none"],
     ]), h("div.actions", {},
       !(chunks instanceof QueryError) &&
         h("a.button.primary", { id: "download", href: download.url, download: status.name }, "Download"),
@@ -90,22 +96,20 @@ async function file(path, status, first) {
   ];
 }
 
-/** @param {string} path @param {URLSearchParams} parameters */
-async function contentOf(path, parameters) {
+/** @param {string} path @param {URLSearchParams} parameters @param {boolean} withSizes */
+async function contentOf(path, parameters, withSizes) {
   const { status } = await query("stat", { path });
-  if (status.type === "DIRECTORY") return directory(path, parameters.get("after") ?? "");
+  if (status.type === "DIRECTORY") return directory(path, parameters.get("after") ?? "", withSizes);
   return file(path, status, Math.max(Math.trunc(Number(parameters.get("first"))) || 0, 0));
 }
 
 /** @type {import("./main.js").Page} */
 export const files = {
   title: "Files",
-  async render(parameters) {
+  async render(parameters, { status }) {
     const path = parameters.get("path") || "/";
-    const content = await contentOf(path, parameters).catch((error) => {
-      if (!(error instanceof QueryError) || error.unreachable) throw error;
-      return [card("Cannot be shown", problem(error))];
-    });
+    // A master without the checks cannot limit the cost of a size either.
+    const content = await contentOf(path, parameters, !(status instanceof QueryError)).catch((error) => [refusalCard(error)]);
     return [heading(breadcrumbs(path), searchForm("files", {}, "path", "Go to a path", "")), ...content];
   },
 };

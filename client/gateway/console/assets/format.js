@@ -97,7 +97,8 @@ export function permissions(status) {
 }
 
 /**
- * A message of the master as a sentence.
+ * A message of the master as a sentence. Addresses and "etcd" keep their case.
  * @param {string} text
  */
-export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.?…]$/.test(text) ? "" : ".");
+export const sentence = (text) =>
+  text.replace(/^(?!etcd|\S+:\d)./, (first) => first.toUpperCase()) + (/[.?…]$/.test(text) ? "" : ".");

@@ -1,29 +1,33 @@
 // Chooses the page from the address, keeps it up to date, and handles the controls that all pages share.
-import { QueryError, logIn, query } from "./api.js";
+import { QueryError, logIn, query, tryQuery } from "./api.js";
 import { drawCharts } from "./charts.js";
 import { h, patch } from "./dom.js";
 import { fencing } from "./fencing.js";
 import { files } from "./files.js";
 import { clock } from "./format.js";
+import { gateways } from "./gateways.js";
 import { overview } from "./overview.js";
+import { quotas } from "./quotas.js";
 import { repair } from "./repair.js";
 import { servers } from "./servers.js";
-import { VERDICTS, findingsOf } from "./verdict.js";
-import { badge, card, heading, link, name, problem, route } from "./widgets.js";
+import { snapshots } from "./snapshots.js";
+import { checks, verdictOf } from "./verdict.js";
+import { badge, card, command, heading, link, name, problem, route } from "./widgets.js";
 import { writers } from "./writers.js";
 
 /** @typedef {import("./api.js").Message} Message */
-/** @typedef {{activity: Message, masters: Message, findings: import("./verdict.js").Finding[]}} Cluster */
+/** @typedef {{activity: Message, status: Message | QueryError}} Cluster */
 /**
  * @typedef {object} Page
  * @property {string} title
- * @property {import("./api.js").Parameters} [wants] the optional parts of the ActivityResponse that it needs
+ * @property {import("./api.js").Parameters} [wants] the optional parts of the activity and the status that it needs
  * @property {(parameters: URLSearchParams, cluster: Cluster) => Promise<import("./dom.js").Content>} render
  */
 
 const REFRESH_MS = 2000;
 const THEME = "picket-theme";
-const PAGES = new Map(Object.entries({ "": overview, servers, files, writers, repair, fencing }));
+const PAGES = new Map(Object.entries(
+  { "": overview, servers, files, writers, repair, fencing, gateways, quotas, snapshots, checks }));
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const main = element("main");
@@ -80,7 +84,8 @@ function showFailure(page, error) {
   if (shownAddress !== location.hash || !failure.unreachable) show(heading(page.title));
   const outdated = main.children.length > 1;
   patch(element("banner"), [h("b", {}, title), problem(failure),
-    outdated && `This page shows it as of ${clock(updatedAt)}, and keeps trying.`]);
+    outdated && `This page shows it as of ${clock(updatedAt)}, and keeps trying. `,
+    failure.unreachable && command("picket cluster status")]);
   main.classList.add("outdated");
   showVerdict(page, "critical", failure.unreachable ? "Unreachable" : "Unknown");
 }
@@ -88,8 +93,8 @@ function showFailure(page, error) {
 /** @param {Page} page @param {URLSearchParams} parameters */
 async function load(page, parameters) {
   viewer ??= await query("viewer");
-  const [activity, masters] = await Promise.all([query("activity", page.wants), query("masters")]);
-  const cluster = { activity, masters, findings: findingsOf(activity, masters) };
+  const [activity, status] = await Promise.all([query("activity", page.wants), tryQuery("status", page.wants)]);
+  const cluster = { activity, status };
   const content = await page.render(parameters, cluster).catch((error) => {
     if (!(error instanceof QueryError) || error.unreachable) throw error;
     return [heading(page.title), card("Cannot be shown", problem(error), link(parseRoute(location.hash)[0], {}, "Back"))];
@@ -112,7 +117,8 @@ async function refresh() {
     main.classList.remove("outdated");
     patch(element("banner"), []);
     show(content);
-    showVerdict(page, cluster.findings[0].tone, VERDICTS[cluster.findings[0].tone]);
+    const { tone, title } = verdictOf(cluster.status);
+    showVerdict(page, tone, title);
     showViewer(cluster.activity);
     patch(element("updated"), `Updated at ${clock(updatedAt)}`);
   } catch (error) {

@@ -3,19 +3,10 @@ import { chartCard } from "./charts.js";
 import { h } from "./dom.js";
 import { eventTable } from "./fencing.js";
 import { bytes, count, counted, duration } from "./format.js";
-import { VERDICTS } from "./verdict.js";
-import { badge, card, command, detail, empty, facts, fillBar, fillOf, link, mono, name, table, tile } from "./widgets.js";
+import { verdictCard } from "./verdict.js";
+import { badge, card, detail, empty, facts, fillBar, fillOf, link, mono, name, table, tile } from "./widgets.js";
 
 /** @typedef {import("./api.js").Message} Message */
-
-/** @param {import("./verdict.js").Finding[]} findings */
-function verdict(findings) {
-  const { tone } = findings[0];
-  return h(`section.verdict.${tone}`, {}, h("h1", {}, VERDICTS[tone]),
-    h("ul", {}, findings.map((finding) =>
-      h("li", {}, h("span", {}, name(finding.reason), finding.href && [" ", h("a", { href: finding.href }, "Details")]),
-        finding.command && command(finding.command)))));
-}
 
 /** @param {Message} activity */
 function tiles(activity) {
@@ -48,15 +39,25 @@ function mastersCard(cluster, masters) {
     ]));
 }
 
+/** @param {Message[]} members */
+const etcdCard = (members) =>
+  card("etcd", table(["Address", "Role", "Version.wide", "Database.number"], members, (member) => [
+    [name(member.address), member.problem && detail(name(member.problem))],
+    member.problem ? badge("critical", "failing")
+      : member.leader ? badge("ok", "leader") : badge("neutral", member.learner ? "learner" : "follower"),
+    name(member.version || "–"), member.database_bytes ? bytes(member.database_bytes) : "–",
+  ]));
+
 /** @type {import("./main.js").Page} */
 export const overview = {
   title: "Overview",
   wants: { samples: true },
-  async render(_, { activity, masters, findings }) {
-    const { events } = await query("events", { newest: 50, without_grants: true });
+  async render(_, { activity, status }) {
+    const [{ events }, masters] =
+      await Promise.all([query("events", { newest: 50, without_grants: true }), query("masters")]);
     const { samples } = activity;
     return [
-      verdict(findings),
+      verdictCard(status),
       tiles(activity),
       h("div.columns", {},
         chartCard("Throughput",
@@ -67,6 +68,7 @@ export const overview = {
         events.length ? eventTable(events, 4) : empty("None."),
         h("p.more", {}, link("fencing", {}, "All fencing events"))),
       mastersCard(activity.cluster, masters),
+      masters.etcd_members.length > 0 && etcdCard(masters.etcd_members),
     ];
   },
 };

@@ -2,8 +2,8 @@ import { QueryError, query, tryQuery } from "./api.js";
 import { h } from "./dom.js";
 import { address, byteRate, bytes, count, counted, dateTime, duration, percent, printable, sentence } from "./format.js";
 import {
-  badge, bar, card, command, detail, empty, facts, fillBar, fillOf, heading, link, mono, name, pager, pathLink, problem,
-  route, searchForm, serverLink, table,
+  badge, bar, card, command, detail, empty, facts, fillBar, fillOf, heading, link, mono, name, pageOf, pager, pathLink,
+  problem, route, searchForm, serverLink, table,
 } from "./widgets.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -77,9 +77,7 @@ function list(parameters, servers, duties) {
   const matching = servers.filter((server) => (!rack || server.rack === rack) &&
     [server.hop.server, address(server.hop), server.rack, stateOf(server)].some((text) => text.includes(find)));
   matching.sort((a, b) => Number(toneOf(a) === "ok") - Number(toneOf(b) === "ok"));
-  const last = Math.max(Math.ceil(matching.length / PAGE) - 1, 0);
-  const page = Math.min(Math.max(Math.trunc(Number(parameters.get("page"))) || 0, 0), last);
-  const shown = matching.slice(page * PAGE, (page + 1) * PAGE);
+  const { shown, links } = pageOf("servers", parameters, matching);
   const columns = ["Server", "Rack.wide", "State", "Fill", "Free.number.wide", "Disks.number.wide",
     "Replicas.number.wide", "Read.number.wide", "Written.number.wide"];
   return [
@@ -93,10 +91,7 @@ function list(parameters, servers, duties) {
         bytes(server.free_bytes), server.disks || "–", count(server.replica_count), byteRate(server.read_rate),
         byteRate(server.write_rate),
       ], (server) => server.hop.server),
-      pager(`${count(page * PAGE + 1)}–${count(page * PAGE + shown.length)} of ${count(matching.length)}`, [
-        ["Previous", page > 0 && route("servers", { rack, find, page: page - 1 })],
-        ["Next", page < last && route("servers", { rack, find, page: page + 1 })],
-      ]),
+      links,
     ]),
   ];
 }

@@ -1,68 +1,69 @@
-// What is wrong with the cluster, the gravest first. Pure.
-import { address, counted, percent, sentence } from "./format.js";
-import { fillOf, route } from "./widgets.js";
+// Shows the master's checks (proto/cluster_status.proto). Nothing is decided here.
+import { QueryError } from "./api.js";
+import { h } from "./dom.js";
+import { count, sentence } from "./format.js";
+import { badge, card, command, detail, heading, link, mono, muted, name, problem, table } from "./widgets.js";
 
 /** @typedef {import("./api.js").Message} Message */
-/** @typedef {{tone: "ok" | "warning" | "critical", reason: string, command?: string, href?: string}} Finding */
+/** @typedef {{tone: import("./widgets.js").Tone, title: string}} Verdict */
 
-export const VERDICTS = { ok: "Healthy", warning: "Degraded", critical: "Critical" };
+/** @type {Record<string, Verdict>} */
+const VERDICTS = {
+  healthy: { tone: "ok", title: "Healthy" },
+  degraded: { tone: "warning", title: "Degraded" },
+  critical: { tone: "critical", title: "Critical" },
+};
 
-const NEARLY_FULL = 0.9;
+/** The checks that each page tells more about. */
+const DETAILS = Object.entries({
+  servers: ["any_chunkserver", "chunkservers", "disks", "space", "space_left", "space_headroom"],
+  repair: ["chunks_readable", "last_replica", "replication", "repair"],
+  gateways: ["gateways"],
+  writers: ["open_chunks"],
+});
 
-/** @param {number} n @param {string} noun @param {string} one @param {string} several */
-const clause = (n, noun, one, several) => `${counted(n, noun)} ${n === 1 ? one : several}`;
+/** @param {Message | QueryError} status @returns {Verdict} */
+export const verdictOf = (status) =>
+  (status instanceof QueryError ? { tone: "neutral", title: "Unknown" } : VERDICTS[status.verdict]);
 
-/** @param {Message} activity @returns {Finding} */
-function missedServers(activity) {
-  const named = activity.servers.map((/** @type {Message} */ server) => server.report).find(
-    (/** @type {Message} */ report) => report.state !== "live" && report.duty !== "maintenance");
-  const one = activity.missed_servers === 1 && named;
-  return {
-    tone: "warning",
-    reason: one ? `Chunkserver ${address(named.hop)} is ${named.state}.`
-      : `${clause(activity.missed_servers, "chunkserver", "does", "do")} not answer.`,
-    command: one ? `picket explain ${named.hop.server}` : "picket admin report",
-    href: route("servers", one ? { id: named.hop.server } : {}),
-  };
+/** @param {Message} check */
+function failure(check) {
+  const page = DETAILS.find(([, names]) => names.includes(check.name))?.[0];
+  return h("div.finding", {},
+    h("div", {}, check.findings.map((/** @type {string} */ finding) => h("div", {}, name(sentence(finding)))),
+      detail([check.remedy, page && [" ", link(page, {}, "Details")]])),
+    command(check.command));
 }
 
-/**
- * Never empty.
- * @param {Message} activity @param {Message} masters @returns {Finding[]}
- */
-export function findingsOf(activity, masters) {
-  const { cluster } = activity;
-  const serving = cluster.state.startsWith("serving");
-  const notes = cluster.state.replace(/^serving(; the chunks are being counted)?(; )?/, "");
-  const lacking = cluster.chunks_under_goal - cluster.chunks_missing;
-  const unfit = masters.members.filter((/** @type {Message} */ master) => master.role === "unreachable" || master.problem);
-  const fill = fillOf(activity);
-  /** @type {(Finding | false)[]} */
-  const findings = [
-    !serving && { tone: "critical", reason: sentence(cluster.state), command: "picket admin report" },
-    activity.live_servers === 0 &&
-      { tone: "critical", reason: "No chunkserver is live.", command: "picket admin report", href: route("servers") },
-    cluster.chunks_missing > 0 && {
-      tone: "critical", reason: `${clause(cluster.chunks_missing, "chunk", "has", "have")} no readable replica.`,
-      command: "picket fsck /", href: route("repair"),
-    },
-    activity.live_servers > 0 && activity.free_bytes === 0 &&
-      { tone: "critical", reason: "No chunkserver has free space.", command: "picket df -h", href: route("servers") },
-    activity.missed_servers > 0 && missedServers(activity),
-    serving && notes !== "" && { tone: "warning", reason: sentence(notes) },
-    unfit.length > 0 && {
-      tone: "warning", reason: `${clause(unfit.length, "master", "is", "are")} not ready to take over.`,
-      command: "picket admin masters",
-    },
-    lacking > 0 && {
-      tone: "warning", reason: `${clause(lacking, "chunk", "has", "have")} too few replicas.`,
-      command: "picket admin repair status", href: route("repair"),
-    },
-    fill >= NEARLY_FULL && activity.free_bytes > 0 &&
-      { tone: "warning", reason: `The disks are ${percent(fill)} full.`, command: "picket df -h", href: route("servers") },
-  ];
-  const found = findings.flatMap((finding) => (finding ? [finding] : []));
-  const chunks = activity.counted ? "every chunk has its replicas" : "the chunks are still being counted";
-  const servers = clause(activity.live_servers, "chunkserver", "is", "are");
-  return found.length ? found : [{ tone: "ok", reason: `${servers} live, and ${chunks}.` }];
+/** @param {Message | QueryError} status */
+export function verdictCard(status) {
+  const { tone, title } = verdictOf(status);
+  if (status instanceof QueryError) return h(`section.verdict.${tone}`, {}, h("h1", {}, title), problem(status));
+  /** @type {Message[]} */
+  const all = status.checks;
+  const failed = all.filter((check) => check.failures > 0);
+  const summary = all.filter((check) => ["chunkservers", "replication"].includes(check.name)).map((check) => check.summary);
+  return h(`section.verdict.${tone}`, {},
+    h("div.summary", {}, h("h1", {}, title), h("span", {}, tone === "ok" && sentence(summary.join(", and "))),
+      link("checks", {}, `${count(all.length - failed.length)} of ${count(all.length)} checks pass`)),
+    failed.map(failure));
 }
+
+/** @type {import("./main.js").Page} */
+export const checks = {
+  title: "Checks",
+  async render(_, { status }) {
+    if (status instanceof QueryError) throw status;
+    const rank = (/** @type {Message} */ check) => (check.failures > 0 ? 0 : check.summary ? 1 : 2);
+    const sorted = [...status.checks].sort((a, b) => rank(a) - rank(b));
+    return [
+      heading("Checks", command("picket cluster status")),
+      card("All checks", table(["Check", "State", "Result", "Alert.wide"], sorted, (check) => [
+        mono(check.name),
+        check.failures > 0 ? badge(check.severity, check.severity) : badge("ok", "ok"),
+        check.failures > 0 ? failure(check) : check.summary ? name(sentence(check.summary)) : muted("Nothing found."),
+        muted(check.alert),
+      ], (check) => check.name)),
+    ];
+  },
+};

@@ -1,7 +1,7 @@
 // The parts that pages are made of.
-import { queryString } from "./api.js";
+import { QueryError, queryString } from "./api.js";
 import { h } from "./dom.js";
-import { address, percent, printable, sentence } from "./format.js";
+import { address, count, percent, printable, sentence } from "./format.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./api.js").Message} Message */
@@ -10,6 +10,7 @@ import { address, percent, printable, sentence } from "./format.js";
 
 /** What the master puts in place of a path that the viewer may not see. */
 const HIDDEN_PATH = "(no permission)";
+const ROWS_PER_PAGE = 50;
 
 /** @param {string} page @param {Parameters} parameters */
 export const route = (page, parameters = {}) => `#/${page}${queryString(parameters)}`;
@@ -89,6 +90,15 @@ export const problem = (error) =>
   h("p.problem", {}, name(sentence(error.message)), error.nextStep && [" ", name(sentence(error.nextStep))]);
 
 /**
+ * Shows why the master has refused a query. Any other error is thrown again.
+ * @param {unknown} error
+ */
+export function refusalCard(error) {
+  if (!(error instanceof QueryError) || error.unreachable) throw error;
+  return card("Cannot be shown", problem(error));
+}
+
+/**
  * A title may be followed by classes, as in "Size.number". Columns of the class `wide` are left out in a narrow window.
  * @param {string[]} columns @param {Message[]} items @param {(item: Message) => Content[]} cellsOf
  * @param {(item: Message) => string} [keyOf]
@@ -109,6 +119,21 @@ export const pager = (summary, targets) =>
   h("nav.pager", { "aria-label": "Pages of the list" }, muted(summary),
     targets.some(([, href]) => href) &&
       targets.map(([label, href]) => h("a.button", { id: `pager-${label}`, href, "aria-disabled": !href && "true" }, label)));
+
+/**
+ * The part of a complete list that the parameter `page` asks for, and the links to the other parts.
+ * @param {string} target @param {URLSearchParams} parameters @param {Message[]} items
+ */
+export function pageOf(target, parameters, items) {
+  const last = Math.max(Math.ceil(items.length / ROWS_PER_PAGE) - 1, 0);
+  const page = Math.min(Math.max(Math.trunc(Number(parameters.get("page"))) || 0, 0), last);
+  const first = page * ROWS_PER_PAGE;
+  const shown = items.slice(first, first + ROWS_PER_PAGE);
+  const to = (/** @type {number} */ other) => route(target, { ...Object.fromEntries(parameters), page: other });
+  const links = pager(`${count(first + 1)}–${count(first + shown.length)} of ${count(items.length)}`,
+    [["Previous", page > 0 && to(page - 1)], ["Next", page < last && to(page + 1)]]);
+  return { shown, links };
+}
 
 /**
  * A field whose text goes into the address of `page`, beside `others`.

@@ -26,7 +26,8 @@ function holdersCell({ holders }) {
   const more = holders.length - MAX_HOLDERS_SHOWN;
   return [
     ...holders.slice(0, MAX_HOLDERS_SHOWN).map((/** @type {Message} */ holder) =>
-      h("div", {}, mono(holder.client), holder.writer_id && detail(name(holder.writer_id)))),
+      h("div", {}, name(holder.user || "unknown user"), holder.host && [" on ", name(holder.host)],
+        h("div.detail.wide", {}, holder.writer_id && [name(holder.writer_id), ", "], mono(holder.client)))),
     more > 0 && detail(`and ${count(more)} more`),
   ];
 }
@@ -77,7 +78,7 @@ export const writers = {
     return [
       heading("Writers", searchForm("writers", {}, "path", "Only below this directory", path)),
       card("Leases",
-        held.length ? table(["File", "Client.wide", "Generation.number.wide", "State", "Time left"], held, leaseCells, keyOf)
+        held.length ? table(["File", "Writer", "Generation.number.wide", "State", "Time left"], held, leaseCells, keyOf)
           : empty("Nobody is writing a file that you can see."),
         pager(`${count(held.length)} shown; ${counted(activity.cluster.open_files, "file")} open in the cluster`, [
           ["First", after !== null && route("writers", { path })],

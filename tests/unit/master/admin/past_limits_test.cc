@@ -199,7 +199,7 @@ TEST_F(MasterPastLimits, AFullGatewayListRefusesOnlyNewGateways) {
   for (uint32_t port = 1; port <= GatewayList::kMaxGateways; ++port) ASSERT_EQ(announce(port), Code::kOk);
   EXPECT_EQ(announce(9000), Code::kInvalidArgument);
   EXPECT_EQ(announce(1), Code::kOk);
-  world.RunFor(2 * GatewayList::kForgetAfter);
+  world.RunFor(2 * GatewayList::kDeadAfter);
   EXPECT_EQ(announce(9000), Code::kOk);
 }
 

@@ -1,0 +1,93 @@
+// The list of checks behind `picket cluster status`, the console and deploy/monitoring/alerts.yml.
+// master/status/verdict.cc decides them. Their names and alerts are part of the public interface.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+
+namespace picket::checks {
+
+// The severity of a failed check.
+inline constexpr std::string_view kCritical = "critical";  // the verdict is "critical"
+inline constexpr std::string_view kWarning = "warning";    // the verdict is at best "degraded"
+inline constexpr std::string_view kInfo = "info";          // does not affect the verdict
+
+struct Definition {
+  std::string_view name;
+  std::string_view severity;
+  std::string_view alert;
+  std::string_view remedy;
+  std::string_view command;  // the first step
+};
+
+// The most severe first.
+inline constexpr auto kAll = std::to_array<Definition>({
+    {"active_master", kCritical, "PicketNoActiveMaster",
+     "Start the masters; a group also needs a majority of its etcd members.", "picket admin masters"},
+    {"metadata_writable", kCritical, "PicketMetadataReadOnly",
+     "Free space on the master's disk or in etcd, or replace the disk.", "picket admin report"},
+    {"history", kCritical, "PicketHistoryLost", "Start the master on its newest metadata, or adopt the restored ones.",
+     "picket admin adopt --dry-run"},
+    {"any_chunkserver", kCritical, "PicketNoChunkserver", "Start or add chunkservers.", "picket admin report"},
+    {"chunks_readable", kCritical, "PicketChunksUnreadable", "Bring back the servers or disks that held the replicas.",
+     "picket fsck /"},
+    {"space_left", kCritical, "PicketSpaceExhausted", "Add a server or a disk, or delete files.", "picket df -h"},
+
+    {"chunkservers", kWarning, "PicketChunkserverDead", "Start the server, or decommission it if it is gone for good.",
+     "picket admin report"},
+    {"failover", kWarning, "PicketNoStandby",
+     "Start the standbys, or add masters up to three with 'picket cluster invite master'.", "picket admin masters"},
+    {"standbys", kWarning, "PicketStandbyDown",
+     "Start or repair the master, or remove it with 'picket cluster remove'.", "picket admin masters"},
+    {"etcd", kWarning, "PicketEtcdMemberDown",
+     "Start or repair the etcd member on its machine; the cluster stops without a majority of them.",
+     "systemctl status picket-etcd"},
+    {"gateways", kWarning, "PicketGatewayDown",
+     "Start the gateway on its machine, or remove a retired one with 'picket gateway forget'.",
+     "systemctl status picket-gateway"},
+    {"safe_mode", kWarning, "PicketSafeMode", "Start the missing chunkservers, or leave safe mode.",
+     "picket admin safemode get"},
+    {"disks", kWarning, "PicketDiskUnusable", "Replace the disk, or free space on it.", "picket admin report"},
+    {"metadata_scrub", kWarning, "PicketMetadataScrubFailing",
+     "Check the master's disk, and keep the newest backup safe.", "picket admin report"},
+    {"metadata_current", kWarning, "PicketReplicasAhead", "Adopt or discard the replicas.",
+     "picket admin adopt --dry-run"},
+    {"last_replica", kWarning, "PicketChunksAtRisk", "Stop no other chunkserver until the chunks are repaired.",
+     "picket admin repair status"},
+    {"replication", kWarning, "PicketChunksUnderReplicated", "Wait for the repair, which starts by itself.",
+     "picket admin repair status"},
+    {"repair", kWarning, "PicketRepairBlocked", "Start or add chunkservers, or lower the files' replication.",
+     "picket admin repair status"},
+    {"open_chunks", kWarning, "PicketChunksStuck", "Start the chunks' servers, and recover the files' leases.",
+     "picket fsck --open /"},
+    {"space", kWarning, "PicketSpaceNearlyFull", "Add a server or a disk, or delete files.", "picket df -h"},
+    {"metadata_space", kWarning, "PicketMetadataDiskLow",
+     "Free space on the master's disk before it reaches disk_reserve.", "picket admin masters"},
+    {"etcd_space", kWarning, "PicketEtcdFilling", "Look for a lagging master, and for keys that are not Picket's.",
+     "picket admin masters"},
+    {"certificates", kWarning, "PicketCertificateExpiring",
+     "Find in the holder's log why it does not renew, or revoke a retired holder.", "picket admin security status"},
+    {"clocks", kWarning, "PicketClockSkew", "Turn on time synchronisation on that machine and on the active master.",
+     "timedatectl status"},
+    {"scheduled_backup", kWarning, "PicketBackupFailing",
+     "Make sure that the active master can write to its backup directory.", "journalctl -u picket-master"},
+    {"audit_log", kWarning, "PicketAuditLogFailing", "Make sure that the active master can write to its audit log.",
+     "journalctl -u picket-master"},
+
+    {"backup", kInfo, "PicketBackupOld", "Back up the metadata, or let the master do so on a schedule.",
+     "picket admin backup ./picket-backup"},
+    {"versions", kInfo, "PicketMixedVersions", "Finish the upgrade.", "picket cluster status"},
+    {"ca", kInfo, "PicketCaExpiring", "Replace the CA.", "picket admin security rotate-ca"},
+    {"space_headroom", kInfo, "PicketSpaceLow", "Add a server or a disk, or delete files.", "picket df -h"},
+});
+
+// A check by its name. An unknown name does not compile.
+struct Id {
+  consteval Id(const char* name) {
+    while (kAll.at(index).name != name) ++index;
+  }
+  size_t index = 0;
+};
+
+}  // namespace picket::checks

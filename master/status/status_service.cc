@@ -1,0 +1,134 @@
+#include "master/status/status_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/security/pki.h"
+
+namespace picket {
+namespace {
+
+void AddNewestCertificate(const proto::Principal* principal, std::string holder, ClusterFacts* facts) {
+  if (principal == nullptr || principal->revoked() || principal->certificates().empty()) return;
+  const auto newest = std::ranges::max(principal->certificates(), {}, &proto::Principal::Certificate::serial);
+  if (StandsForUnlisted(newest)) return;
+  // A serial is the time of issue.
+  facts->certificates.push_back({std::move(holder), static_cast<int64_t>(newest.serial()), newest.expires_ns()});
+}
+
+void AddEtcdCertificate(const proto::GroupStatusResponse& master, ClusterFacts* facts) {
+  if (master.etcd_certificate_expires_ns() == 0) return;
+  facts->certificates.push_back({"master " + master.self().address() + " for etcd", master.etcd_certificate_issued_ns(),
+                                 master.etcd_certificate_expires_ns()});
+}
+
+bool IsRunningStandby(const proto::GroupStatusResponse& group, const proto::GroupStatusResponse::Member& member) {
+  return member.role() == "standby" && member.address() != group.self().address();
+}
+
+}  // namespace
+
+void StatusService::Register(RpcServer* server) {
+  server->Handle<proto::CLUSTER_STATUS>([this](const auto& request, Mono) { return Serve(request.gateways()); });
+}
+
+Task<Result<proto::ClusterStatusResponse>> StatusService::Serve(bool with_gateways) {
+  const ClusterFacts facts = co_await Gather();
+  proto::ClusterStatusResponse response = JudgeCluster(facts);
+  if (with_gateways) response.mutable_gateways()->Add(facts.gateways.begin(), facts.gateways.end());
+  co_return response;
+}
+
+Task<> StatusService::Measure(MetricsPage* page) {
+  const proto::ClusterStatusResponse status = JudgeCluster(co_await Gather());
+  for (const proto::CheckResult& check : status.checks()) {
+    page->Gauge("picket_check_failures", "Servers, chunks and so on that fail a check of 'picket cluster status'.",
+                static_cast<double>(check.failures()), {{"check", check.name()}});
+  }
+}
+
+Task<ClusterFacts> StatusService::Gather() {
+  ClusterFacts facts;
+  facts.census = co_await in_.census.AskFresh(kPatience);
+  facts.group = in_.group();
+  std::vector<std::string> standbys;
+  for (const auto& member : facts.group.members()) {
+    if (IsRunningStandby(facts.group, member)) standbys.push_back(member.address());
+  }
+  co_await standbys_.Refresh(std::move(standbys), kPatience);
+
+  facts.now_ns = env_.WallNanos();
+  if (facts.census) facts.census_age = env_.Now() - facts.census->ended;
+  AddMaster(&facts);
+  AddGroup(&facts);
+  AddChunkservers(&facts);
+  AddGateways(&facts);
+  AddCertificates(&facts);
+  co_return facts;
+}
+
+void StatusService::AddMaster(ClusterFacts* facts) const {
+  *facts->activity.mutable_cluster() = in_.report.Summarize(facts->census);
+  if (const Status tenure = in_.store.CheckTenure(); !tenure) {
+    facts->not_active = tenure.error().message;
+  } else if (const Status writable = in_.store.CheckWritable(); !writable) {
+    facts->read_only = writable.error().message;
+  }
+  if (!in_.serving.Check()) facts->history_lost = in_.serving.Describe();
+  if (in_.safe_mode.mode() != proto::SafeModeResponse::OFF) facts->safe_mode = in_.safe_mode.Describe();
+  facts->metadata_scrub = in_.scrubber.Describe();
+  if (!in_.audit_log) facts->audit_log = in_.audit_log.error().message;
+  // It is 0 until it has been measured.
+  if (in_.room.free_bytes() > 0 || in_.room.full()) facts->metadata_free_bytes = in_.room.free_bytes();
+  facts->backups = in_.backups();
+}
+
+void StatusService::AddGroup(ClusterFacts* facts) const {
+  facts->etcd_quota = in_.etcd_quota;
+  AddEtcdCertificate(facts->group, facts);
+  for (const auto& member : facts->group.members()) {
+    if (!IsRunningStandby(facts->group, member)) continue;
+    const StandbyProbe::Answer answer = standbys_.Latest(member.address());
+    facts->peers.push_back({"master " + member.address(), member.software(), answer.clock_offset_ms});
+    AddEtcdCertificate(answer.status, facts);
+  }
+}
+
+void StatusService::AddChunkservers(ClusterFacts* facts) const {
+  in_.activity.AddServers(/*all=*/false, &facts->activity);
+  facts->chunks_with_last_replica = in_.repairer.queue().waiting(RepairPriority::kLastCopy);
+  facts->blocked_repairs = in_.repairer.queue().blocked_count();
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (in_.servers.DutyOf(id) == Duty::kLetGo || server.forgotten) continue;
+    const std::string name = "chunkserver " + server.endpoint.ToString();
+    AddNewestCertificate(in_.principals.Find(Role::kChunkserver, ToHex(id.value)), name, facts);
+    if (in_.servers.LivenessOf(server) != Liveness::kLive) continue;
+    facts->peers.push_back({name, server.software, in_.activity.ClockOffsetMsOf(id)});
+    const auto trouble = in_.disks.troubles().find(id);
+    if (trouble != in_.disks.troubles().end()) facts->disk_problems.push_back(name + " " + trouble->second);
+  }
+}
+
+void StatusService::AddGateways(ClusterFacts* facts) const {
+  for (const auto& [address, gateway] : in_.gateways.all()) {
+    facts->gateways.push_back(gateway.row);
+    if (!gateway.listed) continue;
+    facts->peers.push_back({"gateway " + address.ToString(), gateway.row.software(), gateway.clock_offset_ms});
+  }
+}
+
+void StatusService::AddCertificates(ClusterFacts* facts) const {
+  const auto& all = in_.principals.all();
+  for (const Role role : {Role::kHost, Role::kMonitor}) {
+    for (auto at = all.lower_bound({role, ""}); at != all.end() && at->first.first == role; ++at) {
+      AddNewestCertificate(&at->second, fmt::format("{} '{}'", RoleName(role), at->first.second), facts);
+    }
+  }
+  for (const auto& authority : in_.principals.state().authorities()) {
+    const auto ca = pki::Inspect(authority.certificate());
+    if (ca) facts->ca_expires_ns = std::max(facts->ca_expires_ns.value_or(0), ca->identity.expires_ns);
+  }
+}
+
+}  // namespace picket

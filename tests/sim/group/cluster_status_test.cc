@@ -1,0 +1,207 @@
+// The checks of CLUSTER_STATUS, the known gateways, the event of a fail-over, and bounded directory sizes.
+#include "common/base/clock_offset.h"
+#include "common/obs/health_checks.h"
+#include "master/status/verdict.h"
+#include "tests/sim/group/group_scene.h"
+
+namespace picket::sim {
+namespace {
+
+std::string FailedChecks(const proto::ClusterStatusResponse& status) {
+  std::string text = status.verdict();
+  for (const proto::CheckResult& check : status.checks()) {
+    if (check.failures() > 0) text += " " + check.name();
+  }
+  return text;
+}
+
+const proto::CheckResult& CheckNamed(const proto::ClusterStatusResponse& status, checks::Id id) {
+  return status.checks(static_cast<int>(id.index));
+}
+
+// Just inside every threshold.
+ClusterFacts BarelyHealthyFacts() {
+  constexpr int64_t kDayNs = Nanos(24h).count();
+  ClusterFacts facts;
+  facts.now_ns = 1000 * kDayNs;
+  facts.activity.mutable_cluster()->set_software("1.0");
+  facts.activity.mutable_cluster()->set_uptime_ms(24h * 30 / 1ms);
+  facts.activity.set_live_servers(3);
+  facts.activity.set_total_bytes(100);
+  facts.activity.set_free_bytes(16);
+  facts.metadata_free_bytes = uint64_t{2} << 30;
+  facts.backups.last_ns = 993 * kDayNs;
+  facts.census.emplace();
+  facts.group.set_group("group");
+  facts.group.add_members()->set_address("standby:1");
+  facts.group.set_etcd_managed(true);
+  for (int i = 0; i < 3; ++i) facts.group.add_etcd_members();
+  facts.group.set_etcd_used_bytes(50);
+  facts.etcd_quota = 100;
+  facts.gateways.emplace_back();
+  facts.peers = {{"chunkserver a:1", "1.0", -10'000}};
+  facts.certificates = {{"chunkserver a:1", 940 * kDayNs, 1030 * kDayNs}};
+  facts.ca_expires_ns = 1180 * kDayNs;
+  return facts;
+}
+
+TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
+  const std::vector<std::pair<std::string, void (*)(ClusterFacts&)>> cases{
+      {"healthy", [](ClusterFacts& f) { f.census.reset(); }},
+      {"healthy", [](ClusterFacts& f) { f.group.Clear(); }},
+      {"healthy", [](ClusterFacts& f) { f.backups.period = 84h; }},
+      {"healthy",
+       [](ClusterFacts& f) {
+         f.backups = {.period = 1h};
+         f.activity.mutable_cluster()->set_uptime_ms(1000);
+       }},
+      {"critical active_master", [](ClusterFacts& f) { f.not_active = "lapsed"; }},
+      {"critical metadata_writable", [](ClusterFacts& f) { f.read_only = "full"; }},
+      {"critical history", [](ClusterFacts& f) { f.history_lost = "lost"; }},
+      {"critical any_chunkserver", [](ClusterFacts& f) { f.activity.set_live_servers(0); }},
+      {"critical chunks_readable", [](ClusterFacts& f) { f.census->chunks[proto::Health::LOST] = 1; }},
+      {"critical space_left space space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(0); }},
+      {"degraded chunkservers", [](ClusterFacts& f) { f.activity.set_missed_servers(1); }},
+      {"degraded failover", [](ClusterFacts& f) { f.group.mutable_etcd_members(2)->set_learner(true); }},
+      {"degraded failover standbys", [](ClusterFacts& f) { f.group.mutable_members(0)->set_problem("full"); }},
+      {"degraded etcd", [](ClusterFacts& f) { f.group.mutable_etcd_members(2)->set_problem("down"); }},
+      {"degraded etcd", [](ClusterFacts& f) { f.group.add_warnings("slow"); }},
+      {"degraded gateways", [](ClusterFacts& f) { f.gateways[0].set_state(proto::KnownGateway::STOPPED); }},
+      {"degraded safe_mode", [](ClusterFacts& f) { f.safe_mode = "manual"; }},
+      {"degraded disks", [](ClusterFacts& f) { f.disk_problems = {"failed"}; }},
+      {"degraded metadata_scrub", [](ClusterFacts& f) { f.metadata_scrub = "unreadable"; }},
+      {"degraded metadata_current", [](ClusterFacts& f) { f.census->ahead = 1; }},
+      {"degraded last_replica", [](ClusterFacts& f) { f.chunks_with_last_replica = 1; }},
+      {"degraded replication", [](ClusterFacts& f) { f.census->chunks[proto::Health::UNDER_GOAL] = 1; }},
+      {"degraded repair", [](ClusterFacts& f) { f.blocked_repairs = 1; }},
+      {"degraded open_chunks", [](ClusterFacts& f) { f.census->chunks[proto::Health::STUCK] = 1; }},
+      {"degraded space space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(9); }},
+      {"degraded metadata_space", [](ClusterFacts& f) { --*f.metadata_free_bytes; }},
+      {"degraded etcd_space", [](ClusterFacts& f) { f.group.set_etcd_used_bytes(51); }},
+      {"degraded certificates", [](ClusterFacts& f) { f.certificates[0].expires_ns -= 3; }},
+      {"degraded clocks", [](ClusterFacts& f) { --f.peers[0].clock_offset_ms; }},
+      {"degraded scheduled_backup", [](ClusterFacts& f) { f.backups.period = 83h; }},
+      {"degraded scheduled_backup", [](ClusterFacts& f) { f.backups = {f.now_ns, 1h, "full"}; }},
+      {"degraded audit_log", [](ClusterFacts& f) { f.audit_log = "full"; }},
+      {"healthy backup", [](ClusterFacts& f) { --f.backups.last_ns; }},
+      {"healthy backup", [](ClusterFacts& f) { f.backups.last_ns = 0; }},
+      {"healthy versions", [](ClusterFacts& f) { f.peers[0].software = "0.9"; }},
+      {"healthy ca", [](ClusterFacts& f) { --*f.ca_expires_ns; }},
+      {"healthy space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(14); }},
+  };
+  std::string covered;
+  for (const auto& [expected, change] : cases) {
+    ClusterFacts facts = BarelyHealthyFacts();
+    change(facts);
+    EXPECT_EQ(FailedChecks(JudgeCluster(facts)), expected);
+    covered += expected + " ";
+  }
+  for (const auto& check : checks::kAll) EXPECT_TRUE(covered.contains(fmt::format(" {} ", check.name))) << check.name;
+}
+
+TEST(ClusterVerdict, ManyFailuresAreCountedButNotAllNamed) {
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.peers.assign(1000, {"gateway", "0.9"});
+  const proto::CheckResult check = CheckNamed(JudgeCluster(facts), "versions");
+  EXPECT_EQ(check.failures(), 1000);
+  ASSERT_EQ(check.findings_size(), 10);
+  EXPECT_EQ(check.findings(9), "and 991 more");
+}
+
+TEST(ClusterVerdict, ADelayInEitherDirectionIsNoClockOffset) {
+  const auto offset = [](Nanos peer) { return ClockOffsetMs(Nanos(160s).count(), 60s, peer.count()); };
+  for (const Nanos peer : {0s, 100s, 130s, 160s}) EXPECT_EQ(offset(peer), 0);
+  EXPECT_EQ(offset(99s), 1000);
+  EXPECT_EQ(offset(161s), -1000);
+}
+
+class ClusterChecks : public GroupScene {
+ protected:
+  proto::CheckResult ResultOf(checks::Id id) { return CheckNamed(Do(fs_->admin().ClusterStatus(false)).value(), id); }
+  void AnnounceGatewayAt(uint32_t port, int64_t clock_offset_ms = 0) {
+    proto::GatewaysRequest request;
+    proto::GatewayInfo& self = *request.mutable_self();
+    self.set_host("gw");
+    self.set_ip("127.0.0.1");
+    self.set_rpc_port(port);
+    self.set_data_port(1);
+    self.set_http_port(1);
+    request.set_clock_offset_ms(clock_offset_ms);
+    ASSERT_TRUE(Do(fs_->Ask<proto::GatewaysResponse>(proto::GATEWAYS, request)));
+  }
+  void HandOverTo(size_t index) {
+    const uint32_t before = epoch();
+    ASSERT_TRUE(FailOver(AddressOf(member(index)).ToString()));
+    ASSERT_TRUE(AwaitEpochAfter(before));
+    Settle();
+  }
+  proto::FencingEvent FirstEvent() { return Do(fs_->admin().Events({})).value().events(0); }
+};
+
+TEST_F(ClusterChecks, ADeadGatewayIsMissedAfterFailoversUntilItIsForgotten) {
+  AnnounceGatewayAt(1);
+  world_.RunFor(20s);
+  AnnounceGatewayAt(2);
+  EXPECT_EQ(Do(fs_->Gateways()).value().gateways_size(), 1);
+  world_.RunFor(1s);
+  HandOverTo(1);
+  EXPECT_THAT(ResultOf("gateways").findings(), testing::ElementsAre(testing::StartsWith("gateway gw:1 went silent")));
+  EXPECT_EQ(Do(fs_->Gateways()).value().gateways_size(), 0);
+  world_.RunFor(20s);
+  EXPECT_EQ(ResultOf("gateways").failures(), 2);
+
+  EXPECT_EQ(CodeOf(Do(fs_->admin().ForgetGateway("gw"))), Code::kInvalidArgument);
+  EXPECT_EQ(CodeOf(Do(fs_->admin().ForgetGateway("gw:1"))), Code::kOk);
+  HandOverTo(2);
+  EXPECT_EQ(ResultOf("gateways").failures(), 1);
+  AnnounceGatewayAt(2);
+  EXPECT_EQ(ResultOf("gateways").failures(), 0);
+  EXPECT_EQ(CodeOf(Do(fs_->admin().ForgetGateway("gw"))), Code::kConflict);
+}
+
+TEST_F(ClusterChecks, WrongClocksAndOtherReleasesAreNamed) {
+  EXPECT_EQ(ResultOf("versions").failures(), 0);
+  const auto set_clock = [this](Node& node, Nanos offset) {
+    node.JumpWall(Nanos(master().WallNanos() - node.WallNanos()) + offset);
+  };
+  for (size_t i = 0; i < 3; ++i) {
+    set_clock(member(i), i == 1 ? 5min : 0min);
+    set_clock(server(i), i == 1 ? -7min : 0min);
+  }
+  world_.RunFor(10s);
+  AnnounceGatewayAt(1, 30'000);
+  using testing::ContainsRegex;
+  EXPECT_THAT(ResultOf("clocks").findings(), testing::ElementsAre(ContainsRegex("of master .* is 5 min ahead"),
+                                                                  ContainsRegex("of chunkserver .* is 7 min behind"),
+                                                                  ContainsRegex("of gateway gw:1 is 30 s ahead")));
+  EXPECT_THAT(ResultOf("versions").findings(), testing::ElementsAre(ContainsRegex("gw:1 runs an earlier release")));
+}
+
+TEST_F(ClusterChecks, AFailoverNamesBothMastersAndItsCause) {
+  const std::string first = AddressOf(member(0)).ToString();
+  const std::string second = AddressOf(member(1)).ToString();
+  HandOverTo(1);
+  EXPECT_THAT(FirstEvent().detail(),
+              testing::ContainsRegex(fmt::format("to {} from {}, .* at the request of user", second, first)));
+  const uint32_t before = epoch();
+  Stop(1);
+  ASSERT_TRUE(AwaitEpochAfter(before));
+  EXPECT_THAT(FirstEvent().detail(), testing::HasSubstr(second + ", because it did not renew its lease"));
+  EXPECT_EQ(FirstEvent().token(), before);
+  world_.RunFor(10s);
+  EXPECT_THAT(ResultOf("standbys").findings(), testing::ElementsAre(testing::HasSubstr(second)));
+  EXPECT_EQ(ResultOf("failover").failures(), 0);
+}
+
+TEST_F(ClusterChecks, ABoundedSummaryStopsAtItsLimit) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/a/b/c/d/e/f", true, 0755)));
+  const auto part = Do(fs_->admin().BoundedSummary("/a", 2)).value();
+  EXPECT_TRUE(part.partial());
+  EXPECT_EQ(part.directories(), 3);
+  const auto whole = Do(fs_->admin().BoundedSummary("/a", 6)).value();
+  EXPECT_FALSE(whole.partial());
+  EXPECT_EQ(whole.directories(), 6);
+}
+
+}  // namespace
+}  // namespace picket::sim
