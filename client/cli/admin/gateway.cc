@@ -115,7 +115,10 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
   if (!auth_word.empty() && !ParseHadoopAuth(auth_word)) {
     return context.UsageError("--auth: use simple, kerberos, token or certificate");
   }
-  if (words.front() == "forget") return RunForgetGateway(context, words.back());
+  if (words.front() == "forget") {
+    return words.size() == 2 ? RunForgetGateway(context, words[1]) : context.UsageError("name the gateway's ADDRESS");
+  }
+  if (words.size() > 1) return context.UsageError(words.front() + " takes no argument");
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   auto gateways = client->Gateways();

@@ -10,7 +10,7 @@ from group.group_case import GroupCluster, require_etcd
 from harness import eventually, main
 from security.secure_case import SecureTest, tls_context, web
 
-HEALTHY, CRITICAL, NOT_FOUND, PERMISSION, NO_MASTER, DEGRADED, CONFLICT = 0, 1, 3, 4, 6, 8, 9
+HEALTHY, CRITICAL, USAGE, NOT_FOUND, PERMISSION, NO_MASTER, DEGRADED, CONFLICT = 0, 1, 2, 3, 4, 6, 8, 9
 
 
 class SecureGroup(GroupCluster):
@@ -46,6 +46,8 @@ class Status(SecureTest):
         self.cluster.ok("admin", "backup", f"{self.scratch}/backup")
         self.assertIn("the last metadata backup was taken", self.cluster.run("cluster", "status").out)
         self.assertEqual(self.cluster.run("gateway", "forget", "127.0.0.1").code, CONFLICT)
+        self.assertEqual(self.cluster.run("gateway", "forget").code, USAGE)
+        self.assertEqual(self.cluster.run("gateway", "ls", "127.0.0.1").code, USAGE)
 
         etcd = self.cluster.processes()["etcd-3"]["address"]
         self.cluster.kill("gateway-1", signal.SIGTERM)

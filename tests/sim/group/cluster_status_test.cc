@@ -31,7 +31,7 @@ ClusterFacts BarelyHealthyFacts() {
   facts.activity.set_free_bytes(16);
   facts.metadata_free_bytes = uint64_t{2} << 30;
   facts.backups.last_ns = 993 * kDayNs;
-  facts.census.emplace();
+  facts.census = ChunkCensus::Counts();
   facts.group.set_group("group");
   facts.group.add_members()->set_address("standby:1");
   facts.group.set_etcd_managed(true);

@@ -15,7 +15,7 @@ function cellsOf({ info, state, since_ns, software }) {
       state !== "RUNNING" && detail(["If it is retired: ", command(`picket gateway forget ${shellWord(at(info.rpc_port))}`)])],
     [badge(TONES[state], state.toLowerCase()), detail(`since ${dateTime(since_ns / 1e6)}`)],
     [name(`${info.tls ? "https" : "http"}://${at(info.http_port)}`),
-      detail(info.hadoop_off ? "Hadoop RPC is off" : name(`hdfs://${at(info.rpc_port)}`))],
+      detail(info.hadoop_off && !info.sasl ? "Hadoop RPC is off" : name(`hdfs://${at(info.rpc_port)}`))],
     name(info.rack || "–"), name(software || "–"),
   ];
 }

@@ -2,7 +2,7 @@ import { query } from "./api.js";
 import { chartCard } from "./charts.js";
 import { h } from "./dom.js";
 import { eventTable } from "./fencing.js";
-import { bytes, count, counted, duration } from "./format.js";
+import { bytes, count, counted, duration, sentence } from "./format.js";
 import { verdictCard } from "./verdict.js";
 import { badge, card, detail, empty, facts, fillBar, fillOf, link, mono, name, table, tile } from "./widgets.js";
 
@@ -29,9 +29,11 @@ function tiles(activity) {
 /** @param {Message} cluster @param {Message} masters */
 function mastersCard(cluster, masters) {
   const members = masters.group ? masters.members : [{ address: cluster.address, role: "active", lag: 0 }];
+  const { from, cause } = masters.takeover;
   return card("Masters",
     facts([["Epoch", count(cluster.epoch.number)], ["Active for", duration(cluster.uptime_ms)],
       ["Revision", count(cluster.revision)], ["Software", name(cluster.software)], ["Cluster", mono(cluster.cluster)]]),
+    from && h("p.muted", {}, name(sentence(`The term of ${from} ended because ${cause}`))),
     table(["Address", "Role", "Lag in revisions.number"], members, (master) => [
       [name(master.address), master.problem && detail(name(master.problem))],
       badge(master.role === "active" ? "ok" : master.role === "standby" ? "neutral" : "critical", master.role),

@@ -17,12 +17,20 @@ async function measure(mine, paths) {
   mine.freshUntil = Infinity;
   for (const path of mine.sizes.keys()) if (!paths.includes(path)) mine.sizes.delete(path);
   let left = BUDGET;
-  for (const [i, path] of paths.entries()) {
-    if (mine !== page) return;
-    const entries = Math.max(Math.floor(left / (paths.length - i)), 1);
-    const size = await tryQuery("size", { path, entries });
-    left -= size instanceof QueryError ? entries : Math.min(size.files + size.directories, entries);
-    mine.sizes.set(path, size);
+  let share = 0;
+  // What the small directories leave of their shares goes to the large ones.
+  for (let open = paths; open.length > 0 && left / open.length > 2 * share;) {
+    share = Math.ceil(left / open.length);
+    const larger = [];
+    for (const path of open) {
+      if (mine !== page) return;
+      const size = await tryQuery("size", { path, entries: share });
+      const examined = size instanceof QueryError ? share : size.files + size.directories;
+      left -= examined;
+      if (examined > share) larger.push(path);
+      mine.sizes.set(path, size);
+    }
+    open = larger;
   }
   mine.freshUntil = performance.now() + FRESH_MS;
 }

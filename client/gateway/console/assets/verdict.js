@@ -58,7 +58,7 @@ export const checks = {
     const sorted = [...status.checks].sort((a, b) => rank(a) - rank(b));
     return [
       heading("Checks", command("picket cluster status")),
-      card("All checks", table(["Check", "State", "Result", "Alert.wide"], sorted, (check) => [
+      card("All checks", table(["Check", "State", "Result", "Its Prometheus alert.wide"], sorted, (check) => [
         mono(check.name),
         check.failures > 0 ? badge(check.severity, check.severity) : badge("ok", "ok"),
         check.failures > 0 ? failure(check) : check.summary ? name(sentence(check.summary)) : muted("Nothing found."),
