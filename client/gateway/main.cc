@@ -281,7 +281,10 @@ int Main(int argc, char** argv) {
   spec.config = &config;
   spec.check = [&](std::vector<std::string>* warnings) -> Status {
     PICKET_TRY(CheckSettings(settings, warnings));
-    return ResolveAuthentication(&settings, warnings);
+    Status resolved = ResolveAuthentication(&settings, warnings);
+    // Of a configuration error, only the message is shown.
+    if (!resolved && !resolved.error().next_step.empty()) resolved.error().message += "; " + resolved.error().next_step;
+    return resolved;
   };
   spec.make = [&](PosixEnv& env) -> std::unique_ptr<Daemon> { return std::make_unique<GatewayDaemon>(env, settings); };
   return RunDaemon(argc, argv, spec);

@@ -114,7 +114,7 @@ class Kerberos(KerberosTest):
         photo = self.home / "photos/one"
         photo.write_bytes(os.urandom(1_500_000))
         variables = {**self.tickets["ann"], "RCLONE_RETRIES": "1", "RCLONE_LOW_LEVEL_RETRIES": "1"}
-        self.shell(recipe("rclone"), code=1, **variables)
+        self.assertIn("no available namenodes", self.shell("exec 2>&1\n" + recipe("rclone"), code=1, **variables))
         eventually(lambda: "hadoop_clear_requests" in self.gateway_logs(), "the gateway logs the cause")
 
         self.restart_gateway(clear_requests="true")
@@ -126,6 +126,19 @@ class Kerberos(KerberosTest):
         hdfs = "HADOOP_CONF_DIR=conf HADOOP_NAMENODE=node1:8020 hdfs"
         self.shell(f"{hdfs} put photos/one /user/ann/go; {hdfs} cat /user/ann/go | cmp photos/one", **variables)
         self.assertIn("permission denied", self.shell(f"{hdfs} cat /user/ann/go 2>&1", code=1, **self.tickets["bob"]))
+
+    def test_the_recipe_for_the_hadoop_shell_also_serves_https(self) -> None:
+        java = shlex.join([conda_env.program("java"), *hadoop.QUICK_START, *hadoop.loopback_flags(self.home)])
+        launcher = f"""mkdir shell; cd shell; picket mkdir /user/ann/listed
+            hadoop() {{
+              cp ../conf/ssl-client.xml conf
+              {java} $HADOOP_OPTS -cp "$HADOOP_CONF_DIR:{':'.join(hadoop.jars())}" org.apache.hadoop.fs.FsShell \
+                "${{@:2}}" swebhdfs://picket/user/ann
+            }}
+            """
+        listing = self.shell(launcher + recipe("The Hadoop shell"))
+        for scheme in ("hdfs", "swebhdfs"):
+            self.assertIn(f" {scheme}://picket/user/ann/listed", listing)
 
     def test_the_recipes_for_python(self) -> None:
         by_kerberos = recipe("pandas").replace('"token": os.environ["TOKEN"]', '"kerberos": True')

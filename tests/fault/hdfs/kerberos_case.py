@@ -7,7 +7,7 @@ from typing import Any
 
 from clients import run
 from harness import PICKET
-from kdc import Kdc
+from kdc import SERVICES, Kdc
 from recipes import recipe
 from security.secure_case import Person, SecureTest
 
@@ -22,8 +22,8 @@ class KerberosTest(SecureTest):
     @classmethod
     def setUpClass(cls) -> None:
         cls.kdc = cls.enterClassContext(Kdc(cls.enterClassContext(tempfile.TemporaryDirectory())))
-        os.environ.update(cls.kdc.environment)
-        gateway = {**cls.kdc.gateway_settings(), "advertise": "localhost",
+        os.environ["KRB5_CONFIG"] = f"{cls.kdc.directory}/missing.conf"  # the gateways need none
+        gateway = {"keytab": cls.kdc.keytab(*SERVICES), "advertise": "localhost",
                    "auth_to_local": r"RULE:[1:$1@$0](Robert@PICKET\.TEST)s/.*/bob/ DEFAULT"}
         cls.settings = {**cls.settings, "gateways": 2, **{f"gateway_{key}": value for key, value in gateway.items()}}
         super().setUpClass()

@@ -141,7 +141,7 @@ class SecureWebHdfs(KerberosTest):
         self.assertEqual([ask(self.connect(), as_ann), ask(ann, as_ann)], [(200, False), (200, False)])
 
     def test_wrong_settings_are_explained(self) -> None:
-        check = (GATEWAY_PROGRAM, "--check-config", "--master=127.0.0.1:1", "--advertise=LocalHost",
+        check = (GATEWAY_PROGRAM, "--check-config", "--master=127.0.0.1:1", "--advertise=localhost",
                  f"--credentials={self.scratch}", f"--keytab={self.settings['gateway_keytab']}")
         rules = pathlib.Path(self.scratch, "rules.toml")
         rules.write_text(recipe("Users"))
