@@ -341,6 +341,9 @@ struct GroupTools {
   }
 
   Status LoadEtcd() {
+    if (etcd.addresses.empty() && (create.IsSet("etcd") || dissolve.IsSet("etcd"))) {
+      return Fail(Code::kInvalidArgument, "an empty --etcd is not accepted; write HOST:PORT, or several separated by commas");
+    }
     etcd.FindManaged(dir);
     if (!etcd.addresses.empty() || etcd.managed) return etcd.Load(dir);
     return Fail(Code::kInvalidArgument, "--etcd is required, unless 'picket-master group init-etcd' has prepared this directory");

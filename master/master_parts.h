@@ -203,8 +203,8 @@ inline Balancer::Options BalanceOptions(const MasterOptions& o, const SafeMode* 
   return out;
 }
 
-inline SecurityAdmin::Options SecurityOptions(Member* member, std::function<std::string()> masters) {
-  SecurityAdmin::Options out{std::move(masters), nullptr};
+inline SecurityAdmin::Options SecurityOptions(Member* member) {
+  SecurityAdmin::Options out;
   if (member == nullptr) return out;
   out.members_without = [member](uint64_t number) { return member->roster().WithoutSecurityState(number); };
   out.refresh_masters = [member] { return member->RefreshStandbys(); };
@@ -284,8 +284,8 @@ struct Master::Parts {
         orders(env, store, servers, secret),
         known(env, store, servers),
         certificates(env, store, secret, security, base.authority, principals, [this] { return Addresses(); }),
-        security_admin(env, store, secret, security, base.authority, principals, certificates, servers, known, serving,
-                       SecurityOptions(base.member.get(), [this] { return Addresses(); })),
+        security_admin(env, store, security, base.authority, principals, certificates, servers, known, serving,
+                       SecurityOptions(base.member.get())),
         delegation(env, store, Changes(store, answers, serving), secret, principals,
                    {o.token_renew_interval, o.token_max_lifetime, o.max_tokens_per_user}),
         machines(env, store, secret, base.authority, principals, certificates, security_admin, known,

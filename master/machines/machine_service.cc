@@ -288,7 +288,7 @@ Task<Status> MachineService::RedeemForServer(JoinRequest request, Invitation* ro
   }
   Batch batch;
   const int64_t expires_ns = std::min(row->expires_ns(), env_.WallNanos() + kRedeemedInvitationLifetime.count());
-  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, expires_ns, &batch));
+  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, expires_ns, /*self_made=*/false, &batch));
   MachineInvitations::Put(*row, &batch);
   response->set_invitation(FormatInvitation(*invitation));
   co_return co_await security_.Commit(std::move(batch), std::move(changed), std::nullopt);

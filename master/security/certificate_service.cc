@@ -112,7 +112,7 @@ Result<proto::Invitation> CertificateService::BlankInvitation() const {
   return invitation;
 }
 
-Status CertificateService::RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns,
+Status CertificateService::RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, bool self_made,
                                             Batch* batch) const {
   const auto own_key = InvitationKeyFor(store_, invitation.secret());
   if (!own_key) return Fail(own_key.error());
@@ -135,6 +135,7 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
   proto::InvitationRow row;
   row.set_role(invitation.role());
   row.set_name(invitation.name());
+  row.set_self_made(self_made);
   row.set_expires_ns(expires_ns);
   batch->Put(*own_key, row);
   return {};

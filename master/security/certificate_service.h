@@ -42,7 +42,7 @@ class CertificateService {
   // With what its holder needs to find and to trust the masters.
   Result<proto::Invitation> BlankInvitation() const;
   // Puts the invitation's row into `batch`, and removes the expired ones.
-  Status RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, Batch* batch) const;
+  Status RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, bool self_made, Batch* batch) const;
 
  private:
   Task<Result<RpcReply>> Serve(RpcRequest raw);

@@ -22,12 +22,11 @@ Error NotYet(std::string why) {
 
 }  // namespace
 
-SecurityAdmin::SecurityAdmin(Env& env, MetaStore& store, const ClusterSecret& secret, const SecurityView& view,
-                             CertificateAuthority& authority, Principals& principals, CertificateService& certificates,
-                             ServerTable& servers, const KnownServers& known, Serving& serving, Options options)
+SecurityAdmin::SecurityAdmin(Env& env, MetaStore& store, const SecurityView& view, CertificateAuthority& authority,
+                             Principals& principals, CertificateService& certificates, ServerTable& servers,
+                             const KnownServers& known, Serving& serving, Options options)
     : env_(env),
       store_(store),
-      secret_(secret),
       view_(view),
       authority_(authority),
       principals_(principals),

@@ -19,15 +19,14 @@ class SecurityAdmin {
   static constexpr int kMaxRevocations = 10'000;
 
   struct Options {
-    std::function<std::string()> masters;  // their addresses; empty if unknown
     // Of a group: the live members that do not have the state of that number. Null for a single master.
     std::function<std::vector<std::string>(uint64_t)> members_without;
     std::function<std::vector<MasterStatus>()> members = {};  // of a group: the other members
-    std::function<Task<>()> refresh_masters = {};             // of a group: brings `masters` up to date
+    std::function<Task<>()> refresh_masters = {};             // of a group: brings their addresses up to date
   };
-  SecurityAdmin(Env& env, MetaStore& store, const ClusterSecret& secret, const SecurityView& view,
-                CertificateAuthority& authority, Principals& principals, CertificateService& certificates,
-                ServerTable& servers, const KnownServers& known, Serving& serving, Options options);
+  SecurityAdmin(Env& env, MetaStore& store, const SecurityView& view, CertificateAuthority& authority,
+                Principals& principals, CertificateService& certificates, ServerTable& servers,
+                const KnownServers& known, Serving& serving, Options options);
 
   // Reads the rows, and imports the bootstrap file if there is one. Changes no file.
   Task<Status> Load();
@@ -73,7 +72,6 @@ class SecurityAdmin {
 
   Env& env_;
   MetaStore& store_;
-  const ClusterSecret& secret_;
   const SecurityView& view_;
   CertificateAuthority& authority_;
   Principals& principals_;

@@ -213,59 +213,32 @@ Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* re
     PICKET_CO_TRY(CheckActive(known, wanted));
   }
 
-  proto::Invitation invitation;
-  invitation.set_masters(options_.masters());
-  if (invitation.masters().empty()) {
-    co_return Fail(Error(Code::kInvalidArgument,
-                         "the master listens on every address, and does not know which to put into an invitation")
-                       .WithNextStep("set `advertise` in its configuration"));
-  }
-  // Masters present a chain to the oldest CA until it is retired.
-  const auto authority =
-      pki::ToDer(view_.state().authorities().empty() ? "" : view_.state().authorities(0).certificate());
-  if (!authority) co_return Fail(Code::kUnsupported, "this cluster has no CA");
-  invitation.set_authority(*authority);
-  if (view_.state().authorities_size() > 1) {
-    invitation.set_next_authority(pki::ToDer(view_.state().authorities(1).certificate()).value_or(""));
-  }
-  invitation.set_cluster(secret_.cluster);
-  invitation.set_secret(env_.RandomBytes(kInvitationSecretBytes));
-  invitation.set_role(wanted.role());
-  invitation.set_name(wanted.name());
+  auto invitation = certificates_.BlankInvitation();
+  if (!invitation) co_return Fail(invitation.error());
+  invitation->set_secret(env_.RandomBytes(kInvitationSecretBytes));
+  invitation->set_role(wanted.role());
+  invitation->set_name(wanted.name());
 
-  const auto rows = ReadInvitations(store_);
-  if (!rows) co_return Fail(rows.error());
-  Batch batch;
-  int own_invitations = 0;
-  for (const auto& [key, row] : *rows) {
-    if (row.expires_ns() <= env_.WallNanos()) {
-      batch.Remove(key);
-    } else if (row.self_made() && row.name() == wanted.name()) {
-      ++own_invitations;
+  if (self_made && known != nullptr && !known->superuser()) {
+    const auto rows = ReadInvitations(store_);
+    if (!rows) co_return Fail(rows.error());
+    const auto own_invitations = std::ranges::count_if(*rows, [&](const auto& entry) {
+      const proto::InvitationRow& row = entry.second;
+      return row.expires_ns() > env_.WallNanos() && row.self_made() && row.name() == wanted.name();
+    });
+    if (own_invitations >= kMaxSelfInvitations) {
+      co_return Fail(
+          Error(Code::kQuotaExceeded, fmt::format("{} has made {} invitations in the last day, which is the limit",
+                                                  RoleAndName(wanted), own_invitations))
+              .WithNextStep("wait, or ask an administrator for an invitation"));
     }
   }
-  if (self_made && known != nullptr && !known->superuser() && own_invitations >= kMaxSelfInvitations) {
-    co_return Fail(
-        Error(Code::kQuotaExceeded, fmt::format("{} has made {} invitations in the last day, which is the limit",
-                                                RoleAndName(wanted), own_invitations))
-            .WithNextStep("wait, or ask an administrator for an invitation"));
-  }
-  if (rows->size() - batch.rows().size() >= CertificateService::kMaxInvitations) {
-    co_return Fail(Error(Code::kQuotaExceeded,
-                         fmt::format("{} invitations were made in the last day, which is the limit", rows->size()))
-                       .WithNextStep("wait until some have expired"));
-  }
-  proto::InvitationRow row;
-  row.set_role(wanted.role());
-  row.set_name(wanted.name());
-  row.set_self_made(self_made);
-  row.set_expires_ns(env_.WallNanos() + kInvitationLifetime.count());
-  const auto key = InvitationKeyFor(store_, invitation.secret());
-  if (!key) co_return Fail(key.error());
-  batch.Put(*key, row);
+  Batch batch;
+  const int64_t expires_ns = env_.WallNanos() + kInvitationLifetime.count();
+  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, expires_ns, self_made, &batch));
   if (!chunkserver && request.action() == Request::ADD) PICKET_CO_TRY(PrepareAttributes(wanted, request.keep_tokens()));
   PICKET_CO_TRY(co_await Commit(std::move(batch), changed, std::nullopt));
-  response->set_invitation(FormatInvitation(invitation));
+  response->set_invitation(FormatInvitation(*invitation));
   if (const auto* const now = principals_.Find(RoleOf(wanted.role()), wanted.name()))
     *response->add_principals() = *now;
   co_return Status();
