@@ -26,6 +26,7 @@ const Target* Find(std::string_view name);
 extern const Target kFrame, kRecordFrame, kSequencer;              // wire_targets.cc
 extern const Target kTlsFrame;                                     // tls_target.cc
 extern const Target kSlot, kServerState, kRedo, kPutLog, kReplicaDir;  // disk_targets.cc
+extern const Target kHadoopToken, kAccountFiles;                   // token_targets.cc
 extern const Target kBackup;                                       // backup_target.cc
 extern const Target kPath, kConfig, kUnits, kArguments, kCliText;  // text_targets.cc
 extern const Target kNameRules, kWebCredential;                    // kerberos_targets.cc

@@ -3,7 +3,8 @@
 namespace picket::fuzz {
 
 std::span<const Target> Targets() {
-  static const Target all[] = {kFrame,  kRecordFrame, kSequencer, kSlot,    kServerState, kRedo,   kPutLog, kReplicaDir,
+  static const Target all[] = {kHadoopToken, kAccountFiles,
+                               kFrame,  kRecordFrame, kSequencer, kSlot,    kServerState, kRedo,   kPutLog, kReplicaDir,
                                kPath,   kConfig,      kUnits,     kArguments, kCliText, kMessage, kMaster, kChunkserver,
                                kBackup, kHadoopRpc,   kHdfsPacket, kHttp, kTlsFrame, kNameRules, kWebCredential};
   return all;

@@ -62,6 +62,7 @@ SecureScene::SecureScene(proto::SecurityState::Mode mode, size_t masters)
             Cluster::Shape shape{
                 .chunkservers = 3, .clients = 0, .prepare = masters > 1 ? nullptr : Securing(mode), .masters = masters};
             shape.master.read_grace = 5min;
+            shape.master.max_tokens_per_user = 510;  // more than a page
             return shape;
           }()),
       admin_(StartCluster(mode)),
