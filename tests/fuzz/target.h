@@ -25,6 +25,7 @@ const Target* Find(std::string_view name);
 // Defined where their subject is; Targets() lists them.
 extern const Target kFrame, kRecordFrame, kSequencer;              // wire_targets.cc
 extern const Target kTlsFrame;                                     // tls_target.cc
+extern const Target kDigestMd5, kSaslName;                         // sasl_targets.cc
 extern const Target kSlot, kServerState, kRedo, kPutLog, kReplicaDir;  // disk_targets.cc
 extern const Target kHadoopToken, kAccountFiles;                   // token_targets.cc
 extern const Target kBackup;                                       // backup_target.cc

@@ -12,7 +12,7 @@ namespace {
 
 // Java says nothing when it finds no token or no common protection level.
 Error ClientGaveUp(const Options& options) {
-  return Error(Code::kPermissionDenied, "the client left during the SASL negotiation")
+  return Error(Code::kPermissionDenied, "the client did not finish the SASL negotiation")
       .WithNextStep(fmt::format("check that it has a token for this address or nameservice{}, and that its "
                                 "hadoop.rpc.protection is at least {}",
                                 options.kerberos != nullptr ? " or a Kerberos ticket" : "",
