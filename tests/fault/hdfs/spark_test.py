@@ -6,6 +6,7 @@ import os
 import pathlib
 import shlex
 import zlib
+from typing import Any
 
 import conda_env
 import hadoop
@@ -29,24 +30,30 @@ def summary(ids: range) -> list[int]:
     return [len(ids), sum(ids), sum(n % 3 for n in ids), sum(zlib.crc32(digest(n).encode()) for n in ids)]
 
 
+def spark_settings(scratch: pathlib.Path) -> dict[str, object]:
+    return {
+        "master": "local[1]", "ui.enabled": "false", "driver.bindAddress": "127.0.0.1", "driver.host": "127.0.0.1",
+        "local.dir": scratch, "sql.warehouse.dir": f"file://{scratch}/warehouse", "sql.shuffle.partitions": 1,
+        "hadoop.dfs.blocksize": CHUNK, "sql.parquet.compression.codec": "none",
+    }
+
+
+def spark_environment(scratch: pathlib.Path, *java_flags: str) -> dict[str, Any]:
+    return {"PYSPARK_PYTHON": conda_env.program("python"), "SPARK_HOME": str(conda_env.spark_home()),
+            "SPARK_LOCAL_IP": "127.0.0.1", "TMPDIR": str(scratch),
+            "JAVA_HOME": str(pathlib.Path(os.path.realpath(conda_env.program("java"))).parents[1]),
+            "JAVA_TOOL_OPTIONS": " ".join([*hadoop.QUICK_START, *hadoop.loopback_flags(scratch), *java_flags])}
+
+
 class Spark(GatewayTest):
     def test_a_partitioned_parquet_table(self) -> None:
         scratch = pathlib.Path(self.scratch)
         python = conda_env.program("python")
         self.cluster.ok("gateway", "config", "--dir", f"{scratch}/hadoop")
-        settings = {
-            "master": "local[1]", "ui.enabled": "false", "driver.bindAddress": "127.0.0.1", "driver.host": "127.0.0.1",
-            "local.dir": scratch, "sql.warehouse.dir": f"file://{scratch}/warehouse", "sql.shuffle.partitions": 1,
-            "hadoop.dfs.blocksize": CHUNK, "sql.parquet.compression.codec": "none",
-        }
-        options = [f"--conf=spark.{key}={value}" for key, value in settings.items()]
+        options = [f"--conf=spark.{key}={value}" for key, value in spark_settings(scratch).items()]
         done = run(python, "-B", str(pathlib.Path(__file__).with_name("spark_job.py")), str(ROWS),
-                   "hdfs://picket/table", "webhdfs://picket/table",
-                   PYSPARK_SUBMIT_ARGS=shlex.join([*options, "pyspark-shell"]), PYSPARK_PYTHON=python,
-                   SPARK_HOME=str(conda_env.spark_home()), SPARK_LOCAL_IP="127.0.0.1", TMPDIR=self.scratch,
-                   JAVA_HOME=str(pathlib.Path(os.path.realpath(conda_env.program("java"))).parents[1]),
-                   JAVA_TOOL_OPTIONS=" ".join([*hadoop.QUICK_START, *hadoop.loopback_flags(scratch)]),
-                   HADOOP_CONF_DIR=f"{scratch}/hadoop")
+                   "hdfs://picket/table", "webhdfs://picket/table", **spark_environment(scratch),
+                   PYSPARK_SUBMIT_ARGS=shlex.join([*options, "pyspark-shell"]), HADOOP_CONF_DIR=f"{scratch}/hadoop")
         self.assertEqual(json.loads(done.stdout.splitlines()[-1]),
                          {"all": summary(range(ROWS)), "part 1": summary(range(1, ROWS, 3))})
 
