@@ -4,6 +4,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/methods.h"
+#include "master/audit/request_audit.h"
 #include "master/gate/claims.h"
 #include "master/group/group_service.h"
 #include "master/master_parts.h"
@@ -11,6 +12,14 @@
 #include "master/start_checks.h"
 
 namespace picket {
+namespace {
+
+Task<> FlushThen(AuditLog* audit, std::function<void()> next) {
+  co_await audit->Flush();
+  next();
+}
+
+}  // namespace
 
 Task<Result<ClusterSecret>> InitMaster(Env* env, std::string dir) {
   ClusterSecret secret = MintClusterSecret(*env);
@@ -41,6 +50,7 @@ Task<Status> Master::Start() {
   if (!group) co_return Fail(group.error());
   PICKET_CO_TRY(CheckMembership(options_, *group));
   base_ = std::make_unique<Base>(env_, options_, std::move(*dir), std::move(*secret));
+  PICKET_CO_TRY(co_await base_->audit.Open());
   PICKET_CO_TRY(co_await base_->authority.Open());
   co_return co_await (*group ? StartMember(**group) : StartAlone(*expected));
 }
@@ -77,6 +87,7 @@ Task<Status> Master::StartMember(GroupFile group) {
                          .report_age = options_.dead_after,
                          .restart = options_.restart,
                          .quit = options_.quit};
+  if (b.audit.enabled()) member.restart = [this] { env_.Spawn(FlushThen(&base_->audit, options_.restart)); };
   member.authority = &b.authority;
   member.begin_term = [this] { return BeginTerm(); };
   member.fetch_copy = [this](MasterList from, proto::MemberCopyRequest request) {
@@ -149,6 +160,7 @@ Status Master::Serve() {
     SetCallerHost(r);
     return {};
   });
+  if (base_->audit.enabled()) p.server.SetRecorder(AuditRequests(&base_->audit));
   PICKET_TRY(p.server.Start(options_.listen));
   const Endpoint advertised = Advertised(options_, p.server.port());
   p.report.SetAddress(advertised);
@@ -176,6 +188,7 @@ Status Master::Serve() {
   env_.Spawn(p.gateways.Run());
   env_.Spawn(p.disks.Run());
   env_.Spawn(p.room.Run());
+  if (!options_.backup.dir.empty()) env_.Spawn(p.backup_schedule.Run());
   PICKET_LOG(env_, kInfo, "the master of cluster {} serves at {} in epoch {}", p.secret.cluster,
              advertised.ToString(), p.store.epoch().number);
   started_ = true;
@@ -233,11 +246,16 @@ void Master::Stop() {
 
 Task<> Master::Leave() {
   if (base_ != nullptr && base_->member != nullptr) co_await base_->member->Leave();
+  if (base_ == nullptr || !base_->audit.enabled()) co_return;
+  Stop();  // no response may follow the last line
+  co_await base_->audit.Flush();
 }
 
 bool Master::active() const { return started_ && base_->store.CheckTenure(); }
 
 Task<> Master::Measure(MetricsPage* page) {
+  if (started_) parts_->backup_schedule.Measure(page);
+  if (base_ != nullptr) base_->audit.Measure(page);
   if (base_ != nullptr) base_->authority.Measure(page);
   if (base_ != nullptr && base_->member != nullptr) base_->member->Measure(page);
   if (!started_) page->Gauge("picket_healthy", "1 if /healthz reports healthy.", Health() ? 1 : 0);

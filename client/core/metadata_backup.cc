@@ -19,11 +19,6 @@ constexpr char kManifest[] = "manifest";
 constexpr char kUnfinishedManifest[] = "manifest.tmp";
 constexpr std::string_view kRows = "rows-";
 
-std::string Parent(const std::string& dir) {
-  const size_t slash = dir.find_last_of('/');
-  return slash == std::string::npos ? "." : slash == 0 ? "/" : dir.substr(0, slash);
-}
-
 // The same words as the manifest's, of what is there.
 Result<MetadataBackup> ReadBackup(const std::string& manifest, const std::string& path) {
   auto values = ParseToml(manifest, path);
@@ -124,7 +119,7 @@ class BackupWriter {
     }
     PICKET_CO_TRY(co_await env_.fs().SyncDir(dir_));
     PICKET_CO_TRY(co_await WriteFileAtomic(&env_.fs(), dir_ + "/" + kManifest, last_.manifest()));
-    co_return co_await env_.fs().SyncDir(Parent(dir_));
+    co_return co_await env_.fs().SyncDir(EnclosingDirectory(dir_));
   }
 
   // What a manifest names stays, also when that could not be made durable, or cannot be read now.

@@ -157,9 +157,7 @@ Status CheckPrivate(Fs* fs, const std::string& path) {
 
 Task<Status> MakeDirDurably(Fs* fs, std::string dir) {
   PICKET_CO_TRY(co_await fs->MakeDir(dir));
-  const size_t slash = dir.find_last_of('/');
-  PICKET_CO_TRY(co_await fs->SyncDir(slash == std::string::npos ? "." : dir.substr(0, std::max<size_t>(slash, 1))));
-  co_return Status();
+  co_return co_await fs->SyncDir(EnclosingDirectory(dir));
 }
 
 Task<Result<Credentials>> LoadCredentials(Fs* fs, std::string dir) {

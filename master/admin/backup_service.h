@@ -33,6 +33,8 @@ class BackupService {
   Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request);
   // When a client last received the end of a backup from this master; 0: never.
   int64_t last_served_ns() const { return last_served_ns_; }
+  // Releases the tables that the backup holds.
+  void Forget(uint64_t backup) { backups_.erase(backup); }
   size_t under_way() const { return backups_.size(); }
 
   static constexpr size_t kPiece = 256 << 10;     // bytes read at a time, about: …
