@@ -18,6 +18,7 @@
 #include "chunkserver/maintenance/security_keeper.h"
 #include "chunkserver/server_metrics.h"
 #include "common/obs/log.h"
+#include "common/rpc/known_masters.h"
 #include "common/rpc/methods.h"
 #include "common/security/peer_gate.h"
 
@@ -268,6 +269,9 @@ Task<Status> Chunkserver::Start() {
   if (!secret) co_return RefuseStart(std::move(secret).error());
   std::vector<std::string> paths;
   for (const DataDir& dir : dirs->open) paths.push_back(dir.path());
+  KnownMasters::Options masters{options_.master};
+  for (const std::string& path : paths) masters.files.push_back(path + "/" + kKnownMastersFile);
+  co_await KnownMasters::Install(env_, std::move(masters)).Load();
   auto security = co_await cs::LoadSecurity(&env_.fs(), std::move(paths));
   if (!security) co_return RefuseStart(std::move(security).error());
   // A port that is taken must refuse the start before the directory is changed.

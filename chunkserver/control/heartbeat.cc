@@ -4,6 +4,7 @@
 #include "common/base/clock_offset.h"
 #include "common/obs/log.h"
 #include "common/rpc/congestion.h"
+#include "common/rpc/known_masters.h"
 #include "common/rpc/retry.h"
 
 namespace picket::cs {
@@ -43,6 +44,12 @@ void Heartbeat::Complain(const Error& e) {
 }
 
 void Heartbeat::LearnStandbys(const std::vector<std::string>& addresses) {
+  MasterSet listed{self_.cluster, state_.mark().timeline, state_.mark().epoch.number};
+  for (const std::string& address : addresses) {
+    if (const auto at = ParseEndpoint(address)) listed.masters.push_back(*at);
+  }
+  if (!listed.masters.empty()) listed.masters.push_back(master_.endpoint());
+  if (const auto& known = env_.known_masters()) known->Learn(std::move(listed), master_.endpoint());
   master_.Learn(addresses, state_.mark().epoch.number);
   standbys_.ReportTo(addresses);
 }

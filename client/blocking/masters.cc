@@ -1,5 +1,6 @@
 // Implements picket/masters.h. Each master is asked directly, because a Client talks only to the active one.
 #include "picket/masters.h"
+#include "common/rpc/known_masters.h"
 
 #include <algorithm>
 #include <map>
@@ -33,6 +34,7 @@ struct GroupSurvey {
   explicit GroupSurvey(Env& env) : answered(env) {}
   Nanos timeout{};
   std::optional<uint32_t> ends_at_epoch;  // an active master of at least this epoch ends the round early
+  std::string cluster;                    // if set, answers from other clusters count as failures
   std::set<Endpoint> asked;
   GroupAnswers answers;
   bool ended = false;
@@ -66,6 +68,9 @@ Task<> AskForGroupStatus(Env* env, std::shared_ptr<GroupSurvey> survey, Endpoint
   } else if (!status->ParseFromString(reply->body)) {
     status = Fail(Code::kCorrupt, "its answer does not parse");
   }
+  if (status && !survey->cluster.empty() && status->cluster() != survey->cluster) {
+    status = Fail(Code::kWrongCluster, "it belongs to another cluster, " + status->cluster());
+  }
   if (status) {
     if (status->self().address().empty()) status->mutable_self()->set_address(master.ToString());
     for (const auto& member : status->members()) {
@@ -85,15 +90,33 @@ void StartAsking(Env* env, const std::shared_ptr<GroupSurvey>& survey, const End
   env->Spawn(AskForGroupStatus(env, survey, master));
 }
 
-Task<GroupAnswers> SurveyGroup(FileSystem* files, std::optional<uint32_t> ends_at_epoch, Nanos delay) {
-  Env& env = files->env();
-  if (delay > 0ns) co_await env.Sleep(delay);
-  const auto survey = std::make_shared<GroupSurvey>(env);
+Task<GroupAnswers> SurveyMasters(FileSystem* files, MasterSet first, std::optional<uint32_t> ends_at_epoch) {
+  const auto survey = std::make_shared<GroupSurvey>(files->env());
   survey->timeout = files->options().connect_timeout;
   survey->ends_at_epoch = ends_at_epoch;
-  for (const Endpoint& master : MasterList(files->options().master).all()) StartAsking(&env, survey, master);
+  survey->cluster = first.cluster;
+  for (const Endpoint& master : first.masters) StartAsking(&files->env(), survey, master);
   while (!survey->ended && survey->answers.size() < survey->asked.size()) co_await survey->answered.Wait();
   co_return survey->answers;
+}
+
+// Begins at the configured addresses, and at the stored ones if none of those answers.
+Task<GroupAnswers> SurveyGroup(FileSystem* files, std::optional<uint32_t> ends_at_epoch, Nanos delay) {
+  if (delay > 0ns) co_await files->env().Sleep(delay);
+  GroupAnswers answers = co_await SurveyMasters(files, {.masters = files->options().master.all()}, ends_at_epoch);
+  const MasterSet stored = files->env().known_masters()->set();
+  if (std::ranges::any_of(answers, [](const auto& answer) { return answer.second.has_value(); }) ||
+      std::ranges::all_of(stored.masters, [&](const Endpoint& at) { return answers.contains(at.ToString()); })) {
+    co_return answers;
+  }
+  co_return co_await SurveyMasters(files, stored, ends_at_epoch);
+}
+
+Task<Status> StoreMastersFrom(FileSystem* files, Endpoint active) {
+  MasterChannel channel(files->env(), active);
+  PICKET_CO_TRY(co_await channel.Hello(files->options().connect_timeout));
+  co_await files->env().known_masters()->Flush();
+  co_return Status();
 }
 
 Task<picket::Result<RpcReply>> SendFailover(FileSystem* files, Endpoint active, std::string request) {
@@ -219,6 +242,11 @@ Result<MastersInfo> ListMasters(const Options& options) {
   const GroupAnswers answers = RunSurvey(loop->get(), std::nullopt);
   const auto* best = BestAnswer(answers);
   if (best == nullptr) return NoMasterAnswers(answers);
+  if (const auto at = ParseEndpoint(best->first);
+      at && IsActiveMaster(*best->second) && !best->second->group().empty()) {
+    [[maybe_unused]] const auto stored =
+        (*loop)->Run<Status>([&](FileSystem& files) { return StoreMastersFrom(&files, *at); });
+  }
   return MergeAnswers(answers, *best->second);
 }
 

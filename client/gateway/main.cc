@@ -15,6 +15,7 @@
 #include "common/env/posix/gss/mit_acceptor.h"
 #include "common/env/posix/process/os_user.h"
 #include "common/obs/log.h"
+#include "common/rpc/known_masters.h"
 
 namespace picket::gateway {
 namespace {
@@ -27,6 +28,7 @@ constexpr char kProgram[] = "picket-gateway";
 struct Settings {
   Options options;
   std::string advertise;
+  std::string state_dir;
   std::vector<std::string> hadoop_networks;
   std::string hadoop_protection{ProtectionName(options.hadoop_protection)};
   posix::GssSettings gss;
@@ -43,6 +45,9 @@ void Bind(Config* config, Settings* s) {
   config->Addresses("master", &o.master, "The master's address, or the addresses of a group of masters.",
                     kDefaultMasterPort);
   config->Required();
+  config->Text("state_dir", &s->state_dir,
+               "Without `credentials`: a directory in which the gateway stores the present list of masters.\n"
+               "Empty: after a restart it knows only those in `master`.");
   config->Address("listen", &o.listen,
                   "The address for Hadoop RPC, which clients name in hdfs:// URIs.\n"
                   "Without `credentials`, whoever can reach a port of the gateway can act as any user.",
@@ -217,6 +222,7 @@ class GatewayDaemon final : public Daemon {
   GatewayDaemon(PosixEnv& env, const Settings& settings) : env_(env), settings_(settings) {}
 
   Task<Status> Start() override {
+    co_await LoadMasters();
     Options options = settings_.options;
     options.host = settings_.host();
     auto ip = AddressOf(options.host);
@@ -248,8 +254,8 @@ class GatewayDaemon final : public Daemon {
       PICKET_LOG(env_, kInfo, "Kerberos is on, with the principal {}", kerberos_->principal().ToString());
     }
     gateway_ = std::make_unique<Gateway>(env_, std::move(options));
-    if (!secure) co_return gateway_->Start();
-    PICKET_CO_TRY(co_await gateway_->StartSecure());
+    PICKET_CO_TRY(secure ? co_await gateway_->StartSecure() : gateway_->Start());
+    env_.Spawn(RefreshMasters(&env_, &masters_));  // only now are the credentials in use
     co_return kerberos_ ? kerberos_->CheckReplayCache() : Status();
   }
   Task<> Stop() override { return gateway_->Stop(); }
@@ -260,6 +266,13 @@ class GatewayDaemon final : public Daemon {
   Result<std::string> Health() const override { return gateway_->Health(); }
 
  private:
+  Task<> LoadMasters() {
+    const Options& options = settings_.options;
+    const std::string& directory = options.secure() ? options.credentials : settings_.state_dir;
+    KnownMasters::Options known{.configured = options.master, .missing_directories = 1};
+    if (!directory.empty()) known.files = {directory + "/" + kKnownMastersFile};
+    return KnownMasters::Install(env_, std::move(known)).Load();
+  }
   Task<MonitorAnswer> Monitor(std::string path) {
     HttpAnswer answer = co_await AnswerMonitor(&env_, kProgram, this, std::move(path));
     co_return MonitorAnswer{answer.status, std::move(answer.body), std::move(answer.type)};
@@ -268,6 +281,7 @@ class GatewayDaemon final : public Daemon {
   PosixEnv& env_;
   const Settings& settings_;
   std::unique_ptr<posix::MitAcceptor> kerberos_;
+  MasterChannel masters_{env_, settings_.options.master};
   std::unique_ptr<Gateway> gateway_;
 };
 

@@ -1,6 +1,6 @@
 picket_library(picket_rpc
-  SOURCES client.cc error_proto.cc listing_pacer.cc liveness.cc master_channel.cc put_call.cc server.cc
-  LINK picket_env picket_proto fmt::fmt)
+  SOURCES client.cc error_proto.cc listing_pacer.cc known_masters.cc liveness.cc master_channel.cc put_call.cc server.cc
+  LINK picket_env picket_obs picket_proto fmt::fmt)
 
 # For the servers.
 picket_library(picket_rpc_metrics COLD

@@ -5,6 +5,7 @@
 
 #include "common/base/mutation.h"
 #include "common/rpc/error_proto.h"
+#include "common/rpc/known_masters.h"
 #include "proto/group.pb.h"
 
 namespace picket {
@@ -31,13 +32,25 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
     bool history_lost = false;       // it has refused a call with HISTORY_LOST in that epoch
     Probed probed = Probed::kNotYet;
     std::string denial = {};  // why it denied the last probe, if it did
+    bool configured = false;
+    bool removed = false;  // from the group, so it is no longer asked
   };
 
   explicit State(Env& e) : env(e), changed(e), probe_ended(e) {}
 
   void Add(const Endpoint& at) {
-    const bool known = std::ranges::find(peers, at, &Peer::at) != peers.end();
-    if (!known && peers.size() < 2 * MasterList::kMax) peers.push_back({at, nullptr});
+    auto peer = std::ranges::find(peers, at, &Peer::at);
+    if (peer != peers.end()) {
+      peer->removed = false;
+      return;
+    }
+    peer =
+        std::ranges::find_if(peers, [this](const Peer& p) { return p.removed && !p.probe && &p != &peers[current]; });
+    if (peer != peers.end()) {
+      *peer = {at, nullptr};
+    } else if (peers.size() < 2 * MasterList::kMax) {
+      peers.push_back({at, nullptr});
+    }
     in_group = in_group || peers.size() > 1;
   }
   template <class Addresses>
@@ -47,6 +60,7 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
     }
   }
   bool Asks(size_t peer) const {
+    if (peers[peer].removed && peer != current) return false;
     return !closed && in_group && (failed || (peer == current ? always && !timeline : always || silent));
   }
   bool Prefers(size_t peer, const proto::HelloResponse& hello) const;
@@ -55,6 +69,10 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
     ++switches;
     channel = std::make_unique<Channel>(env, peers[peer].at, Channel::Peer::kMaster);
   }
+  // Takes over what the process has learned since the last call. Returns whether there was anything.
+  bool UseKnownMasters();
+  void ReportMembers(size_t peer, const proto::HelloResponse& hello);
+  bool IsForeign(size_t peer, const proto::HelloResponse& hello) const;
   void Search();
   void WatchSilence();
   bool Consider(size_t peer, const proto::HelloResponse& hello);
@@ -69,6 +87,7 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
   size_t current = 0;
   std::unique_ptr<Channel> channel;  // to peers[current]
   uint64_t switches = 0;
+  uint64_t known_version = 0;
   uint32_t epoch = 0;                // of the current master; 0: unknown
   std::optional<uint64_t> timeline;  // of that epoch
   std::string cluster;
@@ -88,7 +107,38 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
   std::function<void()> on_found;
 };
 
+bool MasterChannel::State::UseKnownMasters() {
+  const KnownMasters* const known = env.known_masters().get();
+  if (known == nullptr || std::exchange(known_version, known->version()) == known->version()) return false;
+  if (!cluster.empty() && cluster != known->set().cluster) return false;
+  const std::vector<Endpoint>& masters = known->set().masters;
+  for (Peer& peer : peers) {
+    peer.removed = !peer.configured && std::ranges::count(masters, peer.at) == 0;
+    if (peer.removed) peer.probed = Probed::kFails;
+  }
+  for (const Endpoint& at : masters) Add(at);
+  return true;
+}
+
+// A chunkserver believes only the master that has proved the cluster secret at its registration.
+void MasterChannel::State::ReportMembers(size_t peer, const proto::HelloResponse& hello) {
+  if (always || env.known_masters() == nullptr) return;
+  MasterSet listed{hello.cluster(), hello.timeline(), hello.epoch().number()};
+  for (const std::string& address : hello.members()) {
+    if (const auto at = ParseEndpoint(address)) listed.masters.push_back(*at);
+  }
+  env.known_masters()->Learn(std::move(listed), peers[peer].at);
+}
+
+// A stored address may belong to another cluster by now.
+bool MasterChannel::State::IsForeign(size_t peer, const proto::HelloResponse& hello) const {
+  if (!cluster.empty()) return hello.cluster() != cluster;
+  return !peers[peer].configured && known_version != 0 && hello.cluster() != env.known_masters()->set().cluster &&
+         !PICKET_MUTANT(stored_master_cluster);
+}
+
 void MasterChannel::State::Search() {
+  UseKnownMasters();
   for (size_t peer = 0; peer < peers.size(); ++peer) {
     if (!Asks(peer) || peers[peer].probe != nullptr) continue;
     peers[peer].probe = std::make_unique<Channel>(env, peers[peer].at, Channel::Peer::kMaster);
@@ -125,7 +175,7 @@ bool MasterChannel::State::Prefers(size_t peer, const proto::HelloResponse& hell
 // Returns false for a response that is of no use, and would be the same if it were asked for again at once.
 bool MasterChannel::State::Consider(size_t peer, const proto::HelloResponse& hello) {
   if (hello.role() != "master") return false;
-  if (!cluster.empty() && hello.cluster() != cluster) {
+  if (IsForeign(peer, hello)) {
     // A chunkserver that has found no master of its own tries this one, which tells it that it is in the wrong cluster.
     if (always && failed && epoch == 0 && peer != current && !hello.has_not_active()) SwitchTo(peer);
     return false;
@@ -147,6 +197,7 @@ bool MasterChannel::State::Consider(size_t peer, const proto::HelloResponse& hel
   if (peer != current && !failed && !Prefers(peer, hello)) return false;
   epoch = hello.epoch().number();
   timeline = hello.timeline();
+  ReportMembers(peer, hello);
   if (peer == current && !failed) return false;
   if (peer != current) SwitchTo(peer);
   failed = silent = false;
@@ -227,6 +278,7 @@ Task<Result<RpcReply>> MasterChannel::State::Call(std::shared_ptr<State> self, p
                                                   Payload payload, Nanos timeout) {
   State& s = *self;
   if (s.closed) co_return Fail(Code::kConnectionLost, "the channel to the master was closed");
+  if (s.UseKnownMasters()) s.Search();
   const uint64_t switches = s.switches;
   const Mono deadline = s.env.Now() + timeout;
   const bool known_active = s.channel->connected() && !s.failed && s.epoch != 0;
@@ -276,6 +328,7 @@ Task<Result<proto::HelloResponse>> MasterChannel::State::Hello(std::shared_ptr<S
 
 MasterChannel::MasterChannel(Env& env, const MasterList& masters) : state_(std::make_shared<State>(env)) {
   for (const Endpoint& at : masters.all()) state_->Add(at);
+  for (State::Peer& peer : state_->peers) peer.configured = true;
   state_->channel = std::make_unique<Channel>(env, state_->peers.front().at, Channel::Peer::kMaster);
 }
 
@@ -294,7 +347,9 @@ uint64_t MasterChannel::found() const { return state_->found; }
 
 std::string MasterChannel::Describe() const {
   std::string text;
-  for (const State::Peer& peer : state_->peers) text += (text.empty() ? "" : ",") + peer.at.ToString();
+  for (const State::Peer& peer : state_->peers) {
+    if (!peer.removed) text += (text.empty() ? "" : ",") + peer.at.ToString();
+  }
   return text;
 }
 

@@ -9,8 +9,10 @@
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/credentials/credential_keeper.h"
+#include "common/base/crc32c.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
+#include "common/rpc/known_masters.h"
 
 namespace picket::client {
 namespace {
@@ -30,10 +32,48 @@ picket::Result<bool> InsistsOnEncryption(const Options& options) {
   return Fail(Code::kInvalidArgument, "PICKET_DATA_PROTECTION must be encrypt or authenticate");
 }
 
+// Files that root wrote there would lock the directory's owner out.
+bool BelongsToAnother(const std::string& directory) {
+  struct stat status{};
+  return stat(directory.c_str(), &status) == 0 && status.st_uid != geteuid();
+}
+
+// A list that was learned without TLS has a file of its own, so it is never used with credentials.
+Task<Status> UseStoredMasters(FileSystem* files, std::string credentials, bool restore) {
+  KnownMasters::Options options{files->options().master};
+  const std::string directory = credentials.empty() ? Variable("HOME") : credentials;
+  std::string path = directory + "/" + kKnownMastersFile;
+  if (credentials.empty()) {
+    path = directory + "/.local/state/picket/masters-" + std::to_string(Crc32c(options.configured.ToString()));
+    options.missing_directories = 3;
+  }
+  if (!directory.empty() && !BelongsToAnother(directory)) options.files = {path};
+  KnownMasters& known = KnownMasters::Install(files->env(), std::move(options));
+  if (directory.empty() || !restore) co_return Status();
+  if (auto stored = MasterSet::Parse(ReadConfigFile(path).value_or(""))) {
+    known.Restore(std::move(*stored));
+  } else if (const auto at_login = credentials.empty() ? std::vector<Endpoint>() : MastersAtLogin(credentials);
+             at_login.size() > 1) {
+    known.Restore({.cluster = IdentityIn(credentials).cluster, .masters = at_login});
+  }
+  co_return Status();
+}
+
+// Stores the list of masters before a short program ends, and keeps it up to date in a long one.
+Task<Status> ConnectAndFollow(FileSystem* files) {
+  constexpr Nanos kReferralTimeout = 500ms;
+  PICKET_CO_TRY(co_await files->Connect());
+  MasterChannel& channel = files->master().channel();
+  if (channel.last_refusal() != nullptr) co_await channel.Pause(kReferralTimeout, 0);
+  co_await files->env().known_masters()->Flush();
+  files->env().Spawn(RefreshMasters(&files->env(), &channel));
+  co_return Status();
+}
+
 Task<Status> UseCredentials(FileSystem* files, CredentialKeeper* keeper, Contact contact) {
   PICKET_CO_TRY(co_await keeper->Load());
   if (contact == Contact::kIfNeeded) co_return Status();
-  Status checked = co_await files->Connect();
+  Status checked = co_await ConnectAndFollow(files);
   if (checked) {
     // A group without an active master is no failure yet; Keep asks again.
     checked = co_await keeper->Check(&files->master(), files->options().connect_timeout);
@@ -52,12 +92,14 @@ Task<picket::Result<proto::HelloResponse>> AskForClusterId(FileSystem* files) {
 }
 
 StartedClient StartWithSettings(const Options& options, FileSystemOptions settings, const std::string& directory,
-                                Contact contact) {
+                                Contact contact, bool stored_masters = true) {
   if (directory.empty()) {
     PICKET_TRY(CheckIdentity(&settings));
     auto loop = StartLoop(std::move(settings), options.on_wait);
-    if (!loop || contact == Contact::kIfNeeded) return loop;
-    PICKET_TRY((*loop)->Run<Status>([](FileSystem& files) { return files.Connect(); }));
+    if (!loop) return loop;
+    PICKET_TRY((*loop)->Run<Status>([](FileSystem& files) { return UseStoredMasters(&files, "", true); }));
+    if (contact == Contact::kIfNeeded) return loop;
+    PICKET_TRY((*loop)->Run<Status>([](FileSystem& files) { return ConnectAndFollow(&files); }));
     return loop;
   }
   const auto insists = InsistsOnEncryption(options);
@@ -69,11 +111,11 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
   PICKET_TRY(CheckIdentity(&settings));
   auto loop = StartLoop(std::move(settings), options.on_wait);
   if (!loop) return loop;
-  // Files that root renewed would lock the directory's owner out.
-  struct stat status{};
-  const bool foreign = stat(directory.c_str(), &status) == 0 && status.st_uid != geteuid();
-  CredentialKeeper* const keeper =
-      (*loop)->MakeKeeper({.directory = directory, .read_only = foreign, .insist_on_encryption = *insists});
+  CredentialKeeper* const keeper = (*loop)->MakeKeeper(
+      {.directory = directory, .read_only = BelongsToAnother(directory), .insist_on_encryption = *insists});
+  // Whoever names the address of another cluster must not end up in that of the credentials.
+  const bool restore = stored_masters && IsForMasters(directory, (*loop)->options().master);
+  PICKET_TRY((*loop)->Run<Status>([&](FileSystem& files) { return UseStoredMasters(&files, directory, restore); }));
   PICKET_TRY((*loop)->Run<Status>([&](FileSystem& files) { return UseCredentials(&files, keeper, contact); }));
   return loop;
 }
@@ -82,7 +124,12 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
 StartedClient TryCredentials(const Options& options, const FileSystemOptions& settings,
                              const std::vector<std::string>& directories, std::optional<picket::Error> refusal) {
   for (const std::string& directory : directories) {
-    auto loop = StartWithSettings(options, settings, directory, Contact::kMaster);
+    auto loop = StartWithSettings(options, settings, directory, Contact::kMaster, /*stored_masters=*/false);
+    // Nobody at the address can say which cluster is meant, so it is the one with the newest credentials.
+    if (!loop && loop.error().code == Code::kUnavailable &&
+        access((directory + "/" + kKnownMastersFile).c_str(), R_OK) == 0) {
+      return StartWithSettings(options, settings, directory, Contact::kMaster);
+    }
     if (loop || loop.error().code != Code::kPermissionDenied) return loop;
     if (!refusal) refusal = loop.error();
   }
@@ -125,6 +172,7 @@ StartedClient StartClient(const Options& options, Contact contact) {
       return StartWithSettings(options, *settings, directory, contact);
     }
   }
+  PICKET_TRY((*plain)->Run<Status>([](FileSystem& files) { return ConnectAndFollow(&files); }));
   return plain;
 }
 

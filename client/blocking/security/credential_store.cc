@@ -10,6 +10,7 @@
 #include "client/blocking/settings.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
+#include "common/rpc/known_masters.h"
 #include "common/security/credentials.h"
 
 namespace picket::client {
@@ -52,11 +53,17 @@ std::vector<std::string> StoredCredentials() {
   return directories;
 }
 
-bool IsForMasters(const std::string& directory, const MasterList& masters) {
+std::vector<Endpoint> MastersAtLogin(const std::string& directory) {
   const std::string text = DecodeText(ReadConfigFile(directory + "/" + std::string(kMastersFile)).value_or(""));
   const auto stored = ParseMasterList(text, kDefaultMasterPort);
-  if (!stored) return false;
-  const std::vector<Endpoint> own = stored->all();
+  return stored ? stored->all() : std::vector<Endpoint>();
+}
+
+bool IsForMasters(const std::string& directory, const MasterList& masters) {
+  std::vector<Endpoint> own = MastersAtLogin(directory);
+  if (const auto known = MasterSet::Parse(ReadConfigFile(directory + "/" + kKnownMastersFile).value_or(""))) {
+    std::ranges::copy(known->AllAddresses(), std::back_inserter(own));
+  }
   return std::ranges::any_of(masters.all(), [&own](const Endpoint& at) {
     return std::ranges::find(own, Canonical(at), Canonical) != own.end();
   });

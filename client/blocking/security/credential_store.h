@@ -13,8 +13,10 @@ namespace picket::client {
 std::string CredentialStore();
 // The directories of the store that hold credentials, the most recently written first.
 std::vector<std::string> StoredCredentials();
-// Whether the directory's `masters` file has one of these addresses. Case does not matter, and all spellings of the
-// loopback address are equal.
+// The directory's `masters` file.
+std::vector<Endpoint> MastersAtLogin(const std::string& directory);
+// Whether the directory's `masters` or `known_masters` file has one of these addresses. Case does not matter, and all
+// spellings of the loopback address are equal.
 bool IsForMasters(const std::string& directory, const MasterList& masters);
 
 struct CredentialSearch {
