@@ -107,7 +107,8 @@ Task<Result<std::string>> RunConsoleQuery(FileSystem* fs, std::string name, Url 
   QueryBuilder query(&timed, &url);
   auto json = co_await query.Build(name);
   if (!json && json.error().code == Code::kUnsupported) {
-    co_return Fail(Error(Code::kUnsupported, "this master does not support the console").WithNextStep("upgrade it"));
+    co_return Fail(
+        Error(Code::kUnsupported, "this master does not support this part of the console").WithNextStep("upgrade it"));
   }
   co_return json;
 }
