@@ -150,6 +150,8 @@ const AccessRow kAccessRows[] = {
 
     {proto::HELLO, "Hello", "", kAnybody},
     {proto::CLUSTER_REPORT, "ClusterReport", "", kAnybody},
+    {proto::CLUSTER_STATUS, "ClusterStatus", "", kAnybody},
+    {proto::FORGET_GATEWAY, "ForgetGateway", "address: 'none'", kSuperuserOnly, Given::kNothing, nullptr, Code::kNotFound},
     {proto::EVENTS, "Events", "", kAnybody},
     {proto::ACTIVITY, "Activity", "", kAnybody},
     {proto::REPAIR_STATUS, "RepairStatus", "", kAnybody},

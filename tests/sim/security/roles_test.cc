@@ -25,13 +25,13 @@ std::vector<proto::Method> AllMethods() {
 // table, by the ranges of rpc.proto.
 std::string_view ExpectedAtMaster(proto::Method method) {
   const std::map<proto::Method, std::string_view> special{
-      {proto::HELLO, "uhocm"},         {proto::AWAIT_ACTIVE, "uhocm"},
-      {proto::WHO_AM_I, "uhocm"},      {proto::ENROL, "uhocm"},
-      {proto::GROUP_STATUS, "uhom"},   {proto::CLUSTER_REPORT, "uho"},
-      {proto::CHECK_SEQUENCER, "uhc"}, {proto::MEMBER_COPY, "m"},
-      {proto::AUTHORITY_KEYS, "m"},    {proto::RENEW_CERTIFICATE, "uhoc"},
-      {proto::SECURITY_ADMIN, "u"},    {proto::ENABLE_SECURITY, "u"},
-      {proto::MANAGE_DISKS, "uh"},     {proto::PREFETCH_REPLICA, ""}};
+      {proto::HELLO, "uhocm"},        {proto::AWAIT_ACTIVE, "uhocm"},     {proto::WHO_AM_I, "uhocm"},
+      {proto::ENROL, "uhocm"},        {proto::GROUP_STATUS, "uhom"},      {proto::CLUSTER_REPORT, "uho"},
+      {proto::CLUSTER_STATUS, "uho"}, {proto::CHECK_SEQUENCER, "uhc"},    {proto::MEMBER_COPY, "m"},
+      {proto::AUTHORITY_KEYS, "m"},   {proto::RENEW_CERTIFICATE, "uhoc"}, {proto::SECURITY_ADMIN, "u"},
+      {proto::ENABLE_SECURITY, "u"},  {proto::MACHINE_ADMIN, "u"},        {proto::JOIN_CLUSTER, "uhocm"},
+      {proto::MANAGE_DISKS, "uh"},    {proto::PREFETCH_REPLICA, ""}};
+  if (method == proto::CHECK_CREDENTIAL) return "h";
   if (special.contains(method)) return special.at(method);
   if (method < proto::REGISTER_BEGIN || method >= proto::STAT_MANY) return "uh";
   return method < proto::CREATE_REPLICA ? "c" : "";
@@ -82,7 +82,8 @@ TEST_F(Roles, WithoutAValidCertificateOnlyEnrolmentIsServed) {
     Client& client = Connect(identity, "admin");
     for (const proto::Method method : AllMethods()) {
       SCOPED_TRACE(proto::Method_Name(method));
-      const bool enrols = method == proto::ENROL && identity.role != Role::kPlaintext;
+      const bool enrols =
+          (method == proto::ENROL || method == proto::JOIN_CLUSTER) && identity.role != Role::kPlaintext;
       EXPECT_EQ(Said(Send(client, MasterAddress(), method, "")).contains(reason), !enrols);
       const auto refusal = Send(client, ServerAddress(), method, "");
       EXPECT_EQ(CodeOf(refusal), kDenied);
@@ -93,7 +94,8 @@ TEST_F(Roles, WithoutAValidCertificateOnlyEnrolmentIsServed) {
 }
 
 TEST_F(Roles, AnExpiredChunkserverOrHostMayOnlyRenew) {
-  const std::set<proto::Method> served{proto::HELLO, proto::AWAIT_ACTIVE, proto::RENEW_CERTIFICATE, proto::ENROL};
+  const std::set<proto::Method> served{proto::HELLO, proto::AWAIT_ACTIVE, proto::RENEW_CERTIFICATE, proto::ENROL,
+                                       proto::JOIN_CLUSTER};
   for (const Role role : {Role::kChunkserver, Role::kHost}) {
     Client& client = Connect({.role = role, .name = "gateway", .expired = true}, "ann");
     for (const proto::Method method : AllMethods()) {
