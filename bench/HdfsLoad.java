@@ -13,6 +13,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
@@ -24,12 +25,14 @@ import org.apache.hadoop.fs.Path;
  *
  * <p>The JVM stays alive, so that its code is compiled before it is measured. It reads one request per line, with the
  * tab-separated fields WORKLOAD, PATH, THREADS and AMOUNT (bytes or operations). When the work is done, it answers with
- * the CPU seconds that are not part of the measurement. Any failure ends it.
+ * the CPU seconds that are not part of the measurement. "stat-p99" and "handshakes" run for AMOUNT milliseconds and
+ * answer with their figure; the PATH of "handshakes" is their rate. Any failure ends it.
  */
 public final class HdfsLoad {
   private static final int SMALL_BYTES = 4 << 10;
   private static final int CALL_BYTES = 1 << 20;
   private static final int REPLICAS = 3;
+  private static final Path ROOT = new Path("/");
 
   private interface Operation {
     void run(Path path) throws IOException;
@@ -38,6 +41,7 @@ public final class HdfsLoad {
   private final FileSystem fs;
   private final byte[] data = new byte[CALL_BYTES];
   private final ExecutorService pool = Executors.newCachedThreadPool();
+  private final List<FileSystem> reconnecting = new ArrayList<>();
   private RandomAccessFile warmMemory;
 
   private HdfsLoad(FileSystem fs) {
@@ -116,6 +120,47 @@ public final class HdfsLoad {
     }
   }
 
+  /** Returns the 99th percentile in microseconds. */
+  private double statLatency(Path path, long millis) throws IOException {
+    List<Long> nanos = new ArrayList<>();
+    for (long end = System.nanoTime() + millis * 1_000_000, begun; (begun = System.nanoTime()) < end;) {
+      fs.getFileStatus(path);
+      nanos.add(System.nanoTime() - begun);
+    }
+    nanos.sort(null);
+    return nanos.get(nanos.size() * 99 / 100) / 1e3;
+  }
+
+  /** Makes calls that each need a new connection. Returns the rate that was reached. */
+  private double handshakes(int perSecond, int threads, long millis) throws Exception {
+    while (reconnecting.size() < threads) {
+      Configuration settings = new Configuration();
+      settings.setInt("ipc.client.connection.maxidletime", 0);
+      settings.setInt("ipc.ping.interval", 60_000 + reconnecting.size());  // equal settings share a connection
+      reconnecting.add(FileSystem.newInstance(fs.getUri(), settings));
+    }
+    final long begun = System.nanoTime();
+    final long end = begun + millis * 1_000_000;
+    final long step = 1_000_000_000L / perSecond;
+    List<Callable<Integer>> callers = new ArrayList<>();
+    for (FileSystem own : reconnecting) {
+      final long first = begun + callers.size() * step;
+      callers.add(() -> {
+        int count = 0;
+        for (long due = first; Math.max(due, System.nanoTime()) < end; due += threads * step, count++) {
+          LockSupport.parkNanos(Math.max(due - System.nanoTime(), step));  // at least until the connection has closed
+          own.getFileStatus(ROOT);
+        }
+        return count;
+      });
+    }
+    int total = 0;
+    for (Future<Integer> caller : pool.invokeAll(callers)) {
+      total += caller.get();
+    }
+    return total * 1e3 / millis;
+  }
+
   private double run(String workload, String path, int threads, long amount) throws Exception {
     switch (workload) {
       case "hold-memory" -> holdMemory(path, amount);
@@ -127,6 +172,13 @@ public final class HdfsLoad {
       case "read-small" -> repeat(path, threads, amount, file -> read(file, SMALL_BYTES));
       case "mkdir" -> repeat(path, threads, amount, this::mkdir);
       case "stat" -> repeat(path, threads, amount, fs::getFileStatus);
+      case "stat-root" -> repeat(path, threads, amount, unused -> fs.getFileStatus(ROOT));
+      case "stat-p99" -> {
+        return statLatency(new Path(path), amount);
+      }
+      case "handshakes" -> {
+        return handshakes(Integer.parseInt(path), threads, amount);
+      }
       default -> throw new IllegalArgumentException("unknown workload " + workload);
     }
     return 0;

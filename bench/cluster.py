@@ -54,8 +54,8 @@ class Cluster:
         self.processes = status["processes"]
         self.pids = [process["pid"] for process in self.processes]
 
-    def run(self, *words):
-        environment = self.environment | {"PICKET_MASTER": self.master}
+    def run(self, *words, environment=None):
+        environment = (environment or self.environment) | {"PICKET_MASTER": self.master}
         return subprocess.run([self._picket, *words], check=True, capture_output=True, env=environment).stdout
 
     def admit(self, user):

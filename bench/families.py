@@ -13,6 +13,7 @@ import packing
 import repair
 import report
 import rows
+import secure_hadoop
 import tls
 import trees
 from cluster import Cluster
@@ -79,6 +80,11 @@ FAMILIES = (
     Family("gateway", "Hadoop's client through the HDFS gateway", lambda o: gateway.measure(o.dir, o.rounds),
            missing=gateway.missing, targets=("picket-gateway",)),
     Family("tls", "clusters with TLS", lambda o: tls.measure(o.dir, o.rounds, o.previous)),
+    Family("secure_hadoop", "Hadoop's client with tokens and Kerberos",
+           lambda o: secure_hadoop.measure(o.dir, o.rounds), missing=secure_hadoop.missing,
+           targets=("picket-gateway",)),
+    Family("access", "stat with an ACL and with the audit log",
+           lambda o: secure_hadoop.measure_native(o.dir, o.rounds, o.previous)),
     Family("trees", "put, get, cp and sync of small files", lambda o: trees.measure(o.dir, o.rounds, False, o.tree),
            missing=trees.missing),
     Family("trees_10x", "ten times the files", lambda o: trees.measure(o.dir, o.rounds, True)),

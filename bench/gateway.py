@@ -41,7 +41,7 @@ class JavaClient:
         self._process = process
         self._log = log
 
-    def _ask(self, workload: str, path: str, amount: int) -> float:
+    def ask(self, workload: str, path: str, amount: int) -> float:
         assert self._process.stdin and self._process.stdout
         print(workload, path, rows.GATEWAY_THREADS, amount, sep="\t", file=self._process.stdin, flush=True)
         if not select.select([self._process.stdout], [], [], RUN_SECONDS_MAX)[0]:
@@ -57,25 +57,27 @@ class JavaClient:
             seconds[process["role"]] = seconds.get(process["role"], 0) + cpu_seconds(process["pid"])
         return seconds
 
-    def run(self, row: rows.Gateway, path: str) -> Run:
+    def run(self, row: rows.Gateway, path: str, large_bytes: int = rows.GATEWAY_BYTES) -> Run:
         if row.workload == "write":
-            self._ask("hold-memory", str(self._cluster.directory), rows.GATEWAY_BYTES)
+            self.ask("hold-memory", str(self._cluster.directory), large_bytes)
         before, begun = self._cpu_by_role(), time.monotonic()
-        not_counted = self._ask(row.workload, path, row.operations or rows.GATEWAY_BYTES)
+        not_counted = self.ask(row.workload, path, row.operations or large_bytes)
         seconds = time.monotonic() - begun
         cpu = {role: now - before[role] for role, now in self._cpu_by_role().items()}
         cpu["jvm"] -= not_counted
         return {"seconds": seconds, "cpu_s": sum(cpu.values()), "cpu_s_by_role": cpu, "operations": row.operations,
-                "bytes": 0 if row.operations else rows.GATEWAY_BYTES}
+                "bytes": 0 if row.operations else large_bytes}
 
 
 @contextlib.contextmanager
-def java_client(cluster: Cluster) -> Iterator[JavaClient]:
-    command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory, flags=()), cluster.hdfs]
-    log = cluster.directory / "java.log"
+def java_client(cluster: Cluster, config: str = "", flags: tuple[str, ...] = (),
+                variables: dict[str, str] | None = None) -> Iterator[JavaClient]:
+    """`config` names a folder of the cluster's directory with Hadoop's settings."""
+    command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory / config, flags), cluster.hdfs]
+    log = cluster.directory / config / "java.log"
     with log.open("w") as errors, subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,
-            env=cluster.environment | {"HADOOP_USER_NAME": cluster.user}) as process:
+            env=cluster.environment | (variables or {"HADOOP_USER_NAME": cluster.user})) as process:
         try:
             yield JavaClient(cluster, process, log)
         finally:

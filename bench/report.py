@@ -148,6 +148,17 @@ def _gateway_table(results):
     return aligned(lines)
 
 
+def _secure_table(results):
+    def number(value):
+        return f"{value:,.0f}" if value >= 100 else f"{value:.2f}"
+    lines = [["SECURE HADOOP", "MEASURED", "RANGE", "BASELINE", "UNIT", "RATIO", "TARGET", "", ""]]
+    for result in results:
+        lines.append([result["name"], number(result["value"]), "..".join(map(number, result["value_range"])),
+                      number(result["baseline_value"]), result["unit"], f"{result['value'] / result['baseline_value']:.2f} x",
+                      *_verdict(result), result["guarantee"]])
+    return aligned(lines)
+
+
 def _failover_table(results):
     lines = [["FAIL-OVER", "OUTAGE", "RANGE", "BASELINE", "RATIO", "TARGET", "", "CAUSE"]]
     for result in results:
@@ -241,7 +252,8 @@ def _packing_table(results):
 
 
 # By Result.table.
-_TABLES = {"bulk": _bulk_table, "small": _small_table, "gateway": _gateway_table, "trees": _tree_table, "repair": _repair_table,
+_TABLES = {"bulk": _bulk_table, "small": _small_table, "gateway": _gateway_table, "secure": _secure_table,
+           "trees": _tree_table, "repair": _repair_table,
            "failover": _failover_table, "soak": _soak_table, "event": _event_table, "idle": _idle_table, "packing": _packing_table}
 
 

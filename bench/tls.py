@@ -44,12 +44,15 @@ class LevelCluster(Cluster):
     """A cluster with TLS at that level of protection, or without TLS. Its login is stored in its own directory."""
 
     def __init__(self, parent: pathlib.Path, user: str, level: str | None = None,
-                 build: pathlib.Path = BUILD) -> None:
+                 build: pathlib.Path = BUILD, variables: dict[str, str] | None = None,
+                 settings: Json | None = None) -> None:
+        self._variables = variables or {}
         self.level = level
-        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS, build=build, user=user)
+        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS, build=build, user=user,
+                         **(settings or {}))
 
     def start(self, chunkservers: int) -> None:
-        self.environment["HOME"] = str(self.directory)
+        self.environment.update(self._variables, HOME=str(self.directory))
         for name in ("XDG_CONFIG_HOME", "PICKET_CREDENTIALS"):
             self.environment.pop(name, None)
         if self.level:
