@@ -120,12 +120,13 @@ void DescribeFailure(const Error& error, AuditFields* out) {
 // Finds the revision without parsing the response, which may be a long listing.
 void DescribeSuccess(proto::Method method, const std::string& response, AuditFields* out) {
   using google::protobuf::internal::WireFormatLite;
-  out->Text("result", "OK");
+  // A reservation that is not made is no error: the client then sends CREATE, which gets the refusal.
+  out->Text("result", method == proto::RESERVE_FILE && response.empty() ? "SKIPPED" : "OK");
   const int field = FindAudited(method)->revision_field;
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(response.data()),
                                             static_cast<int>(response.size()));
   uint32_t tag = in.ReadTag();
-  while (WireFormatLite::GetTagFieldNumber(tag) < field && WireFormatLite::SkipField(&in, tag)) tag = in.ReadTag();
+  while (WireFormatLite::GetTagFieldNumber(tag) != field && WireFormatLite::SkipField(&in, tag)) tag = in.ReadTag();
   uint64_t revision = 0;
   if (tag == WireFormatLite::MakeTag(field, WireFormatLite::WIRETYPE_VARINT) && in.ReadVarint64(&revision)) {
     out->Number("revision", revision);
@@ -220,10 +221,14 @@ class AuditRecord final : public RequestRecord {
   void DescribeOutcomes(const std::string& body) {
     proto::FileBatchResponse batch;
     proto::ManyNamesResponse names;
+    proto::SecurityAdminResponse users;
+    if (method_ == proto::SECURITY_ADMIN) users.ParseFromString(body);
     if (method_ == proto::FILE_BATCH) batch.ParseFromString(body);
     if (method_ == proto::STAT_MANY || method_ == proto::MKDIR_MANY) names.ParseFromString(body);
     for (int i = 0; i < std::ssize(items_); ++i) {
       auto& [method, fields] = items_[static_cast<size_t>(i)];
+      if (i < users.imports_size())
+        fields.Text("outcome", proto::ImportedUser::Outcome_Name(users.imports(i).outcome()));
       if (i < batch.outcomes_size()) {
         const auto& outcome = batch.outcomes(i);
         outcome.has_error() ? DescribeFailure(FromProto(outcome.error()), &fields)

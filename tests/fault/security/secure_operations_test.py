@@ -1,4 +1,4 @@
-"""The audit log and scheduled backups of a real master."""
+"""The audit log and scheduled backups of real servers."""
 
 import datetime
 import json
@@ -9,14 +9,17 @@ import subprocess
 from typing import Any
 
 from harness import MASTER_PROGRAM, eventually, main
-from security.secure_case import SecureTest
+from security.secure_case import SecureTest, tls_context, web
 
 
 class Operations(SecureTest):
+    settings: dict[str, Any] = {**SecureTest.settings, "gateways": 1}
+
     @classmethod
     def _make(cls, name: str, add_cleanup: Any) -> Any:
         cls.settings = {**cls.settings, "master_audit_log": f"{cls.scratch}/audit.log", "master_backup_keep": 2,
-                        "master_backup_dir": f"{cls.scratch}/backups", "master_backup_interval": "1s"}
+                        "master_backup_dir": f"{cls.scratch}/backups", "master_backup_interval": "1s",
+                        "gateway_audit_log": f"{cls.scratch}/gateway.log"}
         return super()._make(name, add_cleanup)
 
     def stop_master(self) -> None:
@@ -32,6 +35,7 @@ class Operations(SecureTest):
         self.refused(bob.run("user", "add", "eve"))
         self.refused(self.stranger().run("ls", "/"))
         invitation = self.cluster.ok("user", "add", "carl").out.strip()
+        ann.ok("token", "create", "--out", f"{self.scratch}/token")
         ann.ok("mv", odd, "/user/ann/last")
         self.stop_master()
 
@@ -43,6 +47,7 @@ class Operations(SecureTest):
                          {"user": "ann", "op": "SET_ATTRIBUTES", "mode": "0700"},
                          {"user": "bob", "path": odd, **denied},
                          {"user": "bob", "op": "SECURITY_ADMIN", "action": "ADD", **denied},
+                         {"user": "ann", "op": "DELEGATION", "action": "ISSUE", "token_owner": "ann"},
                          {"auth": "none", **denied},
                          {"op": "RENAME", "path": odd, "to": "/user/ann/last", "result": "OK"}):
             self.assertTrue(any(expected.items() <= line.items() for line in lines), f"{expected} is not in\n{text}")
@@ -52,6 +57,16 @@ class Operations(SecureTest):
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         self.assertAlmostEqual(datetime.datetime.fromisoformat(lines[-1]["time"]).timestamp(), path.stat().st_mtime,
                                delta=600)
+
+    def test_a_gateway_logs_a_bad_token_without_quoting_it(self) -> None:
+        tls = tls_context(self.cluster.status()["credentials"], identity="")
+        target = "/webhdfs/v1/?op=LISTSTATUS&delegation=mistyped"
+        address = self.cluster.processes()["gateway-1"]["http"]
+        eventually(lambda: web(address, target, tls)[0] == 403, "the token is refused")
+        text = eventually(pathlib.Path(self.scratch, "gateway.log").read_text, "the refusal is logged")
+        line = json.loads(text.splitlines()[0])
+        self.assertEqual((line["op"], line["protocol"], line["address"]), ("AUTHENTICATE", "webhdfs", "127.0.0.1"))
+        self.assertNotIn("mistyped", text)
 
     def test_a_log_that_cannot_be_opened_stops_the_start(self) -> None:
         directory = f"{self.scratch}/other"
