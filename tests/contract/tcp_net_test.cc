@@ -380,10 +380,8 @@ TEST(TcpOptions, CongestionControlFitsWhoIsAtTheOtherEnd) {
   posix::SettleCongestionControl(fd.get(), "auto", true);
   const std::string near = CongestionControl(fd.get());
   EXPECT_TRUE(near == "cubic" || near == "reno") << near;
-  posix::SettleCongestionControl(fd.get(), "auto", false, /*serves_rpc=*/true);
-  EXPECT_EQ(CongestionControl(fd.get()), system == "bbr" && near == "cubic" ? near : system);
   posix::SettleCongestionControl(fd.get(), "auto", false);
-  EXPECT_EQ(CongestionControl(fd.get()), system);
+  EXPECT_EQ(CongestionControl(fd.get()), system == "bbr" ? near : system);
   const auto refused = posix::SetCongestionControl(fd.get(), "no-such");
   ASSERT_FALSE(refused);
   EXPECT_NE(refused.error().message.find("no-such"), std::string::npos);

@@ -193,7 +193,7 @@ std::unique_ptr<TcpConn> TcpNet::Wrap(tcp::socket socket, TcpConn::Side side, bo
   const auto remote = socket.remote_endpoint(ec);
   SetTcpOptions(socket.native_handle());
   if (side == TcpConn::Side::kAcceptingBytes) AllowStalledReader(socket.native_handle());
-  SettleCongestionControl(socket.native_handle(), congestion_control_, IsSameMachine(socket), side == TcpConn::Side::kAccepting);
+  SettleCongestionControl(socket.native_handle(), congestion_control_, IsSameMachine(socket));
   if (may_use_tls) return std::make_unique<TcpConn>(env_, loop_, splicer_, std::move(socket), side, ToText(remote));
   return std::make_unique<RelayingTcpConn>(env_, loop_, splicer_, std::move(socket), side, ToText(remote));
 }

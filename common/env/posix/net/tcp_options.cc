@@ -25,15 +25,12 @@ bool TryCongestionControl(int fd, const std::string& name) {
   return ::setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name.data(), static_cast<socklen_t>(name.size())) == 0;
 }
 
-std::string CongestionControlOf(int fd) {
-  char name[32] = {};
-  socklen_t size = sizeof name;
-  return ::getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, &size) == 0 ? name : "";
-}
-
 // What a new socket of this machine has.
 std::string SystemsCongestionControl() {
-  return CongestionControlOf(UniqueFd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP)).get());
+  const UniqueFd fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP));
+  char name[32] = {};
+  socklen_t size = sizeof name;
+  return ::getsockopt(fd.get(), IPPROTO_TCP, TCP_CONGESTION, name, &size) == 0 ? name : "";
 }
 
 }  // namespace
@@ -67,12 +64,11 @@ Status SetCongestionControl(int fd, const std::string& name) {
   return {};
 }
 
-void SettleCongestionControl(int fd, const std::string& name, bool same_machine, bool serves_rpc) {
+void SettleCongestionControl(int fd, const std::string& name, bool same_machine) {
   static const std::string system = SystemsCongestionControl();
-  if (name != "auto" || same_machine) return;
-  // BBR divides a full link unevenly, so that some readers take much longer than others.
-  if (serves_rpc && system == "bbr" && CongestionControlOf(fd) == "cubic") return;
-  TryCongestionControl(fd, system);
+  // BBR divides a full link unevenly. It is avoided in both directions, because a BBR connection that has competed with
+  // many others can stay at a few packets a minute.
+  if (name == "auto" && !same_machine && system != "bbr") TryCongestionControl(fd, system);
 }
 
 }  // namespace picket::posix

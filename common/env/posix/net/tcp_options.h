@@ -16,12 +16,12 @@ void AllowStalledReader(int fd);
 
 // `name` as in the configuration: "auto", "system", or what the kernel calls it. "auto" takes cubic (or reno, where
 // cubic is not permitted) between processes of one machine, where a pacing default such as bbr halves the throughput,
-// and leaves the system's choice for real networks, except that an RPC server prefers cubic to bbr.
+// and leaves the system's choice for real networks, unless that is bbr.
 //
 // Both at the right time: a connection that is made under a pacing default goes on pacing under any other.
 // Before the socket connects or listens (its connections inherit it). Fails only for a name that the kernel refuses.
 Status SetCongestionControl(int fd, const std::string& name);
 // Once it is known who is at the other end.
-void SettleCongestionControl(int fd, const std::string& name, bool same_machine, bool serves_rpc = false);
+void SettleCongestionControl(int fd, const std::string& name, bool same_machine);
 
 }  // namespace picket::posix
