@@ -306,10 +306,12 @@ class Standby(LockoutTest):
         trusts_both = shutil.copytree(ann.credentials, f"{self.scratch}/both")
         self.security("retire-ca", "--force")
         ann.ok("ls", "/")
+        only_there = Person(self.scratch, address, PICKET_CREDENTIALS=shutil.copytree(
+            ann.credentials, f"{self.scratch}/unlisted", ignore=shutil.ignore_patterns("*masters")))
         command = [MASTER_PROGRAM, "--dir", self.cluster.data_dir(name), "--listen", address, *self.etcd_flags()]
         for cause in ("another CA", "has no TLS"):
             with background(subprocess.Popen(command, stderr=subprocess.DEVNULL)):
-                eventually(lambda: cause in ann.run("--master", address, "ls", "/").err, "the standby is unusable")
+                eventually(lambda: cause in only_there.run("ls", "/").err, "the standby is unusable")
                 ann.ok("--master", listed, "put", "-f", "-", "file", stdin=b"x")
                 Person(self.scratch, listed, PICKET_CREDENTIALS=trusts_both).ok("ls", "/")
                 Person(self.scratch).ok("login", stdin=self.cluster.ok("user", "add", "carl").raw)
