@@ -26,6 +26,7 @@ const Target* Find(std::string_view name);
 extern const Target kFrame, kRecordFrame, kSequencer;              // wire_targets.cc
 extern const Target kTlsFrame;                                     // tls_target.cc
 extern const Target kDigestMd5, kSaslName;                         // sasl_targets.cc
+extern const Target kWrappedRpc, kDataHandshake;                   // sasl_stream_targets.cc
 extern const Target kSlot, kServerState, kRedo, kPutLog, kReplicaDir;  // disk_targets.cc
 extern const Target kHadoopToken, kAccountFiles;                   // token_targets.cc
 extern const Target kBackup;                                       // backup_target.cc

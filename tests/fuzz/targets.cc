@@ -6,7 +6,8 @@ std::span<const Target> Targets() {
   static const Target all[] = {kHadoopToken, kAccountFiles,
                                kFrame,  kRecordFrame, kSequencer, kSlot,    kServerState, kRedo,   kPutLog, kReplicaDir,
                                kPath,   kConfig,      kUnits,     kArguments, kCliText, kMessage, kMaster, kChunkserver,
-                               kBackup, kHadoopRpc,   kHdfsPacket, kHttp, kTlsFrame, kDigestMd5, kSaslName, kNameRules, kWebCredential};
+                               kBackup, kHadoopRpc,   kHdfsPacket, kHttp, kTlsFrame, kDigestMd5, kSaslName, kNameRules, kWebCredential,
+                               kWrappedRpc, kDataHandshake};
   return all;
 }
 
