@@ -1,6 +1,6 @@
 """The manual's recipes for Spark, with a separate executor, while a gateway and the active master are killed.
 
-Takes minutes, so it runs only with PICKET_SPARK_SECURE=1.
+The job by Kerberos runs only with PICKET_SPARK_SECURE=1.
 """
 
 import contextlib
@@ -10,14 +10,13 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 from typing import Any
 
 import conda_env
 import kdc
 from clients import ENVIRONMENT
-from group.group_case import EXIT_SKIPPED, GroupCluster, require_etcd
+from group.group_case import GroupCluster, require_etcd
 from harness import MIB, PICKET, Cluster, eventually, freeze, main
 from recipes import recipe
 from relayed_case import GATEWAYS, RelayedTest
@@ -111,14 +110,12 @@ class SecureSpark(RelayedTest):
     def test_by_token_alone(self) -> None:
         self.check_job(recipe("Spark"), "ann", {})
 
-    def test_by_kerberos(self) -> None:
-        self.check_job(recipe("Spark with Kerberos"), "kim", self.realm.login("kim"), self.realm.java_option)
+    if os.environ.get("PICKET_SPARK_SECURE"):
+        def test_by_kerberos(self) -> None:
+            self.check_job(recipe("Spark with Kerberos"), "kim", self.realm.login("kim"), self.realm.java_option)
 
 
 if __name__ == "__main__":
-    if not os.environ.get("PICKET_SPARK_SECURE"):
-        print("SKIPPED: set PICKET_SPARK_SECURE=1")
-        sys.exit(EXIT_SKIPPED)
     require_etcd()
     kdc.require()
     conda_env.require()
