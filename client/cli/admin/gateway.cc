@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -22,10 +23,11 @@ void ListGateways(Context& context, const std::vector<client::GatewayInfo>& gate
   for (const client::GatewayInfo& gateway : gateways) {
     const std::string hdfs = "hdfs://" + gateway.rpc_address;
     const std::string webhdfs = (gateway.tls ? "https://" : "http://") + gateway.http_address;
-    list.push_back({{"hdfs", gateway.hadoop ? Json(hdfs) : Json()},
+    list.push_back({{"hdfs", gateway.simple ? Json(hdfs) : Json()},
                     {"webhdfs", webhdfs},
                     {"data_address", gateway.hadoop ? Json(gateway.data_address) : Json()},
                     {"rack", gateway.rack}});
+    if (gateway.tokens) list.back()["secure_hdfs"] = hdfs;
     table.Add({gateway.hadoop ? hdfs : "off", webhdfs, gateway.hadoop ? gateway.data_address : "off",
                context.out.Name(gateway.rack)});
   }
@@ -104,8 +106,7 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
   arguments.Text("--dir", directory, "DIR", "Write the files into this local directory")
       .Flag("-f,--force", force, "With --dir: replace files that exist")
       .Text("--nameservice", nameservice, "NAME", "The cluster's name in hdfs://NAME (default: picket)")
-      .Text("--auth", auth_word, "METHOD",
-            "simple, kerberos, token or certificate (default: the first that a gateway accepts)")
+      .Text("--auth", auth_word, "METHOD", "simple, kerberos, token or certificate (default: the first that applies)")
       .Words(words, 2);
   if (auto code = arguments.Parse(args)) return *code;
   if (force && directory.empty()) return context.UsageError("--force goes with --dir");
@@ -130,11 +131,17 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
     context.Fail(client->master(), kExitUnavailable,
                  "no gateway is running; start picket-gateway, or for a local cluster: picket dev up --gateways 1");
   } else {
-    const HadoopAuth auth = ParseHadoopAuth(auth_word).value_or(DefaultHadoopAuth(*gateways));
+    const bool has_token_file = getenv("HADOOP_TOKEN_FILE_LOCATION") != nullptr;
+    const HadoopAuth auth = ParseHadoopAuth(auth_word).value_or(DefaultHadoopAuth(*gateways, has_token_file));
     // A client that fails over must not come to a gateway that refuses it.
     std::erase_if(*gateways, [auth](const client::GatewayInfo& gateway) { return !Accepts(gateway, auth); });
     if (auth_word.empty() && auth == HadoopAuth::kCertificate) {
-      context.Warn("", "the gateways are too old to accept tokens, so this configures swebhdfs:// only");
+      context.Warn("", std::ranges::any_of(*gateways, &client::GatewayInfo::tokens)
+                           ? fmt::format("the default file system is swebhdfs://{0}, which needs a certificate. A "
+                                         "token works with hdfs://{0}, but use --auth token for it: only then does "
+                                         "Java refuse a gateway that skips authentication",
+                                         nameservice)
+                           : "the gateways are too old to accept tokens, so this configures swebhdfs:// only");
     }
     if (gateways->empty()) {
       context.Fail(client->master(), kExitFailure,

@@ -69,8 +69,9 @@ bool Accepts(const client::GatewayInfo& gateway, HadoopAuth auth) {
   return auth == HadoopAuth::kToken ? gateway.tokens : gateway.tls;
 }
 
-HadoopAuth DefaultHadoopAuth(const std::vector<client::GatewayInfo>& gateways) {
+HadoopAuth DefaultHadoopAuth(const std::vector<client::GatewayInfo>& gateways, bool has_token_file) {
   for (const HadoopAuth auth : {HadoopAuth::kSimple, HadoopAuth::kKerberos, HadoopAuth::kToken}) {
+    if (auth == HadoopAuth::kToken && !has_token_file) continue;
     if (std::ranges::any_of(gateways, [auth](const auto& gateway) { return Accepts(gateway, auth); })) return auth;
   }
   return HadoopAuth::kCertificate;
@@ -118,10 +119,12 @@ std::vector<HadoopFile> HadoopFiles(const std::string& nameservice, const std::v
     // With this, Hadoop loads the key store that ssl-client.xml names, and fails if there is none.
     if (!sasl) core.emplace_back("hadoop.ssl.require.client.cert", "true");
   }
+  // This alone lets a token work on hdfs://, and other clients ignore it.
+  if (std::ranges::any_of(gateways, &client::GatewayInfo::tokens))
+    core.emplace_back("hadoop.rpc.protection", "privacy");
   if (sasl) {
     // Also for tokens: otherwise Java accepts a server that skips authentication.
     core.emplace_back("hadoop.security.authentication", "kerberos");
-    core.emplace_back("hadoop.rpc.protection", "privacy");
     // Hadoop's input formats fail without the name of a renewer. A yarn-site.xml overrides this one.
     core.emplace_back("yarn.resourcemanager.principal", "yarn");
   }

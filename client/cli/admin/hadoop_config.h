@@ -20,8 +20,9 @@ struct HadoopFile {
 enum class HadoopAuth : uint8_t { kSimple, kKerberos, kToken, kCertificate };
 std::optional<HadoopAuth> ParseHadoopAuth(std::string_view word);
 bool Accepts(const client::GatewayInfo& gateway, HadoopAuth auth);
-// The first, in the order above, that a gateway accepts.
-HadoopAuth DefaultHadoopAuth(const std::vector<client::GatewayInfo>& gateways);
+// The first, in the order above, that a gateway accepts. kToken needs a token file: every secure gateway accepts it,
+// and its configuration would not work for a client that has only a certificate.
+HadoopAuth DefaultHadoopAuth(const std::vector<client::GatewayInfo>& gateways, bool has_token_file);
 // What makes a gateway accept it.
 std::string_view HowToEnable(HadoopAuth auth);
 

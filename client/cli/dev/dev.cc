@@ -57,6 +57,11 @@ const dev::Member* FirstGateway(const std::vector<MemberStatus>& members) {
   return found == members.end() ? nullptr : &found->member;
 }
 
+bool ServesHadoop(const dev::Layout& layout) {
+  auto state = dev::LoadState(layout);
+  return state && (!state->secure || !state->settings["gateway"]["hadoop_users"].empty());
+}
+
 void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vector<MemberStatus>& members) {
   const dev::Member* gateway = FirstGateway(members);
   if (cluster.IsSecure()) {
@@ -64,7 +69,7 @@ void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vect
     context.out.Print("The cluster is secure. Its superuser's credentials are in {}\n", credentials);
     context.out.Print("To see it in a browser: picket console\n");
     if (gateway == nullptr) return;
-    context.out.Print("HDFS clients connect to hdfs://{}, with the files of picket gateway config and picket token create\n",
+    context.out.Print("HDFS clients connect to hdfs://{}, with the files of picket gateway config --auth token and picket token create\n",
                       gateway->address());
     context.out.Print("WebHDFS clients need a token or a certificate:\n  curl --cert {} --cacert {} 'https://{}/webhdfs/v1/?op=LISTSTATUS'\n",
                       ShellQuoted(credentials + "/identity.pem"), ShellQuoted(credentials + "/ca.pem"),
@@ -107,7 +112,8 @@ int PrintStatus(Context& context, const Cluster& cluster) {
     context.out.PrintJson({{"directory", cluster.layout().directory()},
                            {"state", overall},
                            {"master", dev::MasterAddresses(*members)},
-                           {"hdfs", gateway != nullptr ? Json("hdfs://" + gateway->address()) : Json()},
+                           {"hdfs", gateway != nullptr && ServesHadoop(cluster.layout()) ? Json("hdfs://" + gateway->address()) : Json()},
+                           {"secure_hdfs", gateway != nullptr && secure ? Json("hdfs://" + gateway->address()) : Json()},
                            {"webhdfs", gateway != nullptr ? Json(scheme + gateway->http_address()) : Json()},
                            {"client_config", cluster.layout().client_config()},
                            {"secure", secure},

@@ -3,9 +3,11 @@
 import base64
 import pathlib
 import random
+import threading
 import time
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
 
 import conda_env
 from hadoop import JavaError, JavaObject, Jvm
@@ -66,9 +68,34 @@ class JavaTokens(RelayedTest):
             self.write_and_read_while_open(files, "/user/etl/file")
         self.assertTrue(DATA[:16] in self.relayed())
 
+    def test_a_token_works_with_the_default_configuration(self) -> None:
+        token, config = self.token_file(self.user("jan")), f"{self.scratch}/default-config"
+        with mock.patch.dict("os.environ", HADOOP_TOKEN_FILE_LOCATION=token):
+            self.assertEqual(self.cluster.ok("gateway", "config").out,
+                             self.cluster.ok("gateway", "config", "--auth=token").out)
+        self.assertIn("--auth token", self.cluster.ok("gateway", "config", "--dir", config).err)
+        with Jvm(config) as jvm:
+            self.write_and_read_while_open(jvm.file_system("hdfs://picket", jvm.user("jan", token)), "/user/jan/file")
+        self.assert_not_relayed(2 * len(DATA), b"/user/jan", DATA[:16])
+
+    def test_open_streams_wait_for_a_master_that_cannot_recheck_them(self) -> None:
+        files = self.files(self.token_file(self.user("kay")), {"dfs.blocksize": str(MIB)})
+        self.write_and_read_while_open(files, "/user/kay/old")
+        reader, writer = files.open("/user/kay/old"), files.create("/user/kay/new")
+        start = reader.readNBytes(1000)
+        writer.write(start)
+        writer.hflush()
+        self.cluster.kill("master")
+        time.sleep(RECHECK_SECONDS)
+        restart = threading.Timer(2, self.cluster.up)
+        restart.start()
+        self.addCleanup(restart.join)
+        writer.write(DATA[len(start):])  # Java sends it in the background
+        self.assertTrue(start + reader.readAllBytes() == DATA)
+        writer.close()
+        self.assertTrue(files.open("/user/kay/new").readAllBytes() == DATA)
+
     def test_the_shell_acts_as_the_owner_of_the_token_and_shows_the_network_nothing(self) -> None:
-        self.assertEqual(self.cluster.ok("gateway", "config").out,
-                         self.cluster.ok("gateway", "config", "--auth=token").out)
         ann = self.user("ann")
         anns, bobs = self.token_file(ann), self.token_file(self.user("bob"))
         path = "/user/ann/salaries"

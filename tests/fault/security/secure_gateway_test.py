@@ -42,6 +42,10 @@ class Gateway(SecureTest):
         self.assertEqual(web(at, location.removeprefix(f"https://{at}"), as_ann, "PUT", data)[0], 201)
         self.assertEqual(ann.ok("stat", "%u %g", "file").out, "ann staff\n")
 
+        issue = "/webhdfs/v1/?op=GETDELEGATIONTOKEN"
+        self.assertIn(b"urlString", web(at, issue, as_ann)[1])
+        self.assertEqual(web(at, issue + "&renewer=rm/host@OTHER.TEST", as_ann)[:2], (200, b'{"Token":null}'))
+
         read = "/webhdfs/v1/user/ann/file?op=OPEN&datanode=true"
         self.assertEqual(web(at, read, as_ann)[:2], (200, data))
         superuser = self.cluster.ok("whoami", "--json").json["name"]
@@ -91,7 +95,13 @@ class Gateway(SecureTest):
             block, nodes = transfer.located(found.message(1).message(2))
             return block, nodes[0]
 
-        self.assertIn(">swebhdfs://picket", self.cluster.ok("gateway", "config", "--auth=certificate").out)
+        for listed in (self.cluster.ok("gateway", "ls", "--json").json["gateways"][0], self.cluster.status()):
+            self.assertEqual((listed["hdfs"], listed["secure_hdfs"]), (None, f"hdfs://{self.gateway['address']}"))
+        files = self.cluster.ok("gateway", "config", "--json").json
+        self.assertCountEqual(files, ("core-site.xml", "hdfs-site.xml"))
+        self.assertIn(">swebhdfs://picket", files["core-site.xml"])
+        self.assertIn("hadoop.ssl.require.client.cert", files["core-site.xml"])
+        self.assertNotIn("hadoop.security.authentication", files["core-site.xml"])
         self.refused(self.cluster.run("gateway", "config", "--auth=simple"), "set hadoop_networks", code=1)
         self.refused(self.cluster.run("gateway", "config", "--auth=kerberos"), "set keytab", code=1)
         with self.assertRaisesRegex(rpc.RemoteError, "AccessControlException.*SIMPLE .*picket token create"):

@@ -3,11 +3,20 @@
 
 #include "client/core/delegation.h"
 #include "client/gateway/web/web_call.h"
+#include "common/obs/log.h"
 
 namespace picket::gateway {
 namespace {
 
 constexpr size_t kMaxTokenLabelBytes = 300;  // a host name and a port fit
+
+Task<Result<HadoopToken>> IssueWebToken(WebCall& call) {
+  Result<std::string> renewer = call.actor.user();
+  if (call.url.Has("renewer")) renewer = call.actor.context.options.auth_to_local.UserOf(call.url.Text("renewer"));
+  if (!renewer) co_return Fail(renewer.error());
+  PICKET_CO_TRY(CheckText("the renewer", *renewer));
+  co_return co_await IssueDelegationToken(&call.actor.fs, *renewer);
+}
 
 Task<Status> GetTokenOp(WebCall& call) {
   constexpr char kNoToken[] = R"({"Token":null})";  // as HDFS answers without Kerberos
@@ -21,13 +30,14 @@ Task<Status> GetTokenOp(WebCall& call) {
     co_return Fail(Code::kInvalidArgument,
                    fmt::format("a token's kind and service are limited to {} bytes each", kMaxTokenLabelBytes));
   }
-  Result<std::string> renewer = call.actor.user();
-  if (call.url.Has("renewer")) renewer = context.options.auth_to_local.UserOf(call.url.Text("renewer"));
-  if (!renewer) co_return Fail(renewer.error());
-  PICKET_CO_TRY(CheckText("the renewer", *renewer));
-  auto token = co_await IssueDelegationToken(&call.actor.fs, *renewer);
-  // With a master that has no tokens, Java goes on with its certificate.
-  if (!token && token.error().code == Code::kUnsupported) co_return call.Json(kNoToken);
+  auto token = co_await IssueWebToken(call);
+  // Jobs ask for a token whether or not they need one. Given none, they go on with their certificate.
+  const bool by_certificate = call.actor.fs.call().authentication == proto::Caller::CERTIFICATE;
+  if (!token && by_certificate && !IsRetryable(token.error().code)) {
+    PICKET_LOG(context.env, kInfo, "user '{}' gets no delegation token: {}", call.actor.user(),
+               token.error().ToString());
+    co_return call.Json(kNoToken);
+  }
   if (!token) co_return Fail(token.error());
   token->kind = std::move(kind);
   token->service = std::move(service);
