@@ -93,6 +93,7 @@ DevResult<std::string> RunAs(const Account& account, const std::vector<std::stri
   const LocalFd out(memfd_create("output", MFD_CLOEXEC));
   const LocalFd errors(memfd_create("errors", MFD_CLOEXEC));
   if (!in || !out || !errors) return FailWith(LocalError(errno, command.front()));
+  PICKET_SETUP_TRY(SetOwner(in.get(), command.front(), account, 0600));
   if (const auto written = WriteLocalAt(in.get(), 0, input, false); !written) return FailWith(written.error());
   const auto pid = dev::Spawn("/usr/bin/env", args, {in.get(), out.get(), errors.get()}, dev::Life::kOurs);
   if (!pid) return std::unexpected(pid.error());

@@ -178,7 +178,7 @@ class Checks(SetupCase):
         text = made["invitation"].encode()
         machine.run("join", machine.disk(), "--rack=old", stdin=text)
         other = self.machine(4)
-        self.refused(other, EXIT_PERMISSION, "invitation", "join", other.disk(), stdin=text)
+        self.refused(other, EXIT_FAILURE, "used up", "join", other.disk(), stdin=text)
         self.admin("cluster", "withdraw", made["id"])
         machine.power_off()
         config = machine.root / "etc/picket/chunkserver-disk1.toml"
