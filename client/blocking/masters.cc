@@ -156,6 +156,8 @@ MastersInfo MergeAnswers(const GroupAnswers& answers, const GroupStatus& best) {
   }
   for (const auto& [address, answer] : answers) {
     if (answer) continue;
+    // A configuration file may still name a master that has been removed.
+    if (best.etcd_managed() && IsActiveMaster(best) && !masters.contains(address)) continue;
     masters[address].role = "unreachable";
     masters[address].problem = answer.error().message;
   }

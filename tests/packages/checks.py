@@ -35,9 +35,10 @@ class Site:
 
     def follow(self, page: str, start: str = "", end: str = "", **others: list[Machine]) -> int:
         """Pastes the invitation that a block prints into the next block. Returns the number of command lines."""
-        machines = {"checkout": [], "servers": self.servers, "master": [self.master], "masters": self.masters,
-                    "standbys": self.masters[1:], "workstation": self.masters[1:2], "chunkservers": self.chunkservers,
-                    "gateway": self.chunkservers[2:], "client": [self.client]} | others
+        machines: dict[str, list[Machine]] = {
+            "checkout": [], "servers": self.servers, "master": [self.master], "masters": self.masters,
+            "standbys": self.masters[1:], "workstation": self.masters[1:2], "chunkservers": self.chunkservers,
+            "gateway": self.chunkservers[2:], "client": [self.client], **others}
         commands, clipboard = 0, ""
         for where, script in guide.steps(self.docs / page, start, end):
             if where == "client" and "ann.invitation" in script:

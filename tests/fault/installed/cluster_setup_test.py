@@ -203,6 +203,7 @@ class OwnEtcd(SetupCase):
         host = f"{NETWORK}.9"
         etcd_ca, ca = (pki.make_ca(f"{self.scratch}/{name}.pem", name) for name in ("etcd-ca", "picket-ca"))
         identity = pki.issue(f"{self.scratch}/etcd.pem", etcd_ca, f"IP:{host}")
+        pki.write_secret(etcd_ca, pki.certificate_of(etcd_ca))
         clients, peers = f"https://{host}:2379", f"http://{host}:2380"
         files = [f"--etcd-ca={etcd_ca}", f"--etcd-identity={identity}"]
         create = ["create", f"--ca={ca}", f"--etcd={clients}", *files]
@@ -250,6 +251,7 @@ class Growth(SetupCase):
             self.admin("cluster", "remove", first.address, "--dry-run")
             self.assertEqual(len(self.masters()), 3)
             self.admin("cluster", "remove", first.address)
+            eventually(lambda: len(self.masters()) == 2, "the removed master is no longer listed")
             self.machine(1).run("join", stdin=self.invite("master"))
 
             self.admin("cluster", "remove", third.address)
