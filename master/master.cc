@@ -184,6 +184,7 @@ Status Master::Serve() {
   env_.Spawn(p.recoverer.Run());
   env_.Spawn(p.keys.Run());
   env_.Spawn(p.known.Run());
+  env_.Spawn(p.status.ProbePorts());
   env_.Spawn(p.safe_mode.Run());
   env_.Spawn(p.gateways.Run());
   env_.Spawn(p.disks.Run());

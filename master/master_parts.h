@@ -376,8 +376,9 @@ struct Master::Parts {
         activity(env, {store, names, sessions, servers, known, repairer, server, census, report}, fencing_log,
                  o.heartbeat),
         status(env, {store, serving, room, metadata_scrubber, safe_mode, servers, disks, repairer, principals, gateways,
-                     report, activity, census, base.audit.problem(), o.group.etcd_quota,
+                     report, activity, census, base.audit.problem(), o.group.etcd_quota, AdminOptions(o).min_in_service,
                      [&base] { return base.GroupStatus(); },
+                     [&base] { return base.member ? base.member->ReadMembership() : proto::GroupMembership(); },
                      [this] { return BackupFacts(backup_schedule.status(), backups); }}),
         metrics(env, store, room, metadata_scrubber, names, sessions, leases, servers, safe_mode, serving, repairer,
                 clones, excess, census, server) {}

@@ -36,6 +36,10 @@ inline constexpr auto kAll = std::to_array<Definition>({
 
     {"chunkservers", kWarning, "PicketChunkserverDead", "Start the server, or decommission it if it is gone for good.",
      "picket admin report"},
+    {"write_replicas", kWarning, "PicketTooFewChunkservers",
+     "Start, add or recommission chunkservers, or lower min_write_replicas.", "picket admin report"},
+    {"ports", kWarning, "PicketPortUnreachable",
+     "Open the server's port in the firewalls, or correct the address that it advertises.", "picket cluster status"},
     {"failover", kWarning, "PicketNoStandby",
      "Start the standbys, or add masters up to three with 'picket cluster invite master'.", "picket admin masters"},
     {"standbys", kWarning, "PicketStandbyDown",
@@ -71,7 +75,7 @@ inline constexpr auto kAll = std::to_array<Definition>({
     {"clocks", kWarning, "PicketClockSkew", "Turn on time synchronisation on that machine and on the active master.",
      "timedatectl status"},
     {"scheduled_backup", kWarning, "PicketBackupFailing",
-     "Make sure that the active master can write to its backup directory.", "journalctl -u picket-master"},
+     "Remove the cause that the active master logs; it tries again by itself.", "journalctl -u picket-master"},
     {"audit_log", kWarning, "PicketAuditLogFailing", "Make sure that the active master can write to its audit log.",
      "journalctl -u picket-master"},
 

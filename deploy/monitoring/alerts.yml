@@ -80,6 +80,24 @@ groups:
           remedy: Start the server, or decommission it if it is gone for good.
           action: Run `picket admin report`.
 
+      - alert: PicketTooFewChunkservers
+        expr: max by (job) (picket_check_failures{check="write_replicas"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Too few chunkservers of {{ $labels.job }} are in service for a write.
+          remedy: Start, add or recommission chunkservers, or lower min_write_replicas.
+          action: Run `picket admin report`.
+
+      - alert: PicketPortUnreachable
+        expr: max by (job) (picket_check_failures{check="ports"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Running servers that cannot be reached in {{ $labels.job }}: {{ $value }}."
+          remedy: Open the server's port in the firewalls, or correct the address that it advertises.
+          action: Run `picket cluster status`.
+
       - alert: PicketNoStandby
         expr: >-
           max by (job) (picket_check_failures{check="failover"}) > 0
@@ -260,7 +278,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The scheduled metadata backup of {{ $labels.job }} fails or is overdue.
-          remedy: Make sure that the active master can write to its backup directory.
+          remedy: Remove the cause that the active master logs; it tries again by itself.
           action: Run `journalctl -u picket-master`.
 
       - alert: PicketAuditLogFailing

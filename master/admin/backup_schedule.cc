@@ -151,7 +151,10 @@ Task<Status> BackupSchedule::Write(std::string backup, uint64_t id) {
   std::string manifest;
   for (uint64_t synced = 0; manifest.empty();) {
     PICKET_CO_TRY(co_await CheckRoom());
-    const auto next = co_await source_.NextPiece(request);
+    const auto next = co_await source_.NextPiece(request, /*scheduled=*/true);
+    if (!next && next.error().next_step.empty()) {
+      co_return Fail(Error(next.error()).WithNextStep("check the disk that holds the master's metadata"));
+    }
     if (!next) co_return Fail(next.error());
     PICKET_CO_TRY(co_await (*file)->WriteAt(request.offset(), Buffer::Copy(next->piece())));
     request.set_offset(request.offset() + next->piece().size());

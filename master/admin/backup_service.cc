@@ -76,7 +76,8 @@ void BackupService::ForgetOldestComplete() {
   if (oldest != backups_.end()) backups_.erase(oldest);
 }
 
-Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::MetadataBackupRequest& request) {
+Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::MetadataBackupRequest& request,
+                                                                   bool scheduled) {
   ForgetIdle();
   if (const auto found = backups_.find(request.backup()); found != backups_.end()) return found->second;
   if (request.offset() != 0) {
@@ -85,7 +86,7 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
             .WithNextStep("run the backup again"));
   }
   if (backups_.size() >= kMaxBackups) ForgetOldestComplete();
-  if (backups_.size() >= kMaxBackups) {
+  if (backups_.size() >= kMaxBackups && !scheduled) {
     return Fail(Code::kUnavailable,
                 fmt::format("{} other metadata backups are in progress; try again later", backups_.size()));
   }
@@ -108,9 +109,10 @@ Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::Metadata
   co_return piece;
 }
 
-Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request) {
+Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request,
+                                                                     bool scheduled) {
   if (request.offset() == 0) PICKET_CO_TRY(co_await store_.AwaitApplied(5s));
-  auto found = Find(request);
+  auto found = Find(request, scheduled);
   if (!found) co_return Fail(found.error());
   const std::shared_ptr<Backup> backup = std::move(*found);
   backup->asked = env_.Now();

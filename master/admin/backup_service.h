@@ -29,8 +29,9 @@ class BackupService {
   // Before server->Start.
   void Register(RpcServer* server);
   Task<Result<proto::MetadataBackupResponse>> Serve(proto::MetadataBackupRequest request);
-  // Serve without the check of the caller.
-  Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request);
+  // Serve without the check of the caller. The `scheduled` backup, of which there is one at a time, is exempt from
+  // kMaxBackups, so that slow or abandoned copies cannot block it.
+  Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request, bool scheduled = false);
   // When a client last received the end of a backup from this master; 0: never.
   int64_t last_served_ns() const { return last_served_ns_; }
   // Releases the tables that the backup holds.
@@ -46,7 +47,7 @@ class BackupService {
 
  private:
   struct Backup;
-  Result<std::shared_ptr<Backup>> Find(const proto::MetadataBackupRequest& request);
+  Result<std::shared_ptr<Backup>> Find(const proto::MetadataBackupRequest& request, bool scheduled);
   void ForgetIdle();
   void ForgetOldestComplete();
 

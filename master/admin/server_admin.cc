@@ -180,7 +180,7 @@ proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
   proto::ServerAdminResponse::State out;
   out.mutable_hop()->set_server(id.value);
   out.set_state("not registered");
-  if (const auto known = known_.all().find(id); known != known_.all().end()) {
+  if (const auto known = known_.recorded().find(id); known != known_.recorded().end()) {
     *out.mutable_hop() = known->second.hop();
     out.set_rack(known->second.rack());
   }

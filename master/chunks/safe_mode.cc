@@ -175,7 +175,7 @@ void SafeMode::Judge(const SafeModeCount& count) {
   if (count.chunks == 0) return EndStart("there is no chunk");
   if (count.at_goal == count.chunks && EveryServerReported()) {
     env_.Reached("safe_mode_complete");
-    known_.ForgetAway();
+    known_.StopExpectingAbsent();
     return EndStart("all replicas of all chunks are reported");
   }
   if (count.reported < EnoughChunks(count.chunks, options_.threshold) && !PICKET_MUTANT(start_threshold)) {

@@ -127,7 +127,7 @@ void ActivityService::AddServers(bool all, proto::ActivityResponse* response) co
     if (IsGone(in_.servers, server)) continue;
     AddServer(ReportOf(server, in_.servers.LivenessOf(server), in_.servers.DutyOf(id), env_.Now()), all, response);
   }
-  for (const auto& [id, known] : in_.known.all()) {
+  for (const auto& [id, known] : in_.known.recorded()) {
     if (in_.servers.Find(id) != nullptr || in_.servers.DutyOf(id) == Duty::kLetGo) continue;
     proto::ServerReport absent = known;
     absent.set_state("not registered");

@@ -70,10 +70,10 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     co_return page;
   }
   if (server == nullptr) {
-    const auto known = known_.all().find(id);
+    const auto known = known_.recorded().find(id);
     page.set_state("not registered");
     page.add_reasons("it belongs to this cluster, but has not registered since this master started");
-    if (known != known_.all().end()) {
+    if (known != known_.recorded().end()) {
       AddFact(&page, "address",
               fmt::format("{}:{} (last known)", known->second.hop().host(), known->second.hop().port()));
     }

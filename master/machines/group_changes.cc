@@ -238,7 +238,9 @@ Task<Status> GroupChanges::RecordRemoval(std::string address) {
   if (std::cmp_greater_equal(std::ranges::count_if(masters, &RecordedMaster::removed), kMaxRemoved)) {
     masters.erase(std::ranges::find_if(masters, &RecordedMaster::removed));
   }
-  EntryOf(*membership, address).set_removed(true);
+  RecordedMaster& entry = EntryOf(*membership, address);
+  entry.set_removed(true);
+  if (const auto member = EtcdMemberOf(address)) entry.set_etcd_peer_url(member->peer_url);
 
   proto::SecurityState state = principals_.state();
   EraseFromField(state.mutable_masters(), [&address](const std::string& master) { return master == address; });
@@ -271,7 +273,7 @@ Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::Mach
   const FifoLock::Ticket turn = co_await changing_.Lock();
   const bool managed = etcd_.options().etcd_managed;
   if (managed) PICKET_CO_TRY(co_await etcd_.Refresh());
-  const auto membership = member_.ReadMembership();
+  auto membership = member_.ReadMembership();
   if (!membership) co_return Fail(membership.error());
   std::set<std::string> masters = Masters(*membership);
   const bool known_to_ca = std::ranges::count(principals_.state().masters(), address) > 0;
@@ -287,12 +289,26 @@ Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::Mach
   if (leaving) {
     PICKET_CO_TRY(CheckQuorumWithout(etcd_.members(), *leaving));
     response->set_etcd_member(leaving->peer_url);
+  } else if (roster_.IsRemoved(address)) {  // a retry gets the same answer
+    response->set_etcd_member(EntryOf(*membership, address).etcd_peer_url());
   }
-  response->mutable_masters()->Assign(masters.begin(), masters.end());
+  size_t working = 0;
+  for (const std::string& master : masters) {
+    if (master != roster_.self() && !roster_.others().contains(master)) {
+      response->add_warnings("the master at " + master + " has not finished joining, and does not count");
+      continue;
+    }
+    response->add_masters(master);
+    if (const std::string problem = ProblemOfMaster(master); problem.empty()) {
+      ++working;
+    } else {
+      response->add_warnings(problem);
+    }
+  }
   if (!managed) {
     response->add_warnings("Picket does not manage this etcd; if that machine has a member, remove it with etcdctl");
-  } else if (masters.size() < 3) {
-    response->add_warnings("with fewer than three masters, the loss of one machine can stop the cluster");
+  } else if (working < 3) {
+    response->add_warnings("with fewer than three working masters, the loss of one machine can stop the cluster");
   }
   if (dry_run) co_return Status();
   if (address == roster_.self()) co_return Fail(member_.ResignForRemoval());

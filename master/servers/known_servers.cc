@@ -10,6 +10,7 @@ namespace picket {
 namespace {
 
 constexpr size_t kLoadPage = 1000;
+constexpr char kNotExpectedState[] = "dead";
 
 proto::ServerReport RowOf(const Server& server) {
   proto::ServerReport row;
@@ -33,6 +34,7 @@ KnownServers::KnownServers(Env& env, MetaStore& store, ServerTable& servers)
 
 Status KnownServers::Load() {
   known_.clear();
+  recorded_.clear();
   std::string after;
   for (;;) {
     auto rows = store_.Scan(keys::kKnownServers, after, kLoadPage);
@@ -40,7 +42,7 @@ Status KnownServers::Load() {
     for (const MetaRow& row : *rows) {
       proto::ServerReport server;
       if (!server.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the row of a known server does not parse");
-      known_[ServerId(keys::LastNumber(row.key))] = std::move(server);
+      Remember(ServerId(keys::LastNumber(row.key)), std::move(server));
     }
     if (rows->size() < kLoadPage) return {};
     after = rows->back().key;
@@ -50,16 +52,33 @@ Status KnownServers::Load() {
 void KnownServers::Forget(Batch* batch, ServerId server) {
   batch->Remove(keys::KnownServer(server));
   known_.erase(server);
+  recorded_.erase(server);
+}
+
+void KnownServers::Remember(ServerId id, proto::ServerReport row) {
+  if (row.state() == kNotExpectedState) {
+    known_.erase(id);
+  } else {
+    known_[id] = row;
+  }
+  recorded_[id] = std::move(row);
 }
 
 void KnownServers::Note(Batch* batch) {
   std::vector<ServerId> away;
-  for (const auto& [id, row] : known_) {
+  for (const auto& [id, row] : recorded_) {
     if (servers_.Find(id) == nullptr) away.push_back(id);
   }
-  if (std::exchange(forget_away_, false)) {
-    for (ServerId id : away) Forget(batch, id);
-    away.clear();
+  if (std::exchange(stop_expecting_, false)) {
+    for (ServerId id : away) {
+      if (servers_.DutyOf(id) == Duty::kLetGo) Forget(batch, id);
+      if (!known_.contains(id)) continue;
+      proto::ServerReport row = known_.at(id);
+      row.set_state(kNotExpectedState);
+      batch->Put(keys::KnownServer(id), row);
+      Remember(id, std::move(row));
+    }
+    std::erase_if(away, [this](ServerId id) { return !recorded_.contains(id); });
   }
   for (const auto& [id, server] : servers_.all()) {
     if (server.forgotten) continue;
@@ -67,13 +86,13 @@ void KnownServers::Note(Batch* batch) {
     std::string bytes = row.SerializeAsString();
     const auto known = known_.find(id);
     if (known != known_.end() && known->second.SerializeAsString() == bytes) continue;
-    if (known == known_.end() && known_.size() >= kMax) {
+    if (!recorded_.contains(id) && recorded_.size() >= kMax) {
       if (away.empty()) return;
       Forget(batch, away.back());
       away.pop_back();
     }
     batch->Put(keys::KnownServer(id), std::move(bytes));
-    known_[id] = std::move(row);
+    Remember(id, std::move(row));
   }
 }
 

@@ -3,8 +3,8 @@
 //
 // 1. A row per server: where it was reached last, its rack, its software. It is written when one of these changes.
 // 2. At most kMax: beyond, one that is away makes room.
-// 3. Who is away although nothing is missed is forgotten (ForgetAway), and whom an operator wants forgotten; it is known
-//    again when it registers.
+// 3. One that is away although no replica is missing is no longer expected (StopExpectingAbsent). Its row stays, for
+//    reports, until an operator retires it. It is expected again when it registers.
 // Runs on the master's executor.
 #pragma once
 
@@ -26,26 +26,30 @@ class KnownServers {
   Status Load();
   // Notes who registers, as long as the store takes changes.
   Task<> Run();
-  // The rows of servers that have not registered with this master go, at the next note.
-  void ForgetAway() { forget_away_ = true; }
+  // Applies to the servers that have not registered with this master, at the next note.
+  void StopExpectingAbsent() { stop_expecting_ = true; }
 
   // Into `batch`, until it registers again.
   void Forget(Batch* batch, ServerId server);
 
-  // Server, address, rack and software.
+  // Server, address, rack and software of those that are expected.
   const std::map<ServerId, proto::ServerReport>& all() const { return known_; }
+  // Also those that are no longer expected.
+  const std::map<ServerId, proto::ServerReport>& recorded() const { return recorded_; }
 
   static constexpr size_t kMax = ServerTable::kMaxServers;
 
  private:
   // What has changed, into `batch`.
   void Note(Batch* batch);
+  void Remember(ServerId id, proto::ServerReport row);
 
   Env& env_;
   MetaStore& store_;
   ServerTable& servers_;
-  bool forget_away_ = false;
+  bool stop_expecting_ = false;
   std::map<ServerId, proto::ServerReport> known_;
+  std::map<ServerId, proto::ServerReport> recorded_;
 };
 
 }  // namespace picket

@@ -17,7 +17,7 @@ const Server* FindNamed(const ServerTable& servers, const std::string& name) {
 ServerId FindKnown(const ServerTable& servers, const KnownServers& known, const std::string& name) {
   if (const Server* server = FindNamed(servers, name)) return server->id;
   ServerId gone;
-  for (const auto& [id, row] : known.all()) {
+  for (const auto& [id, row] : known.recorded()) {
     if (name == ToString(id)) return id;
     if (name != Endpoint(row.hop().host(), static_cast<uint16_t>(row.hop().port())).ToString()) continue;
     if (servers.DutyOf(id) != Duty::kLetGo || PICKET_MUTANT(named_in_service)) return id;

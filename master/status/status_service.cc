@@ -48,6 +48,38 @@ Task<> StatusService::Measure(MetricsPage* page) {
   }
 }
 
+Task<> StatusService::ProbePorts() {
+  for (;;) {
+    co_await env_.Sleep(PortProbe::kPeriod);
+    ports_.Advance(RunningServers(in_.group()));
+  }
+}
+
+std::map<std::string, PortProbe::Target> StatusService::RunningServers(const proto::GroupStatusResponse& group) const {
+  std::map<std::string, PortProbe::Target> running;
+  for (const auto& member : group.members()) {
+    const auto address = ParseEndpoint(member.address());
+    if (address && IsRunningStandby(group, member)) running["master " + member.address()] = {.address = *address};
+  }
+  for (const auto& [id, server] : in_.servers.all()) {
+    const Duty duty = in_.servers.DutyOf(id);
+    if (duty == Duty::kLetGo || duty == Duty::kMaintenance || in_.servers.LivenessOf(server) != Liveness::kLive)
+      continue;
+    running["chunkserver " + server.endpoint.ToString()] = {server.endpoint, in_.servers.CongestionOf(server)};
+  }
+  return running;
+}
+
+void StatusService::AddPorts(ClusterFacts* facts) const {
+  for (const auto& [name, target] : RunningServers(facts->group)) {
+    if (std::string problem = ports_.ProblemOf(name); !problem.empty()) {
+      facts->unreachable[name] = std::move(problem);
+    } else if (!ports_.Answered(name)) {
+      ++facts->untested_ports;
+    }
+  }
+}
+
 Task<ClusterFacts> StatusService::Gather() {
   ClusterFacts facts;
   facts.census = co_await in_.census.AskFresh(kPatience);
@@ -63,6 +95,7 @@ Task<ClusterFacts> StatusService::Gather() {
   AddMaster(&facts);
   AddGroup(&facts);
   AddChunkservers(&facts);
+  AddPorts(&facts);
   AddGateways(&facts);
   AddCertificates(&facts);
   co_return facts;
@@ -86,6 +119,12 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
 
 void StatusService::AddGroup(ClusterFacts* facts) const {
   facts->etcd_quota = in_.etcd_quota;
+  const proto::GroupMembership admitted = in_.membership().value_or(proto::GroupMembership());
+  for (const auto& master : admitted.masters()) {
+    const auto same = [&master](const auto& member) { return member.address() == master.address(); };
+    if (master.removed() || std::ranges::any_of(facts->group.members(), same)) continue;
+    facts->joining_masters.push_back(master.address());
+  }
   AddEtcdCertificate(facts->group, facts);
   for (const auto& member : facts->group.members()) {
     if (!IsRunningStandby(facts->group, member)) continue;
@@ -97,6 +136,8 @@ void StatusService::AddGroup(ClusterFacts* facts) const {
 
 void StatusService::AddChunkservers(ClusterFacts* facts) const {
   in_.activity.AddServers(/*all=*/false, &facts->activity);
+  facts->servers_in_service = in_.servers.live_count();
+  facts->servers_for_a_write = in_.servers_for_a_write;
   facts->chunks_with_last_replica = in_.repairer.queue().waiting(RepairPriority::kLastCopy);
   facts->blocked_repairs = in_.repairer.queue().blocked_count();
   for (const auto& [id, server] : in_.servers.all()) {

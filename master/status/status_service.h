@@ -9,10 +9,12 @@
 #include "master/admin/gateway_list.h"
 #include "master/health/activity_service.h"
 #include "master/security/principals.h"
+#include "master/status/port_probe.h"
 #include "master/status/standby_probe.h"
 #include "master/status/verdict.h"
 #include "master/store/metadata_scrubber.h"
 #include "master/txn/metadata_room.h"
+#include "proto/machines.pb.h"
 
 namespace picket {
 
@@ -36,18 +38,24 @@ class StatusService {
     ChunkCensus& census;
     const Status& audit_log;
     uint64_t etcd_quota;
-    std::function<proto::GroupStatusResponse()> group;  // returns an empty one for a single master
+    size_t servers_for_a_write;
+    std::function<proto::GroupStatusResponse()> group;           // returns an empty one for a single master
+    std::function<Result<proto::GroupMembership>()> membership;  // likewise
     std::function<ClusterFacts::Backups()> backups;
   };
-  StatusService(Env& env, Sources sources) : env_(env), in_(std::move(sources)), standbys_(env) {}
+  StatusService(Env& env, Sources sources) : env_(env), in_(std::move(sources)), standbys_(env), ports_(env) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
   Task<> Measure(MetricsPage* page);
+  // Runs all the time, because a port that drops packets takes longer to detect than a request may wait.
+  Task<> ProbePorts();
 
  private:
   Task<Result<proto::ClusterStatusResponse>> Serve(bool with_gateways);
   Task<ClusterFacts> Gather();
+  std::map<std::string, PortProbe::Target> RunningServers(const proto::GroupStatusResponse& group) const;
+  void AddPorts(ClusterFacts* facts) const;
   void AddMaster(ClusterFacts* facts) const;
   void AddGroup(ClusterFacts* facts) const;
   void AddChunkservers(ClusterFacts* facts) const;
@@ -57,6 +65,7 @@ class StatusService {
   Env& env_;
   const Sources in_;
   StandbyProbe standbys_;
+  PortProbe ports_;
 };
 
 }  // namespace picket

@@ -98,16 +98,35 @@ void JudgeMaster(const ClusterFacts& facts, CheckResults& results) {
 void JudgeChunkservers(const ClusterFacts& facts, CheckResults& results) {
   const proto::ActivityResponse& all = facts.activity;
   results["chunkservers"].set_summary(CountOf(all.live_servers(), "chunkserver is live", "chunkservers are live"));
-  if (all.live_servers() == 0) results.Report("any_chunkserver", "no chunkserver is live");
+  if (all.live_servers() == 0) {
+    results.Report("any_chunkserver", "no chunkserver is live");
+  } else if (facts.servers_in_service < facts.servers_for_a_write) {
+    results.Report("write_replicas",
+                   fmt::format("{} live and in service, but a write at the default replication needs {}",
+                               CountOf(facts.servers_in_service, "chunkserver is", "chunkservers are"),
+                               facts.servers_for_a_write));
+  }
   for (const auto& missed : all.servers()) {
     const proto::Hop& hop = missed.report().hop();
     const Endpoint address(hop.host(), static_cast<uint16_t>(hop.port()));
     results.Report("chunkservers", fmt::format("chunkserver {} is {}", address.ToString(), missed.report().state()));
-    if (all.missed_servers() == 1) results["chunkservers"].set_command("picket explain " + ToHex(hop.server()));
+    // 'picket admin report' lists only those that have registered with this master.
+    if (all.missed_servers() == 1 || hop.incarnation() == 0) {
+      results["chunkservers"].set_command("picket explain " + ToHex(hop.server()));
+    }
   }
   const uint32_t unnamed = all.missed_servers() - static_cast<uint32_t>(all.servers_size());
   results.Report("chunkservers", fmt::format("and {} more", unnamed), unnamed);
   for (const std::string& problem : facts.disk_problems) results.Report("disks", problem);
+}
+
+void JudgePorts(const ClusterFacts& facts, CheckResults& results) {
+  for (const auto& [name, problem] : facts.unreachable) {
+    results.Report("ports", fmt::format("{} is running, but the active master cannot reach it: {}", name, problem));
+  }
+  if (facts.untested_ports == 0) return;
+  results["ports"].set_summary(CountOf(facts.untested_ports, "port is", "ports are") +
+                               " still being tested; ask again in a minute");
 }
 
 void JudgeSpace(const proto::ActivityResponse& all, CheckResults& results) {
@@ -146,7 +165,8 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
                                          : "every chunk had its replicas " + RoughDuration(facts.census_age) + " ago");
 }
 
-void JudgeStandbys(const proto::GroupStatusResponse& group, CheckResults& results) {
+void JudgeStandbys(const ClusterFacts& facts, CheckResults& results) {
+  const proto::GroupStatusResponse& group = facts.group;
   if (group.group().empty()) return results["standbys"].set_summary("a single master, without fail-over");
   uint64_t ready = 0;
   for (const auto& member : group.members()) {
@@ -155,9 +175,16 @@ void JudgeStandbys(const proto::GroupStatusResponse& group, CheckResults& result
       results.Report("standbys", fmt::format("master {} is down or cannot reach etcd", member.address()));
     } else if (!member.problem().empty()) {
       results.Report("standbys", fmt::format("master {} cannot take over: {}", member.address(), member.problem()));
+    } else if (facts.unreachable.contains("master " + member.address())) {
+      results.Report("standbys", fmt::format("master {} could not serve: its port is unreachable", member.address()));
     } else {
       ++ready;
     }
+  }
+  for (const std::string& address : facts.joining_masters) {
+    results.Report(
+        "standbys",
+        fmt::format("master {} was admitted but is not running; finish 'picket cluster join' there", address));
   }
   if (ready == 0) return results.Report("failover", "no standby is ready to take over");
   results["standbys"].set_summary(CountOf(ready, "standby is", "standbys are") + " ready to take over");
@@ -266,7 +293,8 @@ proto::ClusterStatusResponse JudgeCluster(const ClusterFacts& facts) {
   JudgeChunkservers(facts, results);
   JudgeSpace(facts.activity, results);
   JudgeChunks(facts, results);
-  JudgeStandbys(facts.group, results);
+  JudgePorts(facts, results);
+  JudgeStandbys(facts, results);
   JudgeEtcd(facts, results);
   JudgeGateways(facts, results);
   JudgeCertificates(facts, results);

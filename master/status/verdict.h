@@ -1,6 +1,7 @@
 // Decides the checks of common/obs/health_checks.h, and the verdict that follows from them. Pure.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -48,8 +49,14 @@ struct ClusterFacts {
   uint64_t chunks_with_last_replica = 0;
   uint64_t blocked_repairs = 0;
   std::vector<std::string> disk_problems;
+  size_t servers_in_service = 0;   // and live
+  size_t servers_for_a_write = 0;  // at the default replication
 
-  proto::GroupStatusResponse group;  // empty for a single master
+  std::map<std::string, std::string> unreachable;  // the error, by the name of the Peer
+  size_t untested_ports = 0;
+
+  proto::GroupStatusResponse group;          // empty for a single master
+  std::vector<std::string> joining_masters;  // admitted, but not in `group`
   uint64_t etcd_quota = 0;
   std::vector<proto::KnownGateway> gateways;
   std::vector<Peer> peers;

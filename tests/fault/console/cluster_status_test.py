@@ -27,7 +27,8 @@ class Status(SecureTest):
     cluster: SecureGroup
     cluster_class = SecureGroup
     chunkservers = 1
-    settings = {"chunkserver_capacity": "1GiB", "master_heartbeat": "200ms", "master_suspect_after": "3s"}
+    settings = {"chunkserver_capacity": "1GiB", "master_heartbeat": "200ms", "master_suspect_after": "3s",
+                "master_min_write_replicas": "1"}
 
     def await_status(self, code: int, *failing: str) -> Any:
         def matching() -> Any:

@@ -27,6 +27,7 @@ ClusterFacts BarelyHealthyFacts() {
   facts.activity.mutable_cluster()->set_software("1.0");
   facts.activity.mutable_cluster()->set_uptime_ms(24h * 30 / 1ms);
   facts.activity.set_live_servers(3);
+  facts.servers_in_service = facts.servers_for_a_write = 2;
   facts.activity.set_total_bytes(100);
   facts.activity.set_free_bytes(16);
   facts.metadata_free_bytes = uint64_t{2} << 30;
@@ -62,6 +63,9 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"critical chunks_readable", [](ClusterFacts& f) { f.census->chunks[proto::Health::LOST] = 1; }},
       {"critical space_left space space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(0); }},
       {"degraded chunkservers", [](ClusterFacts& f) { f.activity.set_missed_servers(1); }},
+      {"degraded write_replicas", [](ClusterFacts& f) { --f.servers_in_service; }},
+      {"degraded ports", [](ClusterFacts& f) { f.unreachable["chunkserver a:1"] = "refused"; }},
+      {"degraded standbys", [](ClusterFacts& f) { f.joining_masters = {"new:1"}; }},
       {"degraded failover", [](ClusterFacts& f) { f.group.mutable_etcd_members(2)->set_learner(true); }},
       {"degraded failover standbys", [](ClusterFacts& f) { f.group.mutable_members(0)->set_problem("full"); }},
       {"degraded etcd", [](ClusterFacts& f) { f.group.mutable_etcd_members(2)->set_problem("down"); }},
@@ -157,6 +161,54 @@ TEST_F(ClusterChecks, ADeadGatewayIsMissedAfterFailoversUntilItIsForgotten) {
   AnnounceGatewayAt(2);
   EXPECT_EQ(ResultOf("gateways").failures(), 0);
   EXPECT_EQ(CodeOf(Do(fs_->admin().ForgetGateway("gw"))), Code::kConflict);
+}
+
+TEST_F(ClusterChecks, RunningServersThatCannotBeReachedAreReported) {
+  LoseRequests(proto::HELLO, server(0).name(), 1000);
+  for (size_t i = 1; i < 3; ++i) world_.Cut(member(0), member(i));
+  world_.RunFor(2min);
+  EXPECT_EQ(ResultOf("chunkservers").failures(), 0);
+  EXPECT_EQ(ResultOf("ports").failures(), 3);
+  EXPECT_EQ(ResultOf("standbys").failures(), 2);
+  EXPECT_EQ(ResultOf("failover").failures(), 1);
+  NothingIsLostAnyMore();
+  world_.HealAll();
+  world_.RunFor(40s);
+  LoseRequests(proto::HELLO, server(0).name());  // one failure is no alarm
+  for (int i = 0; i < 30; ++i) {
+    EXPECT_EQ(ResultOf("ports").failures(), 0);
+    world_.RunFor(3s);
+  }
+}
+
+TEST_F(ClusterChecks, ADeadChunkserverWithoutReplicasIsMissedAfterFailovers) {
+  ClosedFile(100, 1);
+  const size_t dead = (Holder() + 1) % 3;
+  cluster_.Stop(server(dead));
+  for (size_t i = 1; i < 3; ++i) {
+    const uint32_t before = epoch();
+    ASSERT_TRUE(FailOver(AddressOf(member(i)).ToString()));
+    ASSERT_TRUE(AwaitEpochAfter(before));
+    world_.RunFor(20s);
+    Node& other = server((dead + 1) % 3);  // a registration makes the master update its records
+    cluster_.Stop(other);
+    world_.RunFor(1s);
+    cluster_.Boot(&other);
+    world_.RunFor(10s);
+    EXPECT_EQ(ResultOf("chunkservers").failures(), 1);
+    EXPECT_EQ(ResultOf("safe_mode").failures(), 0);
+  }
+  cluster_.Boot(&server(dead));
+  Settle();
+  EXPECT_EQ(ResultOf("chunkservers").failures(), 0);
+}
+
+TEST_F(ClusterChecks, OneChunkserverIsTooFewForAWrite) {
+  for (size_t i = 0; i < 2; ++i) {
+    cluster_.Stop(server(i));
+    world_.RunFor(1min);
+    EXPECT_EQ(ResultOf("write_replicas").failures(), i);
+  }
 }
 
 TEST_F(ClusterChecks, WrongClocksAndOtherReleasesAreNamed) {

@@ -1,6 +1,7 @@
 // Invitations for machines, and masters that join and leave (I297 to I301).
 #include <gmock/gmock.h>
 
+#include "proto/cluster_status.pb.h"
 #include "proto/group.pb.h"
 #include "tests/sim/security/machines_scene.h"
 
@@ -92,6 +93,21 @@ TEST_F(Machines, AnAbandonedJoinGivesWayAndCanBeResumed) {
   EXPECT_NE(FileOf(1, "etcd/etcd.env"), abandoned);
   EXPECT_EQ(Said(Remove(1)), "");
   EXPECT_EQ(Etcd(), "V-V-");
+}
+
+TEST_F(Machines, AHalfJoinedMasterIsReportedAndDoesNotCount) {
+  Add(1);
+  Add(2);
+  ASSERT_EQ(Said(Join(3, Invite("roles: MASTER count: 1"))), "");
+  const auto status = Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, proto::ClusterStatusRequest()).value();
+  EXPECT_THAT(status.DebugString(), HasSubstr(Address(3).ToString() + " was admitted but is not running"));
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto removed = Remove(1).value();
+    EXPECT_EQ(removed.etcd_member(), PeerUrl(1));
+    EXPECT_EQ(removed.masters_size(), 2);
+    EXPECT_THAT(removed.warnings(),
+                testing::ElementsAre(HasSubstr("not finished joining"), HasSubstr("fewer than three")));
+  }
 }
 
 TEST_F(Machines, AJoinFinishesAfterPowerFailures) {

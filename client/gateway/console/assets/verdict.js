@@ -16,7 +16,7 @@ const VERDICTS = {
 
 /** The checks that each page tells more about. */
 const DETAILS = Object.entries({
-  servers: ["any_chunkserver", "chunkservers", "disks", "space", "space_left", "space_headroom"],
+  servers: ["any_chunkserver", "chunkservers", "write_replicas", "disks", "space", "space_left", "space_headroom"],
   repair: ["chunks_readable", "last_replica", "replication", "repair"],
   gateways: ["gateways"],
   writers: ["open_chunks"],

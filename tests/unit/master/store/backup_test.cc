@@ -298,6 +298,16 @@ TEST_F(BackupTest, AManifestCountsWithTheClustersSecretOnly) {
   EXPECT_FALSE(client.disk().Exists("new"));
 }
 
+TEST_F(BackupTest, AbandonedCopiesDoNotBlockTheScheduledBackup) {
+  proto::MetadataBackupRequest request;
+  for (uint64_t id = 1; id <= BackupService::kMaxBackups + 1; ++id) {
+    request.set_backup(id);
+    const auto piece = *sim::RunTask(w.world, w.node, w.process().backups.NextPiece(request));
+    ASSERT_EQ(piece.has_value(), id <= BackupService::kMaxBackups);
+  }
+  EXPECT_TRUE(*sim::RunTask(w.world, w.node, w.process().backups.NextPiece(request, /*scheduled=*/true)));
+}
+
 TEST_F(BackupTest, OneThatNobodyGoesOnWithIsForgotten) {
   proto::MetadataBackupRequest request;
   request.mutable_caller()->set_user("root");
