@@ -17,7 +17,9 @@ std::optional<int> SlowMemberDetector::Observe(const Acknowledgement& packet,
   if (first) {
     members_.assign(response.members_size(), {});
     begun_ = now;
+    own_bytes_ = 0;
   }
+  own_bytes_ += packet.bytes;
   latest_ = now;
   Nanos round_trip = packet.round_trip;
   bool local = packet.primary_is_local;
@@ -37,10 +39,17 @@ std::optional<int> SlowMemberDetector::Observe(const Acknowledgement& packet,
   }
   if (packets_ < kPackets || now - begun_ < kInterval) return std::nullopt;
   packets_ = 0;
-  return Judge(now - begun_);
+  suspicion_ = Judge(now - begun_);
+  return suspicion_ && suspicion_->confirmed ? std::optional(suspicion_->member) : std::nullopt;
 }
 
-std::optional<int> SlowMemberDetector::Judge(Nanos elapsed) const {
+std::optional<int> SlowMemberDetector::AtEnd() const {
+  if (packets_ <= 1 || latest_ - begun_ < kInterval / 4) return std::nullopt;
+  const auto last = Judge(latest_ - begun_);
+  return last && last->confirmed ? std::optional(last->member) : std::nullopt;
+}
+
+auto SlowMemberDetector::Judge(Nanos elapsed) const -> std::optional<Suspicion> {
   double link_rate = 0;  // what the network has been shown to carry
   for (const Member& member : members_) {
     if (member.best_rate == 0) return std::nullopt;
@@ -60,7 +69,10 @@ std::optional<int> SlowMemberDetector::Judge(Nanos elapsed) const {
     const int suspect = sender ? hop - 1 : hop;
     const int other_end = sender ? hop : hop - 1;
     const bool busy = utilisation(suspect) > 0.25 || utilisation(other_end) > 0.5;
-    return busy ? std::nullopt : std::optional(suspect);
+    if (busy) return std::nullopt;
+    const Mono since = suspicion_ && suspicion_->member == suspect ? suspicion_->since : begun_;
+    const bool evident = members_[suspect].traffic <= own_bytes_ || utilisation(suspect) < 0.1;
+    return Suspicion{suspect, since, evident || latest_ - since >= kLasting};
   }
   return std::nullopt;
 }

@@ -20,6 +20,8 @@ class SlowMemberDetector {
   // A hop is slow if even its quickest packet took this many times as long as on another hop, and this long.
   static constexpr int kMuchSlower = 6;
   static constexpr Nanos kNoticeable = 100ms;
+  // A member that serves other clients too, at a fair part of the network's rate, must stay slow for this long.
+  static constexpr Nanos kLasting = 8s;
 
   struct Acknowledgement {
     uint64_t bytes = 0;
@@ -29,9 +31,7 @@ class SlowMemberDetector {
   // Returns the slow member's position in the pipeline. REQUIRES: `response` has a timing for each member.
   std::optional<int> Observe(const Acknowledgement& packet, const proto::WritePacketResponse& response, Mono now);
   // The same for the packets since the last judgement, when no more follow.
-  std::optional<int> AtEnd() const {
-    return packets_ > 1 && latest_ - begun_ >= kInterval / 4 ? Judge(latest_ - begun_) : std::nullopt;
-  }
+  std::optional<int> AtEnd() const;
 
  private:
   // A member, and the hop that leads to it.
@@ -43,12 +43,19 @@ class SlowMemberDetector {
     uint64_t first_traffic = 0;
     uint64_t traffic = 0;  // since the interval began
   };
-  std::optional<int> Judge(Nanos elapsed) const;
+  struct Suspicion {
+    int member = 0;
+    Mono since;
+    bool confirmed = false;
+  };
+  std::optional<Suspicion> Judge(Nanos elapsed) const;
 
   std::vector<Member> members_;
   Mono begun_;
   Mono latest_;
   int packets_ = 0;
+  uint64_t own_bytes_ = 0;
+  std::optional<Suspicion> suspicion_;  // from the last judgement
 };
 
 }  // namespace picket

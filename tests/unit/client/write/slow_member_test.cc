@@ -9,10 +9,10 @@ namespace {
 
 // Packets of 1 MiB that take `hop_ms` on the way to each member, which also carries `other_mib` for each packet.
 std::optional<int> SlowMemberOf(std::array<uint32_t, 3> hop_ms, std::array<uint64_t, 3> other_mib = {},
-                                bool primary_is_local = false) {
+                                bool primary_is_local = false, uint64_t packets = 100) {
   SlowMemberDetector detector;
   Mono now;
-  for (uint64_t packet = 0; packet < 100; ++packet) {
+  for (uint64_t packet = 0; packet < packets; ++packet) {
     now += std::ranges::max(hop_ms) * 1ms;
     proto::WritePacketResponse response;
     uint32_t round_trip_us = 0;
@@ -35,6 +35,12 @@ TEST(SlowMember, IsFoundAtEveryPosition) {
   EXPECT_EQ(SlowMemberOf({84, 84, 1700}), 2);
   EXPECT_EQ(SlowMemberOf({9, 170, 170}), 1);
   EXPECT_EQ(SlowMemberOf({1, 1700, 84}, {}, true), 0);
+}
+
+TEST(SlowMember, ThatServesOthersTooMustStaySlow) {
+  EXPECT_EQ(SlowMemberOf({84, 84, 1200}, {0, 0, 2}, false, 6), std::nullopt);
+  EXPECT_EQ(SlowMemberOf({84, 84, 1200}, {0, 0, 2}, false, 9), 2);
+  EXPECT_EQ(SlowMemberOf({84, 84, 700}, {}, false, 4), 2);
 }
 
 TEST(SlowMember, IsNotConfusedWithOtherCauses) {
