@@ -1,4 +1,5 @@
 #include "client/blocking/wait_monitor.h"
+#include "common/rpc/known_masters.h"
 #include "common/rpc/methods.h"
 
 #include <fmt/format.h>
@@ -99,7 +100,10 @@ const WaitMonitor::Call* WaitMonitor::SlowestCall() const {
   return slowest != nullptr && env_->Now() - slowest->began >= kSlowCall ? slowest : nullptr;
 }
 
-bool WaitMonitor::IsMaster(const Endpoint& peer) const { return std::ranges::find(masters_, peer) != masters_.end(); }
+bool WaitMonitor::IsMaster(const Endpoint& peer) const {
+  const auto& known = env_->known_masters();
+  return std::ranges::count(masters_, peer) > 0 || (known && std::ranges::count(known->set().masters, peer) > 0);
+}
 
 bool WaitMonitor::IsOtherMaster(const Endpoint& peer) const {
   return master_in_use_ && peer != *master_in_use_ && IsMaster(peer);

@@ -13,6 +13,8 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "common/base/text_input.h"
+#include "common/env/net.h"
+#include "common/obs/units.h"
 #include "common/security/pki.h"
 
 namespace picket::cli {
@@ -131,7 +133,7 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> settings;
   bool gateway = false;
   uint32_t count = 1;
-  uint32_t lifetime_ms = 86'400'000;
+  std::string expires = "1d";
   Arguments arguments(context);
   arguments.Text("--address", options.address, "HOST", "The name or IP address by which others reach this machine")
       .Texts("--disk", options.disks, "DIR", "The mount point of a disk for the chunkserver; repeat it for each disk")
@@ -149,7 +151,7 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
       .Text("--root", options.root, "DIR", "Keep all files below DIR, and run the servers as you, without systemd")
       .Duration("--timeout", options.timeout_ms, "How long to wait for each server (3m)")
       .Number("--count", count, 1, kMaxInvitedMachines, "The number of machines (1)")
-      .Duration("--expires", lifetime_ms, "How long the invitation is valid, at most 30d (1d)")
+      .Text("--expires", expires, "TIME", "How long the invitation is valid, at most 30d (1d)")
       .Flag("--dry-run", options.dry_run, "Check and print what would be done, but change nothing")
       .Words(words, Arguments::kAnyNumber)
       .Kinds([](size_t, const std::vector<std::string>&) { return WordKind::kText; });
@@ -167,6 +169,15 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
        {CheckOperands(verb, words.size()), ParseRoles(roles, options), ParsePorts(ports, options),
         ParseRoleSettings(settings, options), MakePathsAbsolute(options), CheckHostNames(options)}) {
     if (!mistake.empty()) return context.UsageError(mistake);
+  }
+  const Nanos lifetime = ParseDuration(expires).value_or(Nanos(0));
+  if (lifetime < 1ms || lifetime > std::chrono::days(30)) {
+    return context.UsageError("--expires: give a time such as 2h or 7d, of at most 30d");
+  }
+  const auto lifetime_ms = static_cast<uint32_t>(lifetime / 1ms);
+  if (count >= MasterList::kMax && std::ranges::count(options.roles, "master") > 0) {
+    return context.UsageError(
+        fmt::format("--count: a group has at most {} masters, the present ones included", MasterList::kMax));
   }
 
   if (verb == "status") return RunClusterStatus(context);

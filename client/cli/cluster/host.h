@@ -27,6 +27,9 @@ struct Host {
   bool has_systemd() const { return root.empty(); }
   std::string Path(const std::string& absolute) const { return root == "/" ? absolute : root + absolute; }
   std::string ConfigPath(const std::string& name) const { return Path("/etc/picket/" + name); }
+  std::string ConfigOf(const std::string& role) const {
+    return ConfigPath(role + (role == "chunkserver" ? "-disk1.toml" : ".toml"));
+  }
   std::string StatePath(const std::string& name) const { return Path("/var/lib/picket/" + name); }
 
   std::string root;

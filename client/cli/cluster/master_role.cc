@@ -2,16 +2,30 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <filesystem>
+
 #include "client/cli/cluster/disks.h"
 #include "client/cli/cluster/network.h"
 #include "client/cli/cluster/roles.h"
 #include "client/cli/dev/etcd.h"
+#include "client/cli/output/text.h"
+#include "client/core/credentials/credential_keeper.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/security/credentials.h"
 
 namespace picket::cli::setup {
 namespace {
+
+std::string CopiedSoFar(const std::string& directory) {
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator at(directory, error), end; !error && at != end;
+       at.increment(error)) {
+    if (const auto status = StatLocal(at->path(), /*follow_symlink=*/false)) bytes += status->length;
+  }
+  return ", " + HumanBytes(bytes) + " in the directory";
+}
 
 // Each step keeps a copy.
 class MasterSetup {
@@ -41,13 +55,13 @@ class MasterSetup {
     if (manages_etcd() && !is_member) {
       plan.Add("Issue etcd's certificates", [*this] { return ConfigureMember({"group", "init-etcd"}, ""); });
     }
-    if (manages_etcd()) PlanEtcdStart();
+    if (manages_etcd()) PlanEtcdStart(/*is_new=*/!is_member);
     if (!is_member) {
       plan.Add(
           server_.service().IsRunning() ? "Stop the single master, and make it a group" : "Create the group of masters",
           [*this] { return CreateGroup(); });
     }
-    server_.PlanStart();
+    PlanMasterStart();
     if (is_new || PathExists(first_credentials())) PlanLogin();
     return server_;
   }
@@ -62,15 +76,18 @@ class MasterSetup {
     const bool maybe_dropped = offer && !offer->waiting_for.empty() && manages_etcd() && !etcd_.IsRunning();
     if (!joined || maybe_dropped) {
       if (offer && manages_etcd()) CheckEtcdReachable(offer->etcd);
-      machine_.plan.Add("Join the group, and copy its metadata to " + dir_, [*this, joining]() -> DevResult<> {
-        PICKET_SETUP_TRY(server_.service().Stop());
-        return ConfigureMember(
-            {"group", "join", "--join", "-", "--token", machine_.token_file(), "--master", machine_.masters},
-            joining.invitation);
-      });
+      machine_.plan.Add(
+          "Join the group, and copy its metadata to " + dir_,
+          [*this, joining]() -> DevResult<> {
+            PICKET_SETUP_TRY(server_.service().Stop());
+            return ConfigureMember(
+                {"group", "join", "--join", "-", "--token", machine_.token_file(), "--master", machine_.masters},
+                joining.invitation);
+          },
+          [directory = dir_] { return CopiedSoFar(directory); });
     }
-    if (manages_etcd()) PlanEtcdStart();
-    server_.PlanStart();
+    if (manages_etcd()) PlanEtcdStart(/*is_new=*/!joined);
+    PlanMasterStart();
     if (offer) machine_.plan.AddWait("Wait until it has caught up", [*this, joining] { return AwaitMember(joining); });
     return !joined;
   }
@@ -150,15 +167,33 @@ class MasterSetup {
     return RunTool(std::move(args), input);
   }
 
-  void PlanEtcdStart() const {
+  void PlanMasterStart() {
+    std::string flags;
+    for (const auto& [key, value] : machine_.options.settings["master"]) {
+      flags += " --set " + ShellQuoted(fmt::format("master.{}={}", key, value));
+    }
+    if (!flags.empty()) machine_.plan.Warn("", "other masters do not inherit settings; join each with" + flags);
+    server_.PlanStart();
+    if (!manages_etcd()) return;
+    // A master that has exited has given the cause, such as its removal.
+    machine_.plan.AddWait("Check that etcd runs",
+                          [*this] { return server_.service().IsRunning() ? AwaitEtcd() : DevResult<>(); });
+  }
+
+  DevResult<> AwaitEtcd() const {
+    return etcd_.Await([this] { return CheckReachable(machine_.At("etcd")); }, machine_.options.timeout_ms);
+  }
+
+  // An existing member that fails must not keep the machine's other servers from starting.
+  void PlanEtcdStart(bool is_new) const {
     if (dir_ != machine_.host.StatePath("master")) {
       PlanDropIn(machine_, etcd_, "master.conf",
                  fmt::format("[Unit]\nRequiresMountsFor={}\n[Service]\nEnvironmentFile=\nEnvironmentFile={}\n", dir_,
                              etcd_.environment_file));
     }
-    machine_.plan.Add("Start " + etcd_.unit, [*this]() -> DevResult<> {
+    machine_.plan.Add("Start " + etcd_.unit, [*this, is_new]() -> DevResult<> {
       PICKET_SETUP_TRY(etcd_.Start());
-      return etcd_.Await([this] { return CheckReachable(machine_.At("etcd")); }, machine_.options.timeout_ms);
+      return is_new ? AwaitEtcd() : DevResult<>();
     });
   }
 
@@ -170,12 +205,15 @@ class MasterSetup {
   }
 
   DevResult<> AwaitMember(client::JoiningMachine joining) const {
+    if (!server_.service().IsRunning()) return server_.AwaitHealthy();
     joining.token = FileText(machine_.token_file());
     const auto ready = [&]() -> DevResult<> {
+      // Any master may take over meanwhile, this one too.
+      joining.masters = MergeMasters(MergeMasters(machine_.masters, joining.master_address), joining.masters);
       const auto offer = client::CheckMachineInvitation(joining);
       if (!offer) return FailWith(offer.error());
-      if (!offer->waiting_for.empty()) return DevFail(kExitUnavailable, "", offer->waiting_for);
       machine_.masters = offer->masters;
+      if (!offer->waiting_for.empty()) return DevFail(kExitUnavailable, "", offer->waiting_for);
       return {};
     };
     return (manages_etcd() ? etcd_ : server_.service()).Await(ready, machine_.options.timeout_ms);

@@ -13,6 +13,8 @@
 namespace picket::cli::setup {
 namespace {
 
+constexpr uint32_t kRemovalCheckTimeoutMs = 30'000;
+
 Json InvitationAsJson(const client::MachineInvitation& invitation) {
   return {{"id", invitation.id},
           {"roles", invitation.roles},
@@ -73,8 +75,22 @@ void WithdrawInvitation(Context& context, const std::string& id) {
 }
 
 void RemoveFromCluster(Context& context, const std::string& address, bool dry_run) {
-  const auto removal = client::RemoveMaster(context.ClientOptions(), address, dry_run);
-  if (!removal) return context.Fail("", removal.error());
+  client::Options options = context.ClientOptions();
+  options.operation_timeout_ms = kRemovalCheckTimeoutMs;
+  // Only this names the etcd member for certain: a removal that is retried no longer finds it.
+  auto removal = client::RemoveMaster(options, address, /*dry_run=*/true);
+  if (removal && !dry_run) {
+    const std::string etcd_member = removal->etcd_member;
+    removal = client::RemoveMaster(context.ClientOptions(), address);
+    if (removal) removal->etcd_member = etcd_member;
+  }
+  if (!removal) {
+    context.Fail("", removal.error());
+    if (ExitCodeOf(removal.error().kind) != kExitUnavailable) return;
+    return context.diagnostics.Line(
+        "A removal needs most masters running. If they cannot return, see \"etcd has lost its quorum for good\" in "
+        "docs/operations/membership.md.");
+  }
   for (const std::string& warning : removal->warnings) context.Warn("", warning);
   const bool with_etcd = !removal->etcd_member.empty();
   if (context.options.json) {

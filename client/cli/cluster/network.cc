@@ -101,6 +101,9 @@ DevResult<std::string> OwnIpOf(const std::string& host) {
   for (const addrinfo* one = found->get(); one != nullptr; one = one->ai_next) {
     const std::string ip = IpText(one->ai_addr);
     if (ip == "0.0.0.0" || ip == "::" || TryToListen({ip, 0}) != 0) continue;
+    // A broadcast address can be bound too. This sends nothing.
+    const LocalFd probe(socket(one->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (probe && connect(probe.get(), one->ai_addr, one->ai_addrlen) != 0 && errno == EACCES) continue;
     if (own.empty() || IsLoopbackHost(own)) own = ip;
   }
   if (own.empty()) return DevFail(kExitUsage, host, "is not an address of this machine; correct --address");

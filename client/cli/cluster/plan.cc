@@ -1,5 +1,9 @@
 #include "client/cli/cluster/plan.h"
 
+#include <chrono>
+#include <future>
+#include <thread>
+
 namespace picket::cli::setup {
 
 void SetupPlan::Refuse(ExitCode code, const std::string& object, const std::string& text) {
@@ -10,6 +14,20 @@ void SetupPlan::Refuse(ExitCode code, const std::string& object, const std::stri
 void SetupPlan::Warn(const std::string& object, const std::string& text) {
   context_.Warn(object, text);
   report_["warnings"].push_back(object.empty() ? text : object + ": " + text);
+}
+
+DevResult<> SetupPlan::RunWithProgress(const Step& step) {
+  static constexpr std::chrono::seconds kInterval{10};
+  std::promise<void> finished;
+  const std::jthread reporter([&, ended = finished.get_future()] {
+    for (auto elapsed = kInterval; ended.wait_for(kInterval) == std::future_status::timeout; elapsed += kInterval) {
+      context_.diagnostics.Line(
+          fmt::format("    still running after {} s{}", elapsed.count(), step.detail ? step.detail() : ""));
+    }
+  });
+  auto result = step.action();
+  finished.set_value();
+  return result;
 }
 
 bool SetupPlan::Run(bool dry_run) {
@@ -23,14 +41,16 @@ bool SetupPlan::Run(bool dry_run) {
     for (const Step& step : *steps) {
       if (prints) context_.out.Print("  {}\n", step.description);
       context_.out.Flush();
-      if (!dry_run && !Check(step.action())) {
+      if (!dry_run && !Check(RunWithProgress(step))) {
+        if (steps == &waits_) continue;
         context_.diagnostics.Line("Correct this and run the same command again; it continues from here.");
         return false;
       }
       report_["steps"].push_back(step.description);
     }
   }
-  return true;
+  if (context_.HasFailed()) context_.diagnostics.Line("All servers were started, but not all are healthy.");
+  return !context_.HasFailed();
 }
 
 }  // namespace picket::cli::setup

@@ -14,6 +14,8 @@ namespace picket::cli::setup {
 class SetupPlan {
  public:
   using Action = std::function<DevResult<>()>;
+  // Ends the line that is printed while a step takes long. It is called on another thread.
+  using Detail = std::function<std::string()>;
 
   explicit SetupPlan(Context& context) : context_(context) {}
 
@@ -26,7 +28,9 @@ class SetupPlan {
   void Refuse(ExitCode code, const std::string& object, const std::string& text);
   void Warn(const std::string& object, const std::string& text);
 
-  void Add(std::string description, Action action) { steps_.push_back({std::move(description), std::move(action)}); }
+  void Add(std::string description, Action action, Detail detail = {}) {
+    steps_.push_back({std::move(description), std::move(action), std::move(detail)});
+  }
   // Runs after all other steps, because one server's health may depend on another server of this machine.
   void AddWait(std::string description, Action action) {
     waits_.push_back({std::move(description), std::move(action)});
@@ -41,7 +45,9 @@ class SetupPlan {
   struct Step {
     std::string description;
     Action action;
+    Detail detail = {};
   };
+  DevResult<> RunWithProgress(const Step& step);
 
   Context& context_;
   std::vector<Step> steps_;

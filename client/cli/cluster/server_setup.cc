@@ -27,7 +27,7 @@ ServerSetup::ServerSetup(Machine& machine, std::string role) : machine_(&machine
   const bool instance = role_ == "chunkserver";
   service_ = {&machine.host,
               "picket-" + role_ + (instance ? "@disk1" : ""),
-              {found.value_or(""), "--config", machine.host.ConfigPath(role_ + (instance ? "-disk1.toml" : ".toml"))}};
+              {found.value_or(""), "--config", machine.host.ConfigOf(role_)}};
   configured_ = PathExists(config_path());
   if (auto parsed = ParseToml(FileText(config_path()), config_path())) {
     values_ = std::move(*parsed);
@@ -104,7 +104,9 @@ void ServerSetup::PlanStart() {
   if (program().empty()) return;
   const std::string source = configured_ ? config_path() : "/dev/stdin";
   if (const auto valid = RunAs(host.server, {program(), "--check-config", "--config", source}, Render()); !valid) {
-    plan.Refuse(kExitUsage, "the settings of the " + role_, valid.error().text);
+    std::string cause = valid.error().text;
+    if (const size_t at = cause.find("/dev/stdin"); at != std::string::npos) cause.erase(0, cause.find(' ', at) + 1);
+    plan.Refuse(kExitUsage, "the settings of the " + role_, cause);
   }
   if (!configured_) {
     plan.Add("Write " + config_path(), [*this, &host] { return EnsureFile(config_path(), Render(), host.self, 0644); });

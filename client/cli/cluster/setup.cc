@@ -10,10 +10,12 @@
 #include "client/blocking/error_map.h"
 #include "client/blocking/settings.h"
 #include "client/cli/cluster/commands.h"
+#include "client/cli/cluster/local_servers.h"
 #include "client/cli/cluster/network.h"
 #include "client/cli/cluster/roles.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/invitation_input.h"
+#include "client/core/credentials/credential_keeper.h"
 #include "common/obs/units.h"
 #include "common/security/credentials.h"
 
@@ -22,6 +24,7 @@ namespace {
 
 constexpr std::chrono::seconds kSkewToWarn{5};
 constexpr std::chrono::minutes kSkewToRefuse{5};
+constexpr char kOtherMastersHint[] = "; if the masters have changed, name the present ones with --master";
 
 std::chrono::nanoseconds WallClock() { return std::chrono::system_clock::now().time_since_epoch(); }
 
@@ -87,8 +90,10 @@ DevResult<std::string> RedeemFor(const Machine& machine, const std::string& invi
 }
 
 DevResult<> PlanCreation(Machine& machine) {
-  const SetupOptions& options = machine.options;
+  SetupOptions& options = machine.options;
   const Host& host = machine.host;
+  const LocalServers local = FindLocalServers(host);
+  if (options.address.empty()) options.address = local.address;
   PICKET_SETUP_TRY(CheckOptionsFitRoles(options));
   PICKET_SETUP_TRY(TakeAddress(machine, options.address.empty() ? OnlyAddress() : options.address));
   machine.masters = machine.At("master").ToString();
@@ -100,6 +105,12 @@ DevResult<> PlanCreation(Machine& machine) {
   }
   PlanStateDirectory(machine);
   const ServerSetup master = PlanFirstMaster(machine);
+  if (!local.cluster_id.empty() && local.cluster_id != machine.cluster_id) {
+    return DevFail(kExitConflict, "",
+                   fmt::format("this machine is already in cluster {}; to make it a master of that cluster, use "
+                               "picket cluster invite master and picket cluster join",
+                               local.cluster_id));
+  }
   machine.redeem = [&machine, &host, master](const std::string& role) -> DevResult<std::string> {
     PICKET_SETUP_TRY(master.AwaitHealthy());
     const auto invitation =
@@ -157,9 +168,18 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   if (!invitation) return FailWith(client::Public(invitation.error()));
   PICKET_SETUP_TRY(TakeRoles(options, *invitation));
   const std::string& named = context.options.master;
-  const auto masters = ParseMasterList(named.empty() ? invitation->masters() : named, client::kDefaultMasterPort);
+  const LocalServers local = FindLocalServers(machine.host);
+  // The masters in the invitation may be gone by the time that the command is repeated.
+  const std::string offered_file = machine.host.StatePath("join-masters");
+  const std::string learned =
+      MergeMasters(local.cluster_id == invitation->cluster() ? local.masters : "", FileText(offered_file));
+  const auto masters =
+      ParseMasterList(named.empty() ? MergeMasters(invitation->masters(), learned) : named, client::kDefaultMasterPort);
   if (!masters) return FailWith(client::Public(masters.error()));
-  PICKET_SETUP_TRY(TakeAddress(machine, options.address.empty() ? AddressTowards(*masters) : options.address));
+  if (options.address.empty()) options.address = local.address;
+  auto address = options.address.empty() ? AddressTowards(*masters) : options.address;
+  if (!address) address.error().text += kOtherMastersHint;
+  PICKET_SETUP_TRY(TakeAddress(machine, address));
   machine.cluster_id = invitation->cluster();
   machine.masters = masters->ToString();
   machine.redeem = [&machine, text](const std::string& role) { return RedeemFor(machine, *text, role); };
@@ -172,6 +192,11 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   if (offer && named.empty()) machine.masters = offer->masters;
 
   PlanStateDirectory(machine);
+  if (offer && !PathExists(offered_file)) {
+    machine.plan.Add("Note the present masters", [&machine, offered_file, present = offer->masters] {
+      return EnsureFile(offered_file, present, machine.host.server, 0644);
+    });
+  }
   // A machine that has all its credentials can finish after the invitation has ended.
   bool needs_invitation = false;
   if (HasRole(options.roles, "master")) {
@@ -179,8 +204,10 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   }
   if (HasRole(options.roles, "chunkserver")) needs_invitation |= PlanChunkserver(machine);
   if (HasRole(options.roles, "gateway")) needs_invitation |= PlanGateway(machine);
-  if (needs_invitation && !offer) return FailWith(offer.error());
-  return {};
+  if (offer || !needs_invitation) return {};
+  auto refusal = FailWith(offer.error());
+  if (refusal.error().code == kExitUnavailable) refusal.error().text += kOtherMastersHint;
+  return refusal;
 }
 
 // Returns whether the machine is set up and the result should be printed as text.

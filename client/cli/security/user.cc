@@ -55,6 +55,9 @@ std::string UserOptionsMistake(const std::string& verb, const UserOptions& optio
   if (options.no_proxy && !(who.acts_for.empty() && who.proxy_from.empty())) {
     return "--no-proxy does not go with --acts-for and --from";
   }
+  for (const std::string& group : options.change.add_groups) {
+    if (std::ranges::count(options.change.remove_groups, group) > 0) return group + ": add or remove it, not both";
+  }
   if (verb == "modify") {
     const bool lists = groups || !who.acts_for.empty() || !who.proxy_from.empty() || !who.names.empty();
     const bool flags = who.superuser || options.no_superuser || options.no_proxy || who.imported || options.no_imported;
@@ -121,6 +124,17 @@ void ListUsers(Context& context, const std::string& role, const std::string& nam
   PrintUsers(context, *all);
 }
 
+void WarnOfAbsentGroups(Context& context, const std::string& user, const std::vector<std::string>& groups) {
+  const auto all = client::ListPrincipals(context.ClientOptions());
+  if (!all) return;
+  for (const client::Principal& one : *all) {
+    if (one.role != "user" || one.name != user) continue;
+    for (const std::string& group : groups) {
+      if (std::ranges::count(one.groups, group) == 0) context.Warn(user, "is not in the group " + group);
+    }
+  }
+}
+
 void ModifyUser(Context& context, const UserOptions& options) {
   const client::Principal& who = options.who;
   client::PrincipalChange change = options.change;
@@ -130,6 +144,7 @@ void ModifyUser(Context& context, const UserOptions& options) {
   if (!who.acts_for.empty() || options.no_proxy) change.acts_for = who.acts_for;
   if (!who.proxy_from.empty() || options.no_proxy) change.proxy_from = who.proxy_from;
   if (!who.names.empty()) change.names = who.names;
+  if (!change.remove_groups.empty()) WarnOfAbsentGroups(context, who.name, change.remove_groups);
   const auto modified = client::ModifyPrincipal(context.ClientOptions(), who.role, who.name, change);
   if (!modified) return context.Fail("", modified.error());
   if (modified->imported && (change.groups || !change.add_groups.empty() || !change.remove_groups.empty())) {

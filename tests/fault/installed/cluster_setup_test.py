@@ -139,6 +139,11 @@ class Checks(SetupCase):
             machine.run("create", "--port=etcd-peer=7503", "--dry-run")
         self.refused(machine, EXIT_USAGE, "both have 7400", "create", "--port=etcd=7400")
         self.refused(machine, EXIT_USAGE, "hartbeat", "create", "--set=master.hartbeat=1s")
+        self.assertNotIn("/dev/stdin", machine.run("create", "--set=master.foo=1", code=EXIT_USAGE).err)
+        self.assertIn("join each with --set master.backup_keep=2",
+                      machine.run("create", "--set=master.backup_keep=2", "--dry-run").err)
+        self.assertIn("not an address of this machine", machine.picket.run(
+            "cluster", "create", f"--root={machine.root}", "--address=127.255.255.255", "--dry-run").err)
         self.refused(machine, EXIT_USAGE, "is for a chunkserver", "create", "--rack=r1")
         self.refused(machine, EXIT_NOT_FOUND, "mount the disk", "create", f"--disk={machine.root}/absent")
         self.refused(machine, EXIT_USAGE, "twice", "create", machine.disk(), machine.disk() + "/")
@@ -161,6 +166,14 @@ class Checks(SetupCase):
         self.admin("cluster", "withdraw", made["id"])
         self.refused(machine, EXIT_PERMISSION, "withdrawn", "join", stdin=text)
 
+    def test_mistakes_of_the_administrator(self) -> None:
+        self.admin("user", "add", "bob", "--groups=staff,dev")
+        self.assertIn("not in the group staf", self.admin("user", "modify", "bob", "--remove-groups=staf").err)
+        for line, text in {"cluster invite master --count=100 --dry-run": "at most 16",
+                           "cluster invite gateway --expires=2": "at most 30d",
+                           "user modify bob --add-groups=c --remove-groups=c": "not both"}.items():
+            self.assertIn(text, self.first.picket.run(*line.split(), code=EXIT_USAGE).err)
+
     @unittest.skipUnless(clock.library(), "libfaketime is not installed")
     def test_a_wrong_clock(self) -> None:
         machine = self.machine(2)
@@ -181,6 +194,7 @@ class Checks(SetupCase):
         self.refused(other, EXIT_FAILURE, "used up", "join", other.disk(), stdin=text)
         self.admin("cluster", "withdraw", made["id"])
         machine.power_off()
+        self.refused(machine, EXIT_CONFLICT, "already in cluster", "create")
         config = machine.root / "etc/picket/chunkserver-disk1.toml"
         config.write_text(config.read_text().replace('"old"', '"new"').replace(":9401", ":9501"))
         self.refused(other, EXIT_CONFLICT, "holds a chunkserver of cluster", "create", machine.disk())
@@ -252,10 +266,18 @@ class Growth(SetupCase):
             self.assertEqual(len(self.masters()), 3)
             self.admin("cluster", "remove", first.address)
             eventually(lambda: len(self.masters()) == 2, "the removed master is no longer listed")
+            # The only master in the invitation is gone, and after this reboot etcd has no quorum.
+            second.power_off()
+            second.picket.ok("cluster", "join", f"--root={second.root}", second.disk(), stdin=text)
+            self.assertIn("Wait until it has caught up", third.run("join", third.disk(), stdin=text).out)
+            self.assertIn("picket-gateway", third.pids())
             self.machine(1).run("join", stdin=self.invite("master"))
 
-            self.admin("cluster", "remove", third.address)
+            self.assertIn("and its etcd member", self.admin("cluster", "remove", third.address).out)
             eventually(lambda: "picket-master" not in third.pids(), "the removed master has exited")
+            third.power_off()
+            self.assertIn("has been removed", third.run("join", third.disk(), stdin=text, code=EXIT_UNAVAILABLE).err)
+            self.assertLessEqual({"picket-chunkserver@disk1", "picket-gateway"}, set(third.pids()))
             (third.root / "var/lib/picket/master").rename(third.root / "removed")
             third.run("join", stdin=self.invite("master"))
             errors = writer.communicate(b"after\n", timeout=180)[1]
