@@ -32,13 +32,26 @@ bool IsBackupTime(std::string_view text) {
 
 std::string ManifestIn(const std::string& backup) { return backup + "/" + std::string(kBackupManifest); }
 
+Task<Result<BackupManifest>> ReadManifestIn(Fs* fs, std::string backup, const ClusterSecret* secret) {
+  const auto text = co_await ReadFile(fs, ManifestIn(backup));
+  if (!text) co_return Fail(text.error());
+  co_return ParseManifest(*text, *secret, backup);
+}
+
+// Exact names only: an operator may keep a compressed or encrypted copy beside each file.
+bool IsWrittenByBackup(std::string_view name) {
+  if (name == kBackupManifest || name == std::string(kBackupManifest) + ".tmp") return true;
+  uint64_t id = 0;
+  return FromHex(name.substr(name.rfind('-') + 1), &id) && name == BackupRowsFile(id);
+}
+
 // The manifest goes first, so that what is left after a crash is no backup. Other people's files stay.
 Task<Status> DeleteBackup(Fs* fs, std::string backup) {
   const auto names = co_await fs->List(backup);
   if (!names) co_return Fail(names.error());
   bool emptied = true;
   for (const std::string& name : *names) {
-    if (!name.starts_with(kBackupManifest) && !name.starts_with("rows-")) {
+    if (!IsWrittenByBackup(name)) {
       emptied = false;
       continue;
     }
@@ -47,6 +60,13 @@ Task<Status> DeleteBackup(Fs* fs, std::string backup) {
   }
   if (emptied) PICKET_CO_TRY(co_await fs->RemoveDir(backup));
   co_return Status();
+}
+
+// A master that was started on outdated metadata takes a backup before any chunkserver can tell it so.
+Task<bool> HasLaterRevision(Fs* fs, std::string backup, std::string than, const ClusterSecret* secret) {
+  const auto manifest = co_await ReadManifestIn(fs, std::move(backup), secret);
+  const auto other = co_await ReadManifestIn(fs, std::move(than), secret);
+  co_return manifest.has_value() && other.has_value() && manifest->revision > other->revision;
 }
 
 }  // namespace
@@ -101,6 +121,11 @@ Task<Status> BackupSchedule::TakeIfDue() {
   status_.last_success_ns = now_ns;
   PICKET_LOG(env_, kInfo, "the metadata are backed up in {}", backup);
   for (size_t i = 0; i + static_cast<size_t>(status_.options.keep) <= complete->size(); ++i) {
+    if (co_await HasLaterRevision(&fs, (*complete)[i], backup, &secret_)) {
+      PICKET_LOG(env_, kWarning, "{} is kept because it has a later revision than this master's metadata",
+                 (*complete)[i]);
+      continue;
+    }
     const Status deleted = co_await DeleteBackup(&fs, (*complete)[i]);
     if (deleted) continue;
     PICKET_LOG(env_, kWarning, "an old backup cannot be deleted: {}; delete it by hand", deleted.error().message);
@@ -117,13 +142,12 @@ Task<Result<std::vector<std::string>>> BackupSchedule::Scan() {
   for (const std::string& name : *names) {
     if (!name.starts_with(prefix) || !IsBackupTime(name.substr(prefix.size()))) continue;
     const std::string backup = status_.options.dir + "/" + name;
-    const auto text = co_await ReadFile(&env_.fs(), ManifestIn(backup));
-    if (!text && text.error().code == Code::kNotFound) {
+    const auto manifest = co_await ReadManifestIn(&env_.fs(), backup, &secret_);
+    if (!manifest && manifest.error().code == Code::kNotFound) {
       [[maybe_unused]] const Status deleted = co_await DeleteBackup(&env_.fs(), backup);  // it hinders no new one
       continue;
     }
     // One from a clock that was ahead would otherwise stop the schedule until that time.
-    const auto manifest = ParseManifest(text.value_or(""), secret_, backup);
     if (!manifest || manifest->made_ns > env_.WallNanos()) continue;
     complete.push_back(backup);
     newest_ns = std::max(newest_ns, manifest->made_ns);

@@ -54,6 +54,29 @@ TEST_F(ScheduledBackups, TheNewestAreKeptAndARestartTakesNoExtraOne) {
   EXPECT_THAT(Names(), testing::ElementsAre(foreign, testing::_, testing::_));
 }
 
+TEST_F(ScheduledBackups, AnOperatorsCopiesOfTheFilesAreKept) {
+  const std::string first = "/backups/" + Names().at(0) + "/";
+  std::vector<std::string> copies = master().disk().List("/backups/" + Names().at(0)).value();
+  for (std::string& name : copies) {
+    name = fmt::format("{}{}.gz", first, name);
+    ASSERT_TRUE(RunTask(world_, master(), WriteFileAtomic(&master().fs(), name, "copy")).value());
+  }
+  world_.RunFor(4 * kInterval);
+  EXPECT_EQ(Revisions().size(), 2U);
+  EXPECT_THAT(master().disk().Files(), testing::IsSupersetOf(copies));
+}
+
+TEST_F(ScheduledBackups, OneWithALaterRevisionThanTheMetadataIsKept) {
+  const std::string first = Names().at(0);
+  const std::string path = "/backups/" + first + "/manifest";
+  BackupManifest manifest = ParseManifest(master().disk().Contents(path).value(), cluster_.secret(), path).value();
+  manifest.revision += 1000;
+  const std::string text = FormatManifest(manifest, cluster_.secret());
+  ASSERT_TRUE(RunTask(world_, master(), WriteFileAtomic(&master().fs(), path, text)).value());
+  world_.RunFor(4 * kInterval);
+  EXPECT_THAT(Names(), testing::ElementsAre(first, testing::_, testing::_));
+}
+
 TEST_F(ScheduledBackups, AFullDiskCostsNoOldBackupAndStopsNoChange) {
   world_.RunFor(kInterval);
   const auto before = Names();
