@@ -19,7 +19,7 @@ groups:
 
       - alert: PicketMetadataReadOnly
         expr: >-
-          max by (job, instance) (picket_check_failures{check="metadata_writable"}) > 0
+          max without (check) (picket_check_failures{check="metadata_writable"}) > 0
           or picket_metadata_writable == 0
           unless on (job) picket_check_failures
         for: 1m
@@ -229,7 +229,7 @@ groups:
 
       - alert: PicketMetadataDiskLow
         expr: >-
-          max by (job, instance) (picket_check_failures{check="metadata_space"}) > 0
+          max without (check) (picket_check_failures{check="metadata_space"}) > 0
           or picket_metadata_free_bytes < 2 * 1024 ^ 3
           unless on (job) picket_check_failures
         for: 15m
@@ -241,7 +241,7 @@ groups:
 
       - alert: PicketEtcdFilling
         expr: >-
-          max by (job, instance) (picket_check_failures{check="etcd_space"}) > 0
+          max without (check) (picket_check_failures{check="etcd_space"}) > 0
           or picket_group_etcd_used_bytes > 1024 ^ 3
           unless on (job) picket_check_failures
         for: 15m
@@ -251,11 +251,12 @@ groups:
           remedy: Look for a lagging master, and for keys that are not Picket's.
           action: Run `picket admin masters`.
 
+      # The check misses a master's own certificate, so each server is also held to a third of the default
+      # `certificate_lifetime`. The check adds the holders that export no metric.
       - alert: PicketCertificateExpiring
         expr: >-
-          max by (job) (picket_check_failures{check="certificates"}) > 0
-          or picket_certificate_days_left < 30
-          unless on (job) picket_check_failures
+          picket_certificate_days_left < 30
+          or on (job) max by (job) (picket_check_failures{check="certificates"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

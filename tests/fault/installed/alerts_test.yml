@@ -110,12 +110,31 @@ tests:
       - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
         eval_time: 20m
 
-  - name: where the master has checks, they alone decide
+  - name: a check replaces the threshold for a master without checks
     interval: 1m
     input_series:
       - {series: 'picket_check_failures{job="picket", instance="m", check="chunkservers"}', values: 0x20}
       - {series: 'picket_chunkservers{job="picket", instance="m", state="dead"}', values: 1x20}
-      - {series: 'picket_certificate_days_left{job="picket", instance="m"}', values: 6x20}
     promql_expr_test:
       - expr: ALERTS
         eval_time: 20m
+
+  - name: alerts about one server keep the labels of its target
+    interval: 1m
+    input_series:
+      - {series: 'picket_check_failures{job="picket", instance="m", site="a", check="metadata_writable"}', values: 1x20}
+      - {series: 'picket_check_failures{job="picket", instance="m", site="a", check="metadata_space"}', values: 1x20}
+      - {series: 'picket_check_failures{job="picket", instance="m", site="a", check="etcd_space"}', values: 1x20}
+      - {series: 'picket_check_failures{job="picket", instance="m", site="a", check="certificates"}', values: 1x20}
+      - {series: 'picket_certificate_days_left{job="picket", instance="c", site="b"}', values: 29x20}
+      - {series: 'picket_check_failures{job="picket-own", instance="m", check="certificates"}', values: 0x20}
+      - {series: 'picket_certificate_days_left{job="picket-own", instance="standby"}', values: 6x20}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="PicketMetadataReadOnly", job="picket", instance="m", site="a"}', value: 1}
+          - {labels: '{alertname="PicketMetadataDiskLow", job="picket", instance="m", site="a"}', value: 1}
+          - {labels: '{alertname="PicketEtcdFilling", job="picket", instance="m", site="a"}', value: 1}
+          - {labels: '{alertname="PicketCertificateExpiring", job="picket", instance="c", site="b"}', value: 1}
+          - {labels: '{alertname="PicketCertificateExpiring", job="picket-own", instance="standby"}', value: 1}
