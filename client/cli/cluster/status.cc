@@ -33,7 +33,9 @@ void PrintClusterStatus(Output& out, const client::ClusterStatus& status, bool v
   };
   const auto failed = std::ranges::count_if(status.checks, [](const auto& check) { return check.failures > 0; });
   if (status.active_master.empty()) {
-    out.Write("The cluster is critical. The other checks need an active master.\n");
+    out.Write(
+        "The cluster is critical. The other checks need an active master.\n"
+        "If most masters are lost for good, see docs/operations/membership.md.\n");
   } else {
     out.Print("The cluster is {}: {} of {} checks pass.\n", out.Name(status.verdict),
               std::ssize(status.checks) - failed, status.checks.size());
