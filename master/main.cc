@@ -390,7 +390,7 @@ struct GroupTools {
                            "--dir /var/lib/picket/master --etcd etcd1:2379"});
     spec->tools.push_back({"group init-etcd", "Write the certificates and settings of a new etcd, and exit", &init_etcd,
                            [this](Env& env) { return InitEtcd(&env, Machine(), anew); }, nullptr,
-                           "--dir /var/lib/picket/master --address 10.0.0.1 --etcd-data /var/lib/picket/etcd"});
+                           "--dir /srv/master --address 10.0.0.1 --etcd-data /srv/etcd"});
   }
 
   std::string dir;

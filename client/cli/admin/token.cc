@@ -188,7 +188,8 @@ int RunToken(Context& context, const std::vector<std::string>& args) {
     }
     for (const std::string& text : lifetimes) {
       const auto lifetime = ParseDuration(text);
-      if (!lifetime || *lifetime < 1s) return context.UsageError("--lifetime: give at least 1s, such as 12h or 7d");
+      if (!lifetime || *lifetime < 1s)
+        return context.UsageError("--lifetime: give at least 1s, with a unit, such as 12h or 7d");
       creation.lifetime_ms = static_cast<uint64_t>(*lifetime / 1ms);
     }
     for (const std::string& address : addresses) {

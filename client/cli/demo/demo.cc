@@ -64,6 +64,7 @@ int RunDemo(Context& context, const std::vector<std::string>& args) {
       .Words(words, 1);
   if (auto code = arguments.Parse(args)) return *code;
   unsetenv("PICKET_CREDENTIALS");  // they are of another cluster
+  unsetenv("HOME");                // clients would store the list of masters there
   return PlayFencing(context, keep);
 }
 

@@ -39,7 +39,8 @@ std::expected<std::vector<AccountFields>, std::string> AccountEntries(std::strin
     ++number;
     if (line.empty() || line.starts_with('#')) continue;
     const AccountFields& fields = entries.emplace_back(SplitAccountText(line, ':'));
-    bool valid = fields.size() == field_count && !fields[0].empty();
+    // A spreadsheet puts quotes around lines, which would make every user a new one.
+    bool valid = fields.size() == field_count && !fields[0].empty() && !fields[0].starts_with('"');
     for (size_t i = 0; valid && i < ids; ++i) valid = ParseAccountId(fields[2 + i]).has_value();
     if (valid) continue;
     return std::unexpected(

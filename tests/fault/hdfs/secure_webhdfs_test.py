@@ -70,7 +70,7 @@ class SecureWebHdfs(KerberosTest):
         self.assertRegex(self.curl("/user/ann/by-hive?op=CREATE&doas=ann", "-LT", __file__, user="hive"), "^201")
         self.assertEqual(self.cluster.ok("stat", "%u", "/user/ann/by-hive").out, "ann\n")
         own = self.json_of(self.curl("/?op=GETDELEGATIONTOKEN", user="hive"))["Token"]["urlString"]
-        self.assertRegex(self.curl(f"{listing}&delegation={own}"), "^403 .*cannot act for others")
+        self.assertRegex(self.curl(f"{listing}&delegation={own}"), "^403 .*cannot act for others, such as 'ann'")
 
     def test_the_life_of_a_token(self) -> None:
         issue = "/?op=GETDELEGATIONTOKEN&renewer=hive/db1@PICKET.TEST"

@@ -28,6 +28,10 @@ class Accounts(SecureTest):
         file.write_text(groups)
         return self.cluster.run("user", "import", "--json", *options, "-", str(file), stdin=users.encode("latin-1"))
 
+    def test_an_import_refuses_quoted_lines(self) -> None:
+        refused = self.imported('"carl:x:1001:50::/home/carl:/bin/sh"\n', "--prune")
+        self.assertEqual(refused.code, 2)
+
     def test_tokens_are_created_listed_and_cancelled(self) -> None:
         ann, bob = self.user("ann"), self.user("bob")
         file = pathlib.Path(self.scratch, "job.token")

@@ -12,7 +12,8 @@ namespace {
 
 Error NoWebCredential(const Context& context, const Exchange& http) {
   const std::string how = "add delegation= with a token from picket token create, or present your identity.pem";
-  return Error(Code::kPermissionDenied, "the client is not authenticated: " + http.peer()->problem)
+  return Error(Code::kPermissionDenied,
+               "the client is not authenticated: the token is missing or empty, and " + http.peer()->problem)
       .WithNextStep(context.options.kerberos != nullptr ? "run kinit and use SPNEGO, " + how : how);
 }
 
@@ -58,7 +59,8 @@ Task<Result<CallContext>> VerifyWebCredential(Context& context, Exchange& http, 
 Task<Result<CallContext>> SecureWebCaller(Context& context, Exchange& http, const Url& url) {
   auto credential = WebCredential::Of(http.request(), url, *http.peer());
   if (!credential) {
-    context.authenticator->ReportFailure("webhdfs", http.client_ip(), "", credential.error());
+    context.authenticator->ReportFailure("webhdfs", http.client_ip(), url.Text("doas"), credential.error(),
+                                         url.Has("delegation") ? "token" : "");
     co_return Fail(credential.error());
   }
   auto caller = co_await VerifyWebCredential(context, http, url, &*credential);

@@ -4,6 +4,7 @@
 
 #include "common/base/base64.h"
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/base/text_input.h"
 
 namespace picket::gateway {
@@ -15,7 +16,8 @@ Result<WebCredential> DelegationOf(const Url& url) {
   const auto fields = ParseTokenIdentifier(token->identifier);
   if (!fields) return Fail(fields.error());
   if (url.Text("doas", fields->owner()) != fields->owner() && !PICKET_MUTANT(web_token_doas)) {
-    return Fail(Error(Code::kPermissionDenied, fmt::format("a token of '{}' cannot act for others", fields->owner()))
+    return Fail(Error(Code::kPermissionDenied, fmt::format("a token of '{}' cannot act for others, such as '{}'",
+                                                           fields->owner(), Abbreviated(url.Text("doas"))))
                     .WithDetail(ErrorDetail::kProxyDenied)
                     .WithNextStep("leave doas out, or use Kerberos or a certificate"));
   }
