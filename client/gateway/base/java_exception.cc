@@ -135,6 +135,7 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Code::kInvalidArgument, ErrorDetail::kBeyondEnd, "", "Cannot truncate to a larger file size."},
     {Code::kQuotaExceeded, ErrorDetail::kNameQuota, "", "The NameSpace quota (directories and files) is exceeded",
      "org.apache.hadoop.hdfs.protocol.NSQuotaExceededException"},
+    {Code::kQuotaExceeded, kAnyDetail, "getDelegationToken", "Too many delegation tokens", "java.io.IOException"},
     {Code::kQuotaExceeded, kAnyDetail, "", "The DiskSpace quota is exceeded"},
     {Code::kSafeMode, kAnyDetail, "", "Name node is in safe mode."},
 });

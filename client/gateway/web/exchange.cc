@@ -34,6 +34,7 @@ Task<Result<Buffer>> Exchange::ReadBody() {
     stream_.ExpireAfter(idle_timeout_);
     PICKET_CO_TRY(co_await stream_.Fill());
     stream_.NeverExpire();
+    if (check_) PICKET_CO_TRY(co_await check_());
     auto step = parser_.Feed(stream_.buffered());
     if (!step) co_return Fail(Code::kInvalidArgument, step.error().message);
     if (step->body) co_return co_await stream_.Read(step->consumed);
@@ -63,6 +64,7 @@ void Exchange::Begin(unsigned status, std::string_view type, std::optional<uint6
 
 Task<Status> Exchange::Send(Buffer piece) {
   if (piece.empty() || head_only()) co_return Status();
+  if (check_) PICKET_CO_TRY(co_await check_());
   bool sent = stream_.Send(chunked_ ? fmt::format("{:x}\r\n", piece.size()) : "", piece);
   if (chunked_) sent = stream_.Send("\r\n");
   if (!sent) co_return Fail(Code::kConnectionLost, "the client has gone");

@@ -1,6 +1,7 @@
 // One HTTP request and its response, both with streamed bodies. Runs on one executor.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -28,6 +29,8 @@ class Exchange {
     last_ = last;
   }
   Nanos idle_timeout() const { return idle_timeout_; }
+  // `check` is called for each piece of a streamed body, and its error ends the transfer.
+  void CheckEachPiece(std::function<Task<Status>()> check) { check_ = std::move(check); }
 
   // REQUIRES: `value` has no line break.
   void AddHeader(std::string_view name, std::string_view value);
@@ -52,6 +55,7 @@ class Exchange {
   ByteStream& stream_;
   Nanos idle_timeout_;
   bool last_ = false;
+  std::function<Task<Status>()> check_;
   HttpParser parser_;
   std::string headers_;
   std::string_view policy_ = "default-src 'none'; frame-ancestors 'none'; sandbox";

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import pathlib
+import select
 import time
 import urllib.parse
 from typing import Any
@@ -44,6 +45,20 @@ class SecureWebHdfs(KerberosTest):
     def test_the_recipes_for_curl(self) -> None:
         self.assertEqual(self.shell(recipe("curl", 1), TOKEN=self.token), "hello\n")
         self.assertIn("hello.txt", self.shell(recipe("curl with Kerberos"), **self.tickets["ann"]))
+
+    def test_cancelling_a_users_tokens_ends_an_upload(self) -> None:
+        self.cluster.ok("mkdir", "/bob")
+        self.cluster.ok("chown", "bob", "/bob")
+        redirect = self.json_of(self.curl("/bob/endless?op=CREATE&noredirect=true", user="bob"))["Location"]
+        url, upload = urllib.parse.urlsplit(redirect), self.connect()
+        upload.request("PUT", f"{url.path}?{url.query}", bytes(2 << 20), {"Content-Length": str(1 << 30)})
+        self.assertFalse(select.select([upload.sock], [], [], 0.5)[0], "the upload was refused at once")
+        self.cluster.ok("token", "cancel", "--user", "bob")
+        for _ in range(300):
+            upload.send(b"x")
+            if select.select([upload.sock], [], [], 0.2)[0]:
+                break
+        self.assertIn(b"was cancelled", upload.getresponse().read())
 
     def test_spnego_names_the_user(self) -> None:
         self.assertRegex(self.curl(HOME + "&user.name=ann", "-i"), "(?s)^401 .*WWW-Authenticate: Negotiate\r.*kinit")

@@ -176,9 +176,11 @@ class Checks(SetupCase):
 
     @unittest.skipUnless(clock.library(), "libfaketime is not installed")
     def test_a_wrong_clock(self) -> None:
+        with open(PICKET, "rb") as program:
+            if b"__asan_init" in program.read():
+                self.skipTest("libfaketime and AddressSanitizer cannot initialise together")
         machine = self.machine(2)
-        skewed = {"LD_PRELOAD": clock.library(), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-                  "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        skewed = {"LD_PRELOAD": clock.library(), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
         with self.unchanged(machine):
             done = subprocess.run([PICKET, "cluster", "join", *machine.options], input=self.invite("gateway"),
                                   env=machine.picket.environment | skewed, capture_output=True, timeout=180)

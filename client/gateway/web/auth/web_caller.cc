@@ -55,6 +55,23 @@ Task<Result<CallContext>> VerifyWebCredential(Context& context, Exchange& http, 
   }
 }
 
+// Lets a cancellation end a transfer that is in progress. A master that does not answer ends none.
+struct TokenRecheck {
+  Context* context;
+  Exchange* http;
+  Url url;
+  WebCredential credential;
+  Mono checked;
+
+  Task<Status> operator()() {
+    if (context->env.Now() - checked < Authenticator::kRecheckAfter) co_return Status();
+    const auto caller = co_await VerifyWebCredential(*context, *http, url, &credential);
+    if (!caller && !IsRetryable(caller.error().code)) co_return Fail(caller.error());
+    checked = context->env.Now();
+    co_return Status();
+  }
+};
+
 // Reports a refusal. The challenge is not one, because most SPNEGO clients wait for it.
 Task<Result<CallContext>> SecureWebCaller(Context& context, Exchange& http, const Url& url) {
   auto credential = WebCredential::Of(http.request(), url, *http.peer());
@@ -64,6 +81,9 @@ Task<Result<CallContext>> SecureWebCaller(Context& context, Exchange& http, cons
     co_return Fail(credential.error());
   }
   auto caller = co_await VerifyWebCredential(context, http, url, &*credential);
+  if (caller && (credential->method == proto::Caller::TOKEN || credential->method == proto::Caller::TICKET)) {
+    http.CheckEachPiece(TokenRecheck{&context, &http, url, *credential, context.env.Now()});
+  }
   if (caller) co_return caller;
   if (credential->method == proto::Caller::SIMPLE && context.options.kerberos != nullptr) {
     http.AddHeader("WWW-Authenticate", "Negotiate");
