@@ -113,7 +113,7 @@ Result<HadoopToken> ParseTokenUrl(std::string_view text) {
   std::string_view in = bytes;
   HadoopToken token;
   for (auto* field : {&token.identifier, &token.password, &token.kind, &token.service}) *field = TakeSized(&in);
-  if (TokenBytes(token) == bytes) return token;
+  if (EncodeTokenUrl(token) == digits) return token;
   return Fail(InvalidToken("the token is malformed or incomplete"));
 }
 
