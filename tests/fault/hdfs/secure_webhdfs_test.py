@@ -49,7 +49,7 @@ class SecureWebHdfs(KerberosTest):
     def test_cancelling_a_users_tokens_ends_an_upload(self) -> None:
         self.cluster.ok("mkdir", "/bob")
         self.cluster.ok("chown", "bob", "/bob")
-        redirect = self.json_of(self.curl("/bob/endless?op=CREATE&noredirect=true", user="bob"))["Location"]
+        redirect = self.json_of(self.curl("/bob/endless?op=CREATE&noredirect=true", "-XPUT", user="bob"))["Location"]
         url, upload = urllib.parse.urlsplit(redirect), self.connect()
         upload.request("PUT", f"{url.path}?{url.query}", bytes(2 << 20), {"Content-Length": str(1 << 30)})
         self.assertFalse(select.select([upload.sock], [], [], 0.5)[0], "the upload was refused at once")
