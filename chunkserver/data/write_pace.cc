@@ -28,7 +28,9 @@ void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun) {
   if (quickest >= 1s) return;
   for (const Done& member : members) {
     const Nanos time = member.ended - begun;
-    Took(member.server, sync, begun, time, quickest);
+    // Puts that queued behind each other on one connection show a single burst, however far apart they end.
+    const auto before = late_.find({member.server, sync});
+    if (before == late_.end() || begun >= before->second.ended) Took(member.server, sync, begun, time, quickest);
     if (time >= kFarBehind && time >= quickest * kMuchSlower * 2) Found(member.server);
   }
 }
