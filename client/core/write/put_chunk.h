@@ -58,7 +58,7 @@ class ChunkPuts {
     Mono until;
   };
   std::map<uint64_t, Unreachable> unreachable_;  // by server
-  SendWindow window_{2s};
+  SendWindow window_{1s};
   Signal room_{env_};
   bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know
   Batcher<Route, ReservedPut, Result<proto::SealResponse>> batches_{env_, std::bind_front(&ChunkPuts::Send, this)};
