@@ -95,6 +95,10 @@ enum class ErrorDetail : uint8_t {
   kTooLarge = 15,      // kInvalidArgument: a file or an extended attribute would exceed its limit
   kTooManyLocks = 16,  // kNoSpace: the limit on range locks is reached
   kDeadlock = 17,      // kConflict: waiting for the lock would never end
+  kWrongFragment = 18,    // kCorrupt: a fragment's header names another chunk, version or index than was asked for
+  kDecodeMismatch = 19,   // kCorrupt: decoded bytes differ from the checksum that predates the coding
+  kTooFewFragments = 20,  // kUnavailable: fewer than k fragments of a coded chunk can be read
+  kCodingOutdated = 21,   // kSuperseded: the chunk was changed, opened or shared while it was being coded
   kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
   kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
 };

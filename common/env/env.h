@@ -46,6 +46,8 @@ struct ProtocolEvent {
     kChunkTruncated,     // master: acknowledged bytes are taken away on purpose; length = what is left
     kRecoveryBegun,      // master: a fresh generation fences the writer; value = inode
     kRecordAcknowledged, // client library: length = offset of the frame in the chunk, value = sequence
+    kFragmentCommitted,  // master: `chunk` is a fragment; length = its index, value = the ID of its chunk
+    kChunkCoded,         // master: committed, after the events of its fragments; length, value = k << 32 | m
   };
   Kind kind;
   ServerId server;

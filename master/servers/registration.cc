@@ -169,6 +169,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   server.epoch_mark = seen.epoch.number;
   server.space = request.space();
   if (request.has_security()) server.security = request.security();
+  server.takes_fragments = request.takes_fragments();
   const uint64_t session = servers_.Register(std::move(server)).session;
   if (const auto duplicate = duplicates_.find(id); duplicate != duplicates_.end() && duplicate->second == endpoint) {
     duplicates_.erase(duplicate);

@@ -56,6 +56,7 @@ struct Server {
   uint64_t beat = 0;      // the newest heartbeat of this session
   uint64_t key_ring = 0;  // the number of the ring that its last heartbeat named (token_keys.h)
   std::optional<uint64_t> security = {};  // the number of its SecurityState; nothing: a release without TLS
+  bool takes_fragments = false;  // its release knows erasure coding
   bool forgotten = false;  // by an operator, until it registers again: it has no name, and is in no list
 };
 

@@ -40,6 +40,7 @@ inline constexpr std::string_view kXattrs = "x";       // inode → Xattrs
 inline constexpr std::string_view kSnapshots = "y";    // revision that it shows → Snapshot
 inline constexpr std::string_view kSecurity = "z";     // see master/security/principals.cc
 inline constexpr std::string_view kAttachments = "A";  // attachment → Attachment
+inline constexpr std::string_view kCodingPolicies = "C";  // directory that has a coding policy → empty
 inline constexpr std::string_view kKeptFiles = "K";    // attachment, inode → empty
 inline constexpr std::string_view kRangeLocks = "L";   // inode, attachment → RangeLocks
 inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty

@@ -10,11 +10,13 @@
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
 #include "proto/cluster_status.pb.h"
+#include "proto/coding.pb.h"
 #include "proto/data.pb.h"
 #include "proto/delegation.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
+#include "proto/fragments.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
@@ -213,6 +215,9 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::CertificateRequest::descriptor()->file(),
       proto::LinkRequest::descriptor()->file(),
       proto::AttachRequest::descriptor()->file(),
+      proto::FileStatus::descriptor()->file(),
+      proto::CodingRequest::descriptor()->file(),
+      proto::BuildFragmentRequest::descriptor()->file(),
       record::Attachment::descriptor()->file(),
   };
   return all;

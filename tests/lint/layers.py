@@ -92,13 +92,13 @@ _LEVELDB_ALLOWED = re.compile(
 # The folders of each component, lowest first. A file may include its own folder and those before it; the files at the
 # component's root may include all of them.
 FOLDERS = {
-    "master/": ("database store txn events namespace servers chunks files leases write recovery gc replication "
-                "attachments service health watch security gate admin status audit etcd group machines").split(),
-    "chunkserver/": "disk fence replica store data control maintenance".split(),
+    "master/": ("database store txn events namespace servers chunks fragments files leases write recovery gc "
+                "replication coding attachments service health watch security gate admin status audit etcd group machines").split(),
+    "chunkserver/": "disk fence replica store coding data control maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth hdfs web console".split(),
     "client/cli/": "output shell copy tree sync transfer fs locks security admin hdfs dev mount cluster demo".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding".split(),
 }
 
 

@@ -90,6 +90,7 @@ void LateRequests::OnEvent(Node& node, const ProtocolEvent& e) {
       return Stir(node.index(), e.chunk);
     case Kind::kVersionCommitted:
     case Kind::kChunkSealed:
+    case Kind::kChunkCoded:
     case Kind::kChunkTruncated:
       Stir(node.index(), ChunkId());
       for (const auto& [index, receiver] : parties_.receivers) Stir(index, e.chunk);

@@ -218,6 +218,8 @@ std::string_view KindName(ProtocolEvent::Kind kind) {
     case Kind::kChunkTruncated: return "chunk truncated";
     case Kind::kRecoveryBegun: return "recovery begun";
     case Kind::kRecordAcknowledged: return "record acknowledged";
+    case Kind::kFragmentCommitted: return "fragment committed";
+    case Kind::kChunkCoded: return "chunk coded";
   }
   return "?";
 }
