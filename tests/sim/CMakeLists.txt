@@ -47,6 +47,10 @@ target_compile_definitions(sim_security PRIVATE "PICKET_PROTO_FILES=\"${proto_fi
 sim_sources(attachments attachments)
 picket_test(sim_attachments SOURCES ${attachments_tests} cluster/scene.cc group/scene.cc security/scene.cc LINK picket_sim_cluster)
 
+# Erasure coding.
+sim_sources(coding coding)
+picket_test(sim_coding SOURCES ${coding_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
+
 # Seeds with faults, each in two processes whose hashes must agree: some always the same, some new with each commit. A
 # failure begins with "VIOLATION seed=" and names its replay command. The fixed ones must also take every rare path of
 # marks.txt.
