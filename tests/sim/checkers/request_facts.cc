@@ -2,6 +2,7 @@
 
 #include "proto/chunkserver_master.pb.h"
 #include "proto/data.pb.h"
+#include "proto/fragments.pb.h"
 #include "proto/put.pb.h"
 
 namespace picket::sim {
@@ -56,6 +57,13 @@ std::optional<RequestFacts> OfNamingOrder(proto::Method method, const std::strin
   return OfOrder(method, r->header(), r->chunk(), r->version(), r->generation());
 }
 
+// It makes a replica as a clone does, unless it only verifies.
+std::optional<RequestFacts> OfBuildOrder(const std::string& body) {
+  const auto r = Parse<proto::BuildFragmentRequest>(body);
+  if (!r || r->output() == proto::BuildFragmentRequest::NOTHING) return std::nullopt;
+  return OfOrder(proto::CLONE_REPLICA, r->header(), r->chunk(), r->version(), r->generation());
+}
+
 // One without a generation.
 template <class Request>
 std::optional<RequestFacts> OfPlainOrder(proto::Method method, const std::string& body) {
@@ -87,6 +95,7 @@ std::optional<RequestFacts> FactsOf(proto::Method method, const std::string& bod
     case proto::GRANT_LEASE: return OfNamingOrder<proto::GrantLeaseRequest>(method, body);
     case proto::FINISH_RECOVERY: return OfNamingOrder<proto::FinishRecoveryRequest>(method, body);
     case proto::CLONE_REPLICA: return OfNamingOrder<proto::CloneReplicaRequest>(method, body);
+    case proto::BUILD_FRAGMENT: return OfBuildOrder(body);
     case proto::REVOKE_LEASE: return OfPlainOrder<proto::RevokeLeaseRequest>(method, body);
     case proto::DELETE_REPLICA: return OfPlainOrder<proto::DeleteReplicaRequest>(method, body);
     case proto::ADVANCE_VERSION: return OfRaisingOrder<proto::AdvanceVersionRequest>(method, body);
@@ -103,6 +112,7 @@ bool ChangesSomething(proto::Method method) {
     case proto::RENAME:
     case proto::DELETE:
     case proto::SET_ATTRIBUTES:
+    case proto::CODING:
     case proto::ADD_CHUNK:
     case proto::GRANT:
     case proto::COMMIT_SEAL:
@@ -129,6 +139,7 @@ bool ChangesSomething(proto::Method method) {
     case proto::BEGIN_RECOVERY:
     case proto::FINISH_RECOVERY:
     case proto::CLONE_REPLICA:
+    case proto::BUILD_FRAGMENT:
     case proto::CANCEL_CLONE:
     case proto::WRITE_PACKET:
     case proto::SEAL:

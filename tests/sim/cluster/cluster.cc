@@ -215,7 +215,7 @@ void Cluster::Boot(Node* node) {
     options.dir = kDir;
     options.listen = Endpoint(node->host(), kChunkserverPort);
     options.master = master_endpoint();
-    options.rack = fmt::format("rack-{}", i % shape_.racks);
+    options.rack = fmt::format("rack-{}", RackOf(i));
     node->Start([options](Env& env) { return std::make_unique<RoleProcess<Chunkserver>>(env, options); });
   }
   for (size_t i = 0; i < clients_.size(); ++i) {

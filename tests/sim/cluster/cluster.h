@@ -87,6 +87,8 @@ class Cluster {
   const std::vector<Node*>& servers() const { return servers_; }
   std::vector<std::string> gateway_hosts() const;
   ServerId server_id(size_t i) const { return ids_[i]; }
+  size_t racks() const { return shape_.racks; }
+  size_t RackOf(size_t i) const { return i % shape_.racks; }
   const ClusterSecret& secret() const { return secret_; }
   ProtocolChecker& checker() { return checker_; }
 

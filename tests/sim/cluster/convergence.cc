@@ -5,6 +5,9 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+
+#include "tests/sim/cluster/coded_disks.h"
 
 namespace picket::sim {
 namespace {
@@ -17,8 +20,9 @@ std::optional<std::string> Complaint(const Cluster& cluster, const proto::Descri
   const proto::ChunkLocation& chunk = said.chunk();
   const std::string what = fmt::format("chunk {} of {}", ToString(ChunkId(chunk.chunk())),
                                        said.path().empty() ? "no file" : said.path());
+  if (chunk.has_coding()) return fmt::format("{} is coded, and {} whole replicas are left", what, disks.size());
   const auto counted = static_cast<size_t>(std::ranges::count_if(chunk.replicas(), &proto::ReplicaLocation::counted));
-  if (counted == 0 && cluster.harm().MayLose(said.replication(), false)) return std::nullopt;
+  if (counted == 0 && chunk.fragment_of() == 0 && cluster.harm().MayLose(said.replication(), false)) return std::nullopt;
   if (!chunk.sealed()) return what + " is not sealed";
   const size_t goal = std::min<size_t>(said.replication(), cluster.servers().size());
   if (counted != goal) return fmt::format("{} has {} of {} replicas", what, counted, goal);
@@ -65,14 +69,22 @@ Task<std::optional<std::string>> FirstNotConverged(const Cluster* cluster, FileS
   }
   auto repair = co_await fs->admin().RepairStatus();
   if (!repair) co_return "the master does not say what it repairs: " + repair.error().ToString();
+  std::set<ChunkId> coded;
   for (const auto& [chunk, disks] : replicas) {
     auto said = co_await fs->DescribeChunk(chunk);
     if (!said && said.error().code != Code::kNotFound) co_return "the master does not answer: " + said.error().ToString();
     if (!said) co_return fmt::format("chunk {} is on {} disks, and does not exist", ToString(chunk), disks.size());
     auto complaint = Complaint(*cluster, *said, disks);
+    if (said->chunk().fragment_of() != 0) coded.insert(ChunkId(said->chunk().fragment_of()));
     if (!complaint) continue;
     const auto blocked = std::ranges::find(repair->blocked(), chunk.value, &proto::RepairStatusResponse::Blocked::chunk);
     co_return *complaint + (blocked == repair->blocked().end() ? "" : "; it can't be repaired: " + blocked->reason());
+  }
+  for (const ChunkId chunk : coded) {
+    const auto said = co_await fs->DescribeChunk(chunk);
+    const std::string what = "coded chunk " + ToString(chunk);
+    if (!said || said->chunk().inode() == 0) co_return what + " is gone, but its fragments are not";
+    if (const auto complaint = CodedChunkComplaint(*cluster, said->chunk())) co_return what + ": " + *complaint;
   }
   auto leases = co_await fs->ListLeases("/");
   if (!leases) co_return "the master does not list leases: " + leases.error().ToString();

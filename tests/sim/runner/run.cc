@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "tests/sim/checkers/coding_checker.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/convergence.h"
 #include "tests/sim/workloads/workload.h"
@@ -128,6 +129,8 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   Cluster::Shape shape = ToShape(plan.settings);
   shape.gateways = std::ranges::count(plan.work, kGatewayWorkload) > 0;
   shape.prepare = options.prepare;
+  CodingChecker coding(&world);
+  world.AddObserver([&coding](Node&, const ProtocolEvent& event) { coding.OnEvent(event); });
   Cluster cluster(world, shape);
   const Surroundings surroundings{.world = &world,
                                   .clients = shape.clients,
@@ -144,6 +147,7 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   result.marks = world.marks();
   result.summary = fmt::format("servers={} clients={} faults={} events={} {}", shape.chunkservers, shape.clients,
                                plan.faults.size(), cluster.checker().events(), workload->Summary());
+  if (coding.conversions() > 0) result.summary += fmt::format(" conversions={}", coding.conversions());
   if (const MasterGroup* group = cluster.group()) result.summary += fmt::format(" terms={}", group->checker().terms());
   if (const LateRequests* late = cluster.late_requests()) {
     result.summary += fmt::format(" late={} refused={}", late->delivered(), late->refused());

@@ -98,6 +98,7 @@ Status ParseLine(const std::string& line, Scenario* scenario) {
 std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng rng) {
   std::vector<std::string> all = WorkloadNames();
   std::erase(all, kMountWorkload);
+  std::erase(all, kCodingWorkload);
   if (!scenario.work.empty()) {
     std::vector<std::string> work = scenario.work;
     const std::string& more = all[seed % all.size()];
@@ -105,6 +106,7 @@ std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng r
     return work;
   }
   std::erase(all, kGatewayWorkload);
+  if (!scenario.some_work && seed % 8 == 0) return {all[seed % all.size()], std::string(kCodingWorkload)};
   if (!scenario.some_work) return {all[seed % all.size()]};
   std::vector<std::string> work;
   for (const std::string& name : all) {

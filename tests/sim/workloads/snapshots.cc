@@ -4,6 +4,8 @@
 //   a snapshot     shows for ever what was there when it was taken, whatever becomes of the files
 //   the files      are as they were left
 //
+// As the workload `coding`, the files are larger, and the directory's erasure coding policy changes too.
+//
 // A file or a snapshot of which a fault left unknown what has become is not looked at again.
 #include <fmt/format.h>
 
@@ -11,6 +13,7 @@
 
 #include "proto/snapshot.pb.h"
 #include "tests/sim/checkers/pattern.h"
+#include "tests/sim/workloads/coding_steps.h"
 #include "tests/sim/workloads/workload.h"
 
 namespace picket::sim {
@@ -20,7 +23,8 @@ using Content = std::shared_ptr<const std::string>;
 
 class Snapshots final : public Workload {
  public:
-  explicit Snapshots(const Surroundings& s) : in_(s), rng_(s.world->Stream("snapshots")), directories_(s.clients) {}
+  Snapshots(const Surroundings& s, bool coded)
+      : in_(s), coded_(coded), rng_(s.world->Stream(coded ? "coding" : "snapshots")), directories_(s.clients) {}
 
   Task<> Work(Env* env, FileSystem* fs, size_t client) override;
   Task<> Verify(Env* env, FileSystem* fs) override;
@@ -40,9 +44,12 @@ class Snapshots final : public Workload {
 
   static constexpr size_t kFilesMax = 6;       // of a directory
   static constexpr uint64_t kStepsMax = 150;   // of one run: bounds its time
+  static constexpr uint64_t kCodedStepsMax = 40;
+  static constexpr uint64_t kMiB = 1 << 20;
 
   std::string Bytes(uint64_t size);
   Task<> Step(FileSystem* fs, Directory* directory);
+  Task<> CodingStep(FileSystem* fs, Directory* directory);
   Task<> Make(FileSystem* fs, Directory* directory);
   Task<> Copy(FileSystem* fs, Directory* directory);
   Task<> Change(FileSystem* fs, Directory* directory);
@@ -55,6 +62,7 @@ class Snapshots final : public Workload {
   bool Good(const Status& status, const std::string& what, bool may_be_fenced = false);
 
   const Surroundings in_;
+  const bool coded_;
   Rng rng_;
   std::vector<Directory> directories_;
   uint64_t steps_ = 0;
@@ -83,12 +91,28 @@ bool Snapshots::Good(const Status& status, const std::string& what, bool may_be_
 
 Task<> Snapshots::Work(Env* env, FileSystem* fs, size_t client) {
   Directory* directory = &directories_[client];
-  directory->path = fmt::format("/kept/c{}", client);
+  directory->path = fmt::format("/{}/c{}", coded_ ? "coded" : "kept", client);
   auto made = co_await fs->Mkdir(directory->path, true, 0755);
-  while (!stopping() && made && steps_ < kStepsMax) {
+  while (!stopping() && made && steps_ < (coded_ ? kCodedStepsMax : kStepsMax)) {
     ++steps_;
-    co_await Step(fs, directory);
-    co_await env->Sleep(std::chrono::milliseconds(rng_.Range(0, 1500)));
+    co_await (coded_ ? CodingStep(fs, directory) : Step(fs, directory));
+    // Long enough for conversions to end, and short enough to interrupt some.
+    co_await env->Sleep(std::chrono::milliseconds(rng_.Range(0, coded_ && rng_.Chance(0.6) ? 8000 : 1500)));
+  }
+}
+
+Task<> Snapshots::CodingStep(FileSystem* fs, Directory* directory) {
+  if (directory->files.empty() || rng_.Chance(0.1)) {
+    const Status set = co_await SetSomePolicy(fs, directory->path, &rng_);
+    std::ignore = Good(set, "the policy of " + directory->path);
+  }
+  if (directory->files.empty() || rng_.Chance(0.7)) co_return co_await Step(fs, directory);
+  const auto [name, content] =
+      *std::next(directory->files.begin(), static_cast<ptrdiff_t>(rng_.Below(directory->files.size())));
+  const std::string path = directory->path + "/" + name;
+  if (rng_.Chance(0.5)) co_return co_await Look(fs, path, content, false);
+  if (!co_await ReadAsReleasedClient(fs, path, content.get(), &rng_)) {
+    in_.world->Fail("coded-bytes", path + ": a released client is sent the checksums of other bytes");
   }
 }
 
@@ -115,10 +139,12 @@ Task<> Snapshots::Step(FileSystem* fs, Directory* directory) {
 Task<> Snapshots::Make(FileSystem* fs, Directory* directory) {
   const std::string name = fmt::format("f{}", names_++);
   const std::string path = directory->path + "/" + name;
-  std::string bytes = Bytes(rng_.Chance(0.3) ? in_.chunk_size + rng_.Below(100'000) : 1 + rng_.Below(200'000));
+  uint64_t size = rng_.Chance(0.3) ? in_.chunk_size + rng_.Below(100'000) : 1 + rng_.Below(200'000);
+  if (coded_) size = (kMiB * rng_.Range(2, 4)) + (rng_.Chance(0.2) ? 0 : rng_.Below(200'000));
+  std::string bytes = Bytes(size);
   CreateFileOptions options;
   options.replication = 3;
-  options.chunk_size = in_.chunk_size;
+  options.chunk_size = coded_ ? 4 * kMiB : in_.chunk_size;
   auto writer = co_await fs->Create(path, options);
   Status done = writer ? co_await (*writer)->Write(Buffer::Copy(bytes)) : Fail(writer.error());
   if (done) {
@@ -163,7 +189,7 @@ Task<Status> Snapshots::ChangeTo(FileSystem* fs, std::string path, std::string* 
       co_return co_await Append(fs, path, std::move(bytes));
     }
     case 1: {
-      const uint64_t length = rng_.Below(size + 1);
+      const uint64_t length = coded_ && rng_.Chance(0.7) ? size - rng_.Below((size / 8) + 1) : rng_.Below(size + 1);
       content->resize(length);
       auto cut = co_await fs->Truncate(path, length, {});
       co_return cut ? Status() : Fail(cut.error());
@@ -261,9 +287,11 @@ Task<> Snapshots::Verify(Env*, FileSystem* fs) {
 
 }  // namespace
 
+std::unique_ptr<Workload> MakeCoding(const Surroundings& s) { return std::make_unique<Snapshots>(s, true); }
+
 std::unique_ptr<Workload> MakeSnapshots(const Surroundings& s) {
   std::vector<std::unique_ptr<Workload>> parts;
-  parts.push_back(std::make_unique<Snapshots>(s));
+  parts.push_back(std::make_unique<Snapshots>(s, false));
   parts.push_back(MakeSnapshotWriters(s));
   return MakeTogether(std::move(parts));
 }

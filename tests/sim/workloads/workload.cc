@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 9> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 10> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -19,6 +19,7 @@ constexpr std::array<std::pair<std::string_view, Maker>, 9> kAll = {{
     {"snapshots", MakeSnapshots},
     {kGatewayWorkload, MakeGatewayStreams},
     {kMountWorkload, MakeMounts},
+    {kCodingWorkload, MakeCoding},
 }};
 
 }  // namespace

@@ -68,11 +68,15 @@ std::unique_ptr<Workload> MakeSnapshots(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeSnapshotWriters(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
+// The steps of MakeSnapshots, on files that are large enough for erasure coding, under changing policies.
+std::unique_ptr<Workload> MakeCoding(const Surroundings& surroundings);
 // Every client does the work of each.
 std::unique_ptr<Workload> MakeTogether(std::vector<std::unique_ptr<Workload>> parts);
 
 // It expects no error from a disk or a clock, and runs only where it is named.
 inline constexpr std::string_view kMountWorkload = "mounts";
+// Every eighth seed that names no workload runs it beside its own.
+inline constexpr std::string_view kCodingWorkload = "coding";
 // It needs a cluster with gateways, and runs only where it is named.
 inline constexpr std::string_view kGatewayWorkload = "gateway_streams";
 const std::vector<std::string>& WorkloadNames();
