@@ -5,6 +5,7 @@ import dataclasses
 from collections.abc import Callable
 from typing import Any
 
+import coding
 import cold_reads
 import comparisons
 import gateway
@@ -82,6 +83,8 @@ FAMILIES = (
     Family("streams", "64 writers next to one", lambda o: comparisons.streams(o.dir, o.rounds)),
     Family("cold", "a read from the disk next to a plain read and a cached read",
            lambda o: cold_reads.measure(o.dir, o.rounds)),
+    Family("coding", "space, reads, conversion and rebuilding with RS(6,3), next to replication",
+           lambda o: coding.measure(o.dir, o.rounds, o.previous)),
     Family("gateway", "Hadoop's client through the HDFS gateway", lambda o: gateway.measure(o.dir, o.rounds),
            missing=gateway.missing, targets=("picket-gateway",)),
     Family("hadoop", "its times; with --previous, next to an earlier build's",

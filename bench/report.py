@@ -263,6 +263,15 @@ def _packing_table(results):
     return aligned(lines)
 
 
+def _coding_table(results):
+    lines = [["ERASURE CODING", "CPU-s/GiB", "RE-REPLICATION", "RATIO", "TARGET", "", ""]]
+    for result in results:
+        cpu = [f"{result[figure]:.2f}" if figure in result else "" for figure in ("cpu_s_per_gib", "raw_cpu_s_per_gib")]
+        lines.append([result["name"], *cpu, f"{result[result['targets'][0]['figure']]:.3f} x", *_verdict(result),
+                      result["guarantee"]])
+    return aligned(lines)
+
+
 def _threads_table(results):
     lines = [["THREADS", "LOOP, CPU-s/GiB", "RATIO", "TARGET", "BUSIEST THREAD", "TARGET", "PROCESS, CPU-s/GiB", "RATIO", "TARGET"]]
     for result in results:
@@ -278,7 +287,7 @@ def _threads_table(results):
 
 # By Result.table.
 _TABLES = {"bulk": _bulk_table, "small": _small_table, "gateway": _gateway_table, "secure": _secure_table,
-           "hadoop": _hadoop_table, "trees": _tree_table, "threads": _threads_table, "repair": _repair_table,
+           "hadoop": _hadoop_table, "trees": _tree_table, "threads": _threads_table, "repair": _repair_table, "coding": _coding_table,
            "failover": _failover_table, "soak": _soak_table, "event": _event_table, "idle": _idle_table, "packing": _packing_table}
 
 

@@ -64,12 +64,12 @@ proto::Space Fleet::SpaceOf() const {
   return space;
 }
 
-void Fleet::Describe(uint64_t number, proto::ReplicaReport* out) {
+void Fleet::Describe(uint64_t number, proto::ReplicaReport* out) const {
   out->set_chunk(Shape::Chunk(number).value);
   out->set_version(Shape::kVersion.value);
   out->set_generation(Shape::kGeneration.value);
   out->set_state(proto::SEALED);
-  out->set_length(Shape::kChunkSize);
+  out->set_length(shape_.LengthOf(number));
   out->set_digest(Shape::Digest());
   out->set_instance(number);
   out->set_clean(true);
@@ -110,6 +110,7 @@ Task<Status> Fleet::Register(Server* server) {
   complete.set_port(orders_.port());
   complete.set_rack("rack-" + std::to_string(server->index % 40));
   complete.set_software("picket-fleet");
+  complete.set_takes_fragments(true);
   *complete.mutable_space() = SpaceOf();
   auto registered =
       co_await server->master->Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, complete, kCallTimeout);
@@ -123,17 +124,17 @@ Task<Status> Fleet::Register(Server* server) {
 
 Task<Status> Fleet::Report(Server* server) {
   uint64_t number = shape_.Next(server->index, 0);
-  for (uint64_t page = 0; number <= shape_.chunks || page == 0; ++page) {
+  for (uint64_t page = 0; number <= shape_.last() || page == 0; ++page) {
     proto::ChunkReportRequest report;
     report.set_server(IdOf(server->index).value);
     report.set_session(server->session);
     report.set_page(page);
     const size_t most = page == 0 ? kFirstPageReplicas : kPageReplicas;
-    while (number <= shape_.chunks && static_cast<size_t>(report.replicas_size()) < most) {
+    while (number <= shape_.last() && static_cast<size_t>(report.replicas_size()) < most) {
       Describe(number, report.add_replicas());
       number = shape_.Next(server->index, number);
     }
-    report.set_last(number > shape_.chunks);
+    report.set_last(number > shape_.last());
     const auto count = static_cast<uint64_t>(report.replicas_size());
     for (int attempt = 1;; ++attempt) {
       auto taken = co_await Tell<proto::ChunkReportResponse>(server, proto::CHUNK_REPORT, report);
@@ -158,10 +159,10 @@ Task<Status> Fleet::Beat(Server* server) {
   beat.set_session(server->session);
   beat.set_beat(++server->beat);
   *beat.mutable_space() = SpaceOf();
-  uint64_t number = env_.Random() % shape_.chunks;
+  uint64_t number = env_.Random() % shape_.last();
   for (uint64_t told = 0; told < kChangesPerBeat; ++told) {
     number = shape_.Next(server->index, number);
-    if (number <= shape_.chunks) Describe(number, beat.add_changed());
+    if (number <= shape_.last()) Describe(number, beat.add_changed());
   }
   const Mono sent = env_.Now();
   auto answer = co_await Tell<proto::HeartbeatResponse>(server, proto::HEARTBEAT, std::move(beat));

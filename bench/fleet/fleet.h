@@ -57,7 +57,7 @@ class Fleet {
   Task<Status> Beat(Server* server);
   template <class Response, class Request>
   Task<Result<Response>> Tell(Server* server, proto::Method method, Request request);
-  static void Describe(uint64_t number, proto::ReplicaReport* out);
+  void Describe(uint64_t number, proto::ReplicaReport* out) const;
   proto::Space SpaceOf() const;
   void ServeOrders();
 

@@ -137,6 +137,7 @@ int Main(int argc, char** argv) {
   app.add_option("--chunks", options.shape.chunks, "Chunks in the cluster")->check(CLI::Range(1, 100'000'000));
   app.add_option("--servers", options.shape.servers, "Chunkservers")->check(CLI::Range(1, 4096));
   app.add_option("--replication", options.shape.replication, "Replicas of each chunk")->check(CLI::Range(1, 16));
+  app.add_flag("--coded", options.shape.coded, "Every chunk is coded with RS(6,3)");
   CLI::App* fill = app.add_subcommand("fill", "Make the directory, with metadata of closed files");
   CLI::App* replicas = app.add_subcommand("replicas", "Make the directory of a real chunkserver that has every chunk");
   replicas->add_option("--into", options.into, "That directory")->required();

@@ -6,6 +6,7 @@
 #include "master/chunks/chunk_table.h"
 #include "master/master.h"
 #include "master/namespace/namespace.h"
+#include "master/store/keys.h"
 #include "master/store/meta_log.h"
 #include "master/store/meta_store.h"
 
@@ -14,6 +15,27 @@ namespace {
 
 constexpr uint64_t kFilesPerSync = 200;
 constexpr size_t kCacheBytes = 32 << 20;
+
+void AddCoding(Batch* batch, const Shape& shape, uint64_t number, record::Chunk* chunk) {
+  record::Chunk fragment = *chunk;
+  fragment.set_inode(kFragmentInode.value);
+  fragment.set_fragment_of(Shape::Chunk(number).value);
+  fragment.set_replication(1);
+  proto::Coding& coding = *chunk->mutable_coding();
+  Shape::kCode.CopyTo(coding.mutable_code());
+  coding.set_version(Shape::kVersion.value);
+  for (uint32_t index = 0; index < Shape::kCode.fragments(); ++index) {
+    const ChunkId id = Shape::Chunk(shape.Fragment(number, index));
+    proto::Coding::Fragment& entry = *coding.add_fragments();
+    entry.set_index(index);
+    entry.set_id(id.value);
+    entry.set_digest(fragment.digest());
+    fragment.set_index(index);
+    fragment.set_length(shape.LengthOf(shape.Fragment(number, index)));
+    batch->Put(keys::Chunk(id), fragment);
+  }
+  batch->Put(keys::Shares(Shape::Chunk(number)), keys::EncodeU64(1));
+}
 
 }  // namespace
 
@@ -96,7 +118,9 @@ Status MetadataMaker::AddFile(uint64_t number, Shape shape) {
     chunk.set_digest(Shape::Digest());
     chunk.set_chunk_size(Shape::kChunkSize);
     chunk.set_replication(static_cast<uint32_t>(shape.replication));
-    chunks.Put(&batch, chunks.NewId(), chunk);
+    const uint64_t chunk_number = number * Shape::kChunksPerFile + index + 1;
+    if (shape.coded) AddCoding(&batch, shape, chunk_number, &chunk);
+    chunks.Put(&batch, Shape::Chunk(chunk_number), chunk);
   }
   auto staged = store.Stage(std::move(batch));
   return staged ? Status() : Fail(staged.error());

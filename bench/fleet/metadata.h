@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
 
@@ -16,7 +17,9 @@ struct Shape {
   uint64_t chunks = 0;
   uint64_t servers = 0;
   uint64_t replication = 3;
+  bool coded = false;  // every chunk, with kCode
 
+  static constexpr ErasureCode kCode{.data = 6, .parity = 3};
   static constexpr uint64_t kChunksPerFile = 100;
   static constexpr uint64_t kFilesPerDirectory = 1000;
   static constexpr uint64_t kChunkSize = 64 << 20;
@@ -31,9 +34,20 @@ struct Shape {
   static std::string Directory(uint64_t number) { return "/bench/d" + std::to_string(number / kFilesPerDirectory); }
   static std::string File(uint64_t number) { return "f" + std::to_string(number); }
   uint64_t files() const { return (chunks + kChunksPerFile - 1) / kChunksPerFile; }
+  uint64_t Fragment(uint64_t chunk, uint32_t index) const { return chunks + (chunk - 1) * kCode.fragments() + index + 1; }
+  uint64_t last() const { return coded ? Fragment(chunks, kCode.fragments() - 1) : chunks; }
+  uint64_t LengthOf(uint64_t number) const {
+    if (number <= chunks) return kChunkSize;
+    return FragmentLayout(kCode, kChunkSize).FragmentLength(static_cast<uint32_t>((number - chunks - 1) % kCode.fragments()));
+  }
   // The next chunk above `number` that the server has: of those of one remainder modulo the servers, the first replica
   // is on the server with that number, the others are as far apart as can be.
+  // Of coded chunks it has fragments instead, which are numbered after all chunks and dealt out in turn.
   uint64_t Next(uint64_t server, uint64_t number) const {
+    if (coded) {
+      const uint64_t first = std::max(number, chunks) + 1;
+      return first + (server + servers - first % servers) % servers;
+    }
     uint64_t next = UINT64_MAX;
     for (uint64_t replica = 0; replica < replication; ++replica) {
       const uint64_t remainder = (server + servers - replica * (servers / replication)) % servers;

@@ -93,6 +93,9 @@ class Deployment(contextlib.ExitStack):
             raise RuntimeError(f"{' '.join(words)}: {done.stderr.strip()}")
         return done.stdout
 
+    def run(self, *words: str) -> None:
+        self._run("picket", *words)
+
     def ask(self, *words: str) -> Any:
         return json.loads(self._run("picket", *words, "--json"))
 

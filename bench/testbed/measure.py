@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import host
+from programs import USER
 
 from . import baseline
 from .deployment import Deployment
@@ -34,6 +35,32 @@ class Runner:
         self._stored: set[str] = set()
 
     def measure(self, row: Row) -> Run:
+        return self._measure_during_conversion(row) if row.converting_mib else self._measure(row)
+
+    def _measure_during_conversion(self, row: Row) -> Run:
+        """The share is the clients' rate divided by their rate in the same work directly before."""
+        cold = f"/cold-{row.name}"
+        self._cluster.run("mkdir", cold)
+        self._cluster.run("chown", USER, cold)
+        self._prepare(dataclasses.replace(row, action="cat", path=cold + "/{}", mib=row.converting_mib // row.clients))
+        alone = self._measure(dataclasses.replace(row, path=row.path + "-alone") if row.action == "put" else row)
+        self._cluster.run("attr", "set", "--coding", "rs-6-3", "--coding-after", "0s", cold)
+        deadline = time.monotonic() + GRACE_SECONDS
+        while not self._cluster.ask("admin", "repair", "status")["conversion"]["running"]:
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"the conversion of {cold} does not begin")
+            time.sleep(0.2)
+        start = time.monotonic()
+        errors = self._run_clients(row)
+        seconds = time.monotonic() - start
+        chunks = [chunk for client in _clients(row) for chunk in self._cluster.ask("chunk", "show", f"{cold}/{client}")["chunks"]]
+        if all("coding" in chunk for chunk in chunks):
+            errors.append("the conversion ended before the clients did")
+        self._cluster.run("rm", "-r", "-skipTrash", cold)
+        return dataclasses.replace(alone, share=alone.seconds / seconds, seconds=seconds,
+                                   errors=alone.errors + (errors or self._verify(row)))
+
+    def _measure(self, row: Row) -> Run:
         size = row.size(self._scale)
         limit = row.limit * self._topology.link_bytes_per_s
         self._prepare(row)

@@ -28,6 +28,7 @@ class Row:
     record_bytes: int = 0
     file_bytes: int = 0  # the input is a directory of files of this size
     links: dict[str, float] = dataclasses.field(default_factory=dict)  # hosts with another rate
+    converting_mib: int = 0  # so much is being converted to RS(6,3) meanwhile, and the share is of the clients' rate without that
 
     def size(self, scale: float) -> int:
         unit = self.record_bytes or self.file_bytes or KIB
@@ -99,6 +100,12 @@ SCENES = [
     Scene("fast_client", 9, [
         Row("fast_client", "A client with 10 times a link reads", "get", "/old", clients=1, mib=384,
             limit=9, target=0.60, routes=_downloads(1, 9), links={"c0": 10}),
+    ]),
+    Scene("conversion", 10, [
+        Row("conversion_write", "4 clients write during a conversion", "put", "/{}", clients=4, mib=128,
+            limit=10 / REPLICATION, target=0.80, routes=_pipelines(4, 10), converting_mib=512),
+        Row("conversion_read", "10 clients read during a conversion", "cat", "/read-{}", clients=10, mib=128,
+            limit=TRUNK, target=0.80, routes=_downloads(10, 10), converting_mib=512),
     ]),
 ]
 

@@ -12,6 +12,7 @@ import time
 
 from . import faults, programs, report, sandbox, scenarios, verdict
 from .cluster import SetupFailed
+from .coding import worker as coding
 from .links import bridge
 from .mounts import nodes as mount_nodes
 from .run import Run, repro_command
@@ -54,7 +55,8 @@ def parser():
     run.add_argument("--seed", type=int, metavar="S", help="of the plan and the workloads [random]")
     run.add_argument("--dir", metavar="D", help="new or empty directory for all of the run [in the temporary directory]")
     run.add_argument("--masters", type=int, default=1, metavar="N", help="more than one: a group, on an etcd of three [1]")
-    run.add_argument("--chunkservers", type=int, default=5, metavar="N", help="[5]")
+    run.add_argument("--chunkservers", type=int, default=coding.CHUNKSERVERS_MIN, metavar="N",
+                     help=f"with fewer, no file is erasure-coded [{coding.CHUNKSERVERS_MIN}]")
     run.add_argument("--clients", type=int, default=CLIENTS, metavar="N", help=f"[{CLIENTS}]")
     run.add_argument("--gateways", type=int, metavar="N",
                      help=f"with an HDFS client that uses them [{GATEWAYS} if picket-gateway is found, else 0]")

@@ -10,12 +10,14 @@ import sys
 import time
 
 from . import settings
+from .coding import worker as coding
 from .group.members import Group
 from .links.loopback import HOST, free_port
 from .mounts.nodes import Mounts
 from .node import Node
 from .programs import setting_names
 
+PACKAGE_PARENT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RACKS = 3
 START_SECONDS = 60
 ASK_SECONDS = 60
@@ -65,6 +67,7 @@ class Cluster:
         self.final = self._worker("final", "final", options.clients + 1, root="/torture")
         self.gateways = [self._gateway(f"gw{i + 1}") for i in range(options.gateways)]
         self.hdfs_clients = [self._hdfs_client("h1", "h1")] if self.gateways else []
+        self.coding_clients = [self._coding_client()] if options.chunkservers >= coding.CHUNKSERVERS_MIN else []
         self.mounts = Mounts(self, options.mounts, {"PICKET_MASTER": self.master_list, **self._login})
         self.finals = [self.final, *([self._hdfs_client("h-final", "final", "--final")] if self.gateways else []),
                        *self.mounts.finals]
@@ -80,7 +83,7 @@ class Cluster:
 
     @property
     def clients(self):
-        return [*self.workers, *self.hdfs_clients, *self.mounts.clients]
+        return [*self.workers, *self.hdfs_clients, *self.coding_clients, *self.mounts.clients]
 
     @property
     def nodes(self):
@@ -140,8 +143,19 @@ class Cluster:
             sys.executable, "-B", "-m", "torture.hdfs.worker", "--history", history,
             "--gateways", ",".join(gateway.address for gateway in self.gateways), "--user", superuser(),
             "--pipeline", self.path("kept", "pipeline"), "--lease", str(self.lease_s), "--seed", str(self.options.seed),
-            *more], {"PYTHONPATH": os.path.dirname(os.path.dirname(os.path.abspath(__file__)))})
+            *more], {"PYTHONPATH": PACKAGE_PARENT})
         node.workload = "hdfs"
+        node.history = history
+        return node
+
+    def _coding_client(self):
+        os.makedirs(self.path("history", "coding"), exist_ok=True)
+        history = self.path("history", "coding", "e1.jsonl")
+        node = self.make_node("e1", "coding-client", [
+            sys.executable, "-B", "-m", "torture.coding.worker", "--history", history, "--seed", str(self.options.seed),
+            "--picket", self.programs["picket"]],
+            {"PYTHONPATH": PACKAGE_PARENT, "PICKET_MASTER": self.master_list, **self._login})
+        node.workload = "coding"
         node.history = history
         return node
 

@@ -69,7 +69,9 @@ def compare(world):
     for path in paths:
         for chunk in cluster.chunks(path):
             figures["chunks"] += 1
-            if chunk["sealed"]:
+            if "coding" in chunk:
+                figures["coded"] = figures.get("coded", 0) + 1  # its worker has read it back
+            elif chunk["sealed"]:
                 _compare_chunk(world, path, chunk, ids, logs, figures)
             else:
                 figures["unsealed"] += 1

@@ -1,0 +1,1 @@
+"""The workload on erasure-coded files."""
