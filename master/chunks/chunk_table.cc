@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "common/base/check.h"
+#include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/base/mutation.h"
 #include "master/namespace/snapshot_replication.h"
@@ -20,12 +21,37 @@ Error Dangling(uint64_t inode, uint64_t index) {
 
 Error IsShared(ChunkId id) {
   Error error(Code::kWaitingFor,
-              "chunk " + ToString(id) + " is shared by copies, and must be copied before it is changed");
+              "chunk " + ToString(id) + " is coded or shared, and must be copied before it is changed");
   error.retry_after_ms = 100;
   return std::move(error).WithNextStep("try again");
 }
 
+void ReleaseFragments(const ChunkTable& chunks, Batch* batch, ChunkId id, const record::Chunk& chunk) {
+  for (const proto::Coding::Fragment& fragment : chunk.coding().fragments()) {
+    record::Chunk record = FragmentRecord(id, chunk, fragment);
+    record.set_inode(0);
+    chunks.TurnToGarbage(batch, ChunkId(fragment.id()), std::move(record));
+  }
+}
+
 }  // namespace
+
+record::Chunk FragmentRecord(ChunkId id, const record::Chunk& chunk, const proto::Coding::Fragment& fragment) {
+  record::Chunk record;
+  record.set_inode(kFragmentInode.value);
+  record.set_index(fragment.index());
+  record.set_fragment_of(id.value);
+  record.set_minted(chunk.coding().version());
+  record.set_current(chunk.coding().version());
+  record.set_generation(chunk.generation());
+  record.set_sealed(true);
+  const FragmentLayout layout(ErasureCode::From(chunk.coding().code()), chunk.length());
+  record.set_length(layout.FragmentLength(fragment.index()));
+  record.set_digest(fragment.digest());
+  record.set_chunk_size(chunk.chunk_size());
+  record.set_replication(1);
+  return record;
+}
 
 ChunkId ChunkTable::NewId() {
   PICKET_CHECK(next_ < std::numeric_limits<uint32_t>::max());
@@ -150,15 +176,18 @@ Result<uint64_t> ChunkTable::References(ChunkId id) const {
 
 Result<std::vector<ChunkRow>> ChunkTable::SharedOf(InodeId file, uint64_t first_index) const {
   std::vector<ChunkRow> shared;
-  if (first_index >= kMaxSharedChunks) return shared;
-  auto chunks = OfFile(file, first_index, kMaxSharedChunks - first_index);
-  if (!chunks) return chunks;
-  for (ChunkRow& chunk : *chunks) {
-    const auto references = References(chunk.id);
-    if (!references) return Fail(references.error());
-    if (*references > 0) shared.push_back(std::move(chunk));
+  for (;;) {
+    auto page = OfFile(file, first_index, kMaxSharedChunks);
+    if (!page) return page;
+    for (ChunkRow& chunk : *page) {
+      first_index = chunk.record.index() + 1;
+      const auto references = References(chunk.id);
+      if (!references) return Fail(references.error());
+      if (*references > 0) shared.push_back(std::move(chunk));
+      if (shared.size() == kMaxSharedChunks) return shared;
+    }
+    if (page->size() < kMaxSharedChunks) return shared;
   }
-  return shared;
 }
 
 Status ChunkTable::CheckOwn(ChunkId id, const record::Chunk& record) const {
@@ -174,12 +203,30 @@ Status ChunkTable::CheckMayReopen(ChunkId id, const record::Chunk& record) const
 }
 
 void ChunkTable::Put(Batch* batch, ChunkId id, const record::Chunk& record) const {
-  PICKET_CHECK(record.inode() != 0 && record.minted() >= record.current());
+  PICKET_CHECK(record.inode() != 0 && record.fragment_of() == 0 && record.minted() >= record.current());
   batch->Put(keys::Chunk(id), record);
   batch->Put(keys::FileChunk(InodeId(record.inode()), record.index()), keys::EncodeU64(id.value));
 }
 
+void ChunkTable::PutFragment(Batch* batch, ChunkId id, const record::Chunk& record) const {
+  PICKET_CHECK(record.inode() == kFragmentInode.value && record.fragment_of() != 0);
+  batch->Put(keys::Chunk(id), record);
+}
+
+void ChunkTable::PutCoded(Batch* batch, ChunkId id, const record::Chunk& record, uint64_t references) const {
+  for (const proto::Coding::Fragment& fragment : record.coding().fragments()) {
+    PICKET_CHECK(fragment.has_digest());
+    PutFragment(batch, ChunkId(fragment.id()), FragmentRecord(id, record, fragment));
+  }
+  // The last of several copies takes the chunk over from kKeptInode.
+  if (references > 0 && record.inode() != kKeptInode.value) batch->Remove(keys::FileChunk(kKeptInode, id.value));
+  Put(batch, id, record);
+  if (references == 0 && !PICKET_MUTANT(coded_is_shared)) batch->Put(keys::Shares(id), keys::EncodeU64(1));
+  batch->Remove(keys::Unsynced(id));
+}
+
 void ChunkTable::Move(Batch* batch, ChunkId id, record::Chunk record, InodeId file, uint64_t base) const {
+  if (record.has_coding()) batch->Remove(keys::FileChunk(kKeptInode, id.value));
   batch->Remove(keys::FileChunk(InodeId(record.inode()), record.index()));
   record.set_inode(file.value);
   record.set_index(base + record.index());
@@ -188,6 +235,7 @@ void ChunkTable::Move(Batch* batch, ChunkId id, record::Chunk record, InodeId fi
 
 void ChunkTable::TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) const {
   if (record.inode() != 0) batch->Remove(keys::FileChunk(InodeId(record.inode()), record.index()));
+  if (PICKET_MUTANT(fragments_last_reference)) ReleaseFragments(*this, batch, id, record);
   record.set_inode(0);
   record.clear_members();
   batch->Put(keys::Chunk(id), record);
@@ -195,6 +243,10 @@ void ChunkTable::TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) c
 }
 
 void ChunkTable::Forget(Batch* batch, ChunkId id) const {
+  const auto record = Get(id);
+  // The garbage stays, so the next pass tries again.
+  if (!record) return;
+  if (*record) ReleaseFragments(*this, batch, id, **record);
   batch->Remove(keys::Chunk(id));
   batch->Remove(keys::Unsynced(id));
   batch->Remove(keys::Garbage(id));

@@ -7,7 +7,9 @@
 // 2. `minted` never goes down and is never below `current`; an id is handed out once, because it bears
 //    the number of an epoch that the activation made durable first.
 // 3. What only snapshots show is a chunk of kKeptInode (snapshots.h), in every other respect like any.
-// 4. The tables here stage rows in the caller's batch; nothing is durable before that batch is.
+// 4. A coded chunk is a shared chunk with a `coding`. Each of its fragments has a record, but no place in a file, and
+//    becomes garbage only when the chunk is forgotten (I379).
+// 5. The tables here stage rows in the caller's batch; nothing is durable before that batch is.
 // Runs on the master's executor.
 #pragma once
 
@@ -38,6 +40,9 @@ inline void NoteSealedLength(record::Inode* file, const record::Chunk& before, u
   file->set_stored_bytes(file->stored_bytes() - before.length() + length);
   file->set_length(std::max(file->length(), before.index() * file->chunk_size() + length));
 }
+
+// The record of one of the fragments in `chunk.coding()`.
+record::Chunk FragmentRecord(ChunkId id, const record::Chunk& chunk, const proto::Coding::Fragment& fragment);
 
 // ChunkCopier::MakeWritable.
 using MakeWritableFn = std::function<Task<Status>(InodeId file, std::vector<ChunkRow> chunks, Mono deadline)>;
@@ -75,11 +80,12 @@ class ChunkTable {
   // The factor that a chunk from At or OfFile is to have in a file of that factor (snapshot_replication.h).
   Result<uint32_t> WantedReplication(const ChunkRow& chunk, uint32_t file_factor) const;
 
-  // Of a chunk that copies share (shared_chunks.h); 0 for any other. At and OfFile give it as that file's.
+  // Of a chunk that is coded or that copies share (shared_chunks.h); 0 for any other.
+  // At and OfFile give it as that file's.
   Result<uint64_t> References(ChunkId id) const;
-  // Such chunks of the file, from `first_index` on.
+  // The first kMaxSharedChunks such chunks of the file, from `first_index` on.
   Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index) const;
-  // COPY_FILE declines a source with more chunks, so every shared chunk has a lower index.
+  // COPY_FILE declines a source with more chunks, so only a coded chunk of one file can have a higher index.
   static constexpr size_t kMaxSharedChunks = 4096;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
@@ -91,13 +97,18 @@ class ChunkTable {
 
   // Sets the record of a chunk that belongs to a file, and its place in it.
   void Put(Batch* batch, ChunkId id, const record::Chunk& record) const;
+  // Sets a fragment's record. FragmentRecord makes one.
+  void PutFragment(Batch* batch, ChunkId id, const record::Chunk& record) const;
+  // Sets the record of a chunk that has just been coded, and those of its fragments. `references` as References gives
+  // them. REQUIRES: every fragment has its digest.
+  void PutCoded(Batch* batch, ChunkId id, const record::Chunk& record, uint64_t references) const;
   // Gives a sealed chunk to another file, `base` places on.
   void Move(Batch* batch, ChunkId id, record::Chunk record, InodeId file, uint64_t base) const;
   // Takes the chunk out of its file: a garbage record is left, until no server has a replica; or, if a snapshot shows
   // the chunk, one in kKeptInode. Ends every
   // attempt on it (F8). `record` is the present one, or of a chunk that never got into a file.
   void TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) const;
-  // Forgets garbage for good. REQUIRES: no server reports a replica.
+  // Forgets garbage for good, and turns its fragments into garbage. REQUIRES: no server reports a replica.
   void Forget(Batch* batch, ChunkId id) const;
 
  private:

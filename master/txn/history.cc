@@ -38,6 +38,12 @@ uint32_t AdoptedEpoch(const std::vector<record::Activation>& activations) {
   return adopted == activations.rend() ? 0 : adopted->epoch();
 }
 
+bool IsFragmentFromBeforeRestore(const std::vector<record::Activation>& activations, Version version) {
+  if (version != Version(version.epoch(), kFragmentVersionCounter) || PICKET_MUTANT(restored_fragments)) return false;
+  const auto made = std::ranges::lower_bound(activations, version.epoch(), {}, &record::Activation::epoch);
+  return made != activations.end() && made->timeline() != activations.back().timeline();
+}
+
 bool IsOfHistory(const std::vector<record::Activation>& activations, uint32_t epoch) {
   return std::ranges::binary_search(activations, epoch, {}, &record::Activation::epoch);
 }
