@@ -1,0 +1,33 @@
+// Verified bytes of a replica or a chunk, from a block boundary on.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "common/env/buffer.h"
+
+namespace picket::cs {
+
+// What was read to get some bytes.
+struct InputCost {
+  void Add(const InputCost& other) {
+    bytes += other.bytes;
+    remote_bytes += other.remote_bytes;
+    remote_reads += other.remote_reads;
+    client_bytes_per_second = std::max(client_bytes_per_second, other.client_bytes_per_second);
+  }
+
+  uint64_t bytes = 0;
+  uint64_t remote_bytes = 0;
+  uint32_t remote_reads = 0;
+  uint64_t client_bytes_per_second = 0;  // at the busiest source
+};
+
+struct Blocks {
+  Buffer bytes;
+  std::vector<uint32_t> crcs;  // of each block, the last one as far as it goes
+  InputCost cost;
+};
+
+}  // namespace picket::cs
