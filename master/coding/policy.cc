@@ -36,7 +36,8 @@ Result<std::optional<AppliedPolicy>> CodingPolicyOf(const Namespace& names, Entr
   for (size_t depth = 0; depth <= 2 * kMaxPathDepth; ++depth) {
     if (!nearest && entry.inode.has_coding()) nearest = {.policy = entry.inode.coding(), .directory = entry.id};
     if (entry.id == kRootInode) break;
-    deleted = deleted || !Namespace::IsLinked(entry.inode) || Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName);
+    deleted =
+        deleted || !Namespace::IsLinked(entry.inode) || Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName);
     if (!Namespace::IsLinked(entry.inode)) break;
     auto above = names.ParentOf(entry);
     if (!above && above.error().code != Code::kNotFound) return Fail(above.error());
