@@ -15,6 +15,7 @@
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
 #include "client/blocking/upkeep.h"
+#include "client/core/coding_calls.h"
 #include "client/core/links.h"
 #include "client/core/update.h"
 #include "proto/gateways.pb.h"
@@ -243,11 +244,10 @@ class BlockingClient final : public NameCalls {
   }
 
   Result<client::Summary> Summarize(std::string_view path) override {
-    auto answer =
-        Run<proto::SummaryResponse>(path, [path = std::string(path)](FileSystem& files) { return files.Summary(path); });
+    auto answer = Run<proto::SummaryResponse>(
+        path, [path = std::string(path)](FileSystem& files) { return SummaryWithCoding(&files, path); });
     if (!answer) return PublicFailure(answer.error());
-    return client::Summary{answer->directories(), answer->files(), answer->bytes(), answer->stored_bytes(),
-                           answer->bytes_with_replicas()};
+    return Public(*answer);
   }
 
   Result<std::vector<ChunkInfo>> Chunks(std::string_view path) override {

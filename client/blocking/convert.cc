@@ -78,6 +78,8 @@ ChunkInfo Public(const proto::ChunkLocation& from, std::string path) {
   if (from.primary() != 0) to.primary = ToHex(from.primary());
   to.lease_left_ms = from.lease_left_ms();
   to.snapshot_replication = from.snapshot_replication();
+  if (from.has_coding()) to.coding = Public(from.coding(), from.length());
+  to.fragment_of = from.fragment_of();
   to.path = std::move(path);
   for (const auto& replica : from.replicas()) {
     ReplicaInfo& info = to.replicas.emplace_back();
@@ -90,6 +92,9 @@ ChunkInfo Public(const proto::ChunkLocation& from, std::string path) {
     info.state = StateName(replica.state());
     info.counted = replica.counted();
     info.worth = replica.worth();
+    info.readable = replica.readable();
+    info.fragment = replica.fragment();
+    info.fragment_index = replica.fragment_index();
   }
   return to;
 }
@@ -132,6 +137,7 @@ ClusterInfo Public(const proto::ClusterReportResponse& from, std::string master)
   to.chunks_under_goal = from.chunks_under_goal();
   to.chunks_missing = from.chunks_missing();
   to.garbage_chunks = from.garbage_chunks();
+  to.coded = client::Public(from.coded());
   for (const auto& server : from.servers()) to.servers.push_back(Public(server));
   return to;
 }
@@ -215,6 +221,7 @@ RepairInfo Public(const proto::RepairStatusResponse& from) {
   to.bytes_copied = from.bytes_copied();
   to.excess_removed = from.excess_removed();
   to.starts_in_ms = from.starts_in_ms();
+  to.conversion = Public(from.conversion());
   return to;
 }
 

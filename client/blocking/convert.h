@@ -18,6 +18,11 @@ namespace picket::client {
 FileStatus Public(const proto::FileStatus& from, std::string path);
 SpecialFile Public(const proto::SpecialFile& from);
 ChunkInfo Public(const proto::ChunkLocation& from, std::string path);
+ChunkCoding Public(const proto::Coding& from, uint64_t chunk_length);
+CodingTotals Public(const proto::CodingTotals& from);
+CodingProgress Public(const proto::CodingProgress& from);
+ConversionInfo Public(const proto::RepairStatusResponse::Conversion& from);
+Summary Public(const proto::SummaryResponse& from);
 ClusterInfo Public(const proto::ClusterReportResponse& from, std::string master);
 RepairInfo Public(const proto::RepairStatusResponse& from);
 SafeModeInfo Public(const proto::SafeModeResponse& from);

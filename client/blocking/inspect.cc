@@ -75,6 +75,9 @@ FsckPage Public(const proto::FsckResponse& from) {
   // A master of the first release counts racks only.
   to.totals.chunks_misreplicated = std::max(totals.chunks_misreplicated(), totals.chunks_in_one_rack());
   to.totals.chunks_on_one_host = totals.chunks_on_one_host();
+  to.totals.coding = Public(totals.coding());
+  to.totals.fragments = totals.fragments();
+  to.totals.fragment_goals = totals.fragment_goals();
   to.cursor = from.cursor();
   to.warning = from.warning();
   return to;

@@ -45,6 +45,8 @@ class NameCalls : public Client {
   Result<WatchPage> Watch(std::string_view path, const WatchOptions& options) final;
   Result<FileStatus> MakeNode(std::string_view path, const SpecialFile& special, const NodeOptions& options) final;
   Result<FileStatus> Link(std::string_view existing, std::string_view path, bool overwrite) final;
+  Result<CodingInfo> GetCoding(std::string_view path) final;
+  Result<CodingInfo> SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy) final;
 
  private:
   Result<FileStatus> SetAttributes(std::string_view path, proto::SetAttributesRequest request,

@@ -6,6 +6,7 @@
 #include "client/cli/admin/events.h"
 #include "client/cli/admin/masters.h"
 #include "client/cli/admin/new_file_group.h"
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -29,6 +30,7 @@ void PrintReport(Output& out, const client::ClusterInfo& cluster) {
   fact("  under-replicated", fmt::format("{}", cluster.chunks_under_goal));
   fact("  missing", fmt::format("{}", cluster.chunks_missing));
   fact("  pending deletion", fmt::format("{}", cluster.garbage_chunks));
+  if (cluster.coded.chunks > 0) fact("  erasure coded", CodedText(cluster.coded));
   out.Write(facts.Render());
   out.Print("Servers ({}):\n", cluster.servers.size());
   if (cluster.servers.empty()) return;

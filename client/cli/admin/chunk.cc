@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -14,11 +15,41 @@ using client::ChunkInfo;
 using client::Client;
 using client::Result;
 
+void PrintFragments(Output& out, const ChunkInfo& chunk, const client::ChunkCoding& coding) {
+  using enum Table::Align;
+  Table table({{"FRAGMENT"}, {"ID"}, {"SERVER"}, {"ADDRESS"}, {"RACK"}, {"BYTES", kRight}, {"STATE"}, {""}});
+  const auto add_rows = [&](const std::string& name, uint64_t fragment, uint64_t length) {
+    bool any = false;
+    for (const client::ReplicaInfo& replica : chunk.replicas) {
+      if (replica.fragment != fragment) continue;
+      any = true;
+      table.Add({name, HexId(fragment != 0 ? fragment : chunk.id), replica.server, replica.address,
+                 out.Name(replica.rack), fmt::format("{}", length), replica.state,
+                 replica.readable ? "" : "not counted"});
+    }
+    return any;
+  };
+  size_t readable = 0;
+  for (const client::FragmentInfo& fragment : coding.fragments) {
+    const std::string name = FragmentText(coding, fragment.index);
+    if (!ServersOfFragment(chunk.replicas, fragment.id).empty()) ++readable;
+    if (add_rows(name, fragment.id, fragment.length)) continue;
+    table.Add({name, HexId(fragment.id), "-", "-", "-", fmt::format("{}", fragment.length), "missing", ""});
+  }
+  add_rows("whole", 0, chunk.length);
+  out.Print("  coded {}: {} of {} fragments are available, and reading needs {}\n", coding.code, readable,
+            coding.fragments.size(), coding.data);
+  out.Write(table.Render(2));
+}
+
 void PrintChunk(Output& out, const ChunkInfo& chunk) {
   out.Print("chunk {}  index {}  version {}  generation {}  last-issued {}  {} bytes  {}\n", HexId(chunk.id), chunk.index,
             TokenText(chunk.version), TokenText(chunk.generation), TokenText(chunk.minted), chunk.length,
             chunk.sealed ? fmt::format("sealed, digest {:08x}", chunk.digest) : "open");
-  if (!chunk.primary.empty()) {
+  if (chunk.coding) return PrintFragments(out, chunk, *chunk.coding);
+  if (chunk.fragment_of != 0) {
+    out.Print("  fragment {} of chunk {}\n", chunk.index, HexId(chunk.fragment_of));
+  } else if (!chunk.primary.empty()) {
     out.Print("  primary {}, lease for another {:.1f} s\n", chunk.primary, chunk.lease_left_ms / 1000.0);
   } else {
     out.Print("  primary: none{}\n", chunk.sealed ? " (sealed)" : "");

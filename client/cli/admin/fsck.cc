@@ -29,7 +29,7 @@ constexpr size_t kSoughtAtOnce = 10'000;  // chunks that are looked for in quara
 bool FindSetAside(Context& context, Client& client, FsckReport& report) {
   std::vector<uint64_t> wanted;
   for (const DamagedFile& file : report.damaged()) {
-    for (const DamagedFile::Part& part : file.parts) wanted.push_back(part.chunk);
+    wanted.insert(wanted.end(), file.sought.begin(), file.sought.end());
   }
   std::vector<client::SetAside> all;
   uint32_t not_searched = 0;
@@ -78,8 +78,8 @@ class Deletion {
     if (file.path.find("/.snapshot/") != std::string::npos) {
       return "it is in a read-only snapshot; 'picket snapshot rm' deletes the whole snapshot";
     }
-    for (const DamagedFile::Part& part : file.parts) {
-      const auto entry = std::ranges::find(report_.set_aside(), part.chunk, &client::SetAside::chunk);
+    for (const uint64_t chunk : file.sought) {
+      const auto entry = std::ranges::find(report_.set_aside(), chunk, &client::SetAside::chunk);
       if (entry == report_.set_aside().end()) continue;
       return fmt::format("a replica is in quarantine; first: picket quarantine restore {} {}", entry->server,
                          entry->name);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -49,9 +50,12 @@ Json FactsOf(const FileCheck& file) {
 }
 
 // What would count, if its server were there, is told from what does.
-std::string WorthText(const client::ReplicaInfo& replica) {
+std::string WorthText(const client::ReplicaInfo& replica, const client::ChunkInfo& chunk) {
   const bool good = replica.worth == "counted" || replica.worth == "member";
-  return good && !replica.counted ? "its server is dead" : replica.worth;
+  std::string worth = good && !replica.counted ? "its server is dead" : replica.worth;
+  if (!chunk.coding || replica.fragment == 0) return worth;
+  const std::string fragment = "fragment " + FragmentText(*chunk.coding, replica.fragment_index);
+  return replica.readable ? fragment : fmt::format("{}: {}", fragment, worth);
 }
 
 std::string Percent(uint64_t part, uint64_t whole) {
@@ -96,6 +100,9 @@ void FsckReport::Add(client::FsckPage page) {
   totals_.chunks_misreplicated += page.totals.chunks_misreplicated;
   totals_.chunks_on_one_host += page.totals.chunks_on_one_host;
   totals_.open_files += page.totals.open_files;
+  totals_.coding.Add(page.totals.coding);
+  totals_.fragments += page.totals.fragments;
+  totals_.fragment_goals += page.totals.fragment_goals;
   for (size_t i = 0; i < client::kHealths; ++i) {
     totals_.files[i] += page.totals.files[i];
     totals_.chunks[i] += page.totals.chunks[i];
@@ -117,15 +124,22 @@ void FsckReport::Add(client::FsckPage page) {
 }
 
 void FsckReport::NoteDamage(const FileCheck& file) {
-  DamagedFile damage{file.path, file.inode, file.length, {}};
+  DamagedFile damage{file.path, file.inode, file.length, {}, {}};
   for (const ChunkCheck& check : file.chunks) {
     if (!IsUnreadable(check.health)) continue;
     damage.parts.push_back({check.chunk.id, check.chunk.index * file.chunk_size, check.chunk.length, check.health});
+    damage.sought.push_back(check.chunk.id);
+    if (!check.chunk.coding) continue;
+    for (const client::FragmentInfo& fragment : check.chunk.coding->fragments) {
+      if (ServersOfFragment(check.chunk.replicas, fragment.id).empty()) damage.sought.push_back(fragment.id);
+    }
   }
   if (damage.parts.empty()) return;
   if (file.continued && !damaged_.empty() && damaged_.back().path == file.path) {
     auto& parts = damaged_.back().parts;
     parts.insert(parts.end(), damage.parts.begin(), damage.parts.end());
+    auto& sought = damaged_.back().sought;
+    sought.insert(sought.end(), damage.sought.begin(), damage.sought.end());
   } else {
     damaged_.push_back(std::move(damage));
   }
@@ -136,10 +150,10 @@ void FsckReport::PrintReplicas(const ChunkCheck& check) {
   Table table({{""}, {""}, {""}, {"", kRight}, {"", kRight}, {""}, {""}});
   bool any = false;
   for (const client::ReplicaInfo& replica : check.chunk.replicas) {
-    if (!options_.locations && replica.counted) continue;
+    if (!options_.locations && (check.chunk.coding ? replica.readable : replica.counted)) continue;
     any = true;
     table.Add({replica.server, replica.address, out_.Name(replica.rack), TokenText(replica.version),
-               fmt::format("{}", replica.length), replica.state, WorthText(replica)});
+               fmt::format("{}", replica.length), replica.state, WorthText(replica, check.chunk)});
   }
   if (any) out_.Write(table.Render(4));
 }
@@ -152,7 +166,8 @@ void FsckReport::Print(const FileCheck& file) {
                file.reason.empty() ? "" : fmt::format(": {}", out_.Name(file.reason)));
   }
   for (const ChunkCheck& check : file.chunks) {
-    out_.Print("  chunk {} index {}, {} bytes: {}{}\n", HexId(check.chunk.id), check.chunk.index, check.chunk.length,
+    out_.Print("  chunk {} index {}, {} bytes{}: {}{}\n", HexId(check.chunk.id), check.chunk.index, check.chunk.length,
+               check.chunk.coding ? ", " + check.chunk.coding->code : "",
                client::HealthName(check.health), check.reason.empty() ? "" : fmt::format(": {}", check.reason));
     PrintReplicas(check);
   }
@@ -208,8 +223,14 @@ void FsckReport::PrintSummary(const std::string& path) {
   count("Under-replicated chunks:", Chunks(Health::kUnderGoal));
   count("Mis-replicated chunks:", totals_.chunks_misreplicated);
   if (totals_.chunks_on_one_host > 0) count("Chunks on one host only:", totals_.chunks_on_one_host);
-  const double average = chunks == 0 ? 0 : static_cast<double>(totals_.replicas) / static_cast<double>(chunks);
-  line("Average chunk replication:", fmt::format("{:.2f}", average));
+  const uint64_t replicated = chunks - std::min(chunks, totals_.coding.coded.chunks);
+  const double average = replicated == 0 ? 0 : static_cast<double>(totals_.replicas) / static_cast<double>(replicated);
+  if (replicated > 0 || chunks == 0) line("Average chunk replication:", fmt::format("{:.2f}", average));
+  if (totals_.coding.coded.chunks > 0) {
+    line("Erasure coded:", CodedText(totals_.coding.coded));
+    line("Fragments:", fmt::format("{} of {}", totals_.fragments, totals_.fragment_goals));
+  }
+  if (!totals_.coding.finished()) line("Left to convert:", out_.Name(LeftText(totals_.coding)));
   line("Stuck chunks:", fmt::format("{}", Chunks(Health::kStuck)));
   line("Missing chunks:", fmt::format("{}", Chunks(Health::kMissing)));
   line("Lost chunks:", fmt::format("{}", Chunks(Health::kLost)));
@@ -239,6 +260,9 @@ void FsckReport::Finish(const std::string& path, Json more) {
                 {"chunks_in_one_rack", totals_.chunks_in_one_rack},
                 {"chunks_on_one_host", totals_.chunks_on_one_host},
                 {"chunks_misreplicated", totals_.chunks_misreplicated},
+                {"fragments", totals_.fragments},
+                {"fragment_goals", totals_.fragment_goals},
+                {"conversion", cli::FactsOf(totals_.coding)},
                 {"files", std::move(files_)},
                 {"in_quarantine", std::move(aside)}};
   document.update(more);

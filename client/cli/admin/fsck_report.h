@@ -23,6 +23,7 @@ struct DamagedFile {
   uint64_t inode = 0;
   uint64_t length = 0;
   std::vector<Part> parts;  // kLost and kMissing ones
+  std::vector<uint64_t> sought;  // their chunks and the fragments that these lack, which a quarantine may have
 
   // The first chunk that is lost for good; null: none is.
   const Part* Lost() const;

@@ -1,6 +1,7 @@
 // `picket admin repair`: what the master does to bring chunks back to their goal.
 #include <fmt/format.h>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -8,6 +9,24 @@
 
 namespace picket::cli {
 namespace {
+
+// Nothing for a cluster that does not use erasure coding.
+void PrintConversion(Output& out, const client::ConversionInfo& conversion) {
+  const client::CodingProgress progress = conversion.progress.value_or(client::CodingProgress());
+  const uint64_t attempts = conversion.running + conversion.encoded + conversion.decoded + conversion.failed;
+  if (attempts == 0 && progress.coded.chunks == 0 && progress.finished()) return;
+  out.Print("Erasure coding: {}\n", out.Name(conversion.state));
+  Table facts({{""}, {""}});
+  if (conversion.progress) {
+    facts.Add({"Coded", CodedText(progress.coded)});
+    facts.Add({"Left", progress.finished() ? "nothing" : out.Name(LeftText(progress))});
+  }
+  facts.Add({"Being converted", fmt::format("{}", conversion.running)});
+  facts.Add({"Since the master's start", fmt::format("{} encoded, {} decoded, {} failed", conversion.encoded,
+                                                     conversion.decoded, conversion.failed)});
+  if (!conversion.last_failure.empty()) facts.Add({"Last failure", out.Name(conversion.last_failure)});
+  out.Write(facts.Render());
+}
 
 void Print(Output& out, const client::RepairInfo& repair) {
   using enum Table::Align;
@@ -63,6 +82,7 @@ int RunRepair(Context& context) {
     context.out.PrintJson(facts);
   } else {
     Print(context.out, *repair);
+    PrintConversion(context.out, repair->conversion);
   }
   return context.Finish();
 }

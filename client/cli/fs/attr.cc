@@ -5,6 +5,8 @@
 #include <chrono>
 #include <optional>
 
+#include "client/cli/fs/coding_options.h"
+#include "client/cli/fs/coding_wait.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
@@ -34,10 +36,16 @@ struct Effective {
   Said replication{Json(), "the cluster's", ""};
   Said chunk_size{Json(), "the cluster's", ""};
   Said trash{Json(), "the cluster's", ""};
+  client::CodingInfo coding;
 };
 
 client::Result<Effective> Look(Client& client, std::string path) {
   Effective out;
+  if (auto coding = client.GetCoding(path)) {
+    out.coding = std::move(*coding);
+  } else if (coding.error().kind != client::ErrorKind::kUnsupported) {
+    return std::unexpected(coding.error());
+  }
   while (true) {
     const auto status = client.Stat(path);
     if (!status) return std::unexpected(status.error());
@@ -55,9 +63,10 @@ client::Result<Effective> Look(Client& client, std::string path) {
   }
 }
 
-int Show(Context& context, Client& client, const std::vector<std::string>& paths) {
+int Show(Context& context, Client& client, const std::vector<std::string>& paths, bool warns) {
   Json entries = Json::array();
-  Table table({{"PATH"}, {"REPLICATION"}, {"CHUNK SIZE"}, {"TRASH"}, {"SET ON"}});
+  std::vector<std::vector<std::string>> rows;
+  bool any_coding = false;
   for (const std::string& path : paths) {
     const auto found = Look(client, path);
     if (!found) {
@@ -71,17 +80,30 @@ int Show(Context& context, Client& client, const std::vector<std::string>& paths
     entries.push_back({{"path", path},
                        {"replication", facts(found->replication)},
                        {"chunk_size", facts(found->chunk_size)},
-                       {"trash_retention_ms", facts(found->trash)}});
+                       {"trash_retention_ms", facts(found->trash)},
+                       {"coding", CodingPolicyFacts(found->coding)}});
     std::string from;
     for (const Said* said : {&found->replication, &found->chunk_size, &found->trash}) {
       if (!from.empty()) from += ", ";
       from += said->from.empty() ? "-" : context.out.Name(said->from);
     }
-    table.Add({context.out.Name(path), found->replication.text, found->chunk_size.text, found->trash.text, from});
+    const client::CodingInfo& coding = found->coding;
+    any_coding = any_coding || coding.policy;
+    if (warns && !coding.warning.empty()) context.Warn(path, coding.warning);
+    rows.push_back({context.out.Name(path), found->replication.text, found->chunk_size.text, found->trash.text, from,
+                    coding.policy ? CodingPolicyText(*coding.policy) : "-",
+                    coding.policy ? context.out.Name(coding.directory) : "-"});
   }
   if (context.options.json) {
     context.out.PrintJson({{"entries", std::move(entries)}});
   } else if (!entries.empty()) {
+    std::vector<Table::Column> columns = {{"PATH"}, {"REPLICATION"}, {"CHUNK SIZE"}, {"TRASH"}, {"SET ON"}};
+    if (any_coding) columns.insert(columns.end(), {{"CODING"}, {"CODING SET ON"}});
+    Table table(columns);
+    for (std::vector<std::string>& row : rows) {
+      row.resize(columns.size());
+      table.Add(std::move(row));
+    }
     context.out.Write(table.Render());
   }
   return context.Finish();
@@ -126,34 +148,56 @@ std::optional<DirectoryDefaults> Understand(Context& context, const Wishes& wish
 
 int RunAttr(Context& context, const std::vector<std::string>& args) {
   Wishes wishes;
+  CodingOptions coding;
+  uint32_t timeout_ms = 0;
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments.Text("--replication", wishes.replication, "N", "Replication factor of new files, or \"inherit\" for the parent's")
       .Text("--chunk-size", wishes.chunk_size, "SIZE", "Chunk size of new files, or \"inherit\"")
       .Text("--trash", wishes.trash, "TIME", "How long the trash keeps what is deleted there, or \"inherit\"")
+      .Duration("--timeout", timeout_ms, "Give up after this time, with exit code 6; default: never")
       .Words(words, Arguments::kAnyNumber);
+  coding.AddTo(arguments);
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
   words.erase(words.begin());
   if (words.empty()) return context.UsageError("a directory is missing");
   const bool wished = !wishes.replication.empty() || !wishes.chunk_size.empty() || !wishes.trash.empty();
-  if (verb == "set" && !wished) return context.UsageError("set: give --replication, --chunk-size or --trash");
+  const auto policy = coding.Parse();
+  if (!policy) return context.UsageError(policy.error());
+  if (verb == "set" && !wished && coding.code.empty()) {
+    return context.UsageError("set: give --replication, --chunk-size, --trash or --coding");
+  }
   const auto defaults = Understand(context, wishes);
   if (!defaults) return context.Finish();
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const std::vector<std::string> paths = PathsOf(context, *client, words);
-  if (verb == "show") return Show(context, *client, paths);
+  if (verb == "wait") {
+    WaitForCoding(context, *client, paths, timeout_ms);
+    return context.Finish();
+  }
+  if (verb != "set") return Show(context, *client, paths, true);
   std::vector<std::string> done;
   for (const std::string& path : paths) {
-    if (const auto set = client->SetDefaults(path, *defaults); !set) {
-      context.Fail(path, set.error());
-    } else {
-      context.Succeed();
-      done.push_back(path);
+    if (!coding.code.empty()) {
+      const auto set = client->SetCoding(path, *policy);
+      if (!set) {
+        context.Fail(path, set.error());
+        continue;
+      }
+      if (!set->warning.empty()) context.Warn(path, set->warning);
     }
+    if (wished) {
+      if (const auto set = client->SetDefaults(path, *defaults); !set) {
+        context.Fail(path, set.error());
+        continue;
+      }
+    }
+    context.Succeed();
+    done.push_back(path);
   }
-  if (context.options.json) return Show(context, *client, done);
+  if (context.options.json) return Show(context, *client, done, false);
   return context.Finish();
 }
 

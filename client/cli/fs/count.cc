@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
@@ -24,11 +25,12 @@ std::string QuotaColumns(const client::Quota* quota, bool human, int space_width
   return columns(quota->max_names, quota->names, 12) + " " + columns(quota->max_bytes, quota->bytes, space_width) + " ";
 }
 
-void PrintCountHeader(Output& out, bool quotas, bool counts, int space_width) {
+void PrintCountHeader(Output& out, bool quotas, bool counts, bool policy, int space_width) {
   if (quotas) {
     out.Print("{:>12} {:>15} {:>{}} {:>15} ", "QUOTA", "REM_QUOTA", "SPACE_QUOTA", space_width, "REM_SPACE_QUOTA");
   }
   if (counts) out.Print("{:>12} {:>12} {:>18} ", "DIR_COUNT", "FILE_COUNT", "CONTENT_SIZE");
+  if (policy) out.Write("ERASURECODING_POLICY ");
   out.Write("PATHNAME\n");
 }
 
@@ -39,6 +41,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
   bool quotas = false;
   bool only_quotas = false;
   bool header = false;
+  bool policy = false;
   bool without_snapshots = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
@@ -47,7 +50,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
       .Flag("-u", only_quotas, "Only the quotas and what is left of them; the tree is not counted")
       .Flag("-x", without_snapshots, "As in hdfs; data held only by snapshots is never counted")
       .Refuse("-t", "there are no storage types; picket count -u shows the quotas")
-      .Refuse("-e", "there is no erasure coding; picket attr show prints the replication factor")
+      .Flag("-e", policy, "Also print the erasure coding policy")
       .Refuse("-s", "count a snapshot by its path instead: picket count DIRECTORY/.snapshot/NAME")
       .Flag("-v,--header", header, "Print the names of the columns first")
       .Positionals("paths", paths, 1, Arguments::kAnyNumber, "Files and directories");
@@ -57,7 +60,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
   const int space_width = only_quotas ? 15 : 12;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  if (header && !context.options.json) PrintCountHeader(context.out, quotas, !only_quotas, space_width);
+  if (header && !context.options.json) PrintCountHeader(context.out, quotas, !only_quotas, policy, space_width);
   Json entries = Json::array();
   for (const std::string& argument : paths) {
     const auto found = Expand(*client, argument, context.options.no_glob);
@@ -66,7 +69,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
       continue;
     }
     for (const client::FileStatus& entry : *found) {
-      const auto summary = only_quotas ? client::Summary() : client->Summarize(entry.path);
+      const auto summary = only_quotas && !policy ? client::Summary() : client->Summarize(entry.path);
       if (!summary) {
         context.Fail(entry.path, summary.error());
         continue;
@@ -86,16 +89,20 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
       Json facts{{"path", entry.path}};
       if (!only_quotas) facts.update(FactsOf(*summary));
       if (quotas) facts["quota"] = quota != nullptr ? FactsOf(*quota) : Json();
+      if (policy) facts["coding"] = summary->code.empty() ? Json() : Json(summary->code);
       entries.push_back(std::move(facts));
       if (context.options.json) continue;
       if (quotas) context.out.Write(QuotaColumns(quota, human, space_width));
-      if (only_quotas) {
-        context.out.Print("{}\n", context.out.Name(entry.path));
-        continue;
+      if (!only_quotas) {
+        context.out.Print("{:>12} {:>12} {:>18} ", summary->directories, summary->files,
+                          human ? HumanBytes(summary->bytes) : fmt::format("{}", summary->bytes));
       }
-      context.out.Print("{:>12} {:>12} {:>18} {}\n", summary->directories, summary->files,
-                        human ? HumanBytes(summary->bytes) : fmt::format("{}", summary->bytes),
-                        context.out.Name(entry.path));
+      if (policy) {
+        const bool hadoop = context.options.hadoop_shell;
+        const std::string name = PolicyColumn(summary->code, entry.type == client::FileType::kFile, hadoop);
+        context.out.Print("{:>20} ", hadoop && name != "Replicated" ? "EC:" + name : name);
+      }
+      context.out.Print("{}\n", context.out.Name(entry.path));
     }
   }
   if (context.options.json) context.out.PrintJson({{"entries", std::move(entries)}});

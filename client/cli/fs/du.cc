@@ -1,10 +1,12 @@
 #include <fmt/format.h>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/erasure/code.h"
 
 namespace picket::cli {
 namespace {
@@ -28,14 +30,24 @@ class SpaceReport {
       auto counted = client_.Summarize(entry.path);
       if (!counted) return context_.Fail(entry.path, counted.error());
       summary = *counted;
+    } else if (FragmentLayout::Applies(kErasureCodes.front(), entry.stored_bytes)) {
+      // Only the master knows which chunks are coded. A file that was listed may be gone, or out of the user's reach.
+      using enum client::ErrorKind;
+      if (const auto counted = client_.Summarize(entry.path)) {
+        summary = *counted;
+      } else if (counted.error().kind != kNotFound && counted.error().kind != kPermissionDenied) {
+        return context_.Fail(entry.path, counted.error());
+      }
     }
     context_.Succeed();
-    table_.Add({Size(apparent_ ? summary.bytes : summary.stored_bytes), Size(summary.bytes_with_replicas),
+    table_.Add({Size(apparent_ ? summary.bytes : summary.stored_bytes), Size(summary.disk_bytes()),
                 context_.out.Name(entry.path)});
     entries_.push_back({{"path", entry.path},
                         {"bytes", summary.bytes},
                         {"stored_bytes", summary.stored_bytes},
-                        {"bytes_with_replicas", summary.bytes_with_replicas}});
+                        {"bytes_with_replicas", summary.bytes_with_replicas},
+                        {"disk_bytes", summary.disk_bytes()},
+                        {"coded", FactsOf(summary.coded)}});
   }
 
   void Print() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/output/text.h"
@@ -29,6 +30,7 @@ struct LsOptions {
   bool access_time = false;
   bool long_format = false;
   bool all = false;
+  bool policy = false;
 };
 
 class Lister {
@@ -78,12 +80,42 @@ class Lister {
   // A column is never empty: what splits lines at blanks counts on it.
   std::string Who(const std::string& name) const { return name.empty() ? "-" : context_.out.Name(name); }
 
+  // Of the policy that applies; empty if none does. The files of a directory share one request.
+  std::string CodeOf(const FileStatus& entry) {
+    const std::string directory = entry.type == FileType::kDirectory ? entry.path : ParentPath(entry.path);
+    if (directory == coded_directory_) return code_;
+    const auto coding = client_.GetCoding(directory);
+    if (!coding && coding.error().kind != client::ErrorKind::kUnsupported) context_.Fail(directory, coding.error());
+    coded_directory_ = directory;
+    code_ = coding && coding->policy ? coding->policy->code : "";
+    return code_;
+  }
+
+  // The column of -e for each entry, with its blank; empty without that option.
+  std::vector<std::string> PolicyColumns(const std::vector<FileStatus>& entries) {
+    std::vector<std::string> columns(entries.size());
+    if (!options_.policy || options_.paths_only) return columns;
+    size_t width = 0;
+    for (size_t i = 0; i < entries.size(); ++i) {
+      columns[i] = PolicyColumn(CodeOf(entries[i]), entries[i].type == FileType::kFile, context_.options.hadoop_shell);
+      width = std::max(width, columns[i].size());
+    }
+    for (std::string& column : columns) column.resize(width == 0 ? 0 : width + 1, ' ');
+    return columns;
+  }
+
   // The columns of `hdfs dfs -ls`.
   void Print(const std::vector<FileStatus>& entries) {
     if (context_.options.json) {
-      for (const FileStatus& entry : entries) entries_.push_back(FactsOf(entry));
+      for (const FileStatus& entry : entries) {
+        entries_.push_back(FactsOf(entry));
+        if (!options_.policy) continue;
+        const std::string code = CodeOf(entry);
+        entries_.back()["coding"] = code.empty() ? Json() : Json(code);
+      }
       return;
     }
+    const std::vector<std::string> policies = PolicyColumns(entries);
     auto size_of = [this](const FileStatus& entry) {
       return options_.human ? HumanBytes(entry.length) : fmt::format("{}", entry.length);
     };
@@ -95,7 +127,8 @@ class Lister {
       group_width = std::max(group_width, Who(entry.group).size());
       size_width = std::max(size_width, size_of(entry).size());
     }
-    for (const FileStatus& entry : entries) {
+    for (size_t i = 0; i < entries.size(); ++i) {
+      const FileStatus& entry = entries[i];
       const std::string path = context_.out.Name(options_.hide_unprintable ? Masked(entry.path) : entry.path);
       if (options_.paths_only) {
         context_.out.Print("{}{}", path, options_.null_terminated ? '\0' : '\n');
@@ -103,10 +136,10 @@ class Lister {
       }
       const bool has_replicas = entry.type == FileType::kFile && !IsSpecial(entry.special);
       const std::string target = IsSymlink(entry.special) ? " -> " + Escaped(entry.special.target) : "";
-      context_.out.Print("{}{}{}{:>3} {:<{}} {:<{}} {:>{}} {} {}{}\n", NamesOf(entry).letter,
+      context_.out.Print("{}{}{}{:>3} {:<{}} {:<{}} {}{:>{}} {} {}{}\n", NamesOf(entry).letter,
                          PermissionText(entry.mode), entry.has_acl ? '+' : ' ',
                          has_replicas ? fmt::format("{}", entry.replication) : "-", Who(entry.owner), owner_width,
-                         Who(entry.group), group_width, size_of(entry), size_width,
+                         Who(entry.group), group_width, policies[i], size_of(entry), size_width,
                          LocalTime(entry.mtime_ns, "%Y-%m-%d %H:%M"), path, target);
     }
   }
@@ -115,6 +148,8 @@ class Lister {
   Client& client_;
   const LsOptions& options_;
   Json entries_ = Json::array();
+  std::string coded_directory_;  // that `code_` is of
+  std::string code_;
 };
 
 }  // namespace
@@ -135,7 +170,7 @@ int RunLs(Context& context, const std::vector<std::string>& args) {
       .Flag("-r,--reverse", options.reverse, "In the reverse order")
       .Flag("-q", options.hide_unprintable, "Print ? for each character of a path that is not printable")
       .Flag("-u", options.access_time, "As in hdfs; the modification time stands for the access time")
-      .Refuse("-e", "there is no erasure coding; the second column is the replication factor")
+      .Flag("-e", options.policy, "Also print the erasure coding policy, after the group")
       .Positionals("paths", paths, 0, Arguments::kAnyNumber, "Files and directories; without one, /user/<user>");
   if (auto code = arguments.Parse(args)) return *code;
   options.paths_only = options.paths_only || options.null_terminated;

@@ -60,6 +60,7 @@ class Setter {
           break;
         }
         const auto there = std::ranges::count_if(*chunks, [&](const client::ChunkInfo& chunk) {
+          if (chunk.coding) return true;  // the factor applies once it is decoded
           return std::ranges::count_if(chunk.replicas, &client::ReplicaInfo::counted) ==
                  std::max(replication_, chunk.snapshot_replication);
         });

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/cli/output/coding_text.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/output/text.h"
 
@@ -72,8 +73,10 @@ Json FactsOf(const client::ChunkInfo& chunk) {
         {"address", replica.address},
         {"rack", replica.rack},
     });
+    if (chunk.coding) replicas.back()["readable"] = replica.readable;
+    if (replica.fragment != 0) replicas.back()["fragment_index"] = replica.fragment_index;
   }
-  return Json{
+  Json facts{
       {"id", HexId(chunk.id)},
       {"version", chunk.version},
       {"generation", chunk.generation},
@@ -87,6 +90,9 @@ Json FactsOf(const client::ChunkInfo& chunk) {
       {"primary", chunk.primary.empty() ? Json() : Json(chunk.primary)},
       {"lease_left_ms", chunk.lease_left_ms},
   };
+  if (chunk.coding) facts["coding"] = CodingFactsOf(*chunk.coding, chunk.replicas);
+  if (chunk.fragment_of != 0) facts["fragment_of"] = HexId(chunk.fragment_of);
+  return facts;
 }
 
 Json FactsOf(const client::ServerInfo& server) {
@@ -125,6 +131,7 @@ Json FactsOf(const client::ClusterInfo& cluster) {
       {"chunks_under_goal", cluster.chunks_under_goal},
       {"chunks_missing", cluster.chunks_missing},
       {"garbage_chunks", cluster.garbage_chunks},
+      {"coded", FactsOf(cluster.coded)},
       {"servers", std::move(servers)},
   };
 }
@@ -136,6 +143,7 @@ Json FactsOf(const client::Summary& summary) {
       {"bytes", summary.bytes},
       {"stored_bytes", summary.stored_bytes},
       {"bytes_with_replicas", summary.bytes_with_replicas},
+      {"disk_bytes", summary.disk_bytes()},
   };
 }
 
@@ -289,6 +297,7 @@ Json FactsOf(const client::RepairInfo& repair) {
       {"clones_cancelled", repair.clones_cancelled},
       {"bytes_copied", repair.bytes_copied},
       {"excess_removed", repair.excess_removed},
+      {"conversion", repair.conversion.state.empty() ? Json() : FactsOf(repair.conversion)},
   };
 }
 

@@ -105,7 +105,7 @@ constexpr Command kCommands[] = {
     {kAttributesGroup, "setrep", "[-R] [-w] NUMBER PATH...", "Set the replication factor of files", "setrep -w 2 /data",
      RunSetrep},
     {kAttributesGroup, "attr", "SUBCOMMAND [ARGUMENTS]",
-     "Show or set a directory's default replication, chunk size and trash retention", "attr show /data", RunAttr},
+     "Show or set a directory's replication, erasure coding, chunk size and trash retention", "attr show /data", RunAttr},
     {kSpaceGroup, "du", "[-s] [-h] [-v] [--apparent-size] [PATH...]", "Print the space used by files and directories",
      "du -s -h /data", RunDu},
     {kSpaceGroup, "df", "[-h] [PATH...]", "Print the capacity and free space of the cluster", "df -h", RunDf},

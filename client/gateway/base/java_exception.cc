@@ -82,6 +82,8 @@ constexpr ErrorDetail kAnyDetail = ErrorDetail::kNone;
 constexpr auto kWordings = std::to_array<Wording>({
     {Code::kConflict, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
     {Code::kConflict, kAnyDetail, "delete", "The directory {path} cannot be deleted", kSnapshotException},
+    {Code::kConflict, kAnyDetail, "unseterasurecodingpolicy unsetecpolicy", "",
+     "org.apache.hadoop.hdfs.protocol.NoECPolicySetException"},
     {Code::kAlreadyExists, kAnyDetail, "createsnapshot", "Failed to add snapshot", kSnapshotException},
     {Code::kAlreadyExists, kAnyDetail, kSnapshotOperations, "", kSnapshotException},
     {Code::kQuotaExceeded, kAnyDetail, kSnapshotOperations, "", kSnapshotException},

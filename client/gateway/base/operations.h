@@ -70,7 +70,9 @@ struct Usage {
   proto::SummaryResponse summary;  // as in HDFS, the totals include `in_snapshots`
   int64_t name_quota = -1;
   int64_t space_quota = -1;
+  std::string_view coding_policy;  // with `itemised`
 };
+// The space is what replicas and fragments take.
 // For a directory with a quota, the names and the space are what the master enforces. Without `itemised`, such a
 // directory is not walked, and all its names are given as files.
 Task<Status> GetUsage(Actor& actor, bool itemised, Usage* usage);

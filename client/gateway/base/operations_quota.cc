@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "client/core/coding_calls.h"
+#include "client/core/hadoop_coding.h"
 #include "client/gateway/base/operations.h"
 
 namespace picket::gateway {
@@ -39,8 +41,17 @@ Task<Status> GetUsage(Actor& actor, bool itemised, Usage* usage) {
   }
   const auto own = std::ranges::find_if(listed.quotas(), [path](const auto& quota) { return quota.path() == path; });
   const bool limited = own != listed.quotas().end();
-  if (itemised || !limited) PICKET_CO_TRY(co_await AsStatus(actor.fs.Summary(actor.path, /*as_charged=*/true), &sum));
-  if (limited) ShowEnforced(*own, usage);
+  if (itemised || !limited) {
+    PICKET_CO_TRY(co_await AsStatus(SummaryWithCoding(&actor.fs, actor.path, /*as_charged=*/true), &sum));
+  }
+  usage->coding_policy = HadoopSummaryPolicy(sum.has_code() ? std::optional(ErasureCode::From(sum.code())) : std::nullopt,
+                                             status.type() == proto::REGULAR);
+  if (limited) {
+    ShowEnforced(*own, usage);
+  } else {
+    const uint64_t replicated = std::min(sum.bytes_with_replicas(), sum.coded().replicated_bytes());
+    sum.set_bytes_with_replicas(sum.bytes_with_replicas() - replicated + sum.coded().fragment_bytes());
+  }
   const proto::SummaryResponse& past = sum.in_snapshots();
   sum.set_files(sum.files() + past.files());
   sum.set_directories(sum.directories() + past.directories());

@@ -35,6 +35,7 @@ void AddNamespaceCalls(Calls* calls);  // calls_namespace.cc
 void AddReadCalls(Calls* calls);       // calls_read.cc
 void AddWriteCalls(Calls* calls);      // calls_write.cc
 void AddClusterCalls(Calls* calls);    // calls_cluster.cc
+void AddCodingCalls(Calls* calls);     // calls_coding.cc
 void AddSnapshotCalls(Calls* calls);   // calls_snapshots.cc
 void AddInotifyCalls(Calls* calls);    // calls_inotify.cc
 void AddTokenCalls(Calls* calls);      // secure/calls_tokens.cc

@@ -39,7 +39,7 @@ Task<Status> FsStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers*
   co_return Status();
 }
 
-// No chunk is erasure coded, so those counts are all zero.
+// To Hadoop a coded chunk is an ordinary block, so the counts of block groups are all zero.
 template <bool kReplicated>
 Task<Status> BlockStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers* response) {
   proto::ClusterReportResponse report;
@@ -177,9 +177,8 @@ constexpr auto kRefusedFeatures = std::to_array<Feature>({
     {"caching",
      " addCacheDirective modifyCacheDirective removeCacheDirective addCachePool modifyCachePool removeCachePool "},
     {"encryption", " createEncryptionZone reencryptEncryptionZone listReencryptionStatus "},
-    {"erasure coding",
-     " setErasureCodingPolicy unsetErasureCodingPolicy getECTopologyResultForPolicies"
-     " addErasureCodingPolicies removeErasureCodingPolicy enableErasureCodingPolicy disableErasureCodingPolicy "},
+    {"changing the list of erasure coding policies",
+     " addErasureCodingPolicies removeErasureCodingPolicy disableErasureCodingPolicy "},
     {"batched listings", " getBatchedListing "},
     {"NameNode administration; use `picket admin` and `picket fsck`",
      " getDatanodeStorageReport saveNamespace rollEdits restoreFailedStorage refreshNodes"
@@ -207,14 +206,11 @@ void AddClusterCalls(Calls* calls) {
       {"listOpenFiles", CallOf<OpenFilesCall>()},
       {"getHAServiceState", CallOf<ActiveCall>()},
       {"getEnclosingRoot", CallOf<EnclosingRootCall>()},
-      // Every read is up to date, and no path has a zone or a policy.
+      // Every read is up to date, and no path has a zone.
       {"msync", CallOf<EmptyCall>()},
       {"getEZForPath", CallOf<EmptyCall>()},
       {"listEncryptionZones", CallOf<EmptyListCall>()},
-      {"getErasureCodingPolicy", CallOf<EmptyCall>()},
       // As HDFS answers when these features are not in use.
-      {"getErasureCodingPolicies", CallOf<EmptyCall>()},
-      {"getErasureCodingCodecs", CallOf<EmptyCall>()},
       {"getSlowDatanodeReport", CallOf<EmptyCall>()},
       {"listCachePools", CallOf<EmptyListCall>()},
       {"listCacheDirectives", CallOf<EmptyListCall>()},

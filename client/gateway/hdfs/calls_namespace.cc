@@ -121,6 +121,7 @@ Task<Status> ContentSummaryCall(Actor& actor, const Text& request, hadoop::Conte
   out->set_snapshot_files(sum.in_snapshots().files());
   out->set_snapshot_directories(sum.in_snapshots().directories());
   out->set_snapshot_space(sum.in_snapshots().bytes_with_replicas());
+  out->set_coding_policy(std::string(usage.coding_policy));
   co_return Status();
 }
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "client/core/streams.h"
+#include "client/gateway/base/coding.h"
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/block_forwarder.h"
@@ -70,7 +71,7 @@ uint64_t WriterBlockSize(uint64_t requested, uint64_t chunk_size) {
 
 Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hadoop::StatusResponse* response) {
   PICKET_CO_TRY(actor.About(request.path()));
-  if (!request.erasure_coding().empty()) co_return Fail(Code::kUnsupported, "erasure coding is not supported");
+  PICKET_CO_TRY(co_await CheckPolicyOfNewFile(actor, request.erasure_coding()));
   PICKET_CO_TRY(CheckStoragePolicy(request.storage_policy()));
   if ((request.flags() & kCreateFlag) == 0) {
     proto::FileStatus present;

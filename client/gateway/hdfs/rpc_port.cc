@@ -36,6 +36,7 @@ const Calls& AllCalls() {
     AddReadCalls(&calls);
     AddWriteCalls(&calls);
     AddClusterCalls(&calls);
+    AddCodingCalls(&calls);
     AddSnapshotCalls(&calls);
     AddInotifyCalls(&calls);
     AddTokenCalls(&calls);

@@ -69,8 +69,8 @@ Task<Status> UsageOp(WebCall& call) {
   Usage usage;
   PICKET_CO_TRY(co_await GetUsage(call.actor, kSummary, &usage));
   const proto::SummaryResponse& sum = usage.summary;
-  std::string counts = kSummary ? fmt::format(R"("directoryCount":{},"ecPolicy":"","fileCount":{},"length":{})",
-                                              sum.directories(), sum.files(), sum.bytes())
+  std::string counts = kSummary ? fmt::format(R"("directoryCount":{},"ecPolicy":"{}","fileCount":{},"length":{})",
+                                              sum.directories(), usage.coding_policy, sum.files(), sum.bytes())
                                 : fmt::format(R"("fileAndDirectoryCount":{})", sum.directories() + sum.files());
   if (const proto::SummaryResponse& past = sum.in_snapshots(); kSummary && past.ByteSizeLong() > 0) {
     counts += fmt::format(

@@ -16,6 +16,7 @@ const WebOperations& AllWebOperations() {
     AddAclOperations(&operations);
     AddNamespaceOperations(&operations);
     AddAttributeOperations(&operations);
+    AddCodingOperations(&operations);
     AddContentOperations(&operations);
     AddLocationOperations(&operations);
     AddSnapshotOperations(&operations);

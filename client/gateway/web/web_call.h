@@ -48,6 +48,7 @@ using WebOperations = std::map<std::string_view, WebOperation, std::less<>>;  //
 void AddAclOperations(WebOperations* operations);        // ops_acl.cc
 void AddNamespaceOperations(WebOperations* operations);  // ops_namespace.cc
 void AddAttributeOperations(WebOperations* operations);  // ops_attributes.cc
+void AddCodingOperations(WebOperations* operations);     // ops_coding.cc
 void AddContentOperations(WebOperations* operations);    // ops_content.cc
 void AddLocationOperations(WebOperations* operations);   // ops_locations.cc
 void AddSnapshotOperations(WebOperations* operations);   // ops_snapshots.cc

@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "picket/coding.h"
 
 namespace picket::client {
 
@@ -17,6 +20,10 @@ struct ReplicaInfo {
   std::string state;                // "open", "sealed", "corrupt", …
   bool counted = false;             // one of those that hold the chunk's committed content
   std::string worth;                // as the master judges it; empty: as `counted` says
+  // Readers may use it. Of a coded chunk, look at this: `counted` is set only as often as its replication factor says.
+  bool readable = false;
+  uint64_t fragment = 0;            // not 0: the server has this fragment, and `length` is the whole chunk's
+  uint32_t fragment_index = 0;
 };
 struct ChunkInfo {
   uint64_t id = 0;
@@ -32,6 +39,8 @@ struct ChunkInfo {
   std::string path;                 // of the file; empty for garbage
   std::vector<ReplicaInfo> replicas;
   uint32_t snapshot_replication = 0;  // from Chunks: the factor that a snapshot keeps, if above the file's
+  std::optional<ChunkCoding> coding = {};
+  uint64_t fragment_of = 0;         // from DescribeChunk: it is fragment `index` of this chunk
 };
 
 struct ServerInfo {
@@ -65,6 +74,7 @@ struct ClusterInfo {
   uint64_t chunks_missing = 0;
   uint64_t garbage_chunks = 0;
   std::vector<ServerInfo> servers;
+  CodingTotals coded = {};
 };
 
 // ---- safe mode -------------------------------------------------------------------------------------
@@ -167,6 +177,7 @@ struct RepairInfo {
   uint64_t bytes_copied = 0;
   uint64_t excess_removed = 0;
   uint64_t starts_in_ms = 0;            // what is left of the wait after the master's start; 0 once it is over
+  ConversionInfo conversion = {};
 };
 
 // ---- servers out of service, and their load --------------------------------------------------------

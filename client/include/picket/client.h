@@ -22,6 +22,7 @@
 #include "picket/admin.h"
 #include "picket/inspect.h"
 #include "picket/attributes.h"
+#include "picket/coding.h"
 #include "picket/gateways.h"
 #include "picket/links.h"
 #include "picket/lock.h"
@@ -249,6 +250,14 @@ struct Summary {
   uint64_t bytes = 0;                // lengths of files, holes included
   uint64_t stored_bytes = 0;         // of what is sealed, without holes, of one copy
   uint64_t bytes_with_replicas = 0;  // stored_bytes, times each file's goal
+  CodingTotals coded = {};           // the part of stored_bytes that is erasure coded
+  std::string code = {};             // of the erasure coding policy that applies; empty: none does
+
+  // What replicas and fragments take. Quotas count bytes_with_replicas.
+  uint64_t disk_bytes() const {
+    return (bytes_with_replicas > coded.replicated_bytes ? bytes_with_replicas - coded.replicated_bytes : 0) +
+           coded.fragment_bytes;
+  }
 };
 
 struct LeaseState {
@@ -484,6 +493,13 @@ class Client {
   virtual Result<FileStatus> Link(std::string_view existing, std::string_view path, bool overwrite = false);
   // The target of a symbolic link. kInvalidArgument if the path is something else.
   Result<std::string> ReadLink(std::string_view path);
+
+  // These two answer kUnsupported if the master is older than release 0.3.0.
+  // The erasure coding policy that applies to a file or a directory.
+  virtual Result<CodingInfo> GetCoding(std::string_view path);
+  // For the directory's owner and superusers. Without a policy it inherits again. The change is durable on return, and
+  // the files are converted in the background. Returns the policy that applies afterwards.
+  virtual Result<CodingInfo> SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy);
 };
 
 // The library's version, such as "0.2.0".

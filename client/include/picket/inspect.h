@@ -60,6 +60,10 @@ struct FsckTotals {
   uint64_t open_files = 0;
   uint64_t chunks_misreplicated = 0;  // at their goal, and could be spread over more racks or hosts
   uint64_t chunks_on_one_host = 0;    // of those, with all replicas on one host when there are others
+  CodingProgress coding = {};
+  // Coded chunks count here, and not in `replicas` and `goals`.
+  uint64_t fragments = 0;
+  uint64_t fragment_goals = 0;
 };
 struct FsckPage {
   std::vector<FileCheck> files;

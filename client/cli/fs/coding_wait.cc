@@ -1,0 +1,84 @@
+#include "client/cli/fs/coding_wait.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "client/cli/output/coding_text.h"
+#include "client/cli/shell/interrupt.h"
+#include "client/cli/shell/wait_notice.h"
+
+namespace picket::cli {
+namespace {
+
+using CodingClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds kFirstCodingPause{100};
+constexpr std::chrono::milliseconds kLongestCodingPause{1000};
+constexpr int kPausesPerWalk = 4;  // a large tree keeps the master busy for a fifth of the time at most
+
+client::Result<client::CodingProgress> CodingProgressOf(client::Client& client, const std::string& path) {
+  client::CodingProgress progress;
+  for (std::string cursor; !Interrupted();) {
+    auto page = client.Fsck(path, {}, cursor);
+    if (!page) return std::unexpected(page.error());
+    progress.Add(page->totals.coding);
+    cursor = std::move(page->cursor);
+    if (cursor.empty()) break;
+  }
+  return progress;
+}
+
+// nullopt after a failure, which has been reported, or an interruption.
+std::optional<client::CodingProgress> WaitForTree(Context& context, client::Client& client, const std::string& path,
+                                                  CodingClock::time_point deadline) {
+  // An older master would report that nothing is left.
+  const auto policy = client.GetCoding(path);
+  if (!policy) {
+    context.Fail(path, policy.error());
+    return std::nullopt;
+  }
+  if (!policy->warning.empty()) context.Warn(path, policy->warning);
+  WaitNotice notice(context, "");
+  for (auto pause = kFirstCodingPause;; pause = std::min(2 * pause, kLongestCodingPause)) {
+    const auto begun = CodingClock::now();
+    const auto progress = CodingProgressOf(client, path);
+    if (Interrupted()) return std::nullopt;
+    if (!progress) {
+      context.Fail(path, progress.error());
+      return std::nullopt;
+    }
+    if (progress->finished()) return *progress;
+    const auto now = CodingClock::now();
+    if (now >= deadline) {
+      context.Fail(path, kExitUnavailable, "not converted within the timeout: " + LeftText(*progress));
+      return std::nullopt;
+    }
+    notice.Set(fmt::format("the conversion of {}: {}", path, LeftText(*progress)));
+    const auto rest = std::min(std::max<CodingClock::duration>(pause, kPausesPerWalk * (now - begun)), deadline - now);
+    if (!WaitFor(std::chrono::ceil<std::chrono::milliseconds>(rest))) return std::nullopt;
+  }
+}
+
+}  // namespace
+
+void WaitForCoding(Context& context, client::Client& client, const std::vector<std::string>& paths,
+                   uint32_t timeout_ms) {
+  const Deferral deferral;
+  const auto deadline =
+      timeout_ms == 0 ? CodingClock::time_point::max() : CodingClock::now() + std::chrono::milliseconds(timeout_ms);
+  Json entries = Json::array();
+  for (const std::string& path : paths) {
+    const auto progress = WaitForTree(context, client, path, deadline);
+    if (Interrupted()) return;
+    if (!progress) continue;
+    context.Succeed();
+    entries.push_back({{"path", path}, {"coded", FactsOf(progress->coded)}});
+    if (!context.options.json) context.out.Print("{}: coded: {}\n", context.out.Name(path), CodedText(progress->coded));
+  }
+  if (context.options.json) context.out.PrintJson({{"entries", std::move(entries)}});
+}
+
+}  // namespace picket::cli

@@ -1,0 +1,56 @@
+#include "client/core/coding_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace picket {
+namespace {
+
+// An older master refuses an unknown method as unsupported or, with TLS, as denied.
+Task<Result<proto::CodingResponse>> CallCoding(FileSystem* files, proto::CodingRequest request) {
+  const bool changes = request.action() != proto::CodingRequest::GET;
+  auto response = co_await files->ChangeIf<proto::CodingResponse>(changes, proto::CODING, request);
+  if (response) co_return response;
+  const Code code = response.error().code;
+  if (code != Code::kUnsupported && code != Code::kPermissionDenied) co_return response;
+  const auto hello = co_await files->Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
+  if (!hello || std::ranges::count(hello->features(), proto::HelloResponse::CODING) > 0) co_return response;
+  co_return Fail(Error(Code::kUnsupported, "erasure coding needs a master of release 0.3.0 or later")
+                     .WithNextStep("upgrade the chunkservers and the master"));
+}
+
+}  // namespace
+
+Task<Result<proto::CodingResponse>> GetCodingPolicy(FileSystem* files, std::string path) {
+  proto::CodingRequest request;
+  request.set_path(std::move(path));
+  return CallCoding(files, std::move(request));
+}
+
+Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::string path,
+                                                    std::optional<proto::CodingPolicy> policy) {
+  proto::CodingRequest request;
+  request.set_path(std::move(path));
+  request.set_action(policy ? proto::CodingRequest::SET : proto::CodingRequest::UNSET);
+  if (policy) *request.mutable_policy() = std::move(*policy);
+  return CallCoding(files, std::move(request));
+}
+
+Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy) {
+  proto::CodingRequest request;
+  request.set_path("/");
+  *request.mutable_policy() = std::move(policy);
+  const auto response = co_await CallCoding(files, std::move(request));
+  if (!response) co_return Fail(response.error());
+  co_return response->warning();
+}
+
+Task<Result<proto::SummaryResponse>> SummaryWithCoding(FileSystem* files, std::string path, bool as_charged) {
+  proto::SummaryRequest request;
+  request.set_path(std::move(path));
+  request.set_as_charged(as_charged);
+  request.set_with_coding(true);
+  co_return co_await files->Ask<proto::SummaryResponse>(proto::SUMMARY, request);
+}
+
+}  // namespace picket

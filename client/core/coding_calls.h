@@ -1,0 +1,23 @@
+// The erasure coding policies of directories (coding.proto). Each call answers kUnsupported if the master is older than
+// release 0.3.0, and a change is durable on return. Runs on one executor.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/core/file_system.h"
+#include "proto/coding.pb.h"
+
+namespace picket {
+
+// The policy that applies to a file or a directory.
+Task<Result<proto::CodingResponse>> GetCodingPolicy(FileSystem* files, std::string path);
+// Without a policy, the directory inherits again. The response has the policy that applies afterwards.
+Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::string path,
+                                                    std::optional<proto::CodingPolicy> policy);
+// What the cluster lacks for a policy, with the next step; empty if nothing. Changes nothing.
+Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy);
+// As FileSystem::Summary, with `coded` and `code`. An older master leaves these out.
+Task<Result<proto::SummaryResponse>> SummaryWithCoding(FileSystem* files, std::string path, bool as_charged = false);
+
+}  // namespace picket
