@@ -1,6 +1,7 @@
 #include "chunkserver/chunkserver.h"
 
 #include "chunkserver/control/clone_service.h"
+#include "chunkserver/control/fragment_describer.h"
 #include "chunkserver/control/heartbeat.h"
 #include "chunkserver/control/order_service.h"
 #include "chunkserver/control/recovery_service.h"
@@ -92,6 +93,8 @@ struct Chunkserver::Parts {
         state(e),
         store(e, StoreOptions(e, o, dirs)),
         channels(e),
+        source(e, store, changes),
+        reader(e, self, source, channels, coding_counters),
         leases(e, o.lease_margin_percent),
         verifier(self, secret),
         announcer(e, self, leases, channels, verifier),
@@ -104,7 +107,8 @@ struct Chunkserver::Parts {
         retirer(e, gate, store, leases, changes, verifier),
         prefetcher(e, gate, channels),
         orders(e, gate, state, store, leases, channels, changes, announcer, retirer, prefetcher),
-        clones(e, gate, state, store, channels, changes, retirer, traffic, o.clone_bytes_per_second),
+        clones(e, gate, state, store, reader, changes, retirer, traffic, o.clone_bytes_per_second),
+        describer(gate, store, source),
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
         scrubs(gate, scrubber),
@@ -148,6 +152,9 @@ struct Chunkserver::Parts {
   cs::WritePace pace;
   cs::TrafficMeter traffic;
   ChannelPool channels;
+  cs::CodingCounters coding_counters;
+  cs::ReplicaSource source;
+  cs::ReplicaReader reader;
   cs::LeaseHolder leases;
   cs::TokenVerifier verifier;
   cs::AckedAnnouncer announcer;
@@ -161,6 +168,7 @@ struct Chunkserver::Parts {
   cs::Prefetcher prefetcher;
   cs::OrderService orders;
   cs::CloneService clones;
+  cs::FragmentDescriber describer;
   cs::QuarantineService quarantine;
   cs::Scrubber scrubber;
   cs::ScrubService scrubs;
@@ -214,6 +222,8 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::REVOKE_LEASE>(bind_front(&cs::OrderService::Revoke, &orders));
   server.Handle<proto::DELETE_REPLICA>(bind_front(&cs::OrderService::Delete, &orders));
   server.Handle<proto::CLONE_REPLICA>(bind_front(&cs::CloneService::Clone, &clones));
+  server.Handle<proto::BUILD_FRAGMENT>(bind_front(&cs::CloneService::Build, &clones));
+  server.Handle<proto::DESCRIBE_FRAGMENTS>(bind_front(&cs::FragmentDescriber::Describe, &describer));
   server.Handle<proto::CANCEL_CLONE>(bind_front(&cs::CloneService::Cancel, &clones));
   server.Handle<proto::LIST_QUARANTINE>(bind_front(&cs::QuarantineService::List, &quarantine));
   server.Handle<proto::RESTORE_REPLICA>(bind_front(&cs::QuarantineService::Restore, &quarantine));
@@ -349,6 +359,7 @@ bool Chunkserver::registered() const { return parts_ && parts_->heartbeat && par
 
 Task<> Chunkserver::Measure(MetricsPage* page) {
   if (parts_) parts_->credentials.Measure(page);
+  if (parts_) parts_->coding_counters.Measure(page);
   if (parts_) co_await parts_->metrics.Measure(page);
 }
 

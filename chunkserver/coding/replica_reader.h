@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "chunkserver/coding/blocks.h"
@@ -33,6 +34,9 @@ struct InputOptions {
 
 class ReplicaReader {
  public:
+  static constexpr Nanos kSlowFor = 10s;
+  static constexpr size_t kMaxSlowServers = 1024;
+
   ReplicaReader(Env& env, const Self& self, ReplicaSource& local, ChannelPool& channels, CodingCounters& counters)
       : env_(env), self_(self), local_(local), channels_(channels), counters_(counters) {}
 
@@ -43,6 +47,10 @@ class ReplicaReader {
   // Of a sealed replica.
   Task<Result<std::vector<uint32_t>>> CrcTable(ReplicaAddress from, InputOptions options);
 
+  // A server that was slow or did not answer is remembered for kSlowFor, so that each decoding need not wait for it.
+  void NoteSlow(const proto::Hop& server);
+  bool WasSlow(const proto::Hop& server) const;
+
   bool IsLocal(const proto::Hop& server) const { return server.server() == self_.server.value; }
   Env& env() const { return env_; }
   CodingCounters& counters() const { return counters_; }
@@ -50,13 +58,14 @@ class ReplicaReader {
  private:
   Task<Result<Blocks>> ReadLocal(ReplicaAddress from, uint64_t offset, uint64_t size);
   Task<Result<RpcReply>> Call(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options);
-  Task<Result<Blocks>> Verified(RpcReply reply, uint64_t offset, uint64_t size);
+  Task<Result<Blocks>> ReadOnce(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options);
 
   Env& env_;
   const Self& self_;
   ReplicaSource& local_;
   ChannelPool& channels_;
   CodingCounters& counters_;
+  std::map<uint64_t, Mono> slow_until_;  // by server
 };
 
 // Names `source` in the error's message and in Error::server.

@@ -2,18 +2,27 @@
 
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/fence/blame.h"
-#include "common/base/crc32c.h"
 #include "common/base/mutation.h"
-#include "common/env/compute.h"
 #include "common/obs/log.h"
-#include "proto/data.pb.h"
 
 namespace picket::cs {
 
+namespace {
+
+// Each has its own limit: a writer must not wait for repairs, nor a repair for conversions.
+enum class CopyKind { kRepair, kForWriter, kConversion };
+
+CopyKind KindOfCopy(const proto::CloneReplicaRequest& order, const FragmentBuild* build) {
+  if (order.of_chunk() != 0) return CopyKind::kForWriter;
+  return build != nullptr && build->converts() ? CopyKind::kConversion : CopyKind::kRepair;
+}
+
+}  // namespace
+
 struct CloneService::Copy final : ProgressSink {
-  Copy(Env& e, proto::CloneReplicaRequest o, Mono until, ProgressReport report)
-      : env(e), order(std::move(o)), deadline(until), timeout(until - e.Now()), master(std::move(report)),
-        limit(order.bytes_per_second()), stop(e), ended(e) {}
+  Copy(Env& e, proto::CloneReplicaRequest o, BuildPtr b, Mono until, ProgressReport report)
+      : env(e), order(std::move(o)), build(std::move(b)), deadline(until), timeout(until - e.Now()),
+        master(std::move(report)), limit(order.bytes_per_second()), stop(e), ended(e) {}
 
   // Bytes have arrived. If half of the time is used up, both the copy and the master start their timeouts again.
   void OnProgress(uint64_t) override {
@@ -25,9 +34,15 @@ struct CloneService::Copy final : ProgressSink {
   ChunkId chunk() const { return ChunkId(order.chunk()); }
   Version version() const { return Version(order.version()); }
   AttemptId attempt() const { return AttemptId(order.header().attempt()); }
+  CopyKind kind() const { return KindOfCopy(order, build.get()); }
+  bool stores() const { return !build || build->stores(); }
+  uint64_t FrameSize(uint64_t at) const {
+    return build ? build->StepSize(at) : std::min<uint64_t>(kMaxFramePayload, order.length() - at);
+  }
 
   Env& env;
   const proto::CloneReplicaRequest order;
+  const BuildPtr build;  // null: the frames are those of the order's source
   Mono deadline;         // of the last order that waits for it
   const Nanos timeout;
   const ProgressReport master;
@@ -38,7 +53,8 @@ struct CloneService::Copy final : ProgressSink {
 
   std::optional<Error> stopped;
   Signal stop;
-  std::shared_ptr<OneShot<Result<RpcReply>>> fetching;  // what is waited for from the source
+  std::shared_ptr<OneShot<Result<Frame>>> fetching;  // what is waited for from the source
+  Nanos fetch_time = 0ns;                            // of the last frame
 
   std::optional<Answer> answer;
   Signal ended;
@@ -46,11 +62,23 @@ struct CloneService::Copy final : ProgressSink {
 
 namespace {
 
-// A frame is asked for by a task of its own, so that whoever stops the copy need not wait for the source.
-Task<> Ask(std::shared_ptr<Channel> source, proto::ReadReplicaRequest request, Nanos timeout,
-           std::shared_ptr<OneShot<Result<RpcReply>>> to, ProgressReport progress) {
-  auto reply = co_await source->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), timeout, std::move(progress));
-  to->Set(std::move(reply));
+// What a build has in common with a clone.
+proto::CloneReplicaRequest OrderOfBuild(const proto::BuildFragmentRequest& request, const FragmentBuild& build) {
+  proto::CloneReplicaRequest order;
+  *order.mutable_header() = request.header();
+  order.set_chunk(request.chunk());
+  order.set_inode(request.inode());
+  order.set_version(request.version());
+  order.set_generation(request.generation());
+  order.set_chunk_size(request.of().chunk_size());
+  order.set_length(build.length());
+  order.set_digest(build.digest().value_or(0));
+  order.set_bytes_per_second(request.bytes_per_second());
+  if (request.output() == proto::BuildFragmentRequest::CHUNK) {
+    order.set_of_chunk(request.of().chunk());
+    order.set_of_version(request.of().version());
+  }
+  return order;
 }
 
 bool SameOrder(const proto::CloneReplicaRequest& a, const proto::CloneReplicaRequest& b) {
@@ -75,18 +103,25 @@ Status CheckOrder(const proto::CloneReplicaRequest& r, ServerId self) {
 
 std::unexpected<Error> CloneService::Refusal(Error e) const { return Fail(BlameSelf(std::move(e), gate_.self().server)); }
 
-Error CloneService::SourceFailed(const Copy& copy, Error e) const {
-  e.server = copy.order.source().server();
-  e.message = "source " + ToHex(e.server) + ": " + e.message;
-  return e;
-}
-
 // ---- orders ----------------------------------------------------------------------------------------
 
 Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplicaRequest request, Mono deadline,
                                                               ProgressReport progress) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   if (Status sane = CheckOrder(request, gate_.self().server); !sane) co_return Refusal(sane.error());
+  co_return co_await Execute(std::move(request), nullptr, deadline, std::move(progress));
+}
+
+Task<Result<proto::CloneReplicaResponse>> CloneService::Build(proto::BuildFragmentRequest request, Mono deadline,
+                                                              ProgressReport progress) {
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
+  const auto build = FragmentBuild::For(reader_, request);
+  if (!build) co_return Refusal(build.error());
+  co_return co_await Execute(OrderOfBuild(request, **build), *build, deadline, std::move(progress));
+}
+
+Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest request, BuildPtr build, Mono deadline,
+                                                 ProgressReport progress) {
   const ChunkId chunk(request.chunk());
   while (CopyPtr other = UnderWay(chunk)) {
     const bool same = SameOrder(other->order, request) && !PICKET_MUTANT(clone_joins);
@@ -107,17 +142,16 @@ Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplic
     if (same) co_return *other->answer;
   }
   const bool small = IsOneBlock(request);
-  // A writer waits for the copy of another chunk's content, so re-replication must not take its place.
+  const CopyKind kind = KindOfCopy(request, build.get());
   const size_t alike = std::ranges::count_if(copies_, [&](const auto& entry) {
-    const proto::CloneReplicaRequest& other = entry.second->order;
-    return IsOneBlock(other) == small && (other.of_chunk() == 0) == (request.of_chunk() == 0);
+    return IsOneBlock(entry.second->order) == small && entry.second->kind() == kind;
   });
   if (alike >= (small ? kMaxSmallCopies : kMaxCopies)) {
     Error e(Code::kUnavailable, "this server makes " + std::to_string(copies_.size()) + " copies already");
     e.retry_after_ms = static_cast<uint32_t>(kRetryAfter / 1ms);
     co_return Refusal(std::move(e).WithNextStep("order it later, or at another server"));
   }
-  auto copy = std::make_shared<Copy>(env_, std::move(request), deadline, std::move(progress));
+  auto copy = std::make_shared<Copy>(env_, std::move(request), std::move(build), deadline, std::move(progress));
   copies_[chunk] = copy;
   Answer answer = co_await Run(copy);
   copies_.erase(chunk);
@@ -172,10 +206,21 @@ Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
     if (!stored) co_return Refusal(stored.error());
     if (*stored) co_return copy->response;
   }
-  Status status = co_await Begin(copy);
-  if (status && !copy->instance) co_return copy->response;
+  Status status;
+  if (copy->stores()) {
+    status = co_await Begin(copy);
+    if (status && !copy->instance) co_return copy->response;
+  } else {
+    status = gate_.Judge(copy->order.header());
+    copy->response.set_incarnation(gate_.self().incarnation.value);
+  }
   if (status) status = co_await Fill(copy);
-  if (status) status = co_await Finish(copy);
+  if (status && copy->stores()) status = co_await Finish(copy);
+  if (status && copy->build) {
+    copy->build->CountSuccess();
+    PICKET_LOG(env_, kInfo, "chunk {}: {}", ToString(copy->chunk()), copy->build->Describe());
+    co_return copy->response;
+  }
   if (status) {
     PICKET_LOG(env_, kInfo, "chunk {}: copied from server {} by order (version {}, {} bytes)", ToString(copy->chunk()),
                ToHex(copy->order.source().server()), copy->version().ToString(), copy->length);
@@ -221,7 +266,8 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
   tokens.generation = Generation(r.generation());
   tokens.attempt = copy->attempt();
   tokens.length = r.length();
-  tokens.digest = r.digest();
+  // A new fragment's digest is unknown. Its ID was drawn for this coding, so a sealed one is the result of this command.
+  tokens.digest = copy->build && !copy->build->digest() ? replica->marks().digest : r.digest();
   auto step = FenceClone(replica->marks(), tokens);
   if (!step) co_return Fail(step.error());
   copy->response.set_incarnation(gate_.self().incarnation.value);
@@ -266,13 +312,10 @@ Slot CloneService::SlotOf(const Copy& copy, InstanceId instance) const {
 
 Task<Result<bool>> CloneService::CopyWhole(CopyPtr copy) {
   PICKET_CO_TRY(gate_.Judge(copy->order.header()));
-  PICKET_CO_TRY(co_await Pace(copy, copy->order.length()));
-  const Mono asked = env_.Now();
-  auto frame = co_await Fetch(copy, 0, copy->order.length());
+  PICKET_CO_TRY(co_await Ask(copy, 0));
+  auto frame = co_await Receive(copy);
   if (!frame) co_return Fail(std::move(frame).error());
   PICKET_CO_TRY(CheckDigest(*copy, frame->crcs));
-  const Nanos pause = PauseForClients(*copy, *frame, env_.Now() - asked);
-  if (pause > 0ns) (void)co_await copy->stop.WaitFor(pause);
   const ReplicaPtr replica = store_.FindOrAdd(copy->chunk());
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();
@@ -301,16 +344,18 @@ Task<Status> CloneService::StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame fr
 }
 
 // TCP shares a link by connection, so several copies would leave one client a small part of it.
-Nanos CloneService::PauseForClients(const Copy& copy, const Frame& frame, Nanos fetch_time) {
+Nanos CloneService::PauseForClients(const Copy& copy, const InputCost& cost) {
   constexpr int kPauseFactor = 10;  // kMaxCopies copies then use less than half a connection on average
   constexpr Nanos kMaxPause = 8s;
   constexpr uint64_t kNegligibleShare = 32;
   // A writer is waiting for the copy of another chunk's content.
-  if (copy.order.of_chunk() != 0 || PICKET_MUTANT(clone_yields)) return 0ns;
-  const uint64_t client_rate = std::max(frame.client_bytes_per_second, traffic_.ClientBytesPerSecond(env_.Now()));
-  const uint64_t client_bytes = client_rate * static_cast<uint64_t>(fetch_time / 1us) / 1'000'000;
-  if (client_bytes * kNegligibleShare < frame.bytes.size() * copies_.size()) return 0ns;
-  return std::min(kPauseFactor * fetch_time, kMaxPause);
+  if (copy.kind() == CopyKind::kForWriter || cost.remote_reads == 0 || PICKET_MUTANT(clone_yields)) return 0ns;
+  const uint64_t client_rate = std::max(cost.client_bytes_per_second, traffic_.ClientBytesPerSecond(env_.Now()));
+  const uint64_t client_bytes = client_rate * static_cast<uint64_t>(copy.fetch_time / 1us) / 1'000'000;
+  if (client_bytes * kNegligibleShare < cost.remote_bytes * copies_.size()) return 0ns;
+  // Beside a client, one read takes half of the link, and n reads at once take n / (n + 1) of it.
+  const int64_t reads = cost.remote_reads;
+  return std::min(kPauseFactor * copy.fetch_time * 2 * reads / (reads + 1), kMaxPause);
 }
 
 // What is here already is promised as a copy would be.
@@ -323,13 +368,12 @@ Task<Status> CloneService::KeepSealed(ReplicaPtr replica) {
 
 Task<Status> CloneService::Fill(CopyPtr copy) {
   while (copy->length < copy->order.length()) {
-    const uint64_t size = std::min<uint64_t>(kMaxFramePayload, copy->order.length() - copy->length);
-    PICKET_CO_TRY(co_await Pace(copy, size));
-    const Mono asked = env_.Now();
-    auto frame = co_await Fetch(copy, copy->length, size);
+    if (!copy->fetching) PICKET_CO_TRY(co_await Ask(copy, copy->length));
+    auto frame = co_await Receive(copy);
     if (!frame) co_return Fail(std::move(frame).error());
-    const Nanos pause = PauseForClients(*copy, *frame, env_.Now() - asked);
-    if (pause > 0ns) (void)co_await copy->stop.WaitFor(pause);
+    // A build reads and computes its next frame while this one is written.
+    const uint64_t next = copy->length + copy->FrameSize(copy->length);
+    if (copy->build && next < copy->order.length()) PICKET_CO_TRY(co_await Ask(copy, next));
     if (env_.Buggify("clone_lingers")) (void)co_await copy->stop.WaitFor(2s);
     PICKET_CO_TRY(co_await Put(copy, std::move(*frame)));
     copy->OnProgress(0);
@@ -348,45 +392,60 @@ Task<Status> CloneService::Pace(CopyPtr copy, uint64_t bytes) {
   co_return wanted;
 }
 
-Task<Result<CloneService::Frame>> CloneService::Fetch(CopyPtr copy, uint64_t at, uint64_t size) {
-  const proto::Hop& source = copy->order.source();
-  proto::ReadReplicaRequest request;
-  const bool of_another = copy->order.of_chunk() != 0;
-  request.set_chunk(of_another ? copy->order.of_chunk() : copy->order.chunk());
-  request.set_version(of_another ? copy->order.of_version() : copy->order.version());
-  request.set_offset(at);
-  request.set_length(static_cast<uint32_t>(size));
-  const Nanos timeout = std::min(kFrameTimeout, copy->deadline - env_.Now());
-  auto fetching = copy->fetching = std::make_shared<OneShot<Result<RpcReply>>>(env_);
-  env_.Spawn(Ask(channels_.Get(Endpoint(source.host(), static_cast<uint16_t>(source.port())), request.chunk()),
-                 request, timeout, fetching, {copy}));
-  auto reply = co_await fetching->Wait();
+Task<Status> CloneService::Ask(CopyPtr copy, uint64_t at) {
+  PICKET_CO_TRY(co_await Pace(copy, copy->FrameSize(at)));
+  copy->fetching = std::make_shared<OneShot<Result<Frame>>>(env_);
+  env_.Spawn(Fetch(copy, at, copy->fetching));
+  co_return Status();
+}
+
+Task<> CloneService::Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Result<Frame>>> to) {
+  const Mono asked = env_.Now();
+  InputOptions options;
+  options.timeout = std::min(kFrameTimeout, copy->deadline - asked);
+  options.progress.sink = copy;
+  Result<Frame> frame;
+  if (copy->build) {
+    frame = co_await copy->build->Step(at, std::move(options));
+  } else {
+    const proto::CloneReplicaRequest& order = copy->order;
+    const bool of_another = order.of_chunk() != 0;
+    const ReplicaAddress source{.server = order.source(),
+                                .chunk = ChunkId(of_another ? order.of_chunk() : order.chunk()),
+                                .version = Version(of_another ? order.of_version() : order.version()),
+                                .fragment = order.inode() == kFragmentInode.value};
+    frame = co_await reader_.ReadRemote(source, at, copy->FrameSize(at), std::move(options));
+  }
+  copy->fetch_time = env_.Now() - asked;
+  to->Set(std::move(frame));
+}
+
+Task<Result<CloneService::Frame>> CloneService::Receive(CopyPtr copy) {
+  const auto fetching = copy->fetching;
+  auto frame = co_await fetching->Wait();
   copy->fetching.reset();
   PICKET_CO_TRY(Wanted(*copy));
-  if (!reply) {
-    if (reply.error().code == Code::kStaleVersion) env_.Reached("clone_source_moved");
-    co_return Fail(SourceFailed(*copy, std::move(reply).error()));
+  if (!frame) {
+    if (frame.error().code == Code::kStaleVersion) env_.Reached("clone_source_moved");
+    co_return frame;
   }
-  proto::ReadReplicaResponse response;
-  Frame frame;
-  frame.bytes = reply->payload.size() == 0 ? Buffer() : reply->payload.buffer();
-  const bool whole = response.ParseFromString(reply->body) && frame.bytes.size() == size &&
-                     static_cast<uint64_t>(response.block_crcs_size()) == BlocksIn(size);
-  if (!whole) {
-    Error e(Code::kShort, "the replica ends before " + std::to_string(at + size));
-    co_return Fail(SourceFailed(*copy, std::move(e).WithNextStep("choose another source")));
+  // The limits are of input. What a build has read beyond the frame's size delays its next frame.
+  if (const uint64_t booked = copy->FrameSize(copy->length); frame->cost.bytes > booked) {
+    const Mono asked = env_.Now() - copy->fetch_time;
+    copy->limit.Book(asked, frame->cost.bytes - booked);
+    limit_.Book(asked, frame->cost.bytes - booked);
   }
-  frame.crcs = co_await ComputePieceCrcs(&env_, 0, frame.bytes);
-  PICKET_CO_TRY(Wanted(*copy));
-  if (const auto bad = FirstBadPiece(0, frame.crcs, response.block_crcs()); bad && !PICKET_MUTANT(clone_frame_crc)) {
-    Error e(Code::kCorrupt, "the bytes at " + std::to_string(at + *bad) + " do not match their checksum as received");
-    co_return Fail(SourceFailed(*copy, std::move(e).WithNextStep("choose another source")));
-  }
-  frame.client_bytes_per_second = response.client_bytes_per_second();
+  const Nanos pause = PauseForClients(*copy, frame->cost);
+  if (pause > 0ns) (void)co_await copy->stop.WaitFor(pause);
   co_return frame;
 }
 
 Task<Status> CloneService::Put(CopyPtr copy, Frame frame) {
+  if (!copy->stores()) {
+    copy->length += copy->FrameSize(copy->length);
+    PICKET_CO_TRY(Wanted(*copy));
+    co_return gate_.Judge(copy->order.header());
+  }
   LockedReplica locked = co_await store_.Locked(copy->chunk());
   PICKET_CO_TRY(Judge(*copy, locked.marks));
   PICKET_CO_TRY(co_await store_.Use(locked.replica));
@@ -408,10 +467,12 @@ Task<Status> CloneService::Finish(CopyPtr copy) {
 }
 
 Status CloneService::CheckDigest(const Copy& copy, const std::vector<uint32_t>& crcs) const {
-  const uint32_t digest = Crc32c(crcs.data(), crcs.size() * 4);
+  if (copy.build) return copy.build->CheckDigest(crcs);
+  const uint32_t digest = DigestOfCrcs(crcs);
   if (digest == copy.order.digest() || PICKET_MUTANT(clone_digest)) return {};
   Error e(Code::kCorrupt, "chunk " + ToString(copy.chunk()) + ": its content is not that of the order, by digest");
-  return Fail(SourceFailed(copy, std::move(e).WithTokens(copy.order.digest(), digest).WithNextStep("choose another source")));
+  return Fail(BlameSource(std::move(e).WithTokens(copy.order.digest(), digest).WithNextStep("choose another source"),
+                          copy.order.source()));
 }
 
 void CloneService::Sealed(Copy* copy, Replica* replica) {

@@ -1,4 +1,5 @@
-// CLONE_REPLICA and CANCEL_CLONE: copies of sealed replicas, frame by frame from another server (design §5, F14).
+// CLONE_REPLICA, BUILD_FRAGMENT and CANCEL_CLONE: copies of sealed replicas, frame by frame from another server
+// (design §5, F14).
 //
 // 1. A copy bears the order's version and generation, never those that its source has by then. The source
 //    serves each frame at exactly that version; a moved mark refuses, and the copy ends.
@@ -10,6 +11,7 @@
 // 5. One copy of a chunk at a time: a repeat of its order gets its answer, a newer attempt ends it first.
 // 6. A chunk of one block that is unknown here is fetched first, and then judged and stored in one step. That is the
 //    same as an order that arrives later, and it leaves nothing to remove.
+// 7. BUILD_FRAGMENT is a copy whose frames come from a FragmentBuild. One that only verifies stores nothing.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -17,6 +19,7 @@
 #include <memory>
 #include <string>
 
+#include "chunkserver/coding/fragment_build.h"
 #include "chunkserver/control/rate_limiter.h"
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/disk/server_state.h"
@@ -32,13 +35,13 @@ namespace picket::cs {
 class CloneService {
  public:
   // `bytes_per_second`: of all copies together; 0 = no limit.
-  CloneService(Env& env, OrderGate& gate, ServerState& state, ReplicaStore& store, ChannelPool& channels,
+  CloneService(Env& env, OrderGate& gate, ServerState& state, ReplicaStore& store, ReplicaReader& reader,
                ChangeLog& changes, Retirer& retirer, TrafficMeter& traffic, uint64_t bytes_per_second)
       : env_(env),
         gate_(gate),
         state_(state),
         store_(store),
-        channels_(channels),
+        reader_(reader),
         changes_(changes),
         retirer_(retirer),
         traffic_(traffic),
@@ -48,10 +51,13 @@ class CloneService {
   // of the source names it.
   Task<Result<proto::CloneReplicaResponse>> Clone(proto::CloneReplicaRequest request, Mono deadline,
                                                   ProgressReport progress);
+  // Likewise. An error names the input that failed, if it was one.
+  Task<Result<proto::CloneReplicaResponse>> Build(proto::BuildFragmentRequest request, Mono deadline,
+                                                  ProgressReport progress);
   // Answered when the copy has ended.
   Task<Result<proto::CancelCloneResponse>> Cancel(proto::CancelCloneRequest request, Mono deadline);
 
-  static constexpr size_t kMaxCopies = 4;
+  static constexpr size_t kMaxCopies = 4;  // each of repairs, copies for writers, and conversions
   static constexpr size_t kMaxSmallCopies = 256;  // of one block; counted separately
   static constexpr Nanos kFrameTimeout = 10s;  // for one frame of the source
   static constexpr Nanos kRetryAfter = 1s;
@@ -60,12 +66,11 @@ class CloneService {
   using Answer = Result<proto::CloneReplicaResponse>;
   struct Copy;
   using CopyPtr = std::shared_ptr<Copy>;
-  struct Frame {
-    Buffer bytes;
-    std::vector<uint32_t> crcs;
-    uint64_t client_bytes_per_second = 0;  // at the source
-  };
+  using BuildPtr = std::shared_ptr<FragmentBuild>;
+  using Frame = Blocks;
 
+  // `build`: null for a clone.
+  Task<Answer> Execute(proto::CloneReplicaRequest request, BuildPtr build, Mono deadline, ProgressReport progress);
   CopyPtr UnderWay(ChunkId chunk) const;
   void Stop(const CopyPtr& copy, Error why);
   // False at the deadline.
@@ -81,12 +86,17 @@ class CloneService {
   Slot SlotOf(const Copy& copy, InstanceId instance) const;
   Status CheckDigest(const Copy& copy, const std::vector<uint32_t>& crcs) const;
   void Sealed(Copy* copy, Replica* replica);
-  // How long to pause after a frame that took `fetch_time`, so that clients keep most of the links.
-  Nanos PauseForClients(const Copy& copy, const Frame& frame, Nanos fetch_time);
+  // How long to pause after the frame that was fetched last, so that clients keep most of the links.
+  Nanos PauseForClients(const Copy& copy, const InputCost& cost);
   Task<Status> KeepSealed(ReplicaPtr replica);
   Task<Status> Fill(CopyPtr copy);
   Task<Status> Pace(CopyPtr copy, uint64_t bytes);
-  Task<Result<Frame>> Fetch(CopyPtr copy, uint64_t at, uint64_t size);
+  // Waits for the rate limits, and begins to fetch the frame at `at`.
+  Task<Status> Ask(CopyPtr copy, uint64_t at);
+  // A task of its own, so that whoever stops the copy need not wait for the source.
+  Task<> Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Result<Frame>>> to);
+  // The frame that was asked for, after the pause for clients.
+  Task<Result<Frame>> Receive(CopyPtr copy);
   Task<Status> Put(CopyPtr copy, Frame frame);
   Task<Status> Finish(CopyPtr copy);
   Task<> Discard(CopyPtr copy);
@@ -95,14 +105,13 @@ class CloneService {
   Status Wanted(const Copy& copy) const;
   // The same inside the chunk's critical section, with everything else that may have changed.
   Status Judge(const Copy& copy, const Marks& marks);
-  Error SourceFailed(const Copy& copy, Error e) const;
   std::unexpected<Error> Refusal(Error e) const;
 
   Env& env_;
   OrderGate& gate_;
   ServerState& state_;
   ReplicaStore& store_;
-  ChannelPool& channels_;
+  ReplicaReader& reader_;
   ChangeLog& changes_;
   Retirer& retirer_;
   TrafficMeter& traffic_;

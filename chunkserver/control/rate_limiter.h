@@ -16,7 +16,7 @@ class RateLimiter {
   // 0: no limit.
   explicit RateLimiter(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // Books `bytes` (at most a frame); returns when they may move.
+  // Books `bytes` (at most one step of a copy); returns when they may move.
   Mono Book(Mono now, uint64_t bytes) {
     if (bytes_per_second_ == 0) return now;
     const Mono at = std::max(now, free_at_);

@@ -1,0 +1,53 @@
+// Collects the parts of one stripe from fragments with distinct indexes. Reads run side by side, and one that fails or
+// is slow is replaced by the next source. A read that ends after the gatherer is dropped.
+// Runs on the chunkserver's executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "chunkserver/coding/fragment_inputs.h"
+
+namespace picket::cs {
+
+class StripeGatherer {
+ public:
+  struct Input {
+    StripePart part;
+    std::optional<size_t> source;  // none: the fragment ends before the stripe, so its part is all padding
+  };
+
+  // Fragment `except` is not read. REQUIRES: `from` has its header.
+  StripeGatherer(std::shared_ptr<FragmentInputs> from, Stripe stripe, uint32_t except, InputOptions options);
+
+  // Returns when there are at least `count` inputs; false if the sources do not suffice.
+  Task<bool> Gather(size_t count);
+
+  const std::vector<Input>& inputs() const { return inputs_; }
+  const std::vector<Error>& failures() const { return failures_; }
+
+ private:
+  struct Arrivals;
+
+  static Task<> ReadInto(std::shared_ptr<Arrivals> arrivals, std::shared_ptr<FragmentInputs> from, size_t source,
+                         Stripe stripe, InputOptions options);
+  bool StartNext();
+  void TakeArrivals();
+  void NoteOvertaken();
+
+  const std::shared_ptr<FragmentInputs> from_;
+  const Stripe stripe_;
+  const InputOptions options_;
+  const std::shared_ptr<Arrivals> arrivals_;
+  std::vector<size_t> untried_;
+  std::set<uint32_t> taken_;        // indexes that have arrived or are being read
+  std::map<size_t, Mono> reading_;  // sources, and since when
+  std::vector<Input> inputs_;
+  std::vector<Error> failures_;
+};
+
+}  // namespace picket::cs

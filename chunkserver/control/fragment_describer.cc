@@ -1,0 +1,55 @@
+#include "chunkserver/control/fragment_describer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "chunkserver/fence/blame.h"
+
+namespace picket::cs {
+
+std::unexpected<Error> FragmentDescriber::Refusal(Error error) const {
+  return Fail(BlameSelf(std::move(error), gate_.self().server));
+}
+
+Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto::DescribeFragmentsRequest request,
+                                                                           Mono /*deadline*/, ProgressReport progress) {
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
+  if (request.chunks_size() > kMaxChunks) {
+    co_return Refusal(Error(
+        Code::kInvalidArgument,
+        fmt::format("{} replicas cannot be described at once; the limit is {}", request.chunks_size(), kMaxChunks)));
+  }
+  proto::DescribeFragmentsResponse response;
+  for (const uint64_t id : request.chunks()) {
+    const ReplicaPtr replica = store_.Find(ChunkId(id));
+    if (!replica || !replica->file || replica->file->slot().inode != kFragmentInode) continue;
+    const Marks marks = replica->marks();
+    if (marks.state != ReplicaState::kSealed && marks.state != ReplicaState::kCorrupt) continue;
+    const auto header = co_await ReadHeader(marks.chunk, marks.version);
+    if (!header && IsResourceShortage(header.error())) co_return Refusal(header.error());
+    proto::DescribeFragmentsResponse::Fragment* described = response.add_fragments();
+    described->set_id(id);
+    if (header) {
+      described->set_index(header->index);
+      header->of.CopyTo(described->mutable_of());
+    }
+    progress();
+  }
+  co_return response;
+}
+
+Task<Result<FragmentHeader>> FragmentDescriber::ReadHeader(ChunkId id, Version version) {
+  const auto locked = co_await source_.Open(id, version);
+  if (!locked) co_return Fail(locked.error());
+  const auto blocks = co_await source_.Read(locked->replica, 0, FragmentLayout::kHeaderFixedBytes);
+  if (!blocks) co_return Fail(blocks.error());
+  auto header = FragmentHeader::ParseFixed(blocks->bytes.view());
+  if (header && (header->of.fragments[header->index].id != id || header->of.fragment_version != version)) {
+    co_return Fail(Error(Code::kCorrupt, fmt::format("fragment {}: its header is that of another", ToString(id)))
+                       .WithDetail(ErrorDetail::kWrongFragment));
+  }
+  co_return header;
+}
+
+}  // namespace picket::cs

@@ -1,0 +1,32 @@
+// DESCRIBE_FRAGMENTS: reads the headers of fragments, so that a restored master can adopt their coding.
+// Runs on the chunkserver's executor.
+#pragma once
+
+#include "chunkserver/coding/fragment_header.h"
+#include "chunkserver/coding/replica_source.h"
+#include "chunkserver/fence/order_gate.h"
+#include "common/rpc/progress.h"
+#include "proto/fragments.pb.h"
+
+namespace picket::cs {
+
+class FragmentDescriber {
+ public:
+  static constexpr int kMaxChunks = 256;
+
+  FragmentDescriber(OrderGate& gate, ReplicaStore& store, ReplicaSource& source)
+      : gate_(gate), store_(store), source_(source) {}
+
+  Task<Result<proto::DescribeFragmentsResponse>> Describe(proto::DescribeFragmentsRequest request, Mono deadline,
+                                                          ProgressReport progress);
+
+ private:
+  Task<Result<FragmentHeader>> ReadHeader(ChunkId id, Version version);
+  std::unexpected<Error> Refusal(Error error) const;
+
+  OrderGate& gate_;
+  ReplicaStore& store_;
+  ReplicaSource& source_;
+};
+
+}  // namespace picket::cs
