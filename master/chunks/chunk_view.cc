@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "common/base/mutation.h"
+#include "master/chunks/coded_location.h"
+#include "master/store/keys.h"
 
 namespace picket {
 
@@ -14,16 +16,37 @@ Worth ChunkView::Judge(const record::Chunk* record, const Replica& replica) cons
   return JudgeReplica(record, store_.activations(), FactsOf(replica, incarnation));
 }
 
+JudgedReplica ChunkView::Judged(const record::Chunk* record, const Replica& replica) const {
+  const Server* server = servers_.Find(replica.server);
+  const bool in_session = server != nullptr && replica.session == server->session;
+  return {replica, Judge(record, replica), in_session, in_session && replica.instance};
+}
+
+Result<std::optional<ChunkRow>> ChunkView::OwnerOf(ChunkId chunk) const {
+  auto record = store_.GetAs<record::Chunk>(keys::Chunk(chunk));
+  if (record && *record && IsFragment(**record)) {
+    chunk = ChunkId((*record)->fragment_of());
+    record = store_.GetAs<record::Chunk>(keys::Chunk(chunk));
+  }
+  if (!record) return Fail(record.error());
+  if (!*record) return std::optional<ChunkRow>();
+  return ChunkRow{chunk, std::move(**record)};
+}
+
 std::vector<JudgedReplica> ChunkView::Replicas(ChunkId chunk, const record::Chunk* record) const {
   const std::vector<Replica> known = locations_.Of(chunk);
   std::vector<JudgedReplica> out;
-  out.reserve(known.size());
-  for (const Replica& replica : known) {
-    const Server* server = servers_.Find(replica.server);
-    const bool in_session = server != nullptr && replica.session == server->session;
-    out.push_back({replica, Judge(record, replica), in_session, in_session && replica.instance});
-  }
+  out.reserve(known.size() + (record == nullptr ? 0 : static_cast<size_t>(record->coding().fragments_size())));
+  for (const Replica& replica : known) out.push_back(Judged(record, replica));
   if (record == nullptr) return out;
+  for (const proto::Coding::Fragment& fragment : record->coding().fragments()) {
+    const record::Chunk own = FragmentRecord(chunk, *record, fragment.index());
+    for (const Replica& replica : locations_.Of(ChunkId(fragment.id()))) {
+      JudgedReplica& judged = out.emplace_back(Judged(&own, replica));
+      judged.fragment = ChunkId(fragment.id());
+      judged.index = fragment.index();
+    }
+  }
   for (const record::Member& member : record->members()) {
     const ServerId id(member.server());
     if (std::ranges::find(known, id, &Replica::server) != known.end()) continue;
@@ -56,6 +79,8 @@ proto::ChunkLocation ChunkView::Describe(const ChunkRow& chunk, bool all_replica
   out.set_sealed(record.sealed());
   out.set_length(record.length());
   out.set_digest(record.digest());
+  out.set_fragment_of(record.fragment_of());
+  if (record.has_coding()) *out.mutable_coding() = record.coding();
   if (auto lease = leases_.Find(chunk.id); lease && !record.sealed() && lease->version.value == record.current()) {
     out.set_primary(lease->primary.value);
     out.set_lease_left_ms(static_cast<uint32_t>((lease->end - env_.Now()) / 1ms));
@@ -78,14 +103,16 @@ proto::ChunkLocation ChunkView::Describe(const ChunkRow& chunk, bool all_replica
     location.set_counted(IsGood(replica.worth) && !dead);
     location.set_readable(IsReadable(replica.worth) && !dead);
     location.set_worth(std::string(WorthName(replica.worth)));
+    if (replica.fragment) ShowAsFragment(record, replica.fragment, replica.index, &location);
   }
   const auto rank = [&](const proto::ReplicaLocation& r) {
     const ServerId id(r.hop().server());
     return std::tuple(!r.readable(), servers_.LivenessOf(id), r.hop().server() != out.primary(),
-                      servers_.DutyOf(id) != Duty::kInService, id);
+                      servers_.DutyOf(id) != Duty::kInService, id, r.fragment());
   };
   std::sort(out.mutable_replicas()->pointer_begin(), out.mutable_replicas()->pointer_end(),
             [&rank](const auto* a, const auto* b) { return rank(*a) < rank(*b); });
+  if (record.has_coding()) ArrangeCodedLocation(record, all_replicas, &out);
   return out;
 }
 

@@ -20,17 +20,22 @@ class ChunkView {
 
   // The replicas that readers may be sent to: the primary first, then live servers, then suspect ones, each by
   // id, and those that are not in service after the others. With `all_replicas` also those that nobody may read and
-  // those of dead servers, last.
+  // those of dead servers, last. Of a coded chunk, the fragments' servers are listed as replicas (coded_location.h).
   proto::ChunkLocation Describe(const ChunkRow& chunk, bool all_replicas) const;
   // Of an unsealed chunk: the server of a member lives, which may say what the chunk holds.
   bool HasLiveMember(const ChunkRow& chunk) const;
   Redundancy RedundancyOf(ChunkId chunk, const record::Chunk& record) const;
   // What servers have reported, and members that have not reported yet, as they were granted. `record` may be null.
+  // Of a coded chunk: its whole replicas, and then those of its fragments.
   std::vector<JudgedReplica> Replicas(ChunkId chunk, const record::Chunk* record) const;
+  // The chunk that a fragment belongs to, or any other chunk itself. Nothing if it has no record.
+  Result<std::optional<ChunkRow>> OwnerOf(ChunkId chunk) const;
   ServerAvailability AvailabilityOf(ServerId id) const;
   Worth Judge(const record::Chunk* record, const Replica& replica) const;
 
  private:
+  JudgedReplica Judged(const record::Chunk* record, const Replica& replica) const;
+
   Env& env_;
   MetaStore& store_;
   ServerTable& servers_;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <vector>
 
+#include "master/chunks/coded_chunk.h"
 #include "master/chunks/location_map.h"
 #include "master/servers/server_table.h"
 
@@ -15,6 +16,8 @@ struct JudgedReplica : Replica {
   Worth worth = Worth::kStale;
   bool in_session = false;  // the master has learned of it since its server last registered
   bool reported = false;    // and knows its instance, by which it can be deleted
+  ChunkId fragment = {};    // not 0: it is a replica of this fragment of the chunk, and no whole one
+  uint32_t index = 0;       // of that fragment
 };
 
 struct ServerAvailability {
@@ -27,6 +30,8 @@ struct ServerAvailability {
   bool in_service() const { return duty == Duty::kInService; }
 };
 
+// Of a coded chunk, the fields count its whole replicas, of which it needs none, and `fragments` has the same counts for
+// each fragment. Only `offline` and `ahead` cover both. The functions judge the chunk as a whole, coded or not.
 struct Redundancy {
   size_t factor = 0;
   size_t readable = 0;               // readers may be sent there
@@ -42,13 +47,42 @@ struct Redundancy {
   std::vector<ServerId> offline;     // on a dead server, and usable if that returns
   size_t unclean = 0;                // Worth::kUnclean, on a server that is not dead
   size_t ahead = 0;                  // Worth::kAhead, likewise
+  ErasureCode code = {};                   // of a coded chunk
+  std::vector<Redundancy> fragments = {};  // by index
 
-  bool missing() const { return readable == 0; }
-  size_t lacking() const { return factor - std::min(factor, readable); }
-  size_t survivable_losses() const { return std::max<size_t>(confirmed.size(), 1) - 1; }
+  bool coded() const { return !fragments.empty(); }
+  // The distinct indexes that have a replica by that standard, as in Indexes(&Redundancy::readable).
+  template <class Field>
+  size_t Indexes(Field Redundancy::* standard) const {
+    return static_cast<size_t>(
+        std::ranges::count_if(fragments, [standard](const Redundancy& one) { return SizeOf(one.*standard) > 0; }));
+  }
+  // By that standard, there is a whole replica or there are k fragments.
+  template <class Field>
+  bool CanBeRead(Field Redundancy::* standard) const {
+    return SizeOf(this->*standard) > 0 || (coded() && Indexes(standard) >= code.data);
+  }
+  // Replicas, or fragments of a coded chunk: how many it should have, and how many it has by that standard.
+  size_t goal() const { return coded() ? code.fragments() : factor; }
+  template <class Field>
+  size_t Count(Field Redundancy::* standard) const {
+    return coded() ? Indexes(standard) : SizeOf(this->*standard);
+  }
+  template <class Field>
+  bool MeetsGoal(Field Redundancy::* standard) const {
+    return Count(standard) >= goal();
+  }
+
+  bool missing() const { return !CanBeRead(&Redundancy::readable); }
+  size_t lacking() const { return goal() - std::min(goal(), Count(&Redundancy::readable)); }
+  size_t survivable_losses() const;
   size_t removable() const { return std::max(in_service.size(), factor) - factor; }
+
+  static size_t SizeOf(size_t count) { return count; }
+  static size_t SizeOf(const std::vector<ServerId>& servers) { return servers.size(); }
 };
 
+// `replicas`: as ChunkView::Replicas gives them.
 Redundancy JudgeRedundancy(const record::Chunk& record, const std::vector<JudgedReplica>& replicas,
                            const std::function<ServerAvailability(ServerId)>& server_of);
 

@@ -115,7 +115,7 @@ std::vector<PlacementCandidate> ServerTable::Candidates() const {
     const bool in_service = DutyOf(id) == Duty::kInService || PICKET_MUTANT(place_in_service);
     out.push_back(PlacementCandidate{id, s.rack, LivenessOf(s) == Liveness::kLive && in_service, s.space.total_bytes(),
                                      RoomOf(s), s.recent_creations, IsSlow(s), s.endpoint.host, s.no_room,
-                                     writes_.Of(id) + s.recent_creations / kCreationsPerWrite});
+                                     writes_.Of(id) + s.recent_creations / kCreationsPerWrite, 0, s.takes_fragments});
   }
   return out;
 }
