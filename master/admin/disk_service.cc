@@ -67,11 +67,19 @@ Task<Status> DiskService::CheckRemoval(ServerId server, std::string path) {
 }
 
 Result<bool> DiskService::IsNeeded(ServerId server, ChunkId chunk, std::string* path) const {
-  auto record = chunks_.Get(chunk);
-  if (!record) return Fail(record.error());
-  if (!*record || (*record)->inode() == 0) return false;
-  const InodeId inode((*record)->inode());
-  const bool here = view_.RedundancyOf(chunk, **record).valid == std::vector{server};
+  auto owner = view_.OwnerOf(chunk);
+  if (!owner) return Fail(owner.error());
+  if (!*owner || (*owner)->record.inode() == 0) return false;
+  const auto& [id, record] = **owner;
+  const InodeId inode(record.inode());
+  // Whatever else the server has of a coded chunk may be on the same disk.
+  std::vector<JudgedReplica> replicas = view_.Replicas(id, &record);
+  const bool has = std::ranges::any_of(replicas, [&](const JudgedReplica& replica) {
+    return replica.server == server && IsGood(replica.worth) && (replica.fragment ? replica.fragment : id) == chunk;
+  });
+  std::erase_if(replicas, [server](const JudgedReplica& replica) { return replica.server == server; });
+  const Redundancy rest = JudgeRedundancy(record, replicas, [this](ServerId at) { return view_.AvailabilityOf(at); });
+  const bool here = has && !rest.CanBeRead(&Redundancy::valid);
   if (here && path != nullptr) {
     auto name = names_.PathOf(inode);
     if (!name) return Fail(name.error());

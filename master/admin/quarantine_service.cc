@@ -24,11 +24,11 @@ Result<Incarnation> QuarantineService::BootOf(ServerId server) const {
 
 Status QuarantineService::Annotate(proto::QuarantineEntry* entry) const {
   const ChunkId chunk(entry->chunk());
-  auto record = chunks_.Get(chunk);
-  if (!record) return Fail(record.error());
-  if (!*record || (*record)->inode() == 0) return {};
-  const InodeId inode((*record)->inode());
-  entry->set_last_hope(view_.RedundancyOf(chunk, **record).valid_in_session == 0);
+  auto owner = view_.OwnerOf(chunk);
+  if (!owner) return Fail(owner.error());
+  if (!*owner || (*owner)->record.inode() == 0) return {};
+  const InodeId inode((*owner)->record.inode());
+  entry->set_last_hope(!view_.RedundancyOf((*owner)->id, (*owner)->record).CanBeRead(&Redundancy::valid_in_session));
   auto path = names_.PathOf(inode);
   if (!path) return Fail(path.error());
   if (*path) entry->set_path((*path)->ToString());
@@ -172,9 +172,14 @@ Task<Status> QuarantineService::Purge(ServerId server, std::vector<proto::Quaran
     auto record = chunks_.Get(chunk);
     if (!record) co_return Fail(record.error());
     const record::Chunk* known = *record ? &**record : nullptr;
-    const size_t good = known == nullptr ? 0 : view_.RedundancyOf(chunk, *known).valid_in_session;
+    const size_t good = known == nullptr ? 0 : view_.RedundancyOf(chunk, *known).Count(&Redundancy::valid_in_session);
     if (force || MayLeaveQuarantine(known, good)) {
       order.add_names(entry->name());
+    } else if (known->has_coding()) {
+      entry->set_refused("its chunk has " + std::to_string(good) + " of " + std::to_string(CodeOf(*known).fragments()) +
+                         " fragments, and this replica could rebuild the others; --force purges it anyway");
+    } else if (IsFragment(*known)) {
+      entry->set_refused("this fragment has no valid replica, so this may be its last copy; --force purges it anyway");
     } else if (good == 0) {
       entry->set_refused("its chunk has no valid replica, so this may be the last copy; --force purges it anyway");
     } else {

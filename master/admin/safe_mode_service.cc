@@ -62,6 +62,11 @@ Status SafeModeService::AddMissing(const SafeModeCount& count, proto::SafeModeRe
     missing->set_chunk(chunk.value);
     if (*path) missing->set_path((*path)->ToString());
     for (const Replica& replica : locations_.Of(chunk)) missing->add_last_on(replica.server.value);
+    for (const proto::Coding::Fragment& fragment : (*record)->coding().fragments()) {
+      for (const Replica& replica : locations_.Of(ChunkId(fragment.id()))) {
+        if (servers_.LivenessOf(replica.server) == Liveness::kDead) missing->add_last_on(replica.server.value);
+      }
+    }
   }
   return {};
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "master/chunks/coded_chunk.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 
@@ -29,6 +30,7 @@ Task<proto::ServerScrub> ScrubService::Ask(ScrubService* self, proto::Hop hop, b
 
 Status ScrubService::Annotate(proto::ScrubFinding* finding) const {
   auto record = chunks_.Get(ChunkId(finding->chunk()));
+  if (record && *record && IsFragment(**record)) record = chunks_.Get(ChunkId((*record)->fragment_of()));
   if (!record) return Fail(record.error());
   if (!*record || (*record)->inode() == 0) return {};
   auto path = names_.PathOf(InodeId((*record)->inode()));

@@ -207,6 +207,13 @@ proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
                     "chunkservers remain. Start another "
                     "chunkserver, lower the factor (picket setrep), or cancel (picket server recommission {})",
                     out.progress(), progress->highest_goal, remaining, ToString(id)));
+  } else if (progress->most_fragments > remaining) {
+    out.set_too_few_servers(true);
+    out.set_progress(
+        fmt::format("{}; decommissioning cannot finish: erasure-coded files have {} fragments, and {} other "
+                    "chunkservers remain. Start another chunkserver, convert the files back (picket attr set "
+                    "--coding none), or cancel (picket server recommission {})",
+                    out.progress(), progress->most_fragments, remaining, ToString(id)));
   }
   out.set_held_count(progress->chunks);
   out.set_held_bytes(progress->bytes);

@@ -53,7 +53,8 @@ void HeartbeatService::Consent(const proto::HeartbeatRequest& request, proto::He
   for (const auto& offered : request.expired_quarantine()) {
     auto record = chunks_.Get(ChunkId(offered.chunk()));
     if (!record) continue;
-    const size_t good = *record ? view_.RedundancyOf(ChunkId(offered.chunk()), **record).valid_in_session : 0;
+    const size_t good =
+        *record ? view_.RedundancyOf(ChunkId(offered.chunk()), **record).Count(&Redundancy::valid_in_session) : 0;
     if (MayLeaveQuarantine(*record ? &**record : nullptr, good)) response->add_purge_quarantine(offered.name());
   }
 }

@@ -141,12 +141,13 @@ Task<Result<SafeModeCount>> SafeMode::Count() const {
     if (!rows) co_return Fail(rows.error());
     for (const ChunkRow& row : *rows) {
       const bool must_exist = row.record.inode() != 0 && (row.record.sealed() || PICKET_MUTANT(count_unsealed));
-      if (!must_exist) continue;
+      if (!must_exist || (IsFragment(row.record) && !PICKET_MUTANT(safe_mode_fragments))) continue;
       ++count.chunks;
-      const size_t replicas = view_.RedundancyOf(row.id, row.record).readable_in_session;
-      if (replicas > 0) ++count.reported;
-      if (replicas >= row.record.replication()) ++count.at_goal;
-      if (replicas == 0 && count.missing.size() < SafeModeCount::kMaxMissing) count.missing.push_back(row.id);
+      const Redundancy redundancy = view_.RedundancyOf(row.id, row.record);
+      const bool reported = redundancy.CanBeRead(&Redundancy::readable_in_session);
+      if (reported) ++count.reported;
+      if (redundancy.MeetsGoal(&Redundancy::readable_in_session)) ++count.at_goal;
+      if (!reported && count.missing.size() < SafeModeCount::kMaxMissing) count.missing.push_back(row.id);
     }
     if (rows->size() < kStep) co_return count;
     after = rows->back().id;

@@ -15,6 +15,7 @@
 //    its members by name; to wait for it here as well would hold up everybody for one stalled writer (HDFS-5283).
 // 4. A chunk is reported when a replica of it, told by a server that is not dead, in its present session, counts or
 //    is between two sets (replica_judge): never a member's promise of an earlier time, and each chunk once (HDFS-6094).
+//    A coded chunk is reported with k distinct fragments, and at its goal with all. Fragments are not counted as chunks.
 // 5. Whole counts only: each walks the records as they are, in bounded steps. Nothing is added up from events, so
 //    that deletes, seals and open files during the start cannot leave a wrong total (HDFS-2815, 3921, 5428, 5504).
 // 6. It does not end while live servers are reporting, or wait for their turn: what they have would be copied for nothing.

@@ -10,7 +10,8 @@
 
 namespace picket {
 
-// REQUIRES, here and below: record.has_coding(). During a conversion, pass a copy of the record with the planned coding.
+// REQUIRES, here and below: record.has_coding(). During a conversion, pass a copy of the record with the planned
+// coding.
 proto::CodedChunk CodedChunkOf(ChunkId chunk, const record::Chunk& record);
 
 // A command with `of` and the inputs: every whole replica and fragment that counts and whose server is not dead. A

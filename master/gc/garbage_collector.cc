@@ -35,7 +35,11 @@ bool GarbageCollector::Look(const ChunkRow& garbage, std::vector<Victim>* due) {
     if (auto victim = deletes_.Name(garbage.id, replica)) due->push_back(*victim);
   }
   const Mono settled = std::max(seen + options_.settle, activated_ + options_.dead_after);
-  return replicas.empty() && env_.Now() > settled && !servers_.all().empty() && EveryoneHeardSince(settled);
+  // Fragments are released with the record, so it does not wait for a dead server. That one's replica will be an orphan.
+  const bool gone = std::ranges::all_of(replicas, [&](const Replica& replica) {
+    return garbage.record.has_coding() && servers_.LivenessOf(replica.server) == Liveness::kDead;
+  });
+  return gone && env_.Now() > settled && !servers_.all().empty() && EveryoneHeardSince(settled);
 }
 
 Task<Status> GarbageCollector::Pass() {

@@ -2,6 +2,7 @@
 //
 // 1. The record goes when no server is known to have a replica, and every live server has reported and
 //    was heard from since the chunk was seen as garbage for long enough that a late create shows.
+//    The fragments of a coded chunk become garbage only then (ChunkTable::Forget).
 // 2. In safe mode nothing is ordered, and no record goes.
 // 3. Replicas of other chunks, and of none, are the stale collector's.
 // Runs on the master's executor.

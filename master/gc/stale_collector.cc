@@ -99,6 +99,7 @@ bool StaleCollector::MayGo(ChunkId chunk, const record::Chunk* record, const Rep
   if (other_leaves) return false;
   switch (Judge(record, replica)) {
     case Worth::kOrphan:
+      if (chunks_.IsBeingMade(chunk) && !PICKET_MUTANT(making_is_no_orphan)) return false;
       return chunks_.MayBeOurs(chunk) && (!reserved_.Stands(chunk) || PICKET_MUTANT(reserved_is_no_orphan));
     case Worth::kStale:
       return EnoughWithout(chunk, *record);
@@ -113,9 +114,10 @@ bool StaleCollector::EnoughWithout(ChunkId chunk, const record::Chunk& record) c
     const auto session = sessions_.Find(InodeId(record.inode()));
     if (!session || session->recovering) return false;
   }
-  const size_t good = view_.RedundancyOf(chunk, record).confirmed.size();
+  const Redundancy redundancy = view_.RedundancyOf(chunk, record);
+  const size_t good = redundancy.confirmed.size();
   if (!record.sealed() && good < static_cast<size_t>(record.members_size())) return false;
-  return good >= record.replication() || PICKET_MUTANT(stale_goal_first);
+  return redundancy.MeetsGoal(&Redundancy::confirmed) || PICKET_MUTANT(stale_goal_first);
 }
 
 }  // namespace picket

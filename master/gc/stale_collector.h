@@ -3,7 +3,7 @@
 //
 // 1. Nothing is deleted on the first suspicion: a replica must have been so for `settle`, long enough for the
 //    stragglers of a recovery to be finished (D8); one of an unknown chunk for `orphan_grace`, and its id must be
-//    one that this history may have handed out, and not reserved for a writer.
+//    one that this history may have handed out, and neither reserved for a writer nor being made.
 // 2. Goal first: enough replicas count without it, and each of them is reported by its server in its present
 //    session (baidu/bfs#193). Of an unsealed chunk: every member is clean and live, and they are enough.
 // 3. Never while an attempt may be under way (minted above current) or the file is in recovery; never a member;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "master/chunks/coded_chunk.h"
+#include "master/chunks/coded_location.h"
 
 namespace picket {
 
@@ -38,17 +40,18 @@ bool HotLocations::ReportsAreDue(const TermTables& term) const {
   });
 }
 
-Status HotLocations::Complete(const TermTables& term, const ChunkRow& chunk, proto::ChunkLocation* location) const {
-  if (!locations_) return {};
-  for (const Replica& replica : locations_->Of(chunk.id)) {
+void HotLocations::AddReplicas(const TermTables& term, ChunkId id, const record::Chunk& record,
+                               proto::ChunkLocation* location) const {
+  const uint64_t fragment = IsFragment(record) && id.value != location->chunk() ? id.value : 0;
+  for (const Replica& replica : locations_->Of(id)) {
     const Reporter& reporter = reporters_.at(replica.server);
     const Server* server = term.servers.Find(replica.server);
-    const bool superseded = (server != nullptr && server->reported) || term.locations.Find(chunk.id, replica.server);
+    const bool superseded = (server != nullptr && server->reported) || term.locations.Find(id, replica.server);
     const bool listed = std::ranges::any_of(location->replicas(), [&](const proto::ReplicaLocation& other) {
-      return other.hop().server() == replica.server.value;
+      return other.hop().server() == replica.server.value && other.fragment() == fragment;
     });
     const Incarnation incarnation(reporter.hop.incarnation());
-    const Worth worth = JudgeReplica(&chunk.record, term.store.activations(), FactsOf(replica, incarnation));
+    const Worth worth = JudgeReplica(&record, term.store.activations(), FactsOf(replica, incarnation));
     const bool outdated = env_.Now() - reporter.heard > max_age_ && server == nullptr;
     if (superseded || listed || outdated || !IsReadable(worth) || PICKET_MUTANT(hot_readers)) continue;
     proto::ReplicaLocation* const added = location->add_replicas();
@@ -61,8 +64,23 @@ Status HotLocations::Complete(const TermTables& term, const ChunkRow& chunk, pro
     added->set_readable(true);
     added->set_worth(std::string(WorthName(worth)));
   }
-  const bool readable = std::ranges::any_of(location->replicas(), &proto::ReplicaLocation::readable);
-  if (readable || !ReportsAreDue(term)) return {};
+}
+
+Status HotLocations::Complete(const TermTables& term, const ChunkRow& chunk, proto::ChunkLocation* location) const {
+  if (!locations_) return {};
+  for (const proto::Coding::Fragment& fragment : chunk.record.coding().fragments()) {
+    if (PICKET_MUTANT(hot_fragments)) break;
+    const ChunkId id(fragment.id());
+    const int known = location->replicas_size();
+    AddReplicas(term, id, FragmentRecord(chunk.id, chunk.record, fragment.index()), location);
+    for (int i = known; i < location->replicas_size(); ++i) {
+      ShowAsFragment(chunk.record, id, fragment.index(), location->mutable_replicas(i));
+      location->mutable_replicas(i)->set_worth("fragment");
+    }
+  }
+  // Whole replicas of a coded chunk are about to be deleted, so they are listed only if they are needed.
+  if (!chunk.record.has_coding() || !HasEnoughToRead(*location)) AddReplicas(term, chunk.id, chunk.record, location);
+  if (HasEnoughToRead(*location) || !ReportsAreDue(term)) return {};
   Error error(Code::kWaitingFor, "no chunkserver has reported chunk " + ToString(chunk.id) + " to this master yet");
   error.retry_after_ms = 20;
   return Fail(std::move(error));

@@ -1,8 +1,8 @@
 // What chunkservers report to a standby, so that readers need not wait for full reports after a fail-over.
 //
-// These locations are kept apart from the term's LocationMap, and only GET_FILE sees them. They therefore never count
-// towards a delete, a repair or the end of safe mode (I157). A reader that follows an outdated one is refused by the
-// chunkserver's fence and tries the next.
+// These locations are kept apart from the term's LocationMap, and only GET_FILE and LOCATE_FRAGMENTS see them. They
+// therefore never count towards a delete, a repair or the end of safe mode (I157). A reader that follows an outdated
+// one is refused by the chunkserver's fence and tries the next.
 #pragma once
 
 #include <map>
@@ -32,8 +32,8 @@ class HotLocations {
     const KnownServers& known;
     const LocationMap& locations;
   };
-  // Adds the replicas of servers that have not yet reported in this term. kWaitingFor if the chunk then has none, and
-  // reports are still due.
+  // Adds the replicas of servers that have not yet reported in this term. kWaitingFor if the chunk then cannot be
+  // read, and reports are still due.
   Status Complete(const TermTables& term, const ChunkRow& chunk, proto::ChunkLocation* location) const;
   // Frees everything once no report is due.
   void DropIfObsolete(const TermTables& term);
@@ -47,6 +47,9 @@ class HotLocations {
     Mono heard;
   };
   bool ReportsAreDue(const TermTables& term) const;
+  // Of the chunk that `location` describes, or of one of its fragments.
+  void AddReplicas(const TermTables& term, ChunkId id, const record::Chunk& record,
+                   proto::ChunkLocation* location) const;
 
   Env& env_;
   const Nanos max_age_;

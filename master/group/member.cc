@@ -357,9 +357,11 @@ void Member::Supervise() {
 void Member::Attach(const Active& active) {
   active_.emplace(active);
   active.serving.SetStandbys(roster_.OtherAddresses());
-  active.chunks.SetLocationHook([this, tables = active.tables](const ChunkRow& chunk, proto::ChunkLocation* location) {
+  const auto complete = [this, tables = active.tables](const ChunkRow& chunk, proto::ChunkLocation* location) {
     return hot_.Complete(tables, chunk, location);
-  });
+  };
+  active.chunks.SetLocationHook(complete);
+  if (active.fragments != nullptr) active.fragments->SetLocationHook(complete);
   term_->OnTenure([active](bool has) {
     active.serving.SetLapsed(!has);
     if (has && !PICKET_MUTANT(sessions_outlast_outage)) active.sessions.RenewAll();

@@ -17,6 +17,7 @@
 #include "master/files/session_table.h"
 #include "master/group/election.h"
 #include "master/group/etcd_monitor.h"
+#include "master/fragments/fragment_locator.h"
 #include "master/group/hot_locations.h"
 #include "master/group/trimmer.h"
 #include "master/security/authority.h"
@@ -53,6 +54,7 @@ class Member {
     BackupService& backups;
     ChunkService& chunks;
     HotLocations::TermTables tables;
+    FragmentLocator* fragments = nullptr;
   };
 
   Member(Env& env, MetaStore& store, const ClusterSecret& secret, SecurityView& security, Options options);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "master/replication/fragment_plan.h"
 
 namespace picket {
 
@@ -35,14 +36,17 @@ BalanceWeights WeighServers(const RepairServers& servers, const std::map<ServerI
   return out;
 }
 
-std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const BalanceWeights& weights) {
-  const auto length = static_cast<int64_t>(chunk.record.length());
+std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const BalanceWeights& weights,
+                                 ChunkId fragment) {
+  if (chunk.record.has_coding() && !fragment) return std::nullopt;  // its whole replicas go anyway
+  const auto replica = std::ranges::find_if(chunk.replicas, [&](const JudgedReplica& r) {
+    return r.server == source && r.fragment == fragment && r.reported && IsGood(r.worth);
+  });
+  if (replica == chunk.replicas.end() || !MaySend(chunk, chunk.servers.at(source))) return std::nullopt;
+  const uint64_t bytes = fragment ? replica->length : chunk.record.length();
+  const auto length = static_cast<int64_t>(bytes);
   const auto from = std::ranges::find(weights.servers, source, &ServerWeight::server);
   if (from == weights.servers.end() || from->excess_bytes <= 0 || length == 0) return std::nullopt;
-  const bool has = std::ranges::any_of(chunk.replicas, [&](const JudgedReplica& r) {
-    return r.server == source && r.reported && IsGood(r.worth);
-  });
-  if (!has || !MaySend(chunk, chunk.servers.at(source))) return std::nullopt;
   // The emptiest first.
   for (auto to = weights.servers.rbegin(); to != weights.servers.rend() && to->excess_bytes < 0; ++to) {
     if (from->within && to->within) return std::nullopt;
@@ -50,8 +54,12 @@ std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const
     const int64_t after = std::abs(from->excess_bytes - length) + std::abs(to->excess_bytes + length);
     if (after >= before && !PICKET_MUTANT(balance_improves)) continue;
     const RepairServer& target = chunk.servers.at(to->server);
-    if (target.free_bytes < chunk.record.length() || !MayReceive(chunk, target)) continue;
+    if (target.free_bytes < bytes || !MayReceive(chunk, target)) continue;
     if (std::ranges::find(chunk.replicas, to->server, &JudgedReplica::server) != chunk.replicas.end()) continue;
+    if (fragment) {
+      if (MayMoveFragment(chunk, replica->index, source, to->server)) return to->server;
+      continue;
+    }
     const auto victim = VictimWith(chunk, to->server);
     if (victim && (*victim == source || PICKET_MUTANT(balance_victim))) return to->server;
   }

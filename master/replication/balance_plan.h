@@ -34,7 +34,8 @@ struct BalanceWeights {
 BalanceWeights WeighServers(const RepairServers& servers, const std::map<ServerId, int64_t>& on_the_way,
                             double threshold);
 
-// Where the chunk's replica on `source` should go, if anywhere.
-std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const BalanceWeights& weights);
+// Where the chunk's replica on `source` should go, if anywhere. Of a coded chunk: its replica of `fragment`.
+std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const BalanceWeights& weights,
+                                 ChunkId fragment = {});
 
 }  // namespace picket

@@ -53,7 +53,7 @@ void Balancer::FollowMoves() {
   const RepairServers servers = view_.Servers();
   std::vector<ChunkId> over;
   for (auto& [chunk, move] : moves_) {
-    if (clones_.Find(chunk) != nullptr) continue;
+    if (clones_.Find(move.owner) != nullptr) continue;
     auto found = view_.Record(chunk);
     if (!found) continue;
     const record::Chunk record = *found ? **found : record::Chunk();
@@ -105,23 +105,27 @@ Balancer::Look Balancer::LookNow() const {
   return look;
 }
 
-Result<bool> Balancer::BeginMove(ChunkId chunk, ServerId source, const Look& look) {
-  if (moves_.contains(chunk) || clones_.Find(chunk) != nullptr) return false;
-  auto found = view_.Record(chunk);
+Result<bool> Balancer::BeginMove(ChunkId id, ServerId source, const Look& look) {
+  if (moves_.contains(id)) return false;
+  auto found = view_.chunks().OwnerOf(id);
   if (!found) return Fail(found.error());
-  if (!*found) return false;
-  const auto replicas = view_.chunks().Replicas(chunk, &**found);
-  const auto target = PlanMove(RepairCase{**found, replicas, look.servers, options_.rules}, source, look.weights);
-  if (!target) return false;
+  if (!*found || clones_.Find((*found)->id) != nullptr) return false;
+  const auto& [chunk, record] = **found;
+  const auto replicas = view_.chunks().Replicas(chunk, &record);
   RepairPlan plan;
+  if (id != chunk) plan.fragment = id;
+  const auto target =
+      PlanMove(RepairCase{record, replicas, look.servers, options_.rules}, source, look.weights, plan.fragment);
+  if (!target) return false;
+  if (plan.fragment) plan.index = std::ranges::find(replicas, id, &JudgedReplica::fragment)->index;
   plan.step = RepairPlan::Step::kClone;
   plan.priority = RepairPriority::kBalance;
   plan.source = source;
   plan.target = *target;
   plan.bytes_per_second = bytes_per_second_;
-  if (!clones_.Start(chunk, **found, plan)) return false;
+  if (!clones_.Start(view_.chunks(), chunk, record, plan)) return false;
   env_.Reached("balance_moves");
-  moves_[chunk] = Move{source, *target, (*found)->length(), std::nullopt, std::nullopt};
+  moves_[id] = Move{source, *target, clones_.Find(chunk)->facts.length, std::nullopt, std::nullopt, chunk};
   return true;
 }
 

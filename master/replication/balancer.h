@@ -51,6 +51,7 @@ class Balancer {
     uint64_t length = 0;
     std::optional<Mono> copied;   // when it was seen
     std::optional<Mono> removed;  // from the source
+    ChunkId owner;                // the chunk itself, or the one whose fragment it is
   };
 
   Task<Result<proto::BalanceResponse>> Serve(proto::BalanceRequest request);
@@ -68,7 +69,7 @@ class Balancer {
   bool MayBegin() const;
   // Begins what may be begun; false: every chunk was looked at, and no move makes it better.
   Task<Result<bool>> BeginMoves();
-  Result<bool> BeginMove(ChunkId chunk, ServerId source, const Look& look);
+  Result<bool> BeginMove(ChunkId id, ServerId source, const Look& look);
 
   Env& env_;
   MetaStore& store_;

@@ -1,10 +1,12 @@
 #include "master/replication/clone_orders.h"
 
 #include <algorithm>
+#include <span>
 
 #include "common/base/block.h"
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "master/fragments/build_request.h"
 
 namespace picket {
 
@@ -20,7 +22,9 @@ void CloneOrders::CountInto(RepairServers* servers) const {
 
 void CloneOrders::CountInto(RepairServers* servers, const CloneFacts& copy) {
   const size_t large = copy.length > kBlockSize ? 1 : 0;
-  if (const auto source = servers->find(copy.source); source != servers->end()) {
+  for (const ServerId id : copy.inputs.empty() ? std::span(&copy.source, 1) : std::span(copy.inputs)) {
+    const auto source = servers->find(id);
+    if (source == servers->end()) continue;
     ++source->second.copies_out;
     source->second.large_out += large;
   }
@@ -30,25 +34,35 @@ void CloneOrders::CountInto(RepairServers* servers, const CloneFacts& copy) {
   }
 }
 
-bool CloneOrders::Start(ChunkId chunk, const record::Chunk& record, const RepairPlan& plan) {
+bool CloneOrders::Start(const ChunkView& view, ChunkId chunk, const record::Chunk& record, const RepairPlan& plan) {
   PICKET_CHECK(!full() || PICKET_MUTANT(repair_cluster_limit));
   const Server* source = servers_.Find(plan.source);
   const Server* target = servers_.Find(plan.target);
   if (source == nullptr || target == nullptr || under_way_.contains(chunk)) return false;
+  const record::Chunk output = plan.fragment ? FragmentRecord(chunk, record, plan.index) : record;
   Clone clone;
   clone.chunk = chunk;
   clone.attempt = orders_.NewAttempt();
   clone.facts = CloneFacts{source->id,       source->incarnation, target->id,      target->incarnation,
-                           Version(record.current()), record.length(), record.digest(), plan.priority};
+                           Version(output.current()), output.length(), output.digest(), plan.priority,
+                           plan.fragment, plan.index, plan.inputs};
   clone.in_place = plan.in_place;
   clone.begun = env_.Now();
 
-  proto::CloneReplicaRequest request = Orders::Request(chunk, record, *source);
   const uint64_t bytes_per_second = plan.bytes_per_second > 0 ? plan.bytes_per_second : options_.bytes_per_second;
-  request.set_bytes_per_second(bytes_per_second);
   under_way_[chunk] = clone;
   servers_.NoteCreation(target->id);
-  env_.Spawn(Run(this, clone, std::move(request), Orders::TimeFor(record.length(), bytes_per_second)));
+  const auto send = [&](proto::Method method, auto request, uint64_t input_bytes) {
+    request.set_bytes_per_second(bytes_per_second);
+    env_.Spawn(Run(this, clone, method, std::move(request), Orders::TimeFor(input_bytes, bytes_per_second)));
+  };
+  if (plan.inputs.empty()) {
+    send(proto::CLONE_REPLICA, Orders::Request(clone.output(), output, *source), output.length());
+  } else {
+    proto::BuildFragmentRequest request = BuildRequestFor(view, servers_, chunk, record, plan.inputs);
+    SetFragmentOutput(&request, record, plan.index);
+    send(proto::BUILD_FRAGMENT, std::move(request), record.length());
+  }
   return true;
 }
 
@@ -59,10 +73,10 @@ void CloneOrders::Cancel(ChunkId chunk) {
   under_way_.erase(it);
 }
 
-Task<> CloneOrders::Run(CloneOrders* self, Clone clone, proto::CloneReplicaRequest request, Nanos timeout) {
+template <class Request>
+Task<> CloneOrders::Run(CloneOrders* self, Clone clone, proto::Method method, Request request, Nanos timeout) {
   auto answer = co_await self->orders_.Send<proto::CloneReplicaResponse>(
-      proto::CLONE_REPLICA, clone.facts.target, clone.facts.target_incarnation, clone.attempt, std::move(request),
-      timeout);
+      method, clone.facts.target, clone.facts.target_incarnation, clone.attempt, std::move(request), timeout);
   const Clone* known = self->Find(clone.chunk);
   if (known == nullptr || known->attempt != clone.attempt) co_return;  // cancelled
   self->under_way_.erase(clone.chunk);
@@ -76,7 +90,7 @@ Task<> CloneOrders::Run(CloneOrders* self, Clone clone, proto::CloneReplicaReque
 
 Task<> CloneOrders::End(CloneOrders* self, Clone clone) {
   proto::CancelCloneRequest request;
-  request.set_chunk(clone.chunk.value);
+  request.set_chunk(clone.output().value);
   request.set_clone_attempt(clone.attempt.value);
   // Its word matters to nobody: what the target makes of it, its reports tell.
   auto ignored = co_await self->orders_.Send<proto::CancelCloneResponse>(

@@ -5,6 +5,7 @@
 //    is late or not wanted any more, and the late answer finds nobody: answers are matched by attempt.
 // 3. An order names version, length and digest of the record. The copy bears that version, whatever its source has
 //    by then.
+// 4. A fragment is copied or rebuilt under the entry of its chunk. A rebuild counts as a copy from each of its inputs.
 // Runs on the master's executor.
 #pragma once
 
@@ -13,6 +14,7 @@
 #include <string>
 
 #include "common/env/env.h"
+#include "master/chunks/chunk_view.h"
 #include "master/replication/repair_plan.h"
 #include "master/servers/orders.h"
 #include "master/servers/server_table.h"
@@ -25,6 +27,9 @@ struct Clone {
   CloneFacts facts;
   bool in_place = false;
   Mono begun;
+
+  // The ID of the replica that it makes.
+  ChunkId output() const { return facts.fragment ? facts.fragment : chunk; }
 };
 
 class CloneOrders {
@@ -43,7 +48,7 @@ class CloneOrders {
 
   bool full() const { return under_way_.size() >= options_.max; }
   // False: one of the servers has gone, or a copy of the chunk is under way.
-  bool Start(ChunkId chunk, const record::Chunk& record, const RepairPlan& plan);
+  bool Start(const ChunkView& view, ChunkId chunk, const record::Chunk& record, const RepairPlan& plan);
   // Forgets it, and has its target end it.
   void Cancel(ChunkId chunk);
   const std::map<ChunkId, Clone>& under_way() const { return under_way_; }
@@ -54,7 +59,8 @@ class CloneOrders {
   static void CountInto(RepairServers* servers, const CloneFacts& copy);
 
  private:
-  static Task<> Run(CloneOrders* self, Clone clone, proto::CloneReplicaRequest request, Nanos timeout);
+  template <class Request>
+  static Task<> Run(CloneOrders* self, Clone clone, proto::Method method, Request request, Nanos timeout);
   static Task<> End(CloneOrders* self, Clone clone);
 
   Env& env_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "master/replication/fragment_plan.h"
 
 namespace picket {
 namespace {
@@ -22,6 +23,7 @@ std::string NeededFor(const RepairCase& chunk, ServerId server) {
     return "its replica is newer than the master's metadata: see 'picket admin adopt --dry-run'";
   }
   if (record.inode() == 0) return "";
+  if (record.has_coding()) return NeededForFragments(chunk, server);
   constexpr const char* kStopped = "the chunk is frozen: its replicas do not match the acknowledged writes";
   if (!record.sealed()) {
     if (!IsMember(record, server) || PICKET_MUTANT(let_go_open)) return "";

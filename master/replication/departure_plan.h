@@ -4,6 +4,7 @@
 //    in service, or on servers in maintenance; one that is to be away until so many are there as a write needs.
 // 2. Of an unsealed chunk it is needed while it is a member (F1).
 // 3. A server whose replicas are not reported may have any of them: it is needed for every chunk that lacks some.
+// 4. Of a coded chunk, the goal is all k + m fragments, and k + 1 are enough for a server that is to be away.
 #pragma once
 
 #include <string>

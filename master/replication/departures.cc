@@ -91,9 +91,13 @@ void Departures::Look(ServerId server, ChunkId chunk, const std::optional<record
   std::string reason = NeededFor(facts, server);
   if (reason.empty()) return;
   ++progress->chunks;
-  progress->bytes += record.length();
+  progress->bytes += record.has_coding() ? record.length() / CodeOf(record).data : record.length();
   if (!record.sealed() && record.inode() != 0) ++progress->open;
-  if (record.sealed() && record.inode() != 0) progress->highest_goal = std::max(progress->highest_goal, record.replication());
+  if (record.has_coding()) {
+    progress->most_fragments = std::max(progress->most_fragments, CodeOf(record).fragments());
+  } else if (record.sealed() && record.inode() != 0) {
+    progress->highest_goal = std::max(progress->highest_goal, record.replication());
+  }
   if (progress->held.size() >= kMaxHeld) return;
   RepairPlan plan = PlanRepair(facts);
   if (plan.step == RepairPlan::Step::kBlocked) reason = std::move(plan.reason);
@@ -123,7 +127,17 @@ Task<Result<Departures::Progress>> Departures::Count(ServerId server) {
     }
     const RepairServers servers = view_.Servers();
     if (!servers.contains(server)) co_return progress;  // taken in again
-    for (const auto& [chunk, record] : rows) Look(server, chunk, record, servers, &progress);
+    for (const auto& [chunk, record] : rows) {
+      if (!record || !IsFragment(*record)) {
+        Look(server, chunk, record, servers, &progress);
+        continue;
+      }
+      if (all) continue;  // the walk comes to its chunk
+      const ChunkId owner(record->fragment_of());
+      auto coded = view_.Record(owner);
+      if (!coded) co_return Fail(coded.error());
+      Look(server, owner, *coded, servers, &progress);
+    }
     more = rows.size() == kStep;
     if (more) after = rows.back().first;
     co_await env_.Sleep(Nanos(0));

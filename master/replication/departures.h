@@ -42,7 +42,8 @@ class Departures {
     uint64_t chunks = 0;
     uint64_t bytes = 0;
     uint64_t open = 0;       // of them, unsealed
-    uint32_t highest_goal = 0;  // of the sealed ones
+    uint32_t highest_goal = 0;  // of the sealed ones that are replicated
+    uint32_t most_fragments = 0;  // of the coded ones
     std::vector<Held> held;  // the first kMaxHeld
     uint64_t session = 0;    // of the server, at the begin; 0: not registered
     int64_t duty_since = 0;  // the duty that it was counted for

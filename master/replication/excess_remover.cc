@@ -1,5 +1,6 @@
 #include "master/replication/excess_remover.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "common/base/mutation.h"
@@ -7,8 +8,9 @@
 
 namespace picket {
 
-void ExcessRemover::Note(ChunkId chunk) {
-  if (since_.size() < kMaxNoted || since_.contains(chunk)) since_.try_emplace(chunk, env_.Now());
+void ExcessRemover::Note(ChunkId chunk, bool whole_of_coded) {
+  const Nanos settle = whole_of_coded ? std::min(options_.settle, kSettleWhole) : options_.settle;
+  if (due_.size() < kMaxNoted) due_.try_emplace(chunk, env_.Now() + settle);
 }
 
 bool ExcessRemover::MayDelete() const {
@@ -24,46 +26,63 @@ Task<> ExcessRemover::Run() {
     for (bool more = true; more && MayDelete();) {
       std::vector<ChunkId> due;
       size_t looked = 0;
-      auto it = since_.upper_bound(after);
-      for (; it != since_.end() && looked < kStep; ++it, ++looked) {
+      auto it = due_.upper_bound(after);
+      for (; it != due_.end() && looked < kStep; ++it, ++looked) {
         after = it->first;
-        if (env_.Now() - it->second >= options_.settle || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
+        if (env_.Now() >= it->second || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
       }
-      more = it != since_.end();
-      for (ChunkId chunk : due) co_await Remove(chunk);
+      more = it != due_.end();
+      for (ChunkId chunk : due) {
+        for (size_t removed = 0; removed < kMaxAtOnce; ++removed) {
+          if (!co_await Remove(chunk)) break;
+        }
+      }
       if (more) co_await env_.Sleep(Nanos(0));
     }
   }
 }
 
-std::optional<Victim> ExcessRemover::Choose(ChunkId chunk) const {
+std::optional<ExcessRemover::Choice> ExcessRemover::Choose(ChunkId chunk) const {
   auto record = view_.Record(chunk);
   if (!record || !*record) return std::nullopt;
   const auto replicas = view_.chunks().Replicas(chunk, &**record);
   const RepairServers servers = view_.Servers();
   const RepairPlan plan = JudgeRepair(RepairCase{**record, replicas, servers, options_.rules});
   if (plan.step != RepairPlan::Step::kRemove) return std::nullopt;
-  const Replica victim = *locations_.Find(chunk, plan.victim);
-  return victim.leaving == Leaving::kOrdered ? std::nullopt : deletes_.Name(chunk, victim);
+  const ChunkId id = plan.fragment ? plan.fragment : chunk;
+  const Replica replica = *locations_.Find(id, plan.victim);
+  const auto victim = replica.leaving == Leaving::kOrdered ? std::nullopt : deletes_.Name(id, replica);
+  if (!victim) return std::nullopt;
+  return Choice{*victim, (*record)->has_coding() && !plan.fragment};
 }
 
-Task<> ExcessRemover::Remove(ChunkId chunk) {
-  auto victim = Choose(chunk);
-  if (victim) {
-    if (!co_await deletes_.Room(victim->replica.server)) co_return;
-    victim = MayDelete() ? Choose(chunk) : std::nullopt;
+Task<bool> ExcessRemover::Remove(ChunkId chunk) {
+  auto choice = Choose(chunk);
+  if (choice) {
+    if (!co_await deletes_.Room(choice->victim.replica.server)) co_return false;
+    choice = MayDelete() ? Choose(chunk) : std::nullopt;
   }
-  since_.erase(chunk);
-  if (!victim) co_return;
-  if (victim->replica.leaving == Leaving::kUnanswered) {
+  due_.erase(chunk);
+  if (!choice) co_return false;
+  const Victim& victim = choice->victim;
+  const bool again = victim.replica.leaving == Leaving::kUnanswered;
+  if (again) {
     env_.Reached("excess_ordered_again");
+  } else if (choice->whole_of_coded) {
+    env_.Reached("whole_replica_removed");
+    PICKET_LOG(env_, kDebug, "chunk {} is erasure coded: its whole replica on chunkserver {} is deleted",
+               ToString(chunk), ToString(victim.replica.server));
+    ++removed_;
   } else {
     env_.Reached("excess_removed");
-    PICKET_LOG(env_, kInfo, "chunk {} has a replica too many: the one on chunkserver {} goes", ToString(chunk),
-               ToString(victim->replica.server));
+    PICKET_LOG(env_, kInfo, "chunk {} has a replica too many: the one on chunkserver {} goes", ToString(victim.chunk),
+               ToString(victim.replica.server));
     ++removed_;
   }
-  deletes_.Start(*victim);
+  deletes_.Start(victim);
+  if (!choice->whole_of_coded || again) co_return false;
+  co_await env_.Sleep(Nanos(0));  // the order marks its victim as leaving
+  co_return true;
 }
 
 }  // namespace picket

@@ -5,6 +5,7 @@
 // 2. Right before the order leaves the plan is made again, from what is true then: the goal is met without the
 //    victim by replicas whose live servers reported them in their present session, no attempt is under way, and no
 //    other replica of the chunk is being deleted.
+//    The whole replicas of a coded chunk wait only for kSettleWhole, and go together, each after its own check.
 // 3. Never while the master may not delete: in safe mode, or when its history is lost.
 // Which one goes is the plan's matter (repair_plan.h).
 // Runs on the master's executor.
@@ -41,8 +42,8 @@ class ExcessRemover {
         options_(std::move(options)) {}
 
   // A look at the chunk found one too many; or found none.
-  void Note(ChunkId chunk);
-  void Forget(ChunkId chunk) { since_.erase(chunk); }
+  void Note(ChunkId chunk, bool whole_of_coded = false);
+  void Forget(ChunkId chunk) { due_.erase(chunk); }
   // Runs as long as the master may delete.
   Task<> Run();
 
@@ -50,12 +51,20 @@ class ExcessRemover {
 
   static constexpr size_t kMaxNoted = 100'000;  // the pass finds the others again
   static constexpr size_t kStep = 256;
+  static constexpr size_t kMaxAtOnce = 8;  // whole replicas of one chunk
+  // Longer than a heartbeat, in which a server would report a new fragment that it has lost already.
+  static constexpr Nanos kSettleWhole = 5s;
 
  private:
   bool MayDelete() const;
+  struct Choice {
+    Victim victim;
+    bool whole_of_coded = false;
+  };
   // The victim that is due, as the tables show it now.
-  std::optional<Victim> Choose(ChunkId chunk) const;
-  Task<> Remove(ChunkId chunk);
+  std::optional<Choice> Choose(ChunkId chunk) const;
+  // True: the next victim need not wait.
+  Task<bool> Remove(ChunkId chunk);
 
   Env& env_;
   MetaStore& store_;
@@ -64,7 +73,7 @@ class ExcessRemover {
   const LocationMap& locations_;
   DeleteOrders& deletes_;
   const Options options_;
-  std::map<ChunkId, Mono> since_;
+  std::map<ChunkId, Mono> due_;  // when each has had too many for long enough
   uint64_t removed_ = 0;
 };
 

@@ -8,6 +8,7 @@
 #include "common/base/block.h"
 #include "common/base/mutation.h"
 #include "common/base/rng.h"
+#include "master/replication/fragment_plan.h"
 
 namespace picket {
 namespace {
@@ -19,10 +20,7 @@ struct Standing : Redundancy {
 };
 
 Standing StandingOf(const RepairCase& chunk) {
-  Standing out{JudgeRedundancy(chunk.record, chunk.replicas, [&chunk](ServerId id) {
-    const auto server = chunk.servers.find(id);
-    return server == chunk.servers.end() ? ServerAvailability{.missed = true} : ServerAvailability(server->second);
-  })};
+  Standing out{RedundancyOf(chunk)};
   for (const ServerId id : out.in_service) {
     ++out.racks[chunk.servers.at(id).rack];
     ++out.hosts[chunk.servers.at(id).host];
@@ -80,8 +78,7 @@ ServerId PickVictim(const RepairCase& chunk, const Standing& standing) {
   const auto rank = [&](ServerId id) {
     const RepairServer& server = chunk.servers.at(id);
     const size_t in_rack = standing.racks.at(server.rack);
-    const uint64_t used = server.total_bytes - std::min(server.free_bytes, server.total_bytes);
-    const uint64_t per_mille = used / std::max<uint64_t>(server.total_bytes / 1000, 1);
+    const uint64_t per_mille = UsedPerMille(server);
     const bool leaves_one_rack = in_rack == 1 && standing.racks.size() == 2 && !PICKET_MUTANT(excess_rack);
     const size_t on_host = PICKET_MUTANT(excess_host) ? 0 : standing.hosts.at(server.host);
     return std::tuple(leaves_one_rack, -static_cast<int64_t>(on_host),
@@ -107,6 +104,7 @@ std::string WhyNoSource(const RepairCase& chunk, const Standing& standing) {
 RepairPlan Judge(const RepairCase& chunk, const Standing& standing) {
   RepairPlan plan;
   if (!IsAtRest(chunk.record)) return plan;
+  plan.survivable_losses = standing.survivable_losses();
   const size_t goal = chunk.record.replication();
   const size_t there = standing.in_service.size();
   if (there + standing.awaited.size() < NeededInService(chunk, standing) || PICKET_MUTANT(repair_below_goal)) {
@@ -156,14 +154,6 @@ std::optional<ServerId> PickSource(const RepairCase& chunk, const Standing& stan
   });
 }
 
-// A clone order replaces what is of a lower version, and at the record's what is corrupt, was left of a copy, or has
-// no seal: its server was not there when the others sealed, or lost it with its power.
-bool IsReplaceable(const JudgedReplica& replica, const record::Chunk& record) {
-  if (replica.worth != Worth::kStale) return false;
-  return replica.version.value < record.current() ||
-         (replica.version.value == record.current() && replica.state != proto::SEALED);
-}
-
 bool IsBusy(const RepairCase& chunk, const RepairServer& server) {
   return !MayReceive(chunk, server) && !PICKET_MUTANT(repair_per_target);
 }
@@ -180,11 +170,7 @@ std::optional<ServerId> PickAmong(const RepairCase& chunk, const Standing& stand
   std::vector<PlacementCandidate> free, others;
   for (const auto& [id, s] : chunk.servers) {
     if (!may(id, s)) continue;
-    // What is under way takes room too.
-    const PlacementCandidate candidate{id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes,
-                                       s.recent_creations + static_cast<uint32_t>(s.copies_in), false, s.host, "",
-                                       static_cast<uint32_t>(s.large_in)};
-    (IsBusy(chunk, s) ? others : free).push_back(candidate);
+    (IsBusy(chunk, s) ? others : free).push_back(AsCandidate(id, s));
   }
   for (const bool avoid : {true, false}) {
     if (avoid) request.exclude.push_back(chunk.rules.avoid);
@@ -200,7 +186,38 @@ bool HasFreeSlot(const RepairCase& chunk, size_t copies, size_t large) {
   return copies < chunk.rules.max_copies_per_server && (chunk.record.length() <= kBlockSize || large < kMaxLargeCopiesPerServer);
 }
 
+// Whether a chunk that is not coded still needs the copy.
+bool IsReplicaWanted(const RepairCase& chunk, const CloneFacts& clone, const Standing& standing) {
+  const bool spread = (clone.priority == RepairPriority::kSpread && LiesInOneRack(chunk, standing)) ||
+                      (clone.priority == RepairPriority::kSpreadHosts && LiesOnTooFewHosts(chunk, standing));
+  const bool balance = clone.priority == RepairPriority::kBalance;
+  const size_t enough = balance ? chunk.record.replication() + size_t{1} : NeededInService(chunk, standing);
+  return standing.in_service.size() < enough || spread || PICKET_MUTANT(clone_goal_met);
+}
+
 }  // namespace
+
+Redundancy RedundancyOf(const RepairCase& chunk) {
+  return JudgeRedundancy(chunk.record, chunk.replicas, [&chunk](ServerId id) {
+    const auto server = chunk.servers.find(id);
+    return server == chunk.servers.end() ? ServerAvailability{.missed = true} : ServerAvailability(server->second);
+  });
+}
+
+PlacementCandidate AsCandidate(ServerId id, const RepairServer& s) {
+  return {id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes,
+          s.recent_creations + static_cast<uint32_t>(s.copies_in), false, s.host, "", static_cast<uint32_t>(s.large_in)};
+}
+
+uint64_t UsedPerMille(const RepairServer& server) {
+  const uint64_t used = server.total_bytes - std::min(server.free_bytes, server.total_bytes);
+  return used / std::max<uint64_t>(server.total_bytes / 1000, 1);
+}
+
+bool IsReplaceable(const JudgedReplica& replica, Version current) {
+  if (replica.worth != Worth::kStale) return false;
+  return replica.version < current || (replica.version == current && replica.state != proto::SEALED);
+}
 
 bool MaySend(const RepairCase& chunk, const RepairServer& server) {
   return HasFreeSlot(chunk, server.copies_out, server.large_out);
@@ -237,14 +254,18 @@ std::optional<ServerId> VictimWith(const RepairCase& chunk, ServerId target) {
 }
 
 Spread JudgeSpread(const RepairCase& chunk) {
+  if (chunk.record.has_coding()) return JudgeFragmentSpread(chunk);
   const Standing standing = StandingOf(chunk);
   if (!IsAtRest(chunk.record) || standing.in_service.size() < chunk.record.replication()) return {};
   return {LiesInOneRack(chunk, standing), LiesOnTooFewHosts(chunk, standing), standing.hosts.size()};
 }
 
-RepairPlan JudgeRepair(const RepairCase& chunk) { return Judge(chunk, StandingOf(chunk)); }
+RepairPlan JudgeRepair(const RepairCase& chunk) {
+  return chunk.record.has_coding() ? JudgeFragmentRepair(chunk) : Judge(chunk, StandingOf(chunk));
+}
 
 RepairPlan PlanRepair(const RepairCase& chunk) {
+  if (chunk.record.has_coding()) return PlanFragmentRepair(chunk);
   const Standing standing = StandingOf(chunk);
   RepairPlan plan = Judge(chunk, standing);
   if (plan.step != RepairPlan::Step::kClone) return plan;
@@ -266,7 +287,7 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
   if (!target && !busy && !new_rack) {
     target = PickAmong(chunk, standing, [&](ServerId id, const RepairServer& server) {
       return helps(server) && std::ranges::any_of(chunk.replicas, [&](const JudgedReplica& r) {
-        return r.server == id && (IsReplaceable(r, chunk.record) || PICKET_MUTANT(repair_replaceable));
+        return r.server == id && (IsReplaceable(r, Version(chunk.record.current())) || PICKET_MUTANT(repair_replaceable));
       });
     }, &busy);
     plan.in_place = target.has_value();
@@ -296,17 +317,14 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
 
 CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool source_up, bool target_up,
                       std::string* why) {
-  if (!IsAtRest(chunk.record) || !IsCopyOf(chunk.record, clone.version, clone.length, clone.digest)) {
+  if (!IsAtRest(chunk.record) || !IsCopyOf(chunk.record, clone)) {
     *why = "the chunk has changed";
     return CloneWorth::kNotWanted;
   }
-  Standing standing = StandingOf(chunk);
-  if (std::erase(standing.in_service, clone.target) > 0) return CloneWorth::kWanted;  // its answer is on the way
-  const bool spread = (clone.priority == RepairPriority::kSpread && LiesInOneRack(chunk, standing)) ||
-                      (clone.priority == RepairPriority::kSpreadHosts && LiesOnTooFewHosts(chunk, standing));
-  const bool balance = clone.priority == RepairPriority::kBalance;
-  const size_t enough = balance ? chunk.record.replication() + size_t{1} : NeededInService(chunk, standing);
-  if (standing.in_service.size() >= enough && !spread && !PICKET_MUTANT(clone_goal_met)) {
+  const Standing standing = StandingOf(chunk);
+  const Redundancy& copied = clone.fragment ? standing.fragments.at(clone.index) : standing;
+  if (std::ranges::count(copied.in_service, clone.target) > 0) return CloneWorth::kWanted;  // its answer is on the way
+  if (!(clone.fragment ? IsFragmentWanted(chunk, clone) : IsReplicaWanted(chunk, clone, standing))) {
     *why = "enough replicas are there again";
     return CloneWorth::kNotWanted;
   }
@@ -315,8 +333,9 @@ CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool sou
     *why = "its target " + ToString(clone.target) + " is lost";
     return CloneWorth::kReplan;
   }
+  if (!clone.inputs.empty()) return CloneWorth::kWanted;  // the target turns to other inputs by itself
   const bool has = std::ranges::any_of(chunk.replicas, [&](const JudgedReplica& r) {
-    return r.server == clone.source && IsGood(r.worth);
+    return r.server == clone.source && r.fragment == clone.fragment && IsGood(r.worth);
   });
   if (!source_up || !has) {
     *why = "its source " + ToString(clone.source) + " is lost";
@@ -329,6 +348,13 @@ bool IsCopyOf(const record::Chunk& record, Version version, uint64_t length, uin
   if (PICKET_MUTANT(clone_version)) return true;
   return record.inode() != 0 && record.sealed() && record.current() == version.value && record.length() == length &&
          record.digest() == digest;
+}
+
+bool IsCopyOf(const record::Chunk& record, const CloneFacts& clone) {
+  if (!clone.fragment) return !record.has_coding() && IsCopyOf(record, clone.version, clone.length, clone.digest);
+  // A fragment never changes, and its ID is used once.
+  return record.inode() != 0 &&
+         std::ranges::count(record.coding().fragments(), clone.fragment.value, &proto::Coding::Fragment::id) > 0;
 }
 
 }  // namespace picket

@@ -15,6 +15,7 @@
 // 7. With two racks or more a chunk must not lie in one alone: it gets a copy in another (HDFS-3256: with one
 //    rack there is nothing to do).
 // 8. A chunk on fewer hosts than its goal gets a copy on a host that has none, if one has room.
+// A coded chunk has rules of its own (fragment_plan.h).
 #pragma once
 
 #include <cstdint>
@@ -44,6 +45,7 @@ struct RepairServer : ServerAvailability {
   size_t copies_in = 0;
   size_t large_out = 0;   // those of them with more than one block
   size_t large_in = 0;
+  bool takes_fragments = false;
 };
 using RepairServers = std::map<ServerId, RepairServer>;
 
@@ -54,13 +56,21 @@ struct RepairRules {
   uint64_t tie = 0;                  // random: spreads the choice among equals
 };
 
-// The chunk as the tables show it now. `replicas` in the order of servers.
+// The chunk as the tables show it now. `replicas`: as ChunkView::Replicas gives them.
 struct RepairCase {
   const record::Chunk& record;
   const std::vector<JudgedReplica>& replicas;
   const RepairServers& servers;
   const RepairRules& rules;
 };
+
+Redundancy RedundancyOf(const RepairCase& chunk);
+// As the target of a copy. What is under way takes room too.
+PlacementCandidate AsCandidate(ServerId id, const RepairServer& server);
+uint64_t UsedPerMille(const RepairServer& server);
+// A clone order replaces what is of a lower version, and at the record's what is corrupt, was left of a copy, or has
+// no seal: its server was not there when the others sealed, or lost it with its power.
+bool IsReplaceable(const JudgedReplica& replica, Version current);
 
 // A few large copies fill a link, and a chunkserver accepts no more. Small ones are limited by latency instead.
 inline constexpr size_t kMaxLargeCopiesPerServer = 4;
@@ -84,6 +94,10 @@ struct RepairPlan {
   ServerId victim;
   uint64_t bytes_per_second = 0;  // of kClone, at most; 0: as always
   std::string reason;     // of kWait and kBlocked
+  size_t survivable_losses = 0;  // of kClone, kWait and kBlocked
+  ChunkId fragment;              // not 0: the step is about this fragment of the chunk
+  uint32_t index = 0;            // of that fragment
+  std::vector<ServerId> inputs;  // not empty: it is rebuilt from these, of which `source` is the first
 };
 
 // The step, without choosing source and target: kClone means that some are to be chosen.
@@ -119,6 +133,10 @@ struct CloneFacts {
   uint64_t length = 0;
   uint32_t digest = 0;
   RepairPriority priority = RepairPriority::kBelowGoal;
+  // As in RepairPlan. With a fragment, `version`, `length` and `digest` are the fragment's.
+  ChunkId fragment = {};
+  uint32_t index = 0;
+  std::vector<ServerId> inputs = {};
 };
 enum class CloneWorth {
   kWanted,
@@ -130,5 +148,7 @@ CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool sou
                       std::string* why);
 // The record is still that of the content that was copied: only then does the copy count (F14).
 bool IsCopyOf(const record::Chunk& record, Version version, uint64_t length, uint32_t digest);
+// The same for a chunk that may be coded, which needs no whole replica.
+bool IsCopyOf(const record::Chunk& record, const CloneFacts& clone);
 
 }  // namespace picket

@@ -27,7 +27,7 @@ std::string_view RepairPriorityName(RepairPriority priority) {
 
 RepairQueue::Rank RepairQueue::RankOf(ChunkId chunk, const Entry& entry) {
   const RepairUrgency& u = entry.urgency;
-  return Rank(!u.blocks_client, u.priority, u.trash, entry.since, chunk);
+  return Rank(!u.blocks_client, u.priority, u.survivable_losses, u.trash, entry.since, chunk);
 }
 
 void RepairQueue::Unlink(ChunkId chunk, const Entry& entry) {

@@ -1,7 +1,7 @@
 // The sealed chunks that need another replica, in the order in which they get one. Pure: what is waited for and
 // why, one entry per chunk (design §5, GFS §4.3).
 //
-// 1. A chunk that blocks a client comes first, then by how much is left of it, then live files before trash,
+// 1. A chunk that blocks a client comes first, then by how many more losses it survives, then live files before trash,
 //    then the one that has waited longest.
 // 2. An entry is ready, waits for a time (after a failure, or because nothing fits it), or is being copied.
 // 3. Bounded: when it is full, a blocked entry makes room, or else the least urgent ready one does for a more urgent
@@ -25,7 +25,7 @@ namespace picket {
 
 // Most urgent first.
 enum class RepairPriority {
-  kLastCopy,  // one counted replica is left
+  kLastCopy,  // one counted replica is left, or k fragments
   kBelowMin,  // fewer than a write needs
   kBelowGoal,
   kSpread,       // enough, all of them in one rack
@@ -39,6 +39,7 @@ struct RepairUrgency {
   bool blocks_client = false;
   RepairPriority priority = RepairPriority::kBelowGoal;
   bool trash = false;
+  size_t survivable_losses = 0;
 };
 
 class RepairQueue {
@@ -95,7 +96,7 @@ class RepairQueue {
     ServerId avoid;
     std::string reason;  // why it is blocked; empty: it is not
   };
-  using Rank = std::tuple<bool, RepairPriority, bool, Mono, ChunkId>;
+  using Rank = std::tuple<bool, RepairPriority, size_t, bool, Mono, ChunkId>;
 
   static Rank RankOf(ChunkId chunk, const Entry& entry);
   // Takes the entry out of, or puts it into, the orders and counts that its fields say.

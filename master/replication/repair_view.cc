@@ -12,6 +12,7 @@ RepairServers RepairView::Servers() const {
     s.free_bytes = servers_.RoomOf(server);
     s.replica_bytes = server.space.replica_bytes();
     s.recent_creations = server.recent_creations;
+    s.takes_fragments = server.takes_fragments;
   }
   for (const auto& [id, duty] : servers_.duties()) {
     if (out.contains(id)) continue;
@@ -28,8 +29,9 @@ std::string RepairView::PathOf(const record::Chunk& record) const {
 
 bool RepairView::IsInTrash(ChunkId chunk, const record::Chunk& record) const {
   auto path = names_.PathOf(InodeId(record.inode()));
-  // Copies that share the chunk may be anywhere.
-  return path && *path && Trash::Contains(**path) && chunks_.References(chunk).value_or(1) == 0;
+  // Copies that share the chunk may be anywhere. A coded chunk is shared even if it has one file.
+  return path && *path && Trash::Contains(**path) &&
+         chunks_.References(chunk).value_or(2) == (record.has_coding() ? 1U : 0U);
 }
 
 }  // namespace picket

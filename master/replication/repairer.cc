@@ -182,7 +182,9 @@ Task<Status> Repairer::PassOn() {
     auto rows = view_.Records(pass_after_, kStep);
     if (!rows) co_return Fail(rows.error());
     const RepairServers servers = view_.Servers();
-    for (const ChunkRow& row : *rows) LookAt(row.id, row.record, servers);
+    for (const ChunkRow& row : *rows) {
+      if (!IsFragment(row.record)) LookAt(row.id, row.record, servers);
+    }
     if (fast_pass_) fast_pass_->chunks += rows->size();
     if (rows->size() < kStep) {
       if (const auto pass = std::exchange(fast_pass_, std::nullopt)) {
@@ -201,9 +203,10 @@ Task<Status> Repairer::PassOn() {
 }
 
 Status Repairer::Look(ChunkId chunk, const RepairServers& servers, bool blocks_client) {
-  auto record = view_.Record(chunk);
-  if (!record) return Fail(record.error());
-  LookAt(chunk, *record ? **record : record::Chunk(), servers, blocks_client);
+  auto owner = view_.chunks().OwnerOf(chunk);
+  if (!owner) return Fail(owner.error());
+  const ChunkRow row = std::move(*owner).value_or(ChunkRow{chunk, {}});
+  LookAt(row.id, row.record, servers, blocks_client);
   return {};
 }
 
@@ -224,10 +227,11 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   using Step = RepairPlan::Step;
   if (plan.step != Step::kRemove) excess_.Forget(chunk);
   if (plan.step == Step::kNothing || plan.step == Step::kRemove) {
-    if (plan.step == Step::kRemove) excess_.Note(chunk);
+    if (plan.step == Step::kRemove) excess_.Note(chunk, /*whole_of_coded=*/record.has_coding() && !plan.fragment);
     return queue_.Remove(chunk);
   }
-  queue_.Put(chunk, RepairUrgency{blocks_client, plan.priority, view_.IsInTrash(chunk, record)}, env_.Now());
+  const RepairUrgency urgency{blocks_client, plan.priority, view_.IsInTrash(chunk, record), plan.survivable_losses};
+  queue_.Put(chunk, urgency, env_.Now());
   if (plan.step == Step::kBlocked && queue_.Contains(chunk)) {
     queue_.Block(chunk, std::move(plan.reason), env_.Now() + RetryBlockedAfter(replicas));
   }
@@ -254,7 +258,7 @@ Status Repairer::StartCopies() {
     RepairPlan plan = PlanRepair(RepairCase{record, replicas, servers, rules});
     switch (plan.step) {
       case RepairPlan::Step::kClone:
-        if (!clones_.Start(chunk, record, plan)) break;
+        if (!clones_.Start(view_.chunks(), chunk, record, plan)) break;
         CloneOrders::CountInto(&servers, clones_.Find(chunk)->facts);
         if (plan.in_place) env_.Reached("repair_in_place");
         queue_.Started(chunk);
@@ -278,7 +282,7 @@ Status Repairer::Complete(const Clone& clone, const proto::CloneReplicaResponse&
   auto record = view_.Record(clone.chunk);
   if (!record) return Fail(record.error());
   const CloneFacts& facts = clone.facts;
-  if (!*record || !IsCopyOf(**record, facts.version, facts.length, facts.digest)) {
+  if (!*record || !IsCopyOf(**record, facts)) {
     env_.Reached("clone_superseded");
     return Fail(Code::kSuperseded, "the chunk has changed since");
   }
@@ -294,7 +298,7 @@ Status Repairer::Complete(const Clone& clone, const proto::CloneReplicaResponse&
   if (target == nullptr || target->incarnation.value != answer.incarnation()) {
     return Fail(Code::kUnavailable, "the target restarted during the copy");
   }
-  locations_.Update(clone.chunk, FromReport(target->id, target->session, report));
+  locations_.Update(clone.output(), FromReport(target->id, target->session, report));
   return {};
 }
 
@@ -308,13 +312,20 @@ void Repairer::OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> ans
   if (ended) {
     ++counts_.done;
     counts_.bytes += clone.facts.length;
+    if (!clone.facts.inputs.empty()) {
+      env_.Reached("fragment_rebuilt");
+      ++counts_.rebuilt;
+      counts_.rebuilt_bytes += clone.facts.length;
+    }
     queue_.Remove(clone.chunk);
   } else {
     env_.Reached("clone_failed");
     ++counts_.failed;
     const ServerId failed(ended.error().server != 0 ? ended.error().server : clone.facts.target.value);
     if (failed == clone.facts.target) servers_.NoteRefusal(failed, ended.error().code);
-    PICKET_LOG(env_, kWarning, "chunk {} was not copied from {} to {}: {}", ToString(clone.chunk),
+    PICKET_LOG(env_, kWarning, "{}chunk {} was not {} from {} to {}: {}",
+               clone.facts.fragment ? "fragment " + std::to_string(clone.facts.index) + " of " : "",
+               ToString(clone.chunk), clone.facts.inputs.empty() ? "copied" : "rebuilt",
                ToString(clone.facts.source), ToString(clone.facts.target), ended.error().ToString());
     const uint32_t failures = queue_.Contains(clone.chunk) ? queue_.failures(clone.chunk) : 0;
     queue_.Retry(clone.chunk, env_.Now() + std::min(kMaxBackoff, kFirstBackoff * (1u << std::min(failures, 6u))),

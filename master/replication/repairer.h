@@ -11,6 +11,7 @@
 //    its answer comes: a copy counts only if the record is still the one that was copied (F14).
 // 4. Copies are bounded in the cluster, from and to each server, and in time; failures are tried again later and
 //    later, elsewhere if there is an elsewhere.
+// 5. A fragment is looked at as a part of its chunk, which has the entry in the queue.
 // Excess replicas are the excess remover's.
 // Runs on the master's executor.
 #pragma once
@@ -45,6 +46,8 @@ class Repairer {
     uint64_t failed = 0;
     uint64_t cancelled = 0;
     uint64_t bytes = 0;
+    uint64_t rebuilt = 0;  // the fragments among `done` that were not copied but computed
+    uint64_t rebuilt_bytes = 0;
   };
 
   Repairer(Env& env, MetaStore& store, const Serving& serving, RepairView& view, LocationMap& locations,
