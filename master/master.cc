@@ -113,7 +113,7 @@ Task<Status> Master::BeginTerm() {
   PICKET_CO_TRY(co_await p.security_admin.Begin());
   co_await p.registration.history().Start();
   base_->member->Attach({p.server, p.serving, p.sessions, p.names, p.backups, p.chunk_service,
-                         HotLocations::TermTables{p.store, p.servers, p.known, p.locations}});
+                         HotLocations::TermTables{p.store, p.servers, p.known, p.locations}, &p.fragment_locator});
   co_return Serve();
 }
 
@@ -244,6 +244,7 @@ void Master::RegisterHandlers() {
   p.registration.Register(&p.server);
   p.reports.Register(&p.server);
   p.heartbeats.Register(&p.server);
+  p.fragment_locator.Register(&p.server);
 }
 
 void Master::Stop() {

@@ -33,6 +33,7 @@
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
 #include "master/files/trash.h"
+#include "master/fragments/fragment_locator.h"
 #include "master/gate/caller_gate.h"
 #include "master/gc/delete_orders.h"
 #include "master/gc/garbage_collector.h"
@@ -298,6 +299,7 @@ struct Master::Parts {
                  base.member.get()),
         registration(env, store, secret, servers, known, leases, serving, keys, Millis(o.heartbeat)),
         view(env, store, servers, locations, leases, o.repair_grace),
+        fragment_locator(store, chunks, view),
         safe_mode(env, store, chunks, servers, view, known, serving,
                   SafeMode::Options{o.safemode_threshold, o.safemode_extension}),
         reports(env, servers, locations),
@@ -440,6 +442,7 @@ struct Master::Parts {
   MachineService machines;
   Registration registration;
   ChunkView view;
+  FragmentLocator fragment_locator;
   SafeMode safe_mode;
   ChunkReports reports;
   HeartbeatService heartbeats;

@@ -40,7 +40,7 @@ std::vector<JudgedReplica> ChunkView::Replicas(ChunkId chunk, const record::Chun
   for (const Replica& replica : known) out.push_back(Judged(record, replica));
   if (record == nullptr) return out;
   for (const proto::Coding::Fragment& fragment : record->coding().fragments()) {
-    const record::Chunk own = FragmentRecord(chunk, *record, fragment.index());
+    const record::Chunk own = FragmentRecord(chunk, *record, fragment);
     for (const Replica& replica : locations_.Of(ChunkId(fragment.id()))) {
       JudgedReplica& judged = out.emplace_back(Judged(&own, replica));
       judged.fragment = ChunkId(fragment.id());

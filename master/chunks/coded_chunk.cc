@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "master/chunks/chunk_table.h"
 
 namespace picket {
 
@@ -14,19 +15,7 @@ const proto::Coding::Fragment& FragmentOf(const record::Chunk& record, uint32_t 
 }
 
 record::Chunk FragmentRecord(ChunkId chunk, const record::Chunk& record, uint32_t index) {
-  record::Chunk out;
-  out.set_inode(kFragmentInode.value);
-  out.set_index(index);
-  out.set_fragment_of(chunk.value);
-  out.set_minted(record.coding().version());
-  out.set_current(record.coding().version());
-  out.set_generation(record.generation());
-  out.set_sealed(true);
-  out.set_length(FragmentLayout(CodeOf(record), record.length()).FragmentLength(index));
-  out.set_digest(FragmentOf(record, index).digest());
-  out.set_chunk_size(record.chunk_size());
-  out.set_replication(1);
-  return out;
+  return FragmentRecord(chunk, record, FragmentOf(record, index));
 }
 
 }  // namespace picket

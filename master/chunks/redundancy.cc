@@ -49,7 +49,7 @@ Redundancy JudgeRedundancy(const record::Chunk& record, const std::vector<Judged
       CountReplica(replica, server_of(replica.server), out);
       continue;
     }
-    // HDFS-14699: two copies of one fragment are one fragment.
+    // Two copies of one fragment are one fragment (I382, HDFS-14699).
     const size_t index = PICKET_MUTANT(fragments_distinct) ? position++ % out.fragments.size() : replica.index;
     CountReplica(replica, server_of(replica.server), out.fragments.at(index));
   }

@@ -72,7 +72,7 @@ Status HotLocations::Complete(const TermTables& term, const ChunkRow& chunk, pro
     if (PICKET_MUTANT(hot_fragments)) break;
     const ChunkId id(fragment.id());
     const int known = location->replicas_size();
-    AddReplicas(term, id, FragmentRecord(chunk.id, chunk.record, fragment.index()), location);
+    AddReplicas(term, id, FragmentRecord(chunk.id, chunk.record, fragment), location);
     for (int i = known; i < location->replicas_size(); ++i) {
       ShowAsFragment(chunk.record, id, fragment.index(), location->mutable_replicas(i));
       location->mutable_replicas(i)->set_worth("fragment");

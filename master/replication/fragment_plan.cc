@@ -124,7 +124,7 @@ class FragmentPlanner {
   }
 
   bool MayDeleteWhole(const JudgedReplica& replica) const {
-    if (!standing_.complete() && !PICKET_MUTANT(whole_replicas_stay)) return false;
+    if (!standing_.complete() && !PICKET_MUTANT(coded_excess)) return false;
     if ((!IsGood(replica.worth) && replica.worth != Worth::kLeaving) || !MayBeOrdered(replica)) return false;
     return !standing_.IsSafeguard(replica.server);
   }

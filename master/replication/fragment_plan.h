@@ -9,7 +9,8 @@
 //    none.
 // 4. A fragment at a crowded site moves as soon as a better one has room.
 // 5. Of several copies of a fragment, the one at the most crowded site goes, and then the one on the fullest server.
-// 6. A whole replica goes only while every fragment is there, and never if it alone would survive a host or a rack.
+// 6. A whole replica goes only while every fragment is there, and never if it alone would survive a host or a rack
+//    (I383, I384).
 // 7. A fragment on a server in maintenance is left alone while k + 1 others are available.
 #pragma once
 
