@@ -375,7 +375,7 @@ struct Master::Parts {
         explain(env, store, names, sessions, chunks, servers, locations, leases, known, recoverer, view, health,
                 safe_mode),
         scrub(env, names, chunks, servers, orders),
-        disks(env, names, chunks, view, servers, orders),
+        disks(env, names, view, servers, orders),
         backups(env, store, names, secret),
         backup_schedule(env, backups, serving, secret, o.backup, o.disk_reserve),
         server(env),

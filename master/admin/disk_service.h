@@ -13,7 +13,6 @@
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
-#include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/namespace/namespace.h"
 #include "master/servers/orders.h"
@@ -24,8 +23,8 @@ namespace picket {
 
 class DiskService {
  public:
-  DiskService(Env& env, Namespace& names, ChunkTable& chunks, ChunkView& view, ServerTable& servers, Orders& orders)
-      : env_(env), names_(names), chunks_(chunks), view_(view), servers_(servers), orders_(orders) {}
+  DiskService(Env& env, Namespace& names, ChunkView& view, ServerTable& servers, Orders& orders)
+      : env_(env), names_(names), view_(view), servers_(servers), orders_(orders) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -53,7 +52,6 @@ class DiskService {
 
   Env& env_;
   Namespace& names_;
-  ChunkTable& chunks_;
   ChunkView& view_;
   ServerTable& servers_;
   Orders& orders_;

@@ -53,9 +53,10 @@ void ArrangeCodedLocation(const record::Chunk& record, bool all_replicas, proto:
   uint32_t to_count = complete ? record.replication() : std::max(record.replication(), 2U) - 1;
   if (!HasEnoughToRead(*location)) to_count = 0;
   auto& replicas = *location->mutable_replicas();
-  std::stable_partition(replicas.pointer_begin(), replicas.pointer_end(), [complete](const auto* replica) {
-    return replica->readable() && (replica->fragment() != 0) == complete;
-  });
+  auto front = replicas.pointer_begin();
+  for (auto at = front; at != replicas.pointer_end(); ++at) {
+    if ((*at)->readable() && ((*at)->fragment() != 0) == complete) std::rotate(front++, at, at + 1);
+  }
   if (!all_replicas) ListEachServerOnce(location);
   for (proto::ReplicaLocation& replica : replicas) {
     if (!replica.readable()) continue;

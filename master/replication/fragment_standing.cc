@@ -79,7 +79,7 @@ std::vector<uint32_t> FragmentStanding::Lacking() const {
              });
     });
   }
-  std::ranges::stable_partition(lacking, [this](uint32_t index) { return Of(index).confirmed.empty(); });
+  std::ranges::sort(lacking, {}, [this](uint32_t index) { return std::tuple(!Of(index).confirmed.empty(), index); });
   return lacking;
 }
 
