@@ -15,7 +15,7 @@
 namespace picket::cs {
 namespace {
 
-constexpr std::string_view kFragmentMagic = "PKFRAGMT";
+constexpr std::string_view kFragmentMagic = "PCKTFRG1";
 
 // Offsets of the fields. All numbers are little-endian, and all other bytes are zero.
 struct HeaderField {

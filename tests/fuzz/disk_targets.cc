@@ -1,6 +1,7 @@
 // Files of a data directory, as a failing disk or a stranger leaves them.
 #include <cstring>
 
+#include "chunkserver/coding/fragment_header.h"
 #include "chunkserver/disk/replica_format.h"
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/replica/put_record.h"
@@ -64,6 +65,35 @@ std::vector<std::string> Slots() {
   sealed.state = cs::ReplicaState::kSealed;
   return {cs::EncodeSlot(OpenSlot()), cs::EncodeSlot(sealed) + cs::EncodeSlot(OpenSlot()),
           cs::EncodeProgress({6, 100'001, 7})};
+}
+
+// The padding is added here, so that inputs stay short.
+void ParseFragmentHeaders(std::string_view input) {
+  constexpr size_t kFixed = FragmentLayout::kHeaderFixedBytes;
+  std::string repaired = WithCrc(input, kFixed).append(input.substr(std::min(kFixed, input.size())));
+  repaired.resize(2 * kBlockSize);
+  for (const std::string_view bytes : {input, std::string_view(repaired)}) {
+    const auto header = cs::FragmentHeader::Parse(bytes);
+    PICKET_CHECK(!header || bytes.starts_with(header->Encode().view()));
+  }
+}
+
+std::vector<std::string> FragmentHeaders() {
+  std::vector<std::string> seeds;
+  for (const ErasureCode code : kErasureCodes) {
+    cs::FragmentHeader header;
+    header.index = code.data;
+    header.of.chunk = ChunkId(1);
+    header.of.version = header.of.fragment_version = Version(1, 3);
+    header.of.length = (code.data * FragmentLayout::kPieceSize) + 1;
+    header.of.chunk_size = 64 << 20;
+    header.of.code = code;
+    for (uint32_t i = 0; i < code.fragments(); ++i) header.of.fragments.push_back({ChunkId(2 + i), std::nullopt});
+    header.crcs.assign(BlocksIn(header.of.length), 7);
+    header.of.digest = cs::DigestOfCrcs(header.crcs);
+    seeds.emplace_back(header.Encode().view().substr(0, FragmentLayout::kHeaderFixedBytes + (4 * header.crcs.size())));
+  }
+  return seeds;
 }
 
 void DecodeServer(std::string_view input) {
@@ -226,6 +256,7 @@ std::vector<std::string> Directories() {
 }  // namespace
 
 const Target kSlot = {"slot", "slots and the progress page of a meta file", DecodeSlots, Slots, 5000};
+const Target kFragmentHeader = {"fragment_header", "the header of a fragment", ParseFragmentHeaders, FragmentHeaders, 2000};
 const Target kServerState = {"server_state", "a chunkserver's own numbers", DecodeServer, Servers, 5000};
 const Target kRedo = {"redo", "the head of an overwritten block's record", DecodeRedo, Redos, 5000};
 const Target kPutLog = {"put_log", "a log of small replicas", DecodePuts, PutLogs, 5000};

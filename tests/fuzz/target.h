@@ -28,6 +28,7 @@ extern const Target kTlsFrame;                                     // tls_target
 extern const Target kDigestMd5, kSaslName;                         // sasl_targets.cc
 extern const Target kWrappedRpc, kDataHandshake;                   // sasl_stream_targets.cc
 extern const Target kSlot, kServerState, kRedo, kPutLog, kReplicaDir;  // disk_targets.cc
+extern const Target kFragmentHeader;                               // disk_targets.cc
 extern const Target kHadoopToken, kAccountFiles;                   // token_targets.cc
 extern const Target kBackup;                                       // backup_target.cc
 extern const Target kPath, kConfig, kUnits, kArguments, kCliText;  // text_targets.cc

@@ -32,6 +32,8 @@ std::string_view ExpectedAtMaster(proto::Method method) {
       {proto::ENABLE_SECURITY, "u"},  {proto::MACHINE_ADMIN, "u"},        {proto::JOIN_CLUSTER, "uhocm"},
       {proto::MANAGE_DISKS, "uh"},    {proto::PREFETCH_REPLICA, ""}};
   if (method == proto::CHECK_CREDENTIAL) return "h";
+  if (method == proto::LOCATE_FRAGMENTS) return "c";
+  if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "";
   if (special.contains(method)) return special.at(method);
   if (method < proto::REGISTER_BEGIN || method >= proto::STAT_MANY) return "uh";
   return method < proto::CREATE_REPLICA ? "c" : "";
@@ -41,6 +43,7 @@ std::string_view ExpectedAtChunkserver(proto::Method method) {
   if (method == proto::HELLO) return "uhocm";
   if (method == proto::CHECK_SEQUENCER) return "uh";
   if (method == proto::PREFETCH_REPLICA) return "m";
+  if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "m";
   if (method == proto::READ_REPLICA) return "c";
   if (method == proto::PUT_CHUNKS) return "uhc";
   if (method == proto::SEAL) return "uhcm";
