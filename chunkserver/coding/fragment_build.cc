@@ -28,9 +28,6 @@ std::string_view FlawOf(const BuildRequest& request, const CodedChunk& of) {
           inode != kFragmentInode) {
         return "the output is not the fragment with that index";
       }
-      if (request.index() >= of.code.data && !request.fragments().empty() && !of.fragments[request.index()].digest) {
-        return "parity is rebuilt only if its digest is known";
-      }
       return {};
     case BuildRequest::CHUNK:
       if (!output || output == of.chunk || request.version() == 0 || inode == kFragmentInode ||

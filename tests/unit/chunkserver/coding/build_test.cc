@@ -195,7 +195,6 @@ TEST(Build, ACommandThatContradictsItselfIsRefused) {
       [](Request& r) { r.set_inode(9); },
       [](Request& r) { r.set_version(r.version() + 1); },
       [](Request& r) { r.clear_replicas(); },
-      [](Request& r) { r.add_fragments(); },  // parity from fragments, without its digest
       [](Request& r) { r.set_output(Request::CHUNK); },
       [](Request& r) { r.set_output(Request::NOTHING); },
       [](Request& r) { r.set_output(static_cast<Request::Output>(3)); },
