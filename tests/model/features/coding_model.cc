@@ -198,10 +198,17 @@ void CodingModel::Successors(const State& s, CodingSteps* out) const {
 std::string CodingModel::Check(const State& before, const Step& step) const {
   if (*step.violation != '\0') return step.violation;
   const State& s = step.next;
-  if ((!s.in_file && !s.in_copy) || s.replicas != 0) return {};
-  if (s.coding != 0 && RightIndexes(s.attempts.at(IdsOf(s.coding)).fragments, s.content) >= State::kData) return {};
-  return s.lost_host != before.lost_host ? "I384: the loss of one host loses the chunk"
-                                         : "I379: a file's chunk has lost its fragments";
+  if (!s.in_file && !s.in_copy) return {};
+  size_t right = 0;
+  if (s.coding != 0) {
+    const Fragments& fragments = s.attempts.at(IdsOf(s.coding)).fragments;
+    right = RightIndexes(fragments, s.content);
+    const bool dropped = s.in_file != before.in_file || s.in_copy != before.in_copy;
+    if (dropped && StoredIndexes(fragments) < StoredIndexes(before.attempts.at(IdsOf(s.coding)).fragments)) {
+      return "I379: a chunk that is still referenced loses its fragments";
+    }
+  }
+  return s.replicas != 0 || right >= State::kData ? "" : "I384: the chunk is lost, with at most one host";
 }
 
 std::string CodingModel::Describe(const State& s) {
