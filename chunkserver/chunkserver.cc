@@ -99,10 +99,10 @@ struct Chunkserver::Parts {
         verifier(self, secret),
         announcer(e, self, leases, channels, verifier),
         mutations(e, self, store, leases, channels, changes, announcer, verifier, pace, traffic),
-        records(e, self, store, leases, changes, mutations),
+        records(e, self, store, leases, changes, mutations, coded),
         seals(e, self, store, leases, channels, changes, verifier),
         puts(e, self, state, store, channels, changes, verifier, pace),
-        reads(e, self, store, changes, traffic),
+        reads(e, self, store, changes, traffic, coded),
         gate(e, self, state, changes.refusals()),
         retirer(e, gate, store, leases, changes, verifier),
         prefetcher(e, gate, channels),
@@ -115,6 +115,7 @@ struct Chunkserver::Parts {
         disks(e, gate, state, store, leases, changes, verifier, secret, o.reserve_bytes),
         recoveries(e, gate, store, leases, channels, changes),
         master(e, o.master),
+        coded(e, self, secret, store, source, master, coding_counters),
         credentials(e, secret, security, master),
         sequencers(e, store, verifier, master),
         stopping(e),
@@ -175,6 +176,7 @@ struct Chunkserver::Parts {
   cs::DiskKeeper disks;
   cs::RecoveryService recoveries;
   MasterChannel master;
+  cs::CodedReader coded;
   cs::SecurityKeeper credentials;
   cs::SequencerCheck sequencers;
   std::unique_ptr<cs::Registrar> registrar;

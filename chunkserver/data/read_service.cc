@@ -16,6 +16,11 @@ std::optional<Version> ReadableFrom(const LockedReplica& l) {
   return l.replica ? l.replica->readable_from : std::nullopt;
 }
 
+// Whether fragments may serve a request that the chunk's own replica has refused.
+bool MayBeCoded(Expected expected, const Error& refusal) {
+  return expected == Expected::kFragment || (expected == Expected::kUnknown && refusal.code == Code::kNotFound);
+}
+
 }  // namespace
 
 Error ReadService::Blame(Error e) const { return BlameSelf(std::move(e), self_.server); }
@@ -33,14 +38,32 @@ Task<Error> ReadService::FoundCorrupt(ReplicaPtr replica, std::string why) {
       Error(Code::kCorrupt, "chunk " + ToString(replica->chunk) + ": " + why).WithNextStep("read another replica"));
 }
 
+Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request, Error refusal) {
+  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->progress, std::move(refusal));
+  if (!reply) co_return Fail(Blame(std::move(reply).error()));
+  co_return reply;
+}
+
 Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   const auto& r = request.As<proto::ReadRequest>();
+  const Expected expected = ExpectedBy(r);
+  if (expected == Expected::kFragment) {
+    auto own = co_await coded_.ReadNamed(&r);
+    if (!own) co_return Fail(Blame(std::move(own).error()));
+    if (*own) co_return std::move(**own);
+  }
   LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
   if (Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version())); !judged) {
-    co_return Fail(Blame(std::move(judged).error()));
+    if (!MayBeCoded(expected, judged.error())) co_return Fail(Blame(std::move(judged).error()));
+    l.ticket.Release();
+    co_return co_await ReadCoded(&request, std::move(judged).error());
   }
   if (Status ready = co_await Use(l.replica); !ready) co_return Fail(Blame(std::move(ready).error()));
   auto file = l.replica->file;
+  if (file->slot().inode == kFragmentInode && !PICKET_MUTANT(read_fragment_by_id)) {
+    co_return Fail(Blame(Error(Code::kPermissionDenied, "chunk " + ToString(l.marks.chunk) + " is a fragment")
+                             .WithNextStep("read the coded chunk that it belongs to")));
+  }
   // Under an older version the seal is of an attempt that may never be committed (F11).
   const bool sealed = l.marks.state == ReplicaState::kSealed && l.marks.version == Version(r.version());
   uint64_t readable = file->length();
@@ -98,6 +121,13 @@ Task<Result<Payload>> ReadService::ReadCopy(ReplicaPtr replica, uint64_t begin, 
 
 Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
   const auto& r = request.As<proto::ReadReplicaRequest>();
+  if (r.crc_table()) {
+    const auto table = co_await coded_.source().CrcTable(ChunkId(r.chunk()), Version(r.version()));
+    if (!table) co_return Fail(Blame(table.error()));
+    proto::ReadReplicaResponse response;
+    response.mutable_block_crcs()->Add(table->begin(), table->end());
+    co_return RpcReply(response.SerializeAsString(), Payload());
+  }
   LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
   if (Status judged = FenceSource(l.marks, Version(r.version())); !judged) {
     co_return Fail(Blame(std::move(judged).error()));
@@ -113,30 +143,47 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
   proto::ReadReplicaResponse response;
   response.set_client_bytes_per_second(traffic_.ClientBytesPerSecond(env_.Now()));
   if (size == 0) co_return RpcReply(response.SerializeAsString(), Payload());
-  // Whole blocks are read, so that they can be verified.
-  const uint64_t whole = std::min(BlocksIn(r.offset() + size) * kBlockSize, file->length()) - r.offset();
-  auto bytes = co_await file->Read(r.offset(), whole);
-  if (!bytes) {
-    if (bytes.error().code != Code::kCorrupt) co_return Fail(Blame(std::move(bytes).error()));
-    co_return Fail(co_await FoundCorrupt(l.replica, bytes.error().message));
-  }
-  const std::vector<uint32_t> crcs = co_await ComputePieceCrcs(&env_, r.offset(), *bytes);
-  for (uint64_t at = 0; at < whole; at += kBlockSize) {
-    const uint64_t n = std::min(kBlockSize, whole - at);
-    if (crcs[at / kBlockSize] != file->BlockCrc((r.offset() + at) / kBlockSize)) {
-      co_return Fail(co_await FoundCorrupt(
-          l.replica, "the bytes at " + std::to_string(r.offset() + at) + " do not match their checksum"));
+  if (r.for_client()) traffic_.SentForClient(size);
+  const uint64_t end = r.offset() + size;
+  const bool whole_blocks = end % kBlockSize == 0 || end == file->length();
+  const bool fragment = file->slot().inode == kFragmentInode && l.marks.state == ReplicaState::kSealed;
+  if (fragment && whole_blocks && r.known_sha256().empty()) {
+    if (Status held = co_await file->HasData(end); !held) {
+      if (held.error().code != Code::kCorrupt) co_return Fail(Blame(std::move(held).error()));
+      co_return Fail(co_await FoundCorrupt(l.replica, held.error().message));
     }
-    const uint64_t sent = std::min(n, size - std::min(at, size));
-    response.add_block_crcs(sent == n ? file->BlockCrc((r.offset() + at) / kBlockSize)
-                                      : Crc32c(bytes->data() + at, sent));
+    for (uint64_t block = r.offset() / kBlockSize; block < BlocksIn(end); ++block) {
+      response.add_block_crcs(file->BlockCrc(block));
+    }
+    co_return RpcReply(response.SerializeAsString(), file->Slice(r.offset(), size));
   }
-  const Buffer range = bytes->Slice(0, size);
+  const auto blocks = co_await coded_.source().Read(l.replica, r.offset(), size);
+  if (!blocks) co_return Fail(Blame(blocks.error()));
+  response.mutable_block_crcs()->Add(blocks->crcs.begin(), blocks->crcs.end());
+  const Buffer range = blocks->bytes;
   response.set_unchanged(!r.known_sha256().empty() && (r.known_sha256() == Sha256(range.view()) || PICKET_MUTANT(prefetch_confirmed)));
   co_return RpcReply(response.SerializeAsString(), response.unchanged() ? Payload() : Payload(range));
 }
 
 Task<Result<proto::VerifyReplicaResponse>> ReadService::Verify(proto::VerifyReplicaRequest r, Mono deadline) {
+  const Expected expected = ExpectedBy(r);
+  Error refusal;
+  if (expected != Expected::kFragment) {
+    auto verdict = co_await VerifyStored(r, deadline);
+    if (verdict || !MayBeCoded(expected, verdict.error())) co_return verdict;
+    refusal = std::move(verdict).error();
+  }
+  auto own = co_await coded_.ForOwnFragment(std::move(r), std::move(refusal));
+  if (own) co_return co_await VerifyStored(std::move(*own), deadline);
+  if (own.error().code != Code::kCorrupt || own.error().detail == ErrorDetail::kWrongFragment) {
+    co_return Fail(Blame(std::move(own).error()));
+  }
+  proto::VerifyReplicaResponse response;
+  response.set_corrupt(true);
+  co_return response;
+}
+
+Task<Result<proto::VerifyReplicaResponse>> ReadService::VerifyStored(proto::VerifyReplicaRequest r, Mono deadline) {
   const uint64_t first = r.offset() / kBlockSize;
   const uint64_t step = kMaxRead / kBlockSize;
   proto::VerifyReplicaResponse response;

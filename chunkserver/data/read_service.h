@@ -4,10 +4,13 @@
 // 2. Sealed bytes go out by sendfile with the stored CRCs; the reader verifies. Open ones are read with
 //    the chunk's lock held.
 // 3. "It looked bad to me" makes the server look, and only what it finds counts (HDFS-1371).
-// 4. What one replica fills from is verified before it is sent: corruption is never copied on.
+// 4. What one replica fills from is verified before it is sent: corruption is never copied on. Fragments are sent by
+//    sendfile and verified by the receiver, which after a mismatch asks again with `known_sha256`.
+// 5. A client reads a fragment only as a part of its chunk, through CodedReader (I374).
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include "chunkserver/coding/coded_reader.h"
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
@@ -18,8 +21,9 @@ namespace picket::cs {
 
 class ReadService {
  public:
-  ReadService(Env& env, const Self& self, ReplicaStore& store, ChangeLog& changes, TrafficMeter& traffic)
-      : env_(env), self_(self), store_(store), changes_(changes), traffic_(traffic) {}
+  ReadService(Env& env, const Self& self, ReplicaStore& store, ChangeLog& changes, TrafficMeter& traffic,
+              CodedReader& coded)
+      : env_(env), self_(self), store_(store), changes_(changes), traffic_(traffic), coded_(coded) {}
 
   Task<Result<RpcReply>> Read(RpcRequest request);
   Task<Result<RpcReply>> ReadReplica(RpcRequest request);
@@ -28,6 +32,9 @@ class ReadService {
   static constexpr uint64_t kMaxRead = kMaxFramePayload;
 
  private:
+  // `request` outlives the task.
+  Task<Result<RpcReply>> ReadCoded(const RpcRequest* request, Error refusal);
+  Task<Result<proto::VerifyReplicaResponse>> VerifyStored(proto::VerifyReplicaRequest request, Mono deadline);
   Task<Status> Use(ReplicaPtr replica);
   Task<Result<Payload>> ReadCopy(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc);
   Task<Error> FoundCorrupt(ReplicaPtr replica, std::string why);
@@ -38,6 +45,7 @@ class ReadService {
   ReplicaStore& store_;
   ChangeLog& changes_;
   TrafficMeter& traffic_;
+  CodedReader& coded_;
 };
 
 }  // namespace picket::cs

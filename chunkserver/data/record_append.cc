@@ -310,11 +310,18 @@ Task<Error> RecordAppendService::FillUp(ReplicaPtr replica, FifoLock::Ticket tic
       .WithNextStep("seal the chunk at " + std::to_string(length) + " bytes and append to the next one");
 }
 
-Task<Result<proto::LookupRecordResponse>> RecordAppendService::Lookup(proto::LookupRecordRequest request, Mono) {
+Task<Result<proto::LookupRecordResponse>> RecordAppendService::Lookup(proto::LookupRecordRequest request, Mono,
+                                                                      ProgressReport progress) {
   const ChunkId chunk(request.chunk());
   LockedReplica l = co_await store_.Locked(chunk);
   const Version version(request.version());
-  if (Status judged = FenceSource(l.marks, version); !judged) co_return Fail(Blame(std::move(judged).error()));
+  if (Status judged = FenceSource(l.marks, version); !judged) {
+    if (judged.error().code != Code::kNotFound) co_return Fail(Blame(std::move(judged).error()));
+    l.ticket.Release();
+    auto found = co_await coded_.LookupRecord(std::move(request), std::move(progress), std::move(judged).error());
+    if (!found) co_return Fail(Blame(std::move(found).error()));
+    co_return found;
+  }
   const bool sealed = l.marks.state == ReplicaState::kSealed;
   if (!sealed && !leases_.Held(chunk, version)) {
     co_return Fail(Blame(Error(Code::kNotPrimary, "chunk " + ToString(chunk) +

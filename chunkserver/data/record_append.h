@@ -19,6 +19,7 @@
 #include <map>
 #include <vector>
 
+#include "chunkserver/coding/coded_reader.h"
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/data/record_windows.h"
 #include "common/base/record_frame.h"
@@ -28,18 +29,20 @@ namespace picket::cs {
 class RecordAppendService {
  public:
   RecordAppendService(Env& env, const Self& self, ReplicaStore& store, LeaseHolder& leases, ChangeLog& changes,
-                      MutationService& mutations)
+                      MutationService& mutations, CodedReader& coded)
       : env_(env),
         self_(self),
         store_(store),
         leases_(leases),
         changes_(changes),
         mutations_(mutations),
+        coded_(coded),
         windows_(changes) {}
 
   // For RpcServer::HandleOrdered.
   void OnAppend(RpcRequest request, Responder responder);
-  Task<Result<proto::LookupRecordResponse>> Lookup(proto::LookupRecordRequest request, Mono deadline);
+  Task<Result<proto::LookupRecordResponse>> Lookup(proto::LookupRecordRequest request, Mono deadline,
+                                                   ProgressReport progress);
 
  private:
   using Packet = MutationService::Packet;
@@ -85,6 +88,7 @@ class RecordAppendService {
   LeaseHolder& leases_;
   ChangeLog& changes_;
   MutationService& mutations_;
+  CodedReader& coded_;
   RecordWindows windows_;
   std::map<ChunkId, Waiting> waiting_;  // for each, one turn is to come
 };

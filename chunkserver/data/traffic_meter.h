@@ -20,11 +20,14 @@ class TrafficMeter {
     return bytes;
   }
 
+  // These bytes of READ_REPLICA serve a client's read of a coded chunk.
+  void SentForClient(uint64_t bytes) { for_clients_ += bytes; }
+
   // The rate of clients' reads and writes between the last two calls that were at least a second apart.
   uint64_t ClientBytesPerSecond(Mono now) {
     if (now - sampled_ < 1s) return client_rate_;
-    const uint64_t bytes =
-        TotalBytes() - stats_->at(proto::READ_REPLICA).sent_bytes - stats_->at(proto::CLONE_REPLICA).received_bytes;
+    const uint64_t bytes = TotalBytes() + for_clients_ - stats_->at(proto::READ_REPLICA).sent_bytes -
+                           stats_->at(proto::CLONE_REPLICA).received_bytes;
     client_rate_ = (bytes - client_bytes_) * 1000 / static_cast<uint64_t>((now - sampled_) / 1ms);
     client_bytes_ = bytes;
     sampled_ = now;
@@ -34,6 +37,7 @@ class TrafficMeter {
  private:
   const RpcStats* stats_ = nullptr;
   Mono sampled_;
+  uint64_t for_clients_ = 0;
   uint64_t client_bytes_ = 0;
   uint64_t client_rate_ = 0;
 };

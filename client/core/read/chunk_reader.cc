@@ -118,6 +118,27 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   co_return ChunkPlace{.index = index};
 }
 
+std::optional<ChunkPlace> ChunkReader::Cached(FileView file, uint64_t index) {
+  auto place = cache_.Find(user_, file, index);
+  if (!place) return place;
+  for (ReplicaPlace& replica : place->replicas) replica.last_choice |= health_.Avoided(replica.server, env_.Now());
+  return place;
+}
+
+// Degraded reads succeed, so no failure would tell the reader that a fragment has been rebuilt or moved.
+Task<> ChunkReader::Refresh(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index) {
+  const auto found = co_await self->master_->Read<proto::GetFileResponse>(
+      proto::GET_FILE, LocateRequest(file, index, kLocatePage), self->env_.Now() + kRefreshDegradedEvery);
+  if (!found) co_return;
+  // Only the same chunks are replaced: a later answer about the file may have overtaken this one.
+  for (ChunkPlace& place : PlacesOf(*found)) {
+    const auto known = self->cache_.Find(self->user_, file, place.index);
+    if (known && known->code && known->chunk == place.chunk && known->revision <= place.revision) {
+      self->cache_.Put(self->user_, file, std::move(place));
+    }
+  }
+}
+
 // True if the chunk ends where the answer says and the file does not: the rest is a hole.
 bool ChunkReader::EndsThere(const Race& race, ServerId from, const proto::ReadResponse& answer) {
   const ChunkPlace& place = race.place;
@@ -157,12 +178,17 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     if (!give_up) give_up = deadline = env.Now() + kGiveUpAfter;
     auto race = std::make_shared<Race>(env);
     race->place = std::move(*place);
+    if (race->place.code) KeepOneEntryPerServer(&race->place, offset);
     race->offset = offset;
     race->size = size;
     race->least = least;
     race->lane = lane != 0 ? lane : race->place.chunk.value;
     if (!race->place.chunk) co_return ChunkBytes();
     co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
+    if (race->degraded && cached && env.Now() >= self->shared_->next_refresh && !PICKET_MUTANT(client_coded_refresh)) {
+      self->shared_->next_refresh = env.Now() + kRefreshDegradedEvery;
+      env.Spawn(Refresh(self, file, index));
+    }
     if (race->won) co_return std::move(*race->won);
     last = race;
     if (round <= kExtendedRounds) give_up = deadline = race->NextDeadline(*give_up);
@@ -208,6 +234,7 @@ Task<> ChunkReader::Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<
   request.set_chunk(race->place.chunk.value);
   request.set_version(race->place.version.value);
   if (race->place.token) *request.mutable_token() = *race->place.token;
+  request.set_fragment(race->place.StoredAs(replica).value);
   request.set_offset(race->offset);
   request.set_length(static_cast<uint32_t>(race->size));
   auto channel = self->channels_.Get(replica.endpoint);
@@ -230,6 +257,7 @@ Task<> ChunkReader::VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView f
   if (place->token) *request.mutable_token() = *place->token;
   request.set_length(static_cast<uint32_t>(place->length));
   for (const ReplicaPlace& replica : place->replicas) {
+    request.set_fragment(place->StoredAs(replica).value);
     const auto channel = self->channels_.Get(replica.endpoint);
     const auto verdict = co_await channel->Call<proto::VerifyReplicaResponse>(proto::VERIFY_REPLICA, request, kVerifyTimeout);
     if (!verdict || !verdict->corrupt()) continue;
@@ -239,6 +267,9 @@ Task<> ChunkReader::VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView f
 
 Error ChunkReader::Nobody(const Race& race) const {
   const ChunkPlace& place = race.place;
+  // One holder's account covers all fragments, and names their servers.
+  const auto account = std::ranges::find_if(race.refusals, IsAboutOtherFragments, &Refusal::error);
+  if (account != race.refusals.end()) return account->error;
   Error error(Code::kUnavailable, "no replica of chunk " + ToString(place.chunk) + " at version " +
                                       place.version.ToString() + " can be read: ");
   if (place.replicas.empty() && !place.corrupt.empty()) {

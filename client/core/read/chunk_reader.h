@@ -5,6 +5,7 @@
 // never passed on: another replica is read and the first server is told to look at itself (HDFS-1371).
 // When no replica served, the locations are asked for again, until kGiveUpAfter has passed without progress. A
 // server that answers probes is waited for longer. The error then names the chunk, the version and what each server said.
+// Of a coded chunk, the server that stores the piece is the best replica, and the other holders are the next ones.
 // Shared by the readers of one user.
 #pragma once
 
@@ -13,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "client/core/read/coded_chunk.h"
 #include "client/core/read/read_load.h"
 #include "client/core/read/read_pace.h"
 #include "client/core/session/location_cache.h"
@@ -41,6 +43,7 @@ class ChunkReader {
   static constexpr Nanos kReadTimeout = 8s;
   static constexpr Nanos kBusyServerTimeout = 60s;  // for one that answers probes: the read may be in its disk's queue
   static constexpr Nanos kTrustCacheFor = 4s;   // silence at remembered places: ask where it is now
+  static constexpr Nanos kRefreshDegradedEvery = 5s;  // the locations, while pieces are being decoded
   static constexpr uint32_t kLocatePage = 64;  // chunks
 
   // What the ChunkReaders of all users of a client share.
@@ -52,6 +55,7 @@ class ChunkReader {
     ReadPace pace;
     ReadLoad load;
     ChannelPool channels;
+    Mono next_refresh;
   };
   ChunkReader(Env& env, std::shared_ptr<Shared> shared, std::shared_ptr<MasterClient> master, Nanos master_patience,
               std::string local_host);
@@ -70,7 +74,8 @@ class ChunkReader {
   Task<Result<proto::GetFileResponse>> Locate(FileView file, uint64_t first_index, uint32_t limit = kLocatePage);
   // Has every replica of the chunk verify itself.
   static Task<> VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index);
-  std::optional<ChunkPlace> Cached(FileView file, uint64_t index) { return cache_.Find(user_, file, index); }
+  // Servers that have failed lately are marked as a last choice.
+  std::optional<ChunkPlace> Cached(FileView file, uint64_t index);
   // Forgets where the chunk is, unless the master said so at `revision` or later.
   void ForgetOlder(FileView file, uint64_t index, uint64_t revision) { cache_.ForgetOlder(user_, file, index, revision); }
 
@@ -88,6 +93,9 @@ class ChunkReader {
     // It is no reason to keep from asking another replica.
     void OnExcusedPause(uint64_t) override { excused = env.Now(); }
     bool large() const { return size > ReadPace::kSmallRead; }
+    bool Direct(const ReplicaPlace& replica) const { return size == 0 || StoresPiece(place, replica, offset); }
+    // How many pieces a server reads to answer, if it is not the first choice.
+    int cost() const { return place.code ? static_cast<int>(place.code->data) : 1; }
     // That deadline, or a later one if bytes have been arriving or the network is congested.
     Mono Extended(Mono deadline) const { return excused ? std::max(deadline, *excused + kGiveUpAfter) : deadline; }
     // The deadline for the next attempt, after this one has failed.
@@ -107,14 +115,18 @@ class ChunkReader {
     Signal news;
     std::vector<ServerId> running;
     std::optional<ChunkBytes> won;
+    bool degraded = false;  // the winner had to fetch or decode the piece
     std::vector<Refusal> refusals;
   };
 
   void Remember(const proto::GetFileResponse& file);
   static Task<Result<ChunkPlace>> Find(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index, Mono deadline,
                                        bool* cached);
+  static Task<> Refresh(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index);
   // ---- one attempt at the known replicas (chunk_reader_race.cc)
   std::vector<ReplicaPlace> Order(const Race& race) const;
+  std::vector<ReplicaPlace> OrderForCoded(const Race& race) const;
+  proto::ReadRequest RequestFor(const Race& race, const ReplicaPlace& replica) const;
   // How long a read may take before a second replica is asked too, if the budget allows it.
   Nanos HedgeAfter(const Race& race) const;
   // Whether a read that has waited so long for a slow server would be served at once by `other`.

@@ -1,5 +1,6 @@
 // ChunkReader: which replica is asked for a piece, when another one is asked too, and what becomes of the loser.
 #include <algorithm>
+#include <array>
 
 #include "client/core/read/chunk_reader.h"
 #include "common/base/mutation.h"
@@ -15,7 +16,9 @@ constexpr int kBusyFactor = 8;
 constexpr Nanos kRescueAfter = 500ms;
 
 // The error is about the server, not about what was asked.
-bool IsServerFailure(Code code) {
+bool IsServerFailure(const Error& error) {
+  if (IsAboutOtherFragments(error)) return false;
+  const Code code = error.code;
   return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost ||
          code == Code::kCorrupt || code == Code::kIoError;
 }
@@ -29,7 +32,34 @@ Mono ChunkReader::Race::NextDeadline(Mono deadline) const {
   return Extended(alive && hopeful ? std::max(deadline, *alive + kGiveUpAfter) : deadline);
 }
 
+std::vector<ReplicaPlace> ChunkReader::OrderForCoded(const Race& race) const {
+  const Mono now = env_.Now();
+  // Consecutive pieces of a lost fragment are decoded by different servers.
+  const uint64_t spread = (race.lane ^ master_->client().value) + race.offset / FragmentLayout::kPieceSize;
+  const std::vector<ReplicaPlace>& all = race.place.replicas;
+  const std::vector<ServerId> slow = pace_.Slow(all, race.size, now, race.cost());
+  std::vector<std::pair<std::array<bool, 4>, size_t>> ranks;
+  ranks.reserve(all.size());
+  for (size_t i = 0; i < all.size(); ++i) {
+    const bool failed = health_.Avoided(all[i].server, now) && !PICKET_MUTANT(client_coded_avoids);
+    const bool is_slow = std::ranges::find(slow, all[i].server) != slow.end();
+    ranks.emplace_back(std::array{failed, is_slow, !race.Direct(all[i]), all[i].last_choice}, i);
+  }
+  std::ranges::sort(ranks);
+  std::vector<ReplicaPlace> order;
+  order.reserve(all.size());
+  // Equally good servers take turns.
+  for (auto first = ranks.begin(); first != ranks.end();) {
+    const auto end = std::find_if(first, ranks.end(), [&](const auto& other) { return other.first != first->first; });
+    const auto count = static_cast<uint64_t>(end - first);
+    for (uint64_t i = 0; i < count; ++i) order.push_back(all[first[static_cast<ptrdiff_t>((spread + i) % count)].second]);
+    first = end;
+  }
+  return order;
+}
+
 std::vector<ReplicaPlace> ChunkReader::Order(const Race& race) const {
+  if (race.place.code) return OrderForCoded(race);
   const Mono now = env_.Now();
   // One client keeps to one replica in a lane, different clients to different ones.
   const uint64_t spread = race.lane ^ master_->client().value;
@@ -59,7 +89,7 @@ std::vector<ReplicaPlace> ChunkReader::Order(const Race& race) const {
 }
 
 Nanos ChunkReader::HedgeAfter(const Race& race) const {
-  const Nanos late = pace_.HedgeAfter(race.place.replicas, race.size, env_.Now()).value_or(kReadTimeout);
+  const Nanos late = pace_.HedgeAfter(race.place.replicas, race.size, env_.Now()).value_or(kReadTimeout) * race.cost();
   // A second request cannot overtake this client's other reads on the client's own link.
   return race.large() ? std::max(late, 2 * load_.Backlog()) : late;
 }
@@ -68,7 +98,8 @@ Nanos ChunkReader::HedgeAfter(const Race& race) const {
 bool ChunkReader::ShouldRescue(const Race& race, ServerId waited_for, ServerId other, Nanos waited) const {
   if (waited < kRescueAfter || race.running.size() > 1 || PICKET_MUTANT(client_read_rescue)) return false;
   const Mono now = env_.Now();
-  const auto elsewhere = load_.Measured(other, race.large(), now);
+  auto elsewhere = load_.Measured(other, race.large(), now);
+  if (elsewhere) *elsewhere *= race.cost();
   if (!elsewhere || *elsewhere >= kRescueAfter || *elsewhere * ReadPace::kMuchSlower > waited) return false;
   return load_.Measured(waited_for, race.large(), now).value_or(waited) > *elsewhere * ReadPace::kMuchSlower;
 }
@@ -77,7 +108,9 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   Env& env = self->env_;
   const std::vector<ReplicaPlace> order = self->Order(*race);
   self->pace_.Read();
-  bool may_hedge = race->size > 0 && !PICKET_MUTANT(client_read_hedge);
+  // A server that decodes takes long, and replaces slow inputs by itself.
+  const bool timed = race->size > 0 && !order.empty() && race->Direct(order.front());
+  bool may_hedge = timed && !PICKET_MUTANT(client_read_hedge);
   size_t asked = 0;
   size_t refused = 0;
   bool ask_next = false;
@@ -111,14 +144,15 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
       // Two servers that are silent and have not failed are most likely busy, and so is the third.
       const Nanos silence = std::max(2 * usual, kHedgeAfter) * (race->running.size() > 1 ? kBusyFactor : 1);
       const Mono silent_at = std::max(asked_at, race->progressed.value_or(asked_at)) + silence;
-      const Mono hedge_at = may_hedge ? asked_at + self->HedgeAfter(*race) : wake;
+      const bool direct = race->Direct(order[asked - 1]);
+      const Mono hedge_at = may_hedge && direct ? asked_at + self->HedgeAfter(*race) : wake;
       if (now >= std::max(silent_at, decide_at)) {
         self->health_.Disappointed(newest, now);
         if (asked == 1) race->was_silent = newest;
         ask_next = true;
         continue;
       }
-      if (race->size > 0 && self->ShouldRescue(*race, newest, order[asked].server, now - asked_at)) {
+      if (timed && direct && self->ShouldRescue(*race, newest, order[asked].server, now - asked_at)) {
         self->pace_.Took(newest, race->size, 2 * (now - asked_at), now);
         ask_next = true;
         continue;
@@ -138,13 +172,26 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   }
 }
 
-Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica) {
+proto::ReadRequest ChunkReader::RequestFor(const Race& race, const ReplicaPlace& replica) const {
   proto::ReadRequest request;
-  request.set_chunk(race->place.chunk.value);
-  request.set_version(race->place.version.value);
-  if (race->place.token) *request.mutable_token() = *race->place.token;
-  request.set_offset(race->offset);
-  request.set_length(static_cast<uint32_t>(race->size));
+  request.set_chunk(race.place.chunk.value);
+  request.set_version(race.place.version.value);
+  if (race.place.token) *request.mutable_token() = *race.place.token;
+  request.set_offset(race.offset);
+  request.set_length(static_cast<uint32_t>(race.size));
+  request.set_fragment(race.place.StoredAs(replica).value);
+  if (race.Direct(replica)) return request;
+  // Whoever stores the piece has failed or is slow, or this server would not be asked.
+  for (const ReplicaPlace& other : race.place.replicas) {
+    if (other.server != replica.server && (race.Direct(other) || health_.Avoided(other.server, env_.Now()))) {
+      request.add_failed_servers(other.server.value);
+    }
+  }
+  return request;
+}
+
+Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica) {
+  const proto::ReadRequest request = self->RequestFor(*race, replica);
   const Mono asked_at = self->env_.Now();
   auto channel = self->channels_.Get(replica.endpoint, race->lane);
   auto reply = co_await channel->Call(proto::READ, request.SerializeAsString(), Payload(), kBusyServerTimeout,
@@ -160,18 +207,19 @@ Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race>
   const Mono now = self->env_.Now();
   self->load_.Ended(replica.server, race->large(), {.served = answered, .abandoned = lost_race}, now);
   if (bytes) {
-    self->pace_.Took(replica.server, race->size, now - asked_at, now);
+    if (race->Direct(replica)) self->pace_.Took(replica.server, race->size, now - asked_at, now);
     if (now - std::max(asked_at, race->progressed.value_or(asked_at)) < kHedgeAfter) {
       self->health_.Served(replica.server);
     }
     if (!lost_race) {
       race->won = std::move(*bytes);
+      race->degraded = !race->Direct(replica);
       self->CancelLosers(*race);
     }
   } else if (replica.server != race->withdrawn) {
     Error error = std::move(bytes).error();
     const bool cancelled = lost_race && error.code == Code::kConnectionLost;
-    if (IsServerFailure(error.code) && !cancelled) self->health_.Disappointed(replica.server, now);
+    if (IsServerFailure(error) && !cancelled) self->health_.Disappointed(replica.server, now);
     if (answered && error.code == Code::kCorrupt) self->env_.Spawn(Complain(self, race, replica));
     race->refusals.push_back({replica, std::move(error)});
   }

@@ -31,13 +31,14 @@ std::optional<Nanos> ReadPace::Quickest(const std::vector<ReplicaPlace>& replica
   return quickest;
 }
 
-std::vector<ServerId> ReadPace::Slow(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const {
+std::vector<ServerId> ReadPace::Slow(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now, int cost) const {
   std::vector<ServerId> slow;
   const auto quickest = Quickest(replicas, size, now);
   for (const ReplicaPlace& replica : replicas) {
     const Figure* figure = Find(replica.server, size, now);
     if (figure == nullptr) continue;
-    if (figure->smoothed >= *quickest * kMuchSlower && figure->smoothed >= *quickest + kNoise) slow.push_back(replica.server);
+    const Nanos time = figure->smoothed / cost;
+    if (time >= *quickest * kMuchSlower && time >= *quickest + kNoise) slow.push_back(replica.server);
   }
   return slow;
 }

@@ -36,8 +36,8 @@ class ReadPace {
 
   // An answer took that long, or there was none for so long.
   void Took(ServerId server, uint64_t size, Nanos time, Mono now);
-  // Of these replicas, those that are slow for reads of that size.
-  std::vector<ServerId> Slow(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;
+  // Of these replicas, those that are slow for reads of that size. `cost`: reading elsewhere is so many times the work.
+  std::vector<ServerId> Slow(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now, int cost = 1) const;
 
   // For how long to wait for the first of these replicas before another one is asked. nullopt: nothing is known of them.
   std::optional<Nanos> HedgeAfter(const std::vector<ReplicaPlace>& replicas, uint64_t size, Mono now) const;

@@ -250,7 +250,7 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
         return !health_.Avoided(ServerId(replica.hop().server()), env_.Now());
       });
       for (const auto& replica : replicas) {
-        if (!replica.counted()) continue;
+        if (replica.fragment() != 0 ? !replica.readable() : !replica.counted()) continue;
         proto::LookupRecordRequest request;
         request.set_chunk(home.chunk.value);
         request.set_version(location.version());

@@ -13,11 +13,16 @@ ChunkPlace PlaceFromProto(const proto::ChunkLocation& from) {
   place.length = from.length();
   place.primary = ServerId(from.primary());
   if (from.has_token()) place.token = std::make_shared<proto::ReadToken>(from.token());
+  if (from.has_coding()) {
+    // With a code of a later release, any holder is asked, as by a client that knows no codes.
+    const ErasureCode code = ErasureCode::From(from.coding().code());
+    if (FragmentLayout::Applies(code, place.length)) place.code = code;
+  }
   place.replicas.reserve(static_cast<size_t>(from.replicas_size()));
   for (const auto& replica : from.replicas()) {
     const auto& hop = replica.hop();
     ReplicaPlace where{ServerId(hop.server()), Endpoint(hop.host(), static_cast<uint16_t>(hop.port())),
-                       replica.last_choice()};
+                       replica.last_choice(), ChunkId(replica.fragment()), replica.fragment_index()};
     if (replica.readable()) {
       place.replicas.push_back(std::move(where));
     } else if (replica.state() == proto::CORRUPT) {

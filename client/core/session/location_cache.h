@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/env/net.h"
 #include "proto/client_master.pb.h"
@@ -31,6 +32,8 @@ struct ReplicaPlace {
   ServerId server;
   Endpoint endpoint;
   bool last_choice = false;  // its server is to go, or to be away
+  ChunkId fragment = {};     // of a coded chunk; none: the server has a whole replica
+  uint32_t fragment_index = 0;
 };
 struct ChunkPlace {
   ChunkId chunk;
@@ -44,6 +47,10 @@ struct ChunkPlace {
   std::vector<ReplicaPlace> corrupt;   // never read: why there may be no other
   uint64_t revision = 0;               // of the master's answer
   std::shared_ptr<const proto::ReadToken> token = nullptr;  // only with TLS
+  std::optional<ErasureCode> code = std::nullopt;           // of a coded chunk
+
+  // For ReadRequest.fragment. Naming the chunk itself spares a server without a replica the search for fragments.
+  ChunkId StoredAs(const ReplicaPlace& replica) const { return replica.fragment ? replica.fragment : chunk; }
 };
 ChunkPlace PlaceFromProto(const proto::ChunkLocation& from);
 // Of every chunk in the answer.

@@ -158,6 +158,12 @@ std::vector<DataNode> Roster::ForRead(const std::string& client_ip, const proto:
   }
   const auto local = std::ranges::find(nodes, client_ip, [](const DataNode& node) { return node.gateway->ip(); });
   if (local != nodes.end()) std::rotate(nodes.begin(), local, local + 1);
+  // Java tries every entry before it gives up, and all of them read the same fragments.
+  constexpr size_t kGatewaysForCodedChunk = 3;
+  if (chunk != nullptr && chunk->has_coding()) {
+    count = kGatewaysForCodedChunk;
+    if (nodes.size() > count) nodes.erase(nodes.begin() + kGatewaysForCodedChunk, nodes.end());
+  }
   count = std::max<size_t>(count, 1);
   if (nodes.size() == count) return nodes;
   const std::vector<const proto::GatewayInfo*> others = Nearest(client_ip);

@@ -15,11 +15,12 @@ namespace {
 constexpr uint64_t kRelayedPacketBytes = kMaxFramePayload;
 constexpr uint64_t kRelayAheadBytes = 4 * kRelayedPacketBytes;
 
-Frame ReadFrame(const ChunkPlace& chunk, uint64_t offset) {
+Frame ReadFrame(const ChunkPlace& chunk, const ReplicaPlace& replica, uint64_t offset) {
   proto::ReadRequest read;
   read.set_chunk(chunk.chunk.value);
   read.set_version(chunk.version.value);
   if (chunk.token) *read.mutable_token() = *chunk.token;
+  read.set_fragment(chunk.StoredAs(replica).value);
   read.set_offset(offset);
   read.set_length(kRelayedPacketBytes);
   proto::RpcHeader header;
@@ -44,12 +45,8 @@ std::optional<std::string> CrcsOfAnswer(const PayloadRelay::Head& head, uint64_t
   return crcs;
 }
 
-}  // namespace
-
-Task<Status> RelayPackets(Context& context, ByteStream& stream, const ChunkPlace& chunk, ServerId server, uint64_t end,
-                          hadoop::PacketHeader* packet) {
-  const auto replica = std::ranges::find(chunk.replicas, server, &ReplicaPlace::server);
-  if (!chunk.sealed || replica == chunk.replicas.end()) co_return Status();
+Task<Status> RelayFrom(Context& context, ByteStream& stream, const ChunkPlace& chunk, const ReplicaPlace* replica,
+                       uint64_t end, hadoop::PacketHeader* packet) {
   // Relaying only saves CPU. On a slow path the ordinary reader is as fast, and survives pauses and lost connections.
   if (Congestion::Of(context.env).Allowance(replica->endpoint, context.env.Now()) > 0ns) co_return Status();
   end = std::min(end, chunk.length);
@@ -62,7 +59,7 @@ Task<Status> RelayPackets(Context& context, ByteStream& stream, const ChunkPlace
     // Several requests at once wake the chunkserver once.
     const bool refill = asked - offset <= kRelayAheadBytes / 2;
     for (; refill && asked < std::min(end, offset + kRelayAheadBytes); asked += kRelayedPacketBytes) {
-      (*conn)->Send(ReadFrame(chunk, asked));
+      (*conn)->Send(ReadFrame(chunk, *replica, asked));
     }
     const auto head = co_await relay->RecvHead(ChunkReader::kHedgeAfter);
     const auto crcs = head ? CrcsOfAnswer(*head, offset) : std::nullopt;
@@ -79,6 +76,29 @@ Task<Status> RelayPackets(Context& context, ByteStream& stream, const ChunkPlace
     context.counters.bytes_read += kRelayedPacketBytes;
     context.counters.bytes_relayed += kRelayedPacketBytes;
     if (context.env.Now() - begun >= ChunkReader::kHedgeAfter) break;
+  }
+  co_return Status();
+}
+
+}  // namespace
+
+Task<Status> RelayPackets(Context& context, ByteStream& stream, const ChunkPlace& chunk, ServerId server, uint64_t end,
+                          hadoop::PacketHeader* packet) {
+  if (!chunk.code) {
+    const auto replica = std::ranges::find(chunk.replicas, server, &ReplicaPlace::server);
+    if (!chunk.sealed || replica == chunk.replicas.end()) co_return Status();
+    co_return co_await RelayFrom(context, stream, chunk, &*replica, end, packet);
+  }
+  const FragmentLayout layout(*chunk.code, chunk.length);
+  for (auto offset = static_cast<uint64_t>(packet->offset());
+       offset + kRelayedPacketBytes <= std::min(end, chunk.length);) {
+    const auto holder = std::ranges::find_if(chunk.replicas, [&](const ReplicaPlace& replica) {
+      return replica.fragment && !replica.last_choice && StoresPiece(chunk, replica, offset);
+    });
+    if (holder == chunk.replicas.end()) break;
+    offset = std::min(end, layout.Begin(holder->fragment_index + 1));
+    PICKET_CO_TRY(co_await RelayFrom(context, stream, chunk, &*holder, offset, packet));
+    if (static_cast<uint64_t>(packet->offset()) != offset) break;
   }
   co_return Status();
 }

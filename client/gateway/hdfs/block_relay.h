@@ -13,6 +13,7 @@ inline constexpr uint64_t kMinRelayBytes = 4 << 20;  // which repays a connectio
 
 // Sends packets from `packet`'s offset and sequence number on, up to `end` at most, and advances both. If the replica
 // fails or is slow between two packets, it just stops. An error has closed `stream`.
+// A coded chunk comes from the holders of its data fragments in turn, whatever `server` is.
 // REQUIRES: the offset is a multiple of 1 MiB.
 Task<Status> RelayPackets(Context& context, ByteStream& stream, const ChunkPlace& chunk, ServerId server, uint64_t end,
                           hadoop::PacketHeader* packet);

@@ -1,0 +1,65 @@
+// What clients ask about a coded chunk (docs/protocol/coded-reads.md). Any server answers for the whole chunk, with
+// the chunk's original checksums: from its own fragment by sendfile, or with bytes that it has fetched or decoded.
+// No chunk lock is held while another server or the master is awaited. Runs on the chunkserver's executor.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "chunkserver/coding/fragment_locator.h"
+#include "chunkserver/coding/local_fragments.h"
+#include "chunkserver/coding/piece_fetcher.h"
+#include "common/rpc/server.h"
+#include "proto/data.pb.h"
+
+namespace picket::cs {
+
+// What a READ or VERIFY_REPLICA expects this server to have.
+enum class Expected : uint8_t {
+  kUnknown,  // the client knows no erasure coding
+  kWholeReplica,
+  kFragment,
+};
+Expected ExpectedBy(const auto& request) {
+  if (request.fragment() == 0) return Expected::kUnknown;
+  return request.fragment() == request.chunk() ? Expected::kWholeReplica : Expected::kFragment;
+}
+
+class CodedReader {
+ public:
+  static constexpr int kMaxFailedServers = 32;  // of a request; further ones are ignored
+
+  CodedReader(Env& env, const Self& self, const ClusterSecret& secret, ReplicaStore& store, ReplicaSource& source,
+              MasterChannel& master, CodingCounters& counters);
+
+  // In all of these, the request outlives the task.
+  //
+  // The response from the fragment that the request names. Nothing if that is in order, but lacks the piece.
+  Task<Result<std::optional<RpcReply>>> ReadNamed(const proto::ReadRequest* request);
+  // The response from wherever the piece is. `refusal` is why no whole replica here serves the request, and is
+  // returned if the request names no fragment and the chunk is not known to be coded.
+  Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, ProgressReport progress, Error refusal);
+  // The same request for the replica of this server's fragment: its part of the range, or all of it if the range is
+  // the whole chunk. `refusal` as above.
+  Task<Result<proto::VerifyReplicaRequest>> ForOwnFragment(proto::VerifyReplicaRequest request, Error refusal);
+  // Searches the chunk's record frames. `refusal` as above.
+  Task<Result<proto::LookupRecordResponse>> LookupRecord(proto::LookupRecordRequest request, ProgressReport progress,
+                                                         Error refusal);
+
+  ReplicaSource& source() { return source_; }
+
+ private:
+  // Nothing if the fragment lacks the piece.
+  Task<Result<std::optional<RpcReply>>> ReadOwn(const proto::ReadRequest* request, ChunkId fragment);
+  bool Has(ChunkId fragment) const;
+
+  ReplicaStore& store_;
+  ReplicaSource& source_;
+  ChannelPool channels_;  // of its own, so that a read does not queue behind forwarded writes
+  ReplicaReader reader_;
+  LocalFragments fragments_;
+  FragmentLocator locator_;
+  PieceFetcher fetcher_;
+};
+
+}  // namespace picket::cs

@@ -1,0 +1,149 @@
+#include "chunkserver/coding/piece_fetcher.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "common/base/mutation.h"
+
+namespace picket::cs {
+namespace {
+
+// The decoder knows only the sources that it was given.
+Error WithAbsentFragments(Error error, const proto::LocateFragmentsResponse& answer) {
+  if (error.detail != ErrorDetail::kTooFewFragments) return error;
+  for (const auto& absent : answer.absent()) {
+    error.message += fmt::format("; fragment {} is missing", absent.index());
+    for (const proto::Hop& hop : absent.last_on()) {
+      error.message += fmt::format(" from server {} ({}:{})", ToHex(hop.server()), hop.host(), hop.port());
+    }
+  }
+  error.next_step = "start those servers again; see which are missing with: picket admin report";
+  return error;
+}
+
+}  // namespace
+
+struct PieceFetcher::Race final : ProgressSink {
+  struct Runner {
+    bool started = false;
+    std::optional<Error> error;
+    bool running() const { return started && !error; }
+  };
+
+  explicit Race(Env& e) : env(e), news(e) {}
+  void OnProgress(uint64_t way) override {
+    if (static_cast<Way>(way) == Way::kFetch) fetch_moved = env.Now();
+    request.progress();
+  }
+  Runner& RunnerOf(Way way) { return way == Way::kFetch ? fetch : decode; }
+
+  Env& env;
+  FragmentLocationsPtr locations;
+  Request request;
+  Runner fetch;
+  Runner decode;
+  std::optional<Mono> fetch_moved;  // unset while it waits for memory
+  std::optional<Blocks> won;
+  std::optional<Way> winner;
+  Signal news;
+};
+
+Task<> PieceFetcher::Reserve(uint64_t bytes) {
+  const auto turn = co_await queue_.Lock();
+  while (reserved_bytes_ > 0 && reserved_bytes_ + bytes > kMaxBytes) co_await freed_.Wait();
+  reserved_bytes_ += bytes;
+}
+
+void PieceFetcher::Start(const RacePtr& race, Way way) {
+  race->RunnerOf(way).started = true;
+  env_.Spawn(Run(race, way));
+}
+
+Task<> PieceFetcher::Run(RacePtr race, Way way) {
+  RangeDecoder& decoder = race->locations->decoder;
+  const uint64_t offset = race->request.offset;
+  const uint64_t size = race->request.size;
+  const uint64_t bytes = way == Way::kFetch ? size : size * (decoder.of().code.data + 1);
+  co_await Reserve(bytes);
+  if (!race->winner) {
+    InputOptions options;
+    options.progress = {.sink = race, .id = static_cast<uint64_t>(way)};
+    options.for_client = true;
+    options.hedge_after = kHedgeInputAfter;
+    options.avoid = race->request.failed_servers;
+    Result<Blocks> blocks;
+    if (way == Way::kFetch) {
+      race->fetch_moved = env_.Now();
+      blocks = co_await decoder.Fetch(offset, size, std::move(options));
+    } else {
+      blocks = co_await decoder.Decode(offset, size, std::move(options));
+    }
+    if (!blocks) {
+      race->RunnerOf(way).error = std::move(blocks).error();
+    } else if (!race->winner) {
+      race->won = std::move(*blocks);
+      race->winner = way;
+    }
+  }
+  reserved_bytes_ -= bytes;
+  freed_.NotifyAll();
+  race->news.NotifyAll();
+}
+
+Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Request request) {
+  const auto race = std::make_shared<Race>(env_);
+  race->locations = locations;
+  race->request = std::move(request);
+
+  const uint32_t index = locations->of().layout().FragmentAt(race->request.offset);
+  const std::vector<uint64_t>& failed = race->request.failed_servers;
+  bool has_holder = false;
+  const proto::Hop* holder = nullptr;  // the first that is not to be avoided
+  for (const proto::FragmentSource& source : locations->answer.fragments()) {
+    if (source.index() != index) continue;
+    has_holder = true;
+    const bool slow = reader_.WasSlow(source.server()) && !PICKET_MUTANT(coded_read_avoids);
+    if (holder == nullptr && !slow && std::ranges::find(failed, source.server().server()) == failed.end()) {
+      holder = &source.server();
+    }
+  }
+
+  Start(race, holder != nullptr ? Way::kFetch : Way::kDecode);
+  while (!race->winner) {
+    const Nanos silent_for = env_.Now() - race->fetch_moved.value_or(env_.Now());
+    if (!race->decode.started && (race->fetch.error || silent_for >= kDecodeAfter)) {
+      race->request.progress();
+      Start(race, Way::kDecode);
+    }
+    if (!race->fetch.started && race->decode.error && has_holder) Start(race, Way::kFetch);
+    if (!race->fetch.running() && !race->decode.running()) {
+      co_return Fail(WithAbsentFragments(*race->decode.error, locations->answer));
+    }
+    if (race->decode.started) {
+      co_await race->news.Wait();
+    } else {
+      std::ignore = co_await race->news.WaitFor(kDecodeAfter - silent_for);
+    }
+  }
+  env_.Reached(race->winner == Way::kFetch ? "coded_read_fetched" : "coded_read_decoded");
+  if (race->winner == Way::kDecode) {
+    if (holder != nullptr && race->fetch.running()) reader_.NoteSlow(*holder);
+    locator_.Doubt(*locations);
+  }
+  co_return std::move(*race->won);
+}
+
+Task<Result<Blocks>> PieceFetcher::Get(FragmentLocationsPtr locations, Request request) {
+  auto blocks = co_await Attempt(locations, request);
+  if (blocks) co_return blocks;
+  const FragmentLocationsPtr newer = co_await locator_.Newer(locations);
+  if (!newer) co_return blocks;
+  env_.Reached("coded_read_relocated");
+  co_return co_await Attempt(newer, std::move(request));
+}
+
+}  // namespace picket::cs
