@@ -1,0 +1,138 @@
+#include "master/coding/coding_service.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/files/file_limits.h"
+#include "master/fragments/fragment_placement.h"
+#include "master/namespace/access.h"
+#include "master/namespace/events.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+// The policy as it is stored: without fields that this release does not know.
+Result<proto::CodingPolicy> ValidPolicy(const proto::CodingPolicy& asked) {
+  if (!asked.has_code()) return Fail(Code::kInvalidArgument, "a coding policy needs a code, or 'none'");
+  const ErasureCode code = ErasureCode::From(asked.code());
+  proto::CodingPolicy policy;
+  code.CopyTo(policy.mutable_code());
+  if (code == ErasureCode()) {
+    if (!asked.has_after_ms() && !asked.share_hosts() && !asked.ignore_racks()) return policy;
+    return Fail(Error(Code::kInvalidArgument, "the policy 'none' takes no age and no placement options")
+                    .WithNextStep("leave them out: files are converted back at once"));
+  }
+  PICKET_TRY(ErasureCode::Parse(code.Name()));
+  if (asked.after_ms() > kMaxCodingAfterMs) {
+    return Fail(Code::kInvalidArgument, fmt::format("files cannot be converted after {} ms; the limit is {} (3650 days)",
+                                                    asked.after_ms(), kMaxCodingAfterMs));
+  }
+  policy.set_after_ms(asked.has_after_ms() ? asked.after_ms() : kDefaultCodingAfterMs);
+  policy.set_share_hosts(asked.share_hosts());
+  policy.set_ignore_racks(asked.ignore_racks());
+  return policy;
+}
+
+Status CheckMaySetPolicy(const Namespace& names, const proto::Caller& caller, const Path& path,
+                         const proto::CodingPolicy& policy) {
+  const std::string privileged = PrivilegedPartOf(policy);
+  if (privileged.empty() || IsSuperuser(names.superusers(), caller) || PICKET_MUTANT(coding_superuser)) return {};
+  return Fail(Error(Code::kPermissionDenied,
+                    fmt::format("{}: user {} may not choose {}, because the data would survive fewer failures",
+                                path.Quoted(), Quoted(caller.user()), privileged))
+                  .WithNextStep("ask a superuser"));
+}
+
+}  // namespace
+
+void CodingService::Register(RpcServer* server) {
+  server->Handle<proto::CODING>([this](auto request, Mono) { return Serve(std::move(request)); });
+}
+
+Task<Result<proto::CodingResponse>> CodingService::Serve(proto::CodingRequest request) {
+  if (request.action() != proto::CodingRequest::GET) {
+    auto changed = co_await changes_.Run<proto::CodingRequest, proto::CodingResponse>(
+        std::move(request), proto::CODING, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+    co_return changed;
+  }
+  auto got = Get(request);
+  if (got) got->set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return got;
+}
+
+std::string CodingService::WarningFor(const proto::CodingPolicy& policy) const {
+  return policy.code().data() == 0 ? "" : DescribeLack(FragmentRules::From(policy), servers_.Candidates());
+}
+
+Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry) const {
+  const auto found = CodingPolicyOf(names_, entry);
+  if (!found) return Fail(found.error());
+  const std::optional<AppliedPolicy>& applied = *found;
+  proto::CodingResponse response;
+  if (!applied) return response;
+  *response.mutable_policy() = applied->policy;
+  response.set_inherited(applied->directory != entry.id);
+  response.set_warning(WarningFor(applied->policy));
+  const auto found_path = names_.PathOf(applied->directory);
+  if (!found_path) return Fail(found_path.error());
+  // The first name of a hard link may be in a directory that the caller cannot see.
+  const std::optional<Path>& directory = *found_path;
+  if (directory && path.IsWithin(*directory)) response.set_directory(directory->Absolute());
+  return response;
+}
+
+Result<proto::CodingResponse> CodingService::Get(const proto::CodingRequest& request) const {
+  const auto at = CheckAccess(names_, request);
+  const auto entry = TargetOf(at);
+  if (!entry) return Fail(entry.error());
+  auto response = Describe(at->path, *entry);
+  if (!response || !request.has_policy()) return response;
+  const auto policy = ValidPolicy(request.policy());
+  if (!policy) return Fail(policy.error());
+  response->set_warning(WarningFor(*policy));
+  return response;
+}
+
+Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& request, Batch* batch) {
+  const bool sets = request.action() == proto::CodingRequest::SET;
+  if (!sets && request.action() != proto::CodingRequest::UNSET) {
+    return Fail(Code::kUnsupported, "this master does not know that action on a coding policy");
+  }
+  const auto at = CheckAccess(names_, request);
+  if (!at) return Fail(at.error());
+  PICKET_TRY(CheckOutsideTrash(at->path));
+  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
+  auto directory = TargetOf(at);
+  if (!directory) return Fail(directory.error());
+  if (!directory->is_directory()) {
+    return Fail(Error(Code::kNotDirectory, fmt::format("{} is not a directory", at->path.Quoted()))
+                    .WithNextStep("set the coding policy of its directory"));
+  }
+  directory->inode.clear_coding();
+  if (sets) {
+    auto policy = ValidPolicy(request.policy());
+    if (!policy) return Fail(policy.error());
+    PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at->path, *policy));
+    *directory->inode.mutable_coding() = std::move(*policy);
+  }
+  auto response = Describe(at->path, *directory);
+  if (!response) return response;
+
+  // Nothing can fail from here on.
+  if (sets) {
+    batch->Put(keys::CodingPolicy(directory->id), std::string());
+  } else {
+    batch->Remove(keys::CodingPolicy(directory->id));
+  }
+  names_.PutInode(batch, &*directory);
+  NoteEvent(batch, EventOf(EventKind::kAttributes, *directory), at->path);
+  walker_.OnPolicyChanged(directory->id);
+  return response;
+}
+
+}  // namespace picket

@@ -1,0 +1,42 @@
+// CODING: reads, sets and removes the erasure coding policy of a directory.
+// Runs on the master's executor.
+#pragma once
+
+#include <string>
+
+#include "common/rpc/server.h"
+#include "master/coding/policy.h"
+#include "master/coding/policy_walker.h"
+#include "master/files/open_files.h"
+#include "master/namespace/namespace.h"
+#include "master/servers/server_table.h"
+#include "master/txn/change.h"
+#include "proto/coding.pb.h"
+
+namespace picket {
+
+class CodingService {
+ public:
+  CodingService(MetaStore& store, Changes changes, const Namespace& names, OpenFiles& files, const ServerTable& servers,
+                PolicyWalker& walker)
+      : store_(store), changes_(changes), names_(names), files_(files), servers_(servers), walker_(walker) {}
+
+  // Before server->Start.
+  void Register(RpcServer* server);
+
+ private:
+  Task<Result<proto::CodingResponse>> Serve(proto::CodingRequest request);
+  Result<proto::CodingResponse> Get(const proto::CodingRequest& request) const;
+  Result<proto::CodingResponse> Change(const proto::CodingRequest& request, Batch* batch);
+  Result<proto::CodingResponse> Describe(const Path& path, const Entry& entry) const;
+  std::string WarningFor(const proto::CodingPolicy& policy) const;
+
+  MetaStore& store_;
+  const Changes changes_;
+  const Namespace& names_;
+  OpenFiles& files_;
+  const ServerTable& servers_;
+  PolicyWalker& walker_;
+};
+
+}  // namespace picket

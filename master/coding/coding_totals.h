@@ -1,0 +1,14 @@
+// The coded part of files, for SUMMARY. Runs on the master's executor.
+#pragma once
+
+#include "common/env/env.h"
+#include "master/chunks/chunk_table.h"
+#include "master/namespace/namespace.h"
+#include "proto/common.pb.h"
+
+namespace picket {
+
+// Adds the file's coded chunks, in bounded steps. The file may be in a snapshot.
+Task<Status> AddCodedChunks(Env* env, const ChunkTable* chunks, Entry file, proto::CodingTotals* totals);
+
+}  // namespace picket

@@ -1,0 +1,162 @@
+#include "master/coding/fragment_builder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <tuple>
+#include <utility>
+
+#include "common/base/erasure/code.h"
+#include "master/chunks/coded_chunk.h"
+#include "master/fragments/build_request.h"
+#include "master/leases/attempt.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kCancelBuildTimeout = 5s;
+
+Error BuilderFailed(ServerId server, Code code, std::string_view what) {
+  Error error(code, fmt::format("chunkserver {} {}", ToString(server), what));
+  error.server = server.value;
+  return error;
+}
+
+}  // namespace
+
+Task<Status> FragmentBuilder::Build(ChunkRow* chunk, std::map<uint32_t, ServerId> targets, StillWanted wanted) {
+  const std::vector<ServerId> sources = view_.RedundancyOf(chunk->id, chunk->record).confirmed;
+  auto round = std::make_shared<Round>(env_);
+  for (const auto& [index, target] : targets) {
+    std::vector<ServerId> preferred = {target};
+    if (!sources.empty()) preferred.push_back(sources[index % sources.size()]);
+    proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, chunk->id, chunk->record, preferred);
+    SetFragmentOutput(&request, chunk->record, index);
+    TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, ChunkId(request.chunk()),
+               FragmentRecord(chunk->id, chunk->record, index));
+    servers_.NoteCreation(target);
+    round->commands.push_back({.server = target, .request = std::move(request)});
+  }
+  PICKET_CO_TRY(co_await Run(round, std::move(wanted)));
+  for (const Command& command : round->commands) PICKET_CO_TRY(Accept(command, chunk));
+  co_return Status();
+}
+
+Status FragmentBuilder::Accept(const Command& command, ChunkRow* chunk) {
+  const proto::CloneReplicaResponse& response = *command.response;
+  const proto::ReplicaReport& report = response.replica();
+  const record::Chunk expected = FragmentRecord(chunk->id, chunk->record, command.request.index());
+  if (report.chunk() != command.request.chunk() || report.state() != proto::SEALED ||
+      report.version() != expected.current() || report.length() != expected.length()) {
+    return Fail(BuilderFailed(command.server, Code::kInternal, "built another fragment than it was asked for"));
+  }
+  const Server* server = servers_.Find(command.server);
+  if (server == nullptr || server->incarnation.value != response.incarnation()) {
+    return Fail(BuilderFailed(command.server, Code::kUnavailable, "restarted during the conversion"));
+  }
+  const ChunkId id(report.chunk());
+  // A heartbeat may have said more since, for example that the replica is corrupt.
+  if (!locations_.Find(id, server->id)) locations_.Update(id, FromReport(server->id, server->session, report));
+  for (proto::Coding::Fragment& fragment : *chunk->record.mutable_coding()->mutable_fragments()) {
+    if (fragment.id() == id.value) fragment.set_digest(report.digest());
+  }
+  return {};
+}
+
+Status FragmentBuilder::CheckAvailable(const ChunkRow& chunk) const {
+  const Redundancy redundancy = view_.RedundancyOf(chunk.id, chunk.record);
+  if (redundancy.MeetsGoal(&Redundancy::confirmed)) return {};
+  return Fail(Code::kUnavailable, fmt::format("only {} of the {} fragments are available",
+                                              redundancy.Count(&Redundancy::confirmed), redundancy.goal()));
+}
+
+Task<Status> FragmentBuilder::Verify(ChunkRow chunk, StillWanted wanted) {
+  PICKET_CO_TRY(CheckAvailable(chunk));
+  const Redundancy redundancy = view_.RedundancyOf(chunk.id, chunk.record);
+  // A server with parity reads one of the inputs from its own disk.
+  const size_t index = redundancy.code.data + (env_.Random() % redundancy.code.parity);
+  const ServerId verifier = redundancy.fragments[index].confirmed.front();
+  proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, chunk.id, chunk.record, {verifier});
+  request.clear_replicas();
+  request.set_output(proto::BuildFragmentRequest::NOTHING);
+  request.set_chunk(chunk.id.value);
+  auto round = std::make_shared<Round>(env_);
+  round->commands.push_back({.server = verifier, .request = std::move(request)});
+  co_return co_await Run(std::move(round), std::move(wanted));
+}
+
+Task<Status> FragmentBuilder::Run(std::shared_ptr<Round> round, StillWanted wanted) {
+  for (size_t i = 0; i < round->commands.size(); ++i) {
+    Command& command = round->commands[i];
+    if (const Server* server = servers_.Find(command.server)) command.incarnation = server->incarnation;
+    command.request.set_bytes_per_second(bytes_per_second_);
+    env_.Spawn(Send(round, i));
+  }
+  Result<bool> done = IsDone(*round);
+  while (done && !*done) {
+    co_await round->changed.WaitFor(kPollInterval);
+    const Status still = wanted();
+    done = still ? IsDone(*round) : Fail(still.error());
+  }
+  round->over = true;
+  if (done) co_return Status();
+  for (const Command& command : round->commands) {
+    const bool late = !command.response && command.response.error().code == Code::kDeadlineExceeded;
+    if (!command.ended || late) env_.Spawn(Cancel(command));
+  }
+  co_return Fail(done.error());
+}
+
+Result<bool> FragmentBuilder::IsDone(const Round& round) const {
+  bool done = true;
+  for (const Command& command : round.commands) {
+    if (!command.response) return Fail(command.response.error());
+    if (command.ended) continue;
+    if (servers_.LivenessOf(command.server) != Liveness::kLive) {
+      return Fail(BuilderFailed(command.server, Code::kUnavailable, "has stopped responding"));
+    }
+    done = false;
+  }
+  return done;
+}
+
+Task<> FragmentBuilder::Send(std::shared_ptr<Round> round, size_t index) {
+  Command& command = round->commands[index];
+  const Mono end = env_.Now() + Orders::TimeFor(command.request.of().length(), bytes_per_second_);
+  while (!round->over) {
+    command.attempt = orders_.NewAttempt();
+    auto answer = co_await orders_.Send<proto::CloneReplicaResponse>(
+        proto::BUILD_FRAGMENT, command.server, command.incarnation, command.attempt, command.request, end - env_.Now());
+    const Nanos pause = std::chrono::milliseconds(answer ? 0 : answer.error().retry_after_ms);
+    if (pause == Nanos(0) || env_.Now() + pause >= end) {
+      command.response = std::move(answer);
+      command.ended = true;
+      break;
+    }
+    co_await env_.Sleep(pause);
+  }
+  round->changed.NotifyAll();
+}
+
+Task<> FragmentBuilder::Cancel(Command command) {
+  proto::CancelCloneRequest request;
+  request.set_chunk(command.request.chunk());
+  request.set_clone_attempt(command.attempt.value);
+  // If the fragment is stored all the same, the server reports it.
+  std::ignore = co_await orders_.Send<proto::CancelCloneResponse>(proto::CANCEL_CLONE, command.server,
+                                                                  command.incarnation, orders_.NewAttempt(),
+                                                                  std::move(request), kCancelBuildTimeout);
+}
+
+void FragmentBuilder::TraceCommitted(const ChunkRow& chunk) const {
+  for (const proto::Coding::Fragment& fragment : chunk.record.coding().fragments()) {
+    record::Chunk traced = FragmentRecord(chunk.id, chunk.record, fragment.index());
+    traced.set_length(fragment.index());
+    TraceChunk(env_, ProtocolEvent::Kind::kFragmentCommitted, ChunkId(fragment.id()), traced, chunk.id.value);
+  }
+  const ErasureCode code = CodeOf(chunk.record);
+  TraceChunk(env_, ProtocolEvent::Kind::kChunkCoded, chunk.id, chunk.record, uint64_t{code.data} << 32 | code.parity);
+}
+
+}  // namespace picket

@@ -1,0 +1,157 @@
+#include "master/coding/policy_walker.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/obs/log.h"
+#include "master/fragments/fragment_placement.h"
+#include "master/namespace/tree_walk.h"
+#include "master/store/keys.h"
+
+namespace picket {
+namespace {
+
+// A file with several names is visited under the first, whose policy applies.
+bool NeedsWalk(const Entry& file) { return file.name_index == 0 && MayHaveCodedChunks(file.inode); }
+
+bool IsWalkedSeparately(const Entry& directory) {
+  return directory.inode.has_coding() || Namespace::IsLinkedAs(directory.inode, kRootInode, kTrashName);
+}
+
+}  // namespace
+
+void PolicyWalker::OnPolicyChanged(InodeId directory) {
+  if (to_walk_.size() < kMaxChanged) to_walk_.insert(directory);
+  changed_.NotifyAll();
+}
+
+Task<> PolicyWalker::Run() {
+  if (!pool_.enabled()) {
+    status_.state = "off";
+    co_return;
+  }
+  env_.Spawn(WalkChanged());
+  std::optional<uint64_t> settled_at;  // the revision at which a pass left nothing for later
+  Nanos pause = interval_;
+  while (!store_.failed()) {
+    co_await env_.Sleep(std::exchange(pause, interval_));
+    const uint64_t revision = store_.revision();
+    if (!pool_.TakeLeftUndone() && settled_at == revision) continue;
+    settled_at.reset();
+    Tally tally;
+    const Status passed = co_await Pass(&tally);
+    pause = std::max<Nanos>(interval_, kPausePerRow * static_cast<int64_t>(tally.examined));
+    if (!passed) {
+      PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", passed.error().ToString());
+      continue;
+    }
+    ++status_.passes;
+    status_.waiting = tally.waiting;
+    if (tally.waiting == 0 && tally.lack.empty()) settled_at = revision;
+    status_.lack = std::move(tally.lack);
+  }
+}
+
+Task<> PolicyWalker::WalkChanged() {
+  while (!store_.failed()) {
+    if (to_walk_.empty()) {
+      co_await changed_.Wait();
+      continue;
+    }
+    co_await pool_.WaitWhilePaused();
+    const InodeId directory = to_walk_.extract(to_walk_.begin()).value();
+    Tally tally;
+    const Status walked = co_await WalkTree(directory, &tally);
+    if (!tally.lack.empty()) status_.lack = std::move(tally.lack);
+    if (!walked) PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
+  }
+}
+
+Task<Status> PolicyWalker::Pass(Tally* tally) {
+  for (std::string after;;) {
+    const auto rows = store_.Scan(keys::kCodingPolicies, after, 1);
+    if (!rows) co_return Fail(rows.error());
+    if (rows->empty()) co_return Status();
+    after = rows->front().key;
+    co_await Pace(tally, 1);
+    co_await pool_.WaitWhilePaused();
+    const InodeId id(keys::LastNumber(after));
+    const auto directory = names_.Get(id);
+    if (!directory && directory.error().code != Code::kNotFound) co_return Fail(directory.error());
+    if (directory && directory->inode.has_coding()) {
+      PICKET_CO_TRY(co_await WalkTree(id, tally));
+      continue;
+    }
+    Batch batch;
+    batch.Remove(after);
+    PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  }
+}
+
+Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* tally) const {
+  const auto found_path = names_.PathOf(directory);
+  if (!found_path) return Fail(found_path.error());
+  const std::optional<Path>& path = *found_path;
+  if (!path) return std::nullopt;
+  auto entry = names_.Get(directory);
+  if (!entry) return Fail(entry.error());
+  const auto found = CodingPolicyOf(names_, *entry);
+  if (!found) return Fail(found.error());
+  const std::optional<AppliedPolicy>& applied = *found;
+  if (!applied || applied->in_trash) return std::nullopt;
+  if (!applied->replicates()) {
+    std::string lack = DescribeLack(FragmentRules::From(applied->policy), servers_.Candidates());
+    if (!lack.empty()) {
+      tally->lack = std::move(lack);
+      return std::nullopt;
+    }
+  }
+  auto top = names_.Resolve(nullptr, kRootInode, *path, Purpose::kLive);
+  if (!top) return Fail(top.error());
+  return std::move(*top);
+}
+
+Task<Status> PolicyWalker::WalkTree(InodeId directory, Tally* tally) {
+  const auto found = TopOf(directory, tally);
+  if (!found) co_return Fail(found.error());
+  const std::optional<Resolved>& top = *found;
+  if (!top) co_return Status();
+  TreeWalk walk(names_);
+  PICKET_CO_TRY(walk.Begin(*top));
+  for (;;) {
+    co_await Pace(tally, 1);
+    const auto next = walk.Next();
+    if (!next) co_return Fail(next.error());
+    const std::optional<TreeWalk::Item>& item = *next;
+    if (!item) co_return Status();
+    const Entry& entry = item->entry;
+    if (entry.is_directory() && entry.id != directory && IsWalkedSeparately(entry)) walk.Skip();
+    if (entry.is_file() && NeedsWalk(entry)) PICKET_CO_TRY(co_await WalkFile(entry.id, tally));
+  }
+}
+
+Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
+  for (uint64_t next = 0;;) {
+    const auto subjects = conversion_.SubjectsOf(file, next, kStep);
+    if (!subjects) co_return Fail(subjects.error());
+    for (const Conversion::Subject& subject : *subjects) {
+      next = subject.chunk.record.index() + 1;
+      if (subject.plan.step == CodingPlan::Step::kKeep) continue;
+      bool started = false;
+      if (subject.plan.step != CodingPlan::Step::kWait) started = co_await pool_.Start(file, next - 1, subject.chunk.id);
+      if (!started) ++tally->waiting;
+    }
+    co_await Pace(tally, subjects->size());
+    if (subjects->size() < kStep) co_return Status();
+  }
+}
+
+Task<> PolicyWalker::Pace(Tally* tally, size_t rows) {
+  tally->examined += rows;
+  if (tally->examined - tally->yielded_at < kStep) co_return;
+  tally->yielded_at = tally->examined;
+  co_await env_.Sleep(kYield);
+}
+
+}  // namespace picket
