@@ -101,6 +101,8 @@ struct Settings {
   int64_t min_write_replicas = 2;
   int64_t repair_max_clones = 10'000;
   int64_t repair_max_clones_per_server = 64;
+  int64_t coding_max_conversions = 16;
+  int64_t coding_max_conversions_per_server = 2;
   Endpoint http;
   EtcdSettings etcd;
 
@@ -112,6 +114,8 @@ struct Settings {
     out.min_write_replicas = static_cast<uint32_t>(min_write_replicas);
     out.repair_max_clones = static_cast<uint64_t>(repair_max_clones);
     out.repair_max_clones_per_server = static_cast<uint64_t>(repair_max_clones_per_server);
+    out.coding_max_conversions = static_cast<uint64_t>(coding_max_conversions);
+    out.coding_max_conversions_per_server = static_cast<uint64_t>(coding_max_conversions_per_server);
     return out;
   }
 };
@@ -191,6 +195,14 @@ void Bind(Config* config, Settings* s) {
                "The maximum rate of one copy, in bytes per second. 0: no limit.");
   config->Duration("excess_settle", &o.excess_settle, 1s, 24h,
                    "The delay before excess replicas are removed, for example after a chunkserver returns.");
+  config->Duration("coding_interval", &o.coding_interval, 100ms, 24h,
+                   "The shortest pause between two searches for chunks to erasure-code. Large trees get longer ones.");
+  config->Integer("coding_max_conversions", &s->coding_max_conversions, 0, 1000,
+                  "The maximum number of chunks that are erasure-coded or converted back at once. 0: none are.");
+  config->Integer("coding_max_conversions_per_server", &s->coding_max_conversions_per_server, 1, 100,
+                  "The maximum number of those conversions that store a fragment on one chunkserver.");
+  config->Size("coding_bandwidth", &o.coding_bandwidth, 0, uint64_t{1} << 40,
+               "The maximum rate at which one chunkserver reads for one conversion, in bytes per second. 0: no limit.");
   o.read_grace = 5min;
   config->Duration("read_grace", &o.read_grace, 0s, 24h,
                    "How long a reader can go on after its file was replaced or moved to the trash.");

@@ -183,6 +183,7 @@ Status Master::Serve() {
   env_.Spawn(p.departures.Run());
   env_.Spawn(p.mover.Replenish(&p.serving));
   env_.Spawn(p.balancer.Run());
+  env_.Spawn(p.policy_walker.Run());
   env_.Spawn(p.recoverer.Run());
   env_.Spawn(p.attachment_reaper.ScanLoop());
   env_.Spawn(p.attachment_reaper.ReleaseLoop());
@@ -210,6 +211,7 @@ void Master::RegisterHandlers() {
   p.quotas.Register(&p.server);
   p.acls.Register(&p.server);
   p.xattrs.Register(&p.server);
+  p.coding_service.Register(&p.server);
   p.snapshots.Register(&p.server);
   p.chunk_service.Register(&p.server);
   p.tokens.Register(&p.server);

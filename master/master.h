@@ -62,6 +62,10 @@ struct MasterOptions {
   uint64_t repair_bandwidth = 64 << 20;  // bytes per second of one copy; 0: no limit
   Nanos repair_grace = 30s;              // after a server is dead, before its chunks are copied
   Nanos excess_settle = 60s;             // replicas beyond the goal are left alone that long
+  Nanos coding_interval = 10s;           // the shortest pause between two passes over the coding policies
+  uint64_t coding_max_conversions = 16;  // under way; 0: nothing is converted
+  uint64_t coding_max_conversions_per_server = 2;
+  uint64_t coding_bandwidth = 64 << 20;  // bytes per second that one server reads for one conversion; 0: no limit
   Nanos gc_settle = 20s;                 // deleted chunks keep their record at least that long
 
   Nanos certificate_lifetime = 24h * 90;

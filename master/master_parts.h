@@ -27,6 +27,9 @@
 #include "master/chunks/heartbeat_service.h"
 #include "master/chunks/location_map.h"
 #include "master/chunks/safe_mode.h"
+#include "master/coding/coding_service.h"
+#include "master/coding/conversion_pool.h"
+#include "master/coding/policy_walker.h"
 #include "master/files/file_limits.h"
 #include "master/files/goal_changes.h"
 #include "master/files/open_files.h"
@@ -137,8 +140,9 @@ inline std::function<uint32_t()> LiveServers(Env* env, ServerTable* servers) {
 }
 
 inline FileService::Options FileOptions(const MasterOptions& o, Env* env, ServerTable* servers,
-                                        ReservedChunks* reserved) {
+                                        ReservedChunks* reserved, const ChunkTable* chunks) {
   FileService::Options out;
+  out.chunks = chunks;
   out.default_replication = o.default_replication;
   out.default_chunk_size = o.default_chunk_size;
   out.min_write_replicas = o.min_write_replicas;
@@ -186,6 +190,17 @@ inline Repairer::Options RepairOptions(const MasterOptions& o, const SafeMode* s
   out.rules = RulesOfRepair(o);
   out.may_repair = [safe_mode] { return safe_mode->MayRepair(); };
   return out;
+}
+
+inline ConversionPool::Options ConversionOptions(const MasterOptions& o, const Serving* serving,
+                                                 const SafeMode* safe_mode, const CloneOrders* clones) {
+  const auto pause_reason = [serving, safe_mode, clones]() -> std::string {
+    if (!safe_mode->MayRepair()) return "safe mode";
+    if (!serving->Check() || serving->quiet()) return "the master cannot change its metadata";
+    const auto repairs = [](const auto& clone) { return clone.second.facts.priority <= RepairPriority::kBelowGoal; };
+    return std::ranges::any_of(clones->under_way(), repairs) ? "repair comes first" : "";
+  };
+  return {o.coding_max_conversions, o.coding_max_conversions_per_server, pause_reason};
 }
 
 inline Departures::Options DepartureOptions(const MasterOptions& o) {
@@ -329,8 +344,14 @@ struct Master::Parts {
         departures(env, store, serving, repair_view, locations, servers, sessions, duties, mover, DepartureOptions(o)),
         balancer(env, store, serving, repair_view, locations, servers, repairer, clones, BalanceOptions(o, &safe_mode)),
         goals(env, store, serving, names, sessions, chunks, locations.attention(), CopyOnWrite(&copier)),
+        fragment_builder(env, servers, locations, view, orders, o.coding_bandwidth),
+        conversion(env, store, serving, names, sessions, chunks, locations.attention(), copier, fragment_builder),
+        conversion_pool(env, servers, view, conversion, copier, conversions,
+                        ConversionOptions(o, &serving, &safe_mode, &clones)),
+        policy_walker(env, store, names, servers, conversion, conversion_pool, conversions, o.coding_interval),
+        coding_service(store, Changes(store, answers, serving), names, files, servers, policy_walker),
         file_service(env, store, serving, answers, names, sessions, files, purge, trash, goals,
-                     FileOptions(o, &env, &servers, &reserved)),
+                     FileOptions(o, &env, &servers, &reserved, &chunks)),
         whole_files(store, serving, Changes(store, answers, serving), names, files, file_service, reserved, commit_seal,
                     sessions, chunks, shared_chunks, view),
         open_service(env, store, Changes(store, answers, serving), names, sessions, files, chunks,
@@ -364,8 +385,10 @@ struct Master::Parts {
                  FileLayout{o.default_replication, o.default_chunk_size}),
         repair_service(env, store, repair_view, servers, repairer, clones, excess),
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
+        fragment_adopter(env, {store, serving, names, sessions, chunks, servers, locations, leases, view, orders},
+                         fragment_builder),
         adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
-              recoverer, registration, serving),
+              recoverer, registration, serving, fragment_adopter),
         safe_mode_service(env, Changes(store, answers, serving), store, names, chunks, locations, servers, known,
                           safe_mode),
         health(view, servers, locations, known, repair_view, repairer, clones),
@@ -466,7 +489,13 @@ struct Master::Parts {
   Departures departures;
   Balancer balancer;
   GoalChanges goals;
+  ConversionStatus conversions;
+  FragmentBuilder fragment_builder;
+  Conversion conversion;
+  ConversionPool conversion_pool;
+  PolicyWalker policy_walker;
   // Calls.
+  CodingService coding_service;
   FileService file_service;
   WholeFiles whole_files;
   OpenService open_service;
@@ -490,6 +519,7 @@ struct Master::Parts {
   GatewayList gateways;
   RepairService repair_service;
   QuarantineService quarantine;
+  FragmentAdopter fragment_adopter;
   AdoptService adopt;
   SafeModeService safe_mode_service;
   HealthView health;

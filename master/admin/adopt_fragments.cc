@@ -31,7 +31,8 @@ std::optional<FragmentSite> SiteForMissing(const FragmentRules& rules, uint64_t 
     if (!candidate.live || !candidate.takes_fragments || candidate.free_bytes < bytes) continue;
     const FragmentSite site{.server = candidate.server, .host = candidate.host, .rack = candidate.rack};
     const auto rank = [&](const FragmentSite& one) {
-      return std::pair(std::ranges::count(siblings, one.server, &FragmentSite::server), CrowdingAt(rules, one, siblings));
+      return std::pair(std::ranges::count(siblings, one.server, &FragmentSite::server),
+                       CrowdingAt(rules, one, siblings));
     };
     if (!best || rank(site) < rank(*best)) best = site;
   }
@@ -71,7 +72,8 @@ Task<> FragmentAdopter::Describe(ServerId server, std::vector<ChunkId> ids, Head
   proto::DescribeFragmentsRequest request;
   for (const ChunkId id : ids) request.add_chunks(id.value);
   const auto response = co_await t_.orders.Send<proto::DescribeFragmentsResponse>(
-      proto::DESCRIBE_FRAGMENTS, server, row->incarnation, t_.orders.NewAttempt(), std::move(request), kDescribeTimeout);
+      proto::DESCRIBE_FRAGMENTS, server, row->incarnation, t_.orders.NewAttempt(), std::move(request),
+      kDescribeTimeout);
   for (const ChunkId id : ids) {
     Result<proto::CodedChunk>& header = headers->at(id);
     if (header) continue;
@@ -146,7 +148,8 @@ Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, bool dry_
   if (!chunk) co_return Fail(chunk.error());
   const auto missing = FindFragments(&*chunk);
   if (!missing) co_return Fail(missing.error());
-  std::string action = fmt::format("adopt as a fragment of chunk {} ({})", ToString(chunk->id), CodeOf(chunk->record).Name());
+  std::string action =
+      fmt::format("adopt as a fragment of chunk {} ({})", ToString(chunk->id), CodeOf(chunk->record).Name());
   if (!missing->empty()) action += fmt::format(", and rebuild {} more", missing->size());
   if (dry_run) co_return action;
   if (!adopting_.insert(chunk->id).second) co_return Fail(Code::kWaitingFor, "it is being adopted already");

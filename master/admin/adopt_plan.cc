@@ -1,8 +1,10 @@
 #include "master/admin/adopt_plan.h"
 
 #include <algorithm>
+#include <set>
 
 #include "common/base/check.h"
+#include "common/base/erasure/code.h"
 #include "common/base/mutation.h"
 
 namespace picket {
@@ -20,6 +22,7 @@ Adoption PlanAdoption(const record::Chunk* record, const std::vector<Replica>& a
   PICKET_CHECK(!ahead.empty());
   if (record == nullptr) return No("the master has no record of the chunk; it can be discarded");
   if (record->inode() == 0) return No("the chunk's file was deleted; it can be discarded");
+  if (record->has_coding() || record->fragment_of() != 0) return No("coded data never changes; it can be discarded");
   if (record->integrity()) return No("the chunk is frozen: its replicas do not match the acknowledged writes");
   const Version newest = std::ranges::max_element(ahead, {}, &Replica::version)->version;
   if (newest.epoch() >= epoch) {
@@ -56,6 +59,49 @@ Adoption PlanAdoption(const record::Chunk* record, const std::vector<Replica>& a
   out.record.set_digest(first.digest);
   out.possible = true;
   return out;
+}
+
+bool IsValidHeader(const proto::CodedChunk& of, ChunkId fragment) {
+  const ErasureCode code = ErasureCode::From(of.coding().code());
+  if (!FragmentLayout::Applies(code, of.length()) || of.length() > of.chunk_size()) return false;
+  std::set<uint32_t> indexes;
+  std::set<uint64_t> ids;
+  for (const proto::Coding::Fragment& one : of.coding().fragments()) {
+    if (one.index() >= code.fragments() || !indexes.insert(one.index()).second) return false;
+    if (one.id() == 0 || one.id() == of.chunk() || !ids.insert(one.id()).second) return false;
+  }
+  return indexes.size() == code.fragments() && ids.contains(fragment.value);
+}
+
+Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const proto::CodedChunk& of,
+                                         const std::vector<Replica>& whole, uint32_t epoch) {
+  const auto refuse = [&of](const std::string& why) {
+    return Fail(Code::kConflict, "it is a fragment of chunk " + ToString(ChunkId(of.chunk())) + ", " + why);
+  };
+  if (record == nullptr) return refuse("of which the master has no record; it can be discarded");
+  if (record->inode() == 0) return refuse("whose file was deleted; it can be discarded");
+  if (record->has_coding() || record->fragment_of() != 0) return refuse("which has other fragments");
+  if (std::max(Version(of.version()), Version(of.coding().version())).epoch() >= epoch) {
+    return refuse("from an epoch that is not older than the master's; run 'picket admin adopt' and restart the master");
+  }
+  const auto is_newer = [&of](const Replica& replica) { return replica.version.value > of.version(); };
+  if (record->current() > of.version() || std::ranges::any_of(whole, is_newer)) return refuse("which has changed since");
+  const bool same_version = record->sealed() && record->current() == of.version();
+  const bool differs = same_version && (record->length() != of.length() || record->digest() != of.digest());
+  if (differs || of.length() < record->length() || of.chunk_size() != record->chunk_size()) {
+    return refuse("but its length or digest contradicts the master's record");
+  }
+  record::Chunk adopted = *record;
+  // A version that was minted since is not needed any more: a coded chunk never gets another.
+  adopted.set_minted(of.version());
+  adopted.set_current(of.version());
+  adopted.set_sealed(true);
+  adopted.set_length(of.length());
+  adopted.set_digest(of.digest());
+  adopted.set_integrity(false);
+  adopted.clear_members();
+  *adopted.mutable_coding() = of.coding();
+  return adopted;
 }
 
 }  // namespace picket

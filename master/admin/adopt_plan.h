@@ -14,7 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "common/base/error.h"
 #include "master/chunks/location_map.h"
+#include "proto/fragments.pb.h"
 #include "proto/records.pb.h"
 
 namespace picket {
@@ -31,5 +33,12 @@ struct Adoption {
 // `record` null: there is none. `ahead`: every replica of the chunk that is, at least one; each server once.
 // `epoch`: of this master.
 Adoption PlanAdoption(const record::Chunk* record, const std::vector<Replica>& ahead, uint32_t epoch);
+
+// Whether this describes a possible coding, with each index once and `fragment` among its IDs.
+bool IsValidHeader(const proto::CodedChunk& of, ChunkId fragment);
+// The record with the coding that the fragments' headers describe, or why they cannot be adopted. If the chunk was
+// written after the backup, the record gets that content too. `whole`: its whole replicas. REQUIRES: IsValidHeader.
+Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const proto::CodedChunk& of,
+                                         const std::vector<Replica>& whole, uint32_t epoch);
 
 }  // namespace picket

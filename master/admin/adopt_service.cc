@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "common/env/sync.h"
 #include "common/obs/log.h"
 #include "master/leases/attempt.h"
 #include "master/namespace/access.h"
@@ -22,6 +23,21 @@ Result<Entry> FileAfterBatch(const Namespace& names, const Batch& batch, InodeId
   const auto row = std::ranges::find(batch.rows().rbegin(), batch.rows().rend(), keys::Inode(id), &Batch::Row::key);
   if (file && row != batch.rows().rend()) PICKET_CHECK(file->inode.ParseFromString(row->value.value_or("")));
   return file;
+}
+
+const Result<proto::CodedChunk>* HeaderIn(const FragmentAdopter::Headers& headers, ChunkId id) {
+  const auto found = headers.find(id);
+  return found == headers.end() ? nullptr : &found->second;
+}
+
+// A fragment is also asked for by the ID of its chunk.
+void KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
+                   std::vector<ChunkId>* chunks) {
+  const std::set<uint64_t> only(request.chunks().begin(), request.chunks().end());
+  std::erase_if(*chunks, [&](ChunkId id) {
+    const auto* header = HeaderIn(headers, id);
+    return !only.empty() && !only.contains(id.value) && !(header != nullptr && *header && only.contains((*header)->chunk()));
+  });
 }
 
 }  // namespace
@@ -49,7 +65,9 @@ Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest r
   for (;;) {
     const std::vector<ChunkId> step = locations_.Next(after, kStep);
     for (ChunkId chunk : step) {
-      if (!only.empty() && !only.contains(chunk.value)) continue;
+      // Only its header says whether a fragment belongs to one of those chunks.
+      const auto is_fragment = [](const Replica& replica) { return IsFragmentVersion(replica.version); };
+      if (!only.empty() && !only.contains(chunk.value) && std::ranges::none_of(locations_.Of(chunk), is_fragment)) continue;
       auto record = chunks_.Get(chunk);
       if (!record) co_return Fail(record.error());
       if (!AheadOf(chunk, *record ? &**record : nullptr).empty()) out.push_back(chunk);
@@ -120,6 +138,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
     auto record = chunks_.Get(chunk);
     if (!record) co_return Fail(record.error());
     const record::Chunk* known = *record ? &**record : nullptr;
+    if (!request.chunks().empty() && std::ranges::count(request.chunks(), chunk.value) == 0) continue;
     auto items = Describe(chunk, known, AheadOf(chunk, known));
     if (!items) co_return Fail(items.error());
     for (auto& item : *items) {
@@ -183,7 +202,47 @@ Status AdoptService::AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptRespons
   return {};
 }
 
-Task<Status> AdoptService::DiscardChunk(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+Task<Status> AdoptService::AdoptFragments(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
+                                          std::vector<ChunkId>* chunks, proto::AdoptResponse* response) {
+  std::map<uint64_t, std::string> actions;  // by the ID of a coding's first fragment
+  const Mono until = env_.Now() + kPageTime;
+  for (size_t next = 0; next < chunks->size();) {
+    if (next > 0 && env_.Now() >= until) {
+      chunks->resize(next);
+      response->set_next(chunks->back().value);
+      break;
+    }
+    std::vector<uint64_t> started;
+    std::vector<Task<Result<std::string>>> adoptions;
+    std::vector<std::pair<uint64_t, proto::AdoptResponse::Item*>> lines;
+    for (; next < chunks->size(); ++next) {
+      const ChunkId id = (*chunks)[next];
+      const auto* header = HeaderIn(*headers, id);
+      if (header == nullptr) continue;
+      const uint64_t coding = *header ? (*header)->coding().fragments(0).id() : id.value;
+      if (!*header) actions[coding] = "not adopted: " + header->error().message;
+      if (!actions.contains(coding) && started.size() == kCodingsAtOnce) break;
+      if (actions.try_emplace(coding).second) {
+        started.push_back(coding);
+        adoptions.push_back(fragments_.Adopt(**header, request.dry_run()));
+      }
+      const auto owner = chunks_.Get(ChunkId(*header ? (*header)->chunk() : id.value));
+      if (!owner) co_return Fail(owner.error());
+      auto items = Describe(id, *owner ? &**owner : nullptr, locations_.Of(id));
+      if (!items) co_return Fail(items.error());
+      for (auto& item : *items) lines.emplace_back(coding, &(*response->add_replicas() = std::move(item)));
+    }
+    const auto outcomes = co_await WhenAll(&env_, std::move(adoptions));
+    for (size_t i = 0; i < started.size(); ++i) {
+      actions[started[i]] = outcomes[i] ? *outcomes[i] : "not adopted: " + outcomes[i].error().message;
+    }
+    for (const auto& [coding, line] : lines) line->set_action(actions[coding]);
+  }
+  co_return Status();
+}
+
+Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,
+                                        proto::AdoptResponse* response) {
   auto found = chunks_.Get(chunk);
   if (!found) co_return Fail(found.error());
   const record::Chunk* record = *found ? &**found : nullptr;
@@ -193,7 +252,9 @@ Task<Status> AdoptService::DiscardChunk(ChunkId chunk, bool dry_run, proto::Adop
   for (size_t i = 0; i < ahead.size(); ++i) {
     auto victim = deletes_.Name(chunk, ahead[i]);
     std::string action = victim ? "quarantine" : "not now: its server is down or has not reported all its replicas";
-    if (!deletes_.Allowed()) {
+    if (const Status may = header != nullptr ? fragments_.CheckMayDiscard(*header) : Status(); !may) {
+      action = "not quarantined: " + may.error().message;
+    } else if (!deletes_.Allowed()) {
       action = "not now: safe mode is on; end it with 'picket admin safemode force-exit'";
     } else if (victim && !dry_run) {
       auto deleted = co_await deletes_.Delete(*victim);
@@ -251,6 +312,10 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   proto::AdoptResponse response;
   auto chunks = co_await FindAhead(request, &response);
   if (!chunks) co_return Fail(chunks.error());
+  const auto headers = co_await fragments_.ReadHeaders(*chunks);
+  if (!headers) co_return Fail(headers.error());
+  KeepRequested(request, *headers, &*chunks);
+  if (!request.discard()) PICKET_CO_TRY(co_await AdoptFragments(request, &*headers, &*chunks, &response));
   PICKET_CO_TRY(serving_.Check());
   response.set_epoch(store_.epoch().number);
   // Adoptions are planned and staged without a wait in between: what is read is what is changed.
@@ -259,12 +324,12 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   for (ChunkId chunk : *chunks) {
     if (request.discard()) {
       PICKET_CO_TRY(serving_.Check());
-      PICKET_CO_TRY(co_await DiscardChunk(chunk, request.dry_run(), &response));
+      PICKET_CO_TRY(co_await DiscardChunk(chunk, HeaderIn(*headers, chunk), request.dry_run(), &response));
       if (request.has_after() && env_.Now() >= until) {
         response.set_next(chunk.value);
         break;
       }
-    } else {
+    } else if (!headers->contains(chunk)) {
       PICKET_CO_TRY(AdoptChunk(chunk, request.dry_run() ? nullptr : &batch, &response));
     }
   }

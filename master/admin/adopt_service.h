@@ -9,6 +9,7 @@
 //    quarantined by exact version and instance. Those that can't be taken over say why, and stay as they are:
 //    served to nobody, deleted by nobody.
 // 3. dry_run says the same and does nothing.
+// 4. Fragments are adopted together, as the coding of their chunk (adopt_fragments.h).
 // Runs on the master's executor.
 #pragma once
 
@@ -17,6 +18,7 @@
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
+#include "master/admin/adopt_fragments.h"
 #include "master/admin/adopt_plan.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/location_map.h"
@@ -37,7 +39,7 @@ class AdoptService {
  public:
   AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ServerTable& servers,
                LocationMap& locations, LeaseTable& leases, DeleteOrders& deletes, Recoverer& recoverer,
-               const Registration& registration, const Serving& serving)
+               const Registration& registration, const Serving& serving, FragmentAdopter& fragments)
       : env_(env),
         changes_(changes),
         store_(store),
@@ -49,7 +51,8 @@ class AdoptService {
         deletes_(deletes),
         recoverer_(recoverer),
         registration_(registration),
-        serving_(serving) {}
+        serving_(serving),
+        fragments_(fragments) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -58,7 +61,8 @@ class AdoptService {
   static constexpr size_t kStep = 256;               // chunks looked at between two turns
   static constexpr size_t kMaxChunksPerCall = 5000;  // with replicas ahead, for a client that sends no cursor
   static constexpr size_t kPageChunks = 500;
-  static constexpr Nanos kPageTime = 5s;  // of discarding
+  static constexpr Nanos kPageTime = 5s;  // of discarding, or of verifying fragments
+  static constexpr size_t kCodingsAtOnce = 4;
 
  private:
   // One page of the chunks that have replicas ahead, of those asked for. Sets the response's cursor.
@@ -72,7 +76,13 @@ class AdoptService {
   uint32_t EpochAboveMarks() const;
   // Plans for the chunk, into the answer and, unless it is null, the batch.
   Status AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptResponse* response);
-  Task<Status> DiscardChunk(ChunkId chunk, bool dry_run, proto::AdoptResponse* response);
+  // Adopts the fragments among `chunks`, each coding in a batch of its own. If that takes longer than kPageTime, the
+  // page ends early: `chunks` is cut and the cursor set.
+  Task<Status> AdoptFragments(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
+                              std::vector<ChunkId>* chunks, proto::AdoptResponse* response);
+  // `header`: null unless it is a fragment.
+  Task<Status> DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,
+                            proto::AdoptResponse* response);
   // Of a chunk that was stopped (INTEGRITY): its file is recovered at the most that is left. Any other: nothing.
   Status AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptResponse* response);
 
@@ -88,6 +98,7 @@ class AdoptService {
   Recoverer& recoverer_;
   const Registration& registration_;
   const Serving& serving_;
+  FragmentAdopter& fragments_;
 };
 
 }  // namespace picket

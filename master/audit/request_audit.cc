@@ -281,6 +281,7 @@ bool IsRoutine(proto::Method method) {
     case proto::REGISTER_COMPLETE:
     case proto::CHUNK_REPORT:
     case proto::HEARTBEAT:
+    case proto::LOCATE_FRAGMENTS:
     case proto::STANDBY_REPORT:
     case proto::MEMBER_COPY:
     case proto::GATEWAYS:

@@ -26,14 +26,6 @@ Error IsShared(ChunkId id) {
   return std::move(error).WithNextStep("try again");
 }
 
-void ReleaseFragments(const ChunkTable& chunks, Batch* batch, ChunkId id, const record::Chunk& chunk) {
-  for (const proto::Coding::Fragment& fragment : chunk.coding().fragments()) {
-    record::Chunk record = FragmentRecord(id, chunk, fragment);
-    record.set_inode(0);
-    chunks.TurnToGarbage(batch, ChunkId(fragment.id()), std::move(record));
-  }
-}
-
 }  // namespace
 
 record::Chunk FragmentRecord(ChunkId id, const record::Chunk& chunk, const proto::Coding::Fragment& fragment) {
@@ -235,18 +227,26 @@ void ChunkTable::Move(Batch* batch, ChunkId id, record::Chunk record, InodeId fi
 
 void ChunkTable::TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) const {
   if (record.inode() != 0) batch->Remove(keys::FileChunk(InodeId(record.inode()), record.index()));
-  if (PICKET_MUTANT(fragments_last_reference)) ReleaseFragments(*this, batch, id, record);
+  if (PICKET_MUTANT(fragments_last_reference)) ReleaseFragments(batch, id, record);
   record.set_inode(0);
   record.clear_members();
   batch->Put(keys::Chunk(id), record);
   batch->Put(keys::Garbage(id), std::string());
 }
 
+void ChunkTable::ReleaseFragments(Batch* batch, ChunkId id, const record::Chunk& chunk) const {
+  for (const proto::Coding::Fragment& fragment : chunk.coding().fragments()) {
+    record::Chunk record = FragmentRecord(id, chunk, fragment);
+    record.set_inode(0);
+    TurnToGarbage(batch, ChunkId(fragment.id()), std::move(record));
+  }
+}
+
 void ChunkTable::Forget(Batch* batch, ChunkId id) const {
   const auto record = Get(id);
   // The garbage stays, so the next pass tries again.
   if (!record) return;
-  if (*record) ReleaseFragments(*this, batch, id, **record);
+  if (*record) ReleaseFragments(batch, id, **record);
   batch->Remove(keys::Chunk(id));
   batch->Remove(keys::Unsynced(id));
   batch->Remove(keys::Garbage(id));

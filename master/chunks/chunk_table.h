@@ -108,6 +108,8 @@ class ChunkTable {
   // the chunk, one in kKeptInode. Ends every
   // attempt on it (F8). `record` is the present one, or of a chunk that never got into a file.
   void TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) const;
+  // Turns the fragments that `chunk` lists into garbage. REQUIRES: no stored chunk will need them.
+  void ReleaseFragments(Batch* batch, ChunkId id, const record::Chunk& chunk) const;
   // Forgets garbage for good, and turns its fragments into garbage. REQUIRES: no server reports a replica.
   void Forget(Batch* batch, ChunkId id) const;
 

@@ -10,7 +10,6 @@
 #include "master/fragments/fragment_placement.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
-#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -28,8 +27,9 @@ Result<proto::CodingPolicy> ValidPolicy(const proto::CodingPolicy& asked) {
   }
   PICKET_TRY(ErasureCode::Parse(code.Name()));
   if (asked.after_ms() > kMaxCodingAfterMs) {
-    return Fail(Code::kInvalidArgument, fmt::format("files cannot be converted after {} ms; the limit is {} (3650 days)",
-                                                    asked.after_ms(), kMaxCodingAfterMs));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("files cannot be converted after {} ms; the limit is {} (3650 days)", asked.after_ms(),
+                            kMaxCodingAfterMs));
   }
   policy.set_after_ms(asked.has_after_ms() ? asked.after_ms() : kDefaultCodingAfterMs);
   policy.set_share_hosts(asked.share_hosts());
@@ -125,9 +125,9 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
 
   // Nothing can fail from here on.
   if (sets) {
-    batch->Put(keys::CodingPolicy(directory->id), std::string());
+    batch->Put(CodingPolicyKey(directory->id), std::string());
   } else {
-    batch->Remove(keys::CodingPolicy(directory->id));
+    batch->Remove(CodingPolicyKey(directory->id));
   }
   names_.PutInode(batch, &*directory);
   NoteEvent(batch, EventOf(EventKind::kAttributes, *directory), at->path);

@@ -144,9 +144,9 @@ Task<> FragmentBuilder::Cancel(Command command) {
   request.set_chunk(command.request.chunk());
   request.set_clone_attempt(command.attempt.value);
   // If the fragment is stored all the same, the server reports it.
-  std::ignore = co_await orders_.Send<proto::CancelCloneResponse>(proto::CANCEL_CLONE, command.server,
-                                                                  command.incarnation, orders_.NewAttempt(),
-                                                                  std::move(request), kCancelBuildTimeout);
+  std::ignore =
+      co_await orders_.Send<proto::CancelCloneResponse>(proto::CANCEL_CLONE, command.server, command.incarnation,
+                                                        orders_.NewAttempt(), std::move(request), kCancelBuildTimeout);
 }
 
 void FragmentBuilder::TraceCommitted(const ChunkRow& chunk) const {

@@ -4,8 +4,10 @@
 
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "common/obs/units.h"
+#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -53,6 +55,19 @@ std::string PrivilegedPartOf(const proto::CodingPolicy& policy) {
   if (policy.code().parity() == 1) return "the code " + ErasureCode::From(policy.code()).Name();
   if (policy.share_hosts()) return "several fragments on one host";
   return policy.ignore_racks() ? "placement that ignores racks" : "";
+}
+
+std::string CodingPolicyKey(InodeId directory) { return keys::internal::Key(keys::kCodingPolicies, directory.value); }
+
+void IndexCodingPolicies(Batch* batch) {
+  std::vector<InodeId> directories;
+  for (const Batch::Row& row : batch->rows()) {
+    record::Inode inode;
+    if (row.key.starts_with(keys::kInodes) && inode.ParseFromString(row.value.value_or("")) && inode.has_coding()) {
+      directories.emplace_back(keys::LastNumber(row.key));
+    }
+  }
+  for (const InodeId directory : directories) batch->Put(CodingPolicyKey(directory), std::string());
 }
 
 CodingPlan PlanCoding(const AppliedPolicy& applied, const CodingFacts& facts) {

@@ -34,6 +34,16 @@ Result<std::optional<AppliedPolicy>> CodingPolicyOf(const Namespace& names, Entr
 // The part of a policy that only a superuser may set, such as "the code rs-2-1"; empty if there is none.
 std::string PrivilegedPartOf(const proto::CodingPolicy& policy);
 
+// False for a file that is too small for any code.
+inline bool MayHaveCodedChunks(const record::Inode& file) {
+  return file.stored_bytes() >= kErasureCodes.front().data * FragmentLayout::kPieceSize;
+}
+
+// Of the directory's row in keys::kCodingPolicies.
+std::string CodingPolicyKey(InodeId directory);
+// Adds the directories that `batch` writes with a policy to keys::kCodingPolicies.
+void IndexCodingPolicies(Batch* batch);
+
 struct CodingFacts {
   const record::Inode& file;
   const record::Chunk& chunk;

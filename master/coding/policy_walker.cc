@@ -139,7 +139,8 @@ Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
       next = subject.chunk.record.index() + 1;
       if (subject.plan.step == CodingPlan::Step::kKeep) continue;
       bool started = false;
-      if (subject.plan.step != CodingPlan::Step::kWait) started = co_await pool_.Start(file, next - 1, subject.chunk.id);
+      if (subject.plan.step != CodingPlan::Step::kWait)
+        started = co_await pool_.Start(file, next - 1, subject.chunk.id);
       if (!started) ++tally->waiting;
     }
     co_await Pace(tally, subjects->size());

@@ -122,7 +122,13 @@ Result<bool> GoalChanges::TakeChunk(const Entry& file, ChunkRow chunk, Work* wor
   const auto references = chunks_.References(chunk.id);
   if (!references) return Fail(references.error());
   uint32_t goal = wanted;
-  if (*references > 0) {
+  if (chunk.record.has_coding()) {
+    // Its fragments stay as they are. The record's factor is only for reports, which a sole file may set.
+    if (*references > 1) return true;
+    auto record = chunks_.Get(chunk.id);
+    if (!record) return Fail(record.error());
+    chunk.record = std::move(**record);
+  } else if (*references > 0) {
     const auto agreed = sharing_.Agree(file.id, chunk, *references);
     if (!agreed) return Fail(agreed.error());
     if (*agreed == chunk.record.replication()) return false;

@@ -70,6 +70,7 @@ Task<> SharingFiles::UnshareQueued() {
     const unsigned attempts = ++files_.at(file).attempts;
     auto shared = chunks_.SharedOf(file, 0);
     Status copied = shared ? Status() : Fail(shared.error());
+    if (shared) std::erase_if(*shared, [](const ChunkRow& chunk) { return chunk.record.has_coding(); });
     if (shared) copied = co_await make_writable_(file, std::move(*shared), env_.Now() + kUnshareTime);
     const auto found = files_.find(file);
     if (found == files_.end() || queue_.contains({found->second.attempts, file})) continue;

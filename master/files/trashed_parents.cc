@@ -29,6 +29,7 @@ record::Inode AttributesOf(const Entry& entry) {
   kept.set_replication(directory.replication());
   kept.set_chunk_size(directory.chunk_size());
   if (directory.has_trash_retention_ms()) kept.set_trash_retention_ms(directory.trash_retention_ms());
+  if (directory.has_coding()) *kept.mutable_coding() = directory.coding();
   return kept;
 }
 

@@ -13,6 +13,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.mutable_epoch()->set_nonce(epoch.nonce);
   response.add_features(proto::HelloResponse::LINKS);
   response.add_features(proto::HelloResponse::ATTACHMENTS);
+  response.add_features(proto::HelloResponse::CODING);
   return response;
 }
 

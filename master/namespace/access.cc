@@ -11,6 +11,7 @@
 #include "master/namespace/set_id.h"
 #include "master/namespace/special_files.h"
 #include "proto/acl.pb.h"
+#include "proto/coding.pb.h"
 #include "proto/links.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
@@ -363,6 +364,12 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& re
   }
   const auto rule = [](const Judge& judge, const Entry& entry) { return judge.Owns(entry, "change its ACL"); };
   return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::CodingRequest& request) {
+  if (request.action() == proto::CodingRequest::GET) return names.Resolve(&request.caller(), request.path(), Purpose::kRead);
+  const auto rule = [](const Judge& judge, const Entry& entry) { return judge.Owns(entry, "change its coding policy"); };
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& request) {

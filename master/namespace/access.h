@@ -41,6 +41,7 @@ namespace proto {
 class AclRequest;
 class AdoptRequest;
 class BalanceRequest;
+class CodingRequest;
 class DisksRequest;
 class ExplainRequest;
 class FsckRequest;
@@ -95,6 +96,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::ShowLeaseReque
 Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& request);
+Result<Resolved> CheckAccess(const Namespace& names, const proto::CodingRequest& request);
 Status CheckAccess(const Namespace& names, const proto::MetadataBackupRequest& request);
 Status CheckAccess(const Namespace& names, const proto::FailoverRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::SnapshotRequest& request);

@@ -31,6 +31,12 @@ Status CheckFull(const Path& path, const Entry& file) {
                   .WithNextStep("put it last, or copy its content instead"));
 }
 
+// Moving does not change a chunk, so a coded one is decoded only if a copy or a snapshot needs it where it is.
+bool MovesCoded(const Namespace& names, const ChunkTable& chunks, const ChunkRow& chunk) {
+  return chunk.record.has_coding() && chunks.References(chunk.id) == 1U &&
+         names.snapshots().CheckOwn(chunk.id, chunk.record);
+}
+
 }  // namespace
 
 void Concat::Register(RpcServer* server) {
@@ -115,7 +121,7 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
     if (!chunks) return Fail(chunks.error());
     for (const ChunkRow& chunk : *chunks) {
       const Status own = chunks_.CheckOwn(chunk.id, chunk.record);
-      if (own || PICKET_MUTANT(concat_snapshot)) continue;
+      if (own || PICKET_MUTANT(concat_snapshot) || MovesCoded(names_, chunks_, chunk)) continue;
       if (own.error().code == Code::kWaitingFor) {
         sharing[file->id].push_back(chunk);
         unshared = own;

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/message_bytes.h"
+#include "master/coding/policy.h"
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
 #include "master/files/trashed_parents.h"
@@ -318,9 +319,15 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
   Result<std::vector<record::Inode>> parents;
   if (request.restore_parents()) parents = ParentsToRestore(names_, request.caller(), from, to);
   if (!parents) return Fail(parents.error());
+  for (record::Inode& parent : *parents) {
+    if (!PrivilegedPartOf(parent.coding()).empty() && !IsSuperuser(names_.superusers(), request.caller())) {
+      parent.clear_coding();
+    }
+  }
   auto renamed = names_.Rename(batch, std::move(from), std::move(to), request.overwrite(),
                                request.replace_empty_directory(), *parents);
   if (!renamed) return Fail(renamed.error());
+  if (!parents->empty()) IndexCodingPolicies(batch);
   trash_.Restored(batch, &renamed->entry);
   proto::RenameResponse response;
   if (!renamed->replaced) return response;

@@ -39,6 +39,7 @@ class FileService {
     std::function<uint32_t()> live_servers;  // for the warning in Create's answer
     ReservedChunks* reserved = nullptr;      // without: no chunk is
     const ServerTable* servers = nullptr;    // for STAT_FILE_SYSTEM
+    const ChunkTable* chunks = nullptr;      // for SUMMARY; without: nothing is coded
   };
   FileService(Env& env, MetaStore& store, const Serving& serving, AnswerTable& answers, Namespace& names,
               SessionTable& sessions, OpenFiles& files, PurgeQueue& purge, Trash& trash, GoalChanges& goals, Options options);

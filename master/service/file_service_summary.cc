@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <set>
 
+#include "master/coding/coding_totals.h"
+#include "master/coding/policy.h"
 #include "master/namespace/access.h"
 #include "master/namespace/departed_entries.h"
 #include "master/service/file_service.h"
@@ -27,6 +29,13 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     co_return Fail(top.error());
   }
   proto::SummaryResponse sum;
+  const bool with_coding = request.with_coding() && options_.chunks != nullptr;
+  if (with_coding) {
+    const auto applied = CodingPolicyOf(names_, *top);
+    if (!applied) co_return Fail(applied.error());
+    if (*applied) *sum.mutable_code() = (*applied)->policy.code();
+  }
+  std::optional<std::pair<Entry, proto::CodingTotals*>> large_file;  // whose chunks are yet to be counted
   std::vector<Level> levels;
   const bool with_snapshots =
       request.as_charged() && top->as_of == kNow && !top->snapshots && !names_.snapshots().all().empty();
@@ -46,6 +55,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       to.set_bytes(to.bytes() + entry.inode.length());
       to.set_stored_bytes(to.stored_bytes() + entry.inode.stored_bytes());
       to.set_bytes_with_replicas(to.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
+      if (with_coding && MayHaveCodedChunks(entry.inode)) large_file.emplace(entry, to.mutable_coded());
       return;
     }
     to.set_directories(to.directories() + 1);
@@ -56,7 +66,12 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
   count(*top);
   const bool bounded = request.max_entries() != 0;
   uint64_t listed = 0;
-  while (!levels.empty()) {
+  while (large_file || !levels.empty()) {
+    if (auto file = std::exchange(large_file, std::nullopt)) {
+      PICKET_CO_TRY(co_await AddCodedChunks(&env_, options_.chunks, std::move(file->first), file->second));
+      seen = store_.revision();
+      continue;
+    }
     Level& level = levels.back();
     if (level.next < level.page.size()) {
       const Entry entry = std::move(level.page[level.next++]);

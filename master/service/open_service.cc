@@ -142,6 +142,10 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   if (!spec.lock && !request.reopens_by_index()) {
     auto shared = chunks_.SharedOf(entry.id, FirstWritable(request, entry.inode));
     if (!shared) return Fail(shared.error());
+    // An appender goes on in a new chunk after a full one, so decoding that would be wasted.
+    std::erase_if(*shared, [&request](const ChunkRow& chunk) {
+      return OnlyAppends(request) && chunk.record.has_coding() && chunk.record.length() == chunk.record.chunk_size();
+    });
     if (!shared->empty()) return Step{.entry = std::move(entry), .shared = std::move(*shared)};
   }
   // One that is about to begin would fence whoever is let in now.

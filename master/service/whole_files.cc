@@ -1,8 +1,10 @@
 #include "master/service/whole_files.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "master/coding/policy.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
 #include "master/store/keys.h"
@@ -12,6 +14,13 @@ namespace {
 
 Error GoTheOrdinaryWay(std::string why) {
   return Error(Code::kSuperseded, std::move(why)).WithNextStep("create the file and write it");
+}
+
+// Whether every coded chunk has the code that the copy's directory asks for.
+bool FitsPolicy(const std::vector<ChunkRow>& chunks, const std::optional<AppliedPolicy>& applied) {
+  return std::ranges::all_of(chunks, [&applied](const ChunkRow& chunk) {
+    return !chunk.record.has_coding() || (applied && applied->code() == CodeOf(chunk.record));
+  });
 }
 
 }  // namespace
@@ -82,12 +91,12 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
 Result<bool> WholeFiles::MayShare(const ChunkRow& chunk, const record::Inode& source) const {
   const record::Chunk& record = chunk.record;
   if (!record.sealed() || record.minted() != record.current() || record.integrity()) return false;
-  if (record.replication() != source.replication()) return false;
+  if (record.replication() != source.replication() && !record.has_coding()) return false;
   // A copy is as durable, and has as many replicas, as one that was written.
   const auto unsynced = store_.Get(keys::Unsynced(chunk.id));
   if (!unsynced) return Fail(unsynced.error());
   if (*unsynced && !PICKET_MUTANT(copy_synced)) return false;
-  return view_.RedundancyOf(chunk.id, record).live >= record.replication();
+  return view_.RedundancyOf(chunk.id, record).MeetsGoal(&Redundancy::live);
 }
 
 Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest& request) const {
@@ -116,6 +125,7 @@ Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest
     const auto may = MayShare(*chunk, file);
     if (!may) return Fail(may.error());
     if (!*may) return none;
+    chunk->record.set_replication(file.replication());  // a coded chunk may have another file's
     stored += chunk->record.length();
     chunks.push_back(std::move(*chunk));
   }
@@ -140,6 +150,9 @@ Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest&
   auto plan = Judge(create, &*at);
   if (!plan && plan.error().code == Code::kSuperseded) return proto::CommitFileResponse();
   if (!plan) return Fail(plan.error());
+  const auto applied = CodingPolicyOf(names_, *at->directory);
+  if (!applied) return Fail(applied.error());
+  if (!FitsPolicy(*shareable, *applied)) return proto::CommitFileResponse();
   const InodeId id = names_.NewId();
   PICKET_TRY(shared_.Share(batch, *shareable, id));
 

@@ -39,7 +39,7 @@ uint32_t AdoptedEpoch(const std::vector<record::Activation>& activations) {
 }
 
 bool IsFragmentFromBeforeRestore(const std::vector<record::Activation>& activations, Version version) {
-  if (version != Version(version.epoch(), kFragmentVersionCounter) || PICKET_MUTANT(restored_fragments)) return false;
+  if (!IsFragmentVersion(version) || PICKET_MUTANT(restored_fragments)) return false;
   const auto made = std::ranges::lower_bound(activations, version.epoch(), {}, &record::Activation::epoch);
   return made != activations.end() && made->timeline() != activations.back().timeline();
 }

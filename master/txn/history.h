@@ -33,6 +33,7 @@ uint32_t AdoptedEpoch(const std::vector<record::Activation>& activations);
 
 // The counter in the version of every fragment. It tells fragments from other replicas when they have no record.
 inline constexpr uint32_t kFragmentVersionCounter = 1'000'000'000;
+inline bool IsFragmentVersion(Version version) { return version == Version(version.epoch(), kFragmentVersionCounter); }
 // Whether a replica without a record may be a fragment that was made after the backup that this metadata is from. It
 // may then be part of its chunk's only copy (I380). No mark need show the loss, because chunkservers keep the revision
 // only in memory.

@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/fragments/build_request.h"
 #include "master/leases/attempt.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
@@ -17,11 +18,16 @@ namespace {
 constexpr Nanos kAnswerMargin = 500ms;
 constexpr int kMaxSpareRounds = 3;
 
-Error TooFew(ChunkId chunk, bool shared, size_t servers, size_t wanted, const std::string& why) {
+std::string_view WhyCopied(bool shared, bool coded) {
+  if (coded) return "erasure-coded";
+  return shared ? "shared by copies" : "in a snapshot";
+}
+
+Error TooFew(ChunkId chunk, std::string_view kind, size_t servers, size_t wanted, const std::string& why) {
   Error error(Code::kUnavailable,
               fmt::format("chunk {} is {} and must be copied before it is changed, but only {} of the required {} "
                           "servers (min_write_replicas) can copy it{}",
-                          ToString(chunk), shared ? "shared by copies" : "in a snapshot", servers, wanted, why));
+                          ToString(chunk), kind, servers, wanted, why));
   error.retry_after_ms = 1000;
   return std::move(error).WithNextStep("see which servers are missing with: picket admin report");
 }
@@ -47,7 +53,8 @@ Result<std::optional<record::Chunk>> ChunkCopier::Original(Subject subject) cons
   const auto file = names_.Get(subject.file);
   if (!file) return Fail(file.error());
   // The lower goal: only as many servers as the shared chunk has can copy it. GoalChanges raises the copy's afterwards.
-  record.set_replication(std::min(record.replication(), file->inode.replication()));
+  const uint32_t factor = file->inode.replication();
+  record.set_replication(subject.coded ? factor : std::min(record.replication(), factor));
   return std::optional(std::move(record));
 }
 
@@ -65,7 +72,8 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
   for (const ChunkRow& chunk : chunks) {
     const auto references = chunks_.References(chunk.id);
     if (!references) co_return Fail(references.error());
-    const Subject subject{chunk.id, file, chunk.record.index(), *references > 0};
+    const Subject subject{chunk.id, file, chunk.record.index(), *references > 0,
+                          *references > 0 && chunk.record.has_coding()};
     const auto original = Original(subject);
     if (!original) co_return Fail(original.error());
     if (!*original) continue;
@@ -75,25 +83,52 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
   if (subjects.empty()) co_return Status();
   if (serving_.quiet()) co_return Fail(Code::kSafeMode, "chunks cannot be copied in safe mode");
   PICKET_CO_TRY(CheckQuota(file, indexes));
+  NoteAwaited(file);
   Status all;
   size_t left = subjects.size();
   const auto copy = [&](size_t i) { return AwaitJob(subjects[i], deadline, &all, &left); };
   co_await InLanes(&env_, kCopiedAtOnce, subjects.size(), copy);
+  NoteAwaited(file);
   co_return all;
 }
 
-Task<> ChunkCopier::AwaitJob(Subject subject, Mono deadline, Status* all, size_t* left) {
-  if (!*all) co_return;
+Task<Status> ChunkCopier::Decode(InodeId file, ChunkRow chunk) {
+  PICKET_CO_TRY(CheckQuota(file, {chunk.record.index()}));
+  const std::shared_ptr<Job> job = JobFor({chunk.id, file, chunk.record.index(), true, true});
+  while (!job->result) co_await job->ended.Wait();
+  co_return *job->result;
+}
+
+void ChunkCopier::NoteAwaited(InodeId file) {
+  std::erase_if(awaited_, [this](const auto& entry) { return entry.second.until <= env_.Now(); });
+  awaited_[file] = {env_.Now() + kAwaitedFor, store_.revision()};
+}
+
+bool ChunkCopier::IsAwaited(const Entry& file) const {
+  const auto found = awaited_.find(file.id);
+  return found != awaited_.end() && env_.Now() < found->second.until &&
+         file.inode.mod_revision() <= found->second.revision && !PICKET_MUTANT(coding_yields_to_opener);
+}
+
+std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject) {
   std::shared_ptr<Job> job = jobs_[subject];
   if (!job) {
     job = jobs_[subject] = std::make_shared<Job>(env_);
     env_.Spawn(Run(this, subject, job));
   }
+  return job;
+}
+
+Task<> ChunkCopier::AwaitJob(Subject subject, Mono deadline, Status* all, size_t* left) {
+  if (!*all) co_return;
+  const std::shared_ptr<Job> job = JobFor(subject);
   const Mono end = deadline - kAnswerMargin;
   while (!job->result && env_.Now() < end) co_await job->ended.WaitFor(end - env_.Now());
   if (job->result && *job->result) --*left;
+  NoteAwaited(subject.file);
   Error waiting(Code::kWaitingFor, fmt::format("chunks that the file shares with {} must be copied first: {} left",
                                                subject.shared ? "its copies" : "a snapshot", *left));
+  if (subject.coded) waiting.message = fmt::format("coded chunks of the file must be decoded first: {} left", *left);
   waiting.retry_after_ms = 100;
   if (*all) *all = job->result.value_or(Fail(std::move(waiting).WithNextStep("try again; finished copies are kept")));
 }
@@ -144,6 +179,34 @@ std::string ChunkCopier::NameOf(ServerId id) const {
   return "chunkserver " + ToString(id) + (server != nullptr ? " at " + server->endpoint.ToString() : "");
 }
 
+Result<std::vector<ChunkCopier::Holder>> ChunkCopier::HoldersOf(Subject subject, const record::Chunk& original,
+                                                                size_t wanted, const std::string& dead) {
+  const Redundancy redundancy = view_.RedundancyOf(subject.chunk, original);
+  std::vector<Holder> holders;
+  if (subject.coded && !redundancy.CanBeRead(&Redundancy::valid)) {
+    Error error(Code::kUnavailable,
+                fmt::format("chunk {} must be decoded before it is changed, but only {} of the {} fragments that this "
+                            "needs are available{}",
+                            ToString(subject.chunk), redundancy.Count(&Redundancy::valid), redundancy.code.data, dead));
+    error.retry_after_ms = 1000;
+    return Fail(std::move(error)
+                    .WithDetail(ErrorDetail::kTooFewFragments)
+                    .WithNextStep("see which servers are missing with: picket admin report"));
+  }
+  for (const ServerId server : redundancy.valid) {
+    // A suspect server may answer late or never.
+    if (subject.coded || (redundancy.live >= wanted && servers_.LivenessOf(server) != Liveness::kLive)) continue;
+    holders.push_back({server, servers_.Find(server)->incarnation});
+  }
+  ReplaceFull(&holders, original.chunk_size());
+  size_t able = holders.size();
+  if ((able > 0 || subject.coded) && able < wanted) {
+    able += Spares(holders, {}, wanted - able, original.chunk_size()).size();
+  }
+  if (able < wanted) return Fail(TooFew(subject.chunk, WhyCopied(subject.shared, subject.coded), able, wanted, dead));
+  return holders;
+}
+
 Task<Status> ChunkCopier::Copy(Subject subject) {
   const ChunkId chunk = subject.chunk;
   const bool shared = subject.shared;
@@ -154,23 +217,17 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
   if (!*original) co_return Status();
   // No fewer than a writer needs: the snapshot is no worse off than the file.
   const size_t wanted = std::min(min_write_replicas_, std::max((*original)->replication(), 1U));
-  const Redundancy redundancy = view_.RedundancyOf(chunk, **original);
-  std::vector<Holder> holders;
-  for (const ServerId server : redundancy.valid) {
-    // A suspect server may answer late or never.
-    if (redundancy.live >= wanted && servers_.LivenessOf(server) != Liveness::kLive) continue;
-    holders.push_back({server, servers_.Find(server)->incarnation});
-  }
-  ReplaceFull(&holders, (*original)->chunk_size());
   std::string dead;
-  for (const ServerId server : redundancy.offline) dead += fmt::format("; {} is dead", NameOf(server));
-  size_t able = holders.size();
-  if (able > 0 && able < wanted) able += Spares(holders, {}, wanted - able, (*original)->chunk_size()).size();
-  if (able < wanted) co_return Fail(TooFew(chunk, shared, able, wanted, dead));
+  for (const ServerId server : view_.RedundancyOf(chunk, **original).offline) {
+    dead += fmt::format("; {} is dead", NameOf(server));
+  }
+  auto holders = HoldersOf(subject, **original, wanted, dead);
+  if (!holders) co_return Fail(holders.error());
   const ChunkId id = chunks_.NewId();
   const std::shared_ptr<void> making = chunks_.BeginMaking(id);
   const Version version = chunks_.NextVersion(record::Chunk());
   record::Chunk copy = **original;
+  if (!PICKET_MUTANT(decoded_is_replicated)) copy.clear_coding();
   if (!shared) {
     copy.set_inode(kKeptInode.value);
     copy.set_index(id.value);
@@ -179,7 +236,12 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
   copy.set_current(version.value);
   TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, id, copy);
 
-  const auto copies = co_await Fill(std::move(holders), wanted, chunk, Version((*original)->current()), id, copy);
+  std::shared_ptr<Copies> copies;
+  if (subject.coded) {
+    copies = co_await FillByDecoding({chunk, **original}, wanted, id, copy);
+  } else {
+    copies = co_await Fill(std::move(*holders), wanted, chunk, Version((*original)->current()), id, copy);
+  }
   const size_t made = copies->made;
   // From here to Stage without a wait: what was copied is what is shown.
   auto now = Original(subject);
@@ -194,7 +256,7 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
     if (!same)
       co_return Fail(Error(Code::kSuperseded, "the chunk changed while it was being copied for a snapshot")
                          .WithNextStep("try again"));
-    co_return Fail(TooFew(chunk, shared, made, wanted, dead + copies->failures));
+    co_return Fail(TooFew(chunk, WhyCopied(shared, subject.coded), made, wanted, dead + copies->failures));
   }
   Batch batch;
   copy.set_replication((*now)->replication());
@@ -214,7 +276,8 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
   if (!committed) co_return Fail(committed.error());
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, id, copy, made);
   TraceChunk(env_, ProtocolEvent::Kind::kChunkSealed, id, copy, copy.digest());
-  if (shared) env_.Reached("shared_chunk_copied");
+  if (subject.coded) env_.Reached("coded_chunk_decoded");
+  if (shared && !subject.coded) env_.Reached("shared_chunk_copied");
   if (!shared) env_.Reached("chunk_copied_for_snapshot");
   locations_.attention().Add(id);
   co_return Status();
@@ -239,6 +302,35 @@ Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::Fill(std::vector<Holder>
     co_await Await(copies, wanted);
   }
   co_await AwaitBriefly(copies, holders.size());
+  co_return copies;
+}
+
+Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(ChunkRow coded, size_t wanted, ChunkId to,
+                                                                       record::Chunk copy) {
+  auto copies = std::make_shared<Copies>(env_);
+  std::vector<Holder> asked;
+  const auto order = [&](const Holder& holder, Task<Status> making) {
+    asked.push_back(holder);
+    ++copies->under_way;
+    env_.Spawn(Count(copies, holder, NameOf(holder.server), std::move(making)));
+  };
+  for (int round = 0; round < kMaxSpareRounds && copies->made == 0; ++round) {
+    const std::vector<Holder> fit = Spares(asked, {}, ServerTable::kMaxServers, copy.chunk_size());
+    const auto decoder = std::ranges::find_if(fit, [this](const Holder& h) { return servers_.Find(h.server)->takes_fragments; });
+    if (decoder == fit.end()) break;
+    order(*decoder, DecodeAt(*decoder, coded, to, copy));
+    co_await Await(copies, 1);
+  }
+  const ServerId source = copies->source;
+  // A server that failed to decode may still be able to copy.
+  if (source && Spares(asked, source, wanted, copy.chunk_size()).size() + 1 < wanted) asked = {asked.back()};
+  for (int round = 0; round < kMaxSpareRounds && source && (round == 0 || copies->made < wanted); ++round) {
+    for (const Holder& spare : Spares(asked, source, copy.replication() - copies->made, copy.chunk_size())) {
+      order(spare, CopyAt(spare, to, Version(copy.current()), to, copy));
+    }
+    co_await Await(copies, wanted);
+  }
+  co_await AwaitBriefly(copies, copy.replication());
   co_return copies;
 }
 
@@ -269,13 +361,35 @@ Task<Status> ChunkCopier::CopyAt(Holder holder, ChunkId from, Version version, C
   const Server* server = servers_.Find(holder.source ? holder.source : holder.server);
   if (server == nullptr) co_return Fail(Code::kUnavailable, "the chunkserver is no longer registered");
   proto::CloneReplicaRequest request = Orders::Request(to, copy, *server);
-  request.set_of_chunk(from.value);
-  request.set_of_version(version.value);
+  if (from != to) {
+    request.set_of_chunk(from.value);
+    request.set_of_version(version.value);
+  }
+  co_return co_await MakeReplica(proto::CLONE_REPLICA, holder, std::move(request), to, std::move(copy));
+}
+
+Task<Status> ChunkCopier::DecodeAt(Holder holder, ChunkRow coded, ChunkId to, record::Chunk copy) {
+  proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, coded.id, coded.record, {holder.server});
+  // Whole replicas are about to be deleted, so they serve only if the fragments are too few.
+  if (view_.RedundancyOf(coded.id, coded.record).Indexes(&Redundancy::live) >= CodeOf(coded.record).data) {
+    request.clear_replicas();
+  }
+  request.set_output(proto::BuildFragmentRequest::CHUNK);
+  request.set_chunk(to.value);
+  request.set_inode(copy.inode());
+  request.set_version(copy.current());
+  request.set_generation(copy.generation());
+  co_return co_await MakeReplica(proto::BUILD_FRAGMENT, holder, std::move(request), to, std::move(copy));
+}
+
+template <class Request>
+Task<Status> ChunkCopier::MakeReplica(proto::Method method, Holder holder, Request request, ChunkId to,
+                                      record::Chunk copy) {
   servers_.NoteCreation(holder.server);
   const Mono end = env_.Now() + Orders::TimeFor(copy.length(), 0);
   Result<proto::CloneReplicaResponse> answer = Fail(Code::kDeadlineExceeded, "");
   for (;;) {
-    answer = co_await orders_.Send<proto::CloneReplicaResponse>(proto::CLONE_REPLICA, holder.server, holder.incarnation,
+    answer = co_await orders_.Send<proto::CloneReplicaResponse>(method, holder.server, holder.incarnation,
                                                                 orders_.NewAttempt(), request, end - env_.Now());
     if (answer) break;
     // It makes as many copies as it may at once.

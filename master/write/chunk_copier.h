@@ -12,6 +12,7 @@
 // 4. One copy of a chunk at a time; who asks while it is made waits for it.
 // 5. A chunk that copies share is copied in the same way, but there the file that is to change gets the new chunk, and
 //    all others keep the old one. Nobody has been told its id for writing yet.
+// 6. A coded chunk counts as shared (I376). One server decodes the new chunk, and the others copy it from there.
 // Runs on the master's executor.
 #pragma once
 
@@ -57,6 +58,13 @@ class ChunkCopier {
   // kUnavailable: too few servers made one; kSafeMode.
   Task<Status> MakeWritable(InodeId file, std::vector<ChunkRow> chunks, Mono deadline);
 
+  // The same for one coded chunk, when no client waits for it.
+  Task<Status> Decode(InodeId file, ChunkRow chunk);
+  // Whether a client is waiting for the file's chunks, or has just got them and not written yet. Converting them now
+  // would undo that work.
+  bool IsAwaited(const Entry& file) const;
+
+  static constexpr Nanos kAwaitedFor = 10s;   // after the last request or copy
   static constexpr Nanos kForTheRest = 1s;    // once there are as many copies as a writer needs
   static constexpr size_t kCopiedAtOnce = 4;  // chunks of one file
 
@@ -84,8 +92,15 @@ class ChunkCopier {
     InodeId file;
     uint64_t index = 0;  // in that file
     bool shared = false;
+    bool coded = false;
     auto operator<=>(const Subject&) const = default;
   };
+  struct Awaited {
+    Mono until;
+    uint64_t revision = 0;  // of the last request
+  };
+  void NoteAwaited(InodeId file);
+  std::shared_ptr<Job> JobFor(Subject subject);
   Status CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const;
   // Does nothing if `*all` is an error already. Counts `*left` down when the copy is made.
   Task<> AwaitJob(Subject subject, Mono deadline, Status* all, size_t* left);
@@ -95,17 +110,27 @@ class ChunkCopier {
   void ReplaceFull(std::vector<Holder>* holders, uint64_t bytes);
   // Up to `count` servers that have room and are not in `asked`, to read from `source`.
   std::vector<Holder> Spares(const std::vector<Holder>& asked, ServerId source, size_t count, uint64_t bytes);
+  // The servers that can copy the chunk from their own replicas; none for a coded one. kUnavailable if fewer than
+  // `wanted` copies can be made. `dead` is added to the message.
+  Result<std::vector<Holder>> HoldersOf(Subject subject, const record::Chunk& original, size_t wanted,
+                                        const std::string& dead);
   std::string NameOf(ServerId id) const;
   static Task<> Run(ChunkCopier* self, Subject subject, std::shared_ptr<Job> job);
   Task<Status> Copy(Subject subject);
   // Has the holders make the copy, and spare servers too if fewer than `wanted` holders succeed.
   Task<std::shared_ptr<Copies>> Fill(std::vector<Holder> holders, size_t wanted, ChunkId from, Version version,
                                      ChunkId to, record::Chunk copy);
+  // The same for a coded chunk.
+  Task<std::shared_ptr<Copies>> FillByDecoding(ChunkRow coded, size_t wanted, ChunkId to, record::Chunk copy);
   static Task<> Count(std::shared_ptr<Copies> copies, Holder holder, std::string name, Task<Status> copying);
   // Both return once `wanted` copies are made or none is under way; the second also after kForTheRest.
   static Task<> Await(std::shared_ptr<Copies> copies, size_t wanted);
   Task<> AwaitBriefly(std::shared_ptr<Copies> copies, size_t wanted);
   Task<Status> CopyAt(Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy);
+  Task<Status> DecodeAt(Holder holder, ChunkRow coded, ChunkId to, record::Chunk copy);
+  // Sends the command that makes a replica of `to`, and checks and records the result.
+  template <class Request>
+  Task<Status> MakeReplica(proto::Method method, Holder holder, Request request, ChunkId to, record::Chunk copy);
   Task<> Discard(ChunkId copy, record::Chunk record);
 
   Env& env_;
@@ -120,6 +145,7 @@ class ChunkCopier {
   const uint32_t min_write_replicas_;
   const Namespace& names_;
   std::map<Subject, std::shared_ptr<Job>> jobs_;
+  std::map<InodeId, Awaited> awaited_;  // bounded by the copies that can be made in kAwaitedFor
 };
 
 }  // namespace picket
