@@ -13,7 +13,6 @@
 #include "master/admin/adopt_plan.h"
 #include "master/chunks/coded_chunk.h"
 #include "master/fragments/fragment_placement.h"
-#include "master/leases/attempt.h"
 #include "master/txn/history.h"
 
 namespace picket {
@@ -188,7 +187,6 @@ Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, proto::Coding coding)
   t_.chunks.PutCoded(&batch, chunk->id, chunk->record, *references);
   t_.leases.Void(chunk->id);
   PICKET_CO_TRY(co_await t_.store.Commit(std::move(batch)));
-  if (changed) TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk->id, chunk->record);
   builder_.TraceCommitted(*chunk);
   t_.locations.attention().Add(chunk->id);
   env_.Reached("coding_adopted");

@@ -9,7 +9,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "master/chunks/coded_chunk.h"
+#include "master/leases/attempt.h"
 #include "master/txn/history.h"
 
 namespace picket {
@@ -101,6 +101,7 @@ Task<Status> Conversion::Convert(Subject subject, std::vector<ServerId> targets)
     proto::Coding::Fragment* fragment = coding->add_fragments();
     fragment->set_index(index);
     fragment->set_id(id.value);
+    TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, id, FragmentRecord(planned.id, planned.record, *fragment));
   }
   const Status prepared = co_await Prepare(&planned, std::move(targets));
   // From here to Stage without a wait.

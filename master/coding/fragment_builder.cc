@@ -33,8 +33,6 @@ Task<Status> FragmentBuilder::Build(ChunkRow* chunk, std::map<uint32_t, ServerId
     if (!sources.empty()) preferred.push_back(sources[index % sources.size()]);
     proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, chunk->id, chunk->record, preferred);
     SetFragmentOutput(&request, chunk->record, index);
-    TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, ChunkId(request.chunk()),
-               FragmentRecord(chunk->id, chunk->record, index));
     servers_.NoteCreation(target);
     round->commands.push_back({.server = target, .request = std::move(request)});
   }
