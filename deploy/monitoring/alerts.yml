@@ -333,6 +333,15 @@ groups:
           remedy: Add a server or a disk, or delete files.
           action: Run `picket df -h`.
 
+      - alert: PicketCodingBlocked
+        expr: max by (job) (picket_check_failures{check="coding"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $labels.job }} is too small for an erasure coding policy, so {{ $value }} chunks stay replicated.'
+          remedy: Start or add chunkservers, or choose a code with fewer fragments.
+          action: Run `picket admin repair status`.
+
       # Single processes, as Prometheus sees them.
       - alert: PicketMasterUnhealthy
         expr: picket_healthy == 0 and on (job, instance) picket_metadata_revision

@@ -23,7 +23,16 @@ void RepairService::SetHop(ServerId id, Incarnation incarnation, proto::Hop* hop
 }
 
 Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller caller) {
+  const auto census = co_await census_.AskFresh(kCensusPatience);
   proto::RepairStatusResponse response;
+  proto::RepairStatusResponse::Conversion& conversion = *response.mutable_conversion();
+  conversion.set_state(conversion_.state);
+  conversion.set_running(conversion_.under_way);
+  conversion.set_encoded(conversion_.converted);
+  conversion.set_decoded(conversion_.decoded);
+  conversion.set_failed(conversion_.failed);
+  conversion.set_last_failure(conversion_.last_failure);
+  if (census) *conversion.mutable_progress() = census->coding;
   const RepairQueue& queue = repairer_.queue();
   for (size_t i = 0; i < kRepairPriorities; ++i) {
     const auto priority = static_cast<RepairPriority>(i);

@@ -1,9 +1,11 @@
-// REPAIR_STATUS: what waits for a copy, what is being copied, what cannot be and why. Pure reading.
-// Runs on the master's executor.
+// REPAIR_STATUS: what waits for a copy, what is being copied, what cannot be and why, and how far erasure coding is.
+// Pure reading. Runs on the master's executor.
 #pragma once
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
+#include "master/coding/conversion_status.h"
+#include "master/health/chunk_census.h"
 #include "master/replication/repair_view.h"
 #include "master/replication/repairer.h"
 #include "master/store/meta_store.h"
@@ -15,19 +17,23 @@ namespace picket {
 class RepairService {
  public:
   RepairService(Env& env, MetaStore& store, const RepairView& view, const ServerTable& servers,
-                const Repairer& repairer, const CloneOrders& clones, const ExcessRemover& excess)
+                const Repairer& repairer, const CloneOrders& clones, const ExcessRemover& excess, ChunkCensus& census,
+                const ConversionStatus& conversion)
       : env_(env),
         store_(store),
         view_(view),
         servers_(servers),
         repairer_(repairer),
         clones_(clones),
-        excess_(excess) {}
+        excess_(excess),
+        census_(census),
+        conversion_(conversion) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
 
   static constexpr size_t kMaxBlocked = 100;  // that are named
+  static constexpr Nanos kCensusPatience = 50ms;
 
  private:
   Task<Result<proto::RepairStatusResponse>> Make(proto::Caller caller);
@@ -41,6 +47,8 @@ class RepairService {
   const Repairer& repairer_;
   const CloneOrders& clones_;
   const ExcessRemover& excess_;
+  ChunkCensus& census_;
+  const ConversionStatus& conversion_;
 };
 
 }  // namespace picket

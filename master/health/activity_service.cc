@@ -175,6 +175,7 @@ Task<Result<proto::ActivityResponse>> ActivityService::Serve(proto::ActivityRequ
       out.set_chunk(file.chunk.value);
       out.set_replicas(file.replicas);
       out.set_goal(file.goal);
+      out.set_coded(file.coded);
     }
   }
   const size_t stalled = in_.sessions.Expired(SessionTable::Limit::kSoft, SIZE_MAX).size();

@@ -8,8 +8,14 @@
 namespace picket {
 namespace {
 
+size_t LossesUntilUnreadable(const Redundancy& chunk) {
+  const size_t fragments = chunk.Indexes(&Redundancy::readable);
+  const bool decodable = chunk.coded() && fragments >= chunk.code.data;
+  return std::max(chunk.readable, decodable ? fragments - chunk.code.data + 1 : 0);
+}
+
 void KeepMostEndangered(std::vector<ChunkCensus::Endangered>* files) {
-  std::ranges::sort(*files, {}, [](const auto& file) { return std::pair(file.replicas, file.chunk); });
+  std::ranges::sort(*files, {}, [](const auto& file) { return std::pair(file.margin, file.chunk); });
   std::set<InodeId> seen;
   std::erase_if(*files, [&seen](const ChunkCensus::Endangered& file) {
     return seen.size() == ChunkCensus::kMaxEndangered || !seen.insert(file.inode).second;
@@ -52,22 +58,30 @@ Task<Status> ChunkCensus::Walk() {
     auto rows = chunks_.Scan(after, kStep);
     if (!rows) co_return Fail(rows.error());
     const ServersNow servers = health_.Servers();
-    // Once the list is full, only a chunk with fewer replicas than its last one can enter it.
-    const size_t to_beat = counts.endangered.size() < kMaxEndangered ? SIZE_MAX : counts.endangered.back().replicas;
+    // Once the list is full, only a chunk with a smaller margin than its last one can enter it.
+    const size_t to_beat = counts.endangered.size() < kMaxEndangered ? SIZE_MAX : counts.endangered.back().margin;
+    CodingView coding = health_.Coding();
     for (const ChunkRow& row : *rows) {
+      if (IsFragment(row.record)) continue;
       if (row.record.inode() == 0) {
         ++counts.garbage;
         continue;
       }
       const ChunkFinding finding = health_.Judge(row, servers);
       ++counts.chunks[static_cast<size_t>(finding.state)];
-      if (finding.readable > row.record.replication()) ++counts.above_goal;
+      if (finding.Count(&Redundancy::readable) > finding.goal()) ++counts.above_goal;
       if (finding.in_one_rack) ++counts.in_one_rack;
       counts.Add(finding);
-      if (finding.state < proto::Health::UNDER_GOAL || finding.readable >= to_beat) continue;
+      if (finding.coded()) counts.lacking_fragments += finding.lacking();
+      PICKET_CO_TRY(coding.Count(row, finding, /*in_snapshot=*/false, &counts.coding));
+      const size_t margin = LossesUntilUnreadable(finding);
+      if (finding.state < proto::Health::UNDER_GOAL || margin >= to_beat) continue;
       counts.endangered.push_back({InodeId(row.record.inode()), row.id, finding.state,
-                                   static_cast<uint32_t>(finding.readable), row.record.replication()});
+                                   static_cast<uint32_t>(finding.Count(&Redundancy::readable)),
+                                   static_cast<uint32_t>(finding.goal()), finding.coded(), margin});
     }
+    counts.blocked_conversions += coding.blocked();
+    if (coding.blocked() > 0) counts.coding_lack = coding.last_lack();
     KeepMostEndangered(&counts.endangered);
     if (rows->size() < kStep) break;
     after = rows->back().id;

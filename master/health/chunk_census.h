@@ -5,6 +5,7 @@
 
 #include <array>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/env/env.h"
@@ -15,11 +16,12 @@
 namespace picket {
 
 struct ChunkTotals {
-  uint64_t total = 0;  // without garbage
+  uint64_t total = 0;  // without garbage and fragments
   uint64_t under_goal = 0;
   uint64_t missing = 0;
   uint64_t garbage = 0;
   uint64_t ahead = 0;  // replicas that this history did not make (D14)
+  proto::CodingProgress coding;  // only the census counts more than `coded`
 
   void Add(const Redundancy& chunk) {
     ++total;
@@ -31,18 +33,23 @@ struct ChunkTotals {
 
 class ChunkCensus {
  public:
-  // A file's chunk with the fewest readable replicas.
+  // A file's chunk that survives the fewest losses.
   struct Endangered {
     InodeId inode;
     ChunkId chunk;
     proto::Health::State state = proto::Health::UNDER_GOAL;
     uint32_t replicas = 0;
     uint32_t goal = 0;
+    bool coded = false;  // then these two count fragments
+    size_t margin = 0;   // the fewest losses that make it unreadable
   };
   struct Counts : ChunkTotals {
     std::array<uint64_t, kHealthStates> chunks{};  // by proto::Health::State
     uint64_t above_goal = 0;
     uint64_t in_one_rack = 0;
+    uint64_t lacking_fragments = 0;
+    uint64_t blocked_conversions = 0;  // the cluster is too small for their policy
+    std::string coding_lack;           // for one of them
     std::vector<Endangered> endangered;  // the worst first, at most kMaxEndangered
     Mono ended;
   };

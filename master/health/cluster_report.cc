@@ -71,11 +71,13 @@ Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono unt
     auto rows = chunks_.Scan(after, kStep);
     if (!rows) co_return Fail(rows.error());
     for (const ChunkRow& row : *rows) {
+      if (IsFragment(row.record)) continue;
       if (row.record.inode() == 0) {
         ++counts.garbage;
         continue;
       }
       counts.Add(view_.RedundancyOf(row.id, row.record));
+      AddToTotals(row.record, counts.coding.mutable_coded());
     }
     if (rows->size() < kStep) break;
     if (env_.Now() >= until) co_return std::optional<Counts>();
@@ -96,6 +98,7 @@ proto::ClusterReportResponse ClusterReport::Summarize(const std::optional<Counts
     report.set_chunks_under_goal(counts->under_goal);
     report.set_chunks_missing(counts->missing);
     report.set_garbage_chunks(counts->garbage);
+    if (counts->coding.coded().chunks() > 0) *report.mutable_coded() = counts->coding.coded();
   }
   report.set_inode_count(names_.inode_count());
   report.set_open_files(sessions_.open_count());

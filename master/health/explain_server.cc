@@ -12,6 +12,12 @@ ServerId ExplainService::FindServer(const std::string& name) const { return Find
 
 namespace {
 
+Redundancy RedundancyWithout(const ChunkView& view, const ChunkRow& chunk, ServerId server) {
+  std::vector<JudgedReplica> replicas = view.Replicas(chunk.id, &chunk.record);
+  std::erase_if(replicas, [server](const JudgedReplica& replica) { return replica.server == server; });
+  return JudgeRedundancy(chunk.record, replicas, [&view](ServerId id) { return view.AvailabilityOf(id); });
+}
+
 void ExplainDuty(ServerId id, Duty duty, proto::ExplainResponse* page) {
   const std::string name = ToString(id);
   AddFact(page, "duty", std::string(DutyName(duty)));
@@ -34,7 +40,7 @@ void ExplainDuty(ServerId id, Duty duty, proto::ExplainResponse* page) {
 
 Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, Mono deadline) {
   // What would be missed without it.
-  uint64_t replicas = 0, only_here = 0, for_goal = 0;
+  uint64_t replicas = 0, only_here = 0, for_goal = 0, fragments = 0, undecodable = 0, to_rebuild = 0;
   ChunkId after;
   bool all = true;
   for (;;) {
@@ -45,6 +51,18 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
       if (!record) co_return Fail(record.error());
       ++replicas;
       if (!*record || (*record)->inode() == 0 || !IsReadable(view_.Judge(&**record, *mine))) continue;
+      const auto owner = view_.OwnerOf(chunk);
+      if (!owner) co_return Fail(owner.error());
+      if (*owner && (*owner)->record.has_coding()) {
+        // A chunk is judged once for each of its fragments here, which is rarely more than one.
+        const Redundancy without = RedundancyWithout(view_, **owner, id);
+        const bool is_fragment = IsFragment(**record);
+        if (is_fragment) ++fragments;
+        if ((*owner)->record.inode() == 0) continue;
+        if (!without.CanBeRead(&Redundancy::valid)) ++undecodable;
+        if (is_fragment && !without.MeetsGoal(&Redundancy::valid)) ++to_rebuild;
+        continue;
+      }
       const Redundancy redundancy = view_.RedundancyOf(chunk, **record);
       const size_t others = redundancy.valid.size() - static_cast<size_t>(std::ranges::count(redundancy.valid, id));
       if (others == 0) ++only_here;
@@ -90,6 +108,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
   AddFact(&page, "space",
           fmt::format("{} of {} bytes are free", server->space.free_bytes(), server->space.total_bytes()));
   AddFact(&page, "replicas", fmt::format("{}{}", at_least, replicas));
+  if (fragments > 0) AddFact(&page, "fragments", fmt::format("{}{} of the replicas", at_least, fragments));
   if (liveness != Liveness::kLive) {
     page.add_reasons(
         fmt::format("no heartbeat for {} s: {}", silent_s,
@@ -115,7 +134,16 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     page.add_reasons(
         fmt::format("without it {}{} chunks {} under-replicated", at_least, for_goal, dead ? "are" : "would be"));
   }
-  if (for_goal > 0 && dead) AddStep(&page, "picket admin repair status", "shows the progress of re-replication");
+  if (undecodable > 0) {
+    page.add_reasons(fmt::format("without it {}{} coded chunks {} be read", at_least, undecodable,
+                                 dead ? "cannot" : "could not"));
+  }
+  if (to_rebuild > 0) {
+    page.add_reasons(
+        fmt::format("without it {}{} coded chunks {} a fragment", at_least, to_rebuild, dead ? "lack" : "would lack"));
+  }
+  if (for_goal + to_rebuild > 0 && dead)
+    AddStep(&page, "picket admin repair status", "shows the progress of re-replication");
   co_return page;
 }
 

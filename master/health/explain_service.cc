@@ -45,6 +45,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject
   if (uint64_t id = 0; subject.size() == 16 && FromHex(subject, &id)) {
     auto record = chunks_.Get(ChunkId(id));
     if (!record) co_return Fail(record.error());
+    if (*record && IsFragment(**record)) co_return co_await ExplainFragment(ChunkId(id), **record, caller, deadline);
     if (*record || !locations_.Of(ChunkId(id)).empty()) {
       PICKET_CO_TRY(CheckChunkReadable(names_, caller, ChunkId(id), InodeId(*record ? (*record)->inode() : 0)));
     }
@@ -63,12 +64,25 @@ Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject
           .WithNextStep("list servers with 'picket admin report' and chunks with 'picket chunk show PATH'"));
 }
 
+Task<Result<proto::ExplainResponse>> ExplainService::ExplainFragment(ChunkId id, record::Chunk fragment,
+                                                                     proto::Caller caller, Mono deadline) {
+  const std::string chunk = ToString(ChunkId(fragment.fragment_of()));
+  const size_t readable = view_.RedundancyOf(id, fragment).readable;
+  auto page = co_await Explain(chunk, std::move(caller), deadline);
+  if (!page) co_return page;
+  page->set_state(fmt::format("{}; number {} of chunk {}, which is {}", readable > 0 ? "available" : "not available",
+                              fragment.index(), chunk, page->state()));
+  page->set_kind("fragment");
+  page->set_name(ToString(id));
+  co_return page;
+}
+
 Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Resolved at, proto::Caller caller, Mono deadline) {
   Path path = at.path;
   PICKET_CO_TRY(CheckChangeable(path));
   auto entry = TargetOf(std::move(at));
   if (!entry) co_return Fail(entry.error());
-  if (entry->is_file()) co_return co_await ExplainFile(std::move(path), std::move(*entry), deadline);
+  if (entry->is_file()) co_return co_await ExplainFile(std::move(path), std::move(*entry), caller, deadline);
   Page page;
   page.set_kind("directory");
   page.set_name(path.ToString());
@@ -78,6 +92,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Resolved at, pr
   page.set_state(*empty ? "empty" : "not empty");
   AddFact(&page, "owner",
           fmt::format("{}:{}, mode {:04o}", entry->inode.owner(), entry->inode.group(), entry->inode.mode()));
+  PICKET_CO_TRY(AddPolicy(*entry, caller, &page));
   if (!*empty)
     AddStep(&page, fmt::format("picket fsck {}", ShellWord(path.ToString())), "checks the health of its files");
   co_return page;
@@ -105,7 +120,8 @@ void ExplainService::AddSession(const Path& path, const SessionTable::Session& s
           "shows the recovery state of each replica");
 }
 
-Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entry entry, Mono deadline) {
+Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entry entry, proto::Caller caller,
+                                                                 Mono deadline) {
   Page page;
   page.set_kind("file");
   page.set_name(path.ToString());
@@ -116,16 +132,19 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
     AddSession(path, *session, &page);
   }
   uint64_t index = 0, chunks = 0, bad = 0, pending = 0, pending_shared = 0, kept_higher = 0;
+  FileCoding file_coding;
   for (;;) {
     auto rows = chunks_.OfFile(entry.id, index, kStep);
     if (!rows) co_return Fail(rows.error());
     const ServersNow servers = health_.Servers();
+    CodingView coding = health_.Coding();
     for (ChunkRow& row : *rows) {
       ++chunks;
+      PICKET_CO_TRY(file_coding.Add(coding, row));
       const auto wanted = chunks_.WantedReplication(row, entry.inode.replication());
       if (!wanted) co_return Fail(wanted.error());
-      if (*wanted > entry.inode.replication()) ++kept_higher;
-      if (entry.as_of == kNow && row.record.replication() != *wanted) {
+      if (*wanted > entry.inode.replication() && !row.record.has_coding()) ++kept_higher;
+      if (entry.as_of == kNow && row.record.replication() != *wanted && !row.record.has_coding()) {
         ++pending;
         if (chunks_.References(row.id).value_or(0) > 1) ++pending_shared;
         row.record.set_replication(*wanted);
@@ -157,6 +176,8 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
   AddFact(&page, "goal", fmt::format("{} replica{}", entry.inode.replication(), entry.inode.replication() == 1 ? "" : "s"));
   AddFact(&page, "generation", Generation(entry.inode.generation()).ToString());
   if (bad > kMaxReasons) page.add_reasons(fmt::format("and {} more chunks", bad - kMaxReasons));
+  PICKET_CO_TRY(AddPolicy(entry, caller, &page));
+  file_coding.AddTo(path, &page);
   if (kept_higher > 0) {
     page.add_reasons(fmt::format("snapshots keep a higher replication factor for {} of its chunks", kept_higher));
     AddStep(&page, "picket snapshot ls", "lists the snapshots");
@@ -185,14 +206,17 @@ void ExplainService::AddReplicas(const ChunkRow& chunk, Page* page) const {
   for (const proto::ReplicaLocation& replica : view_.Describe(chunk, true).replicas()) {
     const ServerId id(replica.hop().server());
     const Server* server = servers_.Find(id);
-    const std::optional<Replica> known = locations_.Find(chunk.id, id);
+    const bool is_fragment = replica.fragment() != 0;
+    const record::Chunk record =
+        is_fragment ? FragmentRecord(chunk.id, chunk.record, replica.fragment_index()) : chunk.record;
+    const std::optional<Replica> known = locations_.Find(is_fragment ? ChunkId(replica.fragment()) : chunk.id, id);
     ReplicaStanding standing;
     standing.registered = server != nullptr;
-    standing.worth = !known ? Worth::kUnclean : view_.Judge(&chunk.record, *known);
+    standing.worth = !known ? Worth::kUnclean : view_.Judge(&record, *known);
     if (!known && replica.readable()) standing.worth = Worth::kMember;  // granted, and not reported yet
     standing.state = replica.state();
-    standing.version = Version(replica.version());
-    standing.length = replica.length();
+    standing.version = is_fragment && known ? known->version : Version(replica.version());
+    standing.length = is_fragment && known ? known->length : replica.length();
     standing.server = servers_.LivenessOf(id);
     if (server != nullptr) standing.silent_s = (env_.Now() - server->heard) / 1s;
     auto* out = page->add_replicas();
@@ -200,16 +224,18 @@ void ExplainService::AddReplicas(const ChunkRow& chunk, Page* page) const {
     if (server != nullptr) out->set_address(server->endpoint.ToString());
     out->set_state(standing.server == Liveness::kLive ? proto::ReplicaState_Name(replica.state())
                                                       : std::string(LivenessName(standing.server)));
-    out->set_version(replica.version());
-    out->set_length(replica.length());
+    out->set_version(standing.version.value);
+    out->set_length(standing.length);
     out->set_counts(replica.readable());
-    out->set_reason(WhyReplica(chunk.record, standing));
+    const std::string what = is_fragment ? fmt::format("fragment {}: ", replica.fragment_index()) : "";
+    out->set_reason(what + WhyReplica(record, standing));
   }
 }
 
 void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding, const std::string& path,
                               Page* page) const {
-  for (size_t i = 0; i < finding.may_have.size() && i < HealthView::kNamed; ++i) {
+  const size_t most_named = finding.coded() ? finding.goal() : HealthView::kNamed;
+  for (size_t i = 0; i < finding.may_have.size() && i < most_named; ++i) {
     AddStep(page, fmt::format("picket explain {}", ToString(finding.may_have[i])),
             "shows the state of a server that may hold a replica; start that server if it is down");
   }
@@ -230,7 +256,7 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
                 "previews adopting the replicas that are newer than the master's metadata");
       AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : ShellWord(path)),
               "also searches the quarantine for a replica");
-      if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= HealthView::kNamed &&
+      if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= most_named &&
           (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;
         for (const ServerId server : finding.may_have) gone += " --gone " + ToString(server);
@@ -274,7 +300,8 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
   const ChunkFinding finding = health_.Judge(row, health_.Servers());
   page.set_state(fmt::format("{}, {}", record.sealed() ? "sealed" : "open", HealthName(finding.state)));
   const uint64_t references = chunks_.References(id).value_or(0);
-  if (references > 0)
+  // A coded chunk counts the reference of its only file too.
+  if (references > (finding.coded() ? 1 : 0))
     AddFact(&page, "shared", fmt::format("by copies; references from files and snapshots: {}", references));
   AddFact(&page, "file",
           kept && references > 0 && shown.empty() ? "none; only copies of the original file use it"
@@ -284,8 +311,11 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
   AddFact(&page, "version",
           fmt::format("{}, highest allocated {}", Version(record.current()).ToString(),
                       Version(record.minted()).ToString()));
-  AddFact(&page, "replicas", fmt::format("{} valid, replication factor {}", finding.readable, record.replication()));
+  if (!finding.coded()) {
+    AddFact(&page, "replicas", fmt::format("{} valid, replication factor {}", finding.readable, record.replication()));
+  }
   if (const std::string reason = health_.Reason(row, finding); !reason.empty()) page.add_reasons(reason);
+  PICKET_TRY(AddChunkCoding(row, finding, &page));
   if (const auto lease = leases_.Find(id); lease && !record.sealed()) {
     page.add_reasons(fmt::format("{} is its primary for another {} s", health_.NameOf(lease->primary),
                                  (lease->end - env_.Now()) / 1s));

@@ -2,7 +2,10 @@
 // reading. Runs on the master's executor.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
@@ -46,8 +49,9 @@ class ExplainService {
   using Page = proto::ExplainResponse;
   Task<Result<Page>> Serve(proto::ExplainRequest request, Mono deadline);
   Task<Result<Page>> Explain(std::string subject, proto::Caller caller, Mono deadline);
+  Task<Result<Page>> ExplainFragment(ChunkId id, record::Chunk fragment, proto::Caller caller, Mono deadline);
   Task<Result<Page>> ExplainPath(Resolved at, proto::Caller caller, Mono deadline);
-  Task<Result<Page>> ExplainFile(Path path, Entry entry, Mono deadline);
+  Task<Result<Page>> ExplainFile(Path path, Entry entry, proto::Caller caller, Mono deadline);
   // `path`: of its file, or where a snapshot shows it.
   Result<Page> ExplainChunk(ChunkId id, const record::Chunk& record, std::string path,
                             const proto::Caller& caller) const;
@@ -59,6 +63,22 @@ class ExplainService {
   // By id or address; none: 0.
   ServerId FindServer(const std::string& name) const;
   std::string PathOf(const record::Chunk& record) const;
+
+  // explain_coding.cc
+  // Of the chunks of one file.
+  struct FileCoding {
+    proto::CodingTotals totals;
+    std::set<std::string> codes;
+    std::map<std::string, std::pair<uint64_t, uint64_t>> plans;  // the first chunk and the count, by DescribePlan
+    bool pending = false;
+
+    Status Add(CodingView& view, const ChunkRow& chunk);
+    void AddTo(const Path& path, Page* page) const;
+  };
+  // "stays replicated: ..."; empty if the chunk is as its policy asks.
+  static std::string DescribePlan(const CodingPlan& plan, bool coded);
+  Status AddPolicy(const Entry& entry, const proto::Caller& caller, Page* page) const;
+  Status AddChunkCoding(const ChunkRow& chunk, const ChunkFinding& finding, Page* page) const;
 
   Env& env_;
   MetaStore& store_;

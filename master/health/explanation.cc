@@ -25,6 +25,7 @@ std::string WhyWorth(const record::Chunk& record, const ReplicaStanding& replica
     case Worth::kMember:
       return "in the current write pipeline";
     case Worth::kCounted:
+      if (record.fragment_of() != 0) return "sealed, with the recorded version, length and digest";
       return "sealed, with the chunk's version, length and digest";
     case Worth::kBetween:
       return "its data is valid; an unfinished reopen raised its version";

@@ -156,35 +156,45 @@ Result<std::vector<ChunkRow>> FsckService::LookAtChunks(Page* page, proto::FsckF
                                                         uint64_t index) const {
   auto rows = chunks_.OfFile(InodeId(file->inode()), index, kStep, as_of);
   if (!rows) return rows;
+  CodingView coding = health_.Coding();
   for (ChunkRow& row : *rows) {
     if (as_of == kNow) {
       const auto wanted = chunks_.WantedReplication(row, file->replication());
       if (!wanted) return Fail(wanted.error());
       row.record.set_replication(*wanted);  // it may not have reached the chunk yet
     }
-    LookAtChunk(page, file, row);
+    PICKET_TRY(LookAtChunk(page, file, row, &coding, as_of != kNow));
   }
   return rows;
 }
 
-void FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row) const {
+Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row, CodingView* coding,
+                                bool in_snapshot) const {
   proto::FsckTotals& totals = *page->response.mutable_totals();
   const ChunkFinding finding = health_.Judge(row, page->servers);
   Worsen(file, finding.state);
   Count(totals.mutable_chunks(), finding.state);
-  totals.set_replicas(totals.replicas() + finding.readable);
-  totals.set_goals(totals.goals() + row.record.replication());
-  if (finding.readable > row.record.replication()) totals.set_chunks_above_goal(totals.chunks_above_goal() + 1);
+  PICKET_TRY(coding->Count(row, finding, in_snapshot, totals.mutable_coding()));
+  const size_t present = finding.Count(&Redundancy::readable);
+  if (finding.coded()) {
+    totals.set_fragments(totals.fragments() + present);
+    totals.set_fragment_goals(totals.fragment_goals() + finding.goal());
+  } else {
+    totals.set_replicas(totals.replicas() + present);
+    totals.set_goals(totals.goals() + finding.goal());
+  }
+  if (present > finding.goal()) totals.set_chunks_above_goal(totals.chunks_above_goal() + 1);
   if (finding.in_one_rack) totals.set_chunks_in_one_rack(totals.chunks_in_one_rack() + 1);
   if (finding.on_one_host) totals.set_chunks_on_one_host(totals.chunks_on_one_host() + 1);
   if (finding.in_one_rack || finding.on_too_few_hosts)
     totals.set_chunks_misreplicated(totals.chunks_misreplicated() + 1);
-  if (finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts && !page->request.all_chunks()) return;
+  if (finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts && !page->request.all_chunks()) return {};
   proto::FsckChunk* chunk = file->add_chunks();
   *chunk->mutable_location() = view_.Describe(row, true);
   chunk->set_state(finding.state);
   chunk->set_reason(health_.Reason(row, finding));
   page->bytes += chunk->ByteSizeLong();
+  return {};
 }
 
 Task<Result<bool>> FsckService::LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index) {
@@ -211,6 +221,7 @@ Status FsckService::LookAtSomeKept(Page* page, const Path& top, const std::vecto
                                    KeptFile* file) const {
   const SnapshotFinder finder(env_, store_, names_);
   proto::FsckTotals& totals = *page->response.mutable_totals();
+  CodingView coding = health_.Coding();
   for (const SnapshotFinder::Kept& kept : some) {
     auto record = chunks_.Get(kept.chunk);
     if (!record) return Fail(record.error());
@@ -224,7 +235,7 @@ Status FsckService::LookAtSomeKept(Page* page, const Path& top, const std::vecto
     if (is_new) shown->second = FileOf((*place)->path, (*place)->entry);
     (*record)->set_inode(kept.file.value);
     (*record)->set_index(kept.index);
-    LookAtChunk(page, &shown->second, {kept.chunk, **record});
+    PICKET_TRY(LookAtChunk(page, &shown->second, {kept.chunk, **record}, &coding, /*in_snapshot=*/true));
     totals.set_bytes(totals.bytes() + (*record)->length());
   }
   return {};

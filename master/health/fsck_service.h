@@ -64,7 +64,8 @@ class FsckService {
   // Goes on with the chunks of a file (in a snapshot: as_of) from `index` on; false: the answer is full before its end.
   Task<Result<bool>> LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index);
   Result<std::vector<ChunkRow>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of, uint64_t index) const;
-  void LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row) const;
+  Status LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row, CodingView* coding,
+                     bool in_snapshot) const;
   // A file whose old content only snapshots show, by its paths there.
   using KeptFile = std::map<std::string, proto::FsckFile>;
   // Goes on behind the cursor until the answer is full, or that was all.

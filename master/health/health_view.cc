@@ -4,8 +4,28 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace picket {
+namespace {
+
+// Whether the return of the servers in `may_have` could make a chunk readable. Nothing is known about what an unheard
+// server has, so that always counts.
+bool MayBecomeReadable(const ChunkFinding& finding, const std::vector<JudgedReplica>& replicas,
+                       const ServersNow& servers) {
+  if (!servers.unheard.empty() && !finding.may_have.empty()) return true;
+  const auto expected = [&servers](ServerId server) { return !servers.gone.contains(server); };
+  const auto whole = [&](const JudgedReplica& replica) {
+    return !replica.fragment && IsReadable(replica.worth) && expected(replica.server);
+  };
+  const auto within_reach = [&](const Redundancy& fragment) {
+    return fragment.readable > 0 || std::ranges::any_of(fragment.offline, expected);
+  };
+  return std::ranges::any_of(replicas, whole) ||
+         std::cmp_greater_equal(std::ranges::count_if(finding.fragments, within_reach), finding.code.data);
+}
+
+}  // namespace
 
 ServersNow HealthView::Servers(std::set<ServerId> gone) const {
   ServersNow now;
@@ -34,6 +54,10 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
       if (std::ranges::find(finding.may_have, server) == finding.may_have.end()) finding.may_have.push_back(server);
     }
   }
+  if (finding.coded() && finding.missing() &&
+      !MayBecomeReadable(finding, view_.Replicas(chunk.id, &chunk.record), servers)) {
+    finding.may_have.clear();
+  }
   finding.state = JudgeHealth(chunk.record, finding, !finding.may_have.empty() || finding.ahead > 0);
   if ((servers.several_racks || servers.several_hosts) && finding.state == proto::Health::HEALTHY) {
     const std::vector<JudgedReplica> replicas = view_.Replicas(chunk.id, &chunk.record);
@@ -58,13 +82,13 @@ std::string HealthView::NameOf(ServerId id) const {
                      known->second.hop().port());
 }
 
-std::string HealthView::NamesOf(const std::vector<ServerId>& servers) const {
+std::string HealthView::NamesOf(const std::vector<ServerId>& servers, size_t most) const {
   std::vector<std::string> names;
   for (const ServerId server : servers) {
-    if (names.size() < kNamed) names.push_back(NameOf(server));
+    if (names.size() < most) names.push_back(NameOf(server));
   }
   std::string text = fmt::format("{}", fmt::join(names, ", "));
-  return servers.size() > kNamed ? fmt::format("{} and {} more", text, servers.size() - kNamed) : text;
+  return servers.size() > most ? fmt::format("{} and {} more", text, servers.size() - most) : text;
 }
 
 std::string HealthView::Leftovers(const ChunkRow& chunk) const {
@@ -119,7 +143,49 @@ std::string HealthView::RepairOf(const ChunkRow& chunk) const {
   return text;
 }
 
+std::string HealthView::DescribeFragments(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  const std::vector<JudgedReplica> replicas = view_.Replicas(chunk.id, &chunk.record);
+  std::vector<std::string> lacking;
+  for (uint32_t index = 0; index < finding.fragments.size(); ++index) {
+    if (finding.fragments[index].readable > 0) continue;
+    std::vector<std::string> places;
+    for (const JudgedReplica& replica : replicas) {
+      if (!replica.fragment || replica.index != index) continue;
+      const std::string_view defect = replica.state == proto::CORRUPT ? "corrupt" : WorthName(replica.worth);
+      places.push_back(IsReadable(replica.worth) ? "on " + NameOf(replica.server)
+                                                 : fmt::format("({}) on {}", defect, NameOf(replica.server)));
+    }
+    lacking.push_back(places.empty() ? fmt::format("{} (no server has reported it)", index)
+                                     : fmt::format("{} {}", index, fmt::join(places, " and ")));
+  }
+  return fmt::format("{} of {} fragments, and {} needs {}; lacking: fragment {}", finding.Count(&Redundancy::readable),
+                     finding.goal(), finding.code.Name(), finding.code.data, fmt::join(lacking, ", fragment "));
+}
+
+std::string HealthView::CodedReason(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  if (finding.lacking() == 0) {
+    if (!finding.on_too_few_hosts && !finding.in_one_rack) return "";
+    const std::string repair = RepairOf(chunk);
+    return fmt::format("too many of its fragments are {}{}{}", finding.on_too_few_hosts ? "on one host" : "in one rack",
+                       repair.empty() ? "" : "; ", repair);
+  }
+  std::string text = DescribeFragments(chunk, finding);
+  if (finding.state == proto::Health::UNDER_GOAL) {
+    const std::string repair = RepairOf(chunk);
+    if (finding.readable > 0) text += "; it also has a whole replica";
+    return fmt::format(
+        "{}; {}", text,
+        repair.empty() ? "rebuilding is delayed in case their servers return (repair_grace, or maintenance)" : repair);
+  }
+  if (finding.ahead > 0) return text + "; some are newer than the master's metadata: see 'picket admin adopt --dry-run'";
+  if (finding.state == proto::Health::LOST) return text + "; too few are left on any server, live or dead";
+  std::vector<ServerId> unnamed = finding.may_have;
+  std::erase_if(unnamed, [&finding](ServerId server) { return std::ranges::count(finding.offline, server) > 0; });
+  return unnamed.empty() ? text : fmt::format("{}; possibly on {}", text, NamesOf(unnamed, finding.goal()));
+}
+
 std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  if (finding.coded() && finding.state != proto::Health::CONTRADICTORY) return CodedReason(chunk, finding);
   switch (finding.state) {
     case proto::Health::UNDER_GOAL: {
       const std::string repair = RepairOf(chunk);

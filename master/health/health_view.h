@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "master/chunks/chunk_view.h"
+#include "master/health/coding_view.h"
 #include "master/health/health.h"
 #include "master/replication/clone_orders.h"
 #include "master/replication/repair_view.h"
@@ -38,16 +39,18 @@ struct ChunkFinding : Redundancy {
 class HealthView {
  public:
   HealthView(const ChunkView& view, const ServerTable& servers, const LocationMap& locations, const KnownServers& known,
-             const RepairView& repair, const Repairer& repairer, const CloneOrders& clones)
+             const RepairView& repair, const Repairer& repairer, const CloneOrders& clones, CodingView::Tables coding)
       : view_(view),
         servers_(servers),
         locations_(locations),
         known_(known),
         repair_(repair),
         repairer_(repairer),
-        clones_(clones) {}
+        clones_(clones),
+        coding_(coding) {}
 
   ServersNow Servers(std::set<ServerId> gone = {}) const;
+  CodingView Coding() const { return CodingView(coding_); }
   ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
   // Why it is so, in one line; "" when it is well.
   std::string Reason(const ChunkRow& chunk, const ChunkFinding& finding) const;
@@ -55,8 +58,8 @@ class HealthView {
   std::string RepairOf(const ChunkRow& chunk) const;
   // "0123… at HOST:PORT (dead)"
   std::string NameOf(ServerId server) const;
-  // "3 of …"; at most kNamed of them by name.
-  std::string NamesOf(const std::vector<ServerId>& servers) const;
+  // "3 of …"; at most `most` of them by name.
+  std::string NamesOf(const std::vector<ServerId>& servers, size_t most = kNamed) const;
 
   static constexpr size_t kNamed = 3;
   static constexpr size_t kCounted = 100;  // chunks that are copied earlier
@@ -64,6 +67,9 @@ class HealthView {
  private:
   // What the replicas that do not count are worth: "1 stale, 1 being deleted".
   std::string Leftovers(const ChunkRow& chunk) const;
+  // "8 of 9 fragments, and rs-6-3 needs 6; lacking: fragment 2 on SERVER"
+  std::string DescribeFragments(const ChunkRow& chunk, const ChunkFinding& finding) const;
+  std::string CodedReason(const ChunkRow& chunk, const ChunkFinding& finding) const;
 
   const ChunkView& view_;
   const ServerTable& servers_;
@@ -72,6 +78,7 @@ class HealthView {
   const RepairView& repair_;
   const Repairer& repairer_;
   const CloneOrders& clones_;
+  const CodingView::Tables coding_;
 };
 
 }  // namespace picket

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "common/rpc/stats_metrics.h"
 #include "master/servers/named_server.h"
@@ -20,6 +21,28 @@ std::string Word(std::string_view text) {
   std::string word(text);
   std::ranges::replace(word, ' ', '_');
   return word;
+}
+
+void MeasureCodedChunks(const ChunkCensus::Counts& census, MetricsPage* page) {
+  const proto::CodingProgress& progress = census.coding;
+  const proto::CodingTotals& coded = progress.coded();
+  page->Gauge("picket_coded_chunks", "Erasure coded chunks.", Number(coded.chunks()));
+  page->Gauge("picket_coded_bytes", "Content of the coded chunks.", Number(coded.bytes()));
+  page->Gauge("picket_coded_fragment_bytes", "Space that the fragments of the coded chunks take.",
+              Number(coded.fragment_bytes()));
+  page->Gauge("picket_coded_saved_bytes", "Space that the coded chunks save compared with their replication factors.",
+              Number(coded.replicated_bytes() - std::min(coded.replicated_bytes(), coded.fragment_bytes())));
+  page->Gauge("picket_coded_lacking_fragments", "Fragments of coded chunks that no running server has.",
+              Number(census.lacking_fragments));
+  const std::tuple<const char*, uint64_t, uint64_t> left[] = {
+      {"encode", progress.chunks_to_encode(), progress.bytes_to_encode()},
+      {"decode", progress.chunks_to_decode(), progress.bytes_to_decode()}};
+  for (const auto& [direction, chunks, bytes] : left) {
+    page->Gauge("picket_conversion_left_chunks", "Chunks that are not yet stored as their coding policy says.",
+                Number(chunks), {{"direction", direction}});
+    page->Gauge("picket_conversion_left_bytes", "Content of the chunks that are left to convert.", Number(bytes),
+                {{"direction", direction}});
+  }
 }
 
 }  // namespace
@@ -66,6 +89,20 @@ void MasterMetrics::MeasureRepair(MetricsPage* page) const {
                 Number(excess_.removed()));
 }
 
+void MasterMetrics::MeasureConversion(MetricsPage* page) const {
+  page->Gauge("picket_conversions", "Chunks that are being converted.", Number(conversion_.under_way));
+  const std::pair<const char*, uint64_t> ended[] = {{"encoded", conversion_.converted},
+                                                    {"decoded", conversion_.decoded},
+                                                    {"failed", conversion_.failed},
+                                                    {"outdated", conversion_.outdated}};
+  for (const auto& [result, count] : ended) {
+    page->Counter("picket_conversions_total", "Finished conversions of chunks, by result.", Number(count),
+                  {{"result", result}});
+  }
+  page->Counter("picket_conversion_encoded_bytes_total", "Content of the chunks that were encoded.",
+                Number(conversion_.converted_bytes));
+}
+
 void MasterMetrics::MeasureMetadata(MetricsPage* page) const {
   page->Gauge("picket_metadata_revision", "The newest durable metadata revision.", Number(store_.durable_revision()));
   page->Gauge("picket_metadata_free_bytes", "Free space on the metadata disk.", Number(room_.free_bytes()));
@@ -92,6 +129,7 @@ Task<> MasterMetrics::Measure(MetricsPage* page) {
     page->Gauge("picket_garbage_chunks", "Chunks whose replicas are to be deleted.", Number(census->garbage));
     page->Gauge("picket_chunks_counted_age_seconds", "Age of the chunk counts.",
                 Seconds(env_.Now() - census->ended));
+    MeasureCodedChunks(*census, page);
   }
   page->Gauge("picket_epoch", "Number of this master's epoch.", store_.epoch().number);
   MeasureMetadata(page);
@@ -106,6 +144,7 @@ Task<> MasterMetrics::Measure(MetricsPage* page) {
   }
   MeasureServers(page);
   MeasureRepair(page);
+  MeasureConversion(page);
   MeasureRpc(server_.stats(), page);
 }
 

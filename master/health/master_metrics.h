@@ -5,6 +5,7 @@
 #include "common/obs/metrics.h"
 #include "common/rpc/server.h"
 #include "master/chunks/safe_mode.h"
+#include "master/coding/conversion_status.h"
 #include "master/files/session_table.h"
 #include "master/health/chunk_census.h"
 #include "master/namespace/namespace.h"
@@ -23,7 +24,7 @@ class MasterMetrics {
                 const Namespace& names, const SessionTable& sessions,
                 const LeaseTable& leases, const ServerTable& servers, const SafeMode& safe_mode, const Serving& serving,
                 const Repairer& repairer, const CloneOrders& clones, const ExcessRemover& excess, ChunkCensus& census,
-                const RpcServer& server)
+                const RpcServer& server, const ConversionStatus& conversion)
       : env_(env),
         store_(store),
         room_(room),
@@ -38,7 +39,8 @@ class MasterMetrics {
         clones_(clones),
         excess_(excess),
         census_(census),
-        server_(server) {}
+        server_(server),
+        conversion_(conversion) {}
 
   Task<> Measure(MetricsPage* page);
   // It takes changes. Else why not: the metadata store has failed, the history is lost, safe mode.
@@ -50,6 +52,7 @@ class MasterMetrics {
   void MeasureMetadata(MetricsPage* page) const;
   void MeasureServers(MetricsPage* page) const;
   void MeasureRepair(MetricsPage* page) const;
+  void MeasureConversion(MetricsPage* page) const;
 
   Env& env_;
   const MetaStore& store_;
@@ -66,6 +69,7 @@ class MasterMetrics {
   const ExcessRemover& excess_;
   ChunkCensus& census_;
   const RpcServer& server_;
+  const ConversionStatus& conversion_;
 };
 
 }  // namespace picket

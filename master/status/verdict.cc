@@ -146,16 +146,24 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
   const auto report = [&results](checks::Id id, uint64_t count, std::string_view what) {
     results.Report(id, fmt::format("{} {}", CountOf(count, "chunk has", "chunks have"), what), count);
   };
-  report("last_replica", facts.chunks_with_last_replica, "one replica left");
+  const bool any_coded = facts.census && facts.census->coding.coded().chunks() > 0;
+  report("last_replica", facts.chunks_with_last_replica,
+         any_coded ? "one replica left, or no spare fragment" : "one replica left");
   results.Report("repair", CountOf(facts.blocked_repairs, "chunk", "chunks") + " cannot be re-replicated",
                  facts.blocked_repairs);
   if (!facts.census) return results["replication"].set_summary("the chunks are still being counted");
   using proto::Health;
   const auto& chunks = facts.census->chunks;
-  report("chunks_readable", chunks[Health::MISSING] + chunks[Health::LOST], "no readable replica");
+  report("chunks_readable", chunks[Health::MISSING] + chunks[Health::LOST],
+         any_coded ? "no readable replica, or too few fragments" : "no readable replica");
   report("chunks_readable", chunks[Health::CONTRADICTORY], "replicas that contradict each other");
-  report("replication", chunks[Health::UNDER_GOAL], "too few replicas");
+  report("replication", chunks[Health::UNDER_GOAL], any_coded ? "too few replicas or fragments" : "too few replicas");
   report("open_chunks", chunks[Health::STUCK], "only replicas that need a lease recovery");
+  const uint64_t blocked = facts.census->blocked_conversions;
+  results.Report("coding",
+                 fmt::format("{} cannot be erasure coded: {}", CountOf(blocked, "chunk", "chunks"),
+                             facts.census->coding_lack),
+                 blocked);
   const uint64_t ahead = facts.census->ahead;
   results.Report("metadata_current", CountOf(ahead, "replica is", "replicas are") + " newer than the master's metadata",
                  ahead);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 
 namespace picket::cli {
 namespace {
@@ -40,21 +41,31 @@ client::Result<bool> LiveServers::HaveReplica(const client::ChunkInfo& chunk) {
   if (!probe_) {
     if (const auto connected = Connect(); !connected) return std::unexpected(connected.error());
   }
-  const auto is_in = [this](State state, const client::ReplicaInfo& replica) {
-    return replica.counted && states_.try_emplace(replica.server, State::kNotAsked).first->second == state;
+  const auto is_in = [&](State state, const client::ReplicaInfo& replica) {
+    const bool good = chunk.coding ? replica.readable : replica.counted;
+    return good && states_.try_emplace(replica.server, State::kNotAsked).first->second == state;
   };
-  const auto any_is = [&](State state) {
-    return std::ranges::any_of(chunk.replicas, [&](const auto& replica) { return is_in(state, replica); });
+  const auto enough_answered = [&] {
+    std::set<uint32_t> fragments;
+    for (const client::ReplicaInfo& replica : chunk.replicas) {
+      if (!is_in(State::kAnswered, replica)) continue;
+      if (replica.fragment == 0) return true;
+      fragments.insert(replica.fragment_index);
+    }
+    return chunk.coding && fragments.size() >= chunk.coding->data;
   };
-  const auto settled = [&] { return any_is(State::kAnswered) || !any_is(State::kAsked); };
+  const auto settled = [&] {
+    return enough_answered() ||
+           std::ranges::none_of(chunk.replicas, [&](const auto& replica) { return is_in(State::kAsked, replica); });
+  };
   for (const client::ReplicaInfo& replica : chunk.replicas) {
-    if (any_is(State::kAnswered) || !is_in(State::kNotAsked, replica)) continue;
+    if (enough_answered() || !is_in(State::kNotAsked, replica)) continue;
     states_[replica.server] = State::kAsked;
     threads_.emplace_back([this, server = replica.server] { Ask(server); });
     changed_.wait_for(lock, kAskNextReplicaAfter, settled);
   }
   changed_.wait(lock, settled);
-  if (any_is(State::kAnswered)) return true;
+  if (enough_answered()) return true;
   for (const client::ReplicaInfo& replica : chunk.replicas) {
     if (const auto error = errors_.find(replica.server); error != errors_.end()) return std::unexpected(error->second);
   }

@@ -21,7 +21,8 @@ class LiveServers {
   // `options` are those of `client`.
   LiveServers(client::Client& client, client::Options options) : client_(client), options_(std::move(options)) {}
 
-  // Whether a good replica of `chunk` is on a server that answers. An error is the master's.
+  // Whether a good replica of `chunk` is on a server that answers, or enough of its fragments are. An error is the
+  // master's.
   client::Result<bool> HaveReplica(const client::ChunkInfo& chunk);
 
  private:

@@ -168,7 +168,7 @@ class Verbs(DfsTest):
         for line, advice in (("-moveToLocal @ x", "picket get"),
                              ("-rm -r -safely @", "trash restore"),
                              ("-get -crc @ x", "picket checksum"), ("-count -q -t ssd @", "count -u"),
-                             ("-count -e @", "attr show"), ("-count -s @", ".snapshot"), ("-ls -e @", "replication"),
+                             ("-count -s @", ".snapshot"),
                              ("-conf site.xml -ls @", "--config"), ("-D fs.trash.interval=0 -rm -r @", "-skipTrash"),
                              ("-D dfs.unknown=1 -ls @", "dfs.replication"), ("fsck @ -delete", "--delete-corrupt"),
                              ("dfsadmin -refreshNodes", "server decommission"), ("-help moveToLocal", "picket get")):

@@ -156,7 +156,7 @@ class JavaTools(JavaTest):
         self.assertEqual(namenode.getReplicatedBlockStats().getMissingReplicaBlocks(), 0)
         self.assertEqual(namenode.getECBlockGroupStats().getMissingBlockGroups(), 0)
         self.assertEqual((len(self.root.getDataNodeStats("LIVE")), self.root.getSlowDatanodeStats()), (3, []))
-        self.assertEqual((self.bob.listCachePools(), self.bob.getAllErasureCodingPolicies()), ([], []))
+        self.assertEqual(self.bob.listCachePools(), [])
         self.assertEqual(self.ann.listCorruptFileBlocks("/"), [])
         lost = f"{self.top}/lost"
         self.cluster.ok("put", "--replication=1", "--chunk-size=4M", "-", lost, stdin=DATA)

@@ -342,7 +342,7 @@ class Operations(WebTest):
         self.assertEqual(roots(allusers="true"), [("/user/alice/.Trash", True), ("/user/carol/.Trash", True)])
 
     def test_wrong_operations(self):
-        for method, op in (("PUT", "SETECPOLICY"), ("GET", "FROBNICATE")):
+        for method, op in (("PUT", "DISABLEECPOLICY"), ("GET", "FROBNICATE")):
             self.refused(self.call(method, op, self.dir), 400, "UnsupportedOperationException", op)
         self.refused(self.call("GET", "", self.dir), 400, "IllegalArgumentException", '"op"')
         for method in ("GET", "HEAD", "POST"):

@@ -92,6 +92,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy versions", [](ClusterFacts& f) { f.peers[0].software = "0.9"; }},
       {"healthy ca", [](ClusterFacts& f) { --*f.ca_expires_ns; }},
       {"healthy space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(14); }},
+      {"healthy coding", [](ClusterFacts& f) { f.census->blocked_conversions = 1; }},
   };
   std::string covered;
   for (const auto& [expected, change] : cases) {

@@ -1,5 +1,6 @@
 import { query } from "./api.js";
 import { chartCard } from "./charts.js";
+import { savedBytes } from "./coding.js";
 import { h } from "./dom.js";
 import { eventTable } from "./fencing.js";
 import { bytes, count, counted, duration, sentence } from "./format.js";
@@ -17,7 +18,8 @@ function tiles(activity) {
   ].filter(Boolean).join(", ");
   return h("div.tiles", {},
     tile("Capacity", `${bytes(activity.free_bytes)} free`, fillBar(fillOf(activity)),
-      `of ${bytes(activity.total_bytes)}; replicas take ${bytes(activity.replica_bytes)}`),
+      `of ${bytes(activity.total_bytes)}; replicas take ${bytes(activity.replica_bytes)}`,
+      cluster.coded.chunks > 0 && ["; ", link("repair", {}, `erasure coding saves ${bytes(savedBytes(cluster.coded))}`)]),
     tile("Chunkservers", link("servers", {}, `${count(activity.live_servers)} of ${count(activity.server_count)} live`),
       servers || "all in service"),
     tile("Files and directories", link("files", {}, count(cluster.inode_count)),

@@ -1,5 +1,6 @@
 import { query } from "./api.js";
 import { chartCard } from "./charts.js";
+import { conversionCard } from "./coding.js";
 import { h } from "./dom.js";
 import { byteRate, bytes, count, counted, duration, pathCommand, sentence } from "./format.js";
 import {
@@ -47,7 +48,7 @@ function endangeredCard({ endangered, cluster, counted: known }) {
     table(["File", "Worst chunk", "Replicas.number", "To learn more.wide"], endangered, (file) => [
       pathLink(file.path),
       badge(file.state === "UNDER_GOAL" ? "warning" : "critical", file.state.toLowerCase().replace("_", " ")),
-      `${file.replicas} of ${file.goal}`,
+      `${file.replicas} of ${file.goal}${file.coded ? " fragments" : ""}`,
       command(isPath(file.path) ? pathCommand("explain", file.path) : `picket explain ${file.chunk}`),
     ]),
     pager([`${counted(cluster.chunks_under_goal, "chunk")} in all. The complete list: `, command("picket fsck /")], []));
@@ -73,6 +74,7 @@ export const repair = {
         tile("Copied by this master", bytes(status.bytes_copied),
           `${counted(status.clones_done, "chunk")}, ${count(status.clones_failed)} failed`)),
       endangeredCard(activity),
+      conversionCard(status.conversion),
       h("div.columns", {},
         chartCard("Copying", { samples, inBytes: true, series: [["repaired_bytes", "Repaired"]] }),
         card("Queue, the most urgent first",

@@ -17,7 +17,7 @@ const VERDICTS = {
 /** The checks that each page tells more about. */
 const DETAILS = Object.entries({
   servers: ["any_chunkserver", "chunkservers", "write_replicas", "disks", "space", "space_left", "space_headroom"],
-  repair: ["chunks_readable", "last_replica", "replication", "repair"],
+  repair: ["chunks_readable", "last_replica", "replication", "repair", "coding"],
   gateways: ["gateways"],
   writers: ["open_chunks"],
 });

@@ -1,0 +1,90 @@
+#include "master/health/coding_view.h"
+
+#include <utility>
+
+#include "master/chunks/coded_chunk.h"
+#include "master/fragments/fragment_placement.h"
+#include "master/store/keys.h"
+
+namespace picket {
+
+void AddToTotals(const record::Chunk& chunk, proto::CodingTotals* totals) {
+  if (!chunk.has_coding()) return;
+  totals->set_chunks(totals->chunks() + 1);
+  totals->set_bytes(totals->bytes() + chunk.length());
+  totals->set_fragment_bytes(totals->fragment_bytes() + FragmentLayout(CodeOf(chunk), chunk.length()).StoredBytes());
+  totals->set_replicated_bytes(totals->replicated_bytes() + (chunk.length() * chunk.replication()));
+}
+
+Status CodingView::LookUp(InodeId file) {
+  if (!any_policy_) {
+    const auto first = in_.store.Scan(keys::kCodingPolicies, "", 1);
+    if (!first) return Fail(first.error());
+    any_policy_ = !first->empty();
+  }
+  if (!*any_policy_ || file_.id == file) return {};
+  policy_.reset();
+  file_.id = file;
+  auto entry = in_.names.Get(file);
+  if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  auto policy = CodingPolicyOf(in_.names, *entry);
+  if (!policy) return Fail(policy.error());
+  file_ = std::move(*entry);
+  policy_ = std::move(*policy);
+  return {};
+}
+
+const std::string& CodingView::LackFor(const proto::CodingPolicy& policy) {
+  const auto [known, is_new] = lacks_.try_emplace(policy.SerializeAsString());
+  if (is_new && policy.code().data() > 0) {
+    known->second = DescribeLack(FragmentRules::From(policy), in_.servers.Candidates());
+  }
+  return known->second;
+}
+
+Result<CodingPlan> CodingView::PlanFor(const ChunkRow& chunk) {
+  const InodeId file(chunk.record.inode());
+  if (file == kKeptInode) return CodingPlan();
+  PICKET_TRY(LookUp(file));
+  if (!policy_) return CodingPlan();
+  const auto references = in_.chunks.References(chunk.id);
+  if (!references) return Fail(references.error());
+  CodingPlan plan = PlanCoding(*policy_, {.file = file_.inode,
+                                          .chunk = chunk.record,
+                                          .references = *references,
+                                          .has_session = in_.sessions.IsOpen(file),
+                                          .now_ns = in_.env.WallNanos()});
+  if (plan.step == CodingPlan::Step::kKeep) return plan;
+  if (const std::string& lack = LackFor(policy_->policy); !lack.empty()) plan = {CodingPlan::Step::kWait, lack};
+  return plan;
+}
+
+Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bool in_snapshot,
+                         proto::CodingProgress* progress) {
+  const uint64_t length = chunk.record.length();
+  // This spares small files the look at their policy, and leaves out a chunk that is still being filled.
+  if (!FragmentLayout::Applies(kErasureCodes.front(), length)) return {};
+  AddToTotals(chunk.record, progress->mutable_coded());
+  if (redundancy.coded() && !redundancy.in_service.empty()) {
+    progress->set_chunks_with_replicas(progress->chunks_with_replicas() + 1);
+  }
+  if (in_snapshot) return {};
+  auto plan = PlanFor(chunk);
+  if (!plan) return Fail(plan.error());
+  if (plan->step == CodingPlan::Step::kKeep || !policy_) return {};
+  if (policy_->replicates()) {
+    progress->set_chunks_to_decode(progress->chunks_to_decode() + 1);
+    progress->set_bytes_to_decode(progress->bytes_to_decode() + length);
+  } else {
+    progress->set_chunks_to_encode(progress->chunks_to_encode() + 1);
+    progress->set_bytes_to_encode(progress->bytes_to_encode() + length);
+  }
+  if (const std::string& lack = LackFor(policy_->policy); !lack.empty()) {
+    ++blocked_;
+    last_lack_ = lack;
+  }
+  if (progress->waiting_for().empty()) progress->set_waiting_for(std::move(plan->why));
+  return {};
+}
+
+}  // namespace picket
