@@ -362,13 +362,14 @@ struct Master::Parts {
         watches(env, store, names, events),
         gateways(env, store, Changes(store, answers, serving), serving, names, servers,
                  FileLayout{o.default_replication, o.default_chunk_size}),
-        repair_service(env, store, repair_view, servers, repairer, clones, excess),
+        repair_service(env, store, repair_view, servers, repairer, clones, excess, census, conversions),
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
         adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
               recoverer, registration, serving),
         safe_mode_service(env, Changes(store, answers, serving), store, names, chunks, locations, servers, known,
                           safe_mode),
-        health(view, servers, locations, known, repair_view, repairer, clones),
+        health(view, servers, locations, known, repair_view, repairer, clones,
+               {env, store, names, sessions, chunks, servers}),
         search(env, servers, orders),
         fsck(env, Changes(store, answers, serving), store, names, sessions, chunks, trash, recoverer, view, health,
              search, safe_mode),
@@ -395,7 +396,7 @@ struct Master::Parts {
                      [&base] { return base.member ? base.member->ReadMembership() : proto::GroupMembership(); },
                      [this] { return BackupFacts(backup_schedule.status(), backups); }}),
         metrics(env, store, room, metadata_scrubber, names, sessions, leases, servers, safe_mode, serving, repairer,
-                clones, excess, census, server) {}
+                clones, excess, census, server, conversions) {}
 
   static uint64_t Millis64(Nanos duration) { return static_cast<uint64_t>(duration / 1ms); }
   // Of all masters, for clients; empty if this one does not know its own.

@@ -112,11 +112,15 @@ std::string HealthView::Leftovers(const ChunkRow& chunk) const {
 std::string HealthView::RepairOf(const ChunkRow& chunk) const {
   if (!chunk.record.sealed() || chunk.record.integrity()) return "";
   if (const Clone* clone = clones_.Find(chunk.id)) {
-    return fmt::format("being copied to {}", NameOf(clone->facts.target));
+    const CloneFacts& copy = clone->facts;
+    if (!copy.fragment) return fmt::format("being copied to {}", NameOf(copy.target));
+    return fmt::format("fragment {} is being {} {}", copy.index, copy.inputs.empty() ? "copied to" : "rebuilt on",
+                       NameOf(copy.target));
   }
   const RepairServers servers = repair_.Servers();
   const std::vector<JudgedReplica> replicas = view_.Replicas(chunk.id, &chunk.record);
   const RepairPlan plan = PlanRepair(RepairCase{chunk.record, replicas, servers, RepairRules()});
+  const std::string_view work = chunk.record.has_coding() ? "repair" : "re-replication";
   switch (plan.step) {
     case RepairPlan::Step::kNothing:
       if (chunk.record.minted() != chunk.record.current()) return "it is being reopened for writing";
@@ -124,15 +128,15 @@ std::string HealthView::RepairOf(const ChunkRow& chunk) const {
     case RepairPlan::Step::kRemove:
       return fmt::format("over-replicated: the replica on {} will be deleted", NameOf(plan.victim));
     case RepairPlan::Step::kBlocked:
-      return fmt::format("re-replication is blocked: {}", plan.reason);
+      return fmt::format("{} is blocked: {}", work, plan.reason);
     case RepairPlan::Step::kWait:
-      return fmt::format("queued for re-replication: {}", plan.reason);
+      return fmt::format("queued for {}: {}", work, plan.reason);
     case RepairPlan::Step::kClone:
       break;
   }
   const std::string state = repairer_.State();
-  if (state != "running") return fmt::format("re-replication is paused: {}", state);
-  std::string text = fmt::format("queued for re-replication ({})", RepairPriorityName(plan.priority));
+  if (state != "running") return fmt::format("{} is paused: {}", work, state);
+  std::string text = fmt::format("queued for {} ({})", work, RepairPriorityName(plan.priority));
   const RepairQueue& queue = repairer_.queue();
   if (const auto before = queue.Before(chunk.id, kCounted)) {
     text += fmt::format(", behind {}{} other chunks", *before == kCounted ? "at least " : "", *before);

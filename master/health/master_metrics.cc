@@ -85,6 +85,9 @@ void MasterMetrics::MeasureRepair(MetricsPage* page) const {
                   {{"result", result}});
   }
   page->Counter("picket_repair_copied_bytes_total", "Bytes of successful replica copies.", Number(counts.bytes));
+  page->Counter("picket_repair_rebuilt_fragments_total", "Successful copies that were rebuilds of a fragment.",
+                Number(counts.rebuilt));
+  page->Counter("picket_repair_rebuilt_bytes_total", "Bytes of rebuilt fragments.", Number(counts.rebuilt_bytes));
   page->Counter("picket_excess_replicas_removed_total", "Excess replicas that were removed.",
                 Number(excess_.removed()));
 }

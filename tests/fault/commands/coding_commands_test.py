@@ -14,9 +14,10 @@ FRAGMENT_BYTES = CHUNK + 2 * 2 * MIB + 5 * 64 * KIB
 
 class CodingTest(ClusterTest):
     chunkservers = 5
-    settings = {"master_heartbeat": "200ms", "master_excess_settle": "1s", "master_safemode_extension": "0s",
+    settings = {"master_heartbeat": "200ms", "master_coding_interval": "1s", "master_safemode_extension": "0s",
                 "master_suspect_after": "2s", "master_dead_after": "4s", "master_lease": "2s",
-                "master_repair_grace": "1s", "master_default_chunk_size": CHUNK, "chunkserver_capacity": "1GiB"}
+                "master_repair_grace": "1s", "master_excess_settle": "1s",
+                "master_default_chunk_size": CHUNK, "chunkserver_capacity": "1GiB"}
 
     def setUp(self):
         super().setUp()

@@ -7,7 +7,7 @@ from harness import MIB, main
 
 
 class Coding(console_browser_test.BrowserTest):
-    settings = {"gateways": 1, "master_heartbeat": "200ms", "master_excess_settle": "1s", "master_lease": "2s",
+    settings = {"gateways": 1, "master_heartbeat": "200ms", "master_coding_interval": "1s", "master_lease": "2s",
                 "master_suspect_after": "2s", "master_dead_after": "4s", "chunkserver_capacity": "1GiB"}
 
     def test_fragments_progress_and_savings(self) -> None:

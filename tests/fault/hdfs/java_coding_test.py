@@ -10,7 +10,7 @@ POLICIES = {"RS-6-3-1024k": "rs-6-3", "RS-3-2-1024k": "rs-3-2", "XOR-2-1-1024k":
 
 
 class JavaCoding(JavaTest):
-    settings = {"gateways": 1, "master_heartbeat": "200ms", "master_excess_settle": "1s"}
+    settings = {"gateways": 1, "master_heartbeat": "200ms", "master_coding_interval": "1s"}
 
     def setUp(self) -> None:
         super().setUp()
