@@ -119,7 +119,8 @@ class Commands(CodingTest):
         self.assertIn("chunk number 2 stays replicated: it is smaller than the 3 MiB", explained)
         page = self.cluster.ok("explain", "--json", fragments[1]["id"]).json
         self.assertEqual((page["kind"], page["facts"]["fragments"]), ("fragment", "5 of 5 valid; rs-3-2 needs any 3"))
-        self.assertIn("2 coded chunks would lack a fragment", self.cluster.ok("explain", fragments[0]["servers"][0]).out)
+        holder = fragments[0]["servers"][0]
+        self.assertIn("2 coded chunks would lack a fragment", self.cluster.ok("explain", holder).out)
 
         def conversion():
             return self.cluster.ok("admin", "repair", "--json").json["conversion"]
