@@ -140,7 +140,8 @@ class Losses(CodingTest):
     def test_fsck_and_explain_name_the_file_and_the_servers(self):
         self.cluster.ok("put", "-", self.file, stdin=os.urandom(CHUNK))
         self.convert()
-        servers = [f["servers"][0] for f in self.cluster.chunks(self.file)[0]["coding"]["fragments"]][:3]
+        holders = [f["servers"][0] for f in self.cluster.chunks(self.file)[0]["coding"]["fragments"]]
+        servers = holders[:3]
         names = [self.cluster.server_name(server) for server in servers]
 
         def fsck_finds(health, *options):
@@ -163,8 +164,12 @@ class Losses(CodingTest):
         # The return of any one server would make it readable, so it is given up only if all three are gone.
         gone = [f"--gone={server}" for server in servers]
         self.assertTrue(fsck_finds("missing", *gone[:2]))
-        self.assertIn("skipped", self.cluster.run("fsck", "--delete-corrupt", *gone[:2], self.top).err)
         self.assertTrue(fsck_finds("lost", *gone))
+        # The servers of the parity still have the chunk's old replicas.
+        self.assertIn("quarantine restore", self.cluster.run("fsck", "--delete-corrupt", *gone, self.top).err)
+        for server in holders[3:]:
+            self.cluster.ok("quarantine", "purge", "--force", server)
+        self.assertIn("--gone", self.cluster.run("fsck", "--delete-corrupt", *gone[:2], self.top).err)
         self.cluster.ok("fsck", "--delete-corrupt", *gone, self.top)
         self.cluster.run("stat", self.file, code=EXIT_NOT_FOUND)
 
