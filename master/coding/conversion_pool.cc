@@ -95,6 +95,11 @@ Result<std::vector<ServerId>> ConversionPool::PlaceWithout(const Conversion::Sub
 Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Subject& subject) {
   const Redundancy redundancy = view_.RedundancyOf(subject.chunk.id, subject.chunk.record);
   if (!redundancy.CanBeRead(&Redundancy::confirmed)) return Fail(Code::kUnavailable, "the chunk cannot be read now");
+  const auto is_upgraded = [this](ServerId id) { return servers_.Find(id)->takes_fragments; };
+  if (!redundancy.coded() && std::ranges::none_of(redundancy.confirmed, is_upgraded)) {
+    lack_ = "some chunks have replicas only on chunkservers of an older release, which cannot convert them";
+    return Fail(Code::kUnsupported, lack_);
+  }
   std::vector<ServerId> busy;
   for (const auto& [server, load] : load_) {
     if (load >= options_.max_per_server) busy.push_back(server);
@@ -106,7 +111,7 @@ Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Su
     // Also before recoding, which must not leave the chunk replicated.
     auto targets = PlaceWithout(subject, avoided);
     if (!targets && !avoided.empty()) targets = PlaceWithout(subject, avoided = {});
-    if (!targets) status_.lack = targets.error().message;
+    if (!targets) lack_ = targets.error().message;
     if (!targets || (subject.plan.step == CodingPlan::Step::kConvert && busy.empty())) return targets;
   }
   if (subject.plan.step == CodingPlan::Step::kConvert) {

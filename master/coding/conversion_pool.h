@@ -48,6 +48,8 @@ class ConversionPool {
   Task<> WaitWhilePaused();
   // Waits for a free slot, and then begins the work on that chunk. False if the chunk must wait after a failure.
   Task<bool> Start(InodeId file, uint64_t index, ChunkId chunk);
+  // What the cluster lacked for some chunk since the last call.
+  std::string TakeLack() { return std::exchange(lack_, {}); }
   // Whether some chunk has been left undone since the last call.
   bool TakeLeftUndone() { return std::exchange(left_undone_, false); }
 
@@ -87,6 +89,7 @@ class ConversionPool {
   std::map<ChunkId, Backoff> backoffs_;
   Backoff pause_;
   bool left_undone_ = false;
+  std::string lack_;
   Signal freed_;
 };
 

@@ -46,6 +46,7 @@ Task<> PolicyWalker::Run() {
       PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", passed.error().ToString());
       continue;
     }
+    if (std::string lack = pool_.TakeLack(); !lack.empty()) tally.lack = std::move(lack);
     ++status_.passes;
     status_.waiting = tally.waiting;
     if (tally.waiting == 0 && tally.lack.empty()) settled_at = revision;
