@@ -1,5 +1,7 @@
 #include "common/rpc/error_proto.h"
 
+#include <algorithm>
+
 #include "common/base/printable.h"
 
 namespace picket {
@@ -15,11 +17,32 @@ ErrorDetail DetailOf(const proto::Error& error) {
   return names ? ErrorDetail::kNameQuota : ErrorDetail::kNone;
 }
 
+// Gateways of release 0.2.0 fail a whole located listing if one file's blocks are refused with any other code.
+Code WireCodeOf(const Error& error) {
+  if (error.detail == ErrorDetail::kSpecialFile) return Code::kPermissionDenied;
+  return error.code == Code::kNotActive ? Code::kUnavailable : error.code;
+}
+
+// Releases 0.1.0 and 0.2.0 give only the number of a method that they lack, and with TLS they call it denied.
+void ExplainUnknownMethod(Error* error) {
+  const std::string& text = error->message;
+  const size_t begin = text.rfind(" method ");
+  if (begin == std::string::npos) return;
+  const std::string_view before = std::string_view(text).substr(0, begin);
+  const size_t end = std::min(text.find(' ', begin + 8), text.size());
+  const bool denied = error->code == Code::kPermissionDenied && before.ends_with("' may not call") &&
+                      text.substr(end) == " at a master";
+  if (!denied && (error->code != Code::kUnsupported || before != "this server does not serve")) return;
+  const std::string peer = denied ? "master" : "server";
+  *error = Error(Code::kUnsupported, "this " + peer + " is too old: it does not know" + text.substr(begin, end - begin))
+               .WithNextStep("upgrade the " + peer + " to release 0.3.0 or later");
+}
+
 }  // namespace
 
 void ToProto(const Error& from, proto::Error* to) {
   to->set_not_active(from.code == Code::kNotActive);
-  to->set_code(static_cast<uint32_t>(to->not_active() ? Code::kUnavailable : from.code));
+  to->set_code(static_cast<uint32_t>(WireCodeOf(from)));
   to->set_message(ErrorText(from.message));
   to->set_detail(static_cast<uint32_t>(from.detail));
   to->set_token(from.token);
@@ -39,12 +62,14 @@ Error FromProto(const proto::Error& from) {
   }
   if (from.not_active()) e.code = Code::kNotActive;
   e.detail = DetailOf(from);
+  if (e.detail == ErrorDetail::kSpecialFile) e.code = Code::kUnsupported;
   e.token = from.token();
   e.mark = from.mark();
   e.holder = ErrorText(from.holder());
   e.server = from.server();
   e.next_step = ErrorText(from.next_step());
   e.retry_after_ms = from.retry_after_ms();
+  if (!from.has_detail()) ExplainUnknownMethod(&e);
   return e;
 }
 

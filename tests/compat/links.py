@@ -1,5 +1,6 @@
 """The step of tests/upgrade about links, on two existing builds: links.py OLD_BUILD NEW_BUILD."""
 
+import contextlib
 import getpass
 import json
 import os
@@ -11,7 +12,11 @@ import urllib.error
 import urllib.request
 from typing import Any
 
-from local_cluster import MASTER, LocalCluster, Programs, eventually, free_address
+from local_cluster import MASTER, LocalCluster, Programs, eventually
+
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "fault"))
+
+from torture.hdfs.rpc import RpcConnection  # noqa: E402
 
 ONE_REPLICA = ("--default-replication=1", "--min-write-replicas=1")
 NAMES = ["file", "hard", "pipe", "soft"]
@@ -47,7 +52,15 @@ def check_old_client(cluster: LocalCluster, old: Programs) -> None:
     cluster.run("rm", "-r", "/client", client=old)
 
 
-def check_old_gateway(address: str) -> None:
+def located_names(address: str, path: str) -> list[str]:
+    """By the call that listLocatedStatus makes."""
+    host, port = address.split(":")
+    with contextlib.closing(RpcConnection((host, int(port)), 60, getpass.getuser())) as connection:
+        listing = connection.call("getListing", {1: path, 2: b"", 3: 1}).message(1)
+    return [entry.text(2) for entry in listing.messages(1)]
+
+
+def check_old_gateway(address: str, rpc_address: str) -> None:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def call(method: str, name: str, operation: str) -> bytes:
@@ -67,6 +80,7 @@ def check_old_gateway(address: str) -> None:
     statuses = answer("GET", "", "LISTSTATUS")["FileStatuses"]["FileStatus"]
     expect([(status["pathSuffix"], status["type"]) for status in statuses], [(name, "FILE") for name in NAMES],
            "the gateway's listing")
+    expect(located_names(rpc_address, "/gateway"), NAMES, "the gateway's listing with locations")
     expect(call("GET", "/hard", "OPEN"), b"content", "a hard link")
     expect("symbolic link" in answer("GET", "/soft", "OPEN")["RemoteException"]["message"], True, "opening a link")
     expect(answer("PUT", "/soft", "RENAME&destination=/gateway/moved"), {"boolean": True}, "renaming a link")
@@ -83,12 +97,12 @@ def old_clients_on_new_servers(directory: pathlib.Path, old: Programs, new: Prog
         check_old_client(cluster, old)
         if old.release() == "ff9bc61":  # it has no gateway
             return
-        http = free_address()
-        command = [str(gateway), f"--master={cluster.address(MASTER)}", "--listen=127.0.0.1:0", "--data=127.0.0.1:0",
+        http, rpc = cluster.address("gateway-http"), cluster.address("gateway-rpc")
+        command = [str(gateway), f"--master={cluster.address(MASTER)}", f"--listen={rpc}", "--data=127.0.0.1:0",
                    f"--http={http}"]
         with subprocess.Popen(command, env=cluster.environment, stderr=subprocess.DEVNULL) as process:
             try:
-                check_old_gateway(http)
+                check_old_gateway(http, rpc)
             finally:
                 process.kill()
 
@@ -102,6 +116,7 @@ def new_client_on_old_servers(directory: pathlib.Path, old: Programs, new: Progr
         done = cluster.attempt("sync", "-a", str(directory / "tree"), "picket:/tree")
         expect((done.returncode, done.stderr.count(b"upgrade the master")), (EXIT_PARTIAL, 4), repr(done.stderr))
         expect(cluster.run("ls", "-C", "/tree"), b"/tree/file\n", "what an old master takes")
+        expect(b"too old" in cluster.attempt("lease", "mounts").stderr, True, "lease mounts asks for an upgrade")
 
 
 def main() -> None:

@@ -43,5 +43,31 @@ TEST(ErrorProto, UnknownCodesBecomeInternal) {
   }
 }
 
+TEST(ErrorProto, ASpecialFileIsDeniedToEarlierReleases) {
+  const Error refusal = Error(Code::kUnsupported, "m").WithDetail(ErrorDetail::kSpecialFile);
+  proto::Error wire;
+  ToProto(refusal, &wire);
+  EXPECT_EQ(static_cast<Code>(wire.code()), Code::kPermissionDenied);
+  EXPECT_EQ(RoundTrip(refusal).code, Code::kUnsupported);
+}
+
+TEST(ErrorProto, AMethodThatAnEarlierReleaseLacksIsUnsupported) {
+  const auto from_old = [](Code code, const char* message) {
+    proto::Error wire;
+    wire.set_code(static_cast<uint32_t>(code));
+    wire.set_message(message);
+    return FromProto(wire).ToString();
+  };
+  const char* const unknown = "user 'ann' may not call method 151 at a master";
+  EXPECT_EQ(from_old(Code::kPermissionDenied, unknown),
+            "UNSUPPORTED: this master is too old: it does not know method 151; upgrade the master to release 0.3.0 or later");
+  EXPECT_EQ(from_old(Code::kUnsupported, "this server does not serve method 151"),
+            "UNSUPPORTED: this server is too old: it does not know method 151; upgrade the server to release 0.3.0 or later");
+  for (const char* denial : {"user 'a method b' may not call HEARTBEAT at a master", "a method ", ""}) {
+    EXPECT_TRUE(from_old(Code::kPermissionDenied, denial).starts_with("PERMISSION_DENIED")) << denial;
+  }
+  EXPECT_EQ(RoundTrip(Error(Code::kPermissionDenied, unknown)).code, Code::kPermissionDenied);
+}
+
 }  // namespace
 }  // namespace picket
