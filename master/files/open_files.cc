@@ -12,6 +12,7 @@
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
+#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -27,6 +28,20 @@ Error Exists(const Path& path, const std::optional<SessionTable::Session>& sessi
       .WithTokens(0, session->generation.value)
       .WithHolder(ToString(session->holder()))
       .WithNextStep("choose another name, wait until it is closed, or overwrite it (put -f)");
+}
+
+// For a refusal that begins with the target of a pending overwrite, whose writer may know the directory only by its ID.
+Error WithoutHiddenPath(Error refusal, const Namespace& names, const SessionTable& sessions, const Entry& file,
+                        const Path& directory) {
+  const auto session = sessions.Find(file.id);
+  const auto* const user = session && session->holders[0].user ? &*session->holders[0].user : nullptr;
+  Path target = directory.Child(file.inode.replaces_name());
+  const std::string absolute = target.Quoted();
+  if (!refusal.message.starts_with(absolute) || (user != nullptr && user->superuser())) return refusal;
+  if (IsVisibleToAll(names, directory, user != nullptr ? user->name() : "")) return refusal;
+  target.set_anchor({.inode = file.inode.replaces(), .depth = directory.names().size()});
+  refusal.message.replace(0, absolute.size(), target.Quoted());
+  return refusal;
 }
 
 }  // namespace
@@ -244,11 +259,12 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, Even
                                                         Quoted(entry.inode.replaces_name()), ToString(entry.id)))
                       .WithNextStep("abandon the file and write it elsewhere"));
     }
-    if (*old) PICKET_TRY(CheckMayReplace(entry.id, *found, **old));
-    if (!PICKET_MUTANT(conditions_swap)) {
-      PICKET_TRY(CheckConditions(KeptConditions(entry.inode), (*path)->Child(entry.inode.replaces_name()),
-                                 *old ? &**old : nullptr, *old && InChange((*old)->id)));
+    Status allowed = *old ? CheckMayReplace(entry.id, *found, **old) : Status();
+    if (allowed && !PICKET_MUTANT(conditions_swap)) {
+      allowed = CheckConditions(KeptConditions(entry.inode), (*path)->Child(entry.inode.replaces_name()),
+                                *old ? &**old : nullptr, *old && InChange((*old)->id));
     }
+    if (!allowed) return Fail(WithoutHiddenPath(allowed.error(), names_, sessions_, entry, **path));
     directory = std::move(*found);
     directory_path = std::move(*path);
     present = std::move(*old);

@@ -271,6 +271,10 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeReques
 
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::LinkRequest& request) {
   auto file = Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.existing(), Purpose::kLive, &Judge::MayLink);
+  if (!file && file.error().detail == ErrorDetail::kInSnapshot) {
+    file.error().message = fmt::format("{} is in a snapshot, and cannot get another name", Quoted(request.existing()));
+    file.error().next_step = "copy it (picket cp), or make a symbolic link to it";
+  }
   if (!file) return Fail(file.error());
   const auto rule = [&](const Judge& judge, const Resolved& at) {
     return request.overwrite() ? judge.MayRemove(at) : judge.MayMake(*at.directory);

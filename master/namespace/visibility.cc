@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "master/namespace/acl.h"
 
 namespace picket {
 namespace {
@@ -79,6 +80,19 @@ bool IsVisible(const Namespace& names, const proto::Caller& caller, const Path& 
     owned = directory->inode.owner() == caller.user();
     const bool live = directory->as_of == kNow && !directory->snapshots;
     directory = live ? names.ParentOf(*directory) : names.Resolve(path.Prefix(depth - 1));
+  }
+  return true;
+}
+
+bool IsVisibleToAll(const Namespace& names, const Path& path, std::string_view user) {
+  constexpr uint32_t kAllMayList = 0055;
+  Result<Entry> directory = names.Resolve(path.Parent());
+  for (size_t depth = path.names().size(); depth > 0;) {
+    if (!directory) return false;
+    const record::Inode& inode = directory->inode;
+    const bool owned = !user.empty() && inode.owner() == user;
+    if (!owned && ((inode.mode() & kAllMayList) != kAllMayList || HasAclMask(inode))) return false;
+    if (--depth > 0) directory = names.ParentOf(*directory);
   }
   return true;
 }

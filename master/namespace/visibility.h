@@ -20,6 +20,10 @@ inline constexpr std::string_view kHiddenPath = "(no permission)";
 // the metadata cannot be read.
 bool IsVisible(const Namespace& names, const proto::Caller& caller, const Path& path, const Path& given = {});
 
+// For a refusal that is made without a caller (I320): whether all users may list each directory above the path. Those
+// that `user` owns count too.
+bool IsVisibleToAll(const Namespace& names, const Path& path, std::string_view user = {});
+
 // `path` if it is empty or visible, else kHiddenPath.
 std::string VisiblePath(const Namespace& names, const proto::Caller& caller, std::string path);
 

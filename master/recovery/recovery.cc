@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/obs/log.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
@@ -116,14 +117,14 @@ Error Recoverer::Waiting(const Job& job) const {
   std::string why = job.round() ? job.round()->waiting_for : std::string();
   if (why.empty()) why = job.failure.empty() ? job.phase : job.phase + "; the last attempt failed: " + job.failure;
   const auto path = names_.PathOf(job.ask.inode);
-  const bool named = path && *path;
+  const bool named = path && *path && IsVisibleToAll(names_, **path);
   Error error(Code::kWaitingFor, fmt::format("file {} is being recovered: {}",
                                              named ? (*path)->Quoted() : ToString(job.ask.inode), why));
   error.retry_after_ms = 1000;
   if (job.phase == kStopped) return error;  // the failure names the next step
   return std::move(error).WithNextStep(fmt::format(
       "recovery continues automatically once its chunkservers respond; see its progress with: picket lease show{}",
-      named ? " " + ShellWord((*path)->ToString()) : ""));
+      named ? " " + ShellWord((*path)->ToString()) : " PATH"));
 }
 
 Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {

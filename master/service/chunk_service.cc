@@ -171,7 +171,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     const Status readable = CheckReadable(names_, caller, *file);
     if (!readable && !HasSession(sessions_, file->id, caller)) file = Fail(readable.error());
     with_tokens = with_tokens && (readable || PICKET_MUTANT(token_needs_read));
-  } else if (file && request.path().empty()) {
+  } else if (file && request.path().empty() && !HasSession(sessions_, file->id, caller)) {
     if (const auto allowed = CheckAccess(names_, request); !allowed) file = Fail(allowed.error());
   }
   if (!file && request.path().empty() && request.as_of() == kNow && request.ended_generation() == 0) {

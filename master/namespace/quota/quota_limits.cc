@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
+#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -60,7 +61,12 @@ Result<QuotaUse> QuotaLimits::FreedByClose(const Limit& limit, const Entry& file
 
 Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const {
   const auto path = names_.PathOf(limit.directory);
-  const std::string name = path && *path ? (*path)->ToString() : "inode " + ToString(limit.directory);
+  if (!path || !*path || !IsVisibleToAll(names_, **path)) {
+    return Error(Code::kQuotaExceeded,
+                 fmt::format("the quota of directory {} does not allow it: {}", ToString(limit.directory), cause))
+        .WithNextStep(fmt::format("{}, or have the quota raised; find it with: picket quota ls PATH", remedy));
+  }
+  const std::string name = (*path)->ToString();
   return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}", Quoted(name), cause))
       .WithNextStep(fmt::format("{}, or have the quota raised: picket quota set {}", remedy, ShellWord(name)));
 }
