@@ -6,6 +6,7 @@
 #include "client/mount/operations/metadata.h"
 #include "client/mount/operations/reads.h"
 #include "client/mount/state/interruptible.h"
+#include "client/mount/state/progress_watch.h"
 #include "common/obs/log.h"
 
 namespace picket::mount {
@@ -44,7 +45,7 @@ struct Mount::Parts {
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
   Task<Status> Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags);
   Task<Status> Allocate(Caller caller, HandleRef handle, uint64_t end);
-  Task<> Finish(std::shared_ptr<OneShot<bool>> done);
+  Task<> Finish();
 
   FileSystem fs;
   Env& env = fs.env();
@@ -52,6 +53,8 @@ struct Mount::Parts {
   const Options options;
   Counters counters;
   bool root_found = false;
+  bool finished = false;
+  Signal finishing{env};
   Attachment attachment{fs, options, [this](const Error& cause) { fence.AttachmentLost(cause); }};
   NodeTable nodes{env, kernel, options};
   Handles handles{nodes};
@@ -93,7 +96,7 @@ Task<Status> Mount::Start() {
   co_return co_await p.attachment.Ensure();
 }
 
-Task<> Mount::Parts::Finish(std::shared_ptr<OneShot<bool>> done) {
+Task<> Mount::Parts::Finish() {
   std::vector<Task<Status>> commits;
   for (const NodeRef& node : nodes.Active()) {
     if (!node->kept()) commits.push_back(writes.Commit(node, /*close=*/true));
@@ -101,18 +104,18 @@ Task<> Mount::Parts::Finish(std::shared_ptr<OneShot<bool>> done) {
   co_await WhenAll(&env, std::move(commits));  // a failure stays with its node
   const Status ended = co_await attachment.Detach();
   if (!ended) PICKET_LOG(env, kWarning, "cannot detach: {}", ended.error().ToString());
-  done->Set(true);
+  finished = true;
+  finishing.NotifyAll();
 }
 
 Task<std::vector<std::string>> Mount::Stop(Nanos timeout) {
   Parts& p = *parts_;
-  const auto done = std::make_shared<OneShot<bool>>(p.env);
-  const ScopedTimer timer(p.env, std::min(timeout, kForever), [done] { done->Set(false); });
-  p.env.Spawn(p.Finish(done));
-  co_await done->Wait();
+  const ProgressWatch watch(p.env, std::min(timeout, kForever));
+  p.env.Spawn(p.Finish());
+  while (!p.finished && watch.left() > 0ns) co_await p.finishing.WaitFor(watch.left());
   for (const NodeRef& node : p.nodes.Active()) {
     if (node->session() != nullptr && !node->kept()) {
-      p.fence.Kill(node, Error(Code::kUnavailable, "the cluster did not answer before the mount stopped"));
+      p.fence.Kill(node, Error(Code::kUnavailable, "the mount stopped while the cluster took no data"));
     }
     p.fence.NoteUnreported(*node);
   }

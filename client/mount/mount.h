@@ -34,7 +34,7 @@ class Mount {
   // calls it fails when no master answers.
   Task<Status> Start();
   // Commits all that was written, and detaches. Returns one line for each file whose writes were lost without any call
-  // having reported it. It gives up waiting for the cluster after `timeout`.
+  // having reported it. It gives up when no data has moved for `timeout`.
   Task<std::vector<std::string>> Stop(Nanos timeout);
   Counters counters() const;
 

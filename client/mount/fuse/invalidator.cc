@@ -1,5 +1,7 @@
 #include "client/mount/fuse/invalidator.h"
 
+#include "client/mount/state/progress_watch.h"
+
 namespace picket::fuse {
 namespace {
 
@@ -38,8 +40,8 @@ void Invalidator::InvalidateEntry(mount::NodeId parent, std::string name) {
 
 Task<> Invalidator::Stop(Nanos timeout) {
   stopped_ = true;
-  const Mono deadline = env_.Now() + timeout;
-  while (queued_nodes_ + queued_names_ > 0 && env_.Now() < deadline) co_await env_.Sleep(kStopPollPeriod);
+  const mount::ProgressWatch watch(env_, timeout);
+  while (queued_nodes_ + queued_names_ > 0 && watch.left() > 0ns) co_await env_.Sleep(kStopPollPeriod);
 }
 
 }  // namespace picket::fuse

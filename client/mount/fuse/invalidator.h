@@ -23,7 +23,8 @@ class Invalidator final : public mount::KernelCache {
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name) override;
 
-  // Sends no more, and waits at most `timeout` for those under way. Requests must still be answered meanwhile.
+  // Sends no more, and waits for those under way until no data has moved for `timeout`: they may be writing back
+  // dirty pages. Requests must still be answered meanwhile.
   Task<> Stop(Nanos timeout);
 
  private:

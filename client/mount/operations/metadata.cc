@@ -3,6 +3,7 @@
 #include "client/core/acl.h"
 #include "common/base/mutation.h"
 #include "common/base/utf8.h"
+#include "proto/gateways.pb.h"
 #include "proto/links.pb.h"
 
 namespace picket::mount {
@@ -40,6 +41,12 @@ bool JoinsClose(const Node& node, const std::string& user, const AttributeChange
          (change.mode.value_or(status.mode()) & 07777) == status.mode();
 }
 
+// utimensat(2): whoever may write a file may set both times to the present, and all else is left to its owner. The
+// kernel adds the present modification time to a truncation.
+bool NeedsOwner(const AttributeChange& change) {
+  return change.atime_ns || change.mtime_ns || (change.atime_now != change.mtime_now && !change.size);
+}
+
 }  // namespace
 
 Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
@@ -63,9 +70,22 @@ Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller.pid, **node));
   PICKET_CO_TRY(fence_.Check(*node));
+  if (NeedsOwner(change)) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
   if (change.size) PICKET_CO_TRY(co_await SetSize(caller, *node, &change));
   PICKET_CO_TRY(co_await SetOthers(std::move(caller), *node, std::move(change)));
   co_return ReportAttributes(**node, env_.Now());
+}
+
+// The master cannot tell the present from another time, and so asks only for the right to write.
+Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
+  const auto owns = [&] { return node->status.owner() == attachment_.NameOf(user); };
+  if (!owns() || env_.Now() >= node->valid_until) PICKET_CO_TRY(co_await revalidation_.Fetch(user, node));
+  if (owns()) co_return Status();
+  const Client client = attachment_.As(user);
+  const auto identity = co_await client->Gateways(/*defaults_only=*/true);
+  if (!identity) co_return Fail(identity.error());
+  if (identity->superuser()) co_return Status();
+  co_return Refuse(std::errc::operation_not_permitted, "only the owner may set a time other than the present");
 }
 
 Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* change) {

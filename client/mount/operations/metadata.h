@@ -35,6 +35,7 @@ class Metadata {
 
  private:
   Task<Status> SetSize(Caller caller, NodeRef node, AttributeChange* change);
+  Task<Status> CheckMaySetTimes(UserRef user, NodeRef node);
   Task<Status> SetOthers(Caller caller, NodeRef node, AttributeChange change);
 
   Env& env_;

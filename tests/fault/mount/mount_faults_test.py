@@ -1,15 +1,20 @@
-"""Fail-over, a dead chunkserver, signals, and lack of space."""
+"""Fail-over, a dead chunkserver, signals, lack of space, and a stop on a slow link."""
 
 import os
+import shutil
 import signal
 
 from group.group_case import ETCD, GroupCluster
-from harness import EXIT_FAILURE, MIB, eventually, freeze
-from mount.mount_case import QUICK, MountTest, free_port, main, metrics
+from harness import EXIT_FAILURE, KIB, MIB, background, eventually, freeze
+from mount.mount_case import QUICK, MountTest, device_of, free_port, main, metrics
 
 # close() reports the error if write() has not.
 FILL = ("[(f := os.open('big', os.O_CREAT | os.O_WRONLY)), *(os.write(f, bytes(1 << 20)) for _ in range(256)), "
         "os.close(f)]")
+DIRTY_MAPPING = ("(f := os.open('file', os.O_CREAT | os.O_RDWR)), os.ftruncate(f, {size}), "
+                 "(libc := __import__('ctypes').CDLL(None)), (c := __import__('ctypes')), "
+                 "setattr(libc.mmap, 'restype', c.c_void_p), (at := libc.mmap(None, {size}, 3, 1, f, c.c_long(0))), "
+                 "os.close(f), c.memset(at, 1, {size})")
 
 
 class Group(MountTest):
@@ -100,14 +105,66 @@ class Faults(MountTest):
         mount = self.mount()
         program = self.program(mount.path)
         # After the last close, nobody hears of a failed write-back.
-        program("(f := os.open('file', os.O_CREAT | os.O_RDWR)), os.ftruncate(f, 4096), "
-                "(libc := __import__('ctypes').CDLL(None)), (c := __import__('ctypes')), "
-                "setattr(libc.mmap, 'restype', c.c_void_p), (at := libc.mmap(None, 4096, 3, 1, f, c.c_long(0))), "
-                "os.close(f), c.memset(at, 1, 4096)")
+        program(DIRTY_MAPPING.format(size=4096))
         self.cluster.ok("rm", "-skipTrash", f"{self.root}/file")
         program.process.kill()
         program.process.wait()
         self.one_line(self.cluster.run("umount", str(mount.path), code=EXIT_FAILURE), "writes were lost", "file")
+
+
+class Stop(MountTest):
+    chunkservers = 1
+    settings = {**QUICK, "master_default_replication": 1}
+    SIZE = 700 * KIB  # takes twice the timeout on the slow link
+    TIMEOUT = "stop_timeout=3s"
+
+    def slow_down_the_link(self):
+        if os.readlink("/proc/thread-self/ns/net") == os.readlink(f"/proc/{os.getppid()}/ns/net"):
+            self.skipTest("unshare: no network namespace")
+        if not shutil.which("ip") or not shutil.which("tc"):
+            self.skipTest("not installed: ip, tc (iproute2, util-linux)")
+        self.command(*"ip link set lo mtu 1500".split())
+        self.command(*"tc qdisc add dev lo root tbf rate 1mbit burst 16k limit 32k".split())
+        self.addCleanup(self.command, "tc", "qdisc", "del", "dev", "lo", "root")
+
+    def mount_with_buffered_writes(self):
+        mount = self.mount_point()
+        process = self.enterContext(background(
+            self.cluster.start("mount", "--foreground", "-o", self.TIMEOUT, "--root", self.root, str(mount.path))))
+        eventually(lambda: device_of(mount.path), "it is mounted")
+        self.program(mount.path)(f"os.write(os.open('file', os.O_CREAT | os.O_WRONLY), b'\\1' * {self.SIZE})")
+        return process
+
+    def assert_stored(self):
+        self.assertEqual(self.cluster.ok("stat", "%b", f"{self.root}/file").out, f"{self.SIZE}\n")
+        self.assertEqual([chunk["length"] for chunk in self.cluster.chunks(f"{self.root}/file")], [self.SIZE])
+
+    def test_a_stop_waits_while_data_moves(self):
+        process = self.mount_with_buffered_writes()
+        self.slow_down_the_link()
+        process.terminate()
+        _, log = process.communicate(timeout=120)
+        self.assertEqual(process.returncode, 0, log)
+        self.assert_stored()
+
+    def test_umount_waits_while_data_moves(self):
+        mount = self.mount("-o", self.TIMEOUT)
+        program = self.program(mount.path)
+        program(DIRTY_MAPPING.format(size=self.SIZE))
+        self.slow_down_the_link()
+        program.process.kill()
+        program.process.wait()
+        mount.umount()
+        self.assert_stored()
+
+    def test_a_stop_gives_up_when_only_the_master_answers(self):
+        process = self.mount_with_buffered_writes()
+        server = self.cluster.pid("chunkserver-1")
+        freeze(server)
+        self.addCleanup(os.kill, server, signal.SIGCONT)
+        process.terminate()
+        _, log = process.communicate(timeout=60)
+        self.assertEqual((process.returncode, b"writes were lost" in log), (EXIT_FAILURE, True), log)
 
 
 if __name__ == "__main__":

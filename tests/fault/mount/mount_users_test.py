@@ -2,6 +2,7 @@
 
 import os
 import pwd
+import subprocess
 
 from mount.mount_case import EXIT_PERMISSION, QUICK, MountTest, as_user, main
 from security.secure_case import SecureTest
@@ -71,6 +72,17 @@ class SharedMount(MountTest):
             writer(f"(f := os.open('program', {flags})), os.write(f, b'new'), os.close(f)")
             self.assertEqual((mount / "program").stat().st_mode & 0o7777, 0o777, flags)
 
+    def test_a_write_session_outlives_a_chmod(self):
+        mount = self.mount("-o", "allow_other")
+        (mount / "file").write_bytes(b"old")
+        (mount / "file").chmod(0o666)
+        writer = self.program(mount.path, **as_user("nobody"))
+        writer("(f := os.open('file', os.O_WRONLY | os.O_APPEND)), os.write(f, b' before')")
+        (mount / "file").chmod(0o600)
+        writer("os.write(f, b' after'), os.close(f)")
+        self.assertEqual((mount / "file").read_bytes(), b"old before after")
+        self.assertEqual(writer.errno("os.open('file', os.O_WRONLY)"), "EACCES")
+
 
 class SecureMount(MountTest, SecureTest):
     chunkservers = 1
@@ -88,13 +100,35 @@ class SecureMount(MountTest, SecureTest):
         self.assertEqual(self.cluster.ok("stat", "%u", f"{self.root}/private").out, "daemon\n")
         self.assertEqual(second.errno("open('private')"), "EACCES")
         self.assertEqual(second.errno("os.unlink('private')"), "EPERM")
-        first("os.chmod('private', 0o644)")
+        first("os.chmod('private', 0o644), os.utime('private', (1, 1))")
         self.assertEqual(second("open('private').read()"), "secret")
         for outsider in ("nobody", "root"):
             program = self.program(mount.path.parent, **as_user(outsider))
             first("open('private').read()")
             for call in ("open('mnt/private')", "os.listdir('mnt')", "os.mkdir('mnt/new')"):
                 self.assertEqual(program.errno(call), "EACCES", f"{outsider}: {call}")
+
+    def test_only_the_owner_or_a_superuser_sets_other_times_than_the_present(self):
+        writer = self.user("writer")
+        self.cluster.ok("chmod", "777", self.root)
+        self.cluster.ok("touch", f"{self.root}/shared")
+        self.cluster.ok("chmod", "666", f"{self.root}/shared")
+        mount, by_superuser = self.mount(who=writer), self.mount()
+        shared = mount / "shared"
+        os.utime(by_superuser / "shared", (5, 5))
+        with self.fails_with("EPERM"):
+            os.utime(shared, (1, 1))
+        with open(shared, "ab", buffering=0) as file, self.fails_with("EPERM"):
+            os.utime(file.fileno(), (1, 1))
+        self.assertNotEqual(subprocess.run(["touch", "-m", shared], capture_output=True).returncode, 0)
+        self.assertEqual(shared.stat().st_mtime, 5)
+        os.utime(shared)
+        self.assertGreater(shared.stat().st_mtime, 5)
+        os.truncate(shared, 3)
+        (mount / "own").touch(0o444)
+        for path, time in (mount / "own", 1), (by_superuser / "own", 2):
+            os.utime(path, (time, time))
+            self.assertEqual(path.stat().st_mtime, time)
 
     def test_a_users_certificate_serves_that_user_only(self):
         ann = self.user("ann")

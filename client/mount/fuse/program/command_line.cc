@@ -24,8 +24,8 @@ Usage:
 Options of -o:
   ro, allow_other, trash, nonempty, dev, suid, noexec, sync, encrypt,
   config=FILE, credentials=DIRECTORY, replication=N, soft_limit=DURATION,
-  hard_limit=DURATION, write_buffer=SIZE, read_buffer=SIZE, max_nodes=N,
-  metrics=ADDRESS, log=FILE, log_level=LEVEL
+  hard_limit=DURATION, stop_timeout=DURATION, write_buffer=SIZE,
+  read_buffer=SIZE, max_nodes=N, metrics=ADDRESS, log=FILE, log_level=LEVEL
 
 See picket-mount(8).
 )";
@@ -88,6 +88,7 @@ std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
       {"log_level", [s](std::string_view value) { return ParseLogLevel(value, &s->log_level); }},
       {"soft_limit", [m](std::string_view value) { return ParseLimit(value, &m->soft_limit_ms); }},
       {"hard_limit", [m](std::string_view value) { return ParseLimit(value, &m->hard_limit_ms); }},
+      {"stop_timeout", [s](std::string_view value) { return ParseLimit(value, &s->stop_timeout_ms); }},
       {"write_buffer", [m](std::string_view value) { return ParseBufferSize(value, &m->max_buffered_bytes); }},
       {"read_buffer", [m](std::string_view value) { return ParseBufferSize(value, &m->max_read_ahead_bytes); }},
       {"max_nodes", [m](std::string_view value) { return ParseCount(value, 1000, 100'000'000, &m->max_nodes); }},

@@ -19,6 +19,7 @@ struct Settings {
   bool foreground = false;
   bool nonempty = false;
   bool encrypt = false;
+  uint32_t stop_timeout_ms = 90'000;  // how long a stop waits while no data moves
   std::string config;
   std::string credentials;
   std::string log_file;

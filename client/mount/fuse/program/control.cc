@@ -13,6 +13,7 @@ namespace picket::fuse {
 namespace {
 
 constexpr std::string_view kLossPrefix = "lost ";
+constexpr Nanos kAskPeriod = 1s;
 constexpr size_t kMaxReportBytes = 32 << 10;  // fits a socket's buffer, so sending it never waits
 
 // `call` is bind or connect.
@@ -74,7 +75,7 @@ void ControlServer::AwaitQuestion(Clients::iterator client) {
     char question = 0;
     const ssize_t got = ::read(client->native_handle(), &question, 1);
     if (got == 0 || (got < 0 && errno != EAGAIN)) return static_cast<void>(clients_.erase(client));
-    if (got > 0 && mounted_()) SendText(client->native_handle(), "mounted\n");
+    if (got > 0) SendText(client->native_handle(), mounted_() ? "mounted\n" : "stopping\n");
     AwaitQuestion(client);
   });
 }
@@ -96,20 +97,34 @@ ControlClient::ControlClient(const std::string& device, uid_t owner) : socket_(A
   if (socket_ && !PeerIsRootOr(owner, socket_.get())) socket_ = {};
 }
 
+bool ControlClient::AwaitInput(Nanos timeout) const {
+  pollfd readable{.fd = socket_.get(), .events = POLLIN};
+  return posix::RetryOnEintr([&] { return ::poll(&readable, 1, static_cast<int>(timeout / 1ms)); }) != 0;
+}
+
+ControlClient::State ControlClient::AwaitEnd(Nanos timeout) {
+  while (true) {
+    if (const State state = Ask(timeout); state != State::kStopping) return state;
+    if (received_.empty()) AwaitInput(kAskPeriod);
+  }
+}
+
 ControlClient::State ControlClient::Ask(Nanos timeout) {
+  if (finished_) return State::kFinished;
   SendText(socket_.get(), "?");
+  ++unanswered_;
   while (true) {
     for (size_t end = received_.find('\n'); end != std::string::npos; end = received_.find('\n')) {
       const std::string line = received_.substr(0, end);
       received_.erase(0, end + 1);
-      if (line == "mounted") return State::kMounted;
-      if (line == "finished") return State::kFinished;
+      if ((line == "mounted" || line == "stopping") && --unanswered_ == 0) {
+        return line == "mounted" ? State::kMounted : State::kStopping;
+      }
+      finished_ = line == "finished";
+      if (finished_) return State::kFinished;
       if (line.starts_with(kLossPrefix)) losses_.push_back(line.substr(kLossPrefix.size()));
     }
-    pollfd readable{.fd = socket_.get(), .events = POLLIN};
-    if (posix::RetryOnEintr([&] { return ::poll(&readable, 1, static_cast<int>(timeout / 1ms)); }) == 0) {
-      return State::kSilent;
-    }
+    if (!AwaitInput(timeout)) return State::kSilent;
     std::array<char, 4096> piece;
     const ssize_t got = ::read(socket_.get(), piece.data(), piece.size());
     if (got <= 0) return State::kDied;

@@ -1,7 +1,7 @@
 // How `picket umount` learns whether everything was written: an abstract Unix socket named after the mount's device.
 //
-// Each byte from a client asks whether the kernel still has the mount, and the answer is the line "mounted". If it has
-// not, the answer comes when the mount has stopped: one line for each loss, and then "finished". Only the mount's user
+// Each byte from a client asks whether the kernel still has the mount, and the answer is the line "mounted" or
+// "stopping". When the mount has stopped, it sends one line for each loss, and then "finished". Only the mount's user
 // and root may connect. The socket is not a file of the mount, so it answers even when the cluster does not.
 #pragma once
 
@@ -45,18 +45,24 @@ class ControlServer {
 
 class ControlClient {
  public:
-  enum class State : uint8_t { kMounted, kFinished, kDied, kSilent };
+  enum class State : uint8_t { kMounted, kStopping, kFinished, kDied, kSilent };
 
   // Connects, if a process of `owner` listens for that device.
   ControlClient(const std::string& device, uid_t owner);
   bool connected() const { return static_cast<bool>(socket_); }
   // Blocks until the mount answers, but for at most `timeout`.
   State Ask(Nanos timeout);
+  // Asks for as long as the answer is kStopping.
+  State AwaitEnd(Nanos timeout);
   // After kFinished.
   const std::vector<std::string>& losses() const { return losses_; }
 
  private:
+  bool AwaitInput(Nanos timeout) const;
+
   posix::UniqueFd socket_;
+  int unanswered_ = 0;  // a late answer to an earlier question is out of date
+  bool finished_ = false;
   std::string received_;
   std::vector<std::string> losses_;
 };

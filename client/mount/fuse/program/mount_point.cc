@@ -22,8 +22,8 @@ namespace picket::fuse {
 namespace {
 
 constexpr std::string_view kMountType = "fuse.picket";
-constexpr Nanos kProbeTimeout = 3s;
-constexpr Nanos kFinishTimeout = 5min;  // longer than the mount waits for the cluster
+constexpr Nanos kProbeTimeout = 3s;      // a process that needs longer counts as alive
+constexpr Nanos kSilenceTimeout = 5min;  // a process that is stopping answers at once, however slow the cluster is
 constexpr int kMaxLinks = 40;
 
 std::unexpected<Error> Refusal(Code code, std::string cause, std::string next_step) {
@@ -186,12 +186,13 @@ Result<std::string> Unmount(const std::string& path) {
   PICKET_TRY(Detach(path, *entry, /*lazily=*/died));
   if (died) return "the mount's process had died, so writes that were neither synced nor closed may be lost";
   if (!control.connected()) return "the mount's process cannot be reached from here; its log tells how it ended";
-  switch (control.Ask(kFinishTimeout)) {
+  switch (control.AwaitEnd(kSilenceTimeout)) {
     case ControlClient::State::kMounted:
       return "the mount lives on as a bind mount or in another mount namespace, and its process keeps running";
     case ControlClient::State::kDied:
       return Refusal(Code::kIoError, "was unmounted, but the mount's process died before it had finished",
                      "see its log; files that were closed or synced are safe");
+    case ControlClient::State::kStopping:
     case ControlClient::State::kSilent:
       return Refusal(Code::kDeadlineExceeded, "was unmounted, but the mount's process does not answer",
                      "continue it if it is stopped; files that were closed or synced are safe");

@@ -16,7 +16,6 @@
 namespace picket::fuse {
 namespace {
 
-constexpr Nanos kInvalidationTimeout = 10s;
 constexpr int kListenAttempts = 20;
 constexpr Nanos kListenPause = 50ms;
 
@@ -122,7 +121,7 @@ Task<Status> MountProcess::Start() {
   };
   Status opened =
       device_.Open(settings_.mount.mount_point, LibfuseOptions(settings_), Operations(), &services_, std::move(on_end));
-  if (!opened) co_await mount_.Stop(kStopTimeout);
+  if (!opened) co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   co_return opened;
 }
 
@@ -140,9 +139,9 @@ Task<> MountProcess::AcceptControl() {
 
 Task<Status> MountProcess::Stop() {
   control_.StopListening();
-  co_await invalidator_.Stop(kInvalidationTimeout);
+  co_await invalidator_.Stop(settings_.stop_timeout_ms * 1ms);
   device_.Close();
-  const std::vector<std::string> losses = co_await mount_.Stop(kStopTimeout);
+  const std::vector<std::string> losses = co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   for (const std::string& loss : losses) PICKET_LOG(env_, kError, "writes were lost: {}", loss);
   PICKET_LOG(env_, kInfo, "unmounted");
   mount_id_claim_ = {};

@@ -18,8 +18,6 @@ namespace picket::fuse {
 // Make it and use it on the loop. Calls in flight refer to it, so it must live until the process ends.
 class MountProcess {
  public:
-  static constexpr Nanos kStopTimeout = 90s;  // for the cluster to take what is left
-
   MountProcess(FileSystem& files, Identity identity, Settings settings);
 
   // Calls `on_ready` when programs can use the mount, and returns when it has been unmounted or a signal has stopped
