@@ -194,8 +194,14 @@ Result<std::vector<std::string>> ListLocal(const std::string& path) {
   return names;
 }
 
-Result<LocalFd> OpenForReading(const std::string& path) {
-  LocalFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY));
+Result<LocalFd> OpenForReading(const std::string& path, bool follow_symlink) {
+  LocalFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | (follow_symlink ? 0 : O_NOFOLLOW)));
+  if (!fd && errno == ELOOP && !follow_symlink) {
+    return std::unexpected(Error{.kind = client::ErrorKind::kConflict,
+                                 .code = "SOURCE_CHANGED",
+                                 .message = path + " was replaced by a symbolic link during the copy",
+                                 .next_step = "run the command again"});
+  }
   if (!fd) return Failed(errno, path);
   posix_fadvise(fd.get(), 0, 0, POSIX_FADV_SEQUENTIAL);
   return fd;

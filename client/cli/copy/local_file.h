@@ -65,7 +65,8 @@ client::Result<LocalStatus> StatLocal(const std::string& path, bool follow_symli
 // Names, sorted, without "." and "..".
 client::Result<std::vector<std::string>> ListLocal(const std::string& path);
 
-client::Result<LocalFd> OpenForReading(const std::string& path);
+// Without `follow_symlink`, a symbolic link gives kConflict: it has replaced the file that the caller saw.
+client::Result<LocalFd> OpenForReading(const std::string& path, bool follow_symlink = true);
 // Up to `size` bytes; 0 at the end.
 client::Result<size_t> ReadLocal(int fd, void* into, size_t size);
 // `write_back` starts writing the bytes to the disk, so that a sync at the end has little left to do.

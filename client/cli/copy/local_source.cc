@@ -10,8 +10,8 @@
 
 namespace picket::cli {
 
-client::Result<LocalSource> LocalSource::Open(const std::string& path) {
-  auto file = OpenForReading(path);
+client::Result<LocalSource> LocalSource::Open(const std::string& path, bool follow_symlink) {
+  auto file = OpenForReading(path, follow_symlink);
   if (!file) return std::unexpected(file.error());
   return Inspect(LocalSource(path, std::move(*file)));
 }

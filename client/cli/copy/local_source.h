@@ -12,7 +12,7 @@ namespace picket::cli {
 
 class LocalSource {
  public:
-  static client::Result<LocalSource> Open(const std::string& path);
+  static client::Result<LocalSource> Open(const std::string& path, bool follow_symlink = true);
   static client::Result<LocalSource> StandardInput();
   // A command line argument: "-" is standard input.
   static client::Result<LocalSource> OfArgument(const std::string& argument);

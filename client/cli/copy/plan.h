@@ -33,6 +33,7 @@ struct PlannedItem {
   uint32_t mode_with_acl = 0;
   client::SpecialFile special = {};  // it is `present` if the target is the same special file
   bool sparse = false;               // it has holes that are to be kept
+  bool no_follow = false;            // a local source that must not be read if it has become a symbolic link
   // Hard links. The first name of a file is copied, and each later one is linked to the first one's target. It is
   // `present` if the two targets were one file before the copy.
   bool first_name = false;

@@ -17,6 +17,7 @@ enum ExitCode : int {
   kExitPartial = 8,   // some items done, some failed or skipped; or a cluster of which a part is down
   kExitConflict = 9,  // exists, not empty, held by somebody else
   kExitCursorExpired = 10,
+  kExitDeletionLimit = 25,  // sync --max-delete, as in rsync
   kExitInterrupted = 130,
 };
 

@@ -25,7 +25,18 @@ bool HaveSameType(const PlannedItem& a, const PlannedItem& b) {
 // Each function returns whether the walk is to go on. A `name` is a path below the roots, and empty for them.
 class DifferenceWalker {
  public:
-  DifferenceWalker(const DifferenceOptions& options, const Sink& sink) : options_(options), sink_(sink) {}
+  // `survey` walks the same trees, and returns that walker's Crowded(). It is called at most once, and may be empty.
+  DifferenceWalker(const DifferenceOptions& options, const Sink& sink, std::function<std::set<FileId>()> survey = {})
+      : options_(options), sink_(sink), survey_(std::move(survey)) {}
+
+  // After the walk: the sources whose new names fit only on a new copy.
+  std::set<FileId> Crowded() const {
+    std::set<FileId> crowded;
+    for (const auto& [file, first] : first_names_) {
+      if (first.source_names <= options_.max_names && first.target_names > options_.max_names) crowded.insert(file);
+    }
+    return crowded;
+  }
 
   bool Visit(TreeEntry& source, std::string target, const std::string& name, const TreeEntry* existing) {
     PlannedItem& item = source.item;
@@ -67,6 +78,8 @@ class DifferenceWalker {
     std::string target;
     std::optional<FileId> kept;  // the file at the target, if it may stay
     bool unchanged = false;
+    uint64_t target_names = 1;  // with those that are going to be linked
+    uint64_t source_names = 1;
   };
 
   bool reports() const { return sink_.context != nullptr; }
@@ -83,16 +96,21 @@ class DifferenceWalker {
     const bool linked = options_.archive && source.link_count > 1;
     if (const auto first = linked ? first_names_.find(source.file) : first_names_.end(); first != first_names_.end()) {
       item.present = existing != nullptr && first->second.kept == existing->file;
+      ++first->second.source_names;
+      if (!item.present) ++first->second.target_names;
       if (item.present && first->second.unchanged) return true;
       item.link_to = first->second.target;
       item.length = 0;
       return Give(std::move(item));
     }
-    const bool may_stay = existing != nullptr && MayBeSame(source, *existing) && Claim(source, *existing);
+    const bool may_stay = existing != nullptr && MayBeSame(source, *existing) && HasRoomForNames(source, *existing) &&
+                          Claim(source, *existing);
     const bool special = IsSpecial(item.special);
     const bool unchanged = may_stay && (special || !options_.checksum) && HaveSameAttributes(item, existing->item);
-    if (linked)
-      first_names_[source.file] = {item.target, may_stay ? std::optional(existing->file) : std::nullopt, unchanged};
+    if (linked) {
+      first_names_[source.file] = may_stay ? FirstName{item.target, existing->file, unchanged, existing->link_count}
+                                           : FirstName{item.target, std::nullopt};
+    }
     if (unchanged) return true;
     item.first_name = linked;
     item.present = may_stay && (!special || options_.attributes);
@@ -102,6 +120,13 @@ class DifferenceWalker {
 
   static bool MayBeSame(const TreeEntry& a, const TreeEntry& b) {
     return !a.open && !b.open && a.item.length == b.item.length && a.item.special == b.item.special;
+  }
+
+  // How many names are new is known only at the end of a walk, so a file that may get too many costs a second one.
+  bool HasRoomForNames(const TreeEntry& source, const TreeEntry& existing) {
+    if (!options_.archive || existing.link_count + source.link_count - 1 <= options_.max_names) return true;
+    if (survey_) crowded_ = std::exchange(survey_, nullptr)();
+    return !crowded_.contains(source.file);
   }
 
   bool HaveSameAttributes(const PlannedItem& a, const PlannedItem& b) const {
@@ -196,6 +221,8 @@ class DifferenceWalker {
   std::vector<PlannedItem> untouched_;  // directories that need not be given unless something in them changes
   std::map<FileId, FirstName> first_names_;
   std::set<FileId> claimed_;
+  std::function<std::set<FileId>()> survey_;
+  std::set<FileId> crowded_;
 };
 
 }  // namespace
@@ -204,9 +231,18 @@ Walk DifferenceWalk(TreeEntry source, std::string target, std::optional<TreeEntr
                     DifferenceOptions options) {
   return [source = std::move(source), target = std::move(target), existing = std::move(existing),
           options = std::move(options)](const Sink& sink) {
-    TreeEntry root = source;
-    if (!root.item.directory && options.filter->Excludes(BaseName(root.item.source), false)) return true;
-    return DifferenceWalker(options, sink).Visit(root, target, "", existing ? &*existing : nullptr);
+    if (!source.item.directory && options.filter->Excludes(BaseName(source.item.source), false)) return true;
+    const auto walk = [&](DifferenceWalker& walker) {
+      TreeEntry root = source;
+      return walker.Visit(root, target, "", existing ? &*existing : nullptr);
+    };
+    DifferenceWalker walker(options, sink, [&] {
+      const Sink nothing{.add = [](PlannedItem&&) { return true; }};
+      DifferenceWalker surveyor(options, nothing);
+      walk(surveyor);
+      return surveyor.Crowded();
+    });
+    return walk(walker);
   };
 }
 

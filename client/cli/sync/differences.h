@@ -5,6 +5,7 @@
 // 2. A name that the source has but cannot give (a special file that is not copied, an error) is left alone.
 // 3. Symbolic links below the two roots are never followed.
 // 4. With `archive`, two names in the destination end up as one file exactly if they are one file in the source.
+// 5. New names are linked before obsolete ones are removed. A file that has no room for both is copied again.
 #pragma once
 
 #include <functional>
@@ -29,7 +30,8 @@ struct DifferenceOptions {
   // All special files, hard links and holes are kept, and another type is replaced unless it is a directory with
   // entries.
   bool archive = false;
-  bool remove = false;  // --delete
+  bool remove = false;              // --delete
+  uint64_t max_names = UINT64_MAX;  // of a file in the destination
 
   // The rest is not used by a walk that only counts.
   SyncStatistics* statistics = nullptr;

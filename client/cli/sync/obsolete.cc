@@ -37,17 +37,20 @@ std::optional<TypeCounts> ObsoleteFinder::Examine(const TreeEntry& entry, const 
                                                   Found* found) {
   const PlannedItem& item = entry.item;
   if (!replaced && filter_.Excludes(name, item.directory) && !PICKET_MUTANT(sync_protects_excluded)) {
+    ++protected_;
     return std::nullopt;
   }
   client::Result<std::vector<TreeEntry>> entries;
   if (item.directory && (selective_ || count_)) entries = list_(item.source);
   if (selective_ && (!entries || entry.error)) {
     context_.Fail(item.source, entries ? *entry.error : entries.error());
+    ++protected_;
     return std::nullopt;
   }
   if (!entries) entries.emplace();
 
   const auto position = std::ssize(found->directories);
+  const uint64_t protected_before = protected_;
   std::vector<ObsoleteTree> parts;
   TypeCounts counts;
   for (const TreeEntry& below : *entries) {
@@ -63,7 +66,7 @@ std::optional<TypeCounts> ObsoleteFinder::Examine(const TreeEntry& entry, const 
     counts.Add(item);
     return counts;
   }
-  if (!replaced && allowance_ == 0) ++skipped_;
+  if (!replaced && protected_ == protected_before) ++skipped_;
   if (!parts.empty()) found->directories.insert(found->directories.begin() + position, item);
   std::ranges::move(parts, std::back_inserter(found->trees));
   return std::nullopt;

@@ -46,6 +46,7 @@ class ObsoleteFinder {
   const bool count_;
   uint64_t allowance_;
   uint64_t skipped_ = 0;
+  uint64_t protected_ = 0;  // entries that stay whatever the limit is
 };
 
 }  // namespace picket::cli

@@ -7,6 +7,17 @@
 #include "client/cli/tree/local_tree.h"
 
 namespace picket::cli {
+namespace {
+
+// A file has the same inode in all snapshots, as another version in each. 0 outside of snapshots.
+uint64_t SnapshotKeyOf(std::string_view path) {
+  constexpr std::string_view kSnapshots = "/.snapshot/";
+  const size_t at = path.find(kSnapshots);
+  if (at == std::string_view::npos) return 0;
+  return std::hash<std::string_view>()(path.substr(0, path.find('/', at + kSnapshots.size())));
+}
+
+}  // namespace
 
 TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners, bool is_source) {
   const auto status = StatLocal(path, follow_symlink);
@@ -15,6 +26,7 @@ TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners, 
                   .file = status->identity,
                   .link_count = status->link_count,
                   .stored_bytes = status->allocated_bytes};
+  entry.item.no_follow = !follow_symlink;
   if (is_source && !IsSpecial(status->special)) entry.item.mode = ModeWithoutLocalAcl(path, status->mode);
   return entry;
 }
@@ -36,7 +48,7 @@ TreeEntry RemoteEntry(client::Client& client, const client::FileStatus& status, 
   return {.item = std::move(*item),
           .open = status.open,
           .identity = status.create_revision,
-          .file = {0, status.inode},
+          .file = {SnapshotKeyOf(status.path), status.inode},
           .link_count = status.link_count,
           .stored_bytes = status.stored_bytes};
 }

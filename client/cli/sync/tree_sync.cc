@@ -65,8 +65,11 @@ class TreeSync {
     }
   }
 
+  SyncOutcome outcome() const { return {.deletions_skipped = finder_.skipped() > 0}; }
+
  private:
-  static constexpr int kMaxFollowedLinks = 40;  // as in Linux
+  static constexpr int kMaxFollowedLinks = 40;       // as in Linux
+  static constexpr uint64_t kMaxStoredNames = 1024;  // of one file; the master refuses more
 
   bool IsStoredLink(const TreeEntry& source) const {
     return !options_.local_source && source.item.special.kind == client::SpecialKind::kSymlink;
@@ -148,6 +151,14 @@ class TreeSync {
     };
   }
 
+  // What is deleted from an obsolete tree in parts does not pass the check that removing it as a whole makes.
+  ListTree ObsoleteLister() const {
+    return [this, list = Lister(download_, /*is_source=*/false)](const std::string& path) {
+      const auto plain = download_ ? CheckNotMountPoint(path) : client::Result<>();
+      return plain ? list(path) : std::unexpected(plain.error());
+    };
+  }
+
   DifferenceOptions Differences() {
     DifferenceOptions differences{.list_source = Lister(options_.local_source, /*is_source=*/true),
                                   .list_target = Lister(download_, /*is_source=*/false),
@@ -157,6 +168,7 @@ class TreeSync {
                                   .symlinks = options_.links || !options_.local_source,
                                   .archive = options_.archive,
                                   .remove = options_.remove,
+                                  .max_names = download_ ? UINT64_MAX : kMaxStoredNames,
                                   .statistics = &statistics_,
                                   .finder = &finder_};
     differences.obsolete = [this](const ObsoleteTree& tree) {
@@ -311,8 +323,7 @@ class TreeSync {
   DeferredRemovals removals_;
   std::vector<std::string> created_;
   std::vector<std::string> deleted_;
-  ObsoleteFinder finder_{context_, Lister(download_, /*is_source=*/false), options_.filter, options_.max_delete,
-                         options_.statistics};
+  ObsoleteFinder finder_{context_, ObsoleteLister(), options_.filter, options_.max_delete, options_.statistics};
   SyncStatistics statistics_;
   std::map<std::string, TypeCounts> obsolete_counts_;
   RateLimit rate_limit_{options_.bytes_per_second};
@@ -321,9 +332,11 @@ class TreeSync {
 
 }  // namespace
 
-void SyncTrees(Context& context, client::Client& client, const SyncOptions& options, const std::string& source,
-               const std::string& target) {
-  TreeSync(context, client, options).Run(source, target);
+SyncOutcome SyncTrees(Context& context, client::Client& client, const SyncOptions& options, const std::string& source,
+                      const std::string& target) {
+  TreeSync sync(context, client, options);
+  sync.Run(source, target);
+  return sync.outcome();
 }
 
 }  // namespace picket::cli

@@ -26,8 +26,12 @@ struct SyncOptions {
   Filter filter;
 };
 
+struct SyncOutcome {
+  bool deletions_skipped = false;  // because of `max_delete`
+};
+
 // The paths are as the user wrote them. Prints the result, and reports failures to the context.
-void SyncTrees(Context& context, client::Client& client, const SyncOptions& options, const std::string& source,
-               const std::string& target);
+SyncOutcome SyncTrees(Context& context, client::Client& client, const SyncOptions& options, const std::string& source,
+                      const std::string& target);
 
 }  // namespace picket::cli

@@ -54,7 +54,7 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
           "--include", [&options](const std::string& pattern) { options.filter.Add(true, pattern); }, "PATTERN",
           "Do not let a later --exclude apply to what matches")
       .Text("--bwlimit", rate, "RATE", "Transfer at most RATE per second: KiB, or with a unit such as 1.5M")
-      .Number("--max-delete", options.max_delete, "Delete at most N files and directories; more gives exit code 8")
+      .Number("--max-delete", options.max_delete, "Delete at most N files and directories; more gives exit code 25")
       .Flag("--stats", options.statistics, "Print how many files and bytes there are, and were copied and deleted")
       .Flag("-c,--checksum", options.checksum, "Compare checksums also where size and time are equal")
       .Flag("--delete", options.remove, "Delete what the source does not have; in the store, it goes to the trash")
@@ -94,8 +94,10 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
         "{} is the root directory of this machine, where --delete is refused; name a directory below it", paths[1]));
   }
   client::Client* client = !options.local_target && !options.dry_run ? context.ConnectForWriting() : context.Connect();
-  if (client != nullptr) SyncTrees(context, *client, options, paths[0], paths[1]);
-  return context.Finish();
+  const bool limited = client != nullptr && SyncTrees(context, *client, options, paths[0], paths[1]).deletions_skipped;
+  const int code = context.Finish();
+  // As in rsync, a failure takes precedence.
+  return limited && code == kExitPartial && !context.HasFailed() ? kExitDeletionLimit : code;
 }
 
 }  // namespace picket::cli

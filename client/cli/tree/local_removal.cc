@@ -33,6 +33,10 @@ client::Result<> NotDeleted(const std::string& reason, std::string next_step) {
                                        .next_step = std::move(next_step)});
 }
 
+client::Result<> MountPointNotDeleted(const std::string& path) {
+  return NotDeleted(path + " is a mount point", "unmount it, or leave out --delete");
+}
+
 // `path` is for messages.
 client::Result<> RemoveAt(int parent, const std::string& name, const std::string& path) {
   const auto failed = [&path] { return std::unexpected(LocalError(errno, path)); };
@@ -40,7 +44,7 @@ client::Result<> RemoveAt(int parent, const std::string& name, const std::string
   if (errno != EISDIR) return failed();
   // Trying this first finds a mount point, also of a bind mount, before anything in it is deleted.
   if (unlinkat(parent, name.c_str(), AT_REMOVEDIR) == 0) return {};
-  if (errno == EBUSY) return NotDeleted(path + " is a mount point", "unmount it, or leave out --delete");
+  if (errno == EBUSY) return MountPointNotDeleted(path);
   if (errno != ENOTEMPTY && errno != EEXIST) return failed();
   const int fd = OpenSubdirectory(parent, name);
   if (fd < 0) return failed();
@@ -82,6 +86,13 @@ client::Result<> RemoveLocalBelow(const std::string& root, const std::string& pa
 }
 
 }  // namespace
+
+client::Result<> CheckNotMountPoint(const std::string& path) {
+  struct statx status{};
+  const bool known = statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, 0, &status) == 0;
+  return known && (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ? MountPointNotDeleted(path)
+                                                                       : client::Result<>();
+}
 
 uint64_t LocalTreeFingerprint(const std::string& path) {
   const auto status = StatLocal(path, /*follow_symlink=*/false);

@@ -11,6 +11,9 @@ namespace picket::cli {
 // A hash of the names, inode numbers, lengths and modification times in a tree. 0 if its root cannot be examined.
 uint64_t LocalTreeFingerprint(const std::string& path);
 
+// kConflict if a file system is mounted there.
+client::Result<> CheckNotMountPoint(const std::string& path);
+
 // For paths below `root`. A symbolic link is removed itself, and never followed. As with rsync, the user's own
 // read-only directories are removed too. A mount point is not entered. The identity of a tree is its fingerprint.
 RemovalSteps LocalRemovalSteps(Context& context, const std::string& root);

@@ -25,6 +25,7 @@ class LocalWalker {
     PlannedItem item = ItemOf(*status, source, target, options_.owners);
     if (!IsSpecial(item.special)) item.mode = ModeWithoutLocalAcl(source, item.mode);
     item.replication = options_.replication;
+    item.no_follow = !options_.follow;
     if (!item.directory) return sink_.add(std::move(item));
     if (open_.contains(status->identity)) return sink_.Skip(source, "a symbolic link to a directory around it");
     const auto names = ListLocal(source);

@@ -35,7 +35,7 @@ SparseSource SparseSourceOf(LocalSource* input) {
 
 client::Result<uint64_t> PutFile(Context& context, client::Client& client, const UploadOptions& options,
                                  Progress& progress, const PlannedItem& file) {
-  auto input = LocalSource::Open(file.source);
+  auto input = LocalSource::Open(file.source, !file.no_follow);
   if (!input) return std::unexpected(input.error());
   const auto create = OptionsForCopies(context, client, options.rules, options.create, {&file}).front();
   if (!create) return std::unexpected(create.error());
@@ -52,7 +52,7 @@ client::Result<uint64_t> PutFile(Context& context, client::Client& client, const
 
 // Stops after one byte more than the walk has seen.
 client::Result<std::string> ReadSmallFile(const PlannedItem& file) {
-  auto input = LocalSource::Open(file.source);
+  auto input = LocalSource::Open(file.source, !file.no_follow);
   if (!input) return std::unexpected(input.error());
   std::string bytes(file.length + 1, '\0');
   size_t size = 0;

@@ -82,6 +82,10 @@ class Safety(SafetyTest):
             self.skipTest("needs a mount namespace")
         code, said = self.execute(*mounted, PICKET, "sync", "--delete", self.top, "./m")
         self.assertEqual((code, "is a mount point" in said, kept.exists()), (EXIT_PARTIAL, True, True), said)
+        (kept.parent / "excluded").touch()  # so that the tree is deleted in parts
+        for flag in "--exclude=excluded", "--max-delete=2":
+            code, said = self.execute(*mounted, PICKET, "sync", "--delete", flag, self.top, "./m")
+            self.assertEqual((code, "is a mount point" in said, kept.exists()), (EXIT_PARTIAL, True, True), said)
 
     def test_nothing_is_deleted_or_replaced_after_an_error(self) -> None:
         for name in ("s/old", "s/to-file/f", "s/to-directory", "new/to-file", "new/to-directory/f", "new/unreadable"):

@@ -5,14 +5,19 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import stat
+import subprocess
 import time
 import unittest
 from typing import Any
 
 from copy_fixture import IS_ROOT, ME, ORDINARY, CopyTest
-from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_PARTIAL, EXIT_USAGE, KIB, MIB, PICKET, main
+from harness import (EXIT_CONFLICT, EXIT_FAILURE, EXIT_PARTIAL, EXIT_USAGE, KIB, MIB, PICKET, background, eventually,
+                     freeze, main)
 from tree_state import digests, hard_links, local_nodes, paths_below, versions, write_sparse
+
+EXIT_PERMISSION, EXIT_DELETION_LIMIT = 4, 25
 
 
 class LinksTest(CopyTest):
@@ -169,6 +174,69 @@ class Commands(LinksTest):
         self.assertEqual(local_nodes(self.got), local_nodes(self.source))
         self.assertEqual(hard_links(local_nodes(self.got)), [["file", "hard"]])
 
+    def test_a_file_in_a_snapshot_cannot_be_linked(self) -> None:
+        self.make_tree()
+        self.picket("sync", "-a", self.source, self.uri)
+        self.picket("snapshot", "create", self.stored, "s")
+        old, live = f"{self.stored}/.snapshot/s", self.stored
+        self.assertIn("cannot get another name", self.picket("ln", f"{old}/file", f"{live}/new", code=EXIT_PERMISSION))
+        self.assertIn("read-only", self.picket("ln", f"{live}/file", f"{old}/new", code=EXIT_PERMISSION))
+
+
+class HiddenPaths(LinksTest):
+    """Refusals that the master makes without knowing who asks."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.above, self.second = f"{self.remote}/top", f"{self.remote}/second"
+        self.secret = f"{self.above}/secret"
+        self.picket("mkdir", "-p", self.secret)
+        self.cluster.ok("put", "-", f"{self.secret}/file", stdin=b"content")
+
+    def test_a_quota_names_its_directory_only_if_everybody_may_list_the_way(self) -> None:
+        self.picket("ln", f"{self.secret}/file", self.second)
+        self.picket("quota", "set", "--bytes", "1", self.secret)
+        for change, named in (("chmod 755", True), ("chmod 751", False), ("chmod 715", False), ("chmod 755", True),
+                              ("setfacl -m user:bob:--x", False)):
+            self.picket(*change.split(), self.above)
+            refusal = self.cluster.run("appendToFile", "-", self.second, stdin=b"more", code=EXIT_FAILURE).err
+            self.assertEqual(("QUOTA_EXCEEDED" in refusal, "secret" in refusal), (True, named), refusal)
+
+    def test_a_recovery_does_not_name_a_hidden_file(self) -> None:
+        self.picket("ln", f"{self.secret}/file", self.second)
+        self.picket("chmod", "700", self.above)
+        server = self.cluster.pid("chunkserver-1")
+        with background(self.cluster.start("appendToFile", "-", self.second, stdin=subprocess.PIPE)) as writer:
+            writer.stdin.write(bytes(4 * MIB))
+            eventually(lambda: not self.cluster.chunks(self.second)[-1]["sealed"], "the chunk is open")
+            writer.kill()
+        freeze(server)
+        self.addCleanup(os.kill, server, signal.SIGCONT)
+        with background(self.cluster.start("lease", "recover", "--wait", self.second)) as recovery:
+            notice = next(line for line in recovery.stderr if b"being recovered" in line)
+        self.assertNotIn(b"secret", notice)
+
+    @unittest.skipUnless(IS_ROOT, "needs root")
+    def test_an_overwrite_that_cannot_close_does_not_learn_where_its_directory_went(self) -> None:
+        self.begin("overwriter", ORDINARY)
+        os.mkfifo(self.local / "input")
+        for mode, change, cause in ("777", "touch {}/file", "has changed"), ("1777", "chown root {}/file", "sticky"):
+            directory, moved = f"{self.remote}/{mode}", f"{self.secret}/{mode}"
+            self.cluster.ok("mkdir", directory)
+            self.cluster.ok("chmod", mode, directory)
+            self.cluster.ok("chmod", "700", self.secret)
+            self.picket("touch", f"{directory}/file")
+            put = f"{PICKET} put --if-version {self.facts('file', directory)['mod_revision']} - {directory}/file"
+            with background(self.start("sh", "-c", f"exec {put} < input")) as writer:
+                with open(self.local / "input", "wb") as pipe:
+                    pipe.write(bytes(4 * MIB))
+                    eventually(lambda: self.cluster.ok("lease", "ls", "--json", "--path", directory).json["leases"],
+                               "the overwrite has begun")
+                    self.cluster.ok(*change.format(directory).split())
+                    self.cluster.ok("mv", directory, moved)
+                refusal = writer.communicate(timeout=180)[0]
+            self.assertEqual((cause in refusal, "secret" in refusal), (True, False), refusal)
+
 
 class Archive(LinksTest):
     def test_holes_stay_holes(self) -> None:
@@ -201,6 +269,65 @@ class Archive(LinksTest):
             self.picket("sync", "-a", self.uri, self.got)
             self.assertEqual(local_nodes(self.got), local_nodes(self.source))
             self.assertEqual(hard_links(local_nodes(self.got)), [["a", "b"]] * linked)
+
+    def test_the_names_of_a_file_with_many_can_be_renamed(self) -> None:
+        (self.source / "a").write_text("content")
+        (self.source / "old").mkdir()
+        for number in range(1022):
+            os.link(self.source / "a", self.source / f"old/{number}")
+
+        def inode_after_sync() -> str:
+            self.picket("sync", "-a", "--delete", self.source, self.uri)
+            self.assertEqual(self.copied_by_sync("-a", "--delete", self.source, self.uri), [])
+            entries = self.cluster.ok("ls", "-R", "--json", self.stored).json["entries"]
+            self.assertEqual(sorted(os.path.relpath(entry["path"], self.stored) for entry in entries),
+                             sorted(str(path.relative_to(self.source)) for path in self.source.rglob("*")))
+            inode, = {entry["inode"] for entry in entries if entry["type"] == "file"}
+            self.assertEqual(self.picket("cat", f"{self.stored}/a"), "content")
+            return str(inode)
+        first = inode_after_sync()
+        os.rename(self.source / "old/0", self.source / "old/fits")
+        self.assertEqual(inode_after_sync(), first)
+        os.rename(self.source / "old", self.source / "new")
+        self.assertNotEqual(inode_after_sync(), first)
+
+    def test_the_versions_of_a_file_in_two_snapshots_are_not_linked(self) -> None:
+        self.make_tree()
+        self.picket("sync", "-a", self.source, self.uri)
+        for name in "one", "two":
+            self.cluster.ok("appendToFile", "-", f"{self.stored}/file", stdin=name.encode())
+            self.picket("snapshot", "create", self.stored, name)
+        self.picket("sync", "-a", f"{self.uri}/.snapshot", self.got)
+        self.assertEqual([(self.got / name / "hard").read_text() for name in ("one", "two")],
+                         ["contentone", "contentonetwo"])
+        self.assertEqual(hard_links(local_nodes(self.got)), [["one/file", "one/hard"], ["two/file", "two/hard"]])
+
+    def test_a_source_that_becomes_a_symbolic_link_is_not_followed(self) -> None:
+        (self.local / "outside").write_text("secret")
+        for verb in "sync", "put":
+            (self.source / "b").unlink(missing_ok=True)
+            for name in "a", "b":
+                (self.source / name).write_text("public")
+            top, hits = f"{self.remote}/{verb}", self.local / "rules.hits"
+            rule = "open */source/a delay:2000 count=1"
+            with background(self.start(PICKET, verb, self.source, f"picket:{top}", rule=rule)) as copy:
+                eventually(lambda: hits.exists() and hits.stat().st_size, "the first file is being opened")
+                (self.source / "b").unlink()
+                (self.source / "b").symlink_to(self.local / "outside")
+                output = copy.communicate(timeout=180)[0]
+            self.assertIn(self.cluster.run("cat", f"{top}/b").out, ("", "public"), output)
+
+    def test_the_deletion_limit_is_not_blamed_for_what_is_excluded_or_fails(self) -> None:
+        self.picket("mkdir", self.stored)
+        (self.got / "old").mkdir(parents=True)
+        (self.got / "old/keep").touch()
+        flags = ["-a", "--delete", "--max-delete=0", "--exclude=keep"]
+        self.assertEqual(self.execute("rsync", *flags, f"{self.source}/", self.got)[0], 0)
+        self.picket("sync", *flags, self.uri, self.got)
+        (self.got / "obsolete").touch()
+        self.picket("sync", *flags, self.uri, self.got, code=EXIT_DELETION_LIMIT)
+        self.picket("touch", f"{self.stored}/new")
+        self.picket("sync", *flags, self.uri, self.got, rule="fsync * eio", code=EXIT_PARTIAL)
 
     def test_a_killed_upload_is_repeated_at_once(self) -> None:
         (self.source / "large").write_bytes(os.urandom(3 * MIB))
@@ -244,8 +371,8 @@ class Archive(LinksTest):
                 pathlib.Path(expected, name).write_text(name)
             self.picket("sync", "-a", "--delete", expected, self.uri)
             flags = ["--delete", "--stats", f"--max-delete={limit}"]
-            dry = self.picket("sync", "-an", *flags, self.source, self.uri, code=EXIT_PARTIAL * (limit < 5))
-            output = self.picket("sync", "-a", *flags, self.source, self.uri, code=EXIT_PARTIAL * (limit < 5))
+            dry = self.picket("sync", "-an", *flags, self.source, self.uri, code=EXIT_DELETION_LIMIT * (limit < 5))
+            output = self.picket("sync", "-a", *flags, self.source, self.uri, code=EXIT_DELETION_LIMIT * (limit < 5))
             code, oracle = self.execute("rsync", "-aH", *flags, f"{self.source}/", expected)
             self.assertEqual(code, 25 * (limit < 5))
             lines = r"(?m)^(?:Number of deleted files: \d+|(?:Number of [fcr]|Total (?:file|transferred)).*)"
