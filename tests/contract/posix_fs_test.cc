@@ -109,7 +109,7 @@ Task<> Uncached(Env* env, std::string dir) {
   Buffer data = Buffer::Allocate(1 << 20);
   for (size_t i = 0; i < data.size(); ++i) data.data()[i] = static_cast<std::byte>(i * 7 + (i >> 9));
   EXPECT_TRUE(co_await file.WriteAt(0, data));
-  EXPECT_TRUE(file.Cached(0, data.size()));
+  EXPECT_TRUE(file.prefetcher().IsCached(0, data.size()));
   EXPECT_TRUE(co_await file.Sync());
   EXPECT_EQ(::posix_fadvise(file.fd(), 256 << 10, 512 << 10, POSIX_FADV_DONTNEED), 0);
   Buffer into = Buffer::Allocate(data.size());

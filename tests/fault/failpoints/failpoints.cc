@@ -416,6 +416,12 @@ PICKET_EXPORT ssize_t sendfile(int to, int from, off_t* offset, size_t size) noe
   return syscall(SYS_sendfile, to, from, offset, size);
 }
 
+// Only a file is read at an offset.
+PICKET_EXPORT ssize_t splice(int from, loff_t* from_offset, int to, loff_t* to_offset, size_t size, unsigned flags) {
+  if (const int error = from_offset != nullptr ? OnFd(Op::kRead, from) : 0) return Fail<ssize_t>(error);
+  return syscall(SYS_splice, from, from_offset, to, to_offset, size, flags);
+}
+
 PICKET_EXPORT ssize_t __read_chk(int fd, void* into, size_t size, size_t room) {
   if (size > room) abort();
   return read(fd, into, size);

@@ -28,8 +28,6 @@ class PosixFile final : public File {
   void StartWriteback(uint64_t offset, uint64_t size) override;
 
   int fd() const { return handle_->fd.get(); }
-  // True if reading these bytes will not wait for the disk.
-  bool Cached(uint64_t offset, size_t size) const { return prefetcher_.IsReady(offset, size); }
   Prefetcher& prefetcher() { return prefetcher_; }
 
  private:
@@ -51,7 +49,7 @@ class PosixFile final : public File {
   WorkerPool& workers_;
   Durations& syncs_;
   const HandlePtr handle_;
-  mutable Prefetcher prefetcher_;
+  Prefetcher prefetcher_;
 };
 
 }  // namespace picket::posix

@@ -2,14 +2,16 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
+#include <tuple>
 
 #include "common/base/mutation.h"
+#include "common/env/net.h"
 
 namespace picket::posix {
 namespace {
@@ -53,11 +55,17 @@ uint64_t UpToDatePages(int fd, uint64_t offset, size_t size) {
 // Blocks. readahead(2) would return before the pages are read, and fills the cache with small pages.
 bool ReadIntoCache(int fd, uint64_t offset, size_t size) {
   const UniqueFd null(::open("/dev/null", O_WRONLY | O_CLOEXEC));
-  if (!null) return false;
-  auto at = static_cast<off_t>(offset);
+  std::array<int, 2> ends{};
+  if (!null || ::pipe2(ends.data(), O_CLOEXEC) != 0) return false;
+  const UniqueFd out(ends[0]);
+  const UniqueFd in(ends[1]);
+  // The kernel reads ahead by read_ahead_kb, or by the size of the request if that is larger. A request is no larger
+  // than its pipe, and the pipe inside sendfile(2) holds only 64 KiB. If this fails, the load is merely slower.
+  std::ignore = ::fcntl(in.get(), F_SETPIPE_SZ, static_cast<int>(kMaxFramePayload));
+  auto at = static_cast<loff_t>(offset);
   for (size_t left = size; left > 0;) {
-    const ssize_t n = RetryOnEintr([&] { return ::sendfile(null.get(), fd, &at, left); });
-    if (n <= 0) return false;
+    const ssize_t n = RetryOnEintr([&] { return ::splice(fd, &at, in.get(), nullptr, left, 0); });
+    if (n <= 0 || ::splice(out.get(), nullptr, null.get(), nullptr, static_cast<size_t>(n), 0) != n) return false;
     left -= static_cast<size_t>(n);
   }
   const std::optional<uint64_t> allocated = AllocatedPages(fd, offset, size);
