@@ -47,6 +47,7 @@ std::string ConfigFile(const Options& options) {
 }
 
 picket::Result<size_t> ResolveIoThreads(const Options& options) {
+  if (const auto forced = posix::ReadOffloadVariable(); !forced) return Fail(forced.error());
   const std::string text = options.io_threads ? std::to_string(*options.io_threads) : Variable("PICKET_IO_THREADS");
   if (text.empty()) return posix::DefaultIoThreads();
   int64_t threads = 0;

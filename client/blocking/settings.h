@@ -14,7 +14,8 @@ inline constexpr uint16_t kDefaultMasterPort = 7400;
 // well formed, or a file that was asked for is not there.
 picket::Result<FileSystemOptions> ResolveSettings(const Options& options);
 
-// Options::io_threads. kInvalidArgument if it or PICKET_IO_THREADS is not in range.
+// Options::io_threads. kInvalidArgument if it or PICKET_IO_THREADS is not in range, or if
+// PICKET_FORCE_IO_THREADS has an unknown value.
 picket::Result<size_t> ResolveIoThreads(const Options& options);
 
 // "" if it is not set.

@@ -400,6 +400,9 @@ int RunDaemon(int argc, char** argv, const DaemonSpec& spec) {
   if (const auto extras = used.remaining(); !extras.empty()) {
     return Complain(spec, kExitUsage, UnknownFlag(used, extras.front()));
   }
+  if (const auto forced = posix::ReadOffloadVariable(); !forced) {
+    return Complain(spec, kExitUsage, forced.error().message);
+  }
   if (tool != spec.tools.end()) return Use(*tool, spec, flags);
   if (!chosen.empty()) {
     return Complain(spec, kExitUsage, fmt::format("{0} needs a command; {1} {0} --help lists them", used.get_name(), spec.name));

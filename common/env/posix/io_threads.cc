@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 
 namespace picket::posix {
 namespace {
@@ -45,11 +46,14 @@ size_t DefaultIoThreads() {
   return std::clamp<size_t>(std::min(cores, CoresOfQuota()), 1, kMaxDefaultIoThreads + 1) - 1;
 }
 
-Offload OffloadFromEnvironment() {
+Result<Offload> ReadOffloadVariable() {
   const char* const set = std::getenv("PICKET_FORCE_IO_THREADS");  // NOLINT(concurrency-mt-unsafe): nothing sets it
   const std::string_view value = set != nullptr ? set : "";
+  if (value.empty()) return Offload::kWhenBusy;
   if (value == "large") return Offload::kLargeSteps;
-  return value == "1" ? Offload::kEveryStep : Offload::kWhenBusy;
+  if (value == "1") return Offload::kEveryStep;
+  return Fail(Code::kInvalidArgument, "PICKET_FORCE_IO_THREADS is '" + Printable(Abbreviated(value)) +
+                                          "'; set it to 'large' or '1', or unset it");
 }
 
 struct IoThreads::Job {

@@ -7,6 +7,7 @@
 #include <list>
 #include <memory>
 
+#include "common/base/error.h"
 #include "common/env/posix/offload_policy.h"
 #include "common/env/posix/worker_pool.h"
 
@@ -21,8 +22,10 @@ enum class Offload : uint8_t {
   kLargeSteps,  // always, for measurements
   kEveryStep,   // small ones too, and even with io_threads = 0, for tests
 };
-// From PICKET_FORCE_IO_THREADS: "large", or "1" for every step.
-Offload OffloadFromEnvironment();
+// From PICKET_FORCE_IO_THREADS: "large", or "1" for every step. kInvalidArgument for any other value that is not empty.
+Result<Offload> ReadOffloadVariable();
+// The same for a program that has refused a bad value at its start.
+inline Offload OffloadFromEnvironment() { return ReadOffloadVariable().value_or(Offload::kWhenBusy); }
 
 class IoThreads {
  public:
@@ -37,7 +40,10 @@ class IoThreads {
   size_t threads() const { return threads_; }
   bool forced() const { return when_ == Offload::kEveryStep; }
   uint64_t jobs_started() const { return jobs_started_; }
-  void NoteStep(const void* stream, OffloadPolicy::Direction direction) { policy_.NoteStep(stream, direction); }
+  // A single thread, the default on two cores, pays only for encryption: plain streams cost more CPU and get no faster.
+  void NoteStep(const void* stream, OffloadPolicy::Direction direction, bool encrypted) {
+    if (encrypted || threads_ > 1) policy_.NoteStep(stream, direction);
+  }
   // Whether a step of so many bytes is to be a job now.
   bool Takes(size_t bytes) { return threads_ > 0 && bytes >= (forced() ? 1 : kMinJobBytes) && Offloads(); }
 

@@ -1,4 +1,4 @@
-// Preloaded by os_errors_test.py: answers of the C library that a test machine does not give on request.
+// Preloaded by fault tests: answers of the C library that a test machine does not give on request.
 // Files in the directory $OS_SHIM_DIR control it while the program runs. No name reaches a real name service.
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -109,8 +109,9 @@ int accept4(int fd, sockaddr* address, socklen_t* size, int flags) {
   return static_cast<int>(syscall(SYS_accept4, fd, address, size, flags));
 }
 
-// A suspend: only the boot clock has moved on.
+// A suspend: only the boot clock has moved on. With $OS_SHIM_BUSY, the process seems to use a whole core.
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  if (clock == CLOCK_PROCESS_CPUTIME_ID && getenv("OS_SHIM_BUSY") != nullptr) clock = CLOCK_BOOTTIME;
   const int status = static_cast<int>(syscall(SYS_clock_gettime, clock, time));
   if (status == 0 && clock == CLOCK_BOOTTIME) time->tv_sec += Setting("suspended_s");
   return status;

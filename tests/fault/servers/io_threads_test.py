@@ -1,4 +1,4 @@
-"""Real processes whose socket steps and checksums all run on I/O threads, with TLS and without."""
+"""Real processes with I/O threads, with TLS and without: forced on for every step, or started by the load."""
 
 import contextlib
 import os
@@ -7,7 +7,9 @@ import signal
 import subprocess
 import urllib.request
 
-from harness import EXIT_USAGE, MIB, Cluster, ClusterTest, background, eventually, freeze, main
+from harness import (CHUNKSERVER_PROGRAM, EXIT_USAGE, MIB, PICKET, Cluster, ClusterTest, background, eventually, freeze,
+                     main)
+from lone_server import SHIM
 
 FILES = 6
 
@@ -21,6 +23,21 @@ class ThreadedCluster(Cluster):
 
 
 class SecureThreadedCluster(ThreadedCluster):
+    def __init__(self, *args, **settings):
+        super().__init__(*args, **settings)
+        self.settings.append("--secure")
+
+
+class BusyCluster(Cluster):
+    """Nothing is forced. Each process seems to use a whole core, so the machine's own load decides nothing."""
+
+    @property
+    def environment(self):
+        return {**super().environment, "PICKET_FORCE_IO_THREADS": "", "PICKET_IO_THREADS": "0",
+                "LD_PRELOAD": str(SHIM), "OS_SHIM_BUSY": "1"}
+
+
+class SecureBusyCluster(BusyCluster):
     def __init__(self, *args, **settings):
         super().__init__(*args, **settings)
         self.settings.append("--secure")
@@ -67,6 +84,15 @@ class Plaintext(ThreadsTest):
                 self.addCleanup(setattr, self.cluster, "client_threads", ThreadedCluster.client_threads)
                 self.one_line(self.cluster.run("ls", "/", code=EXIT_USAGE), "PICKET_IO_THREADS", "0 to 64")
 
+    def test_an_unknown_way_of_forcing_the_threads_is_refused(self):
+        server = [CHUNKSERVER_PROGRAM, "--check-config", f"--dir={self.scratch}", "--master=127.0.0.1:1"]
+        for command in ([PICKET, "ls", "/"], server):
+            with self.subTest(command[0]):
+                done = subprocess.run(command, env={**self.cluster.environment, "PICKET_FORCE_IO_THREADS": "yes"},
+                                      capture_output=True, text=True, timeout=60)
+                self.assertEqual(done.returncode, EXIT_USAGE, done.stderr)
+                self.assertIn("PICKET_FORCE_IO_THREADS is 'yes'; set it to 'large' or '1'", done.stderr)
+
 
 class Encrypted(ThreadsTest):
     cluster_class = SecureThreadedCluster
@@ -93,6 +119,51 @@ class Encrypted(ThreadsTest):
             _, errors = writer.communicate(content[6 * MIB:], timeout=120)
             self.assertEqual(writer.returncode, 0, errors)
         self.same_content(local, "/f")
+
+
+class LoadTest(ClusterTest):
+    cluster_class = BusyCluster
+    chunkservers = 1
+
+    def setUp(self):
+        self.cluster.ok("put", "--replication=1", self.make_file("f", 32 * MIB), "/f")
+        self.pid = self.cluster.pid("chunkserver-1")
+
+    def threads_after_reading(self, readers):
+        with contextlib.ExitStack() as stack:
+            started = [stack.enter_context(background(self.cluster.start("cat", "/f", stdout=subprocess.DEVNULL)))
+                       for _ in range(readers)]
+            for reader in started:
+                _, errors = reader.communicate(timeout=120)
+                self.assertEqual(reader.returncode, 0, errors)
+        return io_threads(self.pid)
+
+    def check_that_only_concurrent_readers_start_threads(self):
+        self.assertEqual(self.threads_after_reading(1), 0)
+        eventually(lambda: self.threads_after_reading(4), "the chunkserver starts an I/O thread")
+
+
+class TwoThreads(LoadTest):
+    settings = {**ThreadsTest.settings, "chunkserver_io_threads": 2}
+
+    def test_concurrent_readers_start_the_threads(self):
+        self.check_that_only_concurrent_readers_start_threads()
+
+
+class OneThread(LoadTest):
+    settings = {**ThreadsTest.settings, "chunkserver_io_threads": 1}
+
+    def test_plain_readers_do_not_start_it(self):
+        for _ in range(5):
+            self.assertEqual(self.threads_after_reading(4), 0)
+
+
+class OneThreadEncrypted(LoadTest):
+    cluster_class = SecureBusyCluster
+    settings = OneThread.settings
+
+    def test_concurrent_readers_start_it(self):
+        self.check_that_only_concurrent_readers_start_threads()
 
 
 if __name__ == "__main__":

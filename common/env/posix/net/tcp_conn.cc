@@ -52,7 +52,7 @@ bool TcpConn::State::Send(Frame frame) {
   if (frame.payload.size() == 0) frame.payload = Payload();
   if (frame.payload.size() >= kLargeRest) {
     loop.solitude().Streams();
-    io.NoteStep(this, OffloadPolicy::Direction::kOut);
+    NoteStep(OffloadPolicy::Direction::kOut);
   }
   const FrameMark mark = MarkFor(frame);
   if (tls && mark != FrameMark::kClearPayload) frame.receipt = 0;
@@ -175,7 +175,7 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
         if (self->inbound != nullptr && (!self->framed || self->unanswered++ == 0)) {
           self->inbound->Touch(self->inbound_handle);
         }
-        if ((*next)->payload.size() >= kLargeRest) self->io.NoteStep(self.get(), OffloadPolicy::Direction::kIn);
+        if ((*next)->payload.size() >= kLargeRest) self->NoteStep(OffloadPolicy::Direction::kIn);
         co_return std::move(**next);
       }
     }

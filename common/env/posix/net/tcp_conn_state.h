@@ -52,6 +52,7 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   bool StartSendJob();
   bool StartReceiveJob(size_t wanted);
   void StartJob(Fn work, Fn done);
+  void NoteStep(OffloadPolicy::Direction direction) { io.NoteStep(this, direction, tls && !clear_agreed); }
   // I311: before the descriptor is closed.
   void FinishJob();
 
