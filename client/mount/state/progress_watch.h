@@ -4,7 +4,7 @@
 // when no chunkserver takes a byte.
 #pragma once
 
-#include <set>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/rpc/call_observer.h"
@@ -21,14 +21,14 @@ class ProgressWatch final : public CallObserver {
   Nanos left() const { return patience_ - (env_.Now() - progressed_); }
 
   void Began(const void* call, const Endpoint& /*peer*/, proto::Method method) override {
-    if (!StoresData(method)) other_calls_.insert(call);
+    if (!StoresData(method)) other_calls_.push_back(call);
   }
   // A call from before the watch counts whatever it was.
   void Ended(const void* call, const Error* error) override {
-    const bool counts = other_calls_.erase(call) == 0;
+    const bool counts = std::erase(other_calls_, call) == 0;
     if (error == nullptr ? counts : error->detail == ErrorDetail::kInProgress) Progressed();
   }
-  void Cancelled(const void* call) override { other_calls_.erase(call); }
+  void Cancelled(const void* call) override { std::erase(other_calls_, call); }
   void Progressed() override { progressed_ = env_.Now(); }
 
  private:
@@ -42,7 +42,7 @@ class ProgressWatch final : public CallObserver {
   const Nanos patience_;
   CallObserver* const previous_ = env_.call_observer();
   Mono progressed_ = env_.Now();
-  std::set<const void*> other_calls_;  // in flight
+  std::vector<const void*> other_calls_;  // in flight
 };
 
 }  // namespace picket::mount
