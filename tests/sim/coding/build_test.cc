@@ -139,8 +139,14 @@ TEST_F(Building, ARottenInputIsReportedAndRebuiltToo) {
   OrderInputs();
   const ChunkId id = FragmentId(Chunk(0, kFile), 1);
   const std::string before = Bytes(HolderOf(1), id);
-  Corrupt(HolderOf(1), id, kBlockSize + 5);
-  ExpectRebuilt(0);
+  const size_t rotten = HolderOf(1);
+  Destroy(HolderOf(0));
+  // It rots just before it is read, so that the scrubber does not find it first.
+  AlterRequests<proto::ReadReplicaRequest>(proto::READ_REPLICA, [&, done = false](auto& request, Message&) mutable {
+    if (request.chunk() == id.value && !std::exchange(done, true)) Corrupt(rotten, id, kBlockSize + 5);
+  });
+  ASSERT_TRUE(world_.RunUntil([&] { return Marks("coding_input_failed") > 0; }, 5min));
+  EXPECT_EQ(Replica(rotten, id).replica().state(), proto::CORRUPT);
   EXPECT_TRUE(Eventually([&] { return IsHealthy() && Bytes(HolderOf(1), id) == before; }, 2min));
 }
 

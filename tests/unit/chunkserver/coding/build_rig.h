@@ -17,9 +17,9 @@ class BuildRig {
   static constexpr uint64_t kMiB = 1 << 20;
   static constexpr uint64_t kCopy = 0x300000100;  // the ID of a decoded chunk
 
-  explicit BuildRig(ErasureCode code = {3, 2}, uint64_t length = (4 * kMiB) + 345'678, uint64_t seed = 1)
-      : c(code.fragments() + 3, seed),
-        content(RandomBytes(seed, length)),
+  explicit BuildRig(ErasureCode code = {3, 2}, uint64_t length = (4 * kMiB) + 345'678)
+      : c(code.fragments() + 3, SeedForFlips()),
+        content(RandomBytes(1, length)),
         whole(code.fragments()),
         spare(code.fragments() + 2) {
     of.chunk = ChunkId(kChunk);
@@ -162,8 +162,11 @@ class BuildRig {
       response.set_block_crcs(0, Crc32c(bytes.data(), kBlockSize));
     });
   }
-  // Turns every Env::Buggify site on or off. Those of coding flip a bit of the first result.
-  void FlipBits(bool on) { c.world.mutable_config().buggify_site = c.world.mutable_config().buggify_fire = on ? 1 : 0; }
+  // While this is on, the first result of each encoding and decoding has a flipped bit.
+  void FlipBits(bool on) {
+    c.world.mutable_config().buggify_site = on ? kSiteShare : 0;
+    c.world.mutable_config().buggify_fire = 1;
+  }
 
   Cluster c;
   const std::string content;
@@ -172,6 +175,18 @@ class BuildRig {
   CodedChunk of;
 
  private:
+  static constexpr double kSiteShare = 0.5;
+
+  // The seed decides which Env::Buggify sites are on. These tests want the flipped bits, but no lost responses.
+  static uint64_t SeedForFlips() {
+    for (uint64_t seed = 1; seed < 1000; ++seed) {
+      const sim::World world({}, seed);
+      const auto on = [&world](std::string_view site) { return world.Stream(site).Chance(kSiteShare); };
+      if (on("encode_flips_bit") && on("decode_flips_bit") && !on("answer_lost")) return seed;
+    }
+    ADD_FAILURE() << "no seed turns those sites on";
+    return 1;
+  }
   Request Command(size_t target, Request::Output output, uint64_t id) {
     Request request;
     *request.mutable_header() = c.Header(target, 3, ++attempt_);
