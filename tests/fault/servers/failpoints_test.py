@@ -232,6 +232,15 @@ class Chunkserver(FailingClusterTest):
         self.assertIn("given up", self.cluster.log(self.VICTIM))
         self.after_restart("/f", local)
 
+    def test_a_long_stream_is_synced_before_its_seal(self):
+        self.cluster.fail(f"fsync {self.REPLICAS}.data delay:1")
+        self.cluster.ok("put", self.make_file("short", 3 * MIB), "/short")
+        of_short = len(self.cluster.hits())
+        local = self.make_file("long", 36 * MIB)
+        self.cluster.ok("put", local, "/long")
+        self.assertGreater(len(self.cluster.hits()), 2 * of_short)
+        self.same_content(local, "/long")
+
     def test_full_disk_leaves_what_is_there(self):
         old = self.make_file("old", 2 * MIB)
         self.cluster.ok("put", old, "/old")

@@ -16,6 +16,8 @@ constexpr size_t kInlineMax = 1 << 20;
 // Pieces end at its multiples: a large page begins nowhere else.
 constexpr size_t kWritePiece = 128 << 10;
 
+constexpr uint64_t kDrainedWritebackBytes = 8 << 20;
+
 struct ReadProgress {
   size_t done = 0;
   int error = 0;  // 0: all read, or the end of the file
@@ -113,8 +115,14 @@ Task<Result<uint64_t>> PosixFile::Size() {
 
 void PosixFile::StartWriteback(uint64_t offset, uint64_t size) {
   if (size == 0) return;  // to the kernel, 0 means "to the end"
-  workers_.Submit([handle = handle_, offset, size] {
+  // Write-back ends in the device's cache. An idle disk empties that too, while the next bytes arrive.
+  const bool drains = size >= kDrainedWritebackBytes && workers_.OldestCall() == Nanos(0);
+  workers_.Submit([handle = handle_, offset, size, drains] {
     ::sync_file_range(handle->fd.get(), static_cast<off_t>(offset), static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
+    if (!drains) return;
+    // Not through the file's own descriptor: each hears of a failed write only once, and Sync must be the one to hear.
+    const UniqueFd other(::open(handle->path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    if (other) ::fdatasync(other.get());
   });
 }
 
