@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
+#include <cstring>
 
 #include "common/env/posix/fd.h"
 
@@ -17,41 +19,67 @@ namespace {
 constexpr size_t kWriteHeaderBytes = sizeof(fuse_in_header) + sizeof(fuse_write_in);
 constexpr size_t kRequestsPerTurn = 16;  // so that the sockets get their turn
 
-// libfuse and fusermount3 say why they failed only on standard error.
-class CapturedErrors {
+// Holds back what is written to a descriptor.
+class CapturedOutput {
  public:
-  CapturedErrors() {
-    if (file_ && saved_) ::dup2(file_.get(), STDERR_FILENO);
+  explicit CapturedOutput(int fd) : fd_(fd) {
+    if (file_ && saved_) ::dup3(file_.get(), fd_, flags_);
   }
-  ~CapturedErrors() {
-    if (file_ && saved_) ::dup2(saved_.get(), STDERR_FILENO);
+  ~CapturedOutput() {
+    if (file_ && saved_) ::dup3(saved_.get(), fd_, flags_);
   }
-  CapturedErrors(const CapturedErrors&) = delete;
+  CapturedOutput(const CapturedOutput&) = delete;
 
-  std::string Text() const {
-    std::string text(1024, '\0');
-    text.resize(static_cast<size_t>(std::max<ssize_t>(::pread(file_.get(), text.data(), text.size(), 0), 0)));
-    while (text.ends_with('\n')) text.pop_back();
-    std::ranges::replace(text, '\n', ' ');
-    return text;
+  std::string Bytes() const {
+    std::string bytes(1024, '\0');
+    bytes.resize(static_cast<size_t>(std::max<ssize_t>(::pread(file_.get(), bytes.data(), bytes.size(), 0), 0)));
+    return bytes;
   }
 
  private:
-  const posix::UniqueFd file_{::memfd_create("errors", MFD_CLOEXEC)};
-  const posix::UniqueFd saved_{::fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0)};
+  const int fd_;
+  const int flags_ = (::fcntl(fd_, F_GETFD) & FD_CLOEXEC) != 0 ? O_CLOEXEC : 0;
+  const posix::UniqueFd file_{::memfd_create("captured", MFD_CLOEXEC)};
+  const posix::UniqueFd saved_{::fcntl(fd_, F_DUPFD_CLOEXEC, 0)};
 };
+
+std::string AsOneLine(std::string text) {
+  while (text.ends_with('\n')) text.pop_back();
+  std::ranges::replace(text, '\n', ' ');
+  return text;
+}
+
+// Before 3.17, libfuse accepts FUSE_CAP_PARALLEL_DIROPS but leaves it out of its reply (libfuse pull request 861). The
+// kernel would then send one lookup at a time for each directory. A kernel ignores a flag that it does not know.
+void ProcessInit(fuse_session* session, const fuse_buf& request) {
+  const int fd = fuse_session_fd(session);
+  std::string reply;
+  {
+    const CapturedOutput captured(fd);
+    fuse_session_process_buf(session, &request);
+    reply = captured.Bytes();
+  }
+  constexpr size_t kFlagsAt = sizeof(fuse_out_header) + offsetof(fuse_init_out, flags);
+  if (uint32_t flags = 0; reply.size() >= kFlagsAt + sizeof flags) {
+    std::memcpy(&flags, reply.data() + kFlagsAt, sizeof flags);
+    flags |= FUSE_PARALLEL_DIROPS;
+    std::memcpy(reply.data() + kFlagsAt, &flags, sizeof flags);
+  }
+  // It fails only if the connection has ended, which the next read reports.
+  if (!reply.empty()) std::ignore = ::write(fd, reply.data(), reply.size());
+}
 
 }  // namespace
 
 Status Device::Open(const std::string& mount_point, const std::string& options, const fuse_lowlevel_ops& operations,
                     void* context, Fn on_end) {
-  const CapturedErrors errors;
+  const CapturedOutput errors(STDERR_FILENO);  // libfuse and fusermount3 say only there why they failed
   fuse_args args = FUSE_ARGS_INIT(0, nullptr);
   for (const char* word : {"picket-mount", "-o", options.c_str()}) fuse_opt_add_arg(&args, word);
   session_ = fuse_session_new(&args, &operations, sizeof operations, context);
   fuse_opt_free_args(&args);
   if (session_ == nullptr || fuse_session_mount(session_, mount_point.c_str()) != 0) {
-    const std::string said = errors.Text();
+    const std::string said = AsOneLine(errors.Bytes());
     // Even fusermount3, which runs as root, may not mount in an unprivileged container.
     if (said.ends_with("mount failed: Operation not permitted") || said.contains("failed to exec fusermount3")) {
       return Fail(Error(Code::kUnsupported, "FUSE is not available: " + said)
@@ -106,13 +134,18 @@ bool Device::DispatchOne() {
     return false;
   }
   const auto size = static_cast<size_t>(got);
-  if (size > kWriteHeaderBytes && reinterpret_cast<const fuse_in_header*>(request_.data())->opcode != FUSE_WRITE) {
+  const uint32_t opcode = reinterpret_cast<const fuse_in_header*>(request_.data())->opcode;
+  if (size > kWriteHeaderBytes && opcode != FUSE_WRITE) {
     std::memcpy(request_.data() + kWriteHeaderBytes, payload_.data(), size - kWriteHeaderBytes);
   }
   // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): libfuse has no name for an empty set of flags
   constexpr fuse_buf_flags kInMemory{};
   const fuse_buf request{.size = size, .flags = kInMemory, .mem = request_.data()};
-  fuse_session_process_buf(session_, &request);
+  if (opcode == FUSE_INIT) {
+    ProcessInit(session_, request);
+  } else {
+    fuse_session_process_buf(session_, &request);
+  }
   return true;
 }
 

@@ -60,11 +60,6 @@ std::string LibfuseOptions(const Settings& settings) {
   return options;
 }
 
-// The kernel's default of 128 KiB makes eight requests of one. Only root may change it.
-void RaiseReadAhead(const std::string& device) {
-  std::ofstream("/sys/class/bdi/" + device + "/read_ahead_kb") << Device::kMaxWriteBytes / 1024;
-}
-
 void MeasureMount(const mount::Counters& now, MetricsPage* page) {
   const auto counter = [page](const char* name, const char* help, uint64_t value) {
     page->Counter(name, help, static_cast<double>(value));
@@ -129,7 +124,6 @@ Task<Status> MountProcess::Start() {
 Task<> MountProcess::AcceptControl() {
   const auto entry = FindMount(settings_.mount.mount_point);
   if (!entry) co_return;
-  RaiseReadAhead(entry->device);
   // The last mount with this device number may not have noticed its end yet.
   for (int attempt = 0; attempt < kListenAttempts; ++attempt) {
     if (control_.Listen(entry->device)) co_return;
