@@ -42,6 +42,7 @@ struct Mount::Parts {
   }
 
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
+  Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
   Task<Status> Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags);
   Task<Status> Allocate(Caller caller, HandleRef handle, uint64_t end);
   Task<> Finish(std::shared_ptr<OneShot<bool>> done);
@@ -58,7 +59,8 @@ struct Mount::Parts {
   Fence fence{env, kernel, options, counters, attachment, nodes, handles};
   Revalidation revalidation{env, kernel, attachment, nodes};
   Sessions sessions{env, options, counters, attachment, nodes, fence, revalidation};
-  Writes writes{env, options, counters, nodes, fence, revalidation, sessions};
+  CloseGroups close_groups{env};
+  Writes writes{env, options, counters, nodes, fence, revalidation, sessions, close_groups};
   Reads reads{env, options, counters, attachment, handles, fence, revalidation, writes};
   Locks locks{env, counters, attachment, nodes, fence, revalidation, writes};
   Names names{env, options, attachment, nodes, fence, revalidation};
@@ -130,6 +132,7 @@ Counters Mount::counters() const {
 // ---- names and attributes --------------------------------------------------------------------------
 
 Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::string name) {
+  close_groups.LookupBegan(parent, caller.pid);
   auto entry = co_await names.Lookup(caller, parent, std::move(name));
   if (!entry) files.LookupFailed(caller.pid);
   co_return entry;
@@ -194,9 +197,16 @@ Task<Result<Space>> Mount::StatFileSystem(const Caller& caller) {
 
 // ---- files -----------------------------------------------------------------------------------------
 
+Task<Result<Created>> Mount::Parts::Create(Caller caller, NodeId parent, std::string name, NewNode made,
+                                           OpenFlags flags) {
+  auto created = co_await files.Create(caller, parent, std::move(name), made, flags);
+  close_groups.Created(parent, caller.pid);
+  co_return created;
+}
+
 Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::string name, NewNode made,
                                     OpenFlags flags) {
-  return parts_->Run(caller, parts_->files.Create(caller, parent, std::move(name), made, flags),
+  return parts_->Run(caller, parts_->Create(caller, parent, std::move(name), made, flags),
                      [this](const Result<Created>& created) {
                        parts_->env.Spawn(Release(created->opened.handle));
                        Forget(created->entry.node, 1);

@@ -164,6 +164,8 @@ Task<Status> Writes::Commit(NodeRef node, bool close) {
 Task<Status> Writes::Store(NodeRef node, std::shared_ptr<Session> session, bool close) {
   RandomWriter& writer = *session->writer;
   if (IsSmall(*session) && session->length > 0) {
+    if (!node->names.empty()) co_await close_groups_.Join(node->names.back().parent);
+    PICKET_CO_TRY(Judge(node, *session, Status()));  // the session may have been lost meanwhile
     Buffer content = Overlay(env_, 0, session->length, {}, session->pending.Within(0, session->length));
     const Status written = co_await writer.WriteWhole(std::move(content), close);
     session->untouched = false;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "client/mount/operations/sessions.h"
+#include "client/mount/state/close_groups.h"
 #include "client/mount/state/handles.h"
 
 namespace picket::mount {
@@ -14,14 +15,15 @@ class Writes {
   static constexpr uint64_t kMaxFileBytes = uint64_t{1} << 60;
 
   Writes(Env& env, const Options& options, Counters& counters, NodeTable& nodes, Fence& fence,
-         Revalidation& revalidation, Sessions& sessions)
+         Revalidation& revalidation, Sessions& sessions, CloseGroups& close_groups)
       : env_(env),
         options_(options),
         counters_(counters),
         nodes_(nodes),
         fence_(fence),
         revalidation_(revalidation),
-        sessions_(sessions) {}
+        sessions_(sessions),
+        close_groups_(close_groups) {}
 
   Task<Status> Write(Caller caller, HandleRef handle, uint64_t offset, Buffer bytes, WriteFlags flags);
   // Makes all writes durable. With `close` it also ends the session, so that other clients can write.
@@ -66,6 +68,7 @@ class Writes {
   Fence& fence_;
   Revalidation& revalidation_;
   Sessions& sessions_;
+  CloseGroups& close_groups_;
 };
 
 }  // namespace picket::mount
