@@ -1,6 +1,8 @@
 """Mount beside mount for bench/peers: the same programs on Picket's mount and on that of MooseFS, with three replicas.
 
 Both run with their default options. A row that reads begins with a new mount, so the client has nothing cached.
+MooseFS answers fsync while the bytes are still in its servers' page cache. So for both stores, a synced row ends when
+the file system below the servers has been synced.
 """
 
 import dataclasses
@@ -8,6 +10,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 import types
 from collections.abc import Callable
 
@@ -86,9 +89,14 @@ class MountRuns:
         if row.workload in programs:
             return metered(programs[row.workload], self.servers(), operations)
         servers = types.SimpleNamespace(master="", directory=self.store.directory, pids=self.servers())
-        return dict(load(servers, row.workload, "--path", path, "--replication", 3, "--clients", row.clients,
-                         "--operations", operations, "--bytes", LARGE_BYTES // self.divisor,
-                         *([] if row.synced else ["--no-sync"])))
+        run = dict(load(servers, row.workload, "--path", path, "--replication", 3, "--clients", row.clients,
+                        "--operations", operations, "--bytes", LARGE_BYTES // self.divisor,
+                        *([] if row.synced else ["--no-sync"])))
+        if row.synced:
+            begun = time.monotonic()
+            self.store.run("sync", "--file-system", self.store.directory)
+            run["seconds"] += time.monotonic() - begun
+        return run
 
 
 class MooseFsMount(MooseFs):
