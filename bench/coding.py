@@ -22,7 +22,7 @@ CODE = "rs-6-3"
 SERVERS = 10
 FILE_BYTES = 256 * rows.MIB
 MOVING_ROUNDS_MAX = 3  # each needs a new cluster
-SETTINGS = IMPATIENT | {"master_suspect_after": "3s", "master_dead_after": "4s", "master_excess_settle": "0s"}
+SETTINGS = IMPATIENT | {"master_suspect_after": "3s", "master_dead_after": "4s", "master_excess_settle": "1s"}
 PLAIN, CODED, ONE_CHUNK = "/plain/f", "/coded/f", "/one-chunk/f"
 
 SEQUENTIAL = rows.Bulk("coded_read", "read", "all fragments there, cached", baseline="replicated", speed_ratio_min=0.9)

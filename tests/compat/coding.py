@@ -16,7 +16,7 @@ from local_cluster import MASTER, LocalCluster, Programs, eventually
 
 MIB = 1 << 20
 SERVERS = [f"chunkserver{number}" for number in range(6)]
-TIMERS = ("--suspect-after=3s", "--dead-after=4s", "--excess-settle=0s", "--default-chunk-size=4MiB")
+TIMERS = ("--suspect-after=3s", "--dead-after=4s", "--excess-settle=1s", "--default-chunk-size=4MiB")
 POLICY = ("attr", "set", "--coding", "rs-3-2", "--coding-after", "0s", "/cold")
 PATH = "/cold/file"
 

@@ -25,7 +25,7 @@ class JavaCodedCluster(JavaTest):
     chunkservers = 10
     settings = {"gateways": 1, "master_default_chunk_size": min(64 * MIB, 1 << (SIZE // 3).bit_length() - 1),
                 "master_heartbeat": "500ms", "master_suspect_after": "6s", "master_dead_after": "8s",
-                "master_repair_grace": "0s", "master_excess_settle": "0s", "master_safemode_extension": "0s"}
+                "master_repair_grace": "0s", "master_excess_settle": "1s", "master_safemode_extension": "0s"}
 
     def stored(self) -> set[str]:
         return {file.stem for file in pathlib.Path(self.cluster.directory).glob("data/*/replicas/*.data")}
