@@ -16,7 +16,8 @@ class Node:
 
     def __init__(self, name, role, argv, log, network, events, environment=None):
         self.name = name
-        self.role = role  # "master", "etcd", "chunkserver", "worker", "gateway", "hdfs-client", "mount", "mount-client"
+        self.role = role  # "master", "etcd", "chunkserver", "worker", "gateway", "hdfs-client", "mount", "mount-client",
+        # "coding-client"
         self.listen = ""
         self.address = ""
         self.argv = list(argv)

@@ -2,6 +2,7 @@
 
 import struct
 
+from ..coding import worker as coding
 from ..replicas import data_file, meta_file, records
 from .base import Cost, Fault
 
@@ -31,13 +32,21 @@ class _Rot(Fault):
         return "" if world.repairs() else "this build does not replace lost replicas"
 
     def choose(self, world, rng):
-        """A server with sealed chunks, of which two other replicas are good."""
+        """A server with sealed chunks, of which two other replicas, or all other fragments, are good."""
         ids = world.cluster.server_ids()
         found = {}
         paths = world.cluster.files() or []
         rng.shuffle(paths)
+        paths.sort(key=lambda path: not (path.startswith(coding.ROOT) and rng.random() < 0.5))  # they are few
         for path in paths[:PATHS_LOOKED_AT]:
             for chunk in world.cluster.chunks(path):
+                if "coding" in chunk:
+                    fragments = chunk["coding"]["fragments"]
+                    if all(f["servers"] and f["id"] not in world.rotten for f in fragments):
+                        fragment = rng.choice(fragments)
+                        if node := ids.get(fragment["servers"][0]):
+                            found.setdefault(node.name, []).append({**fragment, "version": 0})
+                    continue
                 nodes = [ids[r["server"]] for r in chunk["replicas"] if r["counted"] and r["server"] in ids]
                 if not chunk["sealed"] or not chunk["length"] or len(nodes) < 3 or chunk["id"] in world.rotten:
                     continue
