@@ -43,7 +43,7 @@ function(picket_test name)
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap})
 endfunction()
 
-foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/chunkserver unit/cli unit/client contract fault compat lint)
+foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client contract fault compat lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
   endif()

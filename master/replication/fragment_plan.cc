@@ -132,8 +132,9 @@ class FragmentPlanner {
   RepairPlan PlanFor(uint32_t index) const {
     RepairPlan plan = About(index, Step::kClone);
     const FragmentStanding::Targets targets = standing_.BestTargets(index);
-    const bool exists = !standing_.Of(index).confirmed.empty();
-    if (targets.servers.empty() || (exists && targets.crowding > standing_.PresentCrowding(index))) {
+    // The copy for a maintenance is temporary, and the original stays.
+    const bool moves = !standing_.Of(index).confirmed.empty() && standing_.Of(index).maintained.empty();
+    if (targets.servers.empty() || (moves && targets.crowding > standing_.PresentCrowding(index))) {
       plan.step = Step::kBlocked;
       plan.reason = WhyNoTarget(index, targets);
       return plan;

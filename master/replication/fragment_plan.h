@@ -5,7 +5,7 @@
 // 2. A fragment that still has a source is copied. A lost or corrupt one is rebuilt, from a whole replica if one is
 //    left and otherwise from k fragments.
 // 3. The target is a server without another fragment of the chunk, at the least crowded site (fragment_placement.h).
-//    A copy never goes to a more crowded site than it comes from. A rebuild may, since any fragment is better than
+//    A move never goes to a more crowded site than it comes from. A rebuild may, since any fragment is better than
 //    none.
 // 4. A fragment at a crowded site moves as soon as a better one has room.
 // 5. Of several copies of a fragment, the one at the most crowded site goes, and then the one on the fullest server.
