@@ -24,6 +24,10 @@ class FragmentPlanner {
 
   const FragmentStanding& standing() const { return standing_; }
 
+  bool AnyLeaves() const {
+    return std::ranges::any_of(chunk_.replicas, [this](const JudgedReplica& one) { return IsLeavingFragment(one); });
+  }
+
   RepairPlan Judge() const {
     if (!IsAtRest(chunk_.record)) return {};
     const std::vector<uint32_t> lacking = standing_.Lacking();
@@ -70,7 +74,15 @@ class FragmentPlanner {
 
   bool CanRebuild() const { return redundancy().CanBeRead(&Redundancy::confirmed); }
   bool HasInputs(uint32_t index) const { return CanRebuild() || !standing_.Of(index).confirmed.empty(); }
-  bool AnyLeaves() const { return std::ranges::count(chunk_.replicas, Worth::kLeaving, &JudgedReplica::worth) > 0; }
+
+  bool IsThere(ServerId id) const {
+    const auto server = chunk_.servers.find(id);
+    return server != chunk_.servers.end() && server->second.is_there();
+  }
+  // A server that is away may never answer. Its replica counts as gone, so nothing need wait for it.
+  bool IsLeavingFragment(const JudgedReplica& replica) const {
+    return replica.fragment && replica.worth == Worth::kLeaving && IsThere(replica.server);
+  }
 
   RepairPlan JudgeLack(const std::vector<uint32_t>& lacking) const {
     const auto possible = std::ranges::find_if(lacking, [this](uint32_t index) { return HasInputs(index); });
@@ -106,7 +118,7 @@ class FragmentPlanner {
     }
     // One copy of a fragment at a time: the one that is being deleted may turn out to stay (F13).
     for (const JudgedReplica& replica : chunk_.replicas) {
-      if (!replica.fragment || replica.worth != Worth::kLeaving) continue;
+      if (!IsLeavingFragment(replica)) continue;
       if (!MayBeOrdered(replica) || standing_.Of(replica.index).in_service.empty()) return std::nullopt;
       return removal(replica.server, replica.index);
     }
@@ -118,9 +130,7 @@ class FragmentPlanner {
   }
 
   bool MayBeOrdered(const JudgedReplica& replica) const {
-    const auto server = chunk_.servers.find(replica.server);
-    return replica.reported && replica.leaving != Leaving::kOrdered && server != chunk_.servers.end() &&
-           server->second.is_there();
+    return replica.reported && replica.leaving != Leaving::kOrdered && IsThere(replica.server);
   }
 
   bool MayDeleteWhole(const JudgedReplica& replica) const {
@@ -255,9 +265,7 @@ bool IsFragmentWanted(const RepairCase& chunk, const CloneFacts& clone) {
 bool MayMoveFragment(const RepairCase& chunk, uint32_t index, ServerId source, ServerId target) {
   const FragmentPlanner planner(chunk);
   const FragmentStanding& standing = planner.standing();
-  const bool settled = std::ranges::all_of(
-      chunk.replicas, [](const JudgedReplica& replica) { return replica.worth != Worth::kLeaving; });
-  if (!IsAtRest(chunk.record) || !settled || !standing.complete()) return false;
+  if (!IsAtRest(chunk.record) || planner.AnyLeaves() || !standing.complete()) return false;
   if (!standing.CanTake(chunk.servers.at(target), index)) return false;
   // The victim is the more crowded of the two, so such a move never makes the placement worse.
   return standing.PickVictim(index, {source, target}) == source && planner.Judge().step == RepairPlan::Step::kNothing;

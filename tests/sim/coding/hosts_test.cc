@@ -39,6 +39,7 @@ class CodedHosts : public testing::Test {
     options.dead_after = 20s;
     options.repair_grace = options.excess_settle = 5s;
     secret_ = RunTask(world_, master, InitMaster(&master, options.dir)).value().value();
+    master.Crash(Node::Death::kProcess);
     master.Start([options](Env& env) { return std::make_unique<Running<Roles<Master>>>(env, std::vector{options}); });
     client_.Start();
     FileSystemOptions client;
@@ -64,6 +65,7 @@ class CodedHosts : public testing::Test {
       all[i].master = master_;
       EXPECT_TRUE(RunTask(world_, node, InitChunkserver(&node, all[i].dir, secret_)).value());
     }
+    node.Crash(Node::Death::kProcess);
     node.Start([all](Env& env) { return std::make_unique<Running<Roles<Chunkserver>>>(env, all); });
     world_.RunFor(5s);
     return node;

@@ -145,7 +145,8 @@ TEST_F(CodedOperations, AServerOfAnOlderReleaseGetsNoFragment) {
   const proto::ChunkLocation chunk = Coded();
   for (const auto& fragment : chunk.coding().fragments()) EXPECT_NE(OnDisks(ChunkId(fragment.id())).at(0), 0U);
   NothingIsLostAnyMore();
-  Reboot(server(0));
+  Destroy(0);
+  Revive(0);
   EXPECT_TRUE(AwaitHealthy());
 }
 

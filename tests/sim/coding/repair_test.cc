@@ -31,6 +31,39 @@ class FragmentsOnEveryServer : public FragmentScene {
   }
 };
 
+class FragmentOrphans : public FragmentScene {
+ protected:
+  FragmentOrphans() : FragmentScene(Shape()) {}
+  static Cluster::Shape Shape() {
+    Cluster::Shape shape = Servers(5);
+    shape.master.stale_interval = shape.master.orphan_grace = 1s;
+    return shape;
+  }
+  size_t SealedReplicas() {
+    size_t sealed = 0;
+    for (size_t i = 0; i < 5; ++i) {
+      for (const auto& [id, replica] : cluster_.ReplicasOf(i))
+        sealed += replica.slot.state == cs::ReplicaState::kSealed;
+    }
+    return sealed;
+  }
+};
+
+TEST_F(FragmentOrphans, ThoseOfARunningConversionStayAndThoseOfAFailedOneGo) {
+  PutFile(kBytes);
+  LoseAnswers(proto::BUILD_FRAGMENT, server(0).name(), SIZE_MAX);
+  SetPolicy(kRs32);
+  ASSERT_TRUE(Arrives(proto::BUILD_FRAGMENT, 5min));
+  EXPECT_FALSE(Arrives(proto::DELETE_REPLICA, 15s));
+  EXPECT_EQ(SealedReplicas(), 3U + 5U);
+  ASSERT_TRUE(Arrives(proto::DELETE_REPLICA, 2min));
+  ASSERT_FALSE(IsCoded());
+  NothingIsLostAnyMore();
+  ASSERT_TRUE(AwaitHealthy());
+  EXPECT_TRUE(Eventually([&] { return SealedReplicas() == 5; }, 2min));
+  ExpectFile(kBytes, kFile);
+}
+
 TEST_F(FragmentRepair, ReleasedClientsSeeReplicasOfTheWholeChunk) {
   CodedFile(kRs32, kBytes);
   const proto::ChunkLocation chunk = Coded();
@@ -235,7 +268,7 @@ TEST_F(FragmentsOnEveryServer, TheTombstonesOfWholeReplicasGoAndTheFenceStays) {
   SetPolicy(kRs32);
   ASSERT_TRUE(AwaitHealthy());
   ASSERT_EQ(CodeOf(SendAgain(create)), Code::kStaleVersion);
-  world_.RunFor(70min);
+  world_.RunFor(70min);  // the keys retire, and an hour later old commands are refused
   EXPECT_FALSE(cluster_.ReplicasOf(IndexOf(create.to)).contains(chunk));
   EXPECT_EQ(CodeOf(SendAgain(create)), Code::kSuperseded);
   ExpectFile(kBytes, kFile);

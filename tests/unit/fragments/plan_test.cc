@@ -163,6 +163,17 @@ TEST_F(FragmentPlan, TheCopyThatBreaksARuleGoes) {
   EXPECT_EQ(Plan().victim, ServerId(5));
 }
 
+TEST_F(FragmentPlan, AnUnansweredDeletionIsRepeatedAndHoldsUpNothingOnceItsServerIsLost) {
+  Give(AddServer(), 0);
+  replicas_.back().worth = Worth::kLeaving;
+  replicas_.back().leaving = Leaving::kUnanswered;
+  Give(AddServer(), 1);
+  EXPECT_EQ(Plan().victim, ServerId(6));
+  Lose(6);
+  EXPECT_EQ(Plan().step, Step::kRemove);
+  EXPECT_EQ(Plan().index, 1U);
+}
+
 TEST_F(FragmentPlan, WholeReplicasGoOnlyWhileAllFragmentsAreThere) {
   GiveWhole(1);
   EXPECT_EQ(Plan().step, Step::kRemove);
