@@ -333,7 +333,7 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
   if (!renamed->replaced) return response;
   if (request.keep_replaced()) response.set_kept_inode(Keep(batch, request.caller(), &*renamed->replaced));
   if (response.kept_inode() == 0) {
-    const InodeId grace_in = request.skip_trash() ? InodeId() : Namespace::ParentId(renamed->entry.inode);
+    const InodeId grace_in = Namespace::ParentId(renamed->entry.inode);
     purge_.AddFrom(batch, std::move(*renamed->replaced), grace_in, "it was replaced by a rename");
   }
   return response;
