@@ -6,7 +6,6 @@
 #include <array>
 #include <utility>
 
-#include "client/core/old_master.h"
 #include "common/base/printable.h"
 
 namespace picket {
@@ -54,9 +53,7 @@ Task<Result<proto::AclResponse>> CallAcl(FileSystem* fs, std::string path, proto
   request.set_action(action);
   *request.mutable_acl() = std::move(entries);
   *request.mutable_conditions() = std::move(conditions);
-  auto response = co_await fs->ChangeIf<proto::AclResponse>(action != proto::AclRequest::GET, proto::ACL, request);
-  if (!response) co_return Fail(co_await UnsupportedIfOldMaster(fs, response.error()));
-  co_return response;
+  co_return co_await fs->ChangeIf<proto::AclResponse>(action != proto::AclRequest::GET, proto::ACL, request);
 }
 
 Task<Result<bool>> CallNewFileGroup(FileSystem* fs, std::optional<bool> from_directory) {
@@ -64,7 +61,7 @@ Task<Result<bool>> CallNewFileGroup(FileSystem* fs, std::optional<bool> from_dir
   if (from_directory) request.set_from_directory(*from_directory);
   const auto response =
       co_await fs->ChangeIf<proto::NewFileGroupResponse>(from_directory.has_value(), proto::NEW_FILE_GROUP, request);
-  if (!response) co_return Fail(co_await UnsupportedIfOldMaster(fs, response.error()));
+  if (!response) co_return Fail(response.error());
   co_return response->from_directory();
 }
 

@@ -41,17 +41,11 @@ Task<Result<proto::AdoptResponse>> AllPages(FileSystem* fs, proto::AdoptRequest 
   co_return all;
 }
 
-// For a method that release 0.2.0 lacks. A secure master of that release refuses it as if a permission were missing.
+// For a method that release 0.2.0 lacks.
 template <class Response>
-Task<Result<Response>> WithUpgradeHint(FileSystem* fs, Task<Result<Response>> call) {
+Task<Result<Response>> WithUpgradeHint(Task<Result<Response>> call) {
   auto response = co_await std::move(call);
-  if (response) co_return response;
-  bool unknown = response.error().code == Code::kUnsupported;
-  if (response.error().code == Code::kPermissionDenied) {
-    const auto group = co_await fs->admin().GroupStatus();
-    unknown = group && group->wall_ns() == 0;
-  }
-  if (!unknown) co_return response;
+  if (response || response.error().code != Code::kUnsupported) co_return response;
   co_return Fail(Error(Code::kUnsupported, "this master is too old to check the cluster and to remember its gateways")
                      .WithNextStep("upgrade the master; until then, use 'picket admin report'"));
 }
@@ -126,13 +120,13 @@ Task<Result<proto::GroupStatusResponse>> ClusterAdmin::GroupStatus() {
 Task<Result<proto::ClusterStatusResponse>> ClusterAdmin::ClusterStatus(bool with_gateways) {
   proto::ClusterStatusRequest request;
   request.set_gateways(with_gateways);
-  return WithUpgradeHint(fs_, fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, request));
+  return WithUpgradeHint(fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, request));
 }
 
 Task<Result<proto::ForgetGatewayResponse>> ClusterAdmin::ForgetGateway(std::string address) {
   proto::ForgetGatewayRequest request;
   request.set_address(std::move(address));
-  return WithUpgradeHint(fs_, fs_->Change<proto::ForgetGatewayResponse>(proto::FORGET_GATEWAY, std::move(request)));
+  return WithUpgradeHint(fs_->Change<proto::ForgetGatewayResponse>(proto::FORGET_GATEWAY, std::move(request)));
 }
 
 Task<Result<proto::SummaryResponse>> ClusterAdmin::BoundedSummary(std::string path, uint64_t max_entries) {

@@ -2,30 +2,19 @@
 
 #include <utility>
 
-#include "client/core/old_master.h"
-
 namespace picket {
 namespace {
 
 Task<Result<proto::CheckCredentialResponse>> CheckCredential(FileSystem* fs, proto::CheckCredentialRequest request,
                                                              Mono deadline) {
-  auto response =
-      co_await fs->master().Read<proto::CheckCredentialResponse>(proto::CHECK_CREDENTIAL, request, deadline);
-  // A host has no user with whom to probe the master, so this goes by the words of release 0.2.0.
-  const std::string unknown = "may not call method " + std::to_string(proto::CHECK_CREDENTIAL) + " at a master";
-  if (response || !response.error().message.ends_with(unknown)) co_return response;
-  co_return Fail(co_await UnsupportedIfOldMaster(fs, Error(Code::kUnsupported, unknown)));
+  co_return co_await fs->master().Read<proto::CheckCredentialResponse>(proto::CHECK_CREDENTIAL, request, deadline);
 }
 
 }  // namespace
 
 Task<Result<proto::DelegationResponse>> CallDelegation(FileSystem* fs, proto::DelegationRequest request) {
   const bool changes = request.action() != proto::DelegationRequest::LIST;
-  auto response = co_await fs->ChangeIf<proto::DelegationResponse>(changes, proto::DELEGATION, request);
-  if (response || response.error().detail != ErrorDetail::kNone) co_return response;
-  // A master that knows the method says what to do.
-  if (response.error().code == Code::kUnsupported && !response.error().next_step.empty()) co_return response;
-  co_return Fail(co_await UnsupportedIfOldMaster(fs, response.error()));
+  co_return co_await fs->ChangeIf<proto::DelegationResponse>(changes, proto::DELEGATION, request);
 }
 
 Task<Result<HadoopToken>> IssueDelegationToken(FileSystem* fs, std::string renewer) {

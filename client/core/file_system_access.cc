@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "client/core/file_system.h"
-#include "client/core/old_master.h"
 #include "proto/gateways.pb.h"
 #include "proto/metadata_backup.pb.h"
 
@@ -45,8 +44,7 @@ Task<Status> FileSystem::Access(std::string path, uint32_t rights) {
   request.set_rights(rights);
   const auto answer = co_await Ask<proto::AccessResponse>(proto::ACCESS, request);
   if (answer) co_return Status();
-  Error refusal = co_await UnsupportedIfOldMaster(this, answer.error());
-  if (refusal.code != Code::kUnsupported) co_return Fail(std::move(refusal));
+  if (answer.error().code != Code::kUnsupported) co_return Fail(answer.error());
   co_return co_await AccessByModeBits(this, std::move(path), rights);
 }
 

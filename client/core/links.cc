@@ -14,13 +14,13 @@ Error LinksNotSupported() {
       .WithNextStep("upgrade the master");
 }
 
-// An older master refuses an unknown method as unsupported or, with TLS, as denied, and a greater length as invalid.
+// An older master refuses an unknown method as unsupported, and a greater length as invalid.
 template <class Response, class Request>
 Task<Result<proto::FileStatus>> ChangeWithLinks(FileSystem* files, proto::Method method, Request request) {
   auto response = co_await files->Change<Response>(method, std::move(request));
   if (response) co_return std::move(*response->mutable_status());
   const Code code = response.error().code;
-  if (code == Code::kUnsupported || code == Code::kPermissionDenied || code == Code::kInvalidArgument) {
+  if (code == Code::kUnsupported || code == Code::kInvalidArgument) {
     const auto hello = co_await files->Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
     if (hello && std::ranges::count(hello->features(), proto::HelloResponse::LINKS) == 0) {
       co_return Fail(LinksNotSupported());
