@@ -1,0 +1,185 @@
+// Which files follow which policy, and who may set one.
+#include <gmock/gmock.h>
+
+#include <set>
+
+#include "proto/links.pb.h"
+#include "tests/sim/coding/conversion_scene.h"
+
+namespace picket::sim {
+namespace {
+
+class CodingPolicies : public ConversionScene {
+ protected:
+  void Mkdir(const std::string& path) { ASSERT_TRUE(Do(fs_->Mkdir(path, true, 0755))); }
+  proto::CodingResponse Ask(proto::CodingRequest::Action action, const std::string& path) {
+    proto::CodingRequest request;
+    request.set_action(action);
+    request.set_path(path);
+    const auto response =
+        Do(fs_->ChangeIf<proto::CodingResponse>(action != proto::CodingRequest::GET, proto::CODING, request));
+    EXPECT_TRUE(response) << response.error().ToString();
+    return response.value_or(proto::CodingResponse());
+  }
+  ErasureCode CodeAt(const std::string& path) { return ErasureCode::From(Chunk(0, path).coding().code()); }
+};
+
+TEST_F(CodingPolicies, TheNearestDecides) {
+  Mkdir("/cold/hot/deep");
+  PutFile(kSize);
+  PutFile(kSize, "/cold/hot/deep/f");
+  PutFile(kMiB, "/cold/small");
+  ASSERT_TRUE(Do(fs_->WriteFile("/cold/single", PatternBuffer(1, 0, kSize), {.replication = 1})));
+  SetPolicy(kNoCode, "/cold/hot");
+  SetPolicy(kRs21);
+  ASSERT_TRUE(AwaitHealthy());
+  EXPECT_EQ(Marks("chunk_converted"), 1U);
+  EXPECT_EQ(Ask(proto::CodingRequest::GET, "/cold/hot/deep/f").directory(), "/cold/hot");
+
+  const proto::CodingResponse unset = Ask(proto::CodingRequest::UNSET, "/cold/hot");
+  EXPECT_TRUE(unset.inherited());
+  EXPECT_EQ(unset.directory(), kDirectory);
+  EXPECT_TRUE(AwaitCoded("/cold/hot/deep/f", 0, 3s));
+
+  proto::SummaryRequest request;
+  request.set_path(kDirectory);
+  request.set_with_coding(true);
+  const auto summary = Do(fs_->Ask<proto::SummaryResponse>(proto::SUMMARY, request));
+  ASSERT_TRUE(summary);
+  EXPECT_EQ(ErasureCode::From(summary->code()), kRs21);
+  EXPECT_EQ(summary->coded().chunks(), 2U);
+  EXPECT_EQ(summary->coded().replicated_bytes(), 6 * kSize);
+  EXPECT_EQ(summary->coded().fragment_bytes(), 2 * FragmentLayout(kRs21, kSize).StoredBytes());
+}
+
+TEST_F(CodingPolicies, AFileWaitsUntilItIsOldEnough) {
+  proto::CodingPolicy policy = PolicyOf(kRs21);
+  policy.clear_after_ms();
+  EXPECT_EQ(TrySetPolicy(policy)->policy().after_ms(), 3'600'000U);
+  policy.set_after_ms(180'000);
+  ASSERT_TRUE(TrySetPolicy(policy));
+  PutFile(kSize);
+  world_.RunFor(170s);
+  EXPECT_FALSE(IsCoded());
+  EXPECT_TRUE(AwaitCoded(kFile, 0, 30s));
+}
+
+TEST_F(CodingPolicies, AnotherCodeRecodesAndNoneConvertsBackUnderAReader) {
+  CodedFile(kRs21, 3 * kMiB);
+  const auto reader = Do(fs_->Open(kFile));
+  ASSERT_TRUE(reader && Do((*reader)->ReadAt(0, 10)));
+  SetPolicy(kRs32);
+  ASSERT_TRUE(Eventually([&] { return CodeAt(kFile) == kRs32; }));
+  EXPECT_TRUE(AwaitReplicas(5));
+  ChangeSnapshot(proto::SnapshotRequest::CREATE);
+  SetPolicy(kNoCode);
+  ASSERT_TRUE(Eventually([&] { return !IsCoded(); }));
+  world_.RunFor(1min);
+  EXPECT_EQ(Replicas(), 8U);
+  for (const char* path : {kFile, "/cold/.snapshot/s/f"}) ExpectFile(3 * kMiB, path);
+  const auto bytes = Do((*reader)->ReadAt(0, 3 * kMiB));
+  ASSERT_TRUE(bytes) << bytes.error().ToString();
+  EXPECT_FALSE(PatternDiffers(1, 0, bytes->span()));
+}
+
+TEST_F(CodingPolicies, ASmallClusterWarnsAndChangesNothing) {
+  CodedFile(kRs21, 6 * kMiB, kFile, 8 * kMiB);
+  const auto set = TrySetPolicy(PolicyOf(kRs63));
+  ASSERT_TRUE(set);
+  EXPECT_THAT(set->warning(), testing::HasSubstr("9"));
+  world_.RunFor(1min);
+  EXPECT_EQ(CodeAt(kFile), kRs21);
+}
+
+TEST_F(CodingPolicies, ThePolicyFollowsItsDirectoryAndRestsInTheTrash) {
+  proto::CodingPolicy policy = PolicyOf(kRs21);
+  policy.set_after_ms(60'000);
+  ASSERT_TRUE(TrySetPolicy(policy));
+  ASSERT_TRUE(TrySetPolicy(policy, "/"));
+  PutFile(kSize);
+  const auto trashed = Do(fs_->Remove(kDirectory, true, false));
+  ASSERT_TRUE(trashed);
+  world_.RunFor(2min);
+  EXPECT_FALSE(IsCoded(*trashed + "/f"));
+  Ask(proto::CodingRequest::UNSET, "/");
+  ASSERT_TRUE(Do(fs_->Rename(*trashed, "/moved", false)));
+  EXPECT_TRUE(AwaitCoded("/moved/f"));
+}
+
+TEST_F(CodingPolicies, AParentThatIsRestoredGetsItsPolicyBack) {
+  proto::CodingPolicy policy = PolicyOf(kRs21);
+  policy.set_after_ms(60'000);
+  ASSERT_TRUE(TrySetPolicy(policy));
+  PutFile(kSize);
+  const auto trashed = Do(fs_->Remove(kFile, false, false));
+  ASSERT_TRUE(trashed);
+  Delete(kDirectory);
+  world_.RunFor(2min);
+  ASSERT_TRUE(Do(fs_->Rename(*trashed, kFile, RenameOptions{.restore_parents = true})));
+  EXPECT_TRUE(AwaitCoded());
+}
+
+TEST_F(CodingPolicies, TheFirstNameOfAFileDecides) {
+  PutFile(kSize, "/f");
+  proto::LinkRequest link;
+  link.set_existing("/f");
+  link.set_path(kFile);
+  ASSERT_TRUE(Do(fs_->Change<proto::NewNameResponse>(proto::LINK, link)));
+  SetPolicy(kRs21);
+  world_.RunFor(2min);
+  EXPECT_FALSE(IsCoded());
+  Delete("/f");
+  EXPECT_TRUE(AwaitCoded());
+}
+
+TEST_F(CodingPolicies, AServerTakesPartInTwoConversionsAtMost) {
+  PutFile(12 * kMiB, kFile, 2 * kMiB);
+  Capture(proto::BUILD_FRAGMENT);
+  ConvertUntil(Stage::kBuild);
+  world_.RunFor(2s);
+  std::map<std::string, std::set<uint64_t>> chunks_at;
+  for (const Captured& captured : TakeCaptured(proto::BUILD_FRAGMENT)) {
+    proto::BuildFragmentRequest request;
+    ASSERT_TRUE(request.ParseFromString(captured.body));
+    chunks_at[captured.to].insert(request.of().chunk());
+  }
+  EXPECT_EQ(std::ranges::max(chunks_at, {}, [](const auto& at) { return at.second.size(); }).second.size(), 2U);
+  FinishHeldConversion();
+  EXPECT_TRUE(Eventually([&] { return Marks("chunk_converted") == 6; }, 5s));
+}
+
+TEST_F(CodingPolicies, BadPoliciesAreRefused) {
+  PutFile(10);
+  proto::CodingPolicy late = PolicyOf(kRs32);
+  late.set_after_ms(UINT64_MAX);
+  for (const proto::CodingPolicy& bad : {proto::CodingPolicy(), PolicyOf({4, 4}), PolicyOf({0, 1}), late}) {
+    EXPECT_EQ(CodeOf(TrySetPolicy(bad)), Code::kInvalidArgument) << bad.DebugString();
+  }
+  EXPECT_EQ(CodeOf(TrySetPolicy(PolicyOf(kRs32), kFile)), Code::kNotDirectory);
+  EXPECT_EQ(CodeOf(TrySetPolicy(PolicyOf(kRs32), "/missing")), Code::kNotFound);
+  EXPECT_FALSE(Ask(proto::CodingRequest::GET, kFile).has_policy());
+}
+
+TEST_F(CodingPolicies, OnlyASuperuserMayWeakenDurability) {
+  ASSERT_TRUE(Do(fs_->SetOwner(kDirectory, "ann", "")));
+  const auto as = [this](const std::string& user, const proto::CodingPolicy& policy) {
+    proto::CodingRequest request;
+    request.set_action(proto::CodingRequest::SET);
+    request.set_path(kDirectory);
+    *request.mutable_policy() = policy;
+    FileSystem fs = fs_->As({.user = user, .group = "staff", .groups = {"staff"}});
+    return CodeOf(Do(fs.Change<proto::CodingResponse>(proto::CODING, request)));
+  };
+  proto::CodingPolicy shared_hosts = PolicyOf(kRs32);
+  shared_hosts.set_share_hosts(true);
+  proto::CodingPolicy any_racks = PolicyOf(kRs32);
+  any_racks.set_ignore_racks(true);
+  for (const proto::CodingPolicy& weak : {PolicyOf(kRs21), shared_hosts, any_racks}) {
+    EXPECT_EQ(as("ann", weak), Code::kPermissionDenied) << weak.DebugString();
+  }
+  EXPECT_EQ(as("otto", PolicyOf(kRs32)), Code::kPermissionDenied);
+  EXPECT_EQ(as("ann", PolicyOf(kRs32)), Code::kOk);
+}
+
+}  // namespace
+}  // namespace picket::sim
