@@ -110,6 +110,10 @@ const AccessRow kAccessRows[] = {
     {proto::ACL, "Acl", "action: MODIFY path: '$D/secret' acl { entries { name: 'third' } }", kOwnerOnly},
     {proto::XATTR, "Xattr", "action: GET path: '$D/secret'", kNeedsR},
     {proto::XATTR, "Xattr", "action: SET path: '$D/secret' xattr { name: 'user.a' }", kNeedsW},
+    {proto::CODING, "Coding", "action: GET path: '$D/secret'", kNeedsX},
+    {proto::CODING, "Coding", "action: SET path: '$D/sub' policy { code { data: 6 parity: 3 } }", kOwnerOnly},
+    {proto::CODING, "Coding", "action: SET path: '$D/sub' policy { code { data: 2 parity: 1 } }", kSuperuserOnly},
+    {proto::CODING, "Coding", "action: UNSET path: '$D/sub'", kOwnerOnly},
     {proto::GET_FILE, "GetFile", "path: '$D/secret'", kNeedsR},
     {proto::GET_FILE, "GetFile", "inode: $I", kNeedsR},
     {proto::GET_FILE, "GetFile", "path: 'at:$I'", kNeedsR},
@@ -205,6 +209,7 @@ const AccessRow kAccessRows[] = {
     {proto::REGISTER_BEGIN, "RegisterBegin", "cluster: '$K' server: 5 protocol: 1 nonce: '$H$H'", kAnybody},
     {proto::REGISTER_COMPLETE, "RegisterComplete", "server: $N incarnation: 9 host: 'h' port: 1", kClusterSecretOnly},
     {proto::CHUNK_REPORT, "ChunkReport", "server: $N", kClusterSecretOnly},
+    {proto::LOCATE_FRAGMENTS, "LocateFragments", "server: $N chunk: $C", kClusterSecretOnly},
     {proto::HEARTBEAT, "Heartbeat", "server: $N", kClusterSecretOnly},
 };
 // clang-format on
