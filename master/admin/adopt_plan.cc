@@ -85,7 +85,8 @@ Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const prot
     return refuse("from an epoch that is not older than the master's; run 'picket admin adopt' and restart the master");
   }
   const auto is_newer = [&of](const Replica& replica) { return replica.version.value > of.version(); };
-  if (record->current() > of.version() || std::ranges::any_of(whole, is_newer)) return refuse("which has changed since");
+  if (record->current() > of.version() || std::ranges::any_of(whole, is_newer))
+    return refuse("which has changed since");
   const bool same_version = record->sealed() && record->current() == of.version();
   const bool differs = same_version && (record->length() != of.length() || record->digest() != of.digest());
   if (differs || of.length() < record->length() || of.chunk_size() != record->chunk_size()) {

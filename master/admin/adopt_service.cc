@@ -36,7 +36,8 @@ void KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::He
   const std::set<uint64_t> only(request.chunks().begin(), request.chunks().end());
   std::erase_if(*chunks, [&](ChunkId id) {
     const auto* header = HeaderIn(headers, id);
-    return !only.empty() && !only.contains(id.value) && !(header != nullptr && *header && only.contains((*header)->chunk()));
+    return !only.empty() && !only.contains(id.value) &&
+           !(header != nullptr && *header && only.contains((*header)->chunk()));
   });
 }
 
@@ -67,7 +68,8 @@ Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest r
     for (ChunkId chunk : step) {
       // Only its header says whether a fragment belongs to one of those chunks.
       const auto is_fragment = [](const Replica& replica) { return IsFragmentVersion(replica.version); };
-      if (!only.empty() && !only.contains(chunk.value) && std::ranges::none_of(locations_.Of(chunk), is_fragment)) continue;
+      if (!only.empty() && !only.contains(chunk.value) && std::ranges::none_of(locations_.Of(chunk), is_fragment))
+        continue;
       auto record = chunks_.Get(chunk);
       if (!record) co_return Fail(record.error());
       if (!AheadOf(chunk, *record ? &**record : nullptr).empty()) out.push_back(chunk);

@@ -21,7 +21,7 @@ Result<proto::CodingPolicy> ValidPolicy(const proto::CodingPolicy& asked) {
   proto::CodingPolicy policy;
   code.CopyTo(policy.mutable_code());
   if (code == ErasureCode()) {
-    if (!asked.has_after_ms() && !asked.share_hosts() && !asked.ignore_racks()) return policy;
+    if (asked.after_ms() == 0 && !asked.share_hosts() && !asked.ignore_racks()) return policy;
     return Fail(Error(Code::kInvalidArgument, "the policy 'none' takes no age and no placement options")
                     .WithNextStep("leave them out: files are converted back at once"));
   }

@@ -367,8 +367,11 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& re
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CodingRequest& request) {
-  if (request.action() == proto::CodingRequest::GET) return names.Resolve(&request.caller(), request.path(), Purpose::kRead);
-  const auto rule = [](const Judge& judge, const Entry& entry) { return judge.Owns(entry, "change its coding policy"); };
+  if (request.action() == proto::CodingRequest::GET)
+    return names.Resolve(&request.caller(), request.path(), Purpose::kRead);
+  const auto rule = [](const Judge& judge, const Entry& entry) {
+    return judge.Owns(entry, "change its coding policy");
+  };
   return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
 }
 

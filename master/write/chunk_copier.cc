@@ -316,7 +316,8 @@ Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(ChunkRow 
   };
   for (int round = 0; round < kMaxSpareRounds && copies->made == 0; ++round) {
     const std::vector<Holder> fit = Spares(asked, {}, ServerTable::kMaxServers, copy.chunk_size());
-    const auto decoder = std::ranges::find_if(fit, [this](const Holder& h) { return servers_.Find(h.server)->takes_fragments; });
+    const auto decoder =
+        std::ranges::find_if(fit, [this](const Holder& h) { return servers_.Find(h.server)->takes_fragments; });
     if (decoder == fit.end()) break;
     order(*decoder, DecodeAt(*decoder, coded, to, copy));
     co_await Await(copies, 1);

@@ -63,12 +63,21 @@ TEST_F(CodedWrites, OnlyTheChunksThatChangeAreDecoded) {
 }
 
 TEST_F(CodedWrites, RecordsCanBeAppended) {
-  MakeCoded(kSize, 4 * kMiB);
-  const auto appender = Do(fs_->AppendRecords("/f", {}));
-  ASSERT_TRUE(appender);
-  EXPECT_GE(Do((*appender)->Append(Buffer::Copy("record"), true)).value_or(0), kSize);
-  EXPECT_TRUE(Do((*appender)->Close()));
-  EXPECT_FALSE(IsCoded("/f"));
+  Create({.replication = 3, .chunk_size = 4 * kMiB}, kFile);
+  ASSERT_TRUE(Close());
+  const auto append = [this](size_t records) {
+    const auto appender = Do(fs_->AppendRecords(kFile, {}));
+    ASSERT_TRUE(appender) << appender.error().ToString();
+    for (size_t i = 0; i < records; ++i) ASSERT_TRUE(Do((*appender)->Append(PatternBuffer(1, 0, kMiB / 2), true)));
+    ASSERT_TRUE(Do((*appender)->Close()));
+  };
+  append(5);
+  SetPolicy(kRs21);
+  ASSERT_TRUE(AwaitHealthy());
+  const uint64_t length = Chunk(0, kFile).length();
+  append(1);
+  EXPECT_EQ(Marks("coded_chunk_decoded"), 1U);
+  EXPECT_EQ(Chunk(0, kFile).length(), length / 5 * 6);
 }
 
 // It names chunks by ID and does not say where it will write.
@@ -141,6 +150,7 @@ TEST_F(CodedWrites, FragmentsGoOnlyWithTheLastCopyAndSnapshot) {
   world_.RunFor(2min);
   ExpectFile(kSize, "/cold/copy");
   ExpectFile(kSize, "/cold/.snapshot/s/f");
+  ASSERT_FALSE(HasFailure());
   AppendBytes(kSize, 100, "/cold/copy");
   Delete("/cold/copy");
   world_.RunFor(2min);

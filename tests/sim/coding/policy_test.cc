@@ -143,7 +143,9 @@ TEST_F(CodingPolicies, AServerTakesPartInTwoConversionsAtMost) {
     ASSERT_TRUE(request.ParseFromString(captured.body));
     chunks_at[captured.to].insert(request.of().chunk());
   }
-  EXPECT_EQ(std::ranges::max(chunks_at, {}, [](const auto& at) { return at.second.size(); }).second.size(), 2U);
+  size_t most = 0;
+  for (const auto& [name, chunks] : chunks_at) most = std::max(most, chunks.size());
+  EXPECT_EQ(most, 2U);
   FinishHeldConversion();
   EXPECT_TRUE(Eventually([&] { return Marks("chunk_converted") == 6; }, 5s));
 }
