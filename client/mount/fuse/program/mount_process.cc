@@ -16,7 +16,6 @@
 namespace picket::fuse {
 namespace {
 
-constexpr Nanos kInvalidationTimeout = 10s;
 constexpr int kListenAttempts = 20;
 constexpr Nanos kListenPause = 50ms;
 
@@ -58,11 +57,6 @@ std::string LibfuseOptions(const Settings& settings) {
   }
   for (const std::string& option : settings.kernel_options) options += "," + option;
   return options;
-}
-
-// The kernel's default of 128 KiB makes eight requests of one. Only root may change it.
-void RaiseReadAhead(const std::string& device) {
-  std::ofstream("/sys/class/bdi/" + device + "/read_ahead_kb") << Device::kMaxWriteBytes / 1024;
 }
 
 void MeasureMount(const mount::Counters& now, MetricsPage* page) {
@@ -122,14 +116,13 @@ Task<Status> MountProcess::Start() {
   };
   Status opened =
       device_.Open(settings_.mount.mount_point, LibfuseOptions(settings_), Operations(), &services_, std::move(on_end));
-  if (!opened) co_await mount_.Stop(kStopTimeout);
+  if (!opened) co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   co_return opened;
 }
 
 Task<> MountProcess::AcceptControl() {
   const auto entry = FindMount(settings_.mount.mount_point);
   if (!entry) co_return;
-  RaiseReadAhead(entry->device);
   // The last mount with this device number may not have noticed its end yet.
   for (int attempt = 0; attempt < kListenAttempts; ++attempt) {
     if (control_.Listen(entry->device)) co_return;
@@ -140,9 +133,9 @@ Task<> MountProcess::AcceptControl() {
 
 Task<Status> MountProcess::Stop() {
   control_.StopListening();
-  co_await invalidator_.Stop(kInvalidationTimeout);
+  co_await invalidator_.Stop(settings_.stop_timeout_ms * 1ms);
   device_.Close();
-  const std::vector<std::string> losses = co_await mount_.Stop(kStopTimeout);
+  const std::vector<std::string> losses = co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   for (const std::string& loss : losses) PICKET_LOG(env_, kError, "writes were lost: {}", loss);
   PICKET_LOG(env_, kInfo, "unmounted");
   mount_id_claim_ = {};
