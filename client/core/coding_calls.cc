@@ -1,20 +1,14 @@
 #include "client/core/coding_calls.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace picket {
 namespace {
 
-// An older master refuses an unknown method as unsupported or, with TLS, as denied.
 Task<Result<proto::CodingResponse>> CallCoding(FileSystem* files, proto::CodingRequest request) {
   const bool changes = request.action() != proto::CodingRequest::GET;
   auto response = co_await files->ChangeIf<proto::CodingResponse>(changes, proto::CODING, request);
-  if (response) co_return response;
-  const Code code = response.error().code;
-  if (code != Code::kUnsupported && code != Code::kPermissionDenied) co_return response;
-  const auto hello = co_await files->Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  if (!hello || std::ranges::count(hello->features(), proto::HelloResponse::CODING) > 0) co_return response;
+  if (response || response.error().code != Code::kUnsupported) co_return response;
   co_return Fail(Error(Code::kUnsupported, "erasure coding needs a master of release 0.3.0 or later")
                      .WithNextStep("upgrade the chunkservers and the master"));
 }
