@@ -5,8 +5,18 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
+#include "client/core/read/coded_chunk.h"
 
 namespace picket::client {
+namespace {
+
+// The chunkserver that wrote the message knows only the chunk.
+picket::Error WithPathOfCodedFile(picket::Error error, const std::string& path) {
+  if (IsAboutOtherFragments(error)) error.message = path + ": " + error.message;
+  return error;
+}
+
+}  // namespace
 
 BlockingReader::BlockingReader(std::shared_ptr<LoopThread> loop, std::unique_ptr<FileReader> file, std::string path)
     : loop_(std::move(loop)), file_(std::move(file)), status_(Public(file_->status(), std::move(path))) {}
@@ -19,7 +29,7 @@ Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) 
     const size_t part = std::min(size - done, kReadAtPart);
     const auto pieces = loop_->Run<picket::Result<std::vector<Buffer>>>(
         [file = file_.get(), offset, done, part](FileSystem&) { return file->ReadPieces(offset + done, part); });
-    if (!pieces) return PublicFailure(pieces.error());
+    if (!pieces) return PublicFailure(WithPathOfCodedFile(pieces.error(), status_.path));
     const size_t end = done + part;
     for (const Buffer& piece : *pieces) {
       std::memcpy(static_cast<std::byte*>(into) + done, piece.data(), piece.size());
@@ -33,7 +43,7 @@ Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) 
 Result<> BlockingReader::Fetch() {
   if (!piece_.empty()) return {};
   auto bytes = loop_->RunPiece<picket::Result<Buffer>>(&fetched_at_, [this](FileSystem&) { return file_->Read(); });
-  if (!bytes) return PublicFailure(bytes.error());
+  if (!bytes) return PublicFailure(WithPathOfCodedFile(bytes.error(), status_.path));
   piece_ = std::move(*bytes);
   return {};
 }
