@@ -113,7 +113,7 @@ Task<Status> Master::BeginTerm() {
   PICKET_CO_TRY(co_await p.security_admin.Begin());
   co_await p.registration.history().Start();
   base_->member->Attach({p.server, p.serving, p.sessions, p.names, p.backups, p.chunk_service,
-                         HotLocations::TermTables{p.store, p.servers, p.known, p.locations}});
+                         HotLocations::TermTables{p.store, p.servers, p.known, p.locations}, &p.fragment_locator});
   co_return Serve();
 }
 
@@ -183,6 +183,7 @@ Status Master::Serve() {
   env_.Spawn(p.departures.Run());
   env_.Spawn(p.mover.Replenish(&p.serving));
   env_.Spawn(p.balancer.Run());
+  env_.Spawn(p.policy_walker.Run());
   env_.Spawn(p.recoverer.Run());
   env_.Spawn(p.attachment_reaper.ScanLoop());
   env_.Spawn(p.attachment_reaper.ReleaseLoop());
@@ -210,6 +211,7 @@ void Master::RegisterHandlers() {
   p.quotas.Register(&p.server);
   p.acls.Register(&p.server);
   p.xattrs.Register(&p.server);
+  p.coding_service.Register(&p.server);
   p.snapshots.Register(&p.server);
   p.chunk_service.Register(&p.server);
   p.tokens.Register(&p.server);
@@ -244,6 +246,7 @@ void Master::RegisterHandlers() {
   p.registration.Register(&p.server);
   p.reports.Register(&p.server);
   p.heartbeats.Register(&p.server);
+  p.fragment_locator.Register(&p.server);
 }
 
 void Master::Stop() {
