@@ -12,16 +12,16 @@
 namespace picket::cs {
 namespace {
 
-// The decoder knows only the sources that it was given.
-Error WithAbsentFragments(Error error, const proto::LocateFragmentsResponse& answer) {
+// The error of a decoding names only its inputs. This adds the piece's own holder, and the fragments without a server.
+Error WithAllLosses(Error error, const std::optional<Error>& of_fetch, const proto::LocateFragmentsResponse& answer) {
   if (error.detail != ErrorDetail::kTooFewFragments) return error;
+  if (of_fetch && of_fetch->message != error.message) error.message += "; " + of_fetch->message;
   for (const auto& absent : answer.absent()) {
     error.message += fmt::format("; fragment {} is missing", absent.index());
     for (const proto::Hop& hop : absent.last_on()) {
       error.message += fmt::format(" from server {} ({}:{})", ToHex(hop.server()), hop.host(), hop.port());
     }
   }
-  error.next_step = "start those servers again; see which are missing with: picket admin report";
   return error;
 }
 
@@ -121,7 +121,7 @@ Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Reque
     }
     if (!race->fetch.started && race->decode.error && has_holder) Start(race, Way::kFetch);
     if (!race->fetch.running() && !race->decode.running()) {
-      co_return Fail(WithAbsentFragments(*race->decode.error, locations->answer));
+      co_return Fail(WithAllLosses(*race->decode.error, race->fetch.error, locations->answer));
     }
     if (race->decode.started) {
       co_await race->news.Wait();

@@ -17,7 +17,7 @@ PATH = "/cold/f"
 class JavaCodedReads(JavaTest):
     chunkservers = 5
     settings = {"gateways": 1, "master_default_chunk_size": CHUNK, "master_heartbeat": "200ms",
-                "master_coding_interval": "1s", "master_excess_settle": "0s"}
+                "master_coding_interval": "1s", "master_excess_settle": "1s"}
 
     def data_files(self, chunk: str) -> list[pathlib.Path]:
         return list(pathlib.Path(self.cluster.directory).glob(f"data/*/replicas/{chunk}.data"))

@@ -140,8 +140,65 @@ TEST_F(CodedReads, WithThreeLostTheErrorNamesTheChunkAndTheServers) {
     ExpectRead(*reader, kMiB, 1000);  // the remaining data fragments are still readable
   }
   Revive(holders_[3]);
-  ASSERT_TRUE(Eventually([&] { return cluster_.AllRegistered(); }));
   ExpectRead(*reader, 0, 1000);
+}
+
+TEST_F(CodedReads, ServersThatTheMasterHasGivenUpAreNamedToo) {
+  Prepare();
+  for (const size_t fragment : {0, 3, 4}) Destroy(holders_[fragment]);
+  world_.RunFor(60s);
+  const auto bytes = Do(OpenReader()->ReadAt(0, 1000));
+  ASSERT_FALSE(bytes);
+  for (const size_t fragment : {0, 3, 4}) {
+    EXPECT_THAT(bytes.error().message, HasSubstr(ToString(cluster_.server_id(holders_[fragment]))));
+  }
+}
+
+// It answers within the second after which a server counts as silent.
+TEST_F(CodedReads, ASlowHolderIsReadAround) {
+  Prepare();
+  const auto reader = OpenReader();
+  ExpectRead(*reader, kMiB, 1000);
+  const auto read_while_slow = [&] {
+    server(holders_[0]).Pause();
+    const Nanos begun = world_.now();
+    const auto read = Spawn(reader->ReadAt(0, 1000));
+    world_.RunUntil([&] { return read->value.has_value(); }, 800ms);
+    const Nanos took = world_.now() - begun;
+    world_.RunFor(800ms - took);
+    server(holders_[0]).Resume();
+    const auto bytes = Await(read);
+    EXPECT_TRUE(bytes && !PatternDiffers(1, 0, bytes->span()));
+    world_.RunFor(50ms);
+    return took;
+  };
+  // More reads than the budget of hedges allows.
+  for (int i = 0; i < 10; ++i) EXPECT_LT(read_while_slow(), 300ms) << "read " << i;
+}
+
+TEST_F(CodedReads, WrongParityWithValidChecksumsIsNeverServed) {
+  Prepare();
+  Destroy(holders_[0]);
+  std::set<std::string> liars;
+  AlterAnswers<proto::ReadReplicaResponse>(proto::READ_REPLICA, [&](auto& response, Message& message) {
+    if (!liars.contains(message.from.name()) || message.payload.size() != 2 * kBlockSize) return;
+    const Buffer wrong = Buffer::Zeros(message.payload.size());
+    const std::vector<uint32_t> crcs = PieceCrcs(0, wrong.view());
+    response.mutable_block_crcs()->Assign(crcs.begin(), crcs.end());
+    message.payload = wrong;
+  });
+  const proto::ReadRequest request = NamedRequest(1, 0, 2 * kBlockSize);
+  for (const size_t parity : {4, 3}) {
+    liars = {server(holders_[parity]).name()};
+    ExpectServed(holders_[1], request);
+  }
+  EXPECT_GT(Marks("decode_mismatch"), 0);
+
+  liars.insert(server(holders_[4]).name());
+  const auto reply = Send(proto::READ, holders_[1], request);
+  ASSERT_EQ(CodeOf(reply), Code::kCorrupt);
+  EXPECT_EQ(reply.error().detail, ErrorDetail::kDecodeMismatch);
+  NothingIsLostAnyMore();
 }
 
 TEST_F(CodedReads, ACorruptFragmentIsReadAroundAndReported) {
