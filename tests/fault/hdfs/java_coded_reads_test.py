@@ -17,7 +17,8 @@ PATH = "/cold/f"
 class JavaCodedReads(JavaTest):
     chunkservers = 5
     settings = {"gateways": 1, "master_default_chunk_size": CHUNK, "master_heartbeat": "200ms",
-                "master_coding_interval": "1s", "master_excess_settle": "1s"}
+                "master_coding_interval": "1s", "master_excess_settle": "1s", "master_suspect_after": "6s",
+                "master_dead_after": "8s", "master_repair_grace": "0s", "master_safemode_extension": "0s"}
 
     def data_files(self, chunk: str) -> list[pathlib.Path]:
         return list(pathlib.Path(self.cluster.directory).glob(f"data/*/replicas/{chunk}.data"))
