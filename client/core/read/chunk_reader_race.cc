@@ -52,7 +52,8 @@ std::vector<ReplicaPlace> ChunkReader::OrderForCoded(const Race& race) const {
   for (auto first = ranks.begin(); first != ranks.end();) {
     const auto end = std::find_if(first, ranks.end(), [&](const auto& other) { return other.first != first->first; });
     const auto count = static_cast<uint64_t>(end - first);
-    for (uint64_t i = 0; i < count; ++i) order.push_back(all[first[static_cast<ptrdiff_t>((spread + i) % count)].second]);
+    for (uint64_t i = 0; i < count; ++i)
+      order.push_back(all[first[static_cast<ptrdiff_t>((spread + i) % count)].second]);
     first = end;
   }
   return order;
