@@ -6,9 +6,9 @@
 namespace picket::cs {
 
 struct StripeGatherer::Arrivals {
-  explicit Arrivals(Env& env) : signal(env) {}
+  explicit Arrivals(Env& env) : arrived(env) {}
 
-  Signal signal;
+  Signal arrived;
   std::vector<std::pair<size_t, Result<Blocks>>> reads;  // by source
 };
 
@@ -36,8 +36,8 @@ Task<bool> StripeGatherer::Gather(size_t count) {
     if (reading_.empty()) co_return false;
     if (!arrivals_->reads.empty()) continue;
     if (options_.hedge_after == 0ns || untried_.empty()) {
-      co_await arrivals_->signal.Wait();
-    } else if (!co_await arrivals_->signal.WaitFor(options_.hedge_after)) {
+      co_await arrivals_->arrived.Wait();
+    } else if (!co_await arrivals_->arrived.WaitFor(options_.hedge_after)) {
       from_->reader().env().Reached("decode_hedged");
       ++hedges;
     }
@@ -69,7 +69,7 @@ Task<> StripeGatherer::ReadInto(std::shared_ptr<Arrivals> arrivals, std::shared_
                                 Stripe stripe, InputOptions options) {
   auto blocks = co_await from->Read(source, stripe, std::move(options));
   arrivals->reads.emplace_back(source, std::move(blocks));
-  arrivals->signal.NotifyAll();
+  arrivals->arrived.NotifyAll();
 }
 
 void StripeGatherer::TakeArrivals() {

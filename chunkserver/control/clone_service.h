@@ -19,7 +19,7 @@
 #include <memory>
 #include <string>
 
-#include "chunkserver/coding/fragment_build.h"
+#include "chunkserver/coding/building/fragment_build.h"
 #include "chunkserver/control/rate_limiter.h"
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/disk/server_state.h"

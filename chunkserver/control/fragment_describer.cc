@@ -27,7 +27,8 @@ Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto
     const Marks marks = replica->marks();
     if (marks.state != ReplicaState::kSealed && marks.state != ReplicaState::kCorrupt) continue;
     const auto header = co_await ReadHeader(marks.chunk, marks.version);
-    if (!header && IsResourceShortage(header.error())) co_return Refusal(header.error());
+    // The master may discard a damaged fragment, so a failure that can pass must not look like damage.
+    if (!header && header.error().code != Code::kCorrupt) co_return Refusal(header.error());
     proto::DescribeFragmentsResponse::Fragment* described = response.add_fragments();
     described->set_id(id);
     if (header) {

@@ -226,5 +226,14 @@ TEST(DescribeFragments, GivesTheHeadersOfFragmentsOnly) {
   EXPECT_EQ(CodeOf(rig.Describe(rig.whole, std::vector<uint64_t>(257, kChunk))), Code::kInvalidArgument);
 }
 
+TEST(DescribeFragments, DoesNotTakeAFailedReadForDamage) {
+  BuildRig rig;
+  ASSERT_NO_FATAL_FAILURE(rig.Encode(1));
+  rig.c.nodes[1]->disk().faults.fail_reads = true;
+  EXPECT_EQ(CodeOf(rig.Describe(1, {rig.Id(1)})), Code::kIoError);
+  rig.c.nodes[1]->disk().faults.fail_reads = false;
+  EXPECT_TRUE(rig.Describe(1, {rig.Id(1)}).value().fragments(0).has_of());
+}
+
 }  // namespace
 }  // namespace picket::cs

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "chunkserver/coding/coding_proof.h"
+#include "chunkserver/coding/building/coding_proof.h"
+#include "chunkserver/coding/building/replica_inputs.h"
 #include "chunkserver/coding/range_decoder.h"
-#include "chunkserver/coding/replica_inputs.h"
 
 namespace picket::cs {
 

@@ -1,4 +1,4 @@
-#include "chunkserver/coding/fragment_build.h"
+#include "chunkserver/coding/building/fragment_build.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "chunkserver/coding/coding_proof.h"
+#include "chunkserver/coding/building/coding_proof.h"
 
 #include <fmt/format.h>
 

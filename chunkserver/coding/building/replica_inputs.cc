@@ -1,4 +1,4 @@
-#include "chunkserver/coding/replica_inputs.h"
+#include "chunkserver/coding/building/replica_inputs.h"
 
 #include <fmt/format.h>
 
