@@ -387,8 +387,9 @@ struct Master::Parts {
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
         fragment_adopter(env, {store, serving, names, sessions, chunks, servers, locations, leases, view, orders},
                          fragment_builder),
+        copy_adopter(env, chunks, locations, view, copier),
         adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
-              recoverer, registration, serving, fragment_adopter),
+              recoverer, registration, serving, fragment_adopter, copy_adopter),
         safe_mode_service(env, Changes(store, answers, serving), store, names, chunks, locations, servers, known,
                           safe_mode),
         health(view, servers, locations, known, repair_view, repairer, clones,
@@ -521,6 +522,7 @@ struct Master::Parts {
   RepairService repair_service;
   QuarantineService quarantine;
   FragmentAdopter fragment_adopter;
+  CopyAdopter copy_adopter;
   AdoptService adopt;
   SafeModeService safe_mode_service;
   HealthView health;

@@ -122,6 +122,8 @@ Result<std::map<uint32_t, ServerId>> FragmentAdopter::FindFragments(ChunkRow* ch
       if (replica.state == proto::SEALED && replica.version == version && replica.leaving == Leaving::kNo &&
           replica.length == layout.FragmentLength(fragment.index())) {
         fragment.set_digest(replica.digest);
+        // The chunk may have had a later session than the backup knows.
+        chunk->record.set_generation(replica.generation.value);
       }
     }
     if (!fragment.has_digest()) missing[fragment.index()] = ServerId();
@@ -155,17 +157,18 @@ Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, bool dry_
   const FragmentBuilder::StillWanted wanted = [this] { return t_.serving.Check(); };
   Status status = co_await builder_.Build(&*chunk, *missing, wanted);
   if (status && !PICKET_MUTANT(adopt_verified)) status = co_await builder_.Verify(*chunk, wanted);
-  if (status) status = co_await Commit(std::move(of), chunk->record.coding());
+  if (status) status = co_await Commit(std::move(of), chunk->record);
   adopting_.erase(chunk->id);
   PICKET_CO_TRY(status);
   co_return action;
 }
 
-Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, proto::Coding coding) {
+Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, record::Chunk verified) {
   // From here to Stage without a wait.
   auto chunk = Plan(of);
   if (!chunk) co_return Fail(chunk.error());
-  *chunk->record.mutable_coding() = std::move(coding);
+  *chunk->record.mutable_coding() = verified.coding();
+  chunk->record.set_generation(verified.generation());
   PICKET_CO_TRY(builder_.CheckAvailable(*chunk));
   const auto stored = t_.chunks.Get(chunk->id);
   if (!stored) co_return Fail(stored.error());

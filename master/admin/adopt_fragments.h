@@ -61,7 +61,7 @@ class FragmentAdopter {
   Result<ChunkRow> Plan(const proto::CodedChunk& of) const;
   // Takes the digests from the fragments' replicas, and returns a server for each fragment that has none.
   Result<std::map<uint32_t, ServerId>> FindFragments(ChunkRow* chunk) const;
-  Task<Status> Commit(proto::CodedChunk of, proto::Coding coding);
+  Task<Status> Commit(proto::CodedChunk of, record::Chunk verified);
 
   Env& env_;
   const Tables t_;

@@ -30,17 +30,6 @@ const Result<proto::CodedChunk>* HeaderIn(const FragmentAdopter::Headers& header
   return found == headers.end() ? nullptr : &found->second;
 }
 
-// A fragment is also asked for by the ID of its chunk.
-void KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
-                   std::vector<ChunkId>* chunks) {
-  const std::set<uint64_t> only(request.chunks().begin(), request.chunks().end());
-  std::erase_if(*chunks, [&](ChunkId id) {
-    const auto* header = HeaderIn(headers, id);
-    return !only.empty() && !only.contains(id.value) &&
-           !(header != nullptr && *header && only.contains((*header)->chunk()));
-  });
-}
-
 }  // namespace
 
 void AdoptService::Register(RpcServer* server) {
@@ -66,12 +55,10 @@ Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest r
   for (;;) {
     const std::vector<ChunkId> step = locations_.Next(after, kStep);
     for (ChunkId chunk : step) {
-      // Only its header says whether a fragment belongs to one of those chunks.
-      const auto is_fragment = [](const Replica& replica) { return IsFragmentVersion(replica.version); };
-      if (!only.empty() && !only.contains(chunk.value) && std::ranges::none_of(locations_.Of(chunk), is_fragment))
-        continue;
       auto record = chunks_.Get(chunk);
       if (!record) co_return Fail(record.error());
+      // One without a record may turn out to belong to a chunk that is asked for (KeepRequested).
+      if (!only.empty() && !only.contains(chunk.value) && *record) continue;
       if (!AheadOf(chunk, *record ? &**record : nullptr).empty()) out.push_back(chunk);
       if (out.size() < limit) continue;
       response->set_next(chunk.value);
@@ -204,43 +191,82 @@ Status AdoptService::AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptRespons
   return {};
 }
 
-Task<Status> AdoptService::AdoptFragments(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
-                                          std::vector<ChunkId>* chunks, proto::AdoptResponse* response) {
-  std::map<uint64_t, std::string> actions;  // by the ID of a coding's first fragment
+Status AdoptService::KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
+                                   std::vector<ChunkId>* chunks) const {
+  const std::set<uint64_t> only(request.chunks().begin(), request.chunks().end());
+  if (only.empty()) return {};
+  const auto is_named = [&only](const ChunkRow& chunk) { return only.contains(chunk.id.value); };
+  std::vector<ChunkId> kept;
+  for (const ChunkId id : *chunks) {
+    const auto* header = HeaderIn(headers, id);
+    const auto match = copies_.Find(id, header);
+    if (!match) return Fail(match.error());
+    if (only.contains(id.value) || (header != nullptr && *header && only.contains((*header)->chunk())) ||
+        (*match && std::ranges::any_of((*match)->missing, is_named))) {
+      kept.push_back(id);
+    }
+  }
+  *chunks = std::move(kept);
+  return {};
+}
+
+Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
+                                      std::vector<ChunkId>* chunks, proto::AdoptResponse* response) {
+  const std::set<uint64_t> named(request.chunks().begin(), request.chunks().end());
+  const std::vector<ChunkId> page = std::exchange(*chunks, {});
+  std::map<uint64_t, std::string> actions;  // by chunk; for fragments, by the first one of their coding
   const Mono until = env_.Now() + kPageTime;
-  for (size_t next = 0; next < chunks->size();) {
+  for (size_t next = 0; next < page.size();) {
     if (next > 0 && env_.Now() >= until) {
-      chunks->resize(next);
-      response->set_next(chunks->back().value);
+      response->set_next(page[next - 1].value);
       break;
     }
     std::vector<uint64_t> started;
     std::vector<Task<Result<std::string>>> adoptions;
     std::vector<std::pair<uint64_t, proto::AdoptResponse::Item*>> lines;
-    for (; next < chunks->size(); ++next) {
-      const ChunkId id = (*chunks)[next];
+    for (; next < page.size(); ++next) {
+      const ChunkId id = page[next];
       const auto* header = HeaderIn(*headers, id);
-      if (header == nullptr) continue;
-      const uint64_t coding = *header ? (*header)->coding().fragments(0).id() : id.value;
-      if (!*header) actions[coding] = "not adopted: " + header->error().message;
-      if (!actions.contains(coding) && started.size() == kCodingsAtOnce) break;
-      if (actions.try_emplace(coding).second) {
-        started.push_back(coding);
-        adoptions.push_back(fragments_.Adopt(**header, request.dry_run()));
+      auto match = copies_.Find(id, header);
+      if (!match) co_return Fail(match.error());
+      if (header == nullptr && !*match) {
+        chunks->push_back(id);
+        continue;
       }
-      const auto owner = chunks_.Get(ChunkId(*header ? (*header)->chunk() : id.value));
+      const proto::CodedChunk* of = header != nullptr && *header ? &**header : nullptr;
+      const uint64_t key = of != nullptr ? of->coding().fragments(0).id() : id.value;
+      if (!actions.contains(key) && started.size() == kCodingsAtOnce) break;
+      const ChunkId owner_id = *match ? (*match)->missing.front().id : ChunkId(of != nullptr ? of->chunk() : id.value);
+      const auto owner = chunks_.Get(owner_id);
       if (!owner) co_return Fail(owner.error());
       auto items = Describe(id, *owner ? &**owner : nullptr, locations_.Of(id));
       if (!items) co_return Fail(items.error());
-      for (auto& item : *items) lines.emplace_back(coding, &(*response->add_replicas() = std::move(item)));
+      for (auto& item : *items) {
+        if (header != nullptr && !*header) item.set_action("not adopted: " + header->error().message);
+        *response->add_replicas() = std::move(item);
+        if (of != nullptr || *match) lines.emplace_back(key, &*response->mutable_replicas()->rbegin());
+      }
+      if ((of == nullptr && !*match) || !actions.try_emplace(key).second) continue;
+      started.push_back(key);
+      adoptions.push_back(*match ? copies_.Restore(std::move(**match), named, request.dry_run())
+                                 : fragments_.Adopt(*of, request.dry_run()));
     }
     const auto outcomes = co_await WhenAll(&env_, std::move(adoptions));
     for (size_t i = 0; i < started.size(); ++i) {
       actions[started[i]] = outcomes[i] ? *outcomes[i] : "not adopted: " + outcomes[i].error().message;
     }
-    for (const auto& [coding, line] : lines) line->set_action(actions[coding]);
+    for (const auto& [key, line] : lines) line->set_action(actions[key]);
   }
   co_return Status();
+}
+
+Status AdoptService::CheckMayDiscard(ChunkId chunk, const Result<proto::CodedChunk>* header) const {
+  if (header != nullptr) PICKET_TRY(fragments_.CheckMayDiscard(*header));
+  const auto match = copies_.Find(chunk, header);
+  if (!match) return Fail(match.error());
+  if (!*match) return {};
+  return Fail(Code::kConflict, "it is a copy of chunk " + ToString((*match)->missing.front().id) +
+                                   ", which has no other copy; run 'picket admin adopt', or delete the file");
 }
 
 Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,
@@ -254,7 +280,7 @@ Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::Coded
   for (size_t i = 0; i < ahead.size(); ++i) {
     auto victim = deletes_.Name(chunk, ahead[i]);
     std::string action = victim ? "quarantine" : "not now: its server is down or has not reported all its replicas";
-    if (const Status may = header != nullptr ? fragments_.CheckMayDiscard(*header) : Status(); !may) {
+    if (const Status may = CheckMayDiscard(chunk, header); !may) {
       action = "not quarantined: " + may.error().message;
     } else if (!deletes_.Allowed()) {
       action = "not now: safe mode is on; end it with 'picket admin safemode force-exit'";
@@ -316,8 +342,9 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   if (!chunks) co_return Fail(chunks.error());
   const auto headers = co_await fragments_.ReadHeaders(*chunks);
   if (!headers) co_return Fail(headers.error());
-  KeepRequested(request, *headers, &*chunks);
-  if (!request.discard()) PICKET_CO_TRY(co_await AdoptFragments(request, &*headers, &*chunks, &response));
+  PICKET_CO_TRY(co_await copies_.Prepare(*chunks, request.after() == 0));
+  PICKET_CO_TRY(KeepRequested(request, *headers, &*chunks));
+  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(request, &*headers, &*chunks, &response));
   PICKET_CO_TRY(serving_.Check());
   response.set_epoch(store_.epoch().number);
   // Adoptions are planned and staged without a wait in between: what is read is what is changed.
@@ -331,7 +358,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
         response.set_next(chunk.value);
         break;
       }
-    } else if (!headers->contains(chunk)) {
+    } else {
       PICKET_CO_TRY(AdoptChunk(chunk, request.dry_run() ? nullptr : &batch, &response));
     }
   }

@@ -9,7 +9,8 @@
 //    quarantined by exact version and instance. Those that can't be taken over say why, and stay as they are:
 //    served to nobody, deleted by nobody.
 // 3. dry_run says the same and does nothing.
-// 4. Fragments are adopted together, as the coding of their chunk (adopt_fragments.h).
+// 4. Fragments are adopted together, as the coding of their chunk (adopt_fragments.h). A decoded copy restores the
+//    chunk that it was made from (adopt_copies.h).
 // Runs on the master's executor.
 #pragma once
 
@@ -18,6 +19,7 @@
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
+#include "master/admin/adopt_copies.h"
 #include "master/admin/adopt_fragments.h"
 #include "master/admin/adopt_plan.h"
 #include "master/chunks/chunk_table.h"
@@ -39,7 +41,8 @@ class AdoptService {
  public:
   AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ServerTable& servers,
                LocationMap& locations, LeaseTable& leases, DeleteOrders& deletes, Recoverer& recoverer,
-               const Registration& registration, const Serving& serving, FragmentAdopter& fragments)
+               const Registration& registration, const Serving& serving, FragmentAdopter& fragments,
+               CopyAdopter& copies)
       : env_(env),
         changes_(changes),
         store_(store),
@@ -52,7 +55,8 @@ class AdoptService {
         recoverer_(recoverer),
         registration_(registration),
         serving_(serving),
-        fragments_(fragments) {}
+        fragments_(fragments),
+        copies_(copies) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -76,10 +80,14 @@ class AdoptService {
   uint32_t EpochAboveMarks() const;
   // Plans for the chunk, into the answer and, unless it is null, the batch.
   Status AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptResponse* response);
-  // Adopts the fragments among `chunks`, each coding in a batch of its own. If that takes longer than kPageTime, the
-  // page ends early: `chunks` is cut and the cursor set.
-  Task<Status> AdoptFragments(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
-                              std::vector<ChunkId>* chunks, proto::AdoptResponse* response);
+  // A fragment or a decoded copy is also asked for by the ID of its chunk.
+  Status KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
+                       std::vector<ChunkId>* chunks) const;
+  // Adopts the fragments and decoded copies among `chunks`, which keeps the others. If that takes longer than
+  // kPageTime, the page ends early and the cursor is set.
+  Task<Status> AdoptCoded(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
+                          std::vector<ChunkId>* chunks, proto::AdoptResponse* response);
+  Status CheckMayDiscard(ChunkId chunk, const Result<proto::CodedChunk>* header) const;
   // `header`: null unless it is a fragment.
   Task<Status> DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,
                             proto::AdoptResponse* response);
@@ -99,6 +107,7 @@ class AdoptService {
   const Registration& registration_;
   const Serving& serving_;
   FragmentAdopter& fragments_;
+  CopyAdopter& copies_;
 };
 
 }  // namespace picket

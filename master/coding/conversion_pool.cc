@@ -162,6 +162,8 @@ void ConversionPool::NoteFailure(ChunkId chunk, const Error& error) {
   if (backoffs_.size() >= kMaxBackoffs && !backoffs_.contains(chunk)) backoffs_.erase(backoffs_.begin());
   Backoff& backoff = backoffs_[chunk];
   backoff.until = now + DoubledWait(++backoff.failures, kMaxChunkBackoff);
+  // One user's full quota must not hold up the others.
+  if (error.code == Code::kQuotaExceeded) return;
   // Attempts that ran side by side count once.
   if (pause_.failures == 0 || now >= pause_.until) pause_.until = now + DoubledWait(++pause_.failures, kMaxPause);
 }

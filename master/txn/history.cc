@@ -38,8 +38,8 @@ uint32_t AdoptedEpoch(const std::vector<record::Activation>& activations) {
   return adopted == activations.rend() ? 0 : adopted->epoch();
 }
 
-bool IsFragmentFromBeforeRestore(const std::vector<record::Activation>& activations, Version version) {
-  if (!IsFragmentVersion(version) || PICKET_MUTANT(restored_fragments)) return false;
+bool IsFromBeforeRestore(const std::vector<record::Activation>& activations, Version version) {
+  if (!version || PICKET_MUTANT(restored_fragments)) return false;
   const auto made = std::ranges::lower_bound(activations, version.epoch(), {}, &record::Activation::epoch);
   return made != activations.end() && made->timeline() != activations.back().timeline();
 }

@@ -34,10 +34,10 @@ uint32_t AdoptedEpoch(const std::vector<record::Activation>& activations);
 // The counter in the version of every fragment. It tells fragments from other replicas when they have no record.
 inline constexpr uint32_t kFragmentVersionCounter = 1'000'000'000;
 inline bool IsFragmentVersion(Version version) { return version == Version(version.epoch(), kFragmentVersionCounter); }
-// Whether a replica without a record may be a fragment that was made after the backup that this metadata is from. It
-// may then be part of its chunk's only copy (I380). No mark need show the loss, because chunkservers keep the revision
-// only in memory.
-bool IsFragmentFromBeforeRestore(const std::vector<record::Activation>& activations, Version version);
+// Whether a replica without a record may have been made after the backup that this metadata is from. It may then be the
+// only copy of data that was coded or decoded since (I380). No mark need show the loss, because chunkservers keep the
+// revision only in memory.
+bool IsFromBeforeRestore(const std::vector<record::Activation>& activations, Version version);
 
 // An epoch that this history went through.
 bool IsOfHistory(const std::vector<record::Activation>& activations, uint32_t epoch);

@@ -112,6 +112,7 @@ bool AddChunk::IsFreeingSpace() const {
   const auto garbage = chunks_.Garbage(ChunkId(), kGarbageExamined);
   return !garbage || garbage->size() == kGarbageExamined ||
          std::ranges::any_of(*garbage, [this](const ChunkRow& chunk) {
+           if (chunk.record.has_coding()) return true;  // its fragments become garbage next
            return std::ranges::any_of(locations_.Of(chunk.id), [this](const Replica& replica) {
              return servers_.LivenessOf(replica.server) == Liveness::kLive;
            });

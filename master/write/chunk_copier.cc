@@ -99,6 +99,22 @@ Task<Status> ChunkCopier::Decode(InodeId file, ChunkRow chunk) {
   co_return *job->result;
 }
 
+Task<Status> ChunkCopier::Recreate(ChunkRow missing, ChunkRow same) {
+  PICKET_CO_TRY(serving_.Check());
+  const bool coded = same.record.has_coding();
+  auto holders = HoldersOf({.chunk = same.id, .file = {}, .shared = true, .coded = coded}, same.record, 1, "");
+  if (!holders) co_return Fail(Code::kUnavailable, "too few of the chunkservers that have it are running");
+  std::shared_ptr<Copies> copies;
+  if (coded) {
+    copies = co_await FillByDecoding(same, 1, missing.id, missing.record);
+  } else {
+    copies = co_await Fill(std::move(*holders), 1, same.id, Version(same.record.current()), missing.id, missing.record);
+  }
+  if (copies->made == 0) co_return Fail(Code::kUnavailable, "no chunkserver could copy it" + copies->failures);
+  locations_.attention().Add(missing.id);
+  co_return Status();
+}
+
 void ChunkCopier::NoteAwaited(InodeId file) {
   std::erase_if(awaited_, [this](const auto& entry) { return entry.second.until <= env_.Now(); });
   awaited_[file] = {env_.Now() + kAwaitedFor, store_.revision()};

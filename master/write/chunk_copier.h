@@ -60,6 +60,9 @@ class ChunkCopier {
 
   // The same for one coded chunk, when no client waits for it.
   Task<Status> Decode(InodeId file, ChunkRow chunk);
+  // Gives a missing chunk whole replicas from `same`, a chunk with the same content that need not have a stored record.
+  // Changes no metadata.
+  Task<Status> Recreate(ChunkRow missing, ChunkRow same);
   // Whether a client is waiting for the file's chunks, or has just got them and not written yet. Converting them now
   // would undo that work.
   bool IsAwaited(const Entry& file) const;

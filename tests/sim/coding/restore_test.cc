@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "client/core/metadata_backup.h"
+#include "master/chunks/replica_judge.h"
 #include "master/restore.h"
 #include "proto/quarantine.pb.h"
 #include "tests/sim/coding/conversion_scene.h"
@@ -15,7 +16,7 @@ using testing::HasSubstr;
 
 class RestoredCoding : public ConversionScene {
  protected:
-  RestoredCoding() : ConversionScene(Servers(3)) {}
+  explicit RestoredCoding(size_t servers = 3) : ConversionScene(Servers(servers)) {}
 
   template <class T>
   T OnMaster(Task<T> task) {
@@ -27,6 +28,9 @@ class RestoredCoding : public ConversionScene {
     SetPolicy(kRs21);
     ASSERT_TRUE(AwaitHealthy());
     data_holder_ = HolderOf(0);
+    Restore();
+  }
+  void Restore() {
     ASSERT_TRUE(OnMaster(SaveClusterSecret(&master().fs(), "/secret", cluster_.secret())));
     ASSERT_TRUE(OnMaster(RestoreMaster(&master(), {"/backup", "/restored", "/secret"})));
   }
@@ -98,6 +102,23 @@ TEST_F(RestoredCoding, FragmentsAreNoOrphansEvenIfNobodyNoticesTheRestore) {
   ExpectFile(kSize, kFile);
 }
 
+TEST(RestoredHistory, AReplicaThatMayBeADecodedChunkIsNoOrphan) {
+  std::vector<record::Activation> history(2);
+  history[0].set_epoch(1);
+  history[1].set_epoch(2);
+  const auto worth = [&history](uint32_t epoch, uint64_t length) {
+    ReplicaFacts replica;
+    replica.version = Version(epoch, 1);
+    replica.length = length;
+    return JudgeReplica(nullptr, history, replica);
+  };
+  EXPECT_EQ(worth(1, 2 << 20), Worth::kOrphan);
+  history[1].set_timeline(7);
+  EXPECT_EQ(worth(1, 2 << 20), Worth::kAhead);
+  EXPECT_EQ(worth(1, 1 << 20), Worth::kOrphan);
+  EXPECT_EQ(worth(2, 2 << 20), Worth::kOrphan);
+}
+
 TEST_F(RestoredCoding, AMissingFragmentIsRebuilt) {
   PutFile(kSize);
   BackUp();
@@ -139,6 +160,59 @@ TEST_F(RestoredCoding, AChunkThatWasOpenInTheBackupGetsItsLaterContent) {
   Recover(kFile);
   ExpectFile(kSize + 100, kFile);
   EXPECT_EQ(Do(fs_->Stat(kFile))->stored_bytes(), kSize + 100);
+}
+
+TEST_F(RestoredCoding, AChunkThatWasConvertedBackIsRestoredFromItsCopy) {
+  const ChunkId chunk = CodedFile(kRs21, kSize);
+  BackUp();
+  SetPolicy(kNoCode);
+  ASSERT_TRUE(Eventually([&] { return !IsCoded() && Replicas() == 3; }));
+  Restore();
+  RestoreAndAdoptHistory();
+  EndSafeMode();
+  EXPECT_THAT(Adopt(/*discard=*/true), HasSubstr("no other copy"));
+  EXPECT_THAT(Adopt(), HasSubstr("restore the missing chunk " + ToString(chunk)));
+  EXPECT_EQ(Adopt(/*discard=*/true), "quarantine\nquarantine\nquarantine\n");
+  EXPECT_TRUE(AwaitHealthy());
+  ExpectFile(kSize, kFile);
+}
+
+TEST_F(RestoredCoding, CopiesThatMatchSeveralChunksNeedTheOperatorsChoice) {
+  const std::string zeros(4 * kMiB, '\0');
+  ASSERT_TRUE(Do(fs_->WriteFile(kFile, Buffer::Copy(zeros), {.chunk_size = 2 * kMiB})));
+  const ChunkId first(Chunk(0, kFile).chunk());
+  BackUp();
+  SetPolicy(kRs21);
+  ASSERT_TRUE(AwaitHealthy(kFile, 0) && AwaitHealthy(kFile, 1));
+  SetPolicy(kNoCode);
+  ASSERT_TRUE(Eventually([&] { return Marks("chunk_decoded_for_policy") == 2 && Replicas() == 6; }));
+  Restore();
+  RestoreAndAdoptHistory();
+  EXPECT_THAT(Adopt(), HasSubstr("matches 2 missing chunks"));
+  EXPECT_EQ(Marks("decoded_copy_adopted"), 0U);
+  EXPECT_THAT(Adopt(false, false, first), HasSubstr("restore the missing chunk"));
+  EXPECT_THAT(Adopt(), HasSubstr("restore the missing chunk"));
+  const auto bytes = Do(fs_->ReadFile(kFile, zeros.size()));
+  EXPECT_TRUE(bytes && bytes->view() == zeros);
+}
+
+class RestoredRecoding : public RestoredCoding {
+ protected:
+  RestoredRecoding() : RestoredCoding(5) {}
+};
+
+TEST_F(RestoredRecoding, AChunkIsRestoredFromTheFragmentsOfItsNewCode) {
+  CodedFile(kRs21, 3 * kMiB);
+  BackUp();
+  SetPolicy(kRs32);
+  ASSERT_TRUE(Eventually([&] { return Marks("chunk_converted") == 2 && Replicas() == 5; }));
+  Restore();
+  RestoreAndAdoptHistory();
+  EndSafeMode();
+  EXPECT_THAT(Adopt(/*discard=*/true), HasSubstr("no other copy"));
+  EXPECT_THAT(Adopt(), HasSubstr("restore the missing chunk"));
+  ExpectFile(3 * kMiB, kFile);
+  EXPECT_TRUE(AwaitHealthy());
 }
 
 TEST_F(RestoredCoding, FragmentsOfAnUnknownChunkCanBeDiscarded) {
