@@ -1,4 +1,4 @@
-// The coded part of files, for SUMMARY. Runs on the master's executor.
+// The coded part of files, for SUMMARY and the reports. Runs on the master's executor.
 #pragma once
 
 #include "common/env/env.h"
@@ -8,6 +8,8 @@
 
 namespace picket {
 
+// Does nothing unless the chunk is coded.
+void AddCodedChunk(const record::Chunk& chunk, uint32_t replication, proto::CodingTotals* totals);
 // Adds the file's coded chunks, in bounded steps. The file may be in a snapshot.
 Task<Status> AddCodedChunks(Env* env, const ChunkTable* chunks, Entry file, proto::CodingTotals* totals);
 

@@ -1,5 +1,6 @@
 #include "master/health/cluster_report.h"
 
+#include "master/coding/coding_totals.h"
 #include "master/servers/named_server.h"
 #include "proto/repair.pb.h"
 namespace picket {
@@ -77,7 +78,7 @@ Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono unt
         continue;
       }
       counts.Add(view_.RedundancyOf(row.id, row.record));
-      AddToTotals(row.record, counts.coding.mutable_coded());
+      AddCodedChunk(row.record, row.record.replication(), counts.coding.mutable_coded());
     }
     if (rows->size() < kStep) break;
     if (env_.Now() >= until) co_return std::optional<Counts>();

@@ -2,19 +2,11 @@
 
 #include <utility>
 
-#include "master/chunks/coded_chunk.h"
+#include "master/coding/coding_totals.h"
 #include "master/fragments/fragment_placement.h"
 #include "master/store/keys.h"
 
 namespace picket {
-
-void AddToTotals(const record::Chunk& chunk, proto::CodingTotals* totals) {
-  if (!chunk.has_coding()) return;
-  totals->set_chunks(totals->chunks() + 1);
-  totals->set_bytes(totals->bytes() + chunk.length());
-  totals->set_fragment_bytes(totals->fragment_bytes() + FragmentLayout(CodeOf(chunk), chunk.length()).StoredBytes());
-  totals->set_replicated_bytes(totals->replicated_bytes() + (chunk.length() * chunk.replication()));
-}
 
 Status CodingView::LookUp(InodeId file) {
   if (!any_policy_) {
@@ -64,7 +56,7 @@ Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bo
   const uint64_t length = chunk.record.length();
   // This spares small files the look at their policy, and leaves out a chunk that is still being filled.
   if (!FragmentLayout::Applies(kErasureCodes.front(), length)) return {};
-  AddToTotals(chunk.record, progress->mutable_coded());
+  AddCodedChunk(chunk.record, chunk.record.replication(), progress->mutable_coded());
   if (redundancy.coded() && !redundancy.in_service.empty()) {
     progress->set_chunks_with_replicas(progress->chunks_with_replicas() + 1);
   }

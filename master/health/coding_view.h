@@ -17,9 +17,6 @@
 
 namespace picket {
 
-// Adds a coded chunk. Does nothing for any other.
-void AddToTotals(const record::Chunk& chunk, proto::CodingTotals* totals);
-
 // It remembers the last file and what the cluster lacks, so use a new one after each wait.
 class CodingView {
  public:

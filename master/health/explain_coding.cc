@@ -6,6 +6,7 @@
 
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
+#include "master/coding/coding_totals.h"
 #include "master/health/explain_service.h"
 #include "master/health/explanation.h"
 #include "master/namespace/visibility.h"
@@ -52,7 +53,7 @@ std::string ExplainService::DescribePlan(const CodingPlan& plan, bool coded) {
 }
 
 Status ExplainService::FileCoding::Add(CodingView& view, const ChunkRow& chunk) {
-  AddToTotals(chunk.record, &totals);
+  AddCodedChunk(chunk.record, chunk.record.replication(), &totals);
   if (chunk.record.has_coding()) codes.insert(CodeOf(chunk.record).Name());
   const auto plan = view.PlanFor(chunk);
   if (!plan) return Fail(plan.error());

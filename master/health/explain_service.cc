@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
 #include "common/base/shell_word.h"
 #include "master/files/describe_holder.h"
@@ -203,7 +205,16 @@ std::string ExplainService::PathOf(const record::Chunk& record) const {
 }
 
 void ExplainService::AddReplicas(const ChunkRow& chunk, Page* page) const {
-  for (const proto::ReplicaLocation& replica : view_.Describe(chunk, true).replicas()) {
+  proto::ChunkLocation location = view_.Describe(chunk, true);
+  auto& replicas = *location.mutable_replicas();
+  const auto rank = [](const proto::ReplicaLocation* replica) {
+    return std::tuple(replica->fragment() == 0, replica->fragment_index(), replica->hop().server());
+  };
+  if (location.has_coding()) {
+    std::sort(replicas.pointer_begin(), replicas.pointer_end(),
+              [&rank](const auto* a, const auto* b) { return rank(a) < rank(b); });
+  }
+  for (const proto::ReplicaLocation& replica : replicas) {
     const ServerId id(replica.hop().server());
     const Server* server = servers_.Find(id);
     const bool is_fragment = replica.fragment() != 0;
@@ -234,8 +245,7 @@ void ExplainService::AddReplicas(const ChunkRow& chunk, Page* page) const {
 
 void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding, const std::string& path,
                               Page* page) const {
-  const size_t most_named = finding.coded() ? finding.goal() : HealthView::kNamed;
-  for (size_t i = 0; i < finding.may_have.size() && i < most_named; ++i) {
+  for (size_t i = 0; i < finding.may_have.size() && i < HealthView::kNamed; ++i) {
     AddStep(page, fmt::format("picket explain {}", ToString(finding.may_have[i])),
             "shows the state of a server that may hold a replica; start that server if it is down");
   }
@@ -256,7 +266,7 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
                 "previews adopting the replicas that are newer than the master's metadata");
       AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : ShellWord(path)),
               "also searches the quarantine for a replica");
-      if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= most_named &&
+      if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= HealthView::kNamed &&
           (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;
         for (const ServerId server : finding.may_have) gone += " --gone " + ToString(server);

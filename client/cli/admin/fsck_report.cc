@@ -58,6 +58,12 @@ std::string WorthText(const client::ReplicaInfo& replica, const client::ChunkInf
   return replica.readable ? fragment : fmt::format("{}: {}", fragment, worth);
 }
 
+uint64_t StoredLength(const client::ReplicaInfo& replica, const client::ChunkInfo& chunk) {
+  if (!chunk.coding) return replica.length;
+  const auto fragment = std::ranges::find(chunk.coding->fragments, replica.fragment, &client::FragmentInfo::id);
+  return fragment == chunk.coding->fragments.end() ? replica.length : fragment->length;
+}
+
 std::string Percent(uint64_t part, uint64_t whole) {
   return whole == 0 ? "" : fmt::format(" ({:.1f} %)", 100.0 * static_cast<double>(part) / static_cast<double>(whole));
 }
@@ -153,7 +159,7 @@ void FsckReport::PrintReplicas(const ChunkCheck& check) {
     if (!options_.locations && (check.chunk.coding ? replica.readable : replica.counted)) continue;
     any = true;
     table.Add({replica.server, replica.address, out_.Name(replica.rack), TokenText(replica.version),
-               fmt::format("{}", replica.length), replica.state, WorthText(replica, check.chunk)});
+               fmt::format("{}", StoredLength(replica, check.chunk)), replica.state, WorthText(replica, check.chunk)});
   }
   if (any) out_.Write(table.Render(4));
 }

@@ -64,7 +64,7 @@ class Commands(CodingTest):
 
     def test_bad_policies_change_nothing(self):
         for options, words in ((["--coding=rs-4-2"], "rs-6-3"), (["--coding=RS-6-3-1024k"], "unknown erasure code"),
-                               (["--coding="], "--coding"), (["--coding-after=1h"], "need a code"),
+                               (["--coding", ""], "--coding"), (["--coding-after=1h"], "need a code"),
                                (["--coding=none", "--coding-share-hosts"], "need a code"),
                                (["--coding=rs-3-2", "--coding-after=soon"], "not a time"),
                                (["--coding=rs-3-2", "--coding-after=9999d"], "")):
