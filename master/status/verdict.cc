@@ -160,10 +160,10 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
   report("replication", chunks[Health::UNDER_GOAL], any_coded ? "too few replicas or fragments" : "too few replicas");
   report("open_chunks", chunks[Health::STUCK], "only replicas that need a lease recovery");
   const uint64_t blocked = facts.census->blocked_conversions;
-  results.Report("coding",
-                 fmt::format("{} cannot be erasure coded: {}", CountOf(blocked, "chunk", "chunks"),
-                             facts.census->coding_lack),
-                 blocked);
+  results.Report(
+      "coding",
+      fmt::format("{} cannot be erasure coded: {}", CountOf(blocked, "chunk", "chunks"), facts.census->coding_lack),
+      blocked);
   const uint64_t ahead = facts.census->ahead;
   results.Report("metadata_current", CountOf(ahead, "replica is", "replicas are") + " newer than the master's metadata",
                  ahead);

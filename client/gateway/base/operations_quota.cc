@@ -44,8 +44,8 @@ Task<Status> GetUsage(Actor& actor, bool itemised, Usage* usage) {
   if (itemised || !limited) {
     PICKET_CO_TRY(co_await AsStatus(SummaryWithCoding(&actor.fs, actor.path, /*as_charged=*/true), &sum));
   }
-  usage->coding_policy = HadoopSummaryPolicy(sum.has_code() ? std::optional(ErasureCode::From(sum.code())) : std::nullopt,
-                                             status.type() == proto::REGULAR);
+  usage->coding_policy = HadoopSummaryPolicy(
+      sum.has_code() ? std::optional(ErasureCode::From(sum.code())) : std::nullopt, status.type() == proto::REGULAR);
   if (limited) {
     ShowEnforced(*own, usage);
   } else {
