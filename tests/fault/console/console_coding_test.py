@@ -8,7 +8,8 @@ from harness import MIB, main
 
 class Coding(console_browser_test.BrowserTest):
     settings = {"gateways": 1, "master_heartbeat": "200ms", "master_coding_interval": "1s", "master_lease": "2s",
-                "master_suspect_after": "2s", "master_dead_after": "4s", "chunkserver_capacity": "1GiB"}
+                "master_suspect_after": "2s", "master_dead_after": "4s", "master_repair_grace": "1s",
+                "chunkserver_capacity": "1GiB"}
 
     def test_fragments_progress_and_savings(self) -> None:
         for directory, age in (("/cold", "0s"), ("/warm", "1d")):
