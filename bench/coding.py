@@ -20,7 +20,7 @@ Run = dict[str, Any]
 
 CODE = "rs-6-3"
 SERVERS = 10
-FILE_BYTES = 256 * rows.MIB
+FILE_BYTES = rows.READ_BYTES
 MOVING_ROUNDS_MAX = 3  # each needs a new cluster
 SETTINGS = IMPATIENT | {"master_suspect_after": "3s", "master_dead_after": "4s", "master_excess_settle": "1s"}
 PLAIN, CODED, ONE_CHUNK = "/plain/f", "/coded/f", "/one-chunk/f"
@@ -30,7 +30,7 @@ RELEASED = dataclasses.replace(SEQUENTIAL, name="coded_read_released", guarantee
                                baseline="replicated_released", speed_ratio_min=0.35)
 DEGRADED = dataclasses.replace(SEQUENTIAL, name="coded_read_degraded", guarantee="one data fragment is lost",
                                baseline="replicated_degraded", speed_ratio_min=0.35)
-RANDOM = rows.Small("coded_read_4k", "read-random", 2_000, "all fragments there, cached", baseline="replicated_4k",
+RANDOM = rows.Small("coded_read_4k", "read-random", 5_000, "all fragments there, cached", baseline="replicated_4k",
                     rate_ratio_min=0.9)
 
 
