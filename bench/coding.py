@@ -92,7 +92,7 @@ def reads(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> l
         cluster.write_back()
         for file in replica_files(cluster):
             file.read_bytes()  # into the page cache
-        results = [compare_reads(cluster, row, CODED, rounds) for row in (SEQUENTIAL, RANDOM)]
+        results = [compare_reads(cluster, SEQUENTIAL, CODED, rounds), compare_reads(cluster, RANDOM, CODED, rounds)]
         if previous:
             released = copy.copy(cluster)
             released.build = previous

@@ -53,8 +53,8 @@ class Runner:
         start = time.monotonic()
         errors = self._run_clients(row)
         seconds = time.monotonic() - start
-        chunks = [chunk for client in _clients(row) for chunk in self._cluster.ask("chunk", "show", f"{cold}/{client}")["chunks"]]
-        if all("coding" in chunk for chunk in chunks):
+        files = [self._cluster.ask("chunk", "show", f"{cold}/{client}") for client in _clients(row)]
+        if all("coding" in chunk for file in files for chunk in file["chunks"]):
             errors.append("the conversion ended before the clients did")
         self._cluster.run("rm", "-r", "-skipTrash", cold)
         return dataclasses.replace(alone, share=alone.seconds / seconds, seconds=seconds,

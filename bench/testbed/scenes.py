@@ -28,7 +28,8 @@ class Row:
     record_bytes: int = 0
     file_bytes: int = 0  # the input is a directory of files of this size
     links: dict[str, float] = dataclasses.field(default_factory=dict)  # hosts with another rate
-    converting_mib: int = 0  # so much is being converted to RS(6,3) meanwhile, and the share is of the clients' rate without that
+    # So much is being converted to RS(6,3) meanwhile. The share is then of the clients' rate without a conversion.
+    converting_mib: int = 0
 
     def size(self, scale: float) -> int:
         unit = self.record_bytes or self.file_bytes or KIB

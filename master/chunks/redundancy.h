@@ -30,8 +30,8 @@ struct ServerAvailability {
   bool in_service() const { return duty == Duty::kInService; }
 };
 
-// Of a coded chunk, the fields count its whole replicas, of which it needs none, and `fragments` has the same counts for
-// each fragment. Only `offline` and `ahead` cover both. The functions judge the chunk as a whole, coded or not.
+// Of a coded chunk, the fields count its whole replicas, of which it needs none, and `fragments` has the same counts
+// for each fragment. Only `offline` and `ahead` cover both. The functions judge the chunk as a whole, coded or not.
 struct Redundancy {
   size_t factor = 0;
   size_t readable = 0;               // readers may be sent there
@@ -47,7 +47,7 @@ struct Redundancy {
   std::vector<ServerId> offline;     // on a dead server, and usable if that returns
   size_t unclean = 0;                // Worth::kUnclean, on a server that is not dead
   size_t ahead = 0;                  // Worth::kAhead, likewise
-  ErasureCode code = {};                   // of a coded chunk
+  ErasureCode code = {};             // of a coded chunk
   std::vector<Redundancy> fragments = {};  // by index
 
   bool coded() const { return !fragments.empty(); }

@@ -106,6 +106,7 @@ Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Su
   }
   std::erase_if(avoided_until_, [this](const auto& entry) { return entry.second <= env_.Now(); });
   std::vector<ServerId> avoided;
+  avoided.reserve(avoided_until_.size());
   for (const auto& [server, until] : avoided_until_) avoided.push_back(server);
   if (subject.plan.step != CodingPlan::Step::kDecode) {
     // Also before recoding, which must not leave the chunk replicated.

@@ -44,7 +44,7 @@ class FragmentPlanner {
   }
 
   RepairPlan Plan() const {
-    const RepairPlan judged = Judge();
+    RepairPlan judged = Judge();
     if (judged.step != Step::kClone) return judged;
     std::vector<uint32_t> indexes = standing_.Lacking();
     if (indexes.empty()) indexes.push_back(judged.index);

@@ -1,6 +1,6 @@
 """The step of tests/upgrade about erasure coding, on two existing builds: coding.py OLD_BUILD NEW_BUILD.
 
-A cluster of the release stores a file and is upgraded. The file is converted, and the release's client goes on using it.
+A cluster of the release stores a file and is upgraded. The file is converted, and the release's client still uses it.
 """
 
 import os
@@ -47,10 +47,11 @@ def run(directory: pathlib.Path, old: Programs, new: Programs) -> None:
         cluster.run("mkdir", "/cold", client=old)
         cluster.run("put", "-", PATH, stdin=content, client=old)
         refused = cluster.attempt(*POLICY)
-        expect((refused.returncode != 0, b"upgrade" in refused.stderr), (True, True), f"an old master ({refused.stderr!r})")
+        expect((refused.returncode != 0, b"upgrade" in refused.stderr), (True, True), repr(refused.stderr))
 
         replace(cluster, [MASTER, *SERVERS[:4]], new)
-        expect(b"5" in cluster.attempt(*POLICY).stderr, True, "the warning that five upgraded chunkservers are needed")
+        warning = cluster.attempt(*POLICY).stderr
+        expect(b"rs-3-2 needs 5" in warning, True, f"the warning about too few upgraded chunkservers ({warning!r})")
         time.sleep(2)
         expect(any("coding" in chunk for chunk in cluster.json("chunk", "show", PATH)["chunks"]), False, "a conversion")
         before = stored(cluster, SERVERS[5])

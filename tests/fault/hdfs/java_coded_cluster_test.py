@@ -89,7 +89,8 @@ class JavaCodedCluster(JavaTest):
         for name in ("chunkserver-2", "chunkserver-5", "chunkserver-9"):
             shutil.rmtree(self.cluster.data_dir(name))
         self.cluster.up()
-        eventually(lambda: self.cluster.run("fsck", "/cold").code == 0 and self.converted(), "all is healthy", PATIENCE_S)
+        eventually(lambda: self.cluster.run("fsck", "/cold").code == 0 and self.converted(), "all is healthy",
+                   PATIENCE_S)
         self.assertEqual(self.native_digest(), expected.hexdigest())
 
 

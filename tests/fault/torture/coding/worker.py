@@ -1,4 +1,4 @@
-"""Keeps a few files under an erasure coding policy, and reads, changes, copies and deletes them with the picket command.
+"""Reads, changes, copies and deletes a few files under an erasure coding policy, with the picket command.
 
 A file is forgotten when a change of it fails, since its content is unknown then. After SIGTERM, which comes when all
 faults have ended, every other file is read back.
