@@ -392,7 +392,8 @@ struct Master::Parts {
               recoverer, registration, serving, fragment_adopter, copy_adopter),
         safe_mode_service(env, Changes(store, answers, serving), store, names, chunks, locations, servers, known,
                           safe_mode),
-        health(view, servers, locations, known, repair_view, repairer, clones,
+        unadopted(env, store, chunks, locations, servers, view),
+        health(view, servers, locations, known, repair_view, repairer, clones, unadopted,
                {env, store, names, sessions, chunks, servers}),
         search(env, servers, orders),
         fsck(env, Changes(store, answers, serving), store, names, sessions, chunks, trash, recoverer, view, health,
@@ -525,6 +526,7 @@ struct Master::Parts {
   CopyAdopter copy_adopter;
   AdoptService adopt;
   SafeModeService safe_mode_service;
+  UnadoptedReplicas unadopted;
   HealthView health;
   QuarantineSearch search;
   FsckService fsck;

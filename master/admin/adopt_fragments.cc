@@ -206,9 +206,10 @@ Status FragmentAdopter::CheckMayDiscard(const Result<proto::CodedChunk>& header)
   const std::optional<record::Chunk>& record = *found;
   if (!record || record->inode() == 0) return {};
   if (t_.view.RedundancyOf(id, *record).CanBeRead(&Redundancy::confirmed)) return {};
-  return Fail(Code::kConflict, fmt::format("it is a fragment of chunk {}, which has no other copy; run 'picket admin "
-                                           "adopt', or delete the file",
-                                           ToString(id)));
+  const std::string_view remedy = Plan(*header) ? "run 'picket admin adopt', or" : "it cannot be adopted either, so";
+  return Fail(Code::kConflict, fmt::format("it is a fragment of chunk {}, which has no other copy; {} delete the file "
+                                           "with 'picket rm -skipTrash', and the snapshots that contain it",
+                                           ToString(id), remedy));
 }
 
 }  // namespace picket

@@ -89,7 +89,11 @@ Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const prot
     return refuse("which has changed since");
   const bool same_version = record->sealed() && record->current() == of.version();
   const bool differs = same_version && (record->length() != of.length() || record->digest() != of.digest());
-  if (differs || of.length() < record->length() || of.chunk_size() != record->chunk_size()) {
+  if (!same_version && of.length() < record->length()) {
+    return refuse("which was truncated after the backup and cannot be restored; delete its file with 'picket rm "
+                  "-skipTrash', and the snapshots that contain it, and then run 'picket admin discard'");
+  }
+  if (differs || of.chunk_size() != record->chunk_size()) {
     return refuse("but its length or digest contradicts the master's record");
   }
   record::Chunk adopted = *record;

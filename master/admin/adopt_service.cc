@@ -266,7 +266,8 @@ Status AdoptService::CheckMayDiscard(ChunkId chunk, const Result<proto::CodedChu
   if (!match) return Fail(match.error());
   if (!*match) return {};
   return Fail(Code::kConflict, "it is a copy of chunk " + ToString((*match)->missing.front().id) +
-                                   ", which has no other copy; run 'picket admin adopt', or delete the file");
+                                   ", which has no other copy; run 'picket admin adopt', or delete the file "
+                                   "with 'picket rm -skipTrash'");
 }
 
 Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/health/snapshot_finder.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 #include "master/servers/named_server.h"
@@ -19,6 +22,7 @@ namespace {
 constexpr Nanos kCountPatience = 5s;  // with a new count of the chunks
 constexpr Nanos kCountPoll = 100ms;
 constexpr Nanos kCountAge = 10min;    // at most, where a count takes longer than that patience
+constexpr Nanos kSnapshotPathPatience = 200ms;
 }  // namespace
 
 void ServerAdmin::Register(RpcServer* server) {
@@ -31,7 +35,9 @@ Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
   if (request.action() != Request::SHOW) {
     auto answer = co_await changes_.Run<Request, proto::ServerAdminResponse>(
         std::move(request), proto::SERVER_ADMIN, [this](const auto& r, Batch* batch) { return Change(r, batch); });
-    if (answer) departures_.Wake();
+    if (!answer) co_return answer;
+    departures_.Wake();
+    std::ignore = co_await AddSnapshotPaths(&*answer);  // the change has been made, with or without them
     co_return answer;
   }
   proto::ServerAdminResponse response;
@@ -42,10 +48,52 @@ Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
     if (!server) co_return Fail(server.error());
     *response.add_servers() = Describe(*server);
   }
+  PICKET_CO_TRY(co_await AddSnapshotPaths(&response));
   for (auto& server : *response.mutable_servers()) HidePaths(view_.names(), request.caller(), server.mutable_held());
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;
+}
+
+Task<Status> ServerAdmin::AddSnapshotPaths(proto::ServerAdminResponse* response) const {
+  std::set<ChunkId> unnamed;
+  for (const auto& server : response->servers()) {
+    for (const auto& held : server.held()) {
+      if (held.path().empty()) unnamed.insert(ChunkId(held.chunk()));
+    }
+  }
+  const SnapshotFinder finder(env_, store_, view_.names());
+  auto paths = co_await finder.FindAll(std::move(unnamed), env_.Now() + kSnapshotPathPatience);
+  if (!paths) co_return Fail(paths.error());
+  for (auto& server : *response->mutable_servers()) {
+    for (auto& held : *server.mutable_held()) {
+      if (held.path().empty()) held.set_path((*paths)[ChunkId(held.chunk())]);
+    }
+  }
+  co_return Status();
+}
+
+std::string ServerAdmin::CodingRemedies(const Departures::Progress& progress) const {
+  bool in_files = progress.chunks > progress.held.size();
+  bool in_snapshots = false;
+  bool in_trash = false;
+  for (const Departures::Held& held : progress.held) {
+    const record::Chunk record = view_.Record(held.chunk).value_or(std::nullopt).value_or(record::Chunk());
+    if (!record.has_coding() || record.inode() == 0) continue;
+    if (record.inode() == kKeptInode.value) {
+      in_snapshots = true;
+    } else if (view_.IsInTrash(held.chunk, record)) {
+      in_trash = true;
+    } else {
+      in_files = true;
+    }
+  }
+  std::string text;
+  const auto add = [&text](std::string_view remedy) { text.append(text.empty() ? "" : " and ").append(remedy); };
+  if (in_files || (!in_snapshots && !in_trash)) add("convert the files back (picket attr set --coding none)");
+  if (in_snapshots) add("remove the snapshots or copies that keep the chunks coded (picket snapshot rm)");
+  if (in_trash) add("empty the trash (picket expunge -immediate)");
+  return text;
 }
 
 Result<ServerId> ServerAdmin::Named(const std::string& name) const {
@@ -211,9 +259,8 @@ proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
     out.set_too_few_servers(true);
     out.set_progress(
         fmt::format("{}; decommissioning cannot finish: erasure-coded files have {} fragments, and {} other "
-                    "chunkservers remain. Start another chunkserver, convert the files back (picket attr set "
-                    "--coding none), or cancel (picket server recommission {})",
-                    out.progress(), progress->most_fragments, remaining, ToString(id)));
+                    "chunkservers remain. Start another chunkserver, {}, or cancel (picket server recommission {})",
+                    out.progress(), progress->most_fragments, remaining, CodingRemedies(*progress), ToString(id)));
   }
   out.set_held_count(progress->chunks);
   out.set_held_bytes(progress->bytes);

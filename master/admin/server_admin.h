@@ -56,6 +56,10 @@ class ServerAdmin {
   // Servers that can hold replicas in the long run: in service and not given up, or in maintenance.
   size_t CountRemaining() const;
   proto::ServerAdminResponse::State Describe(ServerId server) const;
+  // Gives the held chunks that only snapshots use their paths there.
+  Task<Status> AddSnapshotPaths(proto::ServerAdminResponse* response) const;
+  // What would rid the cluster of the coded chunks among those that are listed.
+  std::string CodingRemedies(const Departures::Progress& progress) const;
   std::string ProgressOf(Duty duty, const Departures::Progress* progress) const;
 
   Env& env_;

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
 #include <optional>
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/obs/units.h"
 #include "master/files/file_limits.h"
 #include "master/fragments/fragment_placement.h"
 #include "master/namespace/access.h"
@@ -28,8 +30,8 @@ Result<proto::CodingPolicy> ValidPolicy(const proto::CodingPolicy& asked) {
   PICKET_TRY(ErasureCode::Parse(code.Name()));
   if (asked.after_ms() > kMaxCodingAfterMs) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("files cannot be converted after {} ms; the limit is {} (3650 days)", asked.after_ms(),
-                            kMaxCodingAfterMs));
+                fmt::format("the age at which files are converted can be at most {}",
+                            FormatDuration(std::chrono::milliseconds(kMaxCodingAfterMs))));
   }
   policy.set_after_ms(asked.has_after_ms() ? asked.after_ms() : kDefaultCodingAfterMs);
   policy.set_share_hosts(asked.share_hosts());

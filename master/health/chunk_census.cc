@@ -52,7 +52,15 @@ Task<> ChunkCensus::Run(ChunkCensus* self) {
 }
 
 Task<Status> ChunkCensus::Walk() {
+  for (;;) {
+    const Mono begun = env_.Now();
+    const auto surveyed = health_.unadopted().Advance();
+    if (!surveyed) co_return Fail(surveyed.error());
+    if (*surveyed) break;
+    co_await env_.Sleep(kRests * (env_.Now() - begun));
+  }
   Counts counts;
+  counts.ahead = health_.unadopted().count();
   for (ChunkId after;;) {
     const Mono begun = env_.Now();
     auto rows = chunks_.Scan(after, kStep);
@@ -75,6 +83,8 @@ Task<Status> ChunkCensus::Walk() {
       if (finding.coded()) counts.lacking_fragments += finding.lacking();
       PICKET_CO_TRY(coding.Count(row, finding, /*in_snapshot=*/false, &counts.coding));
       const size_t margin = LossesUntilUnreadable(finding);
+      if (finding.coded() && margin == 1) ++counts.without_spare_fragment;
+      if (finding.state == proto::Health::MISSING && finding.awaits_adoption()) ++counts.awaiting_adoption;
       if (finding.state < proto::Health::UNDER_GOAL || margin >= to_beat) continue;
       counts.endangered.push_back({InodeId(row.record.inode()), row.id, finding.state,
                                    static_cast<uint32_t>(finding.Count(&Redundancy::readable)),

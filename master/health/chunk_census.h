@@ -48,6 +48,8 @@ class ChunkCensus {
     uint64_t above_goal = 0;
     uint64_t in_one_rack = 0;
     uint64_t lacking_fragments = 0;
+    uint64_t without_spare_fragment = 0;
+    uint64_t awaiting_adoption = 0;    // of the missing chunks
     uint64_t blocked_conversions = 0;  // the cluster is too small for their policy
     std::string coding_lack;           // for one of them
     std::vector<Endangered> endangered;  // the worst first, at most kMaxEndangered

@@ -30,6 +30,7 @@ void ExplainService::Register(RpcServer* server) {
 Task<Result<proto::ExplainResponse>> ExplainService::Serve(proto::ExplainRequest request, Mono deadline) {
   const auto at = CheckAccess(names_, request);
   if (!at) co_return Fail(at.error());
+  PICKET_CO_TRY(co_await health_.unadopted().Refresh());
   auto page = co_await (request.subject().starts_with('/') ? ExplainPath(*at, request.caller(), deadline)
                                                            : Explain(request.subject(), request.caller(), deadline));
   if (page) {
@@ -261,13 +262,13 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
       break;
     case Health::MISSING:
     case Health::LOST:
-      if (finding.ahead > 0)
+      if (finding.awaits_adoption())
         AddStep(page, "picket admin adopt --dry-run",
                 "previews adopting the replicas that are newer than the master's metadata");
       AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : ShellWord(path)),
               "also searches the quarantine for a replica");
       if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= HealthView::kNamed &&
-          (finding.state == Health::LOST || !finding.may_have.empty())) {
+          !finding.awaits_adoption() && (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;
         for (const ServerId server : finding.may_have) gone += " --gone " + ToString(server);
         AddStep(page, fmt::format("picket fsck {} --delete-corrupt --dry-run{}", ShellWord(path), gone),

@@ -32,6 +32,9 @@ std::string WhyWorth(const record::Chunk& record, const ReplicaStanding& replica
     case Worth::kUnclean:
       return "its server has restarted during the write; pipeline or lease recovery will check it";
     case Worth::kStale:
+      if (record.fragment_of() != 0 && replica.state == proto::CORRUPT) {
+        return "corrupt: at least one block does not match its checksum; it is kept until the fragment is rebuilt";
+      }
       return WhyStale(record, replica) + "; it will be quarantined";
     case Worth::kLeaving:
       return "it is being deleted";

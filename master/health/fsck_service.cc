@@ -119,6 +119,7 @@ void FsckService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::FsckResponse>> FsckService::Serve(proto::FsckRequest request, Mono deadline) {
+  PICKET_CO_TRY(co_await health_.unadopted().Refresh());
   if (request.has_give_up()) {
     auto answer = co_await changes_.Run<proto::FsckRequest, proto::FsckResponse>(
         std::move(request), proto::FSCK, [this](const auto& r, Batch* batch) { return GiveUp(r, batch); });
@@ -392,7 +393,9 @@ Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& reques
   if (finding.state != Health::LOST && !PICKET_MUTANT(give_up_lost)) {
     return Fail(Error(Code::kConflict, fmt::format("chunk {} of {} is {}, not lost: {}", ToString(id), path->Quoted(),
                                                    HealthName(finding.state), health_.Reason(row, finding)))
-                    .WithNextStep("if a server will never return, name it with --gone"));
+                    .WithNextStep(finding.awaits_adoption()
+                                      ? "run 'picket admin adopt', and then 'picket admin discard' for what is left"
+                                      : "if a server will never return, name it with --gone"));
   }
   const std::string user = asked.user().empty() ? "nobody" : asked.user();
   PICKET_TRY(CheckName(user));

@@ -5,7 +5,8 @@
 //    it show, by their paths there: what the files of now hold as well is looked at once.
 // 2. What is said of a chunk is one look at the tables; what is said of a tree is no snapshot.
 // 3. A file is given up only while a chunk of it is LOST, judged in the batch that moves it to the trash: neither in
-//    safe mode, nor while a server is away that may have the chunk, unless an operator has named that server as gone.
+//    safe mode, nor while a server is away that may have the chunk, unless an operator has named that server as gone,
+//    nor while the chunk may be among the replicas that wait for `admin adopt`.
 // Runs on the master's executor.
 #pragma once
 

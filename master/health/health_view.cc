@@ -6,8 +6,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/mutation.h"
+
 namespace picket {
 namespace {
+
+constexpr std::string_view kMayBeUnadopted =
+    "it may be among the fragments or copies that are newer than the master's metadata: see 'picket admin adopt "
+    "--dry-run'";
 
 // Whether the return of the servers in `may_have` could make a chunk readable. Nothing is known about what an unheard
 // server has, so that always counts.
@@ -58,7 +64,9 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
       !MayBecomeReadable(finding, view_.Replicas(chunk.id, &chunk.record), servers)) {
     finding.may_have.clear();
   }
-  finding.state = JudgeHealth(chunk.record, finding, !finding.may_have.empty() || finding.ahead > 0);
+  finding.may_be_unadopted =
+      finding.missing() && unadopted_.MayInclude(chunk.record, servers.gone) && !PICKET_MUTANT(lost_while_unadopted);
+  finding.state = JudgeHealth(chunk.record, finding, !finding.may_have.empty() || finding.awaits_adoption());
   if ((servers.several_racks || servers.several_hosts) && finding.state == proto::Health::HEALTHY) {
     const std::vector<JudgedReplica> replicas = view_.Replicas(chunk.id, &chunk.record);
     const Spread spread = JudgeSpread(RepairCase{chunk.record, replicas, servers.all, RepairRules()});
@@ -182,7 +190,8 @@ std::string HealthView::CodedReason(const ChunkRow& chunk, const ChunkFinding& f
         repair.empty() ? "rebuilding is delayed in case their servers return (repair_grace, or maintenance)" : repair);
   }
   if (finding.ahead > 0) return text + "; some are newer than the master's metadata: see 'picket admin adopt --dry-run'";
-  if (finding.state == proto::Health::LOST) return text + "; too few are left on any server, live or dead";
+  if (finding.may_be_unadopted) text += fmt::format("; {}", kMayBeUnadopted);
+  if (finding.state == proto::Health::LOST) return text + "; too few intact ones are left on any server, live or dead";
   std::vector<ServerId> unnamed = finding.may_have;
   std::erase_if(unnamed, [&finding](ServerId server) { return std::ranges::count(finding.offline, server) > 0; });
   return unnamed.empty() ? text : fmt::format("{}; possibly on {}", text, NamesOf(unnamed, finding.goal()));
@@ -206,6 +215,10 @@ std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& findin
         return fmt::format(
             "no readable replica; {} replicas are newer than the master's metadata: see 'picket admin adopt --dry-run'",
             finding.ahead);
+      }
+      if (finding.may_be_unadopted) {
+        return fmt::format("no readable replica; {}{}", kMayBeUnadopted,
+                           finding.may_have.empty() ? "" : "; possibly on " + NamesOf(finding.may_have));
       }
       return finding.may_have.empty()
                  ? fmt::format("no readable replica, and lease recovery has not determined its length; {}",

@@ -11,6 +11,7 @@
 #include "master/chunks/chunk_view.h"
 #include "master/health/coding_view.h"
 #include "master/health/health.h"
+#include "master/health/unadopted_replicas.h"
 #include "master/replication/clone_orders.h"
 #include "master/replication/repair_view.h"
 #include "master/replication/repairer.h"
@@ -34,12 +35,16 @@ struct ChunkFinding : Redundancy {
   bool on_too_few_hosts = false;   // at its goal on fewer hosts than that, and another host has room
   bool on_one_host = false;        // the same, and all its replicas are on one
   std::vector<ServerId> may_have;  // of a chunk that nobody can read: whose return may help
+  bool may_be_unadopted = false;   // the same: it may be among the UnadoptedReplicas
+
+  bool awaits_adoption() const { return missing() && (ahead > 0 || may_be_unadopted); }
 };
 
 class HealthView {
  public:
   HealthView(const ChunkView& view, const ServerTable& servers, const LocationMap& locations, const KnownServers& known,
-             const RepairView& repair, const Repairer& repairer, const CloneOrders& clones, CodingView::Tables coding)
+             const RepairView& repair, const Repairer& repairer, const CloneOrders& clones,
+             UnadoptedReplicas& unadopted, CodingView::Tables coding)
       : view_(view),
         servers_(servers),
         locations_(locations),
@@ -47,8 +52,11 @@ class HealthView {
         repair_(repair),
         repairer_(repairer),
         clones_(clones),
+        unadopted_(unadopted),
         coding_(coding) {}
 
+  // Refresh them before Judge.
+  UnadoptedReplicas& unadopted() const { return unadopted_; }
   ServersNow Servers(std::set<ServerId> gone = {}) const;
   CodingView Coding() const { return CodingView(coding_); }
   ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
@@ -78,6 +86,7 @@ class HealthView {
   const RepairView& repair_;
   const Repairer& repairer_;
   const CloneOrders& clones_;
+  UnadoptedReplicas& unadopted_;
   const CodingView::Tables coding_;
 };
 

@@ -75,19 +75,30 @@ Result<std::vector<SnapshotFinder::Kept>> SnapshotFinder::Next(std::string* afte
 }
 
 Task<Result<std::string>> SnapshotFinder::Find(ChunkId chunk, Mono deadline) const {
-  std::string after;
-  do {
+  std::set<ChunkId> chunks;
+  chunks.insert(chunk);
+  auto paths = co_await FindAll(std::move(chunks), deadline);
+  if (!paths) co_return Fail(paths.error());
+  co_return std::move((*paths)[chunk]);
+}
+
+Task<Result<std::map<ChunkId, std::string>>> SnapshotFinder::FindAll(std::set<ChunkId> chunks, Mono deadline) const {
+  std::map<ChunkId, std::string> paths;
+  for (std::string after; !chunks.empty();) {
     auto some = Next(&after);
     if (!some) co_return Fail(some.error());
-    const auto kept = std::ranges::find(*some, chunk, &Kept::chunk);
-    if (kept != some->end()) {
-      auto place = PlaceOf(*kept, Path());
+    for (const Kept& kept : *some) {
+      if (!chunks.contains(kept.chunk)) continue;
+      auto place = PlaceOf(kept, Path());
       if (!place) co_return Fail(place.error());
-      co_return *place ? (*place)->path.ToString() : std::string();
+      if (!*place) continue;
+      paths[kept.chunk] = (*place)->path.ToString();
+      chunks.erase(kept.chunk);
     }
+    if (chunks.empty() || after.empty() || env_.Now() >= deadline) break;
     co_await env_.Sleep(Nanos(0));
-  } while (!after.empty() && env_.Now() < deadline);
-  co_return std::string();
+  }
+  co_return paths;
 }
 
 }  // namespace picket

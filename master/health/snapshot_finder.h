@@ -3,7 +3,9 @@
 // on the master's executor.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +22,8 @@ class SnapshotFinder {
 
   // In the oldest snapshot that shows it; "": in none, or it was not found by the deadline.
   Task<Result<std::string>> Find(ChunkId chunk, Mono deadline) const;
+  // The same for several chunks, in one walk. Those without a path are left out.
+  Task<Result<std::map<ChunkId, std::string>>> FindAll(std::set<ChunkId> chunks, Mono deadline) const;
 
   // A place in a file, as snapshots of revisions from `from` to below `until` show it, if there are any.
   struct Kept {

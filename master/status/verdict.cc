@@ -147,14 +147,33 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
     results.Report(id, fmt::format("{} {}", CountOf(count, "chunk has", "chunks have"), what), count);
   };
   const bool any_coded = facts.census && facts.census->coding.coded().chunks() > 0;
-  report("last_replica", facts.chunks_with_last_replica,
+  // The repair queue leaves out the chunks whose repair is delayed or blocked.
+  report("last_replica", std::max(facts.chunks_with_last_replica, any_coded ? facts.census->without_spare_fragment : 0),
          any_coded ? "one replica left, or no spare fragment" : "one replica left");
-  results.Report("repair", CountOf(facts.blocked_repairs, "chunk", "chunks") + " cannot be re-replicated",
-                 facts.blocked_repairs);
+  if (facts.blocked_repairs > 0) {
+    results.Report("repair",
+                   fmt::format("{} cannot be {}", CountOf(facts.blocked_repairs, "chunk", "chunks"),
+                               any_coded ? "re-replicated or rebuilt" : "re-replicated"),
+                   facts.blocked_repairs);
+    results["replication"].set_remedy("Remove what blocks the repair, which then starts by itself.");
+    if (any_coded) {
+      results["repair"].set_remedy(
+          "Start or add chunkservers: each fragment of a coded chunk needs its own. Lowering the replication helps "
+          "only files that are not coded.");
+    }
+  }
   if (!facts.census) return results["replication"].set_summary("the chunks are still being counted");
   using proto::Health;
   const auto& chunks = facts.census->chunks;
-  report("chunks_readable", chunks[Health::MISSING] + chunks[Health::LOST],
+  const uint64_t unadopted = facts.census->awaiting_adoption;
+  if (unadopted > 0) {
+    report("chunks_readable", unadopted,
+           "no readable replica, but may be among the replicas and fragments that are newer than the master's "
+           "metadata");
+    results["chunks_readable"].set_remedy("Adopt the newer replicas and fragments before you delete anything.");
+    results["chunks_readable"].set_command("picket admin adopt --dry-run");
+  }
+  report("chunks_readable", chunks[Health::MISSING] + chunks[Health::LOST] - unadopted,
          any_coded ? "no readable replica, or too few fragments" : "no readable replica");
   report("chunks_readable", chunks[Health::CONTRADICTORY], "replicas that contradict each other");
   report("replication", chunks[Health::UNDER_GOAL], any_coded ? "too few replicas or fragments" : "too few replicas");

@@ -86,7 +86,8 @@ class Deletion {
     }
     if (!searched_) return "its missing chunks may be in a quarantine that was not searched; try again";
     if (file.Lost() != nullptr) return "";
-    return "its missing chunks may be on chunkservers that are down; if one will never return, name it with --gone";
+    return "its missing chunks may be on chunkservers that are down; if one will never return, name it with --gone. "
+           "After a restore, run 'picket admin adopt' and 'picket admin discard' first";
   }
 
   void GiveUp(const DamagedFile& file) {

@@ -55,6 +55,7 @@ std::string WorthText(const client::ReplicaInfo& replica, const client::ChunkInf
   std::string worth = good && !replica.counted ? "its server is dead" : replica.worth;
   if (!chunk.coding || replica.fragment == 0) return worth;
   const std::string fragment = "fragment " + FragmentText(*chunk.coding, replica.fragment_index);
+  if (replica.state == "corrupt") return fragment + ": has a damaged block";
   return replica.readable ? fragment : fmt::format("{}: {}", fragment, worth);
 }
 

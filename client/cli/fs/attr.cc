@@ -7,12 +7,14 @@
 
 #include "client/cli/fs/coding_options.h"
 #include "client/cli/fs/coding_wait.h"
+#include "client/cli/output/file_kind.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/remote_walk.h"
+#include "common/base/erasure/code.h"
 #include "common/obs/units.h"
 
 namespace picket::cli {
@@ -63,6 +65,14 @@ client::Result<Effective> Look(Client& client, std::string path) {
   }
 }
 
+void WarnOfSmallChunks(Context& context, const std::string& path, const Effective& effective) {
+  if (!effective.coding.policy || effective.chunk_size.from.empty()) return;
+  const auto code = ErasureCode::Parse(effective.coding.policy->code);
+  if (!code || FragmentLayout::Applies(*code, effective.chunk_size.value.get<uint64_t>())) return;
+  context.Warn(path, fmt::format("new files will stay replicated: their chunk size is {}, and {} needs at least {} MiB",
+                                 effective.chunk_size.text, code->Name(), code->data));
+}
+
 int Show(Context& context, Client& client, const std::vector<std::string>& paths, bool warns) {
   Json entries = Json::array();
   std::vector<std::vector<std::string>> rows;
@@ -90,6 +100,7 @@ int Show(Context& context, Client& client, const std::vector<std::string>& paths
     const client::CodingInfo& coding = found->coding;
     any_coding = any_coding || coding.policy;
     if (warns && !coding.warning.empty()) context.Warn(path, coding.warning);
+    if (warns) WarnOfSmallChunks(context, path, *found);
     rows.push_back({context.out.Name(path), found->replication.text, found->chunk_size.text, found->trash.text, from,
                     coding.policy ? CodingPolicyText(*coding.policy) : "-",
                     coding.policy ? context.out.Name(coding.directory) : "-"});
@@ -144,6 +155,45 @@ std::optional<DirectoryDefaults> Understand(Context& context, const Wishes& wish
   return out;
 }
 
+// Reports and removes the symbolic links among `paths`.
+void RefuseSymlinks(Context& context, Client& client, std::vector<std::string>* paths) {
+  std::erase_if(*paths, [&](const std::string& path) {
+    const auto status = client.Stat(path);
+    if (!status || !IsSymlink(status->special)) return false;
+    context.Fail(path, kExitUsage,
+                 fmt::format("it is a symbolic link to '{}', which is not followed; name its target",
+                             Escaped(status->special.target)));
+    return true;
+  });
+}
+
+// The change that undoes `change` for a directory that was as `before`.
+DirectoryDefaults UndoingDefaults(const DirectoryDefaults& change, const FileStatus& before) {
+  DirectoryDefaults undo;
+  if (change.replication) undo.replication = before.replication;
+  if (change.chunk_size) undo.chunk_size = before.chunk_size;
+  if (change.trash_retention_ms || change.inherit_trash_retention) {
+    undo.trash_retention_ms = before.trash_retention_ms;
+    undo.inherit_trash_retention = !before.trash_retention_ms;
+  }
+  return undo;
+}
+
+// Sets both or neither. The policy comes last, because conversions begin at once and cannot be taken back.
+client::Result<client::CodingInfo> SetDefaultsAndCoding(Context& context, Client& client, const std::string& path,
+                                                        const DirectoryDefaults& defaults,
+                                                        const std::optional<client::CodingPolicy>& policy) {
+  const auto before = client.Stat(path);
+  if (!before) return std::unexpected(before.error());
+  if (const auto set = client.SetDefaults(path, defaults); !set) return std::unexpected(set.error());
+  auto coding = client.SetCoding(path, policy);
+  if (coding) return coding;
+  if (const auto undone = client.SetDefaults(path, UndoingDefaults(defaults, *before)); !undone) {
+    context.Warn(path, "the other attributes remain set: " + undone.error().ToString());
+  }
+  return coding;
+}
+
 }  // namespace
 
 int RunAttr(Context& context, const std::vector<std::string>& args) {
@@ -172,7 +222,8 @@ int RunAttr(Context& context, const std::vector<std::string>& args) {
   if (!defaults) return context.Finish();
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const std::vector<std::string> paths = PathsOf(context, *client, words);
+  std::vector<std::string> paths = PathsOf(context, *client, words);
+  if (verb == "wait" || !coding.code.empty()) RefuseSymlinks(context, *client, &paths);
   if (verb == "wait") {
     WaitForCoding(context, *client, paths, timeout_ms);
     return context.Finish();
@@ -181,18 +232,19 @@ int RunAttr(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> done;
   for (const std::string& path : paths) {
     if (!coding.code.empty()) {
-      const auto set = client->SetCoding(path, *policy);
+      const auto set =
+          wished ? SetDefaultsAndCoding(context, *client, path, *defaults, *policy) : client->SetCoding(path, *policy);
       if (!set) {
         context.Fail(path, set.error());
         continue;
       }
       if (!set->warning.empty()) context.Warn(path, set->warning);
+    } else if (const auto set = client->SetDefaults(path, *defaults); !set) {
+      context.Fail(path, set.error());
+      continue;
     }
-    if (wished) {
-      if (const auto set = client->SetDefaults(path, *defaults); !set) {
-        context.Fail(path, set.error());
-        continue;
-      }
+    if (!coding.code.empty() || !wishes.chunk_size.empty()) {
+      if (const auto effective = Look(*client, path)) WarnOfSmallChunks(context, path, *effective);
     }
     context.Succeed();
     done.push_back(path);

@@ -19,39 +19,44 @@ constexpr std::chrono::milliseconds kFirstCodingPause{100};
 constexpr std::chrono::milliseconds kLongestCodingPause{1000};
 constexpr int kPausesPerWalk = 4;  // a large tree keeps the master busy for a fifth of the time at most
 
-client::Result<client::CodingProgress> CodingProgressOf(client::Client& client, const std::string& path) {
+// `warning`: what the master could not check.
+client::Result<client::CodingProgress> CodingProgressOf(client::Client& client, const std::string& path,
+                                                        std::string* warning) {
   client::CodingProgress progress;
   for (std::string cursor; !Interrupted();) {
     auto page = client.Fsck(path, {}, cursor);
     if (!page) return std::unexpected(page.error());
     progress.Add(page->totals.coding);
+    *warning = std::move(page->warning);
     cursor = std::move(page->cursor);
     if (cursor.empty()) break;
   }
   return progress;
 }
 
+std::string CodingOutcomeText(const client::CodingInfo& coding, const client::CodingTotals& coded) {
+  const bool replicates = coding.policy && coding.policy->code == "none";
+  if (coded.chunks == 0) return replicates ? "replicated" : "no chunk is coded; 'picket explain' says why for a file";
+  if (!replicates) return "coded: " + CodedText(coded);
+  return "replicated, except for what snapshots or other policies keep coded: " + CodedText(coded);
+}
+
 // nullopt after a failure, which has been reported, or an interruption.
 std::optional<client::CodingProgress> WaitForTree(Context& context, client::Client& client, const std::string& path,
                                                   CodingClock::time_point deadline) {
-  // An older master would report that nothing is left.
-  const auto policy = client.GetCoding(path);
-  if (!policy) {
-    context.Fail(path, policy.error());
-    return std::nullopt;
-  }
-  if (!policy->warning.empty()) context.Warn(path, policy->warning);
   WaitNotice notice(context, "");
   for (auto pause = kFirstCodingPause;; pause = std::min(2 * pause, kLongestCodingPause)) {
     const auto begun = CodingClock::now();
-    const auto progress = CodingProgressOf(client, path);
+    std::string warning;
+    const auto progress = CodingProgressOf(client, path, &warning);
     if (Interrupted()) return std::nullopt;
     if (!progress) {
       context.Fail(path, progress.error());
       return std::nullopt;
     }
-    if (progress->finished()) return *progress;
     const auto now = CodingClock::now();
+    if (!warning.empty() && (progress->finished() || now >= deadline)) context.Warn(path, warning);
+    if (progress->finished()) return *progress;
     if (now >= deadline) {
       context.Fail(path, kExitUnavailable, "not converted within the timeout: " + LeftText(*progress));
       return std::nullopt;
@@ -71,12 +76,20 @@ void WaitForCoding(Context& context, client::Client& client, const std::vector<s
       timeout_ms == 0 ? CodingClock::time_point::max() : CodingClock::now() + std::chrono::milliseconds(timeout_ms);
   Json entries = Json::array();
   for (const std::string& path : paths) {
+    // An older master would report that nothing is left.
+    const auto coding = client.GetCoding(path);
+    if (!coding) {
+      context.Fail(path, coding.error());
+      continue;
+    }
+    if (!coding->warning.empty()) context.Warn(path, coding->warning);
     const auto progress = WaitForTree(context, client, path, deadline);
     if (Interrupted()) return;
     if (!progress) continue;
     context.Succeed();
     entries.push_back({{"path", path}, {"coded", FactsOf(progress->coded)}});
-    if (!context.options.json) context.out.Print("{}: coded: {}\n", context.out.Name(path), CodedText(progress->coded));
+    if (context.options.json) continue;
+    context.out.Print("{}: {}\n", context.out.Name(path), CodingOutcomeText(*coding, progress->coded));
   }
   if (context.options.json) context.out.PrintJson({{"entries", std::move(entries)}});
 }

@@ -80,9 +80,11 @@ class Lister {
   // A column is never empty: what splits lines at blanks counts on it.
   std::string Who(const std::string& name) const { return name.empty() ? "-" : context_.out.Name(name); }
 
-  // Of the policy that applies; empty if none does. The files of a directory share one request.
+  // Of the policy that applies; empty if none does. The files of a directory share one request, except
+  // for hard links, which follow their first name.
   std::string CodeOf(const FileStatus& entry) {
-    const std::string directory = entry.type == FileType::kDirectory ? entry.path : ParentPath(entry.path);
+    const bool own = entry.type == FileType::kDirectory || entry.link_count > 1;
+    const std::string directory = own ? entry.path : ParentPath(entry.path);
     if (directory == coded_directory_) return code_;
     const auto coding = client_.GetCoding(directory);
     if (!coding && coding.error().kind != client::ErrorKind::kUnsupported) context_.Fail(directory, coding.error());

@@ -1,7 +1,9 @@
 """What the commands say about erasure coded files, and how they set policies."""
 
 import os
+import pwd
 import re
+import unittest
 import urllib.request
 
 from harness import (EXIT_CORRUPT, EXIT_NOT_FOUND, EXIT_PARTIAL, EXIT_UNAVAILABLE, EXIT_USAGE, KIB, MIB, ClusterTest,
@@ -67,13 +69,39 @@ class Commands(CodingTest):
                                (["--coding", ""], "--coding"), (["--coding-after=1h"], "need a code"),
                                (["--coding=none", "--coding-share-hosts"], "need a code"),
                                (["--coding=rs-3-2", "--coding-after=soon"], "not a time"),
-                               (["--coding=rs-3-2", "--coding-after=9999d"], "")):
+                               (["--coding=rs-3-2", "--coding-after=9999d"], "at most 3650d"),
+                               (["--coding=rs-10-4", "--replication=99"], "99"),
+                               (["--coding=rs-3-2", "--coding-after=9999d", "--replication=2", "--trash=1h"], "3650d")):
             with self.subTest(options=options):
                 self.one_line(self.cluster.run("attr", "set", *options, self.top, code=EXIT_USAGE), words)
         self.cluster.ok("touchz", self.file)
         self.assertNotEqual(self.cluster.run("attr", "set", "--coding=rs-3-2", self.file).code, 0)
         self.cluster.run("attr", "set", "--coding=rs-3-2", f"{self.top}/missing", code=EXIT_NOT_FOUND)
-        self.assertIsNone(self.policy(self.file)["value"])
+        entry, = self.cluster.ok("attr", "show", "--json", self.top).json["entries"]
+        self.assertEqual([entry[key]["value"] for key in ("coding", "replication", "trash_retention_ms")], [None] * 3)
+
+    def test_links_and_small_chunks(self):
+        plain, soft = f"{self.top}/plain", f"{self.top}/soft"
+        self.cluster.ok("mkdir", plain)
+        self.cluster.ok("attr", "set", "--coding=none", plain)
+        self.one_line(self.cluster.ok("attr", "set", "--coding=rs-3-2", "--chunk-size=2M", self.top), "at least 3 MiB")
+        self.assertIn("no chunk is coded", self.cluster.ok("attr", "wait", self.top).out)
+        self.cluster.ok("touchz", f"{plain}/first")
+        self.cluster.ok("ln", f"{plain}/first", self.file)
+        self.assertEqual(self.cluster.ok("ls", "-e", self.file).out.split()[4], "none")
+        self.cluster.ok("ln", "-s", "plain", soft)
+        for verb in (["wait"], ["set", "--coding=rs-3-2"]):
+            self.one_line(self.cluster.run("attr", *verb, soft, code=EXIT_USAGE), "symbolic link to 'plain'")
+
+    @unittest.skipIf(os.geteuid() != 0, "only root runs a command as somebody else")
+    def test_wait_warns_of_directories_that_it_cannot_list(self):
+        self.cluster.ok("mkdir", f"{self.top}/private")
+        self.cluster.ok("chmod", "700", f"{self.top}/private")
+        self.cluster.ok("chmod", "755", self.top)
+        nobody = pwd.getpwnam("nobody")
+        result = self.cluster.ok("--master", self.cluster.report()["master"], "attr", "wait", self.top, cwd="/",
+                                 user=nobody.pw_uid, group=nobody.pw_gid, extra_groups=[])
+        self.one_line(result, "1 directories were not checked")
 
     def test_a_small_cluster_says_what_it_lacks(self):
         self.cluster.ok("put", "--chunk-size=8M", "-", self.file, stdin=bytes(6 * MIB))
@@ -136,6 +164,21 @@ class Commands(CodingTest):
         self.assertTrue(self.cluster.ok("cat", self.file).raw == content)
 
 
+class Snapshots(CodingTest):
+    def test_a_snapshot_that_keeps_a_chunk_coded_is_named(self):
+        self.cluster.ok("put", "-", self.file, stdin=os.urandom(CHUNK))
+        self.convert()
+        server = self.cluster.chunks(self.file)[0]["coding"]["fragments"][0]["servers"][0]
+        self.cluster.ok("snapshot", "create", self.top, "s")
+        self.convert("none")
+        self.assertIn("replicated, except for what snapshots", self.cluster.ok("attr", "wait", self.top).out)
+        for _ in range(2):  # the second time, the first response already lists the chunk
+            result = self.cluster.run("server", "decommission", "--wait", server, code=EXIT_UNAVAILABLE)
+            self.assertIn(f"{self.top}/.snapshot/s/file", result.out)
+            self.assertIn("picket snapshot rm", result.err)
+            self.assertNotIn("--coding none", result.err)
+
+
 class Losses(CodingTest):
     def test_fsck_and_explain_name_the_file_and_the_servers(self):
         self.cluster.ok("put", "-", self.file, stdin=os.urandom(CHUNK))
@@ -153,8 +196,15 @@ class Losses(CodingTest):
                       self.cluster.run("fsck", self.top, code=EXIT_PARTIAL).out)
         self.assertEqual(self.cluster.report()["chunks_under_goal"], 1)
 
-        for name in names[1:]:
-            self.cluster.kill(name)
+        def checks():
+            return {check["name"]: check for check in self.cluster.run("cluster", "status", "--json").json["checks"]}
+
+        eventually(lambda: "needs its own" in checks()["repair"]["remedy"], "the repair is blocked")
+        self.assertNotIn("Wait", checks()["replication"]["remedy"])
+        self.assertEqual(checks()["last_replica"]["failures"], 0)
+        self.cluster.kill(names[1])
+        eventually(lambda: checks()["last_replica"]["failures"] == 1, "the chunk has no spare fragment")
+        self.cluster.kill(names[2])
         eventually(lambda: fsck_finds("missing"), "the chunk is missing")
         for result in (self.cluster.run("fsck", self.top, code=EXIT_CORRUPT), self.cluster.ok("explain", self.file)):
             self.assertIn(self.file, result.out)

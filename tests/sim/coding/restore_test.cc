@@ -6,6 +6,8 @@
 #include "client/core/metadata_backup.h"
 #include "master/chunks/replica_judge.h"
 #include "master/restore.h"
+#include "proto/cluster_status.pb.h"
+#include "proto/fsck.pb.h"
 #include "proto/quarantine.pb.h"
 #include "tests/sim/coding/conversion_scene.h"
 
@@ -64,6 +66,30 @@ class RestoredCoding : public ConversionScene {
     for (const auto& item : response->replicas()) actions += item.action() + "\n";
     return actions;
   }
+  Result<proto::FsckResponse> GiveUp(ChunkId chunk) {
+    proto::FsckRequest request;
+    request.set_path(kFile);
+    request.mutable_give_up()->set_inode(Do(fs_->Stat(kFile))->inode());
+    request.mutable_give_up()->set_chunk(chunk.value);
+    return Do(fs_->admin().Fsck(request));
+  }
+  // The give-up comes first, so that no earlier request has looked for the replicas.
+  void ExpectToAwaitAdoption(ChunkId chunk) {
+    const auto refused = GiveUp(chunk);
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().ToString(), testing::AllOf(HasSubstr("is missing"), HasSubstr("admin adopt")));
+    proto::FsckRequest request;
+    request.set_path(kFile);
+    EXPECT_EQ(Do(fs_->admin().Fsck(request))->files().at(0).state(), proto::Health::MISSING);
+    world_.RunFor(10s);
+    const auto status = Do(fs_->admin().ClusterStatus(false));
+    const auto check = [&status](const std::string& name) {
+      return *std::ranges::find(status->checks(), name, &proto::CheckResult::name);
+    };
+    EXPECT_EQ(check("chunks_readable").failures(), 1U);
+    EXPECT_THAT(check("chunks_readable").command(), HasSubstr("admin adopt"));
+    EXPECT_EQ(check("metadata_current").failures(), 3U);
+  }
 
   size_t data_holder_ = 0;
 };
@@ -84,6 +110,45 @@ TEST_F(RestoredCoding, AdoptRestoresTheCodingAndDiscardRefuses) {
   ExpectFile(kSize + 100, kFile);
   Delete(kFile);
   EXPECT_TRUE(AwaitReplicas(0));
+}
+
+TEST_F(RestoredCoding, AFileIsNotGivenUpWhileFragmentsAwaitAdoption) {
+  const ChunkId chunk = PutFile(1000);
+  BackUp();
+  AppendBytes(1000, kSize - 1000);
+  Convert();
+  RestoreAndAdoptHistory();
+  EndSafeMode();
+  ASSERT_NO_FATAL_FAILURE(ExpectToAwaitAdoption(chunk));
+  EXPECT_THAT(Adopt(), HasSubstr("adopt as a fragment"));
+  ExpectFile(kSize, kFile);
+}
+
+TEST_F(RestoredCoding, ALostFileIsGivenUpOnceTheOtherFragmentsAreDiscarded) {
+  const ChunkId chunk = PutFile(kSize);
+  BackUp();
+  Delete(kFile);
+  ASSERT_TRUE(AwaitReplicas(0));
+  PutFile(kSize);
+  Convert();
+  RestoreAndAdoptHistory();
+  EndSafeMode();
+  EXPECT_FALSE(GiveUp(chunk));
+  EXPECT_EQ(Adopt(/*discard=*/true), "quarantine\nquarantine\nquarantine\n");
+  EXPECT_TRUE(GiveUp(chunk));
+}
+
+TEST_F(RestoredCoding, TheAdviceForATruncatedChunkLeadsOut) {
+  PutFile(3 * kMiB);
+  BackUp();
+  ASSERT_TRUE(Do(fs_->Truncate(kFile, kSize, {})));
+  Convert();
+  RestoreAndAdoptHistory();
+  EndSafeMode();
+  EXPECT_THAT(Adopt(), HasSubstr("truncated after the backup"));
+  EXPECT_THAT(Adopt(/*discard=*/true), HasSubstr("cannot be adopted either, so delete the file"));
+  Delete(kFile);
+  EXPECT_TRUE(Eventually([&] { return Adopt(/*discard=*/true) == "quarantine\nquarantine\nquarantine\n"; }));
 }
 
 // After a restart, a chunkserver has forgotten the revisions that it saw, and accepts the older metadata.
@@ -171,6 +236,7 @@ TEST_F(RestoredCoding, AChunkThatWasConvertedBackIsRestoredFromItsCopy) {
   RestoreAndAdoptHistory();
   EndSafeMode();
   EXPECT_THAT(Adopt(/*discard=*/true), HasSubstr("no other copy"));
+  ASSERT_NO_FATAL_FAILURE(ExpectToAwaitAdoption(chunk));
   EXPECT_THAT(Adopt(), HasSubstr("restore the missing chunk " + ToString(chunk)));
   EXPECT_EQ(Adopt(/*discard=*/true), "quarantine\nquarantine\nquarantine\n");
   EXPECT_TRUE(AwaitHealthy());
