@@ -45,9 +45,9 @@ class SpaceReport {
     entries_.push_back({{"path", entry.path},
                         {"bytes", summary.bytes},
                         {"stored_bytes", summary.stored_bytes},
-                        {"bytes_with_replicas", summary.bytes_with_replicas},
-                        {"disk_bytes", summary.disk_bytes()},
-                        {"coded", FactsOf(summary.coded)}});
+                        {"bytes_with_replicas", summary.bytes_with_replicas}});
+    if (summary.coded.chunks == 0) return;
+    entries_.back().update({{"disk_bytes", summary.disk_bytes()}, {"coded", FactsOf(summary.coded)}});
   }
 
   void Print() {

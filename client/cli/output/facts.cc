@@ -137,14 +137,15 @@ Json FactsOf(const client::ClusterInfo& cluster) {
 }
 
 Json FactsOf(const client::Summary& summary) {
-  return Json{
+  Json facts{
       {"directories", summary.directories},
       {"files", summary.files},
       {"bytes", summary.bytes},
       {"stored_bytes", summary.stored_bytes},
       {"bytes_with_replicas", summary.bytes_with_replicas},
-      {"disk_bytes", summary.disk_bytes()},
   };
+  if (summary.coded.chunks > 0) facts["disk_bytes"] = summary.disk_bytes();
+  return facts;
 }
 
 Json FactsOf(const client::SafeModeInfo& info) {
