@@ -118,6 +118,7 @@ inline Recoverer::Options RecoveryOptions(const MasterOptions& o, ChunkCopier* c
   Recoverer::Options out;
   out.barred = [security](const SessionTable::Session& session) { return security->ReasonToEnd(session); };
   out.make_writable = CopyOnWrite(copier);
+  out.copy_progresses = [copier](InodeId file) { return copier->IsProgressing(file); };
   out.rounds.min_write_replicas = o.min_write_replicas;
   out.rounds.refusal_patience = o.dead_after;
   return out;

@@ -24,10 +24,11 @@ struct CloneService::Copy final : ProgressSink {
       : env(e), order(std::move(o)), build(std::move(b)), deadline(until), timeout(until - e.Now()),
         master(std::move(report)), limit(order.bytes_per_second()), stop(e), ended(e) {}
 
-  // Bytes have arrived. If half of the time is used up, both the copy and the master start their timeouts again.
+  // Bytes have arrived. Now and then, both the copy and the master start their timeouts again.
   void OnProgress(uint64_t) override {
+    constexpr Nanos kReportEvery = 5s;  // a client may be waiting for the master's word that the copy progresses
     const Nanos left = deadline - env.Now();
-    if (master.sink.expired() || left <= 0ns || left > timeout / 2) return;
+    if (master.sink.expired() || left <= 0ns || timeout - left < std::min(timeout / 2, kReportEvery)) return;
     deadline = env.Now() + timeout;
     master();
   }

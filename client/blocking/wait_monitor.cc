@@ -114,6 +114,7 @@ std::string WaitMonitor::PeerName(const Endpoint& peer) const {
 }
 
 std::string WaitMonitor::Subject() const {
+  if (failure_ && failure_->error.detail == ErrorDetail::kInProgress) return "a chunk to be copied or decoded";
   if (const Call* call = SlowestCall()) {
     if (call->method == kConnect) return "a connection to " + PeerName(call->peer);
     return fmt::format("{}{} to answer {}", PeerName(call->peer),
@@ -121,6 +122,8 @@ std::string WaitMonitor::Subject() const {
                        proto::Method_Name(call->method));
   }
   if (!failure_) return masters_.size() == 1 ? PeerName(masters_.front()) : "the active master";
+  // The server that says so is healthy.
+  if (failure_->error.detail == ErrorDetail::kTooFewFragments) return "enough fragments of a coded chunk";
   std::string peer = PeerName(failure_->call.peer);
   switch (failure_->error.code) {
     case Code::kSafeMode:

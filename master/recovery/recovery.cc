@@ -31,6 +31,7 @@ std::string_view StateName(MemberAnswer::State state) {
 
 // The phase of a job that only an operator gets going again.
 constexpr char kStopped[] = "stopped";
+constexpr char kCopyingPhase[] = "copying or decoding the chunk that is cut";
 constexpr size_t kScanPage = 256;
 // Then it is looked at again: the copy goes on.
 constexpr Nanos kCopyTime = 60s;
@@ -121,6 +122,9 @@ Error Recoverer::Waiting(const Job& job) const {
   Error error(Code::kWaitingFor, fmt::format("file {} is being recovered: {}",
                                              named ? (*path)->Quoted() : ToString(job.ask.inode), why));
   error.retry_after_ms = 1000;
+  if (job.phase == kCopyingPhase && options_.copy_progresses && options_.copy_progresses(job.ask.inode)) {
+    error.detail = ErrorDetail::kInProgress;
+  }
   if (job.phase == kStopped) return error;  // the failure names the next step
   return std::move(error).WithNextStep(fmt::format(
       "recovery continues automatically once its chunkservers respond; see its progress with: picket lease show{}",
@@ -135,6 +139,7 @@ Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
       job->result = std::move(outcome);
       break;
     }
+    if (job->phase == kCopyingPhase && outcome.error().detail == ErrorDetail::kInProgress) continue;
     job->failure = outcome.error().ToString();
     if (outcome.error().code == Code::kIntegrity) job->phase = kStopped;
     PICKET_LOG(self->env_, kWarning, "file {}: attempt {} at its recovery: {}", ToString(job->ask.inode), job->attempts,
@@ -213,7 +218,7 @@ Task<Status> Recoverer::CopyCutChunk(std::shared_ptr<Job> job) {
   if (!targets) co_return Fail(targets.error());
   // A truncation has one. Chunks that a writer opened again were copied before that.
   if (targets->size() != 1 || !targets->front().chunk.record.sealed()) co_return Status();
-  job->phase = "copying what snapshots show";
+  job->phase = kCopyingPhase;
   co_return co_await options_.make_writable(job->ask.inode, {targets->front().chunk}, env_.Now() + kCopyTime);
 }
 

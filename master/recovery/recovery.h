@@ -55,6 +55,7 @@ class Recoverer {
     size_t scanned_jobs = 64;   // so many under way and more are not begun unasked; those that wait do not count
     RecoveryRounds::Options rounds;
     MakeWritableFn make_writable;  // without: there are no snapshots or shared chunks
+    std::function<bool(InodeId)> copy_progresses;  // of make_writable, for that file
     // A reason to recover a session whose holders may no longer use it; else empty.
     std::function<std::string(const SessionTable::Session&)> barred;
   };

@@ -104,11 +104,13 @@ Task<Status> ChunkCopier::Recreate(ChunkRow missing, ChunkRow same) {
   const bool coded = same.record.has_coding();
   auto holders = HoldersOf({.chunk = same.id, .file = {}, .shared = true, .coded = coded}, same.record, 1, "");
   if (!holders) co_return Fail(Code::kUnavailable, "too few of the chunkservers that have it are running");
+  const auto job = std::make_shared<Job>(this, InodeId());
   std::shared_ptr<Copies> copies;
   if (coded) {
-    copies = co_await FillByDecoding(same, 1, missing.id, missing.record);
+    copies = co_await FillByDecoding(job, same, 1, missing.id, missing.record);
   } else {
-    copies = co_await Fill(std::move(*holders), 1, same.id, Version(same.record.current()), missing.id, missing.record);
+    copies =
+        co_await Fill(job, std::move(*holders), 1, same.id, Version(same.record.current()), missing.id, missing.record);
   }
   if (copies->made == 0) co_return Fail(Code::kUnavailable, "no chunkserver could copy it" + copies->failures);
   locations_.attention().Add(missing.id);
@@ -126,10 +128,41 @@ bool ChunkCopier::IsAwaited(const Entry& file) const {
          file.inode.mod_revision() <= found->second.revision && !PICKET_MUTANT(coding_yields_to_opener);
 }
 
+void ChunkCopier::Job::OnProgress(uint64_t server) {
+  if (result || !file) return;
+  moved[ServerId(server)] = copier->progress_[file].at = copier->env_.Now();
+}
+
+bool ChunkCopier::IsProgressing(InodeId file) const {
+  const auto found = progress_.find(file);
+  return found != progress_.end() && env_.Now() < found->second.at + kProgressLasts &&
+         found->second.wasted_copies < kMaxWastedCopies;
+}
+
+void ChunkCopier::NoteOutcome(const Job& job, bool copied) {
+  if (copied) {
+    progress_[job.file] = {.at = env_.Now()};
+  } else if (!job.moved.empty()) {
+    FileProgress& progress = progress_[job.file];
+    progress = {.at = env_.Now(), .wasted_copies = progress.wasted_copies + 1};
+  }
+  std::erase_if(progress_, [this](const auto& entry) {
+    return entry.second.at + (entry.second.wasted_copies > 0 ? kWasteRememberedFor : kProgressLasts) <= env_.Now();
+  });
+}
+
+bool ChunkCopier::WorksForOthers(ServerId server, const Job& job) const {
+  return std::ranges::any_of(jobs_, [&](const auto& entry) {
+    const Job& other = *entry.second;
+    const auto moved = other.moved.find(server);
+    return &other != &job && moved != other.moved.end() && env_.Now() < moved->second + kProgressLasts;
+  });
+}
+
 std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject) {
   std::shared_ptr<Job> job = jobs_[subject];
   if (!job) {
-    job = jobs_[subject] = std::make_shared<Job>(env_);
+    job = jobs_[subject] = std::make_shared<Job>(this, subject.file);
     env_.Spawn(Run(this, subject, job));
   }
   return job;
@@ -146,11 +179,13 @@ Task<> ChunkCopier::AwaitJob(Subject subject, Mono deadline, Status* all, size_t
                                                subject.shared ? "its copies" : "a snapshot", *left));
   if (subject.coded) waiting.message = fmt::format("coded chunks of the file must be decoded first: {} left", *left);
   waiting.retry_after_ms = 100;
+  if (IsProgressing(subject.file)) waiting.detail = ErrorDetail::kInProgress;
   if (*all) *all = job->result.value_or(Fail(std::move(waiting).WithNextStep("try again; finished copies are kept")));
 }
 
 Task<> ChunkCopier::Run(ChunkCopier* self, Subject subject, std::shared_ptr<Job> job) {
-  Status copied = co_await self->Copy(subject);
+  Status copied = co_await self->Copy(subject, job);
+  self->NoteOutcome(*job, copied.has_value());
   if (!copied) {
     PICKET_LOG(self->env_, kWarning, "chunk {} was not copied for {}: {}", ToString(subject.chunk),
                subject.shared ? "file " + ToString(subject.file) : "its snapshots", copied.error().ToString());
@@ -223,7 +258,7 @@ Result<std::vector<ChunkCopier::Holder>> ChunkCopier::HoldersOf(Subject subject,
   return holders;
 }
 
-Task<Status> ChunkCopier::Copy(Subject subject) {
+Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   const ChunkId chunk = subject.chunk;
   const bool shared = subject.shared;
   PICKET_CO_TRY(serving_.Check());
@@ -254,9 +289,9 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
 
   std::shared_ptr<Copies> copies;
   if (subject.coded) {
-    copies = co_await FillByDecoding({chunk, **original}, wanted, id, copy);
+    copies = co_await FillByDecoding(job, {chunk, **original}, wanted, id, copy);
   } else {
-    copies = co_await Fill(std::move(*holders), wanted, chunk, Version((*original)->current()), id, copy);
+    copies = co_await Fill(job, std::move(*holders), wanted, chunk, Version((*original)->current()), id, copy);
   }
   const size_t made = copies->made;
   // From here to Stage without a wait: what was copied is what is shown.
@@ -299,12 +334,13 @@ Task<Status> ChunkCopier::Copy(Subject subject) {
   co_return Status();
 }
 
-Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::Fill(std::vector<Holder> holders, size_t wanted, ChunkId from,
-                                                             Version version, ChunkId to, record::Chunk copy) {
+Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::Fill(JobPtr job, std::vector<Holder> holders, size_t wanted,
+                                                             ChunkId from, Version version, ChunkId to,
+                                                             record::Chunk copy) {
   auto copies = std::make_shared<Copies>(env_);
   const auto order = [&](const Holder& holder) {
     ++copies->under_way;
-    env_.Spawn(Count(copies, holder, NameOf(holder.server), CopyAt(holder, from, version, to, copy)));
+    env_.Spawn(Count(copies, holder, NameOf(holder.server), CopyAt(job, holder, from, version, to, copy)));
   };
   for (const Holder& holder : holders) order(holder);
   // A holder may be down without being suspect yet. The first copy shows which one the spares can read from.
@@ -321,8 +357,8 @@ Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::Fill(std::vector<Holder>
   co_return copies;
 }
 
-Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(ChunkRow coded, size_t wanted, ChunkId to,
-                                                                       record::Chunk copy) {
+Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(JobPtr job, ChunkRow coded, size_t wanted,
+                                                                       ChunkId to, record::Chunk copy) {
   auto copies = std::make_shared<Copies>(env_);
   std::vector<Holder> asked;
   const auto order = [&](const Holder& holder, Task<Status> making) {
@@ -335,7 +371,7 @@ Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(ChunkRow 
     const auto decoder =
         std::ranges::find_if(fit, [this](const Holder& h) { return servers_.Find(h.server)->takes_fragments; });
     if (decoder == fit.end()) break;
-    order(*decoder, DecodeAt(*decoder, coded, to, copy));
+    order(*decoder, DecodeAt(job, *decoder, coded, to, copy));
     co_await Await(copies, 1);
   }
   const ServerId source = copies->source;
@@ -343,7 +379,7 @@ Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(ChunkRow 
   if (source && Spares(asked, source, wanted, copy.chunk_size()).size() + 1 < wanted) asked = {asked.back()};
   for (int round = 0; round < kMaxSpareRounds && source && (round == 0 || copies->made < wanted); ++round) {
     for (const Holder& spare : Spares(asked, source, copy.replication() - copies->made, copy.chunk_size())) {
-      order(spare, CopyAt(spare, to, Version(copy.current()), to, copy));
+      order(spare, CopyAt(job, spare, to, Version(copy.current()), to, copy));
     }
     co_await Await(copies, wanted);
   }
@@ -374,7 +410,8 @@ Task<> ChunkCopier::AwaitBriefly(std::shared_ptr<Copies> copies, size_t wanted) 
   }
 }
 
-Task<Status> ChunkCopier::CopyAt(Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy) {
+Task<Status> ChunkCopier::CopyAt(JobPtr job, Holder holder, ChunkId from, Version version, ChunkId to,
+                                 record::Chunk copy) {
   const Server* server = servers_.Find(holder.source ? holder.source : holder.server);
   if (server == nullptr) co_return Fail(Code::kUnavailable, "the chunkserver is no longer registered");
   proto::CloneReplicaRequest request = Orders::Request(to, copy, *server);
@@ -382,10 +419,10 @@ Task<Status> ChunkCopier::CopyAt(Holder holder, ChunkId from, Version version, C
     request.set_of_chunk(from.value);
     request.set_of_version(version.value);
   }
-  co_return co_await MakeReplica(proto::CLONE_REPLICA, holder, std::move(request), to, std::move(copy));
+  co_return co_await MakeReplica(std::move(job), proto::CLONE_REPLICA, holder, std::move(request), to, std::move(copy));
 }
 
-Task<Status> ChunkCopier::DecodeAt(Holder holder, ChunkRow coded, ChunkId to, record::Chunk copy) {
+Task<Status> ChunkCopier::DecodeAt(JobPtr job, Holder holder, ChunkRow coded, ChunkId to, record::Chunk copy) {
   proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, coded.id, coded.record, {holder.server});
   // Whole replicas are about to be deleted, so they serve only if the fragments are too few.
   if (view_.RedundancyOf(coded.id, coded.record).Indexes(&Redundancy::live) >= CodeOf(coded.record).data) {
@@ -396,21 +433,30 @@ Task<Status> ChunkCopier::DecodeAt(Holder holder, ChunkRow coded, ChunkId to, re
   request.set_inode(copy.inode());
   request.set_version(copy.current());
   request.set_generation(copy.generation());
-  co_return co_await MakeReplica(proto::BUILD_FRAGMENT, holder, std::move(request), to, std::move(copy));
+  co_return co_await MakeReplica(std::move(job), proto::BUILD_FRAGMENT, holder, std::move(request), to,
+                                 std::move(copy));
 }
 
 template <class Request>
-Task<Status> ChunkCopier::MakeReplica(proto::Method method, Holder holder, Request request, ChunkId to,
+Task<Status> ChunkCopier::MakeReplica(JobPtr job, proto::Method method, Holder holder, Request request, ChunkId to,
                                       record::Chunk copy) {
   servers_.NoteCreation(holder.server);
-  const Mono end = env_.Now() + Orders::TimeFor(copy.length(), 0);
+  const Nanos timeout = Orders::TimeFor(copy.length(), 0);  // from the last progress
+  const ProgressReport progress{.sink = job, .id = holder.server.value};
+  Mono end = env_.Now() + timeout;
   Result<proto::CloneReplicaResponse> answer = Fail(Code::kDeadlineExceeded, "");
   for (;;) {
     answer = co_await orders_.Send<proto::CloneReplicaResponse>(method, holder.server, holder.incarnation,
-                                                                orders_.NewAttempt(), request, end - env_.Now());
+                                                                orders_.NewAttempt(), request, timeout, progress);
     if (answer) break;
     // It makes as many copies as it may at once.
     const Nanos pause = std::chrono::milliseconds(answer.error().retry_after_ms);
+    if (pause > Nanos(0) && !job->result && !job->moved.contains(holder.server) &&
+        WorksForOthers(holder.server, *job)) {
+      // The queue is moving.
+      end = env_.Now() + timeout;
+      progress_[job->file].at = env_.Now();
+    }
     if (pause == Nanos(0) || env_.Now() + pause >= end) co_return Fail(answer.error());
     co_await env_.Sleep(pause);
   }

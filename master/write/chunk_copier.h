@@ -13,6 +13,7 @@
 // 5. A chunk that copies share is copied in the same way, but there the file that is to change gets the new chunk, and
 //    all others keep the old one. Nobody has been told its id for writing yet.
 // 6. A coded chunk counts as shared (I376). One server decodes the new chunk, and the others copy it from there.
+// 7. Clients wait for as long as the copies progress, unless they keep failing part-way.
 // Runs on the master's executor.
 #pragma once
 
@@ -54,8 +55,8 @@ class ChunkCopier {
         names_(names) {}
 
   // Copies those of the file's `chunks` that a snapshot shows or that copies share. A shared one gets a new ID.
-  // Durable on return, and an error undoes no finished copy. kWaitingFor at the deadline: the copies go on;
-  // kUnavailable: too few servers made one; kSafeMode.
+  // Durable on return, and an error undoes no finished copy. kWaitingFor at the deadline: the copies go on,
+  // with kInProgress if IsProgressing; kUnavailable: too few servers made one; kSafeMode.
   Task<Status> MakeWritable(InodeId file, std::vector<ChunkRow> chunks, Mono deadline);
 
   // The same for one coded chunk, when no client waits for it.
@@ -66,16 +67,33 @@ class ChunkCopier {
   // Whether a client is waiting for the file's chunks, or has just got them and not written yet. Converting them now
   // would undo that work.
   bool IsAwaited(const Entry& file) const;
+  // Whether a copy for the file has moved bytes or finished lately. False after kMaxWastedCopies.
+  bool IsProgressing(InodeId file) const;
 
   static constexpr Nanos kAwaitedFor = 10s;   // after the last request or copy
   static constexpr Nanos kForTheRest = 1s;    // once there are as many copies as a writer needs
   static constexpr size_t kCopiedAtOnce = 4;  // chunks of one file
+  static constexpr Nanos kProgressLasts = 30s;
+  // Copies for one file that progressed and then failed, in a row. Without a limit, a client would wait for ever.
+  static constexpr int kMaxWastedCopies = 3;
+  static constexpr Nanos kWasteRememberedFor = 5min;
 
  private:
-  struct Job {
-    explicit Job(Env& env) : ended(env) {}
+  struct Job final : ProgressSink {
+    Job(ChunkCopier* c, InodeId f) : copier(c), file(f), ended(c->env_) {}
+    void OnProgress(uint64_t server) override;
+    void OnExcusedPause(uint64_t /*server*/) override {}
+
+    ChunkCopier* const copier;
+    const InodeId file;              // none: no client waits
+    std::map<ServerId, Mono> moved;  // when its command on that server last progressed
     std::optional<Status> result;
     Signal ended;
+  };
+  using JobPtr = std::shared_ptr<Job>;
+  struct FileProgress {
+    Mono at;
+    int wasted_copies = 0;
   };
   struct Holder {
     ServerId server;
@@ -119,21 +137,26 @@ class ChunkCopier {
                                         const std::string& dead);
   std::string NameOf(ServerId id) const;
   static Task<> Run(ChunkCopier* self, Subject subject, std::shared_ptr<Job> job);
-  Task<Status> Copy(Subject subject);
+  Task<Status> Copy(Subject subject, JobPtr job);
+  void NoteOutcome(const Job& job, bool copied);
+  // Whether a command of another job is progressing on that server.
+  bool WorksForOthers(ServerId server, const Job& job) const;
   // Has the holders make the copy, and spare servers too if fewer than `wanted` holders succeed.
-  Task<std::shared_ptr<Copies>> Fill(std::vector<Holder> holders, size_t wanted, ChunkId from, Version version,
-                                     ChunkId to, record::Chunk copy);
+  Task<std::shared_ptr<Copies>> Fill(JobPtr job, std::vector<Holder> holders, size_t wanted, ChunkId from,
+                                     Version version, ChunkId to, record::Chunk copy);
   // The same for a coded chunk.
-  Task<std::shared_ptr<Copies>> FillByDecoding(ChunkRow coded, size_t wanted, ChunkId to, record::Chunk copy);
+  Task<std::shared_ptr<Copies>> FillByDecoding(JobPtr job, ChunkRow coded, size_t wanted, ChunkId to,
+                                               record::Chunk copy);
   static Task<> Count(std::shared_ptr<Copies> copies, Holder holder, std::string name, Task<Status> copying);
   // Both return once `wanted` copies are made or none is under way; the second also after kForTheRest.
   static Task<> Await(std::shared_ptr<Copies> copies, size_t wanted);
   Task<> AwaitBriefly(std::shared_ptr<Copies> copies, size_t wanted);
-  Task<Status> CopyAt(Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy);
-  Task<Status> DecodeAt(Holder holder, ChunkRow coded, ChunkId to, record::Chunk copy);
+  Task<Status> CopyAt(JobPtr job, Holder holder, ChunkId from, Version version, ChunkId to, record::Chunk copy);
+  Task<Status> DecodeAt(JobPtr job, Holder holder, ChunkRow coded, ChunkId to, record::Chunk copy);
   // Sends the command that makes a replica of `to`, and checks and records the result.
   template <class Request>
-  Task<Status> MakeReplica(proto::Method method, Holder holder, Request request, ChunkId to, record::Chunk copy);
+  Task<Status> MakeReplica(JobPtr job, proto::Method method, Holder holder, Request request, ChunkId to,
+                           record::Chunk copy);
   Task<> Discard(ChunkId copy, record::Chunk record);
 
   Env& env_;
@@ -148,7 +171,8 @@ class ChunkCopier {
   const uint32_t min_write_replicas_;
   const Namespace& names_;
   std::map<Subject, std::shared_ptr<Job>> jobs_;
-  std::map<InodeId, Awaited> awaited_;  // bounded by the copies that can be made in kAwaitedFor
+  std::map<InodeId, Awaited> awaited_;        // bounded by the copies that can be made in kAwaitedFor
+  std::map<InodeId, FileProgress> progress_;  // likewise, by kProgressLasts and kWasteRememberedFor
 };
 
 }  // namespace picket

@@ -1,6 +1,7 @@
 #include "client/core/read/chunk_reader.h"
 
 #include <algorithm>
+#include <map>
 
 #include "client/core/read/block_check.h"
 #include "common/base/mutation.h"
@@ -42,6 +43,31 @@ Nanos TimeForCongestion(Env& env, const ChunkPlace& place) {
     allowance = std::max(allowance, Congestion::Of(env).Allowance(replica.endpoint, env.Now()));
   }
   return Congestion::kPausesPerOperation * allowance;
+}
+
+// Says so if more fragments are corrupt than the code can do without, because no server's return helps then.
+// `refused` have just answered CORRUPT, which the master may not know yet.
+std::optional<Error> TooManyCorruptFragments(const ChunkPlace& place, const std::vector<ReplicaPlace>& refused) {
+  if (!place.code) return std::nullopt;
+  std::map<uint32_t, std::string> corrupt;  // servers, by index
+  for (const auto* replicas : {&place.corrupt, &refused}) {
+    for (const ReplicaPlace& replica : *replicas) {
+      if (replica.fragment) corrupt[replica.fragment_index] = Label(replica);
+    }
+  }
+  for (const ReplicaPlace& replica : place.replicas) {
+    const bool good = std::ranges::find(refused, replica.server, &ReplicaPlace::server) == refused.end();
+    if (good && replica.fragment) corrupt.erase(replica.fragment_index);
+  }
+  if (corrupt.size() <= place.code->parity) return std::nullopt;
+  Error error(Code::kCorrupt, "chunk " + ToString(place.chunk) + " cannot be decoded: " +
+                                  std::to_string(corrupt.size()) + " of its " +
+                                  std::to_string(place.code->fragments()) + " fragments are corrupt, and " +
+                                  std::to_string(place.code->data) + " intact ones are needed");
+  for (const auto& [index, server] : corrupt) {
+    error.message += "; fragment " + std::to_string(index) + " on server " + server;
+  }
+  return std::move(error).WithNextStep("put the file again from another copy; 'picket fsck' lists the damaged files");
 }
 
 }  // namespace
@@ -267,6 +293,11 @@ Task<> ChunkReader::VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView f
 
 Error ChunkReader::Nobody(const Race& race) const {
   const ChunkPlace& place = race.place;
+  std::vector<ReplicaPlace> refused;
+  for (const Refusal& refusal : race.refusals) {
+    if (refusal.error.code == Code::kCorrupt && !IsAboutOtherFragments(refusal.error)) refused.push_back(refusal.from);
+  }
+  if (auto corrupt = TooManyCorruptFragments(place, refused)) return std::move(*corrupt);
   // One holder's account covers all fragments, and names their servers.
   const auto account = std::ranges::find_if(race.refusals, IsAboutOtherFragments, &Refusal::error);
   if (account != race.refusals.end()) return account->error;

@@ -63,7 +63,8 @@ Task<Status> RandomWriteChunk::Begin(std::optional<proto::ChunkLocation> there) 
     PICKET_CO_TRY(file_.Usable());
     const Mono asked = env_.Now();
     const auto avoided = file_.health.AllAvoided(asked);
-    auto grant = co_await AskForChunk(&mutation.id(), &there, avoided, begun + file_.options.patience);
+    const Mono deadline = std::max(begun, file_.master->progressed()) + file_.options.patience;
+    auto grant = co_await AskForChunk(&mutation.id(), &there, avoided, deadline);
     PICKET_CO_TRY(file_.Usable());
     if (grant) {
       sealed_length_ = acked_ = sent_end_ = there ? there->length() : 0;

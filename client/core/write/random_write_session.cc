@@ -4,6 +4,7 @@
 
 #include "client/core/session/session_loss.h"
 #include "client/core/write/replication_warning.h"
+#include "client/core/write/unused_session.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/mutation.h"
 
@@ -112,7 +113,13 @@ Task<Status> RandomWriteSession::Open(uint64_t index) {
     PICKET_CO_TRY(co_await SealFirst(others));
     begun = co_await chunk.Begin(there);
   }
-  if (!begun && begun.error().code == Code::kQuotaExceeded) chunks_.pop_back();
+  if (!begun && begun.error().code == Code::kQuotaExceeded) {
+    chunks_.pop_back();
+  } else if (!begun && written_ == 0 && !chunk.acked() && !file_.error) {
+    file_.finishing = true;
+    co_await ReleaseUnusedSession(&env_, file_.master, file_.keeper, &file_.opened, begun.error().code);
+    file_.finishing = false;
+  }
   co_return begun;
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
+#include "client/core/write/unused_session.h"
 #include "client/core/write/write_failure.h"
 #include "client/core/write/write_session.h"
 #include "common/base/mutation.h"
@@ -23,6 +24,11 @@ Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
           // What was appended stays, and the next writer does not have to wait for the lease.
           const auto closed = co_await self->SendClose(/*mtime_ns=*/0);
           if (closed) self->keeper_->Remove(*self->master_, InodeId(self->opened_.status.inode()), Generation(self->opened_.generation));
+        } else if (step == Step::kBegin && !self->stream_ && self->acked_ <= self->begin_ && !self->ended_ &&
+                   !self->adopted()) {
+          self->finishing_ = true;
+          co_await ReleaseUnusedSession(&self->env_, self->master_, self->keeper_, &self->opened_, error.code);
+          self->finishing_ = false;
         }
         self->GiveUp(std::move(error));
       }
@@ -146,7 +152,7 @@ Task<Status> WriteSession::BeginChunk() {
   while (!ended_) {
     const Mono asked = env_.Now();
     const auto avoided = health_.AllAvoided(asked);
-    auto grant = co_await AskForChunk(&mutation.id(), avoided, begun + options_.patience);
+    auto grant = co_await AskForChunk(&mutation.id(), avoided, std::max(begun, master_->progressed()) + options_.patience);
     if (ended_) co_return Status();
     if (grant) {
       if (grant->chain_size() < static_cast<int>(opened_.status.replication()) && warnings_.empty()) {
