@@ -14,7 +14,9 @@ namespace picket {
 inline Task<> ReleaseUnusedSession(Env* env, std::shared_ptr<MasterClient> master,
                                    std::shared_ptr<SessionKeeper> keeper, const OpenedSession* opened, Code failure) {
   constexpr Nanos kTimeout = 3s;  // the failure may be that no master answers
-  if (opened->created || LosesSession(failure)) co_return;
+  // These reject a grant, whose chunk is open then. Only a lease recovery can close such a file.
+  const bool granted = failure == Code::kIntegrity || failure == Code::kInternal;
+  if (opened->created || granted || LosesSession(failure)) co_return;
   proto::CloseRequest request;
   request.set_inode(opened->status.inode());
   request.set_generation(opened->generation);
