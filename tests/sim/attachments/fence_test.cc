@@ -215,7 +215,8 @@ TEST_F(AttachmentsInAGroup, AFailOverKeepsThemAndCountsAsARenewal) {
   world_.RunFor(10s);
   EXPECT_EQ(b.Lock(file), "held");
   const auto hello = b.Do(b.fs->master().channel().Hello(5s)).value();
-  EXPECT_THAT(hello.features(), testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS));
+  EXPECT_THAT(hello.features(), testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS,
+                                                     proto::HelloResponse::CODING));
 
   world_.RunFor(TestMount::kSoft);
   EXPECT_EQ(b.Lock(file), "OK");

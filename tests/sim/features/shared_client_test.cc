@@ -183,6 +183,7 @@ TEST_F(SharedClient, AccessIsAnsweredAlikeByReleasedMasters) {
   EXPECT_TRUE(TakeCaptured(proto::STAT).empty()) << "the master decides";
   AlterAnswers<proto::AccessResponse>(proto::ACCESS, [](auto&, Message& answer) {
     answer.header.mutable_error()->set_code(static_cast<uint32_t>(Code::kPermissionDenied));
+    answer.header.mutable_error()->set_message("user 'ann' may not call method 132 at a master");
   });
   check("0.2.0 with TLS");
   const auto unknown = [](auto&, Message& sent) { sent.header.set_method(proto::METHOD_UNKNOWN); };
