@@ -236,6 +236,9 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Finish(PlacePtr place, uint
     if (*known) co_return co_await Enter(place->index + 1);
     auto repaired = co_await Repair(place, std::move(sealed).error());
     if (!repaired || (*repaired)->chunk() != chunk) co_return repaired;
+    // A power failure has taken the padding, so the chunk has room again. The next record that does not fit pads it.
+    const proto::WriteGrant& grant = (*repaired)->grant;
+    if (grant.token().version() != place->grant.token().version() && grant.length() < length) co_return repaired;
     place = std::move(*repaired);
   }
 }
