@@ -356,7 +356,9 @@ Nanos CloneService::PauseForClients(const Copy& copy, const InputCost& cost) {
   if (client_bytes * kNegligibleShare < cost.remote_bytes * copies_.size()) return 0ns;
   // Beside a client, one read takes half of the link, and n reads at once take n / (n + 1) of it.
   const int64_t reads = cost.remote_reads;
-  return std::min(kPauseFactor * copy.fetch_time * 2 * reads / (reads + 1), kMaxPause);
+  // A conversion is in no hurry, and reads from many servers.
+  const int factor = copy.kind() == CopyKind::kConversion ? 3 * kPauseFactor : kPauseFactor;
+  return std::min(factor * copy.fetch_time * 2 * reads / (reads + 1), kMaxPause);
 }
 
 // What is here already is promised as a copy would be.
