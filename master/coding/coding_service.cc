@@ -29,9 +29,8 @@ Result<proto::CodingPolicy> ValidPolicy(const proto::CodingPolicy& asked) {
   }
   PICKET_TRY(ErasureCode::Parse(code.Name()));
   if (asked.after_ms() > kMaxCodingAfterMs) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("the age at which files are converted can be at most {}",
-                            FormatDuration(std::chrono::milliseconds(kMaxCodingAfterMs))));
+    return Fail(Code::kInvalidArgument, fmt::format("the age at which files are converted can be at most {}",
+                                                    FormatDuration(std::chrono::milliseconds(kMaxCodingAfterMs))));
   }
   policy.set_after_ms(asked.has_after_ms() ? asked.after_ms() : kDefaultCodingAfterMs);
   policy.set_share_hosts(asked.share_hosts());
