@@ -35,7 +35,8 @@ void ExplainUnknownMethod(Error* error) {
   if (!denied && (error->code != Code::kUnsupported || before != "this server does not serve")) return;
   const std::string peer = denied ? "master" : "server";
   *error = Error(Code::kUnsupported, "this " + peer + " is too old: it does not know" + text.substr(begin, end - begin))
-               .WithNextStep("upgrade the " + peer + " to release 0.3.0 or later");
+               .WithNextStep(std::string(denied ? "upgrade the master" : "upgrade the master and the chunkservers") +
+                             " to release 0.3.0 or later");
 }
 
 }  // namespace

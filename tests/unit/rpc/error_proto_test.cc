@@ -62,7 +62,8 @@ TEST(ErrorProto, AMethodThatAnEarlierReleaseLacksIsUnsupported) {
   EXPECT_EQ(from_old(Code::kPermissionDenied, unknown),
             "UNSUPPORTED: this master is too old: it does not know method 151; upgrade the master to release 0.3.0 or later");
   EXPECT_EQ(from_old(Code::kUnsupported, "this server does not serve method 151"),
-            "UNSUPPORTED: this server is too old: it does not know method 151; upgrade the server to release 0.3.0 or later");
+            "UNSUPPORTED: this server is too old: it does not know method 151; "
+            "upgrade the master and the chunkservers to release 0.3.0 or later");
   for (const char* denial : {"user 'a method b' may not call HEARTBEAT at a master", "a method ", ""}) {
     EXPECT_TRUE(from_old(Code::kPermissionDenied, denial).starts_with("PERMISSION_DENIED")) << denial;
   }
