@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(picket VERSION 0.2.0 LANGUAGES C CXX)
+project(picket VERSION 0.3.0 LANGUAGES C CXX)
 
 # g++ 12 silently miscompiles everyday coroutine shapes (aggregate temporaries, capturing lambdas or
 # ?: in one expression with co_await are destroyed twice), at every optimisation level.
