@@ -33,8 +33,10 @@ Task<bool> ReadAsReleasedClient(FileSystem* fs, std::string path, const std::str
   if (!chunks || chunks->empty()) co_return true;
   const proto::ChunkLocation& chunk = chunks->front();
   if (chunk.replicas().empty() || chunk.length() == 0) co_return true;
-  const proto::Hop& hop = chunk.replicas(static_cast<int>(rng->Below(chunk.replicas_size()))).hop();
-  if (hop.host().empty()) co_return true;
+  // The list also has stale replicas, for `chunk show`. No client asks those.
+  const proto::ReplicaLocation& replica = chunk.replicas(static_cast<int>(rng->Below(chunk.replicas_size())));
+  const proto::Hop& hop = replica.hop();
+  if (!replica.readable() || hop.host().empty()) co_return true;
   proto::ReadRequest request;
   request.set_chunk(chunk.chunk());
   request.set_version(chunk.version());
