@@ -73,7 +73,7 @@ Task<> PieceFetcher::Run(RacePtr race, Way way) {
     InputOptions options;
     options.progress = {.sink = race, .id = static_cast<uint64_t>(way)};
     options.for_client = true;
-    options.hedge_after = kHedgeInputAfter;
+    options.hedge_after = kSilentAfter;
     options.avoid = race->request.failed_servers;
     Result<Blocks> blocks;
     if (way == Way::kFetch) {
@@ -115,7 +115,7 @@ Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Reque
   Start(race, holder != nullptr ? Way::kFetch : Way::kDecode);
   while (!race->winner) {
     const Nanos silent_for = env_.Now() - race->fetch_moved.value_or(env_.Now());
-    if (!race->decode.started && (race->fetch.error || silent_for >= kDecodeAfter)) {
+    if (!race->decode.started && (race->fetch.error || silent_for >= kSilentAfter)) {
       race->request.progress();
       Start(race, Way::kDecode);
     }
@@ -126,7 +126,7 @@ Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Reque
     if (race->decode.started) {
       co_await race->news.Wait();
     } else {
-      std::ignore = co_await race->news.WaitFor(kDecodeAfter - silent_for);
+      std::ignore = co_await race->news.WaitFor(kSilentAfter - silent_for);
     }
   }
   env_.Reached(race->winner == Way::kFetch ? "coded_read_fetched" : "coded_read_decoded");

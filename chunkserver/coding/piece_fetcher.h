@@ -11,14 +11,15 @@
 #include <vector>
 
 #include "chunkserver/coding/fragment_locator.h"
+#include "common/rpc/transfer_watch.h"
 
 namespace picket::cs {
 
 class PieceFetcher {
  public:
-  // Both are well below the second after which a client asks another server.
-  static constexpr Nanos kDecodeAfter = 400ms;
-  static constexpr Nanos kHedgeInputAfter = 400ms;
+  // A fetch or an input without progress for so long gets a rival. A transfer first reports progress after two samples,
+  // and a client asks another server after a second.
+  static constexpr Nanos kSilentAfter = (2 * TransferWatch::kPeriod) + 100ms;
   static constexpr uint64_t kMaxBytes = 128 << 20;
 
   struct Request {

@@ -26,7 +26,7 @@ struct InputOptions {
   Nanos timeout = 10s;  // of each READ_REPLICA, from its last progress
   ProgressReport progress;
   bool for_client = false;
-  // Decoding: if so long passes without an input arriving, one more is asked for. 0: never.
+  // Decoding: if an input makes no progress for so long, one more is asked for. 0: never, however slow one is.
   Nanos hedge_after = 0ns;
   // Servers that are asked only if the others do not suffice.
   std::vector<uint64_t> avoid;

@@ -1,6 +1,7 @@
-// Collects the parts of one stripe from fragments with distinct indexes. Reads run side by side, and one that fails or
-// is slow is replaced by the next source. A read that ends after the gatherer is dropped.
-// Runs on the chunkserver's executor.
+// Collects the parts of one stripe from fragments with distinct indexes. Reads run side by side, and one that fails is
+// replaced by the next source. One that is late gets a rival: it has stopped moving, or takes much longer than the
+// others did. If all are slow, the links are full, and a further read would only add to that.
+// A read that ends after the gatherer is dropped. Runs on the chunkserver's executor.
 #pragma once
 
 #include <cstdint>
@@ -31,21 +32,32 @@ class StripeGatherer {
   const std::vector<Error>& failures() const { return failures_; }
 
  private:
+  static constexpr int kMuchSlower = 3;
+
   struct Arrivals;
+  struct Reading {
+    Mono since;
+    bool late = false;
+  };
 
   static Task<> ReadInto(std::shared_ptr<Arrivals> arrivals, std::shared_ptr<FragmentInputs> from, size_t source,
                          Stripe stripe, InputOptions options);
   bool StartNext();
   void TakeArrivals();
-  void NoteOvertaken();
+  // When the read of that source counts as late, if nothing more happens.
+  Mono LateAt(size_t source) const;
+  // Waits for an arrival, or until a read is late.
+  Task<> AwaitNews();
 
   const std::shared_ptr<FragmentInputs> from_;
   const Stripe stripe_;
   const InputOptions options_;
   const std::shared_ptr<Arrivals> arrivals_;
   std::vector<size_t> untried_;
-  std::set<uint32_t> taken_;        // indexes that have arrived or are being read
-  std::map<size_t, Mono> reading_;  // sources, and since when
+  std::set<uint32_t> taken_;           // indexes that have arrived or are being read
+  std::map<size_t, Reading> reading_;  // by source
+  size_t remote_inputs_ = 0;
+  Nanos longest_read_{};  // of those
   std::vector<Input> inputs_;
   std::vector<Error> failures_;
 };

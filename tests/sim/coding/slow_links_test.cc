@@ -1,0 +1,110 @@
+// On slow links a transfer that is merely long must not be taken for a failed one: each needless decoding or hedged
+// input would put further pieces on links that are already full.
+#include <gmock/gmock.h>
+
+#include <chrono>
+#include <string>
+
+#include "tests/sim/coding/coding_scene.h"
+#include "tests/sim/world/links.h"
+
+namespace picket::sim {
+namespace {
+
+// Nine servers for rs-6-3, so that nothing can be rebuilt. The parameter is the rate of their links in Mbit/s.
+class CodingOnSlowLinks : public CodingScene, public testing::WithParamInterface<int> {
+ protected:
+  static constexpr uint64_t kSize = 12 * kMiB;
+  static constexpr uint64_t kChunk = 16 * kMiB;
+
+  CodingOnSlowLinks() : CodingScene(Servers(9)) { world_.mutable_config().link_bytes_per_s = Mbit(10'000); }
+
+  void SlowDown() {
+    for (const Node* node : cluster_.servers()) world_.links().SetRate(*node, Mbit(GetParam()));
+  }
+  uint64_t SentByServers() {
+    uint64_t bytes = 0;
+    for (const Node* node : cluster_.servers()) bytes += world_.links().egress(*node).carried_bytes();
+    return bytes;
+  }
+  // Reads the file, and returns what the servers sent for each of its bytes. Transfers that lost a race count too.
+  double TrafficOfRead() {
+    const uint64_t before = SentByServers();
+    const auto reader = Do(fs_->Open(kFile)).value();
+    for (uint64_t at = 0; at < kSize;) {
+      const auto bytes = Do(reader->Read());
+      EXPECT_TRUE(bytes) << bytes.error().ToString();
+      if (!bytes || bytes->size() == 0) break;
+      EXPECT_FALSE(PatternDiffers(1, at, bytes->span()));
+      at += bytes->size();
+    }
+    world_.RunFor(2min);
+    return static_cast<double>(SentByServers() - before) / kSize;
+  }
+  // The client then sees and says as much about coding as those of releases 0.1.0 and 0.2.0.
+  void ReadAsARelease() {
+    AlterAnswers<proto::GetFileResponse>(proto::GET_FILE, [](auto& response, Message&) {
+      for (proto::ChunkLocation& chunk : *response.mutable_chunks()) {
+        chunk.clear_coding();
+        for (proto::ReplicaLocation& replica : *chunk.mutable_replicas()) replica.clear_fragment();
+      }
+    });
+    AlterRequests<proto::ReadRequest>(proto::READ, [](auto& request, Message&) { request.clear_fragment(); });
+  }
+};
+
+TEST_P(CodingOnSlowLinks, AHealthyReadSendsEachByteOnce) {
+  CodedFile(kRs63, kSize, kFile, kChunk);
+  SlowDown();
+  EXPECT_LT(TrafficOfRead(), 1.1);
+}
+
+TEST_P(CodingOnSlowLinks, AReleasedClientsReadSendsEachByteTwice) {
+  CodedFile(kRs63, kSize, kFile, kChunk);
+  SlowDown();
+  ReadAsARelease();
+  EXPECT_LT(TrafficOfRead(), 2.2);
+  EXPECT_EQ(Marks("coded_read_decoded"), 0);
+}
+
+// Each of the two lost pieces needs five inputs from other servers: 22 MiB in all.
+TEST_P(CodingOnSlowLinks, ADegradedReadFetchesOnlyTheInputsThatItNeeds) {
+  CodedFile(kRs63, kSize, kFile, kChunk);
+  Destroy(HolderOf(0));
+  SlowDown();
+  EXPECT_LT(TrafficOfRead(), 2.0);
+}
+
+TEST_P(CodingOnSlowLinks, ASlowInputIsOvertaken) {
+  constexpr uint64_t kSlower = 100;
+  CodedFile(kRs63, kSize, kFile, kChunk);
+  const size_t slow = HolderOf(1);
+  const size_t decoder = HolderOf(2);
+  const proto::ChunkLocation chunk = Chunk(0, kFile);
+  Destroy(HolderOf(0));
+  SlowDown();
+  world_.links().SetRate(server(slow), Mbit(GetParam()) / kSlower);
+  proto::ReadRequest request;
+  request.set_chunk(chunk.chunk());
+  request.set_version(chunk.version());
+  request.set_length(kMiB);
+  request.set_fragment(FragmentId(chunk, 2).value);
+  const Nanos begun = world_.now();
+  ASSERT_TRUE(SendAgain({.method = proto::READ, .body = request.SerializeAsString(), .to = server(decoder).name()}));
+  const Nanos one_piece = std::chrono::microseconds(kMiB * 1'000'000 / Mbit(GetParam()));
+  EXPECT_LT(world_.now() - begun, one_piece * kSlower / 3);
+}
+
+TEST_P(CodingOnSlowLinks, AChunkIsConvertedAtTheFirstAttempt) {
+  PutFile(kSize, kFile, kChunk);
+  SlowDown();
+  SetPolicy(kRs63);
+  ASSERT_TRUE(AwaitHealthy());
+  EXPECT_EQ(Marks("conversion_failed"), 0);
+  ExpectFile(kSize, kFile);
+}
+
+INSTANTIATE_TEST_SUITE_P(Mbit, CodingOnSlowLinks, testing::Values(100, 10, 1), testing::PrintToStringParamName());
+
+}  // namespace
+}  // namespace picket::sim
