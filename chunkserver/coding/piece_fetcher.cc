@@ -34,19 +34,23 @@ struct PieceFetcher::Race final : ProgressSink {
     bool running() const { return started && !error; }
   };
 
-  explicit Race(Env& e) : env(e), news(e) {}
+  explicit Race(PieceFetcher& f) : fetcher(f), news(f.env_) {}
   void OnProgress(uint64_t way) override {
-    if (static_cast<Way>(way) == Way::kFetch) fetch_moved = env.Now();
+    fetcher.moved_ = fetcher.env_.Now();
+    if (static_cast<Way>(way) == Way::kFetch) fetch_moved = fetcher.moved_;
     request.progress();
   }
   Runner& RunnerOf(Way way) { return way == Way::kFetch ? fetch : decode; }
 
-  Env& env;
+  PieceFetcher& fetcher;
   FragmentLocationsPtr locations;
   Request request;
   Runner fetch;
   Runner decode;
   std::optional<Mono> fetch_moved;  // unset while it waits for memory
+  int waiting_for_memory = 0;
+  bool comparing = false;
+  bool holder_is_slow = false;
   std::optional<Blocks> won;
   std::optional<Way> winner;
   Signal news;
@@ -68,8 +72,13 @@ Task<> PieceFetcher::Run(RacePtr race, Way way) {
   const uint64_t offset = race->request.offset;
   const uint64_t size = race->request.size;
   const uint64_t bytes = way == Way::kFetch ? size : size * (decoder.of().code.data + 1);
+  const bool had_caller = !race->request.progress.sink.expired();
+  ++race->waiting_for_memory;
   co_await Reserve(bytes);
-  if (!race->winner) {
+  --race->waiting_for_memory;
+  if (had_caller && race->request.progress.sink.expired()) {
+    race->RunnerOf(way).error = Error(Code::kConnectionLost, "the reader has gone");
+  } else if (!race->winner) {
     InputOptions options;
     options.progress = {.sink = race, .id = static_cast<uint64_t>(way)};
     options.for_client = true;
@@ -90,12 +99,25 @@ Task<> PieceFetcher::Run(RacePtr race, Way way) {
     }
   }
   reserved_bytes_ -= bytes;
+  moved_ = env_.Now();
   freed_.NotifyAll();
   race->news.NotifyAll();
 }
 
+Task<> PieceFetcher::CompareWithOthers(RacePtr race) {
+  const std::optional<Mono> moved = race->fetch_moved;
+  const FragmentLayout layout = race->locations->of().layout();
+  InputOptions options;
+  options.for_client = true;
+  options.avoid = race->request.failed_servers;
+  co_await race->locations->decoder.AwaitOtherServer(layout.FragmentAt(race->request.offset), std::move(options));
+  race->comparing = false;
+  race->holder_is_slow = race->fetch_moved == moved;
+  race->news.NotifyAll();
+}
+
 Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Request request) {
-  const auto race = std::make_shared<Race>(env_);
+  const auto race = std::make_shared<Race>(*this);
   race->locations = locations;
   race->request = std::move(request);
 
@@ -114,20 +136,24 @@ Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Reque
 
   Start(race, holder != nullptr ? Way::kFetch : Way::kDecode);
   while (!race->winner) {
-    const Nanos silent_for = env_.Now() - race->fetch_moved.value_or(env_.Now());
-    if (!race->decode.started && (race->fetch.error || silent_for >= kSilentAfter)) {
+    const Mono now = env_.Now();
+    const Nanos silent_for = race->decode.started || race->comparing ? 0ns : now - race->fetch_moved.value_or(now);
+    if (!race->decode.started && (race->fetch.error || race->holder_is_slow)) {
       race->request.progress();
       Start(race, Way::kDecode);
+      continue;
+    }
+    if (silent_for >= kSilentAfter) {
+      race->comparing = true;
+      env_.Spawn(CompareWithOthers(race));
+      continue;
     }
     if (!race->fetch.started && race->decode.error && has_holder) Start(race, Way::kFetch);
     if (!race->fetch.running() && !race->decode.running()) {
       co_return Fail(WithAllLosses(*race->decode.error, race->fetch.error, locations->answer));
     }
-    if (race->decode.started) {
-      co_await race->news.Wait();
-    } else {
-      std::ignore = co_await race->news.WaitFor(kSilentAfter - silent_for);
-    }
+    std::ignore = co_await race->news.WaitFor(kSilentAfter - silent_for);
+    if (race->waiting_for_memory > 0 && moved_ > now) race->request.progress();
   }
   env_.Reached(race->winner == Way::kFetch ? "coded_read_fetched" : "coded_read_decoded");
   if (race->winner == Way::kDecode) {

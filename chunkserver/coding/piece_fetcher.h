@@ -1,8 +1,9 @@
 // Gets a range of a coded chunk that this server does not store: from the holder of its data fragment, or by decoding
 // if that one fails or is slow. The first verified result wins, and the other is dropped with its buffers.
 //
-// 1. A holder that has failed or was overtaken is asked last for a while, so it does not delay every piece.
-// 2. All such reads together hold at most kMaxBytes; further ones wait in order.
+// 1. A holder is slow if it stays silent while another server answers. Silence alone may be the network's.
+// 2. A holder that has failed or was overtaken is asked last for a while, so it does not delay every piece.
+// 3. All such reads together hold at most kMaxBytes. Further ones wait in order, and share the progress of those ahead.
 // The caller must hold no chunk lock. Runs on the chunkserver's executor.
 #pragma once
 
@@ -17,8 +18,7 @@ namespace picket::cs {
 
 class PieceFetcher {
  public:
-  // A fetch or an input without progress for so long gets a rival. A transfer first reports progress after two samples,
-  // and a client asks another server after a second.
+  // A read without progress for so long is silent. A transfer first reports progress after two samples.
   static constexpr Nanos kSilentAfter = (2 * TransferWatch::kPeriod) + 100ms;
   static constexpr uint64_t kMaxBytes = 128 << 20;
 
@@ -43,12 +43,14 @@ class PieceFetcher {
   Task<Result<Blocks>> Attempt(FragmentLocationsPtr locations, Request request);
   void Start(const RacePtr& race, Way way);
   Task<> Run(RacePtr race, Way way);
+  Task<> CompareWithOthers(RacePtr race);
   Task<> Reserve(uint64_t bytes);
 
   Env& env_;
   FragmentLocator& locator_;
   ReplicaReader& reader_;
   uint64_t reserved_bytes_ = 0;
+  Mono moved_;  // when a read last progressed or ended
   FifoLock queue_;
   Signal freed_;
 };

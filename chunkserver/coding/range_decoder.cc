@@ -76,6 +76,22 @@ Error BlameParity(FragmentInputs* from, const GatheredInputs& inputs, IndexSet s
   return mismatch;
 }
 
+struct SmallReads {
+  explicit SmallReads(Env& env) : ended(env) {}
+  size_t running = 0;
+  bool answered = false;
+  Signal ended;
+};
+
+Task<> ReadALittle(std::shared_ptr<SmallReads> reads, std::shared_ptr<FragmentInputs> from, size_t source,
+                   InputOptions options) {
+  const auto read =
+      co_await from->reader().Read(from->AddressOf(source), 0, FragmentLayout::kHeaderFixedBytes, std::move(options));
+  --reads->running;
+  reads->answered = reads->answered || read.has_value();
+  reads->ended.NotifyAll();
+}
+
 }  // namespace
 
 RangeDecoder::RangeDecoder(ReplicaReader& reader, CodedChunk of, std::vector<proto::FragmentSource> sources)
@@ -84,6 +100,19 @@ RangeDecoder::RangeDecoder(ReplicaReader& reader, CodedChunk of, std::vector<pro
 const CodedChunk& RangeDecoder::of() const { return inputs_->of(); }
 
 Task<Result<HeaderPtr>> RangeDecoder::Header(InputOptions options) { return inputs_->Header(std::move(options)); }
+
+Task<> RangeDecoder::AwaitOtherServer(uint32_t index, InputOptions options) {
+  ReplicaReader& reader = inputs_->reader();
+  const auto reads = std::make_shared<SmallReads>(reader.env());
+  for (const size_t source : inputs_->Ranked(options)) {
+    // If so many fail too, nothing can be decoded.
+    if (reads->running == of().code.parity) break;
+    if (inputs_->IndexOf(source) == index || reader.IsLocal(inputs_->AddressOf(source).server)) continue;
+    ++reads->running;
+    reader.env().Spawn(ReadALittle(reads, inputs_, source, options));
+  }
+  while (!reads->answered && reads->running > 0) co_await reads->ended.Wait();
+}
 
 Task<Result<Blocks>> RangeDecoder::Fetch(uint64_t offset, uint64_t size, InputOptions options) {
   PICKET_CO_TRY(CheckChunkRange(of(), offset, size));

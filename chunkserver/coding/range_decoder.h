@@ -39,6 +39,9 @@ class RangeDecoder {
   // Decode, for a range of the content of fragment `index`. The CRC table does not cover parity: the caller must
   // compare the whole of it with the fragment's recorded digest.
   Task<Result<Blocks>> Rebuild(uint32_t index, uint64_t offset, uint64_t size, InputOptions options);
+  // Returns when another server than those of fragment `index` has answered a small read, or none will. That takes as
+  // long as the network needs at present.
+  Task<> AwaitOtherServer(uint32_t index, InputOptions options);
   // The header of any fragment, with the CRC table.
   Task<Result<std::shared_ptr<const FragmentHeader>>> Header(InputOptions options);
 

@@ -10,12 +10,20 @@ struct StripeGatherer::Arrivals final : ProgressSink {
   Arrivals(Env& e, ProgressReport to) : env(e), caller(std::move(to)), arrived(e) {}
   void OnProgress(uint64_t source) override {
     moved[source] = env.Now();
+    NoteSignOfLife();
     caller();
+  }
+
+  void NoteSignOfLife() {
+    if (first_sign) return;
+    first_sign = env.Now();
+    arrived.NotifyAll();
   }
 
   Env& env;
   const ProgressReport caller;
-  std::map<size_t, Mono> moved;  // by source: when its read began or last progressed
+  std::optional<Mono> first_sign;  // of any other server
+  std::map<size_t, Mono> moved;    // by source: when its read began or last progressed
   Signal arrived;
   std::vector<std::pair<size_t, Result<Blocks>>> reads;  // by source
 };
@@ -51,7 +59,7 @@ Task<bool> StripeGatherer::Gather(size_t count) {
 }
 
 Mono StripeGatherer::LateAt(size_t source) const {
-  const Mono silent_at = arrivals_->moved.at(source) + options_.hedge_after;
+  const Mono silent_at = std::max(arrivals_->moved.at(source), *arrivals_->first_sign) + options_.hedge_after;
   if (remote_inputs_ < reading_.size()) return silent_at;
   return std::min(silent_at, reading_.at(source).since + std::max(options_.hedge_after, kMuchSlower * longest_read_));
 }
@@ -60,7 +68,7 @@ Task<> StripeGatherer::AwaitNews() {
   Env& env = from_->reader().env();
   std::optional<size_t> first;
   for (const auto& [source, reading] : reading_) {
-    if (!reading.late && (!first || LateAt(source) < LateAt(*first))) first = source;
+    if (!reading.late && arrivals_->first_sign && (!first || LateAt(source) < LateAt(*first))) first = source;
   }
   if (!first || options_.hedge_after == 0ns || untried_.empty()) {
     co_await arrivals_->arrived.Wait();
@@ -97,6 +105,7 @@ void StripeGatherer::TakeArrivals() {
     const uint32_t index = from_->IndexOf(source);
     const Nanos took = from_->reader().env().Now() - reading_.extract(source).mapped().since;
     if (blocks && blocks->cost.remote_reads > 0) {
+      arrivals_->NoteSignOfLife();
       ++remote_inputs_;
       longest_read_ = std::max(longest_read_, took);
     }

@@ -44,7 +44,7 @@ class StripeGatherer {
                          Stripe stripe, InputOptions options);
   bool StartNext();
   void TakeArrivals();
-  // When the read of that source counts as late, if nothing more happens.
+  // When the read of that source counts as late, if nothing more happens. REQUIRES: some server has answered.
   Mono LateAt(size_t source) const;
   // Waits for an arrival, or until a read is late.
   Task<> AwaitNews();

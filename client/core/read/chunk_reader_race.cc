@@ -13,6 +13,8 @@ namespace {
 // By then the liveness monitor has failed a read from a server that is stopped or unreachable.
 constexpr Nanos kProvenAliveAfter = LivenessMonitor::kProbeAfter + LivenessMonitor::kMinProbeTimeout + 500ms;
 constexpr int kBusyFactor = 8;
+// A second request for a piece of a coded chunk costs k pieces, so the liveness probe gets its time first.
+constexpr Nanos kCodedSilence = LivenessMonitor::kProbeAfter + LivenessMonitor::kMinProbeTimeout;
 constexpr Nanos kRescueAfter = 500ms;
 
 // The error is about the server, not about what was asked.
@@ -143,7 +145,8 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
       // Where every replica is slow, silence is normal, and asking all of them would multiply the load.
       const Nanos usual = std::max(self->pace_.Quickest(order, race->size, now).value_or(0s), self->load_.Backlog());
       // Two servers that are silent and have not failed are most likely busy, and so is the third.
-      const Nanos silence = std::max(2 * usual, kHedgeAfter) * (race->running.size() > 1 ? kBusyFactor : 1);
+      const Nanos least = race->place.code ? kCodedSilence : kHedgeAfter;
+      const Nanos silence = std::max(2 * usual, least) * (race->running.size() > 1 ? kBusyFactor : 1);
       const Mono silent_at = std::max(asked_at, race->progressed.value_or(asked_at)) + silence;
       const bool direct = race->Direct(order[asked - 1]);
       const Mono hedge_at = may_hedge && direct ? asked_at + self->HedgeAfter(*race) : wake;

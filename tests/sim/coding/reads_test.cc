@@ -228,7 +228,7 @@ TEST_F(CodedReads, AHungHolderCostsTheClientOneWait) {
   Prepare();
   const auto reader = OpenReader();
   server(holders_[0]).Pause();
-  EXPECT_LT(ExpectRead(*reader, 0, 1000), 2s);
+  EXPECT_LT(ExpectRead(*reader, 0, 1000), 3500ms);  // the time of a liveness probe, since no latency is known yet
   Capture(proto::READ);
   Nanos later{};
   for (uint64_t block = 1; block <= 8; ++block) later += ExpectRead(*reader, block * kBlockSize, 1000);

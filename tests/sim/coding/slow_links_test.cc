@@ -41,6 +41,15 @@ class CodingOnSlowLinks : public CodingScene, public testing::WithParamInterface
     world_.RunFor(2min);
     return static_cast<double>(SentByServers() - before) / kSize;
   }
+  // `holder` has fragment 2.
+  Result<RpcReply> ReadFirstPieceAt(size_t holder, const proto::ChunkLocation& chunk) {
+    proto::ReadRequest request;
+    request.set_chunk(chunk.chunk());
+    request.set_version(chunk.version());
+    request.set_length(kMiB);
+    request.set_fragment(FragmentId(chunk, 2).value);
+    return SendAgain({.method = proto::READ, .body = request.SerializeAsString(), .to = server(holder).name()});
+  }
   // The client then sees and says as much about coding as those of releases 0.1.0 and 0.2.0.
   void ReadAsARelease() {
     AlterAnswers<proto::GetFileResponse>(proto::GET_FILE, [](auto& response, Message&) {
@@ -84,13 +93,8 @@ TEST_P(CodingOnSlowLinks, ASlowInputIsOvertaken) {
   Destroy(HolderOf(0));
   SlowDown();
   world_.links().SetRate(server(slow), Mbit(GetParam()) / kSlower);
-  proto::ReadRequest request;
-  request.set_chunk(chunk.chunk());
-  request.set_version(chunk.version());
-  request.set_length(kMiB);
-  request.set_fragment(FragmentId(chunk, 2).value);
   const Nanos begun = world_.now();
-  ASSERT_TRUE(SendAgain({.method = proto::READ, .body = request.SerializeAsString(), .to = server(decoder).name()}));
+  ASSERT_TRUE(ReadFirstPieceAt(decoder, chunk));
   const Nanos one_piece = std::chrono::microseconds(kMiB * 1'000'000 / Mbit(GetParam()));
   EXPECT_LT(world_.now() - begun, one_piece * kSlower / 3);
 }
@@ -102,6 +106,19 @@ TEST_P(CodingOnSlowLinks, AChunkIsConvertedAtTheFirstAttempt) {
   ASSERT_TRUE(AwaitHealthy());
   EXPECT_EQ(Marks("conversion_failed"), 0);
   ExpectFile(kSize, kFile);
+}
+
+// The first bytes of every transfer then take longer than a server may be silent on a local network.
+TEST_P(CodingOnSlowLinks, ALongRoundTripIsNoReasonToDecode) {
+  CodedFile(kRs63, kSize, kFile, kChunk);
+  SlowDown();
+  world_.mutable_config().latency_min = world_.mutable_config().latency_max = 250ms;
+  EXPECT_LT(TrafficOfRead(), 1.1);
+  const proto::ChunkLocation chunk = Chunk(0, kFile);
+  const uint64_t before = SentByServers();
+  ASSERT_TRUE(ReadFirstPieceAt(HolderOf(2), chunk));
+  world_.RunFor(2min);
+  EXPECT_LT(SentByServers() - before, 3 * kMiB);
 }
 
 INSTANTIATE_TEST_SUITE_P(Mbit, CodingOnSlowLinks, testing::Values(100, 10, 1), testing::PrintToStringParamName());
