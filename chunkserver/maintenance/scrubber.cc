@@ -179,6 +179,14 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
     co_return false;
   }
   auto file = replica->file;
+  if (offset == 0 && state == ReplicaState::kSealed) {
+    if (const Status named = co_await file->CheckNames(); !named) {
+      if (pass == now.pass_began_ns()) log_.Passed(chunk);
+      *why = named.error().message;
+      changes_.Changed(chunk);
+      co_return false;
+    }
+  }
   const uint64_t length = file->length();
   const uint64_t end = std::min(offset + kStep, length);
   Result<bool> good = true;

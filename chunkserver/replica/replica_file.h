@@ -197,6 +197,8 @@ class ReplicaFile {
   Task<Result<uint64_t>> EqualPrefix(uint64_t length, std::vector<uint32_t> crcs, uint64_t from = 0);
   // Re-reads these blocks and compares; false when one differs or is missing.
   Task<Result<bool>> VerifyBlocks(uint64_t first, uint64_t count);
+  // Gives the replica up if one of its files has been deleted. An open file stays readable, which hides the loss.
+  Task<Status> CheckNames();
   // `size` bytes at `offset`, all of them below length(). kCorrupt when the file is shorter.
   Task<Result<Buffer>> Read(uint64_t offset, size_t size);
   // kCorrupt when the data file ends before `end`: asked before sendfile, which can only break off.

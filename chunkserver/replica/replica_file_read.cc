@@ -206,6 +206,16 @@ Task<Result<bool>> ReplicaFile::VerifyBlocks(uint64_t first, uint64_t count) {
   co_return true;
 }
 
+Task<Status> ReplicaFile::CheckNames() {
+  const auto ticket = co_await slot_lock_.Lock();
+  if (packed_) co_return Status();
+  for (const std::string& path : std::vector{DataPath(), MetaPath()}) {
+    if (co_await env_.fs().Exists(path)) continue;
+    co_return GiveUp("looking for its files", Error(Code::kNotFound, path + " has been deleted"));
+  }
+  co_return Status();
+}
+
 Task<Status> ReplicaFile::HasData(uint64_t end) {
   const DataPlace data = Data();
   const auto reading = data.readers.lock();

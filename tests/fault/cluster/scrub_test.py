@@ -42,6 +42,22 @@ class ScrubTest(ClusterTest):
 class ThreeServers(ScrubTest):
     """No server is left for another copy."""
 
+    def test_a_deleted_file_is_found_although_it_is_still_open(self):
+        local = self.make_file("deleted", MIB)
+        self.cluster.ok("put", local, "/deleted")
+        self.whole_pass()
+        chunk = self.cluster.chunks("/deleted")[0]
+        for replica, kind in zip(chunk["replicas"], ("data", "meta")):
+            directory = self.cluster.data_dir(self.cluster.server_name(replica["server"]))
+            [path] = glob.glob(f"{directory}/replicas/{chunk['id']}.{kind}")
+            os.unlink(path)
+            self.cluster.ok("scrub", "now", replica["server"])
+            found = eventually(lambda: next((f for f in self.status(replica["server"])[0]["findings"]
+                                             if f["chunk"] == chunk["id"] and f["healed"]), None), "it is healed", 90)
+            self.assertIn("has been deleted", found["what"])
+            self.assertTrue(os.path.exists(path))
+        self.same_content(local, "/deleted")
+
     def test_rot_is_found_and_healed_in_place(self):
         local = self.make_file("f", 3 * MIB)
         self.cluster.ok("put", "--chunk-size=1M", local, "/f")
