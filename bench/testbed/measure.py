@@ -4,6 +4,7 @@ import dataclasses
 import os
 import subprocess
 import time
+from collections.abc import Callable
 
 import host
 from programs import USER
@@ -44,29 +45,30 @@ class Runner:
         self._cluster.run("chown", USER, cold)
         self._prepare(dataclasses.replace(row, action="cat", path=cold + "/{}", mib=row.converting_mib // row.clients))
         alone = self._measure(dataclasses.replace(row, path=row.path + "-alone") if row.action == "put" else row)
-        self._cluster.run("attr", "set", "--coding", "rs-6-3", "--coding-after", "0s", cold)
-        deadline = time.monotonic() + GRACE_SECONDS
-        while not self._cluster.ask("admin", "repair", "status")["conversion"]["running"]:
-            if time.monotonic() > deadline:
-                raise RuntimeError(f"the conversion of {cold} does not begin")
-            time.sleep(0.2)
-        start = time.monotonic()
-        errors = self._run_clients(row)
-        seconds = time.monotonic() - start
+        beside = self._measure(row, before_clients=lambda: self._begin_conversion(cold))
+        errors = alone.errors + beside.errors
         files = [self._cluster.ask("chunk", "show", f"{cold}/{client}") for client in _clients(row)]
         if all("coding" in chunk for file in files for chunk in file["chunks"]):
             errors.append("the conversion ended before the clients did")
         self._cluster.run("rm", "-r", "-skipTrash", cold)
-        return dataclasses.replace(alone, share=alone.seconds / seconds, seconds=seconds,
-                                   errors=alone.errors + (errors or self._verify(row)))
+        return dataclasses.replace(beside, share=alone.seconds / beside.seconds, errors=errors)
 
-    def _measure(self, row: Row) -> Run:
+    def _begin_conversion(self, directory: str) -> None:
+        self._cluster.run("attr", "set", "--coding", "rs-6-3", "--coding-after", "0s", directory)
+        deadline = time.monotonic() + GRACE_SECONDS
+        while not self._cluster.ask("admin", "repair", "status")["conversion"]["running"]:
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"the conversion of {directory} does not begin")
+            time.sleep(0.2)
+
+    def _measure(self, row: Row, before_clients: Callable[[], None] = lambda: None) -> Run:
         size = row.size(self._scale)
         limit = row.limit * self._topology.link_bytes_per_s
         self._prepare(row)
         for name, rate in row.links.items():
             self._topology.shape(name, rate)
         tcp = baseline.bytes_per_s(self._topology, row.routes, round(row.clients * size * BASELINE_FRACTION))
+        before_clients()
         ticks, start = host.ticks(), time.monotonic()
         errors = self._run_clients(row)
         seconds, busy = time.monotonic() - start, host.shares_since(ticks)[0]
