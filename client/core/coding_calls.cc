@@ -30,6 +30,14 @@ Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::stri
   return CallCoding(files, std::move(request));
 }
 
+Task<Result<proto::CodingResponse>> RemoveCodingPolicy(FileSystem* files, std::string path) {
+  proto::CodingRequest request;
+  request.set_path(std::move(path));
+  request.set_action(proto::CodingRequest::UNSET);
+  request.set_must_exist(true);
+  return CallCoding(files, std::move(request));
+}
+
 Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy) {
   proto::CodingRequest request;
   request.set_path("/");

@@ -15,6 +15,8 @@ Task<Result<proto::CodingResponse>> GetCodingPolicy(FileSystem* files, std::stri
 // Without a policy, the directory inherits again. The response has the policy that applies afterwards.
 Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::string path,
                                                     std::optional<proto::CodingPolicy> policy);
+// The same without a policy, but kConflict if the directory has none of its own.
+Task<Result<proto::CodingResponse>> RemoveCodingPolicy(FileSystem* files, std::string path);
 // What the cluster lacks for a policy, with the next step; empty if nothing. Changes nothing.
 Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy);
 // As FileSystem::Summary, with `coded` and `code`. An older master leaves these out.

@@ -30,10 +30,18 @@ const Result<proto::CodedChunk>* HeaderIn(const FragmentAdopter::Headers& header
   return found == headers.end() ? nullptr : &found->second;
 }
 
+// Until `work` expires. The work consists of commands to chunkservers, whose own deadlines follow their progress.
+Task<> KeepCallerWaiting(Env* env, std::weak_ptr<void> work, ProgressReport progress) {
+  constexpr Nanos kEvery = 2s;
+  for (co_await env->Sleep(kEvery); !work.expired(); co_await env->Sleep(kEvery)) progress();
+}
+
 }  // namespace
 
 void AdoptService::Register(RpcServer* server) {
-  server->Handle<proto::ADOPT>([this](auto request, Mono) { return Serve(std::move(request)); });
+  server->Handle<proto::ADOPT>([this](proto::AdoptRequest request, Mono, ProgressReport progress) {
+    return Serve(std::move(request), std::move(progress));
+  });
 }
 
 std::vector<Replica> AdoptService::AheadOf(ChunkId chunk, const record::Chunk* record) const {
@@ -211,7 +219,8 @@ Status AdoptService::KeepRequested(const proto::AdoptRequest& request, const Fra
 }
 
 Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
-                                      std::vector<ChunkId>* chunks, proto::AdoptResponse* response) {
+                                      std::vector<ChunkId>* chunks, proto::AdoptResponse* response,
+                                      ProgressReport progress) {
   const std::set<uint64_t> named(request.chunks().begin(), request.chunks().end());
   const std::vector<ChunkId> page = std::exchange(*chunks, {});
   std::map<uint64_t, std::string> actions;  // by chunk; for fragments, by the first one of their coding
@@ -251,6 +260,8 @@ Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const Fragmen
       adoptions.push_back(*match ? copies_.Restore(std::move(**match), named, request.dry_run())
                                  : fragments_.Adopt(*of, request.dry_run()));
     }
+    const auto work = std::make_shared<bool>();
+    if (!adoptions.empty()) env_.Spawn(KeepCallerWaiting(&env_, work, progress));
     const auto outcomes = co_await WhenAll(&env_, std::move(adoptions));
     for (size_t i = 0; i < started.size(); ++i) {
       actions[started[i]] = outcomes[i] ? *outcomes[i] : "not adopted: " + outcomes[i].error().message;
@@ -318,7 +329,7 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
   return {};
 }
 
-Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest request) {
+Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest request, ProgressReport progress) {
   PICKET_CO_TRY(CheckAccess(names_, request));
   if (!serving_.Check()) {
     auto adopted = co_await AdoptHistory(request);
@@ -345,7 +356,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   if (!headers) co_return Fail(headers.error());
   PICKET_CO_TRY(co_await copies_.Prepare(*chunks, request.after() == 0));
   PICKET_CO_TRY(KeepRequested(request, *headers, &*chunks));
-  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(request, &*headers, &*chunks, &response));
+  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(request, &*headers, &*chunks, &response, progress));
   PICKET_CO_TRY(serving_.Check());
   response.set_epoch(store_.epoch().number);
   // Adoptions are planned and staged without a wait in between: what is read is what is changed.

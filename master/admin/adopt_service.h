@@ -60,7 +60,7 @@ class AdoptService {
 
   // Before server->Start.
   void Register(RpcServer* server);
-  Task<Result<proto::AdoptResponse>> Serve(proto::AdoptRequest request);
+  Task<Result<proto::AdoptResponse>> Serve(proto::AdoptRequest request, ProgressReport progress);
 
   static constexpr size_t kStep = 256;               // chunks looked at between two turns
   static constexpr size_t kMaxChunksPerCall = 5000;  // with replicas ahead, for a client that sends no cursor
@@ -86,7 +86,7 @@ class AdoptService {
   // Adopts the fragments and decoded copies among `chunks`, which keeps the others. If that takes longer than
   // kPageTime, the page ends early and the cursor is set.
   Task<Status> AdoptCoded(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
-                          std::vector<ChunkId>* chunks, proto::AdoptResponse* response);
+                          std::vector<ChunkId>* chunks, proto::AdoptResponse* response, ProgressReport progress);
   Status CheckMayDiscard(ChunkId chunk, const Result<proto::CodedChunk>* header) const;
   // `header`: null unless it is a fragment.
   Task<Status> DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,

@@ -205,7 +205,14 @@ void ChunkTable::PutFragment(Batch* batch, ChunkId id, const record::Chunk& reco
   batch->Put(keys::Chunk(id), record);
 }
 
+Result<bool> ChunkTable::HasEverCoded() const {
+  const auto row = store_.Get(keys::Counter(keys::kEverCoded));
+  if (!row) return Fail(row.error());
+  return row->has_value();
+}
+
 void ChunkTable::PutCoded(Batch* batch, ChunkId id, const record::Chunk& record, uint64_t references) const {
+  batch->Put(keys::Counter(keys::kEverCoded), keys::EncodeU64(1));
   for (const proto::Coding::Fragment& fragment : record.coding().fragments()) {
     PICKET_CHECK(fragment.has_digest());
     PutFragment(batch, ChunkId(fragment.id()), FragmentRecord(id, record, fragment));

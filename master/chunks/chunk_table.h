@@ -102,6 +102,8 @@ class ChunkTable {
   // Sets the record of a chunk that has just been coded, and those of its fragments. `references` as References gives
   // them. REQUIRES: every fragment has its digest.
   void PutCoded(Batch* batch, ChunkId id, const record::Chunk& record, uint64_t references) const;
+  // False: no chunk is coded, so nobody needs to look for one.
+  Result<bool> HasEverCoded() const;
   // Gives a sealed chunk to another file, `base` places on.
   void Move(Batch* batch, ChunkId id, record::Chunk record, InodeId file, uint64_t base) const;
   // Takes the chunk out of its file: a garbage record is left, until no server has a replica; or, if a snapshot shows

@@ -114,6 +114,9 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
     return Fail(Error(Code::kNotDirectory, fmt::format("{} is not a directory", at->path.Quoted()))
                     .WithNextStep("set the coding policy of its directory"));
   }
+  if (!sets && request.must_exist() && !directory->inode.has_coding()) {
+    return Fail(Code::kConflict, fmt::format("{} has no coding policy of its own", at->path.Quoted()));
+  }
   directory->inode.clear_coding();
   if (sets) {
     auto policy = ValidPolicy(request.policy());

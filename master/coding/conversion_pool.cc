@@ -28,6 +28,14 @@ Task<> ConversionPool::WaitWhilePaused() {
   SetActiveState();
 }
 
+std::string ConversionPool::WhyDelayed(ChunkId chunk) const {
+  if (!enabled()) return "conversion is off, because the master's coding_max_conversions is 0";
+  if (const auto found = backoffs_.find(chunk); found != backoffs_.end()) {
+    return "the last attempt failed: " + found->second.cause;
+  }
+  return status_.state.starts_with("paused") ? "conversion is " + status_.state : "";
+}
+
 Task<bool> ConversionPool::Start(InodeId file, uint64_t index, ChunkId chunk) {
   if (const auto found = backoffs_.find(chunk); found != backoffs_.end() && env_.Now() < found->second.until) {
     co_return false;
@@ -162,6 +170,8 @@ void ConversionPool::NoteFailure(ChunkId chunk, const Error& error) {
   }
   if (backoffs_.size() >= kMaxBackoffs && !backoffs_.contains(chunk)) backoffs_.erase(backoffs_.begin());
   Backoff& backoff = backoffs_[chunk];
+  // The message may name what the chunk's readers cannot see, such as the directory of a quota.
+  backoff.cause = fmt::format("{}; 'picket admin repair status' has the details", CodeName(error.code));
   backoff.until = now + DoubledWait(++backoff.failures, kMaxChunkBackoff);
   // One user's full quota must not hold up the others.
   if (error.code == Code::kQuotaExceeded) return;

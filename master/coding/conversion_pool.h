@@ -48,6 +48,8 @@ class ConversionPool {
   Task<> WaitWhilePaused();
   // Waits for a free slot, and then begins the work on that chunk. False if the chunk must wait after a failure.
   Task<bool> Start(InodeId file, uint64_t index, ChunkId chunk);
+  // Why work on the chunk does not begin although it is due; empty if it is only queued.
+  std::string WhyDelayed(ChunkId chunk) const;
   // What the cluster lacked for some chunk since the last call.
   std::string TakeLack() { return std::exchange(lack_, {}); }
   // Whether some chunk has been left undone since the last call.
@@ -64,6 +66,7 @@ class ConversionPool {
   struct Backoff {
     unsigned failures = 0;
     Mono until;
+    std::string cause;
   };
 
   Task<> Work(Place place);

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <tuple>
+#include <optional>
 #include <utility>
 
 #include "common/base/erasure/code.h"
@@ -13,17 +13,6 @@
 #include "master/leases/attempt.h"
 
 namespace picket {
-namespace {
-
-constexpr Nanos kCancelBuildTimeout = 5s;
-
-Error BuilderFailed(ServerId server, Code code, std::string_view what) {
-  Error error(code, fmt::format("chunkserver {} {}", ToString(server), what));
-  error.server = server.value;
-  return error;
-}
-
-}  // namespace
 
 Task<Status> FragmentBuilder::Build(ChunkRow* chunk, std::map<uint32_t, ServerId> targets, StillWanted wanted) {
   std::vector<ServerId> sources = view_.RedundancyOf(chunk->id, chunk->record).confirmed;
@@ -47,33 +36,31 @@ Status FragmentBuilder::Accept(const Command& command, ChunkRow* chunk) {
   const proto::CloneReplicaResponse& response = *command.response;
   const proto::ReplicaReport& report = response.replica();
   const record::Chunk expected = FragmentRecord(chunk->id, chunk->record, command.request.index());
-  if (report.chunk() != command.request.chunk() || report.state() != proto::SEALED ||
-      report.version() != expected.current() || report.length() != expected.length()) {
-    return Fail(BuilderFailed(command.server, Code::kInternal, "built another fragment than it was asked for"));
-  }
-  const Server* server = servers_.Find(command.server);
-  if (server == nullptr || server->incarnation.value != response.incarnation()) {
-    return Fail(BuilderFailed(command.server, Code::kUnavailable, "restarted during the conversion"));
-  }
-  const ChunkId id(report.chunk());
+  const auto server =
+      orders_.CheckCopy(command.server, response, {Version(expected.current()), expected.length(), std::nullopt});
+  if (!server) return Fail(server.error());
+  const ChunkId id(command.request.chunk());
   // A heartbeat may have said more since, for example that the replica is corrupt.
-  if (!locations_.Find(id, server->id)) locations_.Update(id, FromReport(server->id, server->session, report));
+  if (!locations_.Find(id, command.server)) {
+    locations_.Update(id, FromReport(command.server, (*server)->session, report));
+  }
   for (proto::Coding::Fragment& fragment : *chunk->record.mutable_coding()->mutable_fragments()) {
     if (fragment.id() == id.value) fragment.set_digest(report.digest());
   }
   return {};
 }
 
-Status FragmentBuilder::CheckAvailable(const ChunkRow& chunk) const {
-  const Redundancy redundancy = view_.RedundancyOf(chunk.id, chunk.record);
-  if (redundancy.MeetsGoal(&Redundancy::confirmed)) return {};
+Result<Redundancy> FragmentBuilder::CheckAvailable(const ChunkRow& chunk) const {
+  Redundancy redundancy = view_.RedundancyOf(chunk.id, chunk.record);
+  if (redundancy.MeetsGoal(&Redundancy::confirmed)) return redundancy;
   return Fail(Code::kUnavailable, fmt::format("only {} of the {} fragments are available",
                                               redundancy.Count(&Redundancy::confirmed), redundancy.goal()));
 }
 
 Task<Status> FragmentBuilder::Verify(ChunkRow chunk, StillWanted wanted) {
-  PICKET_CO_TRY(CheckAvailable(chunk));
-  const Redundancy redundancy = view_.RedundancyOf(chunk.id, chunk.record);
+  const auto available = CheckAvailable(chunk);
+  if (!available) co_return Fail(available.error());
+  const Redundancy& redundancy = *available;
   // A server with parity reads one of the inputs from its own disk.
   const size_t index = redundancy.code.data + (env_.Random() % redundancy.code.parity);
   const ServerId verifier = redundancy.fragments[index].confirmed.front();
@@ -103,7 +90,9 @@ Task<Status> FragmentBuilder::Run(std::shared_ptr<Round> round, StillWanted want
   if (done) co_return Status();
   for (const Command& command : round->commands) {
     const bool late = !command.response && command.response.error().code == Code::kDeadlineExceeded;
-    if (!command.ended || late) env_.Spawn(Cancel(command));
+    if (command.ended && !late) continue;
+    env_.Spawn(
+        orders_.CancelCopy(command.server, command.incarnation, ChunkId(command.request.chunk()), command.attempt));
   }
   co_return Fail(done.error());
 }
@@ -114,7 +103,9 @@ Result<bool> FragmentBuilder::IsDone(const Round& round) const {
     if (!command.response) return Fail(command.response.error());
     if (command.ended) continue;
     if (servers_.LivenessOf(command.server) != Liveness::kLive) {
-      return Fail(BuilderFailed(command.server, Code::kUnavailable, "has stopped responding"));
+      Error error(Code::kUnavailable, fmt::format("chunkserver {} has stopped responding", ToString(command.server)));
+      error.server = command.server.value;
+      return Fail(std::move(error));
     }
     done = false;
   }
@@ -123,11 +114,12 @@ Result<bool> FragmentBuilder::IsDone(const Round& round) const {
 
 Task<> FragmentBuilder::Send(std::shared_ptr<Round> round, size_t index) {
   Command& command = round->commands[index];
-  const Mono end = env_.Now() + Orders::TimeFor(command.request.of().length(), bytes_per_second_);
+  const Nanos timeout = Orders::TimeFor(command.request.of().length(), bytes_per_second_);  // from the last progress
+  const Mono end = env_.Now() + timeout;  // of the wait for a busy server
   while (!round->over) {
     command.attempt = orders_.NewAttempt();
     auto answer = co_await orders_.Send<proto::CloneReplicaResponse>(
-        proto::BUILD_FRAGMENT, command.server, command.incarnation, command.attempt, command.request, end - env_.Now());
+        proto::BUILD_FRAGMENT, command.server, command.incarnation, command.attempt, command.request, timeout);
     const Nanos pause = std::chrono::milliseconds(answer ? 0 : answer.error().retry_after_ms);
     if (pause == Nanos(0) || env_.Now() + pause >= end) {
       command.response = std::move(answer);
@@ -137,16 +129,6 @@ Task<> FragmentBuilder::Send(std::shared_ptr<Round> round, size_t index) {
     co_await env_.Sleep(pause);
   }
   round->changed.NotifyAll();
-}
-
-Task<> FragmentBuilder::Cancel(Command command) {
-  proto::CancelCloneRequest request;
-  request.set_chunk(command.request.chunk());
-  request.set_clone_attempt(command.attempt.value);
-  // If the fragment is stored all the same, the server reports it.
-  std::ignore =
-      co_await orders_.Send<proto::CancelCloneResponse>(proto::CANCEL_CLONE, command.server, command.incarnation,
-                                                        orders_.NewAttempt(), std::move(request), kCancelBuildTimeout);
 }
 
 void FragmentBuilder::TraceCommitted(const ChunkRow& chunk) const {

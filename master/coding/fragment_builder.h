@@ -1,7 +1,7 @@
 // Has chunkservers build and verify the fragments of a coding that is not committed yet (BUILD_FRAGMENT).
 //
 // 1. The commands of one call run at once. The first failure ends the call and cancels the others.
-// 2. A command's deadline follows from its bytes and the rate that a copy must reach. A busy server is asked again.
+// 2. A command's deadline follows its progress. A busy server is asked again.
 // 3. A call also ends when the caller no longer wants its result, or when one of its servers stops responding.
 // Runs on the master's executor.
 #pragma once
@@ -43,7 +43,7 @@ class FragmentBuilder {
   // Has one server decode from all of the stored parity and compare the result with the chunk's checksums (I378).
   Task<Status> Verify(ChunkRow chunk, StillWanted wanted);
   // kUnavailable unless every fragment is on a live server.
-  Status CheckAvailable(const ChunkRow& chunk) const;
+  Result<Redundancy> CheckAvailable(const ChunkRow& chunk) const;
   // Tells the checkers and metrics that the coding is committed.
   void TraceCommitted(const ChunkRow& chunk) const;
 
@@ -69,7 +69,6 @@ class FragmentBuilder {
   // False while commands are running.
   Result<bool> IsDone(const Round& round) const;
   Task<> Send(std::shared_ptr<Round> round, size_t index);
-  Task<> Cancel(Command command);
   Status Accept(const Command& command, ChunkRow* chunk);
 
   Env& env_;

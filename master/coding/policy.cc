@@ -57,6 +57,11 @@ std::string PrivilegedPartOf(const proto::CodingPolicy& policy) {
   return policy.ignore_racks() ? "placement that ignores racks" : "";
 }
 
+bool Satisfies(const proto::Coding& coding, const proto::CodingPolicy& policy) {
+  return ErasureCode::From(coding.code()) == ErasureCode::From(policy.code()) &&
+         (policy.share_hosts() || !coding.share_hosts()) && (policy.ignore_racks() || !coding.ignore_racks());
+}
+
 std::string CodingPolicyKey(InodeId directory) { return keys::internal::Key(keys::kCodingPolicies, directory.value); }
 
 void IndexCodingPolicies(Batch* batch) {
@@ -73,7 +78,7 @@ void IndexCodingPolicies(Batch* batch) {
 CodingPlan PlanCoding(const AppliedPolicy& applied, const CodingFacts& facts) {
   const record::Chunk& chunk = facts.chunk;
   const bool coded = chunk.has_coding();
-  if (applied.replicates() ? !coded : coded && ErasureCode::From(chunk.coding().code()) == applied.code()) return {};
+  if (applied.replicates() ? !coded : coded && Satisfies(chunk.coding(), applied.policy)) return {};
   if (applied.in_trash) return KeepBecause("the file is in the trash");
   if (chunk.integrity()) return KeepBecause("it is frozen");
   if (chunk.sealed() && !applied.replicates()) {

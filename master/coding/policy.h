@@ -34,6 +34,9 @@ Result<std::optional<AppliedPolicy>> CodingPolicyOf(const Namespace& names, Entr
 // The part of a policy that only a superuser may set, such as "the code rs-2-1"; empty if there is none.
 std::string PrivilegedPartOf(const proto::CodingPolicy& policy);
 
+// Whether the coding has the policy's code, and waives no placement rule that the policy keeps.
+bool Satisfies(const proto::Coding& coding, const proto::CodingPolicy& policy);
+
 // False for a file that is too small for any code.
 inline bool MayHaveCodedChunks(const record::Inode& file) {
   return file.stored_bytes() >= kErasureCodes.front().data * FragmentLayout::kPieceSize;
@@ -58,7 +61,7 @@ struct CodingPlan {
     kWait,     // for the file to be closed or to become old enough
     kConvert,  // from replicas to fragments
     kDecode,   // from fragments to replicas
-    kRecode,   // both, for another code
+    kRecode,   // both, for another code or stricter placement
   };
   Step step = Step::kKeep;
   std::string why;  // for kKeep and kWait; empty if the chunk is as the policy asks

@@ -59,6 +59,9 @@ Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bo
   AddCodedChunk(chunk.record, chunk.record.replication(), progress->mutable_coded());
   if (redundancy.coded() && !redundancy.in_service.empty()) {
     progress->set_chunks_with_replicas(progress->chunks_with_replicas() + 1);
+    if (progress->waiting_for().empty() && !redundancy.MeetsGoal(&Redundancy::confirmed)) {
+      progress->set_waiting_for("replicas are kept until all fragments are available");
+    }
   }
   if (in_snapshot) return {};
   auto plan = PlanFor(chunk);
@@ -75,7 +78,9 @@ Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bo
     ++blocked_;
     last_lack_ = lack;
   }
-  if (progress->waiting_for().empty()) progress->set_waiting_for(std::move(plan->why));
+  if (progress->waiting_for().empty()) {
+    progress->set_waiting_for(plan->why.empty() ? in_.why_delayed(chunk.id) : std::move(plan->why));
+  }
   return {};
 }
 

@@ -2,6 +2,7 @@
 // (master/coding/policy.h). Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@ class CodingView {
     const SessionTable& sessions;
     const ChunkTable& chunks;
     const ServerTable& servers;
+    std::function<std::string(ChunkId)> why_delayed;  // ConversionPool::WhyDelayed
   };
   explicit CodingView(const Tables& tables) : in_(tables) {}
 

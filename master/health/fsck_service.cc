@@ -8,13 +8,13 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
+#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
 
 using proto::Health;
 
-constexpr Nanos kAnswerMargin = 500ms;  // before its caller gives up
 
 void Worsen(proto::FsckFile* file, Health::State state) { file->set_state(std::max(file->state(), state)); }
 
@@ -279,7 +279,7 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
       !std::ranges::all_of(cursor.kept(), is_valid)) {
     co_return Fail(Code::kInvalidArgument, "the fsck cursor is not valid; run fsck again");
   }
-  Page page(request, health_.Servers(GoneIn(request)), std::min(env_.Now() + kMaxTime, deadline - kAnswerMargin));
+  Page page(request, health_.Servers(GoneIn(request)), std::min(env_.Now() + kMaxTime, AnswerBy(env_.Now(), deadline)));
   page.skipped = cursor.skipped();
   if (!cursor.kept_after().empty()) {
     PICKET_CO_TRY(co_await LookAtKept(&page, *top, std::move(cursor)));
@@ -346,7 +346,7 @@ Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, 
   }
   std::set<ChunkId> wanted;
   for (const uint64_t chunk : request.find()) wanted.insert(ChunkId(chunk));
-  const QuarantineSearch::Found found = co_await search_.Find(std::move(wanted), deadline - kAnswerMargin);
+  const QuarantineSearch::Found found = co_await search_.Find(std::move(wanted), AnswerBy(env_.Now(), deadline));
   proto::FsckResponse response;
   // The response is bounded for each chunk, so that no chunk is left out.
   const int most_of_one = kMaxSetAside / request.find_size();

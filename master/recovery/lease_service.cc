@@ -7,6 +7,7 @@
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
+#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -189,7 +190,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     Recoverer::Ask ask;
     ask.inode = inode;
     ask.reason = "lease recovery by " + DescribeUser(SessionUserOf(names_, request.caller()));
-    ask.deadline = deadline - kAnswerMargin;
+    ask.deadline = AnswerBy(env_.Now(), deadline);
     const auto told = std::make_shared<bool>(false);
     if (!remembered) {
       ask.fenced = [this, told, mutation = request.mutation()](Batch* batch, const Entry& fenced) {
@@ -216,7 +217,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     Recoverer::Ask ask;
     ask.inode = inode;
     ask.reason = session->reason;
-    ask.deadline = deadline - kAnswerMargin;
+    ask.deadline = AnswerBy(env_.Now(), deadline);
     auto closed = co_await recoverer_.Recover(std::move(ask));
     if (!closed && closed.error().code != Code::kNotFound) co_return Fail(closed.error());
   }

@@ -35,7 +35,6 @@ class LeaseService {
 
   static constexpr uint32_t kPage = 200;        // leases in one answer
   static constexpr size_t kScanStep = 256;      // sessions looked at between two yields
-  static constexpr Nanos kAnswerMargin = 500ms;  // before its deadline a caller is told what is waited for
 
  private:
   Task<Result<proto::ListLeasesResponse>> List(proto::ListLeasesRequest request, Mono deadline);

@@ -69,7 +69,7 @@ bool CloneOrders::Start(const ChunkView& view, ChunkId chunk, const record::Chun
 void CloneOrders::Cancel(ChunkId chunk) {
   const auto it = under_way_.find(chunk);
   if (it == under_way_.end()) return;
-  env_.Spawn(End(this, it->second));
+  End(it->second);
   under_way_.erase(it);
 }
 
@@ -83,19 +83,13 @@ Task<> CloneOrders::Run(CloneOrders* self, Clone clone, proto::Method method, Re
   // A copy that is not waited for any more would go on.
   if (!answer && answer.error().code == Code::kDeadlineExceeded) {
     self->env_.Reached("clone_late");
-    self->env_.Spawn(End(self, clone));
+    self->End(clone);
   }
   self->ended_(clone, std::move(answer));
 }
 
-Task<> CloneOrders::End(CloneOrders* self, Clone clone) {
-  proto::CancelCloneRequest request;
-  request.set_chunk(clone.output().value);
-  request.set_clone_attempt(clone.attempt.value);
-  // Its word matters to nobody: what the target makes of it, its reports tell.
-  auto ignored = co_await self->orders_.Send<proto::CancelCloneResponse>(
-      proto::CANCEL_CLONE, clone.facts.target, clone.facts.target_incarnation, self->orders_.NewAttempt(),
-      std::move(request), 5s);
+void CloneOrders::End(const Clone& clone) {
+  env_.Spawn(orders_.CancelCopy(clone.facts.target, clone.facts.target_incarnation, clone.output(), clone.attempt));
 }
 
 }  // namespace picket

@@ -51,6 +51,10 @@ class CloneOrders {
   bool Start(const ChunkView& view, ChunkId chunk, const record::Chunk& record, const RepairPlan& plan);
   // Forgets it, and has its target end it.
   void Cancel(ChunkId chunk);
+  // Orders::CheckCopy.
+  Result<const Server*> Check(const Clone& clone, const proto::CloneReplicaResponse& answer) const {
+    return orders_.CheckCopy(clone.facts.target, answer, {clone.facts.version, clone.facts.length, clone.facts.digest});
+  }
   const std::map<ChunkId, Clone>& under_way() const { return under_way_; }
   const Clone* Find(ChunkId chunk) const;
   // Sets copies_out and copies_in of every server.
@@ -61,7 +65,7 @@ class CloneOrders {
  private:
   template <class Request>
   static Task<> Run(CloneOrders* self, Clone clone, proto::Method method, Request request, Nanos timeout);
-  static Task<> End(CloneOrders* self, Clone clone);
+  void End(const Clone& clone);
 
   Env& env_;
   ServerTable& servers_;

@@ -286,19 +286,9 @@ Status Repairer::Complete(const Clone& clone, const proto::CloneReplicaResponse&
     env_.Reached("clone_superseded");
     return Fail(Code::kSuperseded, "the chunk has changed since");
   }
-  const proto::ReplicaReport& report = answer.replica();
-  if (report.state() != proto::SEALED || report.version() != facts.version.value || report.length() != facts.length ||
-      report.digest() != facts.digest) {
-    Error error(Code::kInternal,
-                "chunkserver " + ToString(facts.target) + " made a copy that does not match the original");
-    error.server = facts.target.value;
-    return Fail(std::move(error));
-  }
-  const Server* target = servers_.Find(facts.target);
-  if (target == nullptr || target->incarnation.value != answer.incarnation()) {
-    return Fail(Code::kUnavailable, "the target restarted during the copy");
-  }
-  locations_.Update(clone.output(), FromReport(target->id, target->session, report));
+  const auto target = clones_.Check(clone, answer);
+  if (!target) return Fail(target.error());
+  locations_.Update(clone.output(), FromReport(facts.target, (*target)->session, answer.replica()));
   return {};
 }
 

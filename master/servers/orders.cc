@@ -1,6 +1,8 @@
 #include "master/servers/orders.h"
 
 #include <algorithm>
+#include <string_view>
+#include <tuple>
 
 #include "common/base/mutation.h"
 
@@ -29,6 +31,34 @@ Result<std::shared_ptr<Channel>> Orders::Prepare(ServerId server, Incarnation in
   header->set_incarnation(incarnation.value);
   header->set_attempt(attempt.value);
   return channels_.Get(row->endpoint);
+}
+
+Task<> Orders::CancelCopy(ServerId server, Incarnation incarnation, ChunkId output, AttemptId attempt) {
+  constexpr Nanos kTimeout = 5s;
+  proto::CancelCloneRequest request;
+  request.set_chunk(output.value);
+  request.set_clone_attempt(attempt.value);
+  std::ignore = co_await Send<proto::CancelCloneResponse>(proto::CANCEL_CLONE, server, incarnation, NewAttempt(),
+                                                          std::move(request), kTimeout);
+}
+
+Result<const Server*> Orders::CheckCopy(ServerId server, const proto::CloneReplicaResponse& response,
+                                        const Expected& expected) const {
+  const auto blame = [server](Code code, std::string_view what) {
+    Error error(code, "chunkserver " + ToString(server) + " " + std::string(what));
+    error.server = server.value;
+    return Fail(std::move(error));
+  };
+  const proto::ReplicaReport& report = response.replica();
+  if (report.state() != proto::SEALED || report.version() != expected.version.value ||
+      report.length() != expected.length || report.digest() != expected.digest.value_or(report.digest())) {
+    return blame(Code::kInternal, "made a copy that does not match the original");
+  }
+  const Server* row = servers_.Find(server);
+  if (row == nullptr || row->incarnation.value != response.incarnation()) {
+    return blame(Code::kUnavailable, "restarted during the copy");
+  }
+  return row;
 }
 
 Nanos Orders::TimeFor(uint64_t bytes, uint64_t bytes_per_second) {

@@ -6,6 +6,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "common/env/env.h"
@@ -47,6 +48,19 @@ class Orders {
     }
     co_return std::move(response);
   }
+
+  // Tells the server to end a CLONE_REPLICA or BUILD_FRAGMENT. If the replica is stored all the same, it is reported.
+  Task<> CancelCopy(ServerId server, Incarnation incarnation, ChunkId output, AttemptId attempt);
+
+  struct Expected {
+    Version version;
+    uint64_t length = 0;
+    std::optional<uint32_t> digest;  // that of a new fragment is not known
+  };
+  // The server that has answered a CLONE_REPLICA or BUILD_FRAGMENT, if it has made the expected replica and has not
+  // restarted since. An error names it.
+  Result<const Server*> CheckCopy(ServerId server, const proto::CloneReplicaResponse& response,
+                                  const Expected& expected) const;
 
   // The order to make a replica of that record by the bytes that `source` has.
   static proto::CloneReplicaRequest Request(ChunkId chunk, const record::Chunk& record, const Server& source);

@@ -108,8 +108,9 @@ void FileService::Register(RpcServer* server) {
   HandleRead<proto::ACCESS>(server, &FileService::Access);
   HandleRead<proto::LIST>(server, &FileService::List);
   HandleRead<proto::RENEW>(server, &FileService::Renew);
-  server->Handle<proto::SUMMARY>(
-      [this](proto::SummaryRequest request, Mono deadline) { return Summary(std::move(request), deadline); });
+  server->Handle<proto::SUMMARY>([this](proto::SummaryRequest request, Mono deadline, ProgressReport progress) {
+    return Summary(std::move(request), deadline, std::move(progress));
+  });
 }
 
 template <proto::Method method, class Request, class Response>

@@ -100,7 +100,7 @@ class FileService {
   // With the revision of what was read. `fields` are more of them, serialised: bytes of a message may be joined.
   template <class Response>
   std::string Serialized(Response response, std::string fields = "") const;
-  Task<Result<proto::SummaryResponse>> Summary(proto::SummaryRequest request, Mono deadline);
+  Task<Result<proto::SummaryResponse>> Summary(proto::SummaryRequest request, Mono deadline, ProgressReport progress);
 
   // Keeps a file that has lost its last name for the caller's attachment, if it has one. Returns the file's ID, or 0.
   uint64_t Keep(Batch* batch, const proto::Caller& caller, Entry* entry);

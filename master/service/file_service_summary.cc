@@ -13,7 +13,8 @@
 namespace picket {
 
 // Depth first, a page of a directory at a time; what is moved while it runs may be counted twice or not.
-Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest request, Mono deadline) {
+Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest request, Mono deadline,
+                                                          ProgressReport progress) {
   struct Level {
     Entry directory;
     std::vector<Entry> page;
@@ -35,6 +36,8 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     if (!applied) co_return Fail(applied.error());
     if (*applied) *sum.mutable_code() = (*applied)->policy.code();
   }
+  const Result<bool> any_coded = with_coding ? options_.chunks->HasEverCoded() : false;
+  if (!any_coded) co_return Fail(any_coded.error());
   std::optional<std::pair<Entry, proto::CodingTotals*>> large_file;  // whose chunks are yet to be counted
   std::vector<Level> levels;
   const bool with_snapshots =
@@ -55,7 +58,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       to.set_bytes(to.bytes() + entry.inode.length());
       to.set_stored_bytes(to.stored_bytes() + entry.inode.stored_bytes());
       to.set_bytes_with_replicas(to.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
-      if (with_coding && MayHaveCodedChunks(entry.inode)) large_file.emplace(entry, to.mutable_coded());
+      if (*any_coded && MayHaveCodedChunks(entry.inode)) large_file.emplace(entry, to.mutable_coded());
       return;
     }
     to.set_directories(to.directories() + 1);
@@ -66,8 +69,21 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
   count(*top);
   const bool bounded = request.max_entries() != 0;
   uint64_t listed = 0;
+  // A caller that accepts progress notices waits for as long as it is connected.
+  const Nanos timeout = deadline - env_.Now();
+  const auto check_caller = [&]() -> Status {
+    if (env_.Now() >= deadline) {
+      return Fail(Code::kDeadlineExceeded,
+                  fmt::format("counting {} takes longer than the caller waits", Quoted(request.path())));
+    }
+    if (progress.sink.expired() || deadline - env_.Now() > timeout - 1s) return {};
+    progress();
+    deadline = env_.Now() + timeout;
+    return {};
+  };
   while (large_file || !levels.empty()) {
     if (auto file = std::exchange(large_file, std::nullopt)) {
+      PICKET_CO_TRY(check_caller());
       PICKET_CO_TRY(co_await AddCodedChunks(&env_, options_.chunks, std::move(file->first), file->second));
       seen = store_.revision();
       continue;
@@ -85,10 +101,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       levels.pop_back();
       continue;
     }
-    if (env_.Now() >= deadline) {
-      co_return Fail(Code::kDeadlineExceeded,
-                     fmt::format("counting {} takes longer than the caller waits", Quoted(request.path())));
-    }
+    PICKET_CO_TRY(check_caller());
     if (bounded && listed >= request.max_entries()) {
       sum.set_partial(true);
       levels.pop_back();

@@ -13,6 +13,7 @@
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
+#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -239,7 +240,7 @@ Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(proto::Ope
   auto answer = std::make_shared<std::optional<proto::OpenResponse>>();
   Recoverer::Ask ask;
   ask.inode = step.entry->id;
-  ask.deadline = deadline - kAnswerMargin;
+  ask.deadline = AnswerBy(env_.Now(), deadline);
   ask.reason = step.await ? "lease recovery for " + DescribeUser(spec.user) : step.recover;
   if (!step.await) {
     ask.then = [this, answer, spec, own_writer = step.own_writer, mutation = request.mutation(),
@@ -330,7 +331,7 @@ Task<Status> OpenService::Ended(proto::ReleaseRequest request, Mono deadline) co
   Recoverer::Ask ask;
   ask.inode = InodeId(request.inode());
   ask.reason = "released by client " + ToHex(request.holder());
-  ask.deadline = deadline - kAnswerMargin;
+  ask.deadline = AnswerBy(env_.Now(), deadline);
   auto closed = co_await options_.recover(std::move(ask));
   if (!closed && closed.error().code != Code::kNotFound) co_return Fail(closed.error());
   co_return Status();
@@ -356,7 +357,7 @@ Task<Result<proto::ReleaseResponse>> OpenService::Release(proto::ReleaseRequest 
     Recoverer::Ask ask;
     ask.inode = step->entry->id;
     ask.reason = std::move(step->recover);
-    ask.deadline = deadline - kAnswerMargin;
+    ask.deadline = AnswerBy(env_.Now(), deadline);
     // The release is done when nobody can write under it any more; the answer waits for the end.
     ask.fenced = [this, answer, mutation = request.mutation()](Batch* batch, const Entry&) {
       changes_.Remember(batch, mutation, proto::RELEASE, &answer->emplace());

@@ -58,7 +58,6 @@ class OpenService {
   // refuses; kInvalidArgument: the session of a single writer, which closes.
   Task<Result<proto::ReleaseResponse>> Release(proto::ReleaseRequest request, Mono deadline);
 
-  static constexpr Nanos kAnswerMargin = 500ms;  // of the caller's time, kept for the answer
 
  private:
   // What one look at the file comes to.

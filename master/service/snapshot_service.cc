@@ -15,6 +15,7 @@
 #include "master/namespace/snapshottable.h"
 #include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
+#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -239,7 +240,7 @@ Result<proto::SnapshotResponse> SnapshotService::Add(record::Snapshot wanted, co
 
 Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotRequest request, Mono deadline) {
   const Mono begun = env_.Now();
-  Mono until = deadline - OpenService::kAnswerMargin;
+  Mono until = AnswerBy(env_.Now(), deadline);
   std::shared_ptr<void> hold;
   for (;;) {
     auto admitted = co_await changes_.Admit<proto::SnapshotResponse>(request, proto::SNAPSHOT);

@@ -13,6 +13,7 @@
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
+#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -36,10 +37,11 @@ Error WithPath(const Namespace& names, InodeId inode, const proto::StreamName& n
 
 }  // namespace
 
-StreamService::StreamService(MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
+StreamService::StreamService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                              OpenFiles& files, ChunkTable& chunks, ChunkView& view, ReservedChunks& reserved,
                              Recoverer& recoverer, Options options)
-    : store_(store),
+    : env_(env),
+      store_(store),
       changes_(changes),
       names_(names),
       sessions_(sessions),
@@ -193,7 +195,7 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
     Recoverer::Ask ask;
     ask.inode = file.id;
     ask.reason = "its writer went on through another gateway";
-    ask.deadline = deadline - OpenService::kAnswerMargin;
+    ask.deadline = AnswerBy(env_.Now(), deadline);
     if (!stream->session.recovering && !recoverer_.Runs(file.id)) {
       // The admission of the writer's block does not survive a change of master, nor cover a copy for a snapshot.
       const uint64_t index = file.inode.length() / file.inode.chunk_size();

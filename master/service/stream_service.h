@@ -25,7 +25,7 @@ class StreamService {
     std::function<uint32_t()> live_servers;
     uint32_t min_write_replicas = 2;
   };
-  StreamService(MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions, OpenFiles& files,
+  StreamService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions, OpenFiles& files,
                 ChunkTable& chunks, ChunkView& view, ReservedChunks& reserved, Recoverer& recoverer, Options options);
 
   // Before server->Start.
@@ -51,6 +51,7 @@ class StreamService {
   Result<proto::CloseResponse> Close(const proto::CloseStreamRequest& request, Batch* batch);
   Task<Result<proto::RenewResponse>> Renew(proto::RenewHolderRequest request);
 
+  Env& env_;
   MetaStore& store_;
   const Changes changes_;
   Namespace& names_;

@@ -12,6 +12,7 @@
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
 #include "master/service/open_service.h"
+#include "master/txn/answer_time.h"
 #include "master/write/add_chunk.h"
 
 namespace picket {
@@ -104,7 +105,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
     Recoverer::Ask ask;
     ask.inode = step->entry.id;
     ask.reason = std::move(step->recover);
-    ask.deadline = deadline - OpenService::kAnswerMargin;
+    ask.deadline = AnswerBy(env_.Now(), deadline);
     auto closed = co_await recover_(std::move(ask));
     if (!closed && closed.error().code != Code::kNotFound) {
       auto refusal = co_await changes_.Refuse(request.mutation(), closed.error());
@@ -128,7 +129,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Ended(proto::TruncateRequ
     ask.inode = inode;
     ask.reason = fmt::format("it is cut to {} bytes", entry->inode.truncate_to());
     ask.truncate_to = entry->inode.truncate_to();
-    ask.deadline = deadline - OpenService::kAnswerMargin;
+    ask.deadline = AnswerBy(env_.Now(), deadline);
     ask.then = [this, for_caller, mutation = request.mutation()](Batch* batch, Entry* closed) -> Status {
       proto::TruncateResponse response;
       *response.mutable_status() = ToFileStatus(for_caller(*closed), false);

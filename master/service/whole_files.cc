@@ -16,10 +16,10 @@ Error GoTheOrdinaryWay(std::string why) {
   return Error(Code::kSuperseded, std::move(why)).WithNextStep("create the file and write it");
 }
 
-// Whether every coded chunk has the code that the copy's directory asks for.
+// Whether every coded chunk is coded as the copy's directory asks.
 bool FitsPolicy(const std::vector<ChunkRow>& chunks, const std::optional<AppliedPolicy>& applied) {
   return std::ranges::all_of(chunks, [&applied](const ChunkRow& chunk) {
-    return !chunk.record.has_coding() || (applied && applied->code() == CodeOf(chunk.record));
+    return !chunk.record.has_coding() || (applied && Satisfies(chunk.record.coding(), applied->policy));
   });
 }
 

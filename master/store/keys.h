@@ -54,6 +54,8 @@ inline constexpr std::string_view kAdoptedTimeline = "adopted_timeline";
 inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
 // In the same: an operator has entered safe mode, and not left it.
 inline constexpr std::string_view kManualSafeMode = "safe_mode";
+// In the same: 1 once a chunk has been coded.
+inline constexpr std::string_view kEverCoded = "ever_coded";
 // In the same: 1 if new_file_group is `directory`.
 inline constexpr std::string_view kNewFileGroup = "new_file_group";
 // In the same: the revision of the newest removal of a snapshot whose images have not all been looked at since.

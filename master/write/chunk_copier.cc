@@ -11,11 +11,11 @@
 #include "master/leases/attempt.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
+#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
 
-constexpr Nanos kAnswerMargin = 500ms;
 constexpr int kMaxSpareRounds = 3;
 
 std::string_view WhyCopied(bool shared, bool coded) {
@@ -171,7 +171,7 @@ std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject) {
 Task<> ChunkCopier::AwaitJob(Subject subject, Mono deadline, Status* all, size_t* left) {
   if (!*all) co_return;
   const std::shared_ptr<Job> job = JobFor(subject);
-  const Mono end = deadline - kAnswerMargin;
+  const Mono end = AnswerBy(env_.Now(), deadline);
   while (!job->result && env_.Now() < end) co_await job->ended.WaitFor(end - env_.Now());
   if (job->result && *job->result) --*left;
   NoteAwaited(subject.file);
@@ -299,6 +299,7 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   const bool same = now && *now && HoldsTheSame(**original, **now);
   Status room;
   if (same) room = CheckQuota(subject.file, {subject.index});
+  if (subject.coded && serving_.quiet()) room = Fail(Code::kSafeMode, "chunks cannot be decoded in safe mode");
   if (made < wanted || !same || !room || !serving_.Check()) {
     co_await Discard(id, std::move(copy));
     PICKET_CO_TRY(room);
@@ -460,17 +461,10 @@ Task<Status> ChunkCopier::MakeReplica(JobPtr job, proto::Method method, Holder h
     if (pause == Nanos(0) || env_.Now() + pause >= end) co_return Fail(answer.error());
     co_await env_.Sleep(pause);
   }
-  const proto::ReplicaReport& report = answer->replica();
-  if (report.state() != proto::SEALED || report.version() != copy.current() || report.length() != copy.length() ||
-      report.digest() != copy.digest()) {
-    co_return Fail(Code::kInternal,
-                   "chunkserver " + ToString(holder.server) + " made a copy that does not match the original");
-  }
-  const Server* now = servers_.Find(holder.server);
-  if (now == nullptr || now->incarnation.value != answer->incarnation()) {
-    co_return Fail(Code::kUnavailable, "the chunkserver restarted during the copy");
-  }
-  locations_.Update(to, FromReport(now->id, now->session, report));
+  const auto server =
+      orders_.CheckCopy(holder.server, *answer, {Version(copy.current()), copy.length(), copy.digest()});
+  if (!server) co_return Fail(server.error());
+  locations_.Update(to, FromReport(holder.server, (*server)->session, answer->replica()));
   co_return Status();
 }
 

@@ -19,17 +19,24 @@ constexpr std::chrono::milliseconds kFirstCodingPause{100};
 constexpr std::chrono::milliseconds kLongestCodingPause{1000};
 constexpr int kPausesPerWalk = 4;  // a large tree keeps the master busy for a fifth of the time at most
 
-// `warning`: what the master could not check.
+// `warning`: what the master could not check, or that chunks cannot be read.
 client::Result<client::CodingProgress> CodingProgressOf(client::Client& client, const std::string& path,
                                                         std::string* warning) {
   client::CodingProgress progress;
+  uint64_t unreadable = 0;
   for (std::string cursor; !Interrupted();) {
     auto page = client.Fsck(path, {}, cursor);
     if (!page) return std::unexpected(page.error());
     progress.Add(page->totals.coding);
+    for (const client::Health health : {client::Health::kMissing, client::Health::kLost}) {
+      unreadable += page->totals.chunks[static_cast<size_t>(health)];
+    }
     *warning = std::move(page->warning);
     cursor = std::move(page->cursor);
     if (cursor.empty()) break;
+  }
+  if (unreadable > 0 && warning->empty()) {
+    *warning = fmt::format("chunks that cannot be read: {}; 'picket fsck' lists their files", unreadable);
   }
   return progress;
 }

@@ -22,6 +22,13 @@ class SpaceReport {
     if (header) table_.Add({"SIZE", "DISK_SPACE_CONSUMED_WITH_ALL_REPLICAS", "FULL_PATH_NAME"});
   }
 
+  // The next entries are those of this directory.
+  void Enter(std::string directory) {
+    directory_ = std::move(directory);
+    large_files_ = 0;
+    none_coded_ = false;
+  }
+
   void Add(const FileStatus& entry) {
     client::Summary summary{.bytes = entry.length,
                             .stored_bytes = entry.stored_bytes,
@@ -30,7 +37,7 @@ class SpaceReport {
       auto counted = client_.Summarize(entry.path);
       if (!counted) return context_.Fail(entry.path, counted.error());
       summary = *counted;
-    } else if (FragmentLayout::Applies(kErasureCodes.front(), entry.stored_bytes)) {
+    } else if (MayBeCoded(entry)) {
       // Only the master knows which chunks are coded. A file that was listed may be gone, or out of the user's reach.
       using enum client::ErrorKind;
       if (const auto counted = client_.Summarize(entry.path)) {
@@ -59,12 +66,26 @@ class SpaceReport {
   }
 
  private:
+  // Where there are many large files, one question about their directory can replace one about each.
+  bool MayBeCoded(const FileStatus& file) {
+    constexpr size_t kAskedSingly = 32;
+    if (!FragmentLayout::Applies(kErasureCodes.front(), file.stored_bytes)) return false;
+    if (!directory_.empty() && ++large_files_ == kAskedSingly) {
+      const auto all = client_.Summarize(directory_);
+      none_coded_ = all && all->coded.chunks == 0;
+    }
+    return !none_coded_;
+  }
+
   std::string Size(uint64_t bytes) const { return human_ ? HumanBytes(bytes) : fmt::format("{}", bytes); }
 
   Context& context_;
   Client& client_;
   const bool human_;
   const bool apparent_;
+  std::string directory_;
+  size_t large_files_ = 0;
+  bool none_coded_ = false;
   Table table_{{{""}, {""}, {""}}};
   Json entries_ = Json::array();
 };
@@ -99,7 +120,9 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
       continue;
     }
     for (const FileStatus& top : *found) {
-      if (sum || top.type == FileType::kFile) {
+      const bool lists = !sum && top.type != FileType::kFile;
+      report.Enter(lists ? top.path : "");
+      if (!lists) {
         report.Add(top);
         continue;
       }

@@ -56,11 +56,8 @@ Task<Status> SetHadoopPolicy(Actor& actor, std::string name) {
 }
 
 Task<Status> UnsetHadoopPolicy(Actor& actor) {
-  proto::CodingResponse before;
-  PICKET_CO_TRY(co_await AsStatus(GetCodingPolicy(&actor.fs, actor.path), &before));
-  // Also without a policy, so that a lack of permission is reported first, as in HDFS.
-  PICKET_CO_TRY(co_await AsStatus(SetCodingPolicy(&actor.fs, actor.path, std::nullopt)));
-  if (before.has_policy() && !before.inherited()) co_return Status();
+  const Status removed = co_await AsStatus(RemoveCodingPolicy(&actor.fs, actor.path));
+  if (removed || removed.error().code != Code::kConflict) co_return removed;
   co_return Fail(Code::kConflict, "No erasure coding policy explicitly set on " + actor.request.path);
 }
 

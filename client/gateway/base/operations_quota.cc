@@ -21,6 +21,12 @@ void ShowEnforced(const proto::QuotaInfo& quota, Usage* usage) {
   past.set_bytes_with_replicas(beyond(quota.bytes(), sum.bytes_with_replicas()));
 }
 
+// In place of the replicas that the coded chunks would have.
+void CountFragments(proto::SummaryResponse* sum) {
+  const uint64_t replicated = std::min(sum->bytes_with_replicas(), sum->coded().replicated_bytes());
+  sum->set_bytes_with_replicas(sum->bytes_with_replicas() - replicated + sum->coded().fragment_bytes());
+}
+
 FileSystem::LimitChange LimitChangeOf(int64_t value) {
   if (value == -1 || value == kQuotaUnchanged) return {std::nullopt, value == -1};
   return {static_cast<uint64_t>(value), false};
@@ -49,8 +55,8 @@ Task<Status> GetUsage(Actor& actor, bool itemised, Usage* usage) {
   if (limited) {
     ShowEnforced(*own, usage);
   } else {
-    const uint64_t replicated = std::min(sum.bytes_with_replicas(), sum.coded().replicated_bytes());
-    sum.set_bytes_with_replicas(sum.bytes_with_replicas() - replicated + sum.coded().fragment_bytes());
+    CountFragments(&sum);
+    CountFragments(sum.mutable_in_snapshots());
   }
   const proto::SummaryResponse& past = sum.in_snapshots();
   sum.set_files(sum.files() + past.files());

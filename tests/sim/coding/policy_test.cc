@@ -3,6 +3,8 @@
 
 #include <set>
 
+#include "client/core/coding_calls.h"
+#include "proto/fsck.pb.h"
 #include "proto/links.pb.h"
 #include "tests/sim/coding/conversion_scene.h"
 
@@ -50,6 +52,73 @@ TEST_F(CodingPolicies, TheNearestDecides) {
   EXPECT_EQ(summary->coded().chunks(), 2U);
   EXPECT_EQ(summary->coded().replicated_bytes(), 6 * kSize);
   EXPECT_EQ(summary->coded().fragment_bytes(), 2 * FragmentLayout(kRs21, kSize).StoredBytes());
+}
+
+// The master stands still for longer than one attempt may take, in several pauses.
+TEST_F(CodingPolicies, ALongCountIsNotBegunAgain) {
+  constexpr int kDirectories = 2000;
+  for (int i = 0; i < kDirectories; ++i) Mkdir("/cold/" + std::to_string(i));
+  Capture(proto::SUMMARY);
+  const auto counting = Spawn(fs_->Summary(kDirectory));
+  ASSERT_TRUE(Arrives(proto::SUMMARY, 1s));
+  for (int pause = 0; pause < 10; ++pause) {
+    int steps = 0;
+    world_.RunUntil([&steps] { return ++steps > 150; });
+    master().Pause();
+    world_.RunFor(4s);
+    master().Resume();
+  }
+  ASSERT_FALSE(counting->value.has_value());
+  EXPECT_EQ(Await(counting).value().directories(), kDirectories + 1);
+  EXPECT_EQ(TakeCaptured(proto::SUMMARY).size(), 1U);
+}
+
+TEST_F(CodingPolicies, ARepeatedRemovalHasTheFirstOutcome) {
+  SetPolicy(kRs21);
+  LoseAnswers(proto::CODING, "");
+  EXPECT_TRUE(Do(RemoveCodingPolicy(fs_.get(), kDirectory)));
+  EXPECT_EQ(CodeOf(Do(RemoveCodingPolicy(fs_.get(), kDirectory))), Code::kConflict);
+}
+
+TEST_F(CodingPolicies, AWithdrawnWaiverIsNotKeptByTheChunkOrItsCopies) {
+  PutFile(kSize);
+  proto::CodingPolicy lax = PolicyOf(kRs21);
+  lax.set_ignore_racks(true);
+  ASSERT_TRUE(TrySetPolicy(lax));
+  ASSERT_TRUE(AwaitHealthy());
+  Mkdir("/strict");
+  SetPolicy(kRs21, "/strict");
+  EXPECT_FALSE(Reflinks(kFile, "/strict/f"));
+  SetPolicy(kRs21);
+  EXPECT_TRUE(Eventually([&] { return IsCoded() && !Chunk(0, kFile).coding().ignore_racks(); }));
+  EXPECT_TRUE(Reflinks(kFile, "/strict/f"));
+  ExpectFile(kSize, "/strict/f");
+}
+
+TEST_F(CodingPolicies, AReportSaysWhyADueChunkIsNotConverted) {
+  PutFile(kSize);
+  LoseRequests(proto::BUILD_FRAGMENT, "", 1'000'000);
+  SetPolicy(kRs21);
+  ASSERT_TRUE(Eventually([&] { return Marks("conversion_failed") > 0; }));
+  const auto report = Do(fs_->admin().FsckPage(kDirectory, ""));
+  EXPECT_THAT(report.value().totals().coding().waiting_for(), HasSubstr("the last attempt failed: DEADLINE_EXCEEDED"));
+}
+
+TEST_F(CodingPolicies, ADecodingDoesNotCommitInSafeMode) {
+  CodedFile(kRs21, kSize);
+  bool held = false;
+  AlterAnswers<proto::CloneReplicaResponse>(proto::BUILD_FRAGMENT, [&held](auto&, Message& message) {
+    held = true;
+    message.PutOff();
+  });
+  SetPolicy(kNoCode);
+  ASSERT_TRUE(world_.RunUntil([&held] { return held; }, 1min));
+  ASSERT_TRUE(Do(fs_->admin().SetSafeMode(proto::SafeModeRequest::ENTER)));
+  NothingIsLostAnyMore();
+  world_.RunFor(1min);
+  EXPECT_TRUE(IsCoded());
+  ASSERT_TRUE(Do(fs_->admin().SetSafeMode(proto::SafeModeRequest::LEAVE)));
+  EXPECT_TRUE(Eventually([&] { return !IsCoded(); }));
 }
 
 TEST_F(CodingPolicies, AFileWaitsUntilItIsOldEnough) {

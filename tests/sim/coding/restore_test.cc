@@ -10,6 +10,7 @@
 #include "proto/fsck.pb.h"
 #include "proto/quarantine.pb.h"
 #include "tests/sim/coding/conversion_scene.h"
+#include "tests/sim/world/links.h"
 
 namespace picket::sim {
 namespace {
@@ -93,6 +94,24 @@ class RestoredCoding : public ConversionScene {
 
   size_t data_holder_ = 0;
 };
+
+class RestoredCodingOnLinks : public RestoredCoding {
+ protected:
+  RestoredCodingOnLinks() { world_.mutable_config().link_bytes_per_s = Mbit(10'000); }
+};
+
+TEST_F(RestoredCodingOnLinks, AdoptWaitsForASlowVerification) {
+  PutFile(kSize);
+  BackUp();
+  Convert();
+  RestoreAndAdoptHistory();
+  EndSafeMode();
+  for (const Node* node : cluster_.servers()) world_.links().SetRate(*node, Kbit(64));
+  const Nanos begun = world_.now();
+  EXPECT_THAT(Adopt(), HasSubstr("adopt as a fragment"));
+  EXPECT_GT(world_.now() - begun, FileSystemOptions().operation_timeout);
+  EXPECT_TRUE(IsCoded());
+}
 
 TEST_F(RestoredCoding, AdoptRestoresTheCodingAndDiscardRefuses) {
   const ChunkId chunk = PutFile(kSize);

@@ -69,6 +69,15 @@ TEST_F(SlowDecoding, AnAppenderWaits) {
   ExpectFile(kLarge + 100);
 }
 
+TEST_F(SlowDecoding, AnAppenderFarFromTheMasterWaits) {
+  MakeCoded();
+  world_.mutable_config().latency_min = world_.mutable_config().latency_max = 300ms;
+  auto opened = Slowly(fs_->OpenForAppend("/f", {}));
+  ASSERT_TRUE(opened);
+  writer_ = std::move(*opened);
+  ASSERT_TRUE(Close());
+}
+
 TEST_F(SlowDecoding, ATruncationWaits) {
   MakeCoded();
   ASSERT_TRUE(Slowly(fs_->Truncate("/f", 1000, {})));

@@ -21,7 +21,7 @@ inline constexpr uint16_t kPort = 7000;
 struct TestServer {
   explicit TestServer(Env& e, const std::function<void(TestServer&)>& set_up = {}) : env(e), rpc(e) {
     rpc.Handle(proto::HELLO, [this](RpcRequest r) { return Echo(this, std::move(r)); });
-    rpc.Handle(proto::SUMMARY, [this](RpcRequest r) { return Echo(this, std::move(r)); });  // has a fixed timeout
+    rpc.Handle(proto::CONCAT, [this](RpcRequest r) { return Echo(this, std::move(r)); });  // has a fixed timeout
     if (set_up) set_up(*this);
     PICKET_CHECK(rpc.Start(Endpoint("node-0", kPort)).has_value());
   }

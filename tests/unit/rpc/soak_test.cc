@@ -20,7 +20,7 @@ struct Caller {
       const std::string body = std::to_string(name) + "." + std::to_string(i);
       const Nanos timeout = std::chrono::milliseconds(rng.Range(1, 800));
       const Mono begin = env->Now();
-      auto reply = co_await channel->Call(proto::SUMMARY, body, Buffer::Copy(body), timeout);
+      auto reply = co_await channel->Call(proto::CONCAT, body, Buffer::Copy(body), timeout);
       EXPECT_LE(env->Now() - begin, timeout + 5ms);
       if (reply) {
         EXPECT_EQ(reply->body, body);
