@@ -86,10 +86,13 @@ class CloneService {
   Slot SlotOf(const Copy& copy, InstanceId instance) const;
   Status CheckDigest(const Copy& copy, const std::vector<uint32_t>& crcs) const;
   void Sealed(Copy* copy, Replica* replica);
-  // How long to pause after the frame that was fetched last, so that clients keep most of the links.
-  Nanos PauseForClients(const Copy& copy, const InputCost& cost);
   Task<Status> KeepSealed(ReplicaPtr replica);
   Task<Status> Fill(CopyPtr copy);
+  Task<Status> Put(CopyPtr copy, Frame frame);
+  Task<Status> Finish(CopyPtr copy);
+  Task<> Discard(CopyPtr copy);
+
+  // ---- clone_service_fetch.cc
   Task<Status> Pace(CopyPtr copy, uint64_t bytes);
   // Waits for the rate limits, and begins to fetch the frame at `at`.
   Task<Status> Ask(CopyPtr copy, uint64_t at);
@@ -97,9 +100,8 @@ class CloneService {
   Task<> Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Result<Frame>>> to);
   // The frame that was asked for, after the pause for clients.
   Task<Result<Frame>> Receive(CopyPtr copy);
-  Task<Status> Put(CopyPtr copy, Frame frame);
-  Task<Status> Finish(CopyPtr copy);
-  Task<> Discard(CopyPtr copy);
+  // How long to pause after the frame that was fetched last, so that clients keep most of the links.
+  Nanos PauseForClients(const Copy& copy, const InputCost& cost);
 
   // Nobody has stopped it, and there is time left.
   Status Wanted(const Copy& copy) const;

@@ -1,0 +1,71 @@
+// The state of one copy that CloneService is making. Only its source files include this.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "chunkserver/control/clone_service.h"
+
+namespace picket::cs {
+
+// Each has its own limit: a writer must not wait for repairs, nor a repair for conversions.
+enum class CopyKind : uint8_t { kRepair, kForWriter, kConversion };
+
+inline CopyKind KindOfCopy(const proto::CloneReplicaRequest& order, const FragmentBuild* build) {
+  if (order.of_chunk() != 0) return CopyKind::kForWriter;
+  return build != nullptr && build->converts() ? CopyKind::kConversion : CopyKind::kRepair;
+}
+
+struct CloneService::Copy final : ProgressSink {
+  Copy(Env& e, proto::CloneReplicaRequest o, BuildPtr b, Mono until, ProgressReport report)
+      : env(e),
+        order(std::move(o)),
+        build(std::move(b)),
+        deadline(until),
+        timeout(until - e.Now()),
+        master(std::move(report)),
+        limit(order.bytes_per_second()),
+        stop(e),
+        ended(e) {}
+
+  // Bytes have arrived. Now and then, both the copy and the master start their timeouts again.
+  void OnProgress(uint64_t) override {
+    constexpr Nanos kReportEvery = 5s;  // a client may be waiting for the master's word that the copy progresses
+    const Nanos left = deadline - env.Now();
+    if (master.sink.expired() || left <= 0ns || timeout - left < std::min(timeout / 2, kReportEvery)) return;
+    deadline = env.Now() + timeout;
+    master();
+  }
+  ChunkId chunk() const { return ChunkId(order.chunk()); }
+  Version version() const { return Version(order.version()); }
+  AttemptId attempt() const { return AttemptId(order.header().attempt()); }
+  CopyKind kind() const { return KindOfCopy(order, build.get()); }
+  bool stores() const { return !build || build->stores(); }
+  uint64_t FrameSize(uint64_t at) const {
+    return build ? build->StepSize(at) : std::min<uint64_t>(kMaxFramePayload, order.length() - at);
+  }
+
+  Env& env;
+  const proto::CloneReplicaRequest order;
+  const BuildPtr build;  // null: the frames are those of the order's source
+  Mono deadline;         // of the last order that waits for it
+  const Nanos timeout;
+  const ProgressReport master;
+  RateLimiter limit;    // the order's own
+  InstanceId instance;  // none: no replica was made for it
+  uint64_t length = 0;  // put so far
+  proto::CloneReplicaResponse response;
+
+  std::optional<Error> stopped;
+  Signal stop;
+  std::shared_ptr<OneShot<Result<Frame>>> fetching;  // what is waited for from the source
+  Nanos fetch_time = 0ns;                            // of the last frame
+
+  std::optional<Answer> answer;
+  Signal ended;
+};
+
+}  // namespace picket::cs
