@@ -71,8 +71,10 @@ Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRe
   return ReadOwn(request, ChunkId(request->fragment()));
 }
 
-Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, ProgressReport progress,
-                                                 Error refusal) {
+Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Mono deadline,
+                                                 ProgressReport progress, Error refusal) {
+  // A caller that accepts progress notices waits for as long as it is connected.
+  if (!progress.sink.expired()) deadline = Mono::max();
   const ChunkId chunk(request->chunk());
   const Version version(request->version());
   FragmentLocationsPtr locations;
@@ -96,6 +98,9 @@ Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* reque
   piece.size = range.end - range.begin;
   const auto& failed = request->failed_servers();
   piece.failed_servers.assign(failed.begin(), failed.begin() + std::min(failed.size(), kMaxFailedServers));
+  piece.abandoned = [&env = reader_.env(), deadline, sink = progress.sink] {
+    return deadline == Mono::max() ? sink.expired() : env.Now() >= deadline;
+  };
   piece.progress = std::move(progress);
   auto blocks = co_await fetcher_.Get(locations, std::move(piece));
   if (!blocks) co_return Fail(std::move(blocks).error());

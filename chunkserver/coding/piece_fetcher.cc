@@ -72,11 +72,11 @@ Task<> PieceFetcher::Run(RacePtr race, Way way) {
   const uint64_t offset = race->request.offset;
   const uint64_t size = race->request.size;
   const uint64_t bytes = way == Way::kFetch ? size : size * (decoder.of().code.data + 1);
-  const bool had_caller = !race->request.progress.sink.expired();
   ++race->waiting_for_memory;
   co_await Reserve(bytes);
   --race->waiting_for_memory;
-  if (had_caller && race->request.progress.sink.expired()) {
+  if (race->request.abandoned()) {
+    env_.Reached("coded_read_abandoned");
     race->RunnerOf(way).error = Error(Code::kConnectionLost, "the reader has gone");
   } else if (!race->winner) {
     InputOptions options;
@@ -165,7 +165,7 @@ Task<Result<Blocks>> PieceFetcher::Attempt(FragmentLocationsPtr locations, Reque
 
 Task<Result<Blocks>> PieceFetcher::Get(FragmentLocationsPtr locations, Request request) {
   auto blocks = co_await Attempt(locations, request);
-  if (blocks) co_return blocks;
+  if (blocks || request.abandoned()) co_return blocks;
   const FragmentLocationsPtr newer = co_await locator_.Newer(locations);
   if (!newer) co_return blocks;
   env_.Reached("coded_read_relocated");

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -27,6 +28,7 @@ class PieceFetcher {
     uint64_t size = 0;
     std::vector<uint64_t> failed_servers;  // as the client has seen them
     ProgressReport progress;
+    std::function<bool()> abandoned = [] { return false; };  // then no further read begins for it
   };
 
   PieceFetcher(Env& env, FragmentLocator& locator, ReplicaReader& reader)

@@ -59,7 +59,10 @@ Task<bool> StripeGatherer::Gather(size_t count) {
 }
 
 Mono StripeGatherer::LateAt(size_t source) const {
-  const Mono silent_at = std::max(arrivals_->moved.at(source), *arrivals_->first_sign) + options_.hedge_after;
+  // While no server has sent anything, the silence may be the network's.
+  const Mono begun =
+      std::min(arrivals_->first_sign.value_or(Mono::max()), reading_.at(source).since + kLongestRoundTrips);
+  const Mono silent_at = std::max(arrivals_->moved.at(source), begun) + options_.hedge_after;
   if (remote_inputs_ < reading_.size()) return silent_at;
   return std::min(silent_at, reading_.at(source).since + std::max(options_.hedge_after, kMuchSlower * longest_read_));
 }
@@ -68,7 +71,7 @@ Task<> StripeGatherer::AwaitNews() {
   Env& env = from_->reader().env();
   std::optional<size_t> first;
   for (const auto& [source, reading] : reading_) {
-    if (!reading.late && arrivals_->first_sign && (!first || LateAt(source) < LateAt(*first))) first = source;
+    if (!reading.late && (!first || LateAt(source) < LateAt(*first))) first = source;
   }
   if (!first || options_.hedge_after == 0ns || untried_.empty()) {
     co_await arrivals_->arrived.Wait();

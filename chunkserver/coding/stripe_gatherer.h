@@ -33,6 +33,7 @@ class StripeGatherer {
 
  private:
   static constexpr int kMuchSlower = 3;
+  static constexpr Nanos kLongestRoundTrips = 2400ms;  // to connect and to ask
 
   struct Arrivals;
   struct Reading {
@@ -44,7 +45,7 @@ class StripeGatherer {
                          Stripe stripe, InputOptions options);
   bool StartNext();
   void TakeArrivals();
-  // When the read of that source counts as late, if nothing more happens. REQUIRES: some server has answered.
+  // When the read of that source counts as late, if nothing more happens.
   Mono LateAt(size_t source) const;
   // Waits for an arrival, or until a read is late.
   Task<> AwaitNews();

@@ -39,7 +39,8 @@ Task<Error> ReadService::FoundCorrupt(ReplicaPtr replica, std::string why) {
 }
 
 Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request, Error refusal) {
-  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->progress, std::move(refusal));
+  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->deadline, request->progress,
+                                            std::move(refusal));
   if (!reply) co_return Fail(Blame(std::move(reply).error()));
   co_return reply;
 }

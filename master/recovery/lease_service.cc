@@ -21,7 +21,7 @@ void LeaseService::Register(RpcServer* server) {
       [this](auto request, Mono deadline) { return List(std::move(request), deadline); });
   server->Handle<proto::SHOW_LEASE>([this](auto request, Mono deadline) { return Show(std::move(request), deadline); });
   server->Handle<proto::RECOVER_LEASE>(
-      [this](auto request, Mono deadline) { return Recover(std::move(request), deadline); });
+      [this](auto request, Mono deadline) { return Recover(std::move(request), AnswerBy(env_.Now(), deadline)); });
 }
 
 Result<proto::LeaseInfo> LeaseService::Describe(const SessionTable::Session& session) const {
@@ -190,7 +190,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     Recoverer::Ask ask;
     ask.inode = inode;
     ask.reason = "lease recovery by " + DescribeUser(SessionUserOf(names_, request.caller()));
-    ask.deadline = AnswerBy(env_.Now(), deadline);
+    ask.deadline = deadline;
     const auto told = std::make_shared<bool>(false);
     if (!remembered) {
       ask.fenced = [this, told, mutation = request.mutation()](Batch* batch, const Entry& fenced) {
@@ -217,7 +217,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     Recoverer::Ask ask;
     ask.inode = inode;
     ask.reason = session->reason;
-    ask.deadline = AnswerBy(env_.Now(), deadline);
+    ask.deadline = deadline;
     auto closed = co_await recoverer_.Recover(std::move(ask));
     if (!closed && closed.error().code != Code::kNotFound) co_return Fail(closed.error());
   }

@@ -51,8 +51,10 @@ OpenService::OpenService(Env& env, MetaStore& store, Changes changes, Namespace&
       options_(std::move(options)) {}
 
 void OpenService::Register(RpcServer* server) {
-  server->Handle<proto::OPEN_FILE>([this](auto request, Mono deadline) { return Open(std::move(request), deadline); });
-  server->Handle<proto::RELEASE>([this](auto request, Mono deadline) { return Release(std::move(request), deadline); });
+  server->Handle<proto::OPEN_FILE>(
+      [this](auto request, Mono deadline) { return Open(std::move(request), AnswerBy(env_.Now(), deadline)); });
+  server->Handle<proto::RELEASE>(
+      [this](auto request, Mono deadline) { return Release(std::move(request), AnswerBy(env_.Now(), deadline)); });
 }
 
 Result<SessionTable::Spec> OpenService::SpecOf(const proto::OpenRequest& request) const {
@@ -240,7 +242,7 @@ Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(proto::Ope
   auto answer = std::make_shared<std::optional<proto::OpenResponse>>();
   Recoverer::Ask ask;
   ask.inode = step.entry->id;
-  ask.deadline = AnswerBy(env_.Now(), deadline);
+  ask.deadline = deadline;
   ask.reason = step.await ? "lease recovery for " + DescribeUser(spec.user) : step.recover;
   if (!step.await) {
     ask.then = [this, answer, spec, own_writer = step.own_writer, mutation = request.mutation(),
@@ -331,7 +333,7 @@ Task<Status> OpenService::Ended(proto::ReleaseRequest request, Mono deadline) co
   Recoverer::Ask ask;
   ask.inode = InodeId(request.inode());
   ask.reason = "released by client " + ToHex(request.holder());
-  ask.deadline = AnswerBy(env_.Now(), deadline);
+  ask.deadline = deadline;
   auto closed = co_await options_.recover(std::move(ask));
   if (!closed && closed.error().code != Code::kNotFound) co_return Fail(closed.error());
   co_return Status();
@@ -357,7 +359,7 @@ Task<Result<proto::ReleaseResponse>> OpenService::Release(proto::ReleaseRequest 
     Recoverer::Ask ask;
     ask.inode = step->entry->id;
     ask.reason = std::move(step->recover);
-    ask.deadline = AnswerBy(env_.Now(), deadline);
+    ask.deadline = deadline;
     // The release is done when nobody can write under it any more; the answer waits for the end.
     ask.fenced = [this, answer, mutation = request.mutation()](Batch* batch, const Entry&) {
       changes_.Remember(batch, mutation, proto::RELEASE, &answer->emplace());

@@ -55,7 +55,7 @@ StreamService::StreamService(Env& env, MetaStore& store, Changes changes, Namesp
 void StreamService::Register(RpcServer* server) {
   server->Handle<proto::FIND_STREAM>([this](auto request, Mono) { return Find(std::move(request)); });
   server->Handle<proto::TAKE_OVER>(
-      [this](auto request, Mono deadline) { return TakeOver(std::move(request), deadline); });
+      [this](auto request, Mono deadline) { return TakeOver(std::move(request), AnswerBy(env_.Now(), deadline)); });
   server->Handle<proto::PUBLISH_LENGTH>([this](auto request, Mono) {
     return changes_.Run<proto::PublishLengthRequest, proto::StreamState>(
         std::move(request), proto::PUBLISH_LENGTH,
@@ -195,7 +195,7 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
     Recoverer::Ask ask;
     ask.inode = file.id;
     ask.reason = "its writer went on through another gateway";
-    ask.deadline = AnswerBy(env_.Now(), deadline);
+    ask.deadline = deadline;
     if (!stream->session.recovering && !recoverer_.Runs(file.id)) {
       // The admission of the writer's block does not survive a change of master, nor cover a copy for a snapshot.
       const uint64_t index = file.inode.length() / file.inode.chunk_size();

@@ -18,7 +18,8 @@
 namespace picket {
 
 void TruncateService::Register(RpcServer* server) {
-  server->Handle<proto::TRUNCATE>([this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
+  server->Handle<proto::TRUNCATE>(
+      [this](auto request, Mono deadline) { return Run(std::move(request), AnswerBy(env_.Now(), deadline)); });
 }
 
 Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest& request,
@@ -105,7 +106,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
     Recoverer::Ask ask;
     ask.inode = step->entry.id;
     ask.reason = std::move(step->recover);
-    ask.deadline = AnswerBy(env_.Now(), deadline);
+    ask.deadline = deadline;
     auto closed = co_await recover_(std::move(ask));
     if (!closed && closed.error().code != Code::kNotFound) {
       auto refusal = co_await changes_.Refuse(request.mutation(), closed.error());
@@ -129,7 +130,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Ended(proto::TruncateRequ
     ask.inode = inode;
     ask.reason = fmt::format("it is cut to {} bytes", entry->inode.truncate_to());
     ask.truncate_to = entry->inode.truncate_to();
-    ask.deadline = AnswerBy(env_.Now(), deadline);
+    ask.deadline = deadline;
     ask.then = [this, for_caller, mutation = request.mutation()](Batch* batch, Entry* closed) -> Status {
       proto::TruncateResponse response;
       *response.mutable_status() = ToFileStatus(for_caller(*closed), false);

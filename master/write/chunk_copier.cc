@@ -86,7 +86,9 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
   NoteAwaited(file);
   Status all;
   size_t left = subjects.size();
-  const auto copy = [&](size_t i) { return AwaitJob(subjects[i], deadline, &all, &left); };
+  // A caller's last attempt has little time, and should still learn why a copy fails at once.
+  const Mono end = std::max(AnswerBy(env_.Now(), deadline), env_.Now() + 1ms);
+  const auto copy = [&](size_t i) { return AwaitJob(subjects[i], end, &all, &left); };
   co_await InLanes(&env_, kCopiedAtOnce, subjects.size(), copy);
   NoteAwaited(file);
   co_return all;
@@ -168,10 +170,9 @@ std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject) {
   return job;
 }
 
-Task<> ChunkCopier::AwaitJob(Subject subject, Mono deadline, Status* all, size_t* left) {
+Task<> ChunkCopier::AwaitJob(Subject subject, Mono end, Status* all, size_t* left) {
   if (!*all) co_return;
   const std::shared_ptr<Job> job = JobFor(subject);
-  const Mono end = AnswerBy(env_.Now(), deadline);
   while (!job->result && env_.Now() < end) co_await job->ended.WaitFor(end - env_.Now());
   if (job->result && *job->result) --*left;
   NoteAwaited(subject.file);
@@ -299,7 +300,10 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   const bool same = now && *now && HoldsTheSame(**original, **now);
   Status room;
   if (same) room = CheckQuota(subject.file, {subject.index});
-  if (subject.coded && serving_.quiet()) room = Fail(Code::kSafeMode, "chunks cannot be decoded in safe mode");
+  if (subject.coded && serving_.quiet()) {
+    room = Fail(Error(Code::kSafeMode, "the decoded chunk is dropped, because the metadata is read-only now")
+                    .WithDetail(ErrorDetail::kCodingOutdated));
+  }
   if (made < wanted || !same || !room || !serving_.Check()) {
     co_await Discard(id, std::move(copy));
     PICKET_CO_TRY(room);

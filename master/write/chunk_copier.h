@@ -124,7 +124,7 @@ class ChunkCopier {
   std::shared_ptr<Job> JobFor(Subject subject);
   Status CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const;
   // Does nothing if `*all` is an error already. Counts `*left` down when the copy is made.
-  Task<> AwaitJob(Subject subject, Mono deadline, Status* all, size_t* left);
+  Task<> AwaitJob(Subject subject, Mono end, Status* all, size_t* left);
   // The record, if the copy is needed. For a shared chunk it has the file's goal.
   Result<std::optional<record::Chunk>> Original(Subject subject) const;
   // Replaces holders that have no room for the copy by other servers that have, which read from them.

@@ -2,9 +2,13 @@
 // input would put further pieces on links that are already full.
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <chrono>
+#include <memory>
 #include <string>
+#include <vector>
 
+#include "chunkserver/coding/piece_fetcher.h"
 #include "tests/sim/coding/coding_scene.h"
 #include "tests/sim/world/links.h"
 
@@ -41,14 +45,18 @@ class CodingOnSlowLinks : public CodingScene, public testing::WithParamInterface
     world_.RunFor(2min);
     return static_cast<double>(SentByServers() - before) / kSize;
   }
-  // `holder` has fragment 2.
-  Result<RpcReply> ReadFirstPieceAt(size_t holder, const proto::ChunkLocation& chunk) {
+  // For the holder of fragment 2.
+  static proto::ReadRequest FirstPieceOf(const proto::ChunkLocation& chunk) {
     proto::ReadRequest request;
     request.set_chunk(chunk.chunk());
     request.set_version(chunk.version());
     request.set_length(kMiB);
     request.set_fragment(FragmentId(chunk, 2).value);
-    return SendAgain({.method = proto::READ, .body = request.SerializeAsString(), .to = server(holder).name()});
+    return request;
+  }
+  Result<RpcReply> ReadFirstPieceAt(size_t holder, const proto::ChunkLocation& chunk) {
+    return SendAgain(
+        {.method = proto::READ, .body = FirstPieceOf(chunk).SerializeAsString(), .to = server(holder).name()});
   }
   // The client then sees and says as much about coding as those of releases 0.1.0 and 0.2.0.
   void ReadAsARelease() {
@@ -119,6 +127,31 @@ TEST_P(CodingOnSlowLinks, ALongRoundTripIsNoReasonToDecode) {
   ASSERT_TRUE(ReadFirstPieceAt(HolderOf(2), chunk));
   world_.RunFor(2min);
   EXPECT_LT(SentByServers() - before, 3 * kMiB);
+}
+
+// More decodings than fit into the server's memory, so most of them wait.
+TEST_P(CodingOnSlowLinks, ReadsThatWaitEndWithTheirClient) {
+  constexpr uint64_t kReads = 40;
+  constexpr uint64_t kAtOnce = cs::PieceFetcher::kMaxBytes / (7 * kMiB);
+  CodedFile(kRs63, kSize, kFile, kChunk);
+  const proto::ChunkLocation chunk = Chunk(0, kFile);
+  const auto holder = std::ranges::find(chunk.replicas(), 2U, &proto::ReplicaLocation::fragment_index);
+  proto::ReadRequest request = FirstPieceOf(chunk);
+  request.add_failed_servers(cluster_.server_id(HolderOf(0)).value);
+  SlowDown();
+  const uint64_t before = SentByServers();
+  Channel channel(me(), Endpoint(holder->hop().host(), static_cast<uint16_t>(holder->hop().port())));
+  ASSERT_TRUE(Do(channel.Connect(10s)));
+  std::vector<std::unique_ptr<PendingCall>> calls;
+  calls.reserve(kReads);
+  for (uint64_t i = 0; i < kReads; ++i) {
+    calls.push_back(channel.Start(proto::READ, request.SerializeAsString(), Payload(), 1min));
+  }
+  world_.RunFor(200ms);
+  channel.Disconnect();
+  world_.RunFor(20min);
+  EXPECT_GT(Marks("coded_read_abandoned"), 0);
+  EXPECT_LT(SentByServers() - before, (kAtOnce + 8) * 5 * kMiB);
 }
 
 INSTANTIATE_TEST_SUITE_P(Mbit, CodingOnSlowLinks, testing::Values(100, 10, 1), testing::PrintToStringParamName());
