@@ -413,6 +413,19 @@ Task<Status> ReplicaFile::Settle() {
   co_return Status();
 }
 
+Task<Status> ReplicaFile::ReplaceMissingMeta() {
+  if (co_await env_.fs().Exists(MetaPath())) co_return Status();
+  open_.reset();
+  auto meta = co_await env_.fs().Open(MetaPath(), OpenMode::kCreateNew);
+  if (!meta) co_return Fail(meta.error());
+  Buffer bytes = Buffer::Zeros(kTableOffset + TableBytes(slot_.chunk_size));
+  const std::string encoded = EncodeSlot(slot_);
+  std::memcpy(bytes.data() + slot_.sequence % 2 * kSlotSize, encoded.data(), encoded.size());
+  PICKET_CO_TRY(co_await (*meta)->WriteAt(0, bytes));
+  PICKET_CO_TRY(co_await (*meta)->Sync());
+  co_return co_await DirSync::Run(names_);
+}
+
 Task<Status> ReplicaFile::Entomb(Retirement r) {
   auto ticket = co_await slot_lock_.Lock();
   Slot next = slot_;
@@ -429,6 +442,7 @@ Task<Status> ReplicaFile::Entomb(Retirement r) {
     open_.reset();
     co_return Status();
   }
+  if (slot_.state == ReplicaState::kCorrupt) PICKET_CO_TRY(co_await ReplaceMissingMeta());
   auto meta = co_await OpenMeta();
   if (!meta) co_return Fail(meta.error());
   const bool redo = redo_ || slot_.state != ReplicaState::kSealed;  // a start may have left one that it could not use

@@ -247,6 +247,8 @@ class ReplicaFile {
   Task<Status> Changeable();
   // For changes of the slot alone: the meta file, with or without the rest. REQUIRES slot_lock_.
   Task<Result<std::shared_ptr<File>>> OpenMeta();
+  // A tombstone needs a meta file, also if somebody has deleted the replica's. REQUIRES slot_lock_.
+  Task<Status> ReplaceMissingMeta();
   // Writes table entries [first, first + count) from memory.
   Task<Status> WriteTable(uint64_t first, uint64_t count);
   // Data and CRC page up to `length`, overwritten blocks in place. REQUIRES slot_lock_.
