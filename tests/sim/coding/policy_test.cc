@@ -101,7 +101,8 @@ TEST_F(CodingPolicies, AReportSaysWhyADueChunkIsNotConverted) {
   SetPolicy(kRs21);
   ASSERT_TRUE(Eventually([&] { return Marks("conversion_failed") > 0; }));
   const auto report = Do(fs_->admin().FsckPage(kDirectory, ""));
-  EXPECT_THAT(report.value().totals().coding().waiting_for(), HasSubstr("the last attempt failed: DEADLINE_EXCEEDED"));
+  EXPECT_THAT(report.value().totals().coding().waiting_for(),
+              testing::HasSubstr("the last attempt failed: DEADLINE_EXCEEDED"));
 }
 
 TEST_F(CodingPolicies, ADecodingDoesNotCommitInSafeMode) {
