@@ -46,13 +46,14 @@ bool HasRoomFor(const RepairCase& chunk, const RepairServer& server) {
 
 bool LiesOnTooFewHosts(const RepairCase& chunk, const Standing& standing) {
   if (standing.hosts.size() >= chunk.record.replication() || PICKET_MUTANT(repair_hosts)) return false;
+  if (chunk.servers.one_host && !standing.hosts.empty()) return false;
   return std::ranges::any_of(chunk.servers, [&](const auto& s) {
     return HasRoomFor(chunk, s.second) && !standing.hosts.contains(s.second.host);
   });
 }
 
 bool LiesInOneRack(const RepairCase& chunk, const Standing& standing) {
-  if (chunk.record.replication() < 2 || standing.racks.size() != 1) return false;
+  if (chunk.record.replication() < 2 || standing.racks.size() != 1 || chunk.servers.one_rack) return false;
   return std::ranges::any_of(chunk.servers, [&](const auto& s) {
     return HasRoomFor(chunk, s.second) && s.second.rack != standing.racks.begin()->first;
   });

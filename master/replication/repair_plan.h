@@ -47,7 +47,12 @@ struct RepairServer : ServerAvailability {
   size_t large_in = 0;
   bool takes_fragments = false;
 };
-using RepairServers = std::map<ServerId, RepairServer>;
+struct RepairServers : std::map<ServerId, RepairServer> {
+  using map::map;
+  // Set if all servers are known to share it. That saves a walk over them for each chunk.
+  bool one_rack = false;
+  bool one_host = false;
+};
 
 struct RepairRules {
   uint32_t min_write_replicas = 2;

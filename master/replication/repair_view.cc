@@ -1,5 +1,7 @@
 #include "master/replication/repair_view.h"
 
+#include <algorithm>
+
 #include "master/files/trash.h"
 
 namespace picket {
@@ -19,6 +21,11 @@ RepairServers RepairView::Servers() const {
     out[id] = {view_.AvailabilityOf(id)};
     out[id].unseen = true;
   }
+  const auto all_share = [&out](std::string RepairServer::* name) {
+    return std::ranges::all_of(out, [&](const auto& entry) { return entry.second.*name == out.begin()->second.*name; });
+  };
+  out.one_rack = all_share(&RepairServer::rack);
+  out.one_host = all_share(&RepairServer::host);
   return out;
 }
 
