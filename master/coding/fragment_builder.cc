@@ -13,6 +13,15 @@
 #include "master/leases/attempt.h"
 
 namespace picket {
+namespace {
+
+Error BuilderFailed(ServerId server, Code code, std::string_view what) {
+  Error error(code, fmt::format("chunkserver {} {}", ToString(server), what));
+  error.server = server.value;
+  return error;
+}
+
+}  // namespace
 
 Task<Status> FragmentBuilder::Build(ChunkRow* chunk, std::map<uint32_t, ServerId> targets, StillWanted wanted) {
   std::vector<ServerId> sources = view_.RedundancyOf(chunk->id, chunk->record).confirmed;
@@ -36,6 +45,10 @@ Status FragmentBuilder::Accept(const Command& command, ChunkRow* chunk) {
   const proto::CloneReplicaResponse& response = *command.response;
   const proto::ReplicaReport& report = response.replica();
   const record::Chunk expected = FragmentRecord(chunk->id, chunk->record, command.request.index());
+  // The fragments of a chunk share their version and often their length, and a new one's digest is not known.
+  if (report.chunk() != command.request.chunk()) {
+    return Fail(BuilderFailed(command.server, Code::kInternal, "built another fragment than it was asked for"));
+  }
   const auto server =
       orders_.CheckCopy(command.server, response, {Version(expected.current()), expected.length(), std::nullopt});
   if (!server) return Fail(server.error());
@@ -103,9 +116,7 @@ Result<bool> FragmentBuilder::IsDone(const Round& round) const {
     if (!command.response) return Fail(command.response.error());
     if (command.ended) continue;
     if (servers_.LivenessOf(command.server) != Liveness::kLive) {
-      Error error(Code::kUnavailable, fmt::format("chunkserver {} has stopped responding", ToString(command.server)));
-      error.server = command.server.value;
-      return Fail(std::move(error));
+      return Fail(BuilderFailed(command.server, Code::kUnavailable, "has stopped responding"));
     }
     done = false;
   }

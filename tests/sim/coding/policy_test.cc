@@ -105,6 +105,16 @@ TEST_F(CodingPolicies, AReportSaysWhyADueChunkIsNotConverted) {
               testing::HasSubstr("the last attempt failed: DEADLINE_EXCEEDED"));
 }
 
+TEST_F(CodingPolicies, AResponseAboutAnotherFragmentFailsTheConversion) {
+  PutFile(kSize);
+  AlterAnswers<proto::CloneReplicaResponse>(proto::BUILD_FRAGMENT, [](auto& response, Message&) {
+    if (response.has_replica()) response.mutable_replica()->set_chunk(response.replica().chunk() + 1);
+  });
+  SetPolicy(kRs21);
+  EXPECT_FALSE(AwaitCoded(kFile, 0, 30s));
+  EXPECT_GT(Marks("conversion_failed"), 0U);
+}
+
 TEST_F(CodingPolicies, ADecodingDoesNotCommitInSafeMode) {
   CodedFile(kRs21, kSize);
   bool held = false;
