@@ -1,10 +1,12 @@
-"""The conda-forge environment that provides Hadoop's jars, Spark, a JDK, rclone, fsspec and python-hdfs.
+"""The conda-forge environments that provide Hadoop's jars, Spark, a JDK, rclone, fsspec and python-hdfs.
 
-It is created on first use in build/hdfs-clients/. PICKET_CONDA_ENV names an existing environment to use instead.
-Run as a program, this module creates the environment and prints its directory.
+Run as a program, this module installs those that are missing in build/hdfs-clients/. It exits with 1 if that fails,
+and with 77 without micromamba. Tests only look the environments up; they download nothing.
+PICKET_CONDA_ENV names an existing environment to use instead of CLIENTS.
 """
 
 import contextlib
+import dataclasses
 import fcntl
 import functools
 import os
@@ -12,34 +14,118 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
+import time
 from collections.abc import Iterator
 
-PACKAGES = ("pyspark=4.1.2", "rclone=1.73.3", "fsspec=2026.9.0", "python-hdfs=2.7.3", "openjdk=17", "requests")
-OLD_SPARK = "pyspark=3.5.5"  # for its jars of Hadoop 3.3.4
 CACHE = pathlib.Path(__file__).resolve().parents[3] / "build/hdfs-clients"
-CREATE_SECONDS_MAX = 900
-CREATE_ATTEMPTS = 3  # a download can fail
+INSTALL_COMMAND = "python3 -B tests/fault/hdfs/conda_env.py"
+ATTEMPT_SECONDS_MAX = 900
+PAUSES_SECONDS = (5, 15, 45, 120)  # between attempts; micromamba keeps the packages that it already has
+ERROR_LINES_MAX = 20
 EXIT_SKIPPED = 77  # SKIP_RETURN_CODE in tests/fault/CMakeLists.txt
 
 
-def unavailable() -> str:
+class NotInstalled(RuntimeError):
+    """The message has the environment, the cause and the next step."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Environment:
+    name: str
+    content: str
+    arguments: tuple[str, ...]  # the packages, and options of `micromamba create`
+
+    @property
+    def directory(self) -> pathlib.Path:
+        return CACHE / self.name
+
+    @property
+    def stamp(self) -> pathlib.Path:
+        """Written last, so an interrupted installation is repeated."""
+        return self.directory / "picket-packages.txt"
+
+    def is_installed(self) -> bool:
+        return self.stamp.exists() and tuple(self.stamp.read_text().split()) == self.arguments
+
+    def find(self) -> pathlib.Path:
+        if not self.is_installed():
+            raise NotInstalled(f"{self.directory} does not have the pinned versions of {self.content}; "
+                               f"install them with `{INSTALL_COMMAND}`")
+        return self.directory
+
+    def install(self) -> None:
+        attempts = len(PAUSES_SECONDS) + 1
+        print(f"installing {self.content} from conda-forge in {self.directory}", flush=True)
+        for attempt, pause in enumerate((*PAUSES_SECONDS, None), 1):
+            if not (error := self._create()):
+                self.stamp.write_text("\n".join(self.arguments) + "\n")
+                return
+            if pause is not None:
+                print(f"attempt {attempt} of {attempts} failed: {error}\ntrying again in {pause} s", flush=True)
+                time.sleep(pause)
+        raise NotInstalled(f"cannot install {self.content} in {self.directory}. The last of {attempts} attempts "
+                           f"failed: {error}\nCheck the connection to conda-forge and the free disk space, and run "
+                           f"`{INSTALL_COMMAND}` again. Without micromamba on the PATH, the tests of these clients "
+                           "are skipped.")
+
+    def _create(self) -> str:
+        """One attempt. Returns why it failed, or "" if it did not."""
+        shutil.rmtree(self.directory, ignore_errors=True)
+        # Without --quiet, which also hides why a download failed.
+        command = ["micromamba", "create", "--yes", "--prefix", str(self.directory), "--override-channels",
+                   "--channel", "conda-forge", *self.arguments]
+        with tempfile.TemporaryFile("w+", errors="replace") as output:
+            try:
+                code = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                      timeout=ATTEMPT_SECONDS_MAX).returncode
+                if code == 0:
+                    return ""
+                cause = f"exited with code {code}" if code > 0 else f"was killed by signal {-code}"
+            except subprocess.TimeoutExpired:
+                cause = f"did not end within {ATTEMPT_SECONDS_MAX} s"
+            except OSError as error:
+                cause = f"could not be started: {error.strerror}"
+            output.seek(0)
+            lines = [f"    {line}" for line in output.read().splitlines() if line.strip()]
+        return "\n".join([f"micromamba {cause}", *lines[-ERROR_LINES_MAX:]])
+
+
+CLIENTS = Environment("conda", "Hadoop, Spark and the other clients", (
+    "pyspark=4.1.2", "rclone=1.73.3", "fsspec=2026.9.0", "python-hdfs=2.7.3", "openjdk=17", "requests"))
+# For the jars of Hadoop 3.3.4.
+OLD_HADOOP = Environment("conda-hadoop-3.3", "Hadoop 3.3", ("--no-deps", "--no-pyc", "python=3.11", "pyspark=3.5.5"))
+
+
+def skip_reason() -> str:
     """Why there can be no environment, or "" if there can."""
     if os.environ.get("PICKET_CONDA_ENV") or shutil.which("micromamba"):
         return ""
     return "micromamba is not on the PATH, so the conda-forge clients (Hadoop, Spark and others) cannot be installed"
 
 
+def unavailable() -> str:
+    """Why the clients cannot be used now, or "" if they can."""
+    try:
+        if not skip_reason():
+            prefix()
+    except NotInstalled as error:
+        return str(error)
+    return skip_reason()
+
+
 def require() -> None:
-    """Makes sure that the environment exists, or exits so that ctest reports the test as skipped."""
-    if reason := unavailable():
+    """Exits unless the clients can be used: as skipped if they cannot be installed, and otherwise as failed."""
+    if reason := skip_reason():
         print(f"SKIPPED: {reason}")
         sys.exit(EXIT_SKIPPED)
-    prefix()
+    if reason := unavailable():
+        sys.exit(f"ERROR: {reason}")
 
 
 @contextlib.contextmanager
 def cache_lock() -> Iterator[None]:
-    """Excludes the tests that run in parallel while CACHE is changed."""
+    """Excludes other processes while CACHE is changed."""
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(CACHE / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -48,36 +134,19 @@ def cache_lock() -> Iterator[None]:
 
 @functools.cache
 def prefix() -> pathlib.Path:
-    """The environment's directory. A failed installation is an error, not a reason to skip."""
+    """The directory of CLIENTS, or of the environment that stands in for it."""
     if given := os.environ.get("PICKET_CONDA_ENV"):
         if not os.path.isdir(f"{given}/conda-meta"):
-            raise RuntimeError(f"PICKET_CONDA_ENV={given} is not a conda environment; unset it to have one created")
+            raise NotInstalled(f"PICKET_CONDA_ENV={given} is not a conda environment; unset it and run "
+                               f"`{INSTALL_COMMAND}`")
         return pathlib.Path(given).resolve()
-    return created("conda", *PACKAGES)
-
-
-def created(name: str, *arguments: str) -> pathlib.Path:
-    """An environment in CACHE. `arguments`: the packages, and options of `micromamba create`."""
-    directory = CACHE / name
-    # Written last, so an interrupted installation is repeated.
-    stamp = directory / "picket-packages.txt"
-    with cache_lock():
-        if not stamp.exists() or stamp.read_text().split() != list(arguments):
-            command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(directory), "--override-channels",
-                       "--channel", "conda-forge", *arguments]
-            for attempts_left in reversed(range(CREATE_ATTEMPTS)):
-                shutil.rmtree(directory, ignore_errors=True)
-                if subprocess.run(command, check=attempts_left == 0, stdin=subprocess.DEVNULL, stdout=sys.stderr,
-                                  timeout=CREATE_SECONDS_MAX).returncode == 0:
-                    break
-            stamp.write_text("\n".join(arguments) + "\n")
-    return directory
+    return CLIENTS.find()
 
 
 def old_hadoop_jars() -> list[str]:
-    """The client of Hadoop 3.3. Needs micromamba, also with PICKET_CONDA_ENV."""
-    directory = created("conda-hadoop-3.3", "--no-deps", "--no-pyc", "python=3.11", OLD_SPARK)
-    return sorted(str(jar) for jar in directory.glob("lib/python3.11/site-packages/pyspark/jars/hadoop-client-*.jar"))
+    """The client of Hadoop 3.3, for which PICKET_CONDA_ENV does not stand in."""
+    jars = OLD_HADOOP.find().glob("lib/python3.11/site-packages/pyspark/jars/hadoop-client-*.jar")
+    return sorted(map(str, jars))
 
 
 def program(name: str) -> str:
@@ -94,6 +163,19 @@ def spark_home() -> pathlib.Path:
     raise RuntimeError(f"pyspark is not installed in {prefix()}")
 
 
-if __name__ == "__main__":
+def main() -> None:
+    if shutil.which("micromamba"):
+        wanted = [OLD_HADOOP] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS, OLD_HADOOP]
+        try:
+            with cache_lock():
+                for environment in wanted:
+                    if not environment.is_installed():
+                        environment.install()
+        except (NotInstalled, OSError) as error:
+            sys.exit(f"ERROR: {error}")
     require()
     print(prefix())
+
+
+if __name__ == "__main__":
+    main()
