@@ -1,4 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
+include(deploy/compiler.cmake)
 project(picket VERSION 0.3.0 LANGUAGES C CXX)
 
 # g++ 12 silently miscompiles everyday coroutine shapes (aggregate temporaries, capturing lambdas or
@@ -20,7 +21,6 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
-option(PICKET_WERROR "treat warnings as errors" ON)
 set(PICKET_SANITIZE "" CACHE STRING "sanitizers, as in -fsanitize=")
 
 find_program(CCACHE ccache)
@@ -34,8 +34,8 @@ endif()
 
 find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED COMPONENTS filesystem)
-find_package(Protobuf 3.21 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS filesystem)
+include(deploy/protobuf.cmake)
 find_package(leveldb REQUIRED)
 # Debian's shared library brings its own snappy; its CMake file asks for a development package nobody needs.
 set_property(TARGET leveldb::leveldb PROPERTY INTERFACE_LINK_LIBRARIES Threads::Threads)
@@ -47,6 +47,13 @@ find_package(nlohmann_json REQUIRED)
 find_package(tomlplusplus REQUIRED)
 # Its core only: Debian's CMake file wants the libraries of its HTTP server too.
 find_library(PROMETHEUS_CORE_LIBRARY prometheus-cpp-core REQUIRED)
+
+# Other versions have warnings of their own, which must not keep a user from building.
+set(tested_tools OFF)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 20 AND NOT PICKET_PROTOBUF_HAS_ABSEIL)
+  set(tested_tools ON)
+endif()
+option(PICKET_WERROR "treat warnings as errors" ${tested_tools})
 
 # Options every target of ours shares.
 add_library(picket_options INTERFACE)

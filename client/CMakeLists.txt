@@ -29,6 +29,11 @@ add_custom_command(TARGET picket_client_archive POST_BUILD
 
 # The system libraries behind the archive. deploy/debian/control names their packages.
 set(PICKET_SYSTEM_LIBRARIES protobuf leveldb isal boost_filesystem spdlog fmt tomlplusplus ssl crypto)
+if(PICKET_PROTOBUF_HAS_ABSEIL)
+  # Protobuf's own package files name the libraries of Abseil.
+  list(REMOVE_ITEM PICKET_SYSTEM_LIBRARIES protobuf)
+  set(PICKET_PC_REQUIRES protobuf)
+endif()
 
 # Relative to the file itself, so that it holds for every prefix.
 file(RELATIVE_PATH PICKET_PC_INCLUDEDIR ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})

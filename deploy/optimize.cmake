@@ -14,6 +14,8 @@ block()
   set(libraries ${of_chunkserver} picket_master picket_client_core picket_client)
   # Local functions are known by the name of their file, wherever the tree is.
   set(options "SHELL:-mllvm -static-func-full-module-prefix=false")
+  string(REGEX MATCH "^[0-9]+" major ${CMAKE_CXX_COMPILER_VERSION})
+  find_program(LLVM_PROFDATA NAMES llvm-profdata-${major} llvm-profdata REQUIRED)
 
   if(PICKET_PROFILE STREQUAL generate)
     list(APPEND options -fprofile-generate)
@@ -28,8 +30,6 @@ block()
     # Named by its content: another profile is another command line, and the libraries are compiled again.
     file(MD5 ${text} digest)
     set(indexed ${CMAKE_BINARY_DIR}/${digest}.profdata)
-    string(REGEX MATCH "^[0-9]+" major ${CMAKE_CXX_COMPILER_VERSION})
-    find_program(LLVM_PROFDATA NAMES llvm-profdata-${major} llvm-profdata REQUIRED)
     execute_process(COMMAND ${LLVM_PROFDATA} merge --output=${indexed} ${text} COMMAND_ERROR_IS_FATAL ANY)
     list(APPEND options -fprofile-use=${indexed} -Wno-backend-plugin -ffunction-sections)
 

@@ -1,13 +1,13 @@
 #include "common/security/credentials.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/stubs/logging.h>
 
 #include <deque>
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/quiet_parse.h"
 #include "common/base/text_input.h"
 #include "common/identity/server_proof.h"
 #include "common/obs/text_file.h"
@@ -30,8 +30,7 @@ std::string WithCrc(std::string bytes) {
 
 bool ParseWithCrc(std::string_view bytes, google::protobuf::MessageLite* message) {
   const std::string content(bytes.substr(0, bytes.size() - std::min(bytes.size(), sizeof(uint32_t))));
-  const google::protobuf::LogSilencer quiet;
-  return WithCrc(content) == bytes && message->ParseFromString(content);
+  return WithCrc(content) == bytes && ParseQuietly(content, message);
 }
 
 // Tries the channels in turn. Returns the body of the response.

@@ -1,7 +1,6 @@
 #include "common/security/invitation.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/stubs/logging.h>
 
 #include <algorithm>
 #include <array>
@@ -10,6 +9,7 @@
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/base/quiet_parse.h"
 #include "common/base/text_input.h"
 #include "common/identity/cluster_secret.h"
 #include "common/identity/sequencer_text.h"
@@ -42,13 +42,12 @@ std::string Base64UrlDigits(std::string_view text) {
 std::optional<std::string> LeadingInvitation(std::string digits) {
   digits.resize((digits.size() + 3) / 4 * 4, 'A');
   const std::string bytes = FromBase64Url(digits).value_or("");
-  const google::protobuf::LogSilencer quiet;
   uint32_t crc = 0;
   for (size_t size = 1; size + sizeof(crc) <= bytes.size(); ++size) {
     crc = Crc32c(&bytes[size - 1], 1, crc);
     if (LoadFixed<uint32_t>(&bytes[size]) != crc) continue;
     proto::Invitation invitation;
-    if (invitation.ParseFromString(bytes.substr(0, size)) && IsClusterId(invitation.cluster())) {
+    if (ParseQuietly(bytes.substr(0, size), &invitation) && IsClusterId(invitation.cluster())) {
       return bytes.substr(0, size);
     }
   }

@@ -1,0 +1,75 @@
+"""Which packages deploy/install-deps chooses. Scripts stand in for apt and dpkg, so nothing is installed."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+SCRIPT = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "deploy/install-deps"
+# Every word of the script, which includes the packages whose names have no version.
+UNVERSIONED = re.findall(r"[\w.+-]+", SCRIPT.read_text())
+STAND_INS = {
+    "dpkg-query": "sed 's/^/installed /' installed",
+    "apt-cache": "cat offered",
+    "apt-get": 'echo "$*" >> calls',
+    "sudo": 'exec "$@"',
+}
+
+
+def clang(major: int) -> list[str]:
+    return [f"clang-{major}", f"lld-{major}"]
+
+
+def boost(version: str) -> list[str]:
+    return [f"libboost{version}-dev", f"libboost-filesystem{version}-dev"]
+
+
+class InstallDeps(unittest.TestCase):
+    def install(self, system: str, offered: list[str], installed: list[str], code: int = 0) -> list[str] | None:
+        """The packages of clang and Boost that are installed for the quickstart, or None if apt installs nothing."""
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-fault-")))
+        for name, text in STAND_INS.items():
+            (directory / name).write_text(f"#!/bin/sh\n{text}\n")
+            (directory / name).chmod(0o755)
+        for name in ("bash", "cat", "env", "sed"):
+            (directory / name).symlink_to(shutil.which(name))
+        (directory / "os-release").write_text("ID={}\nVERSION_ID={}\n".format(*system.split()))
+        (directory / "offered").write_text("\n".join(UNVERSIONED + offered) + "\n")
+        (directory / "installed").write_text("\n".join(installed) + "\n")
+        (directory / "calls").touch()
+        done = subprocess.run([SCRIPT, "--quickstart"], cwd=directory, capture_output=True, text=True,
+                              env={"PATH": str(directory), "PICKET_OS_RELEASE": str(directory / "os-release")})
+        self.output, self.calls = done.stdout + done.stderr, (directory / "calls").read_text()
+        self.assertEqual(done.returncode, code, self.output)
+        return re.findall(r"(?:clang-|lld-|libboost)\S+", self.calls) if "install" in self.calls else None
+
+    def test_the_oldest_versions_that_serve_are_chosen(self) -> None:
+        offered = clang(14) + clang(22) + clang(19) + boost("1.74") + boost("1.81")
+        self.assertEqual(self.install("debian 12", offered, clang(14)), clang(19) + boost("1.81"))
+        offered = clang(19) + boost("1.88") + boost("1.83")
+        self.assertEqual(self.install("debian 13", offered, []), clang(19) + boost("1.83"))
+        self.assertNotIn("untested", self.output)
+
+    def test_an_installed_version_is_completed_and_not_replaced(self) -> None:
+        offered = clang(19) + clang(21) + boost("1.83") + boost("1.88")
+        self.assertEqual(self.install("debian 13", offered, ["clang-21", "libboost1.88-dev"]),
+                         ["lld-21", "libboost-filesystem1.88-dev"])
+
+    def test_another_system_with_apt_gets_the_packages_and_a_notice(self) -> None:
+        self.assertEqual(self.install("ubuntu 24.04", clang(20) + boost("1.83"), []), clang(20) + boost("1.83"))
+        self.assertIn("Picket is untested on ubuntu 24.04", self.output)
+
+    def test_packages_that_apt_lacks_are_named(self) -> None:
+        self.assertIsNone(self.install("ubuntu 22.04", clang(15) + boost("1.83"), [], code=1))
+        self.assertIn("nothing was installed: clang-19 lld-19.", self.output)
+
+    def test_apt_is_not_called_when_everything_is_there(self) -> None:
+        self.install("debian 13", [], UNVERSIONED + clang(20) + boost("1.83"))
+        self.assertEqual(self.calls, "")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
