@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 
 USER = "tester"
 BRIDGE = "picket0"
+BASE_PACKAGES = ("systemd-sysv", "dbus", "sudo", "curl", "openssh-server", "iproute2")
 SECONDS = 600
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 # Nothing of the caller's environment may help the commands under test.
@@ -48,10 +49,8 @@ def eventually(condition: Callable[[], object], what: str) -> None:
     raise Failure(f"timed out waiting until {what}{last}")
 
 
-def bootstrap(tree: pathlib.Path, mirror: str, downloads: list[str]) -> None:
-    """A minimal system with an ordinary user. What `downloads` and their dependencies need is put into apt's cache."""
-    run("debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,sudo,curl,openssh-server,iproute2",
-        "bookworm", tree, mirror, seconds=3600)
+def prepare(tree: pathlib.Path, downloads: list[str]) -> None:
+    """Adds an ordinary user to a system with BASE_PACKAGES, and puts what `downloads` need into apt's cache."""
     (tree / "etc/apt/apt.conf.d/no-recommends").write_text('APT::Install-Recommends "false";\n')
     (tree / f"etc/sudoers.d/{USER}").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
     (tree / "etc/ssh/ssh_config.d/test.conf").write_text("StrictHostKeyChecking accept-new\n")

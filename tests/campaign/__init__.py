@@ -1,0 +1,1 @@
+"""Long series of checks that can be interrupted and resumed."""

@@ -1,0 +1,105 @@
+"""The runner behind tests/release, with small steps in a repository of its own."""
+
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from harness import background, eventually
+
+TESTS = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "tests"
+DRIVER = """
+import pathlib, sys
+from campaign.runner import Campaign, Step
+steps = [Step("first", "echo first >> build/calls; test ! -e build/break"),
+         Step("second", "echo second >> build/calls", after="first"),
+         Step("waits", "echo waits >> build/calls; if [ -e build/wait ]; then sleep 60 | sh build/wait; fi"),
+         Step("edits", "if [ -e build/edit ]; then echo more >> source; fi"),
+         Step("hindered", "echo hindered >> build/calls", obstacle="needs a crane")]
+sys.exit(Campaign(pathlib.Path.cwd(), pathlib.Path.cwd() / "build", steps).run(sys.argv[2:], sys.argv[1] == "again"))
+"""
+
+
+class Campaigns(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-fault-")))
+        subprocess.run(["git", "init", "--quiet", self.root], check=True)
+        (self.root / ".gitignore").write_text("/build\n")
+        (self.root / "source").write_text("one\n")
+        (self.root / "build").mkdir()
+
+    def start(self, *steps: str, mode: str = "resume") -> subprocess.Popen[str]:
+        (self.root / "build/calls").write_text("")
+        process = subprocess.Popen([sys.executable, "-B", "-c", DRIVER, mode, *steps], cwd=self.root, text=True,
+                                   env=os.environ | {"PYTHONPATH": str(TESTS)}, stdout=subprocess.PIPE,
+                                   stderr=subprocess.STDOUT)
+        return self.enterContext(background(process))
+
+    def finish(self, process: subprocess.Popen[str]) -> tuple[int, list[str]]:
+        """The exit code, and the steps that ran."""
+        self.output = process.communicate(timeout=50)[0]
+        return process.returncode, (self.root / "build/calls").read_text().split()
+
+    def start_waiting(self) -> tuple[subprocess.Popen[str], int]:
+        """The run, and the process ID of a command inside its waiting step."""
+        (self.root / "build/wait").write_text("echo $$ > build/new; mv build/new build/pid; exec cat\n")
+        process = self.start("first", "waits")
+        eventually((self.root / "build/pid").exists, "the step waits")
+        (self.root / "build/wait").unlink()
+        return process, int((self.root / "build/pid").read_text())
+
+    def test_a_failure_stops_only_what_depends_on_it_and_is_tried_again(self) -> None:
+        (self.root / "build/break").touch()
+        self.assertEqual(self.finish(self.start("second", "waits")), (1, ["first", "waits"]))
+        self.assertRegex(self.output, r"first +FAILED .* build/first.log\nsecond +not run +needs first\nwaits +passed")
+        (self.root / "build/break").unlink()
+        self.assertEqual(self.finish(self.start("second", "waits")), (0, ["first", "second"]))
+        self.assertIn("3 passed, 0 failed and 2 did not run to their end: NOT ready", self.output)
+        self.assertEqual(self.finish(self.start("second", mode="again")), (0, ["second"]))
+
+    def test_a_step_that_cannot_run_here_does_not_pass(self) -> None:
+        self.assertEqual(self.finish(self.start("hindered")), (1, []))
+        self.assertRegex(self.output, r"hindered +not run +needs a crane")
+
+    def test_a_result_counts_only_for_its_sources(self) -> None:
+        self.assertEqual(self.finish(self.start("first")), (0, ["first"]))
+        subprocess.run(["git", "add", "."], cwd=self.root, check=True)
+        self.assertEqual(self.finish(self.start("first")), (0, []))
+        (self.root / "source").write_text("two\n")
+        self.finish(self.start("waits"))
+        self.assertRegex(self.output, r"first +not run +passed on other sources")
+        self.assertEqual(self.finish(self.start("first")), (0, ["first"]))
+        (self.root / "build/edit").touch()
+        self.assertEqual(self.finish(self.start("edits"))[0], 1)
+        self.assertIn("the sources changed during edits", self.output)
+
+    def test_an_interruption_ends_the_step_and_the_next_run_goes_on_there(self) -> None:
+        process, inner = self.start_waiting()
+        process.terminate()
+        self.assertEqual(self.finish(process), (130, ["first", "waits"]))
+        self.assertRegex(self.output, r"first +passed.*\n.*\nwaits +interrupted")
+        self.assertFalse(os.path.exists(f"/proc/{inner}/exe"))
+        self.assertEqual(self.finish(self.start("first", "waits")), (0, ["waits"]))
+
+    def test_a_step_that_outlives_a_killed_run_keeps_the_next_run_out(self) -> None:
+        process, inner = self.start_waiting()
+        process.kill()
+        process.wait()
+        self.assertEqual(self.finish(self.start("first", "waits")), (1, []))
+        self.assertIn("another run, or one of its steps, is using", self.output)
+        os.killpg(os.getpgid(inner), signal.SIGKILL)
+        eventually(lambda: self.finish(self.start("first", "waits")) == (0, ["waits"]), "the next run goes on")
+
+    def test_the_release_command_names_only_commands_that_exist(self) -> None:
+        listing = subprocess.run([TESTS / "release", "--list"], check=True, capture_output=True, text=True).stdout
+        commands = [word for word in listing.partition("\n\n")[0].split()
+                    if word.startswith(("tests/", "deploy/", "bench/"))]
+        self.assertIn("tests/upgrade", commands)
+        self.assertEqual([command for command in commands if not os.access(TESTS.parent / command, os.X_OK)], [])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
