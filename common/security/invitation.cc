@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/quiet_parse.h"
@@ -88,7 +89,7 @@ Result<proto::Invitation> ParseInvitation(std::string_view text) {
   if (found.empty()) return invalid("the invitation is incomplete or has been changed");
   if (found.size() > 1) return invalid(fmt::format("the text contains {} different invitations", found.size()));
   proto::Invitation invitation;
-  invitation.ParseFromString(*found.begin());
+  PICKET_CHECK(invitation.ParseFromString(*found.begin()));
   return invitation;
 }
 

@@ -1,6 +1,7 @@
 #include "master/audit/request_fields.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/text_format.h>
 
 #include <algorithm>
 #include <array>
@@ -65,7 +66,16 @@ std::string_view AuditKeyOf(const FieldDescriptor& field) {
 // Reflection::GetEnum would keep a descriptor for every unknown number that it is given.
 std::string EnumText(const FieldDescriptor& field, int number) {
   const auto* const value = field.enum_type()->FindValueByNumber(number);
-  return value != nullptr ? value->name() : std::to_string(number);
+  return value != nullptr ? std::string(value->name()) : std::to_string(number);
+}
+
+// Not ShortDebugString, whose text has a random prefix in newer versions of Protobuf.
+std::string MessageText(const google::protobuf::Message& message) {
+  google::protobuf::TextFormat::Printer printer;
+  printer.SetSingleLineMode(true);
+  std::string text;
+  if (printer.PrintToString(message, &text) && text.ends_with(' ')) text.pop_back();
+  return text;
 }
 
 std::string ElementText(const google::protobuf::Message& message, const FieldDescriptor* field, int index) {
@@ -74,7 +84,7 @@ std::string ElementText(const google::protobuf::Message& message, const FieldDes
     case FieldDescriptor::CPPTYPE_STRING:
       return values.GetRepeatedString(message, field, index);
     case FieldDescriptor::CPPTYPE_MESSAGE:
-      return values.GetRepeatedMessage(message, field, index).ShortDebugString();
+      return MessageText(values.GetRepeatedMessage(message, field, index));
     case FieldDescriptor::CPPTYPE_UINT64:
       return ToHex(values.GetRepeatedUInt64(message, field, index));
     case FieldDescriptor::CPPTYPE_ENUM:
@@ -93,7 +103,7 @@ void DescribeValue(const google::protobuf::Message& message, const FieldDescript
       out->Text(key, values.GetStringReference(message, field, &scratch));
       break;
     case FieldDescriptor::CPPTYPE_MESSAGE:
-      out->Text(key, values.GetMessage(message, field).ShortDebugString());
+      out->Text(key, MessageText(values.GetMessage(message, field)));
       break;
     case FieldDescriptor::CPPTYPE_ENUM:
       out->Text(key, EnumText(*field, values.GetEnumValue(message, field)));

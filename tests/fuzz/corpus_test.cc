@@ -84,7 +84,7 @@ TEST(FuzzMessages, EveryMethodHasARequest) {
 
 TEST(FuzzMessages, EveryFileIsPartOfIt) {
   std::set<std::string> known;
-  for (const auto* file : Files()) known.insert(file->name());
+  for (const auto* file : Files()) known.emplace(file->name());
   std::istringstream names(PICKET_PROTO_FILES);
   for (std::string name; names >> name;) EXPECT_TRUE(known.contains("proto/" + name)) << name;
 }

@@ -67,7 +67,8 @@ TEST(AuditedFields, EveryTextOfARequestIsLoggedOrLeftOutOnPurpose) {
       const FieldDescriptor& field = *type->field(i);
       const bool is_text = field.type() == FieldDescriptor::TYPE_STRING;
       if (field.cpp_type() != FieldDescriptor::CPPTYPE_STRING) continue;
-      EXPECT_EQ(RequestFields::IsLogged(field), is_text && !left_out.contains(field.name())) << field.full_name();
+      EXPECT_EQ(RequestFields::IsLogged(field), is_text && !left_out.contains(std::string(field.name())))
+          << field.full_name();
     }
   };
 #define ROW(name, request, ...) check(proto::name, "picket.proto." #request);

@@ -23,7 +23,11 @@ class UserSessions : public SecureScene {
     send(proto::CLOSE, Step<proto::CloseRequest>(session));
     const std::string name = fmt::format("name {{ holder: {} inode: {} generation: {} }}", session.holder(),
                                          session.inode(), session.generation());
-    const auto mutation = [this] { return " mutation {" + NewMutation().ShortDebugString() + "}"; };
+    const auto mutation = [this] {
+      std::string text;
+      EXPECT_TRUE(google::protobuf::TextFormat::PrintToString(NewMutation(), &text));
+      return " mutation {" + text + "}";
+    };
     send(proto::FIND_STREAM, FromText<proto::FindStreamRequest>(name));
     send(proto::PUBLISH_LENGTH, FromText<proto::PublishLengthRequest>(name + mutation()));
     send(proto::TAKE_OVER, FromText<proto::TakeOverRequest>(name + mutation()));
