@@ -21,7 +21,7 @@ target_include_directories(picket_mutation_switch PRIVATE ${CMAKE_SOURCE_DIR})
 
 # Time limits of one GoogleTest case, and of a batch of the model or the simulator.
 set(test_seconds 120)
-set(batch_seconds 1800)
+set(batch_seconds 3600)
 if(PICKET_SANITIZE)
   set(test_seconds 480)
   set(batch_seconds 7200)
@@ -30,7 +30,19 @@ endif()
 # Tests and simulations allocate and free large buffers all the time. Keeping that memory saves its page faults.
 set(test_heap GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=0x2000000:glibc.malloc.trim_threshold=0x40000000)
 
-# picket_test(NAME SOURCES... LINK...): a GoogleTest binary, each of its tests known to ctest.
+# Each test has one label for its kind, with a budget in budgets.toml. The preset "quick" runs the tests with the labels
+# that it names, and those with the further label `quick`. A test with CONFIGURATIONS quick runs only there.
+
+# picket_background_test(NAME LABEL COMMAND...): a long test that only computes. These begin first and run one at a time
+# at the lowest priority, so they use the processor while the suites with real processes wait, and do not delay those.
+function(picket_background_test name label)
+  add_test(NAME ${name} COMMAND nice -n 19 ${ARGN})
+  set_tests_properties(${name} PROPERTIES
+    LABELS ${label} RESOURCE_LOCK background COST 10000 TIMEOUT ${batch_seconds} ENVIRONMENT ${test_heap})
+endfunction()
+
+# picket_test(NAME SOURCES... LINK...): a GoogleTest binary, each of its tests known to ctest. Their label is the first
+# word of NAME.
 function(picket_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
@@ -40,7 +52,9 @@ function(picket_test name)
   target_compile_options(${name} PRIVATE -fPIC -O0)
   target_precompile_headers(${name} REUSE_FROM picket_test_pch)
   picket_unity(${name})
-  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap})
+  string(REGEX MATCH "^[a-z]+" label ${name})
+  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60
+    PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap} LABELS ${label})
 endfunction()
 
 foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client contract fault compat lint)

@@ -14,8 +14,12 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   target_link_libraries(switchable-gateway PRIVATE picket_env_gss)
 
   file(GLOB scripts CONFIGURE_DEPENDS *_test.py */*_test.py)
+  set(needs_java "^(all_clients|java_|spark)")
+  # For tests/run --quick: one suite each for the CLI, the gateway, the mount, a group and TLS.
+  set(quick_suites cli debian_clients mount_programs group_dev secure_users)
 
   # picket_fault_test(NAME SECONDS): NAME_test.py of this folder or a subfolder, with that many seconds at most.
+  # Its label is its subfolder.
   function(picket_fault_test name seconds)
     set(script ${scripts})
     list(FILTER script INCLUDE REGEX "/${name}_test\\.py$")
@@ -27,6 +31,17 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
     if(PICKET_SANITIZE)
       math(EXPR seconds "${seconds} * 4")
     endif()
+    if(name MATCHES "${needs_java}")
+      set(labels java)
+    elseif(script MATCHES "/tests/fault/([a-z]+)/[a-z0-9_]+\\.py$")
+      set(labels ${CMAKE_MATCH_1})
+    else()
+      set(labels installed)
+    endif()
+    if(name IN_LIST quick_suites)
+      list(APPEND labels quick)
+    endif()
+    set_tests_properties(fault_${name} PROPERTIES LABELS "${labels}")
     # They wait more than they compute: begun first, they end beside the others.
     set_tests_properties(fault_${name} PROPERTIES TIMEOUT ${seconds} COST ${seconds} SKIP_RETURN_CODE 77 ENVIRONMENT
       "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PICKET=$<TARGET_FILE:picket>;PICKET_MASTER_PROGRAM=$<TARGET_FILE:picket-master>;PICKET_CHUNKSERVER_PROGRAM=$<TARGET_FILE:picket-chunkserver>;PICKET_GATEWAY_PROGRAM=$<TARGET_FILE:picket-gateway>;PICKET_MOUNT_PROGRAM=$<TARGET_FILE:picket-mount>;PICKET_SOURCE_DIR=${PROJECT_SOURCE_DIR};PICKET_FAILPOINTS_LIBRARY=$<TARGET_FILE:picket-failpoints>;PICKET_TORTURE_WORKER=$<TARGET_FILE:picket-torture-worker>")
@@ -71,8 +86,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   # Every other NAME_test.py has the default limit.
   foreach(script ${scripts})
     string(REGEX REPLACE "^.*/(.*)_test\\.py$" "\\1" name ${script})
-    if(name MATCHES "^(all_clients|java_|spark)")
-      # The first of these installs the conda-forge clients, and the others wait for it.
+    if(name MATCHES "${needs_java}")
       picket_fault_test(${name} 1200)
     elseif(NOT TEST fault_${name})
       picket_fault_test(${name} 600)

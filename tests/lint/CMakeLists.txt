@@ -13,3 +13,19 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   add_test(NAME mutation_switch_in_programs
     COMMAND ${check} absent $<TARGET_FILE:picket> $<TARGET_FILE:picket-master> $<TARGET_FILE:picket-chunkserver>)
 endif()
+
+get_directory_property(tests TESTS)
+set_tests_properties(${tests} PROPERTIES LABELS lint)
+set_tests_properties(lint docs_check PROPERTIES LABELS "lint;quick" COST 60)
+
+# These look at the sources, so one build is enough for them. Both commands use build/release.
+if(CMAKE_BINARY_DIR STREQUAL "${CMAKE_SOURCE_DIR}/build/release")
+  picket_background_test(lint_new_code lint ${CMAKE_CURRENT_SOURCE_DIR}/new-code)
+  # Before the other background tests, which can fill the end of a run more evenly.
+  set_tests_properties(lint_new_code PROPERTIES COST 20000)
+  add_test(NAME lint_changed_code CONFIGURATIONS quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/new-code --changed)
+  set_tests_properties(lint_changed_code PROPERTIES LABELS "lint;quick" COST 20000 TIMEOUT ${batch_seconds})
+
+  add_test(NAME mutants COMMAND ${CMAKE_SOURCE_DIR}/tests/mutants --ci --no-build)
+  set_tests_properties(mutants PROPERTIES LABELS mutants COST 600 TIMEOUT ${batch_seconds} ENVIRONMENT ${test_heap})
+endif()

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -73,6 +74,31 @@ class NewCodeTest(unittest.TestCase):
         code, output = self.lint({}, ["master/gone.cc"])
         self.assertEqual(code, 1, output)
         self.assertIn("master/gone.cc is gone", output)
+
+    def test_changed_lints_what_differs_from_the_last_commit_without_findings(self) -> None:
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("tests/lint", "build/release"):
+            (root / folder).mkdir(parents=True)
+        (root / "tests/lint/released-files.txt").touch()
+        (root / "build/release/compile_commands.json").write_text("[]")
+
+        def commit() -> None:
+            subprocess.run("git init -q && git add tests && git -c user.name=a -c user.email=a@a.invalid commit -qm a",
+                           shell=True, cwd=root, check=True)
+
+        def faulty_files() -> list[str]:
+            done = subprocess.run([HERE / "new-code", "--root", root, "--changed"], capture_output=True, text=True)
+            self.assertEqual(done.stderr, "")
+            return re.findall(r"tests/(\w+)_test.py.*F401", done.stdout)
+
+        (root / "tests/old_test.py").write_text("import os\n")
+        self.assertEqual(faulty_files(), ["old"], "without git, every file counts as changed")
+        commit()
+        self.assertEqual(faulty_files(), [])
+        (root / "tests/new_test.py").write_text("import os\n")
+        self.assertEqual(faulty_files(), ["new"])
+        commit()
+        self.assertEqual(faulty_files(), ["new"], "a commit must not hide a finding")
 
 
 if __name__ == "__main__":

@@ -18,4 +18,4 @@ add_test(NAME Model.Refusals COMMAND ${suite} --only refusals)
 add_test(NAME Model.Restore COMMAND ${suite} --only restore)
 add_test(NAME Model.Watch COMMAND ${suite} --only watch)
 set_tests_properties(model_suite Model.Group Model.Refusals Model.Restore Model.Watch
-  PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
+  PROPERTIES LABELS model ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})

@@ -54,21 +54,21 @@ picket_test(sim_coding SOURCES ${coding_tests} cluster/scene.cc security/scene.c
 # Seeds with faults, each in two processes whose hashes must agree: some always the same, some new with each commit. A
 # failure begins with "VIOLATION seed=" and names its replay command. The fixed ones must also take every rare path of
 # marks.txt.
-add_test(NAME sim_seeds_fixed
-  COMMAND picket-sim --seeds 1..150 --twice --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt)
-add_test(NAME sim_seeds_of_commit
-  COMMAND sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..80 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
-set_tests_properties(sim_seeds_fixed sim_seeds_of_commit PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds} PROCESSORS 2)
+picket_background_test(sim_seeds_fixed seeds
+  $<TARGET_FILE:picket-sim> --seeds 1..150 --twice --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt)
+picket_background_test(sim_seeds_of_commit seeds
+  sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..80 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
+add_test(NAME sim_seeds_quick CONFIGURATIONS quick COMMAND picket-sim --seeds 1..20)
+set_tests_properties(sim_seeds_quick PROPERTIES LABELS "seeds;quick" COST 60 ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
 
 # Two of each workload across fail-overs, after the six seeds that every scenario gets.
-add_test(NAME sim_seeds_group COMMAND picket-sim --scenario group --seeds 7..22 --twice)
-set_tests_properties(sim_seeds_group PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds} PROCESSORS 2)
+picket_background_test(sim_seeds_group seeds $<TARGET_FILE:picket-sim> --scenario group --seeds 7..22 --twice)
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.scenario)
 foreach(scenario ${scenarios})
   get_filename_component(name ${scenario} NAME_WE)
   add_test(NAME sim_scenario.${name} COMMAND picket-sim --scenario ${name} --seeds 1..6)
-  set_tests_properties(sim_scenario.${name} PROPERTIES ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
+  set_tests_properties(sim_scenario.${name} PROPERTIES LABELS seeds ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
 endforeach()
 
 # Runs that once broke something, as written by picket-sim shrink.
@@ -76,4 +76,5 @@ file(GLOB regressions CONFIGURE_DEPENDS regressions/*.script)
 foreach(script ${regressions})
   get_filename_component(name ${script} NAME_WE)
   add_test(NAME sim_regression.${name} COMMAND picket-sim --script ${script})
+  set_tests_properties(sim_regression.${name} PROPERTIES LABELS sim)
 endforeach()

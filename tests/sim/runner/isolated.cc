@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,7 +16,13 @@
 namespace picket::sim {
 namespace {
 
-constexpr unsigned kHangSeconds = 300;  // of real time, for one run
+constexpr unsigned kHangSeconds = 300;  // of processor time, for one run
+
+// A run never waits for anything real, so one that hangs uses the processor. A busy machine does not count against it.
+void LimitProcessorTime() {
+  const itimerval limit{.it_value = {.tv_sec = kHangSeconds}};
+  PICKET_CHECK(::setitimer(ITIMER_PROF, &limit, nullptr) == 0);
+}
 
 Outcome ToOutcome(const Plan& plan, const RunResult& r) {
   Outcome o;
@@ -70,9 +77,9 @@ Outcome Decode(const std::string& line) {
 Outcome Died(uint64_t seed, int status) {
   Outcome o;
   o.seed = seed;
-  if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM) {
+  if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF) {
     o.invariant = "hang";
-    o.detail = fmt::format("the run takes more than {} s of real time", kHangSeconds);
+    o.detail = fmt::format("the run takes more than {} s of processor time", kHangSeconds);
   } else {
     o.invariant = "abort";
     o.detail = WIFSIGNALED(status) ? fmt::format("the process died by signal {}", WTERMSIG(status))
@@ -99,7 +106,7 @@ Outcome RunForked(const Plan& plan, const RunOptions& options) {
   PICKET_CHECK(child >= 0);
   if (child == 0) {
     ::close(ends[0]);
-    ::alarm(kHangSeconds);
+    LimitProcessorTime();
     WriteAll(ends[1], Encode(ToOutcome(plan, Run(plan, options))));
     ::_exit(0);
   }
@@ -116,7 +123,7 @@ Outcome RunForked(const Plan& plan, const RunOptions& options) {
 
 void ServeRange(const Scenario& scenario, uint64_t first, uint64_t last) {
   for (uint64_t seed = first; seed <= last; ++seed) {
-    ::alarm(kHangSeconds);
+    LimitProcessorTime();
     const Plan plan = Draw(scenario, seed);
     WriteAll(STDOUT_FILENO, Encode(ToOutcome(plan, Run(plan))));
   }
