@@ -1,8 +1,6 @@
 #include "tests/sim/network/testbed.h"
 
 #include <cstdlib>
-#include <map>
-#include <optional>
 
 namespace picket::sim {
 namespace {
@@ -27,21 +25,6 @@ Config ConfigOf(const Topology& topology) {
   return config;
 }
 
-// Scenes that miss a target, by test and target, with the share below which they must not fall.
-std::optional<double> KnownShortfall(double target) {
-  static const std::map<std::pair<std::string, double>, double> kFloors = {
-      // Starting and sealing a chunk take several round trips, during which the link is idle.
-      {{"Wan/Throughput.OneClientWritesAndReads/0", 0.85}, 0.75},
-      {{"Wan/Throughput.SixteenClientsAppendLargeRecords/0", 0.75}, 0.68},
-      {{"Wan/Throughput.SixteenClientsAppendSmallRecords/0", 0.75}, 0.58},
-      // About 0.9 at most seeds, and about 0.65 at the others.
-      {{"Lan/Throughput.SmallFilesAvoidASlowServer/0", 0.80}, 0.60},
-  };
-  const testing::TestInfo* test = testing::UnitTest::GetInstance()->current_test_info();
-  const auto found = kFloors.find({fmt::format("{}.{}", test->test_suite_name(), test->name()), target});
-  return found == kFloors.end() ? std::nullopt : std::optional(found->second);
-}
-
 double InSeconds(Nanos time) { return std::chrono::duration<double>(time).count(); }
 
 struct Tally {
@@ -63,8 +46,7 @@ Task<> RunJob(World* world, Task<Result<uint64_t>> job, std::shared_ptr<Tally> t
 uint64_t Scaled(uint64_t amount) { return amount * FromEnvironment("PICKET_SIM_SCALE", 1); }
 
 Testbed::Testbed(const Topology& topology)
-    : world_(ConfigOf(topology), FromEnvironment("PICKET_SIM_SEED", 1)),
-      cluster_(world_, {.chunkservers = topology.servers, .clients = 0, .racks = 1}) {
+    : world_(ConfigOf(topology)), cluster_(world_, {.chunkservers = topology.servers, .clients = 0, .racks = 1}) {
   cluster_.Start();
   for (size_t i = 0; i < topology.clients; ++i) client_nodes_.push_back(&AddClient(i));
   extra_client_ = &AddClient(topology.clients);
@@ -123,17 +105,14 @@ void Testbed::Store(const TestFile& file) {
   Prepare([&](TestClient& c) { return c.Write(file); });
 }
 
-Testbed::Outcome Testbed::ExpectShare(double target, uint64_t limit_bytes_per_s, const Job& job) {
+Testbed::Outcome Testbed::ExpectShare(double floor, uint64_t limit_bytes_per_s, const Job& job) {
   const Outcome outcome = Run(job);
   const auto bytes = static_cast<double>(outcome.bytes);
   const double share = bytes / InSeconds(outcome.last) / static_cast<double>(limit_bytes_per_s);
-  fmt::print("share {:.2f} (target {:.2f}): {:.1f} MB in {:.1f} to {:.1f} s, {:.1f} MB on client links, {} failed\n",
-             share, target, bytes / 1e6, InSeconds(outcome.first), InSeconds(outcome.last),
+  fmt::print("share {:.2f} (floor {:.2f}): {:.1f} MB in {:.1f} to {:.1f} s, {:.1f} MB on client links, {} failed\n",
+             share, floor, bytes / 1e6, InSeconds(outcome.first), InSeconds(outcome.last),
              static_cast<double>(outcome.client_traffic_bytes) / 1e6, outcome.failed);
-  const std::optional<double> floor = KnownShortfall(target);
-  EXPECT_GE(share, floor.value_or(target));
-  // Reported as skipped, not passed. The test goes on, and can still fail.
-  if (floor && share < target) [&] { GTEST_SKIP() << "the target is not met: " << share << " < " << target; }();
+  EXPECT_GE(share, floor);
   return outcome;
 }
 

@@ -54,8 +54,8 @@ class Testbed {
   void Prepare(const Job& job);
   void Store(const TestFile& file);
 
-  // Runs the job, and prints and checks the total rate as a share of `limit_bytes_per_s`.
-  Outcome ExpectShare(double target, uint64_t limit_bytes_per_s, const Job& job);
+  // Runs the job, and prints the total rate as a share of `limit_bytes_per_s`. A share below `floor` fails the test.
+  Outcome ExpectShare(double floor, uint64_t limit_bytes_per_s, const Job& job);
   // So far no replica was dropped or copied, no server was marked slow, and nobody warned.
   void ExpectUndisturbed();
   size_t UnderReplicatedChunks(const std::string& path);

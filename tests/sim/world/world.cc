@@ -1,6 +1,7 @@
 #include "tests/sim/world/world.h"
 
 #include <cstdio>
+#include <cstdlib>
 
 #include "common/base/crc32c.h"
 #include "tests/sim/world/event_text.h"
@@ -15,11 +16,17 @@ uint64_t HashName(std::string_view name) {
   return h;
 }
 
+// Lets a scripted test be tried with other seeds than the one that it names.
+uint64_t SeedOffset() {
+  const char* text = std::getenv("PICKET_SIM_SEED");
+  return text == nullptr ? 0 : std::stoull(text);
+}
+
 }  // namespace
 
 World::World(Config config, uint64_t seed)
     : config_(config),
-      seed_(seed),
+      seed_(seed + SeedOffset()),
       scheduler_rng_(Stream("scheduler")),
       net_rng_(Stream("net")),
       buggify_rng_(Stream("buggify")) {}
