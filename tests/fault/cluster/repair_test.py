@@ -54,7 +54,7 @@ class OneOfFour(RepairTest):
         victim = self.counted("/f")[0][0]
         name = self.cluster.server_name(victim)
         self.cluster.kill(name)
-        eventually(lambda: not self.at_goal("/f"), "its replicas are missed")
+        eventually(lambda: all(victim not in servers for servers in self.counted("/f")), "its replicas are missed")
         eventually(lambda: self.cluster.report()["chunks_under_goal"] == 0, "every chunk is at its goal again")
         for servers in self.counted("/f"):
             self.assertNotIn(victim, servers)
