@@ -1,5 +1,6 @@
 """What is shipped beside the programs says what the programs do."""
 
+import functools
 import os
 import re
 import subprocess
@@ -24,6 +25,7 @@ def read(name):
 COMMANDS = re.findall(r"^  ([a-zA-Z]+)\b", output(PICKET, "help").split("Global options")[0], re.MULTILINE)
 
 
+@functools.cache
 def help_of(*words):
     """With that of all subcommands, without the global options."""
     text = output(PICKET, "help", *words).split("Global:")[0]

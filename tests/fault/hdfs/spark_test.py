@@ -35,6 +35,8 @@ def spark_settings(scratch: pathlib.Path) -> dict[str, object]:
         "master": "local[1]", "ui.enabled": "false", "driver.bindAddress": "127.0.0.1", "driver.host": "127.0.0.1",
         "local.dir": scratch, "sql.warehouse.dir": f"file://{scratch}/warehouse", "sql.shuffle.partitions": 1,
         "hadoop.dfs.blocksize": CHUNK, "sql.parquet.compression.codec": "none",
+        # These only shorten the planning of queries, which touches no file.
+        "sql.adaptive.enabled": "false", "sql.codegen.wholeStage": "false",
     }
 
 
