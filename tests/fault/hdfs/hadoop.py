@@ -29,8 +29,8 @@ import conda_env
 
 JARS = ("hadoop-client-api", "hadoop-client-runtime", "slf4j-api", "jcl-over-slf4j", "log4j-api", "log4j-1.2-api",
         "log4j-slf4j2-impl")
-# For short runs, in which optimising costs more CPU than it saves. Not for benchmarks. Most of such a run loads classes,
-# so they are not verified, and their growth causes no full collections.
+# For short runs, in which optimising costs more CPU than it saves. Not for benchmarks. Much of such a run loads
+# classes, so they are not verified, and their growth causes no full collections.
 QUICK_START = ("-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-XX:-UsePerfData",
                "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-XX:MetaspaceSize=256m")
 CALL_SECONDS_MAX = 120
