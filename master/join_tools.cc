@@ -67,8 +67,9 @@ Task<Result<std::string>> ConfirmEtcd(Env* env, MasterMachine machine, std::stri
     co_return Fail(Error(Code::kAlreadyExists, files.environment + " is for a master at another address")
                        .WithNextStep("give the address that is its ETCD_NAME"));
   }
-  // A running master holds the lock, and renews the certificate itself.
-  if (const auto stopped = co_await DataDir::Inspect(env, machine.dir, "master")) {
+  // A running member of a group holds the lock, and renews the certificate itself. A single master does not renew it.
+  const bool in_group = co_await env->fs().Exists(machine.dir + "/" + std::string(kGroupFile));
+  if (const auto stopped = co_await DataDir::Inspect(env, machine.dir, "master"); stopped || !in_group) {
     PICKET_CO_TRY(co_await RenewEtcdIdentity(env, files, machine.address.host, MasterOptions().certificate_lifetime));
   }
   co_return files.environment + " already has the settings of this master's etcd member";
