@@ -35,7 +35,7 @@ bool PlanChunkserver(Machine& machine) {
   ServerSetup server(machine, "chunkserver");
   server.Set("dir", first, kRefuse);
   server.SetList("disks", {directories.begin() + 1, directories.end()}, kWarn);
-  server.Set("master", machine.masters);
+  server.Set("master", machine.MastersForServers());
   server.Set("rack", machine.options.rack, kWarn);
   for (const std::string& directory : directories) {
     CheckDataDirectory(machine, directory, "chunkserver");

@@ -23,7 +23,7 @@ bool PlanGateway(Machine& machine) {
   const std::string directory = machine.host.StatePath("gateway");
   ServerSetup server(machine, "gateway");
   server.Set("credentials", directory, ServerSetup::Mismatch::kRefuse);
-  server.Set("master", machine.masters);
+  server.Set("master", machine.MastersForServers());
   server.SetList("allowed_hosts", machine.options.names, ServerSetup::Mismatch::kWarn);
   const std::string identity = fmt::format("{}/{}", directory, kIdentityPem);
   const bool is_new = !PathExists(identity);

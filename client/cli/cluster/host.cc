@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <memory>
 
 #include "client/blocking/settings.h"
 #include "client/cli/dev/process.h"
@@ -28,7 +29,8 @@ std::optional<Account> FindAccount(const std::string& name) {
   return Account{name, entry->pw_uid, entry->pw_gid, entry->pw_dir};
 }
 
-std::string CapturedText(const LocalFd& file) { return FileText(fmt::format("/proc/self/fd/{}", file.get())); }
+std::string PathOfCapture(const LocalFd& file) { return fmt::format("/proc/self/fd/{}", file.get()); }
+std::string CapturedText(const LocalFd& file) { return FileText(PathOfCapture(file)); }
 
 DevResult<> SetOwner(int fd, const std::string& path, const Account& owner, mode_t mode) {
   if (fchown(fd, owner.uid, owner.gid) != 0 || fchmod(fd, mode) != 0) return FailWith(LocalError(errno, path));
@@ -80,8 +82,8 @@ DevResult<LocalFd> Host::Lock() const {
   return DevFail(kExitConflict, "", "another picket cluster command is setting up this machine; wait until it ends");
 }
 
-DevResult<std::string> RunAs(const Account& account, const std::vector<std::string>& command,
-                             const std::string& input) {
+DevResult<std::string> RunAs(const Account& account, const std::vector<std::string>& command, const std::string& input,
+                             const std::function<void(LastMessage)>& watch) {
   std::vector<std::string> args = {"--chdir=/", "--unset=PICKET_CREDENTIALS", "--unset=PICKET_MASTER",
                                    "--unset=PICKET_CONFIG", "HOME=" + account.home};
   if (account.uid != geteuid()) {
@@ -91,12 +93,13 @@ DevResult<std::string> RunAs(const Account& account, const std::vector<std::stri
   args.insert(args.end(), command.begin(), command.end());
   const LocalFd in(memfd_create("input", MFD_CLOEXEC));
   const LocalFd out(memfd_create("output", MFD_CLOEXEC));
-  const LocalFd errors(memfd_create("errors", MFD_CLOEXEC));
-  if (!in || !out || !errors) return FailWith(LocalError(errno, command.front()));
+  const auto errors = std::make_shared<const LocalFd>(memfd_create("errors", MFD_CLOEXEC));
+  if (!in || !out || !*errors) return FailWith(LocalError(errno, command.front()));
   PICKET_SETUP_TRY(SetOwner(in.get(), command.front(), account, 0600));
   if (const auto written = WriteLocalAt(in.get(), 0, input, false); !written) return FailWith(written.error());
-  const auto pid = dev::Spawn("/usr/bin/env", args, {in.get(), out.get(), errors.get()}, dev::Life::kOurs);
+  const auto pid = dev::Spawn("/usr/bin/env", args, {in.get(), out.get(), errors->get()}, dev::Life::kOurs);
   if (!pid) return std::unexpected(pid.error());
+  if (watch) watch([errors] { return dev::LastLine(PathOfCapture(*errors)); });
   int status = 0;
   while (waitpid(*pid, &status, 0) < 0) {
     if (errno != EINTR) return FailWith(LocalError(errno, command.front()));
@@ -105,7 +108,7 @@ DevResult<std::string> RunAs(const Account& account, const std::vector<std::stri
   if (WIFSIGNALED(status)) {
     return DevFail(kExitFailure, command.front(), fmt::format("was killed by signal {}", WTERMSIG(status)));
   }
-  std::string cause(TrimSpace(CapturedText(errors)));
+  std::string cause(TrimSpace(CapturedText(*errors)));
   std::ranges::replace(cause, '\n', ' ');
   if (cause.empty()) cause = fmt::format("{} exited with code {}", command.front(), WEXITSTATUS(status));
   return DevFail(kExitFailure, "", cause);

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -39,10 +40,13 @@ struct Host {
   Account user;    // typed the command, possibly through sudo
 };
 
+// Returns the last line of a program's standard error so far. Any thread may call it.
+using LastMessage = std::function<std::string()>;
+
 // Runs a program and returns its standard output, or fails with its standard error. Secrets belong in `input`, which
-// no other user can see. The program does not outlive the caller.
+// no other user can see. The program does not outlive the caller. `watch` is called when it has started.
 DevResult<std::string> RunAs(const Account& account, const std::vector<std::string>& command,
-                             const std::string& input = "");
+                             const std::string& input = "", const std::function<void(LastMessage)>& watch = {});
 
 bool PathExists(const std::string& path);
 // Empty if the file cannot be read.

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "client/cli/cluster/disks.h"
@@ -55,7 +56,7 @@ class MasterSetup {
     if (manages_etcd() && !is_member) {
       plan.Add("Issue etcd's certificates", [*this] { return ConfigureMember({"group", "init-etcd"}, ""); });
     }
-    if (manages_etcd()) PlanEtcdStart(/*is_new=*/!is_member);
+    if (manages_etcd()) PlanEtcdStart([*this, is_member] { return is_member ? etcd_.Start() : StartEtcdForGroup(); });
     if (!is_member) {
       plan.Add(
           server_.service().IsRunning() ? "Stop the single master, and make it a group" : "Create the group of masters",
@@ -72,9 +73,7 @@ class MasterSetup {
     CheckEtcd();
     const bool joined = server_.is_configured() && !OwnerOf(dir_).role.empty() &&
                         (!manages_etcd() || PathExists(etcd_.environment_file));
-    // The group drops an etcd member that has never started.
-    const bool maybe_dropped = offer && !offer->waiting_for.empty() && manages_etcd() && !etcd_.IsRunning();
-    if (!joined || maybe_dropped) {
+    if (!joined || (offer && manages_etcd() && MayHaveLostEtcdMember(*offer))) {
       if (offer && manages_etcd()) CheckEtcdReachable(offer->etcd);
       machine_.plan.Add(
           "Join the group, and copy its metadata to " + dir_,
@@ -86,7 +85,13 @@ class MasterSetup {
           },
           [directory = dir_] { return CopiedSoFar(directory); });
     }
-    if (manages_etcd()) PlanEtcdStart(/*is_new=*/!joined);
+    if (manages_etcd()) {
+      PlanEtcdStart([*this, joined]() -> DevResult<> {
+        PICKET_SETUP_TRY(etcd_.Start());
+        // An existing member that fails must not keep the machine's other servers from starting.
+        return joined ? DevResult<>() : AwaitEtcd();
+      });
+    }
     PlanMasterStart();
     if (offer) machine_.plan.AddWait("Wait until it has caught up", [*this, joining] { return AwaitMember(joining); });
     return !joined;
@@ -96,12 +101,21 @@ class MasterSetup {
   bool manages_etcd() const { return server_.Value("etcd").empty(); }
   // Not the default of `init`, where the operator of a master that was set up by hand may keep credentials.
   std::string first_credentials() const { return dir_ + "/first-login"; }
+  std::string etcd_data() const { return etcd_.Variable("ETCD_DATA_DIR"); }
+
+  // The group drops an etcd member that has never started. A voter with its data is only started, because joining again
+  // needs a quorum, which may depend on that voter.
+  bool MayHaveLostEtcdMember(const client::JoinOffer& offer) const {
+    if (offer.waiting_for.empty() || etcd_.IsRunning()) return false;
+    return std::ranges::count(offer.etcd, machine_.At("etcd").ToString()) == 0 || !PathExists(etcd_data());
+  }
 
   DevResult<> RunTool(std::vector<std::string> args, const std::string& input = "") const {
     PICKET_SETUP_TRY(EnsureDirectory(dir_, machine_.host.server, 0700));
     args.insert(args.begin(), server_.program());
     args.insert(args.end(), {"--dir", dir_});
-    PICKET_SETUP_TRY(RunAs(machine_.host.server, args, input));
+    PICKET_SETUP_TRY(RunAs(machine_.host.server, args, input,
+                           [this](LastMessage message) { machine_.plan.Explain(std::move(message)); }));
     return {};
   }
 
@@ -181,20 +195,39 @@ class MasterSetup {
   }
 
   DevResult<> AwaitEtcd() const {
-    return etcd_.Await([this] { return CheckReachable(machine_.At("etcd")); }, machine_.options.timeout_ms);
+    return etcd_.Await(machine_, [this] { return CheckReachable(machine_.At("etcd")); });
   }
 
-  // An existing member that fails must not keep the machine's other servers from starting.
-  void PlanEtcdStart(bool is_new) const {
+  // An etcd that is stopped after it has created its log, but before it has written its first member there, never
+  // elects a leader again. So a new data directory is marked until etcd has served, and a marked one is emptied. It
+  // holds nothing of Picket's, because the group is created afterwards.
+  DevResult<> StartEtcdForGroup() const {
+    const Account& owner = machine_.host.server;
+    const std::string data = etcd_data();
+    if (!data.starts_with('/')) {
+      return DevFail(kExitUsage, etcd_.environment_file, "needs ETCD_DATA_DIR with an absolute path, without quotes");
+    }
+    const std::string mark = data + "/has-not-served";
+    if (!PathExists(data + "/member")) {
+      PICKET_SETUP_TRY(RunAs(owner, {"install", "--directory", "--mode=0700", "--", data, mark}));
+      PICKET_SETUP_TRY(RunAs(owner, {"sync", "--", data}));
+    } else if (PathExists(mark) && !PathExists(dir_ + "/group")) {
+      PICKET_SETUP_TRY(RunAs(owner, {"rm", "-rf", "--", data + "/member"}));
+    }
+    PICKET_SETUP_TRY(etcd_.Start());
+    PICKET_SETUP_TRY(
+        etcd_.Await(machine_, [this] { return CheckEtcdServes(machine_.At("etcd"), dir_ + "/etcd/member.pem"); }));
+    PICKET_SETUP_TRY(RunAs(owner, {"rm", "-df", "--", mark}));
+    return {};
+  }
+
+  void PlanEtcdStart(SetupPlan::Action start) const {
     if (dir_ != machine_.host.StatePath("master")) {
       PlanDropIn(machine_, etcd_, "master.conf",
                  fmt::format("[Unit]\nRequiresMountsFor={}\n[Service]\nEnvironmentFile=\nEnvironmentFile={}\n", dir_,
                              etcd_.environment_file));
     }
-    machine_.plan.Add("Start " + etcd_.unit, [*this, is_new]() -> DevResult<> {
-      PICKET_SETUP_TRY(etcd_.Start());
-      return is_new ? AwaitEtcd() : DevResult<>();
-    });
+    machine_.plan.Add("Start " + etcd_.unit, std::move(start));
   }
 
   DevResult<> CreateGroup() const {
@@ -216,7 +249,7 @@ class MasterSetup {
       if (!offer->waiting_for.empty()) return DevFail(kExitUnavailable, "", offer->waiting_for);
       return {};
     };
-    return (manages_etcd() ? etcd_ : server_.service()).Await(ready, machine_.options.timeout_ms);
+    return (manages_etcd() ? etcd_ : server_.service()).Await(machine_, ready);
   }
 
   void PlanLogin() const {

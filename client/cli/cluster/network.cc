@@ -137,4 +137,11 @@ DevResult<> CheckHealthz(const Endpoint& at) {
   return DevFail(kExitUnavailable, "", fmt::format("http://{}/healthz reports that it is not healthy", at.ToString()));
 }
 
+DevResult<> CheckEtcdServes(const Endpoint& at, const std::string& identity) {
+  const auto connection = ConnectTo(at);
+  if (!connection) return std::unexpected(connection.error());
+  if (dev::HttpGetOn(*connection, "/health", identity).starts_with("HTTP/1.1 200")) return {};
+  return DevFail(kExitUnavailable, "", fmt::format("it listens at {}, but does not serve", at.ToString()));
+}
+
 }  // namespace picket::cli::setup

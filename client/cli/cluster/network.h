@@ -20,5 +20,7 @@ bool IsLoopbackHost(const std::string& host);
 int TryToListen(const Endpoint& at);
 DevResult<> CheckReachable(const Endpoint& at);
 DevResult<> CheckHealthz(const Endpoint& at);
+// etcd accepts connections long before it has a leader. `identity` is the file of a key and a client certificate.
+DevResult<> CheckEtcdServes(const Endpoint& at, const std::string& identity);
 
 }  // namespace picket::cli::setup

@@ -16,13 +16,25 @@ void SetupPlan::Warn(const std::string& object, const std::string& text) {
   report_["warnings"].push_back(object.empty() ? text : object + ": " + text);
 }
 
+void SetupPlan::Explain(Detail cause) {
+  const std::scoped_lock lock(cause_mutex_);
+  cause_ = std::move(cause);
+}
+
+std::string SetupPlan::Cause() {
+  const std::scoped_lock lock(cause_mutex_);
+  const std::string text = cause_ ? cause_() : "";
+  return text.empty() ? "" : ": " + text;
+}
+
 DevResult<> SetupPlan::RunWithProgress(const Step& step) {
   static constexpr std::chrono::seconds kInterval{10};
+  Explain({});
   std::promise<void> finished;
   const std::jthread reporter([&, ended = finished.get_future()] {
     for (auto elapsed = kInterval; ended.wait_for(kInterval) == std::future_status::timeout; elapsed += kInterval) {
       context_.diagnostics.Line(
-          fmt::format("    still running after {} s{}", elapsed.count(), step.detail ? step.detail() : ""));
+          fmt::format("    still running after {} s{}{}", elapsed.count(), step.detail ? step.detail() : "", Cause()));
     }
   });
   auto result = step.action();

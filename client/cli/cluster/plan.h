@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,9 @@ class SetupPlan {
     waits_.push_back({std::move(description), std::move(action)});
   }
 
+  // For the running step: `cause` says what it waits for, or returns "".
+  void Explain(Detail cause);
+
   // Prints each step, and runs it unless `dry_run`. False if a check or a step has failed.
   bool Run(bool dry_run);
   // Has the arrays "steps", "warnings" and "errors".
@@ -48,10 +52,13 @@ class SetupPlan {
     Detail detail = {};
   };
   DevResult<> RunWithProgress(const Step& step);
+  std::string Cause();
 
   Context& context_;
   std::vector<Step> steps_;
   std::vector<Step> waits_;
+  std::mutex cause_mutex_;
+  Detail cause_;
   Json report_ = {{"steps", Json::array()}, {"warnings", Json::array()}, {"errors", Json::array()}};
 };
 

@@ -120,7 +120,7 @@ DevResult<> ServerSetup::AwaitHealthy() const {
   const auto ready = [&] {
     return http && http->port != 0 ? CheckHealthz(*http) : CheckReachable(machine_->At(role_));
   };
-  return service_.Await(ready, machine_->options.timeout_ms);
+  return service_.Await(*machine_, ready);
 }
 
 void CheckPortFree(Machine& machine, const std::string& name, uint16_t port) {

@@ -19,17 +19,29 @@ constexpr auto kServiceStopTimeout = std::chrono::seconds(30);
 std::string PidFileOf(const Service& service) { return service.host->Path("/run/picket/" + service.unit + ".pid"); }
 std::string LogFileOf(const Service& service) { return service.host->Path("/var/log/picket/" + service.unit + ".log"); }
 
-std::unexpected<DevError> FailWithLog(const Service& service, const std::string& what) {
+std::string EndOfLog(const Service& service) {
   const Host& host = *service.host;
   const std::string last =
       host.has_systemd()
           ? RunAs(host.self, {"journalctl", "--lines=1", "--output=cat", "_SYSTEMD_UNIT=" + service.unit + ".service"})
                 .value_or("")
           : dev::LastLine(LogFileOf(service));
-  return DevFail(
-      kExitUnavailable, service.unit,
-      fmt::format("{}; its log ({}) ends with: {}", what,
-                  host.has_systemd() ? "journalctl -u " + service.unit : LogFileOf(service), TrimSpace(last)));
+  return fmt::format("its log ({}) ends with: {}",
+                     host.has_systemd() ? "journalctl -u " + service.unit : LogFileOf(service), TrimSpace(last));
+}
+
+std::unexpected<DevError> FailWithLog(const Service& service, const std::string& what) {
+  return DevFail(kExitUnavailable, service.unit, what + "; " + EndOfLog(service));
+}
+
+// Each is NAME=VALUE.
+std::vector<std::string> VariablesOf(const Service& service) {
+  std::vector<std::string> variables;
+  std::istringstream lines(FileText(service.environment_file));
+  for (std::string line; std::getline(lines, line);) {
+    if (line.contains('=') && !line.starts_with('#')) variables.push_back(line);
+  }
+  return variables;
 }
 
 }  // namespace
@@ -53,11 +65,8 @@ DevResult<> Service::Start() const {
   for (const char* directory : {"/run/picket", "/var/log/picket"}) {
     PICKET_SETUP_TRY(EnsureDirectory(host->Path(directory), host->server, 0750));
   }
-  std::vector<std::string> args = {"--chdir=/"};
-  std::istringstream variables(FileText(environment_file));
-  for (std::string line; std::getline(variables, line);) {
-    if (line.contains('=') && !line.starts_with('#')) args.push_back(line);
-  }
+  std::vector<std::string> args = VariablesOf(*this);
+  args.insert(args.begin(), "--chdir=/");
   args.insert(args.end(), command.begin(), command.end());
   PICKET_SETUP_TRY(dev::StartProcess("/usr/bin/env", args, LogFileOf(*this), dev::Life::kItsOwn, PidFileOf(*this)));
   return {};
@@ -72,8 +81,16 @@ DevResult<> Service::Stop() const {
   return {};
 }
 
-DevResult<> Service::Await(const std::function<DevResult<>()>& ready, uint32_t timeout_ms) const {
-  const std::chrono::milliseconds timeout(timeout_ms);
+std::string Service::Variable(const std::string& name) const {
+  std::string value;
+  for (const std::string& variable : VariablesOf(*this)) {
+    if (variable.starts_with(name + "=")) value = variable.substr(name.size() + 1);
+  }
+  return value;
+}
+
+DevResult<> Service::Await(Machine& machine, const std::function<DevResult<>()>& ready) const {
+  const std::chrono::milliseconds timeout(machine.options.timeout_ms);
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (true) {
     const auto state = ready();
@@ -82,6 +99,9 @@ DevResult<> Service::Await(const std::function<DevResult<>()>& ready, uint32_t t
     if (std::chrono::steady_clock::now() >= deadline) {
       return FailWithLog(*this, fmt::format("is not ready after {}: {}", FormatDuration(timeout), state.error().text));
     }
+    machine.plan.Explain([*this, cause = state.error().text] {
+      return fmt::format("{} is not ready: {}; {}", unit, cause, EndOfLog(*this));
+    });
     std::this_thread::sleep_for(kReadyPollInterval);
   }
 }

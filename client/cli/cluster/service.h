@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/cluster/host.h"
+#include "client/cli/cluster/machine.h"
 
 namespace picket::cli::setup {
 
@@ -15,7 +15,10 @@ struct Service {
   DevResult<> Start() const;
   DevResult<> Stop() const;
   // Repeats `ready` until it succeeds. Fails with the end of the log if the server exits or the time is over.
-  DevResult<> Await(const std::function<DevResult<>()>& ready, uint32_t timeout_ms) const;
+  // Until then, the progress lines have the same text.
+  DevResult<> Await(Machine& machine, const std::function<DevResult<>()>& ready) const;
+  // Its value in `environment_file`, or "".
+  std::string Variable(const std::string& name) const;
   std::string DropInPath(const std::string& name) const { return "/etc/systemd/system/" + unit + ".service.d/" + name; }
 
   const Host* host = nullptr;

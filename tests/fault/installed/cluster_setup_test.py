@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import shlex
 import signal
 import socket
 import subprocess
@@ -30,11 +31,19 @@ def children(pid: int) -> Iterator[bytes]:
             yield b"".join(pathlib.Path(f"/proc/{child}/{name}").read_bytes() for name in ("cmdline", "environ"))
 
 
+class Commands(Cluster):
+    etcd = ETCD
+
+    @property
+    def environment(self) -> dict[str, str]:
+        return {**super().environment, "PICKET_ETCD_PROGRAM": self.etcd}
+
+
 class Machine:
     def __init__(self, scratch: pathlib.Path, number: int) -> None:
         self.root = pathlib.Path(tempfile.mkdtemp(dir=scratch))
         self.address = f"{NETWORK}.{number}"
-        self.picket = Cluster(str(self.root / "user"))
+        self.picket = Commands(str(self.root / "user"))
         self.options = [f"--root={self.root}", f"--address={self.address}"]
 
     def disk(self, name: str = "disk1") -> str:
@@ -74,11 +83,15 @@ class Machine:
                     found[file.stem] = entry["pid"]
         return found
 
+    def kill(self, *units: str) -> None:
+        for unit, pid in self.pids().items():
+            if unit in units:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+        eventually(lambda: not self.pids().keys() & units, "the servers have ended")
+
     def power_off(self) -> None:
-        for pid in self.pids().values():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
-        eventually(lambda: not self.pids(), "the servers have ended")
+        self.kill(*self.pids())
 
 
 class SetupCase(unittest.TestCase):
@@ -240,6 +253,38 @@ class OwnEtcd(SetupCase):
         self.assertIn(f"{second.address}:7400 is active", self.admin("admin", "failover").out)
 
 
+class FirstStartOfEtcd(SetupCase):
+    def test_create_says_what_it_waits_for_and_discards_an_etcd_that_has_never_served(self) -> None:
+        first = self.first
+        # Like an etcd that was killed during its first start, this one leaves data with which it never has a leader.
+        leaderless = self.scratch / "etcd"
+        leaderless.write_text(f'#!/bin/sh\nETCD_INITIAL_CLUSTER="$ETCD_INITIAL_CLUSTER,x=https://{NETWORK}.9:7403"\n'
+                              f'exec {shlex.quote(ETCD)}\n')
+        leaderless.chmod(0o755)
+        first.picket.etcd = str(leaderless)
+        with background(first.picket.start("cluster", "create", *first.options)) as create:
+            line = next((line for line in create.stderr if b"etcd" in line), b"")
+        self.assertRegex(line.decode(), "still running .*: picket-etcd is not ready: .*does not serve; its log")
+        first.picket.etcd = ETCD
+        first.run("create")
+        self.admin("mkdir", "/served")
+
+
+class ServersBesideAMaster(SetupCase):
+    def test_a_gateway_finds_the_master_that_joined_with_it(self) -> None:
+        second = self.machine(2)
+        self.first.run("create")
+        text = self.invite("master", "gateway")
+        second.run("join", stdin=text)
+        self.admin("cluster", "remove", self.first.address)
+        self.first.power_off()
+        # A gateway learns of a new master only within 10 s.
+        second.kill("picket-gateway")
+        (second.root / "var/lib/picket/gateway/known_masters").unlink(missing_ok=True)
+        second.run("join", f"--master={second.address}", "--timeout=30s", stdin=text)
+        self.assertIn(second.address, self.admin("gateway", "ls").out)
+
+
 class Growth(SetupCase):
     def masters(self) -> list[str]:
         return [master["address"] for master in self.admin("admin", "masters", "--json").json["masters"]]
@@ -258,12 +303,16 @@ class Growth(SetupCase):
         self.assertEqual(len(first.picket.report()["servers"]), 3)
         self.assertEqual(len(self.masters()), 3)
 
+        # A voter is only started: joining again needs a quorum, which may depend on it.
+        third.kill("picket-etcd")
+        eventually(lambda: "does not answer" in first.picket.run("cluster", "status").out, "the group misses a voter")
+        self.assertNotIn("Join the group", third.run("join", "--role=master", stdin=text).out)
+
         with background(first.picket.start("appendToFile", "-", "/log", stdin=subprocess.PIPE)) as writer:
             writer.stdin.write(b"before\n")
             writer.stdin.flush()
             eventually(lambda: first.picket.run("cat", "/log").out, "the first line is visible")
-            for unit in ("picket-master", "picket-etcd"):
-                os.kill(first.pids()[unit], signal.SIGKILL)
+            first.kill("picket-master", "picket-etcd")
             self.admin("cluster", "remove", first.address, "--dry-run")
             self.assertEqual(len(self.masters()), 3)
             self.admin("cluster", "remove", first.address)
