@@ -29,7 +29,10 @@ foreach(target picket_proto picket_proto_cold)
   add_dependencies(${target} picket_proto_sources)
   target_link_libraries(${target} PUBLIC picket_options protobuf::libprotobuf)
   target_compile_options(${target} PRIVATE -w)
-  # Every generated file has static arrays with the same two names, which get a suffix for each file.
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${PICKET_UNITY} UNITY_BUILD_BATCH_SIZE 0
-    UNITY_BUILD_UNIQUE_ID PICKET_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE "#include \"proto/unity_names.h\"")
+  # With Protobuf 3.21, every generated file has static arrays with the same two names, which get a suffix for each
+  # file. Later versions repeat other names, so there each file is compiled by itself.
+  if(NOT PICKET_PROTOBUF_HAS_ABSEIL)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ${PICKET_UNITY} UNITY_BUILD_BATCH_SIZE 0
+      UNITY_BUILD_UNIQUE_ID PICKET_FILE UNITY_BUILD_CODE_BEFORE_INCLUDE "#include \"proto/unity_names.h\"")
+  endif()
 endforeach()
