@@ -1,6 +1,7 @@
 """The step of tests/upgrade about erasure coding, on two existing builds: coding.py OLD_BUILD NEW_BUILD.
 
-A cluster of the release stores a file and is upgraded. The file is converted, and the release's client still uses it.
+A cluster of the release stores a file, and five of its six chunkservers and its master are upgraded. The file is
+converted, by the release if it can, and the release's client still uses it.
 """
 
 import os
@@ -11,8 +12,7 @@ import sys
 import tempfile
 import time
 
-from links import expect
-from local_cluster import MASTER, LocalCluster, Programs, eventually
+from local_cluster import MASTER, LocalCluster, Programs, eventually, expect
 
 MIB = 1 << 20
 SERVERS = [f"chunkserver{number}" for number in range(6)]
@@ -40,24 +40,52 @@ def await_conversion(cluster: LocalCluster) -> None:
     eventually(converted, "the file is converted, and its whole replicas are gone")
 
 
+def convert_after_the_upgrade(cluster: LocalCluster, new: Programs) -> None:
+    refused = cluster.attempt(*POLICY)
+    expect((refused.returncode != 0, b"upgrade" in refused.stderr), (True, True), repr(refused.stderr))
+
+    replace(cluster, [MASTER, *SERVERS[:4]], new)
+    warning = cluster.attempt(*POLICY).stderr
+    expect(b"rs-3-2 needs 5" in warning, True, f"the warning about too few upgraded chunkservers ({warning!r})")
+    time.sleep(2)
+    expect(any("coding" in chunk for chunk in cluster.json("chunk", "show", PATH)["chunks"]), False, "a conversion")
+    before = stored(cluster, SERVERS[5])
+    replace(cluster, SERVERS[4:5], new)
+    await_conversion(cluster)
+    expect(stored(cluster, SERVERS[5]) - before, set(), "fragments on the release's chunkserver")
+
+
+def convert_before_the_upgrade(cluster: LocalCluster, old: Programs, new: Programs, content: bytes) -> None:
+    """Under each master, chunkservers of both builds rebuild fragments, and both clients read without them."""
+    def fragments() -> list[list[str]]:
+        chunks = cluster.json("chunk", "show", PATH)["chunks"]
+        return [fragment["servers"] for chunk in chunks for fragment in chunk["coding"]["fragments"]]
+
+    cluster.run(*POLICY)
+    await_conversion(cluster)
+    for upgraded in (SERVERS[:3], [MASTER]):
+        replace(cluster, upgraded, new)
+        holder = cluster.json("server", "show", fragments()[0][0])["servers"][0]
+        name = next(name for name, address in cluster.addresses.items() if address == holder["address"])
+        cluster.stop(name, signal.SIGKILL)
+        for client in old, new:
+            expect(cluster.run("cat", PATH, client=client) == content, True, f"{client.picket}'s read without {name}")
+        eventually(lambda: all(set(servers) - {holder["id"]} for servers in fragments()), "the fragments are rebuilt")
+        cluster.start(name, new if name in SERVERS[:3] else old)
+    replace(cluster, SERVERS[3:5], new)
+
+
 def run(directory: pathlib.Path, old: Programs, new: Programs) -> None:
     content = os.urandom(7 * MIB + 1234)
-    with LocalCluster(directory, new, *TIMERS) as cluster:
+    repair = ("--repair-grace=0s", "--coding-interval=500ms") if old.release().has("coding") else ()
+    with LocalCluster(directory, new, *TIMERS, *repair) as cluster:
         cluster.create(old, SERVERS)
         cluster.run("mkdir", "/cold", client=old)
         cluster.run("put", "-", PATH, stdin=content, client=old)
-        refused = cluster.attempt(*POLICY)
-        expect((refused.returncode != 0, b"upgrade" in refused.stderr), (True, True), repr(refused.stderr))
-
-        replace(cluster, [MASTER, *SERVERS[:4]], new)
-        warning = cluster.attempt(*POLICY).stderr
-        expect(b"rs-3-2 needs 5" in warning, True, f"the warning about too few upgraded chunkservers ({warning!r})")
-        time.sleep(2)
-        expect(any("coding" in chunk for chunk in cluster.json("chunk", "show", PATH)["chunks"]), False, "a conversion")
-        before = stored(cluster, SERVERS[5])
-        replace(cluster, SERVERS[4:5], new)
-        await_conversion(cluster)
-        expect(stored(cluster, SERVERS[5]) - before, set(), "fragments on the release's chunkserver")
+        if old.release().has("coding"):
+            convert_before_the_upgrade(cluster, old, new, content)
+        else:
+            convert_after_the_upgrade(cluster, new)
 
         expect(cluster.run("cat", PATH, client=old) == content, True, "the coded file")
         cluster.run("fsck", "/cold", client=old)

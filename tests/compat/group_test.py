@@ -1,40 +1,33 @@
-"""Today's programs continue the secure group that 3cc0c08 left: its directories, journal, backup and credentials.
+"""Today's programs continue the secure group that a release left: its directories, journal, backup and credentials.
 
 They run with the clock set relative to the day on which the fixture was made, so its certificates never age.
 """
 
-import hashlib
 import json
-import os
-import pathlib
 import shutil
-import sys
-import tarfile
-import tempfile
 import time
 import unittest
 
+from fixtures import digest, unpack
 from local_cluster import MASTER, LocalCluster, Programs
-from secure_group import ETCD, MASTERS, SUPERUSER, SecureGroup
+from releases import RELEASES, Release
+from secure_group import MASTERS, SUPERUSER, SecureGroup, require_etcd
 
 HOUR = 3600
 EXIT_PERMISSION = 4
-EXIT_SKIPPED = 77
 
 
 class ReleasedGroup(unittest.TestCase):
+    release: Release
+
     def setUp(self) -> None:
-        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-")))
-        with tarfile.open(pathlib.Path(__file__).with_name("3cc0c08-group.tar.xz")) as archive:
-            archive.extractall(self.directory)
+        self.directory = unpack(self, f"{self.release}-group.tar.xz")
         self.manifest = json.loads((self.directory / "manifest.json").read_text())
         self.programs = Programs.under_test()
 
     def move(self, cluster: LocalCluster, now: float) -> None:
         """Sets the clock of later processes, and gives the credentials the masters' new addresses."""
-        cluster.environment.update(LD_PRELOAD=os.environ["PICKET_CLOCK_SHIM"],
-                                   CLOCK_SHIM_SECONDS=str(int(now - time.time())))
-        cluster.environment.setdefault("ASAN_OPTIONS", "verify_asan_link_order=0")
+        cluster.set_clock(now)
         for masters in self.directory.rglob("masters"):
             masters.write_text(cluster.environment["PICKET_MASTER"] + "\n")
 
@@ -54,7 +47,11 @@ class ReleasedGroup(unittest.TestCase):
 
     def check_files(self, cluster: LocalCluster) -> None:
         for path, recorded in self.manifest["files"].items():
-            self.assertEqual(hashlib.sha256(cluster.run("cat", path)).hexdigest(), recorded["sha256"], path)
+            self.assertEqual(digest(cluster.run("cat", path)), recorded, path)
+        if self.release.has("links"):
+            self.assertEqual(cluster.run("stat", "%h", "/home/ann/linked"), b"2\n")
+        if self.release.has("acls"):
+            self.assertIn(b"user:carl:r--", cluster.run("getfacl", "/private"))
 
     def refused(self, group: SecureGroup, user: str, path: str, cause: bytes) -> None:
         group.act_as(user)
@@ -106,8 +103,12 @@ class ReleasedGroup(unittest.TestCase):
         self.check_files(cluster)
 
 
+def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
+    cases = (type(f"Group_{release}", (ReleasedGroup,), {"release": release})
+             for release in RELEASES if release.has("groups"))
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
+
+
 if __name__ == "__main__":
-    if not ETCD:
-        print("SKIPPED: etcd is not installed (Debian: etcd-server)")
-        sys.exit(EXIT_SKIPPED)
+    require_etcd()
     unittest.main(verbosity=2)

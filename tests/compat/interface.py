@@ -9,10 +9,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from local_cluster import LocalCluster, Programs
+from releases import RELEASES, Release
 from secure_group import SecureGroup
 
 HERE = pathlib.Path(__file__).resolve().parent
-SCRIPTS = {"ff9bc61": ("released-cli.sh", LocalCluster), "3cc0c08": ("released-cli-3cc0c08.sh", SecureGroup)}
 SCRIPT_SECONDS_MAX = 400
 
 
@@ -34,11 +34,13 @@ def missing_keys(recorded: list[str], found: set[str]) -> Iterator[str]:
             yield entry
 
 
-def run_script(release: str, client: Programs, servers: Programs) -> dict[str, set[str]]:
+def run_script(release: Release, client: Programs, servers: Programs) -> dict[str, set[str]]:
     """Runs the release's script on a new cluster. Returns the keys of each JSON document that it saved."""
-    script, cluster_class = SCRIPTS[release]
+    script, cluster_class = release.script, SecureGroup if release.has("groups") else LocalCluster
     # The script expects no fail-over but its own, even on a busy machine.
-    flags = ("--lease-duration=30s", "--renew-deadline=20s") if cluster_class is SecureGroup else ()
+    flags = ["--lease-duration=30s", "--renew-deadline=20s"] if release.has("groups") else []
+    if release.has("coding"):
+        flags.append("--coding-interval=200ms")
     with tempfile.TemporaryDirectory(prefix="picket-compat-") as name:
         scratch = pathlib.Path(name)
         (scratch / "work").mkdir()
@@ -79,36 +81,41 @@ def _command_help(picket: pathlib.Path, *words: str) -> str:
 
 
 def options(programs: Programs) -> dict[str, list[str]]:
-    """The options of each command and server, and the servers' configuration keys."""
+    """The options of each command and server, the servers' configuration keys and the mount's options."""
     commands = re.findall(r"^  ([a-z]\w+)", _output(programs.picket, "help"), re.M)
     found = {f"picket {command}": _options(_command_help(programs.picket, command)) for command in commands}
-    gateway = programs.picket.parents[1] / "gateway/picket-gateway"  # ff9bc61 has none
-    for program in filter(pathlib.Path.exists, (programs.master, programs.chunkserver, gateway)):
+    for program in filter(pathlib.Path.exists, (programs.master, programs.chunkserver, programs.gateway)):
         found |= _server_options(program)
         found[f"{program.name} configuration"] = re.findall(
             r"^(?:# )?([a-z_]+) = ", _output(program, "--sample-config"), re.M)
+    if programs.mount.exists():
+        listed = _output(programs.mount, "--help").partition("Options of -o:")[2].partition("\n\n")[0]
+        found["picket-mount -o"] = re.findall(r"\b[a-z_]+\b", listed)
     return found
 
 
-def record(release: str, programs: Programs) -> None:
+def record(release: Release, programs: Programs, path: pathlib.Path) -> None:
     sections: dict[str, Mapping[str, Iterable[str]]] = {
         "options": options(programs), "json": run_script(release, programs, programs)}
     recorded = {section: {name: " ".join(sorted(entries)) for name, entries in items.items()}
                 for section, items in sections.items()}
-    (HERE / f"{release}-interface.json").write_text(json.dumps(recorded, indent=1) + "\n")
+    path.write_text(json.dumps(recorded, indent=1) + "\n")
 
 
-def _recorded(release: str, section: str) -> Any:
+def _recorded(release: Release, section: str) -> Any:
     return json.loads((HERE / f"{release}-interface.json").read_text())[section].items()
 
 
 def lost_options(programs: Programs) -> list[str]:
     found = options(programs)
-    return [f"{command}: {option}" for release in SCRIPTS for command, recorded in _recorded(release, "options")
+    return [f"{command}: {option}" for release in RELEASES for command, recorded in _recorded(release, "options")
             for option in recorded.split() if option not in found.get(command, [])]
 
 
-def lost_json_keys(release: str, client: Programs, servers: Programs) -> list[str]:
+def lost_json_keys(release: Release, client: Programs, servers: Programs) -> list[str]:
+    """The release's script contains the earlier ones, so their keys are checked too if they ran on such a cluster."""
+    contained = RELEASES[:RELEASES.index(release) + 1]
+    covered = [other for other in contained if other.has("groups") == release.has("groups")]
     found = run_script(release, client, servers)
-    return [f"{name}: {entry}" for name, recorded in _recorded(release, "json")
+    return [f"{name}: {entry}" for other in covered for name, recorded in _recorded(other, "json")
             for entry in missing_keys(recorded.split(), found[name])]

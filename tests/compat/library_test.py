@@ -7,22 +7,18 @@ import tempfile
 import unittest
 
 from local_cluster import LocalCluster, Programs
+from releases import RELEASES
 
 
 class Library(unittest.TestCase):
-    def test_the_program_for_ff9bc61_passes(self) -> None:
-        self.passes(os.environ["PICKET_RELEASED_PROGRAM"])
-
-    def test_the_program_for_3cc0c08_passes(self) -> None:
-        self.passes(os.environ["PICKET_RELEASED_PROGRAM_3CC0C08"])
-
-    def passes(self, program: str) -> None:
-        scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-")))
-        cluster = self.enterContext(LocalCluster(scratch, Programs.under_test()))
-        cluster.create(cluster.client, ["chunkserver-1", "chunkserver-2", "chunkserver-3"])
-        done = subprocess.run([program], cwd=scratch, env=cluster.environment, capture_output=True,
-                              text=True, timeout=200)
-        self.assertEqual((done.returncode, done.stdout), (0, "passed\n"), done.stderr)
+    def test_the_program_for_each_release_passes(self) -> None:
+        for release in RELEASES:
+            with (self.subTest(release.version), tempfile.TemporaryDirectory(prefix="picket-compat-") as scratch,
+                  LocalCluster(pathlib.Path(scratch), Programs.under_test(), "--coding-interval=200ms") as cluster):
+                cluster.create(cluster.client, ["chunkserver-1", "chunkserver-2", "chunkserver-3"])
+                done = subprocess.run([f"{os.environ['PICKET_RELEASED_PROGRAMS']}/released_program_{release}"],
+                                      cwd=scratch, env=cluster.environment, capture_output=True, text=True, timeout=180)
+                self.assertEqual((done.returncode, done.stdout), (0, "passed\n"), done.stderr)
 
 
 if __name__ == "__main__":

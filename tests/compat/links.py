@@ -1,4 +1,8 @@
-"""The step of tests/upgrade about links, on two existing builds: links.py OLD_BUILD NEW_BUILD."""
+"""The step of tests/upgrade about links, on two existing builds: links.py OLD_BUILD NEW_BUILD.
+
+A release without links shows them as empty files and refuses to store them. One with links sees the same tree as this
+build, through its client, its gateway and its mount.
+"""
 
 import contextlib
 import getpass
@@ -8,11 +12,11 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import urllib.error
-import urllib.request
 from typing import Any
 
-from local_cluster import MASTER, LocalCluster, Programs, eventually
+from gateways import WebHdfs, gateway
+from local_cluster import LocalCluster, Programs, expect
+from mounts import Mount, require_fuse
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "fault"))
 
@@ -21,11 +25,7 @@ from torture.hdfs.rpc import RpcConnection  # noqa: E402
 ONE_REPLICA = ("--default-replication=1", "--min-write-replicas=1")
 NAMES = ["file", "hard", "pipe", "soft"]
 EXIT_PARTIAL = 8
-
-
-def expect(actual: object, expected: object, what: str) -> None:
-    if actual != expected:
-        raise RuntimeError(f"{what}: expected {expected!r}, got {actual!r}")
+LISTING = "find . -mindepth 1 -printf '%P %M %n %s %l\\n' | sort; cat soft"
 
 
 def make_tree(top: pathlib.Path) -> None:
@@ -60,23 +60,13 @@ def located_names(address: str, path: str) -> list[str]:
     return [entry.text(2) for entry in listing.messages(1)]
 
 
-def check_old_gateway(address: str, rpc_address: str) -> None:
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
+def check_old_gateway(web: WebHdfs, rpc_address: str) -> None:
     def call(method: str, name: str, operation: str) -> bytes:
-        url = f"http://{address}/webhdfs/v1/gateway{name}?user.name={getpass.getuser()}"
-        try:
-            with opener.open(urllib.request.Request(f"{url}&op={operation}", method=method), timeout=60) as response:
-                return bytes(response.read())
-        except urllib.error.HTTPError as refusal:
-            return refusal.read()
-        except urllib.error.URLError:
-            return b""
+        return web.attempt(method, f"/gateway{name}?op={operation}")[1]
 
     def answer(method: str, name: str, operation: str) -> Any:
         return json.loads(call(method, name, operation))
 
-    eventually(lambda: b"FileStatuses" in call("GET", "", "LISTSTATUS"), "the old gateway serves")
     statuses = answer("GET", "", "LISTSTATUS")["FileStatuses"]["FileStatus"]
     expect([(status["pathSuffix"], status["type"]) for status in statuses], [(name, "FILE") for name in NAMES],
            "the gateway's listing")
@@ -88,23 +78,16 @@ def check_old_gateway(address: str, rpc_address: str) -> None:
         expect(answer("DELETE", name, "DELETE&recursive=true"), {"boolean": True}, f"deleting /gateway{name}")
 
 
-def old_clients_on_new_servers(directory: pathlib.Path, old: Programs, new: Programs, gateway: pathlib.Path) -> None:
+def old_clients_on_new_servers(directory: pathlib.Path, old: Programs, new: Programs) -> None:
     with LocalCluster(directory, new, *ONE_REPLICA) as cluster:
         cluster.create(new, ["chunkserver"])
         make_tree(directory / "tree")
         for top in "client", "gateway":
             cluster.run("sync", "-a", str(directory / "tree"), f"picket:/{top}")
         check_old_client(cluster, old)
-        if old.release() == "ff9bc61":  # it has no gateway
-            return
-        http, rpc = cluster.address("gateway-http"), cluster.address("gateway-rpc")
-        command = [str(gateway), f"--master={cluster.address(MASTER)}", f"--listen={rpc}", "--data=127.0.0.1:0",
-                   f"--http={http}"]
-        with subprocess.Popen(command, env=cluster.environment, stderr=subprocess.DEVNULL) as process:
-            try:
-                check_old_gateway(http, rpc)
-            finally:
-                process.kill()
+        if old.release().has("gateways"):
+            with gateway(cluster, old) as web:
+                check_old_gateway(web, cluster.address("gateway-rpc"))
 
 
 def new_client_on_old_servers(directory: pathlib.Path, old: Programs, new: Programs) -> None:
@@ -119,15 +102,58 @@ def new_client_on_old_servers(directory: pathlib.Path, old: Programs, new: Progr
         expect(b"too old" in cluster.attempt("lease", "mounts").stderr, True, "lease mounts asks for an upgrade")
 
 
+def local_listing(top: pathlib.Path) -> bytes:
+    return subprocess.run(["sh", "-ec", LISTING], cwd=top, check=True, capture_output=True,
+                          env={"LC_ALL": "C.UTF-8", "PATH": os.environ["PATH"]}).stdout
+
+
+def check_gateway(web: WebHdfs, rpc_address: str) -> None:
+    statuses = web.json("/synced?op=LISTSTATUS")["FileStatuses"]["FileStatus"]
+    expect([(status["pathSuffix"], status.get("symlink")) for status in statuses],
+           [(name, "file" if name == "soft" else None) for name in NAMES], "the gateway's listing")
+    expect(located_names(rpc_address, "/synced")[:2], NAMES[:2], "the gateway's listing with locations")
+    web.call("POST", "/synced/hard?op=APPEND", b" and more")
+    web.call("PUT", "/by-gateway?op=CREATESYMLINK&destination=/synced/file")
+    web.call("PUT", "/synced/hard?op=MODIFYACLENTRIES&aclspec=user:ann:r--")
+    expect(web.cluster.run("cat", "/synced/file"), b"content and more", "the other name of an appended file")
+    expect(web.cluster.run("readlink", "/by-gateway"), b"/synced/file\n", "the gateway's link")
+    expect(b"user:ann:r--" in web.cluster.run("getfacl", "/synced/file"), True, "the gateway's ACL")
+
+
+def shared_links(directory: pathlib.Path, clients: Programs, servers: Programs) -> None:
+    """What the client, the mount and the gateway of one build store, those of the servers' build read, and back."""
+    with LocalCluster(directory, servers, *ONE_REPLICA) as cluster:
+        cluster.create(servers, ["chunkserver"])
+        make_tree(tree := directory / "tree")
+        expected = local_listing(tree)
+        with Mount(cluster, clients, "theirs") as theirs, Mount(cluster, servers, "ours") as ours:
+            cluster.run("sync", "-a", str(tree), "picket:/synced", client=clients)
+            theirs.run(f"cp -a '{tree}' theirs")
+            ours.run(f"cp -a '{tree}' ours")
+            for top in "synced", "theirs", "ours":
+                for mount in theirs, ours:
+                    expect(mount.run(f"cd {top}; {LISTING}"), expected, f"/{top} in {mount.path}")
+                cluster.run("sync", "-a", f"picket:/{top}", str(directory / f"{top}.back"), client=clients)
+                expect(local_listing(directory / f"{top}.back"), expected, f"the copy of /{top}")
+            refused = theirs.attempt(f"flock lock flock --conflict-exit-code 9 --nonblock '{ours.path}/lock' true")
+            expect(refused.returncode, 9, "a lock that the other build's mount holds")
+            theirs.unmount(servers)
+            ours.unmount(clients)
+        with gateway(cluster, clients) as web:
+            check_gateway(web, cluster.address("gateway-rpc"))
+
+
 def main() -> None:
     try:
-        old_build, new_build = map(pathlib.Path, sys.argv[1:])
-        old, new = Programs.of_build(old_build), Programs.of_build(new_build)
+        old, new = (Programs.of_build(pathlib.Path(build)) for build in sys.argv[1:])
         print(f"==> links, with release {old.release()}", flush=True)
-        with tempfile.TemporaryDirectory(prefix="picket-links-") as directory:
-            old_clients_on_new_servers(pathlib.Path(directory), old, new, old_build / "client/gateway/picket-gateway")
-        with tempfile.TemporaryDirectory(prefix="picket-links-") as directory:
-            new_client_on_old_servers(pathlib.Path(directory), old, new)
+        steps: list[Any] = [(old_clients_on_new_servers, old, new), (new_client_on_old_servers, old, new)]
+        if old.release().has("links"):
+            require_fuse()
+            steps = [(shared_links, old, new), (shared_links, new, old)]
+        for step, *builds in steps:
+            with tempfile.TemporaryDirectory(prefix="picket-links-") as directory:
+                step(pathlib.Path(directory), *builds)
     except (RuntimeError, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"tests/upgrade: {error}")
     print("==> passed")

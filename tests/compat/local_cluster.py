@@ -12,11 +12,13 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from releases import BY_VERSION, RELEASES, Release
+
 T = TypeVar("T")
 
 MASTER = "master"
 COMMAND_SECONDS_MAX = 180
-RELEASES = {"0.1.0": "ff9bc61", "0.2.0": "3cc0c08"}
+CLOCK_SHIM = "tests/compat/libpicket-clock-shim.so"  # in a build directory
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,6 +26,14 @@ class Programs:
     picket: pathlib.Path
     master: pathlib.Path
     chunkserver: pathlib.Path
+
+    @property
+    def gateway(self) -> pathlib.Path:
+        return self.picket.parents[1] / "gateway/picket-gateway"
+
+    @property
+    def mount(self) -> pathlib.Path:
+        return self.picket.parents[1] / "mount/picket-mount"
 
     @classmethod
     def of_build(cls, build: pathlib.Path) -> "Programs":
@@ -41,12 +51,18 @@ class Programs:
         variables = ("PICKET", "PICKET_MASTER_PROGRAM", "PICKET_CHUNKSERVER_PROGRAM")
         return cls(*(pathlib.Path(os.environ[variable]).resolve() for variable in variables))
 
-    def release(self) -> str:
-        """The commit of the release whose version these programs have."""
+    def release(self) -> Release:
+        """The release whose version these programs have."""
         version = subprocess.run([self.picket, "version"], check=True, capture_output=True, text=True).stdout.split()[1]
-        if version not in RELEASES:
-            raise RuntimeError(f"{self.picket} has version {version}; name a build of {' or '.join(RELEASES.values())}")
-        return RELEASES[version]
+        if version not in BY_VERSION:
+            commits = " or ".join(map(str, RELEASES))
+            raise RuntimeError(f"{self.picket} has version {version}; name a build of {commits}")
+        return BY_VERSION[version]
+
+
+def expect(actual: object, expected: object, what: str) -> None:
+    if actual != expected:
+        raise RuntimeError(f"{what}: expected {expected!r}, got {actual!r}")
 
 
 def eventually(condition: Callable[[], T], what: str, seconds: float = 90) -> T:
@@ -96,11 +112,22 @@ class LocalCluster:
         """Initialises and starts a new cluster."""
         self.tool(programs.master, "init", "--dir", self.directory / MASTER)
         self.start(MASTER, programs)
-        for name in chunkservers:
+        self.add_chunkservers(programs, chunkservers)
+
+    def add_chunkservers(self, programs: Programs, names: list[str]) -> None:
+        for name in names:
             self.tool(programs.chunkserver, "init", "--dir", self.directory / name,
                       "--secret", self.directory / MASTER / "cluster.secret")
             self.start(name, programs)
         self.wait_until_serving()
+
+    def set_clock(self, now: float) -> None:
+        """Sets the wall clock of the processes that are started from now on."""
+        shim = os.environ.get("PICKET_CLOCK_SHIM") or Programs.under_test().picket.parents[2] / CLOCK_SHIM
+        if not os.path.exists(shim):
+            raise RuntimeError(f"{shim}: no such library; build the target picket-clock-shim")
+        self.environment.update(LD_PRELOAD=str(shim), CLOCK_SHIM_SECONDS=str(int(now - time.time())))
+        self.environment.setdefault("ASAN_OPTIONS", "verify_asan_link_order=0")
 
     def address(self, name: str) -> str:
         while name not in self.addresses:
@@ -162,6 +189,17 @@ class LocalCluster:
 
     def json(self, *words: str) -> Any:
         return json.loads(self.run(*words, "--json"))
+
+    def add_user(self, name: str, *options: str) -> None:
+        """On a secure cluster. The credentials go to DIRECTORY/NAME."""
+        self.run("login", f"--out={self.directory / name}", stdin=self.run("user", "add", name, *options))
+
+    def act_as(self, user: str) -> None:
+        self.environment["PICKET_CREDENTIALS"] = str(self.directory / user)
+
+    def fail_over_to(self, address: str) -> None:
+        """On a busy machine another member may win the election, so the command is repeated."""
+        eventually(lambda: self.attempt("admin", "failover", "--to", address).returncode == 0, f"{address} takes over")
 
     def spawn(self, *words: str) -> subprocess.Popen[bytes]:
         """Starts a command with unbuffered pipes to its standard input and output."""

@@ -2,35 +2,16 @@
 // compiling and passing unchanged. It needs a new cluster of three chunkservers, named by PICKET_MASTER.
 #include <picket/client.h>
 
-#include <cstdlib>
 #include <cstring>
 #include <iostream>
-#include <source_location>
 #include <type_traits>
 #include <utility>
+
+#include "released_checks.h"
 
 namespace {
 
 using namespace picket::client;
-
-void Expect(bool condition, std::string_view what = "unexpected result",
-            std::source_location at = std::source_location::current()) {
-  if (condition) return;
-  std::cerr << at.file_name() << ":" << at.line() << ": " << what << "\n";
-  std::_Exit(1);
-}
-
-template <class T>
-T Ok(Result<T> result, std::source_location at = std::source_location::current()) {
-  Expect(result.has_value(), result ? "" : result.error().ToString(), at);
-  if constexpr (!std::is_void_v<T>) return std::move(*result);
-}
-
-template <class T>
-void Fails(const Result<T>& result, ErrorKind kind, std::source_location at = std::source_location::current()) {
-  Expect(!result, "succeeded", at);
-  Expect(result.error().kind == kind, result.error().ToString(), at);
-}
 
 // Designated initialisers pin the order of the fields as well as their names.
 CreateOptions SmallChunks() {

@@ -6,10 +6,9 @@
 #include <picket/security.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <iostream>
-#include <source_location>
-#include <type_traits>
+
+#include "released_checks.h"
 
 namespace {
 
@@ -17,11 +16,6 @@ using namespace picket::client;
 using Texts = std::vector<std::string>;
 using Authority = SecurityStatus::Authority;
 using PlaintextUse = SecurityStatus::PlaintextUse;
-
-template <class Type, class... Members, class... Structs>
-consteval bool Fields(Members Structs::*...) {
-  return (std::is_same_v<Members, Type> && ...);
-}
 
 static_assert(Fields<std::string>(&GatewayInfo::rpc_address, &GatewayInfo::data_address, &GatewayInfo::http_address,
                                   &GatewayInfo::rack, &MasterInfo::address, &MasterInfo::role, &MasterInfo::software,
@@ -45,25 +39,6 @@ static_assert(Fields<std::optional<uint32_t>>(&MasterInfo::epoch));
 static_assert(Fields<std::optional<uint64_t>>(&MasterInfo::applied, &MasterInfo::lag));
 static_assert(Fields<std::vector<PlaintextUse>>(&SecurityStatus::plaintext));
 static_assert(Client::kFilesInFlight > 0 && ErrorKind::kCursorExpired > ErrorKind::kInternal);
-
-void Expect(bool condition, std::string_view what = "unexpected result",
-            std::source_location at = std::source_location::current()) {
-  if (condition) return;
-  std::cerr << at.file_name() << ":" << at.line() << ": " << what << "\n";
-  std::_Exit(1);
-}
-
-template <class T>
-T Ok(Result<T> result, std::source_location at = std::source_location::current()) {
-  Expect(result.has_value(), result ? "" : result.error().ToString(), at);
-  if constexpr (!std::is_void_v<T>) return std::move(*result);
-}
-
-template <class T>
-void Fails(const Result<T>& result, ErrorKind kind, std::source_location at = std::source_location::current()) {
-  Expect(!result, "succeeded", at);
-  Expect(result.error().kind == kind, result.error().ToString(), at);
-}
 
 void BatchesAndEvents(Client& client) {
   const std::string cursor = Ok(client.Watch("/", {.recursive = true, .cursor = "", .wait_ms = 0})).cursor;

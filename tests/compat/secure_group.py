@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import ssl
 import subprocess
+import sys
 from typing import Any
 
 from local_cluster import MASTER, LocalCluster, Programs, eventually
@@ -15,6 +16,24 @@ from local_cluster import MASTER, LocalCluster, Programs, eventually
 ETCD = shutil.which(os.environ.get("PICKET_ETCD_PROGRAM") or "etcd") or ""
 MASTERS = (MASTER, "master-2", "master-3")
 SUPERUSER = "admin"
+EXIT_SKIPPED = 77
+
+
+def require_etcd() -> None:
+    if not ETCD:
+        print("SKIPPED: etcd is not installed (Debian: etcd-server)")
+        sys.exit(EXIT_SKIPPED)
+
+
+def active_master(cluster: LocalCluster, addresses: set[str]) -> str:
+    """The address of the active master if exactly these masters follow the journal, and otherwise empty."""
+    done = cluster.attempt("admin", "masters", "--json")
+    if done.returncode != 0:
+        return ""
+    group = json.loads(done.stdout)
+    epoch = max(row["epoch"] or 0 for row in group["masters"])
+    following = {row["address"] for row in group["masters"] if row["epoch"] == epoch and not row["problem"]}
+    return str(group["active"]) if following == addresses and group["active"] in addresses else ""
 
 
 class SecureGroup(LocalCluster):
@@ -28,9 +47,6 @@ class SecureGroup(LocalCluster):
         self._master_flags += self._etcd_flags
         self.masters = self.environment["PICKET_MASTER"] = ",".join(map(self.address, MASTERS))
         self.act_as(SUPERUSER)
-
-    def act_as(self, user: str) -> None:
-        self.environment["PICKET_CREDENTIALS"] = str(self.directory / user)
 
     def start_etcd(self) -> None:
         """Starts an empty etcd, with new certificates that outlast any fixture."""
@@ -102,25 +118,14 @@ class SecureGroup(LocalCluster):
         self.wait_until_serving()
         self.wait_for_group()
 
-    def add_user(self, name: str, *options: str) -> None:
-        self.run("login", f"--out={self.directory / name}", stdin=self.run("user", "add", name, *options))
-
     def wait_for_group(self) -> str:
         """Waits until every started master follows the journal, and returns the name of the active one."""
         names = {self.addresses[name]: name for name in MASTERS if name in self._servers}
 
         def active() -> str:
             self.check_running()
-            done = self.attempt("admin", "masters", "--json")
-            if done.returncode != 0:
-                return ""
-            group = json.loads(done.stdout)
-            epoch = max(row["epoch"] or 0 for row in group["masters"])
-            following = {row["address"] for row in group["masters"] if row["epoch"] == epoch and not row["problem"]}
-            return names.get(group["active"], "") if following == set(names) else ""
+            return names.get(active_master(self, set(names)), "")
         return eventually(active, "a master is active, and the others follow it")
 
     def fail_over(self, to: str) -> None:
-        """On a busy machine another member may win the election, so the command is repeated."""
-        eventually(lambda: self.attempt("admin", "failover", "--to", self.addresses[to]).returncode == 0,
-                   f"{to} takes over")
+        self.fail_over_to(self.addresses[to])

@@ -1,25 +1,25 @@
 """The checks of tests/upgrade, on two existing builds: upgrade.py OLD_BUILD NEW_BUILD."""
 
+import contextlib
 import pathlib
-import random
 import shutil
 import subprocess
 import sys
 import tempfile
-import threading
-from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor
+import tomllib
+from collections.abc import Iterator
 
 import interface
-from local_cluster import MASTER, LocalCluster, Programs, eventually
+from gateways import WebHdfs, gateway
+from load import STALL_SECONDS_MAX, Load
+from local_cluster import MASTER, LocalCluster, Programs, eventually, expect
+from machines import CHUNKSERVER_UNIT, ETCD_UNIT, FOUNDERS, GATEWAY_UNIT, MASTER_UNIT, Machines, master_of
+from mounts import Mount, require_fuse
 from secure_group import MASTERS, SecureGroup
 
-MASTER_FLAGS = ("--suspect-after=8s", "--dead-after=15s", "--repair-grace=0s")
+MASTER_SETTINGS = ("suspect_after=8s", "dead_after=15s", "repair_grace=0s")
+CODING_SETTINGS = ("coding_interval=2s", "excess_settle=1s")
 CHUNKSERVERS = [f"chunkserver-{i}" for i in (1, 2, 3, 4)]
-FILE_SIZES = (1000, 100_000, 2_500_000)  # through the put log, one chunk, several chunks
-ROUNDS_MAX = 2000
-PAUSE_SECONDS = 0.2
-STALL_SECONDS_MAX = 180
 EXIT_PERMISSION, EXIT_CONFLICT = 4, 9
 
 
@@ -27,107 +27,36 @@ def say(text: str) -> None:
     print(f"==> {text}", flush=True)
 
 
-def content(label: str, size: int) -> bytes:
-    return random.Random(label).randbytes(size)
+def master_settings(old: Programs) -> tuple[str, ...]:
+    return MASTER_SETTINGS + (CODING_SETTINGS if old.release().has("coding") else ())
 
 
-class Load:
-    """Clients that write and read until they are stopped. No operation may fail."""
+def master_flags(old: Programs) -> list[str]:
+    return [f"--{setting.replace('_', '-')}" for setting in master_settings(old)]
 
-    def __init__(self, cluster: LocalCluster, prefix: str = "") -> None:
-        self._cluster = cluster
-        self._prefix = prefix
-        self._stop = threading.Event()
-        self._files: dict[str, int] = {}
-        self._overwritten = bytearray(content("overwritten", 300_000))
-        cluster.run("put", "-", f"{self._prefix}/overwritten", stdin=bytes(self._overwritten))
-        # These two keep their files open through the whole upgrade.
-        self._stream = cluster.spawn("appendToFile", "--sync", "-", f"{self._prefix}/stream")
-        self._records = cluster.spawn("records", "append", "--lines", "--sync", f"{self._prefix}/records")
-        steps = (self._put, self._overwrite, self._append, self._append_record)
-        self.rounds = {step.__name__.lstrip("_"): 0 for step in steps}
-        self._pool = ThreadPoolExecutor(len(steps))
-        self._workers: list[Future[None]] = [self._pool.submit(self._repeat, step) for step in steps]
 
-    def __enter__(self) -> "Load":
-        return self
+@contextlib.contextmanager
+def load_of(old: Programs, cluster: LocalCluster, with_gateway: bool = False) -> Iterator[Load]:
+    """The release's clients. Its mount stays mounted and its gateway keeps running, until the load has finished."""
+    with contextlib.ExitStack() as stack:
+        mount: Mount | None = None
+        web: WebHdfs | None = None
+        if old.release().has("mounts"):
+            mount = stack.enter_context(Mount(cluster, old))
+            web = stack.enter_context(gateway(cluster, old)) if with_gateway else None
+        load = stack.enter_context(Load(cluster, coded=old.release().has("coding"), mount=mount, web=web))
+        load.wait_for_progress()
+        yield load
+        load.finish()
+        if mount:
+            mount.unmount()
 
-    def __exit__(self, *_: object) -> None:
-        self._stop.set()
-        self._pool.shutdown()
 
-    def _repeat(self, step: Callable[[int], None]) -> None:
-        for number in range(ROUNDS_MAX):
-            step(number)
-            self.rounds[step.__name__.lstrip("_")] += 1
-            if self._stop.wait(PAUSE_SECONDS):
-                return
-        raise RuntimeError(f"the upgrade outlasted {ROUNDS_MAX} rounds of load")
-
-    def _expect(self, path: str, expected: bytes, client: Programs | None = None) -> None:
-        if self._cluster.run("cat", path, client=client) != expected:
-            raise RuntimeError(f"{path} does not hold what was written")
-
-    def _put(self, number: int) -> None:
-        path, size = f"{self._prefix}/file-{number}", FILE_SIZES[number % len(FILE_SIZES)]
-        self._cluster.run("put", "--chunk-size=1M", "-", f"{path}.new", stdin=content(path, size))
-        self._cluster.run("mv", f"{path}.new", path)
-        self._files[path] = size
-        path = random.choice(list(self._files))
-        self._expect(path, content(path, self._files[path]))
-
-    def _overwrite(self, number: int) -> None:
-        offset, patch = number * 7919 % (len(self._overwritten) - 5000), content(f"patch {number}", 5000)
-        self._cluster.run("write", f"--offset={offset}", "-", f"{self._prefix}/overwritten", stdin=patch)
-        self._overwritten[offset:offset + len(patch)] = patch
-        self._expect(f"{self._prefix}/overwritten", bytes(self._overwritten))
-
-    def _feed(self, writer: subprocess.Popen[bytes], data: bytes, *read: str) -> None:
-        """Gives a running writer more input, and waits until a reader sees it."""
-        assert writer.stdin
-        writer.stdin.write(data)
-
-        def visible() -> bool:
-            if writer.poll() is not None:
-                raise RuntimeError(f"the writer of {read[-1]} exited with code {writer.returncode}")
-            return self._cluster.attempt(*read).stdout.endswith(data)
-        eventually(visible, f"{read[-1]} shows the new data", STALL_SECONDS_MAX)
-
-    def _append(self, number: int) -> None:
-        self._feed(self._stream, content(f"stream {number}", 4000), "cat", f"{self._prefix}/stream")
-
-    def _append_record(self, number: int) -> None:
-        self._feed(self._records, f"record {number}\n".encode(), "records", "cat", f"{self._prefix}/records")
-
-    def wait_for_progress(self) -> None:
-        """Waits until each client has begun and finished another round."""
-        before = dict(self.rounds)
-
-        def advanced() -> bool:
-            for worker in self._workers:
-                if worker.done():
-                    worker.result()
-            return all(self.rounds[name] >= count + 2 for name, count in before.items())
-        eventually(advanced, "every client makes progress", STALL_SECONDS_MAX)
-
-    def finish(self) -> None:
-        self._stop.set()
-        for worker in self._workers:
-            worker.result()
-        for writer in (self._stream, self._records):
-            writer.communicate(timeout=STALL_SECONDS_MAX)
-            if writer.returncode != 0:
-                raise RuntimeError(f"{writer.args!r} exited with code {writer.returncode}")
-
-    def verify(self, client: Programs) -> None:
-        for path, size in self._files.items():
-            self._expect(path, content(path, size), client)
-        self._expect(f"{self._prefix}/overwritten", bytes(self._overwritten), client)
-        stream = b"".join(content(f"stream {i}", 4000) for i in range(self.rounds["append"]))
-        self._expect(f"{self._prefix}/stream", stream, client)
-        records = self._cluster.run("records", "cat", f"{self._prefix}/records", client=client).decode().splitlines()
-        if records != [f"record {i}" for i in range(self.rounds["append_record"])]:
-            raise RuntimeError("/records does not hold each record exactly once")
+def verify(cluster: LocalCluster, load: Load, *clients: Programs) -> None:
+    say(f"verifying; rounds of load: {load.rounds}")
+    for client in clients:
+        load.verify(client)
+    eventually(lambda: cluster.attempt("fsck", "/", client=clients[-1]).returncode == 0, "fsck reports HEALTHY", 180)
 
 
 def require_security(cluster: LocalCluster, old: Programs, new: Programs) -> None:
@@ -150,15 +79,17 @@ def require_security(cluster: LocalCluster, old: Programs, new: Programs) -> Non
         raise RuntimeError(f"the old client was not refused with one line and exit code 4: {refused!r}")
 
 
-def check_access(cluster: LocalCluster, new: Programs) -> None:
-    """A new client learns from a master without ACCESS that a superuser may write, and that there are no ACLs."""
+def check_access(cluster: LocalCluster, old: Programs, new: Programs) -> None:
+    """A new client learns from an old master that a superuser may write, and whether it has ACLs."""
     cluster.run("put", "-", "/read-only")
     cluster.run("chmod", "400", "/read-only")
     cluster.run("test", "-w", "/read-only", client=new)
     cluster.run("getfacl", "/read-only", client=new)
-    refused = cluster.attempt("setfacl", "-m", "user:ann:r--", "/read-only", client=new)
-    if b"upgrade the master" not in refused.stderr:
-        raise RuntimeError(f"setfacl did not name the old master as the cause: {refused!r}")
+    done = cluster.attempt("setfacl", "-m", "user:bob:r--", "/read-only", client=new)
+    if old.release().has("acls"):
+        expect(b"user:bob:r--" in cluster.run("getfacl", "/read-only", client=old), True, f"the ACL after {done!r}")
+    elif b"upgrade the master" not in done.stderr:
+        raise RuntimeError(f"setfacl did not name the old master as the cause: {done!r}")
 
 
 def upgrade_chunkservers(cluster: LocalCluster, load: Load, new: Programs) -> None:
@@ -183,11 +114,10 @@ def upgrade_master(cluster: LocalCluster, load: Load, name: str, new: Programs) 
 
 def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> None:
     """Follows docs/upgrading.md: one chunkserver at a time, in maintenance, then the master. Then security."""
-    with LocalCluster(directory, old, *MASTER_FLAGS) as cluster:
+    with LocalCluster(directory, old, *master_flags(old)) as cluster:
         cluster.create(old, CHUNKSERVERS)
-        check_access(cluster, new)
-        with Load(cluster) as load:
-            load.wait_for_progress()
+        check_access(cluster, old, new)
+        with load_of(old, cluster, with_gateway=True) as load:
             upgrade_chunkservers(cluster, load, new)
             upgrade_master(cluster, load, MASTER, new)
             say("enabling security under load")
@@ -200,25 +130,26 @@ def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> No
             if required.returncode != EXIT_CONFLICT:
                 raise RuntimeError("security was required although old clients are at work")
             load.wait_for_progress()
-            load.finish()
-        say(f"verifying with both clients; rounds of load: {load.rounds}")
-        load.verify(old)
-        load.verify(new)
+        verify(cluster, load, old, new)
         require_security(cluster, old, new)
-        load.verify(new)
-        eventually(lambda: cluster.attempt("fsck", "/", client=new).returncode == 0, "fsck reports HEALTHY", 180)
+        verify(cluster, load, new)
+
+
+def raised_format(old: Programs, master_directory: pathlib.Path) -> int | None:
+    """The format of an upgraded master's directory, unless it is still the release's."""
+    found = int(tomllib.loads((master_directory / "picket.toml").read_text())["format"])
+    return found if found != old.release().master_format else None
 
 
 def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.Path) -> None:
-    """The standbys go first. Once one of them has led, the old release serves no more, even if it is alone."""
+    """The standbys go first. Once one of them has led, the old release serves again only if the format is its own."""
     say("a secure group")
     directory.mkdir()
-    group = SecureGroup(directory, old, *MASTER_FLAGS)
+    group = SecureGroup(directory, old, *master_flags(old))
     with group:
         group.create(old, CHUNKSERVERS)
-        check_access(group, new)
-        with Load(group) as load:
-            load.wait_for_progress()
+        check_access(group, old, new)
+        with load_of(old, group) as load:
             upgrade_chunkservers(group, load, new)
             active = group.wait_for_group()
             first, second = (name for name in MASTERS if name != active)
@@ -227,15 +158,24 @@ def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.
             say(f"failing over to {first}")
             group.wait_for_group()
             group.fail_over(first)
-            group.wait_for_refusal(active, "writes format 6")
+            if raised := raised_format(old, directory / first):
+                group.wait_for_refusal(active, f"writes format {raised}")
+            else:
+                say(f"failing back to the old release on {active}")
+                load.wait_for_progress()
+                group.wait_for_group()
+                group.fail_over(active)
+                load.wait_for_progress()
+                group.stop(active)
             group.run("setfacl", "-m", "user:ann:r--", "/read-only", client=new)
             load.wait_for_progress()
-            say("starting the old release alone")
             for standby in (second, first):
                 group.stop(standby)
-            for name, cause in ((active, "writes format 6"), (first, "has format 6")):
-                group.start(name, old)
-                group.wait_for_refusal(name, cause)
+            if raised:
+                say("starting the old release alone")
+                for name, cause in ((active, f"writes format {raised}"), (first, f"has format {raised}")):
+                    group.start(name, old)
+                    group.wait_for_refusal(name, cause)
             for name in MASTERS:
                 group.start(name, new)
             group.wait_for_group()
@@ -247,11 +187,47 @@ def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.
             say("rotating the CA under load")
             group.run("admin", "security", "rotate-ca", client=new)
             load.wait_for_progress()
-            load.finish()
-        say(f"verifying with both clients; rounds of load: {load.rounds}")
-        load.verify(old)
-        load.verify(new)
-        eventually(lambda: group.attempt("fsck", "/", client=new).returncode == 0, "fsck reports HEALTHY", 180)
+        verify(group, load, old, new)
+
+
+def rolling_upgrade_of_machines(old: Programs, new: Programs, directory: pathlib.Path) -> None:
+    """Each server is stopped, and started by the new `picket cluster`. Then a new machine replaces a master."""
+    say("a group that picket cluster made")
+    directory.mkdir()
+    with Machines(directory, old, *master_settings(old)) as machines:
+        machines.found(old)
+        machines.add_user("ann")
+        machines.run("put", "-", "/by-token", stdin=b"content")
+        web = machines.web(machines.token_of("ann"))
+        invitation = machines.run("cluster", "invite", "master", "chunkserver")
+
+        def restart(number: int, unit: str, program: pathlib.Path | None = None) -> None:
+            say(f"restarting {unit} of machine {number} under load")
+            machines.stop_unit(number, unit)
+            machines.set_up(number, new)
+            if program:
+                expect(machines.program_of(number, unit), program, f"the program of {unit}")
+            load.wait_for_progress()
+            expect(web.call("GET", "/by-token?op=OPEN"), b"content", "a read with the release's token")
+
+        with load_of(old, machines) as load:
+            for number in FOUNDERS:
+                restart(number, CHUNKSERVER_UNIT, new.chunkserver)
+            active = machines.wait_for_group()
+            standbys = [number for number in FOUNDERS if number != active]
+            for number in standbys:
+                restart(number, MASTER_UNIT, new.master)
+            machines.wait_for_group()
+            machines.fail_over_to(master_of(standbys[0]))
+            restart(active, MASTER_UNIT, new.master)
+            restart(1, GATEWAY_UNIT, new.gateway)
+            say("replacing a master under load")
+            machines.wait_for_group()
+            machines.run("cluster", "remove", master_of(3), client=new)
+            machines.set_up(4, new, invitation)
+            machines.wait_for_group((1, 2, 4))
+            restart(2, ETCD_UNIT)
+        verify(machines, load, old, new)
 
 
 def main() -> None:
@@ -260,6 +236,8 @@ def main() -> None:
         old, new = (Programs.of_build(pathlib.Path(build)) for build in sys.argv[1:])
         release = old.release()
         say(f"from release {release}")
+        if release.has("mounts"):
+            require_fuse()
         for what, client, servers in (("the old client against the new servers", old, new),
                                       ("the new client against the old servers", new, old)):
             say(what)
@@ -267,8 +245,10 @@ def main() -> None:
                 raise RuntimeError(f"JSON keys are missing: {', '.join(lost)}")
         directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-upgrade-"))
         rolling_upgrade(old, new, directory)
-        if release != "ff9bc61":
+        if release.has("groups"):
             rolling_upgrade_of_a_group(old, new, directory / "group")
+        if release.has("machines"):
+            rolling_upgrade_of_machines(old, new, directory / "machines")
     except (RuntimeError, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"tests/upgrade: {error}" + (f"\nThe servers' logs and data are in {directory}" if directory else ""))
     shutil.rmtree(directory)

@@ -1,38 +1,31 @@
 """Today's servers open the directories and the backups that the releases wrote (tests/compat/make-fixture)."""
 
-import hashlib
 import json
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
-import tarfile
-import tempfile
+import time
 import unittest
 from typing import Any
 
 from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, main
 
-COMPAT = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "tests/compat"
-sys.path.insert(0, str(COMPAT))
+sys.path.insert(0, os.environ["PICKET_SOURCE_DIR"] + "/tests/compat")
 
+from fixtures import HERE, MOUNT_LISTING, digest, unpack, without_new_keys  # noqa: E402
 from local_cluster import MASTER, LocalCluster, Programs, eventually  # noqa: E402
+from mounts import Mount, prepare_fuse  # noqa: E402
 
+YEAR = 365 * 24 * 3600
 EXIT_FENCED = 5
 EXIT_CURSOR_EXPIRED = 10
+# A new master repairs nothing for dead_after plus repair_grace, which is 90 s by default.
+EARLY_REPAIR = ("--suspect-after=8s", "--dead-after=12s", "--repair-grace=0s", "--coding-interval=500ms")
 
 
-def digest(content: bytes) -> dict[str, Any]:
-    return {"size": len(content), "sha256": hashlib.sha256(content).hexdigest()}
-
-
-def without_new_keys(found: Any, recorded: Any) -> Any:
-    if isinstance(found, dict) and isinstance(recorded, dict):
-        return {key: without_new_keys(found[key], recorded[key]) for key in found if key in recorded}
-    if isinstance(found, list) and isinstance(recorded, list) and len(found) == len(recorded):
-        return list(map(without_new_keys, found, recorded))
-    return found
+def lost_fragments(chunk: Any) -> list[int]:
+    return [fragment["index"] for fragment in chunk["coding"]["fragments"] if not fragment["servers"]]
 
 
 class ReleasedData(unittest.TestCase):
@@ -41,20 +34,27 @@ class ReleasedData(unittest.TestCase):
     changed: tuple[str, ...] = ("/closed/small", "/closed/chunks", "/snapped/kept", "/open/synced", "/open/patched")
 
     def setUp(self) -> None:
-        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-")))
-        self.manifest = json.loads((COMPAT / f"{self.release}-manifest.json").read_text())
-        with tarfile.open(COMPAT / f"{self.release}.tar.xz") as archive:
-            archive.extractall(self.directory)
+        self.directory = unpack(self, f"{self.release}.tar.xz")
+        self.manifest = json.loads((HERE / f"{self.release}-manifest.json").read_text())
         # A chunkserver with several disks remembers their absolute paths.
         for disks in self.directory.glob("*/disks"):
             disks.write_text(disks.read_text().replace(self.manifest["root"], str(self.directory)))
         self.programs = Programs.under_test()
-        self.cluster = self.enterContext(LocalCluster(self.directory, self.programs))
+        self.cluster = self.new_cluster()
         self.files = dict(self.manifest["files"])
         self.records = dict(self.manifest["records"])
 
+    def new_cluster(self, *master_flags: str) -> LocalCluster:
+        """Its clock is within a year after the fixture was made, so that the trash never expires."""
+        cluster = self.enterContext(LocalCluster(self.directory, self.programs, *master_flags))
+        made = (self.directory / "backup/manifest").stat().st_mtime
+        if not made < time.time() < made + YEAR:
+            cluster.set_clock(made + YEAR)
+        return cluster
+
     def test_the_directories_of_a_killed_cluster_open(self) -> None:
         self.check_cluster()
+        self.check_further_use()
 
     def test_the_backup_is_restored(self) -> None:
         shutil.rmtree(self.directory / MASTER)
@@ -63,17 +63,26 @@ class ReleasedData(unittest.TestCase):
                               cwd=self.directory, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.check_cluster()
+        self.check_use_after_a_restore()
 
-    def check_cluster(self) -> None:
-        # Safe mode keeps the quarantined replicas, whose time ran out long ago, until they have been listed.
+    def check_use_after_a_restore(self) -> None:
+        self.check_further_use()
+
+    def start_in_safe_mode(self) -> None:
         self.cluster.start(MASTER, self.programs)
         eventually(lambda: self.cluster.attempt("admin", "safemode", "enter").returncode == 0, "the master responds")
         self.start_chunkservers()
+
+    def check_cluster(self) -> None:
+        # Safe mode keeps the quarantined replicas, whose time ran out long ago, until they have been listed.
+        self.start_in_safe_mode()
         self.check_metadata()
         self.cluster.run("admin", "safemode", "force-exit")
         self.recover_open_files()
         self.check_content()
         self.check_locks()
+
+    def check_further_use(self) -> None:
         self.write_on()
         for name in (*self.manifest["chunkservers"], MASTER):
             self.cluster.stop(name)
@@ -133,7 +142,8 @@ class ReleasedData(unittest.TestCase):
             self.cluster.run("records", "append", "--lines", path, stdin=b"one more\n")
             self.records[path] = [*records, "one more"]
         for path in self.manifest["trashed"]:
-            self.cluster.run("trash", "restore", self.manifest["queries"]["trash ls --user root"]["entries"][0]["path"])
+            entry, = self.manifest["queries"]["trash ls --user root"]["entries"]
+            self.cluster.run("trash", "restore", "--user=root", entry["path"])
             self.files[path] = self.manifest["trashed"][path]
         self.cluster.run("put", "--chunk-size=1M", "-", "/quota/new", stdin=b"new" * 100_000)
         self.files["/quota/new"] = digest(b"new" * 100_000)
@@ -143,6 +153,9 @@ class ReleasedData(unittest.TestCase):
         """A read needs only one good replica, so compare what each server holds, and have it verify its checksums."""
         for path in (*self.files, *self.records):
             for chunk in self.cluster.json("chunk", "show", path)["chunks"]:
+                if "coding" in chunk:
+                    self.assertEqual(lost_fragments(chunk), [], path)
+                    continue
                 self.assertEqual([(replica["state"], replica["length"]) for replica in chunk["replicas"]],
                                  [("sealed", chunk["length"])] * (1 if path == "/closed/one-replica" else 3), path)
 
@@ -151,7 +164,7 @@ class ReleasedData(unittest.TestCase):
         before = {server["server"]: server["last_ended"] for server in scrubs()}
         self.cluster.run("scrub", "now")
         eventually(lambda: all(server["last_ended"] != before[server["server"]] for server in scrubs()), "a full scrub")
-        self.assertEqual([server["findings"] for server in scrubs()], [[], [], []])
+        self.assertEqual([server["findings"] for server in scrubs()], [[]] * len(self.manifest["chunkservers"]))
         self.cluster.run("fsck", "/")
 
 
@@ -191,29 +204,8 @@ class FirstRelease(ReleasedData):
         self.exits(EXIT_CURSOR_EXPIRED, "watch", "/", "--no-follow", "--from", "1")
 
 
-class SecondRelease(ReleasedData):
-    release = "3cc0c08"
+class SinceSecondRelease(ReleasedData):
     changed = (*ReleasedData.changed, "/packed/indexed/largest", "/packed/recent/largest", "/shared/packed")
-
-    def test_the_format_is_raised_and_the_group_rule_waits_for_the_operator(self) -> None:
-        def start() -> str:
-            self.cluster.start(MASTER, self.programs)
-            eventually(lambda: self.cluster.attempt("mkdir", "-p", "/team").returncode == 0, "the master responds")
-            return str(self.cluster.json("admin", "new-file-group")["new_file_group"])
-        identity, backup = self.directory / MASTER / "picket.toml", self.directory / "new-backup"
-        self.assertIn("format = 4\n", identity.read_text())
-        self.assertEqual(start(), "creator")
-        self.assertIn("format = 6\n", identity.read_text())
-        self.cluster.run("admin", "new-file-group", "directory")
-        self.cluster.run("setfacl", "-m", "user:bob:r--", "/closed/small")
-        self.cluster.run("admin", "backup", str(backup))
-        self.assertIn("format = 6\n", (backup / "manifest").read_text())
-        self.cluster.stop(MASTER)
-        shutil.rmtree(self.directory / MASTER)
-        self.cluster.tool(self.programs.master, "restore", "--from", backup, "--dir", self.directory / MASTER,
-                          "--secret", self.directory / "chunkserver-2/cluster-secret.toml")
-        self.assertEqual(start(), "directory")
-        self.assertIn(b"user:bob:r--", self.cluster.run("getfacl", "/closed/small"))
 
     def check_metadata(self) -> None:
         super().check_metadata()
@@ -236,7 +228,113 @@ class SecondRelease(ReleasedData):
         self.exits(EXIT_FAILURE, "cp", "/retained/new", "/retained/too-much")
 
 
-del ReleasedData  # only its subclasses are run
+class SecondRelease(SinceSecondRelease):
+    release = "3cc0c08"
+
+    def test_the_format_is_raised_and_the_group_rule_waits_for_the_operator(self) -> None:
+        def start() -> str:
+            self.cluster.start(MASTER, self.programs)
+            eventually(lambda: self.cluster.attempt("mkdir", "-p", "/team").returncode == 0, "the master responds")
+            return str(self.cluster.json("admin", "new-file-group")["new_file_group"])
+        identity, backup = self.directory / MASTER / "picket.toml", self.directory / "new-backup"
+        self.assertIn("format = 4\n", identity.read_text())
+        self.assertEqual(start(), "creator")
+        self.assertIn("format = 6\n", identity.read_text())
+        self.cluster.run("admin", "new-file-group", "directory")
+        self.cluster.run("setfacl", "-m", "user:bob:r--", "/closed/small")
+        self.cluster.run("admin", "backup", str(backup))
+        self.assertIn("format = 6\n", (backup / "manifest").read_text())
+        self.cluster.stop(MASTER)
+        shutil.rmtree(self.directory / MASTER)
+        self.cluster.tool(self.programs.master, "restore", "--from", backup, "--dir", self.directory / MASTER,
+                          "--secret", self.directory / "chunkserver-2/cluster-secret.toml")
+        self.assertEqual(start(), "directory")
+        self.assertIn(b"user:bob:r--", self.cluster.run("getfacl", "/closed/small"))
+
+
+class ThirdRelease(SinceSecondRelease):
+    release = "2b339c78"
+    changed = (*SinceSecondRelease.changed, "/coded/rs-3-2/file", "/coded/rs-2-1/file", "/mounted/sparse")
+
+    def coded_chunks(self) -> dict[str, Any]:
+        files = (self.cluster.json("chunk", "show", path) for path in self.files if "/coded/" in path)
+        return {chunk["id"]: chunk for file in files for chunk in file["chunks"] if "coding" in chunk}
+
+    def test_coded_files_are_read_without_some_fragments_which_are_then_rebuilt(self) -> None:
+        """Each chunk loses as many data fragments as it has parity fragments, so all of those are needed."""
+        lost = {chunk: coding["fragments"][:coding["parity"]] for chunk, coding in self.manifest["coded"].items()}
+        for fragment in (fragment for fragments in lost.values() for fragment in fragments):
+            for file in self.directory.glob(f"*/replicas/{fragment['id']}.*"):
+                file.unlink()
+        self.files = {path: recorded for path, recorded in self.files.items() if "/coded/" in path}
+        self.records = {}
+        self.cluster = self.new_cluster(*EARLY_REPAIR)
+        self.start_in_safe_mode()
+        self.check_content()
+        self.assertEqual({name: lost_fragments(chunk) for name, chunk in self.coded_chunks().items()},
+                         {name: [fragment["index"] for fragment in fragments] for name, fragments in lost.items()})
+        self.cluster.run("admin", "safemode", "force-exit")
+        new, content = "/coded/rs-3-2/new", bytes(3 << 20)
+        self.cluster.run("put", "-", new, stdin=content)
+        self.files[new] = digest(content)
+        eventually(lambda: "coding" in self.cluster.json("chunk", "show", new)["chunks"][0], "the policy applies")
+        eventually(lambda: not any(map(lost_fragments, self.coded_chunks().values())), "the fragments are rebuilt")
+        self.check_content()
+
+    def test_a_mount_shows_the_same_tree_and_respects_the_locks_of_the_killed_one(self) -> None:
+        if reason := prepare_fuse():
+            self.skipTest(reason)
+        self.cluster.start(MASTER, self.programs)
+        self.start_chunkservers()
+        with Mount(self.cluster, self.programs, "new-mount") as mount:
+            self.assertEqual(mount.run(MOUNT_LISTING).decode().splitlines(), self.manifest["listing"])
+            for path in ("/mounted/sparse", "/links/second", "/coded/rs-3-2/file"):
+                self.assertEqual(digest(mount.run(f"cat .{path}")), self.files[path], path)
+            lock = "flock --conflict-exit-code 9 --nonblock open/mount-locked true"
+            self.assertEqual(mount.attempt(lock).returncode, 9)
+            self.detach()
+            mount.run(lock)
+            mount.unmount()
+
+    def check_use_after_a_restore(self) -> None:
+        """Without the restart and the scrub, which cost most with this many chunkservers."""
+        self.write_on()
+        self.files = {path: self.files[path] for path in (*self.changed, "/coded/copy", "/links/below/third")}
+        self.check_content()
+
+    def detach(self) -> None:
+        attachment = self.manifest["mounts"]["mounts"][0]["attachment"]
+        self.cluster.run("lease", "detach", str(attachment))
+        eventually(lambda: all(mount["attachment"] != attachment
+                               for mount in self.cluster.json("lease", "mounts")["mounts"]), "the attachment has ended")
+
+    def check_metadata(self) -> None:
+        super().check_metadata()
+        self.assertEqual(self.coded_chunks().keys(), self.manifest["coded"].keys())
+        found, recorded = self.cluster.json("lease", "mounts"), self.manifest["mounts"]
+        recorded["mounts"][0]["renewed_ms_ago"] = found["mounts"][0]["renewed_ms_ago"]
+        self.assertEqual(without_new_keys(found, recorded), recorded)
+
+    def recover_open_files(self) -> None:
+        super().recover_open_files()
+        self.assertTrue(self.cluster.json("ls", "/open/mount-written")["entries"][0]["open"])
+        self.detach()
+        self.assertFalse(self.cluster.json("ls", "/open/mount-written")["entries"][0]["open"])
+
+    def write_on(self) -> None:
+        """Names of one file stay one file, and the default ACL still applies."""
+        super().write_on()
+        self.cluster.run("put", "-", "/acls/inherits/new")
+        self.assertRegex(self.cluster.run("getfacl", "/acls/inherits/new"), rb"(?s)group: staff.*user:ann:rw-")
+        content = self.cluster.run("cat", "/links/first") + b"more"
+        self.cluster.run("appendToFile", "-", "/links/second", stdin=b"more")
+        self.cluster.run("rm", "-skipTrash", "/links/first")
+        del self.files["/links/first"]
+        self.files |= dict.fromkeys(("/links/second", "/links/below/third"), digest(content))
+        self.assertEqual(self.cluster.run("stat", "%h", "/links/below/third"), b"2\n")
+
+
+del ReleasedData, SinceSecondRelease  # only their subclasses are run
 
 if __name__ == "__main__":
     main()

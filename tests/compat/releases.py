@@ -1,0 +1,30 @@
+"""The releases whose promises are tested. Run as a program, it prints their commits."""
+
+import dataclasses
+
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    version: str
+    commit: str
+    master_format: int
+    script: str  # written against its command line; it begins with the script of the release before
+    added: tuple[str, ...] = ()  # the features that decide what is recorded and tested
+
+    def has(self, feature: str) -> bool:
+        first, = (index for index, release in enumerate(RELEASES) if feature in release.added)
+        return RELEASES.index(self) >= first
+
+    def __str__(self) -> str:
+        return self.commit
+
+
+RELEASES = (
+    Release("0.1.0", "ff9bc61", 3, "released-cli.sh"),
+    Release("0.2.0", "3cc0c08", 4, "released-cli-3cc0c08.sh", ("groups", "gateways", "packed replicas", "reflinks")),
+    Release("0.3.0", "2b339c78", 6, "released-cli-2b339c78.sh", ("acls", "links", "coding", "mounts", "machines")),
+)
+BY_VERSION = {release.version: release for release in RELEASES}
+
+if __name__ == "__main__":
+    print(*RELEASES)
