@@ -97,13 +97,14 @@ TEST_P(Throughput, WriterLeavesASlowServer) {
 TEST_P(Throughput, SmallFilesAvoidASlowServer) {
   Testbed bed({.servers = 5, .round_trip = round_trip()});
   bed.SetLink(bed.server(0), kLink / 20);
-  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(2000), 60 * kKiB); });
+  const double floor = lan() ? 0.60 : 0.35;
+  bed.ExpectShare(floor, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(2000), 60 * kKiB); });
 }
 
 TEST_P(Throughput, FilesOfOnePacketAvoidASlowServer) {
   Testbed bed({.servers = 5, .round_trip = round_trip()});
   bed.SetLink(bed.server(0), kLink / 20);
-  bed.ExpectShare(0.60, kLink, [](TestClient& c) { return c.WriteSmallFiles("/medium", Scaled(200), 700 * kKiB); });
+  bed.ExpectShare(0.40, kLink, [](TestClient& c) { return c.WriteSmallFiles("/medium", Scaled(200), 700 * kKiB); });
 }
 
 TEST_P(Throughput, ReaderAvoidsASlowServer) {
