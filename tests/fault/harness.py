@@ -17,9 +17,10 @@ import tempfile
 import time
 import unittest
 
+import any_user
 import own_network
 
-PICKET = os.environ["PICKET"]
+PICKET = any_user.reachable(os.environ["PICKET"])
 MASTER_PROGRAM = os.environ["PICKET_MASTER_PROGRAM"]
 CHUNKSERVER_PROGRAM = os.environ["PICKET_CHUNKSERVER_PROGRAM"]
 # Where `picket dev` finds it in a build tree, unless the variable is set.

@@ -11,6 +11,7 @@ import stat
 import subprocess
 from typing import Any
 
+from any_user import reachable
 from harness import PICKET, ClusterTest, background, eventually
 
 ME = pwd.getpwuid(os.geteuid())
@@ -73,7 +74,7 @@ class CopyTest(ClusterTest):
         if rule:
             (self.local / "rules").write_text(rule + "\n")
             (self.local / "rules.hits").unlink(missing_ok=True)
-            environment.update(LD_PRELOAD=os.environ["PICKET_FAILPOINTS_LIBRARY"],
+            environment.update(LD_PRELOAD=reachable(os.environ["PICKET_FAILPOINTS_LIBRARY"]),
                                PICKET_FAILPOINTS=str(self.local / "rules"), ASAN_OPTIONS="verify_asan_link_order=0")
         ids: dict[str, Any] = {"user": self.user.pw_uid, "group": self.user.pw_gid, "extra_groups": []}
         return subprocess.Popen(list(map(str, command)), env=environment, cwd=self.local, umask=self.umask, text=True,

@@ -11,8 +11,7 @@ class AllClients(JavaTest):
 
     def test_every_client_reads_what_every_client_wrote(self) -> None:
         python = conda_env.program("python")
-        # fsspec 2026.9.0 never keeps the redirect's URL in append mode, so it sends no data. Debian's version does.
-        check_exchange(self, cannot_append=("fsspec",), clients={
+        check_exchange(self, {
             **debian_clients(self),
             "java-hdfs": FsShell(self.jvm, "hdfs://picket"),
             "java-webhdfs": FsShell(self.jvm, "webhdfs://picket"),

@@ -109,6 +109,9 @@ class PythonLibrary:
     def __init__(self, python: str, library: str, url: str) -> None:
         script = pathlib.Path(__file__).with_name("python_client.py")
         self.command = (python, "-B", str(script), library, url, SUPERUSER)
+        # fsspec 2025.3 and 2026.9 forget the redirect's URL in append mode, so they send no data. 2022.11 keeps it.
+        version = "import fsspec; print(fsspec.__version__)"
+        self.can_append = library != "fsspec" or run(python, "-c", version).stdout.startswith(b"2022.")
 
     def put(self, local: pathlib.Path, remote: str) -> None:
         run(*self.command, "put", str(local), remote)
@@ -148,7 +151,7 @@ def debian_clients(test: GatewayTest) -> dict:
             "debian-fsspec": PythonLibrary("/usr/bin/python3", "fsspec", test.http)}
 
 
-def check_exchange(test: GatewayTest, clients: dict, cannot_append: tuple[str, ...] = ()) -> None:
+def check_exchange(test: GatewayTest, clients: dict) -> None:
     """Every client writes files of its own, appends to some if it can, and then reads those of all clients."""
     scratch = pathlib.Path(test.scratch)
     expected = {}
@@ -170,7 +173,7 @@ def check_exchange(test: GatewayTest, clients: dict, cannot_append: tuple[str, .
         with test.subTest(writer=name):
             growing = {"grows-0": 0, "grows-700": 700, "grows-over-a-chunk": CHUNK - 100}
             send(name, "put", {**{f"size-{size}": size for size in SIZES}, ODD_NAME: 1000, **growing})
-            if hasattr(client, "append") and name not in cannot_append:
+            if hasattr(client, "append") and getattr(client, "can_append", True):
                 send(name, "append", dict.fromkeys(growing, 70_000))
 
     for name, client in clients.items():
