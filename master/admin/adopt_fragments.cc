@@ -118,6 +118,7 @@ Result<std::map<uint32_t, ServerId>> FragmentAdopter::FindFragments(ChunkRow* ch
     for (const Replica& replica : t_.locations.Of(ChunkId(fragment.id()))) {
       const Server* server = t_.servers.Find(replica.server);
       if (server == nullptr || !t_.view.AvailabilityOf(replica.server).is_there()) continue;
+      if (replica.state == proto::CORRUPT) continue;  // the rebuilt fragment can take its place
       sites.push_back({.server = server->id, .host = server->endpoint.host, .rack = server->rack});
       if (replica.state == proto::SEALED && replica.version == version && replica.leaving == Leaving::kNo &&
           replica.length == layout.FragmentLength(fragment.index())) {

@@ -53,9 +53,11 @@ Status FragmentBuilder::Accept(const Command& command, ChunkRow* chunk) {
       orders_.CheckCopy(command.server, response, {Version(expected.current()), expected.length(), std::nullopt});
   if (!server) return Fail(server.error());
   const ChunkId id(command.request.chunk());
-  // A heartbeat may have said more since, for example that the replica is corrupt.
-  if (!locations_.Find(id, command.server)) {
-    locations_.Update(id, FromReport(command.server, (*server)->session, report));
+  const Replica built = FromReport(command.server, (*server)->session, report);
+  // A heartbeat may have said more of this replica since, for example that it is corrupt. What is known of another
+  // instance is about the replica that it has replaced.
+  if (const auto known = locations_.Find(id, command.server); !known || known->instance != built.instance) {
+    locations_.Update(id, built);
   }
   for (proto::Coding::Fragment& fragment : *chunk->record.mutable_coding()->mutable_fragments()) {
     if (fragment.id() == id.value) fragment.set_digest(report.digest());

@@ -228,6 +228,7 @@ TEST_F(RestoredCoding, FragmentsThatFailTheVerificationAreNotAdopted) {
   world_.RunFor(10s);  // its server reports the damage
   EXPECT_THAT(Adopt(), HasSubstr("rebuild 1 more"));
   ExpectFile(kSize, kFile);
+  EXPECT_EQ(HolderOf(2), holder);
 }
 
 TEST_F(RestoredCoding, AChunkThatWasOpenInTheBackupGetsItsLaterContent) {

@@ -340,10 +340,21 @@ TEST_F(RecordRun, SmallRecordsShareRequests) {
 
 TEST_F(RecordRun, OneThatDoesNotFitGoesOnToTheNextChunk) {
   Fill(90, 30'000);
-  const auto offsets = Do(appender_->AppendAll(records_, false));
+  std::vector<Result<uint64_t>> offsets;
+  for (size_t i = 0; i < records_.size(); i += 2) {
+    for (auto& offset : Do(appender_->AppendAll(std::span(records_).subspan(i, 2), false))) offsets.push_back(offset);
+  }
   ExpectEachOnce(offsets);
   EXPECT_GT(*offsets.back(), kChunkSize);
   EXPECT_TRUE(TakeCaptured(proto::APPEND_RECORD).empty());
+}
+
+// A run that reaches the chunk only after its seal gets another refusal than "full", and may then go singly.
+TEST_F(RecordRun, ThoseInFlightAtTheEndOfAChunkAreStoredOnce) {
+  Fill(90, 30'000);
+  const auto offsets = Do(appender_->AppendAll(records_, false));
+  ExpectEachOnce(offsets);
+  EXPECT_GT(*offsets.back(), kChunkSize);
 }
 
 TEST_F(RecordRun, APrimaryThatKnowsOfNoRunsIsAskedOnce) {
