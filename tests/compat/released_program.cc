@@ -7,7 +7,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "released_checks.h"
+#include "tests/compat/released_checks.h"
 
 namespace {
 

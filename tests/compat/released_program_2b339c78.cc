@@ -14,7 +14,7 @@
 #include <iostream>
 #include <thread>
 
-#include "released_checks.h"
+#include "tests/compat/released_checks.h"
 
 namespace {
 

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <iostream>
 
-#include "released_checks.h"
+#include "tests/compat/released_checks.h"
 
 namespace {
 

@@ -14,7 +14,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   target_link_libraries(switchable-gateway PRIVATE picket_env_gss)
 
   file(GLOB scripts CONFIGURE_DEPENDS *_test.py */*_test.py)
-  set(needs_java "^(all_clients|java_|spark)")
+  set(needs_java "^(all_clients|java_|shell_parity|spark)")
   # For tests/run --quick: one suite each for the CLI, the gateway, the mount, a group and TLS.
   set(quick_suites cli debian_clients mount_programs group_dev secure_users)
 
