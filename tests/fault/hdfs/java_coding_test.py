@@ -2,6 +2,7 @@
 
 import os
 
+import conda_env
 from gateway_cluster import JavaTest
 from harness import KIB, MIB, main
 from java_api_test import read, write
@@ -97,4 +98,5 @@ class JavaCoding(JavaTest):
 
 
 if __name__ == "__main__":
+    conda_env.require()
     main()
