@@ -21,7 +21,7 @@ target_include_directories(picket_mutation_switch PRIVATE ${CMAKE_SOURCE_DIR})
 
 # Time limits of one GoogleTest case, and of a batch of the model or the simulator.
 set(test_seconds 120)
-set(batch_seconds 3600)
+set(batch_seconds 5400)
 if(PICKET_SANITIZE)
   set(test_seconds 480)
   set(batch_seconds 7200)

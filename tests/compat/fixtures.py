@@ -30,5 +30,6 @@ def unpack(test: unittest.TestCase, archive: str) -> pathlib.Path:
     """Returns a directory that lasts as long as the test."""
     directory = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="picket-compat-"))).resolve()
     with tarfile.open(HERE / archive) as packed:
+        packed.extraction_filter = lambda member, _: member  # newer versions of Python would change the modes
         packed.extractall(directory)
     return directory

@@ -66,7 +66,9 @@ class ReleasedMachines(unittest.TestCase):
                          self.manifest["files"])
 
     def check_records(self) -> None:
-        eventually(lambda: self.machines.json("gateway", "ls")["gateways"], "the gateway has announced itself")
+        # Its rack is that of the chunkserver on its host.
+        eventually(lambda: any(gateway["rack"] for gateway in self.machines.json("gateway", "ls")["gateways"]),
+                   "the gateway and its chunkserver have announced themselves")
         for query, recorded in self.manifest["queries"].items():
             self.assertEqual(without_new_keys(self.machines.json(*query.split()), recorded), recorded, query)
         self.check_files()
