@@ -70,6 +70,10 @@ target_compile_options(picket_options INTERFACE
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
   target_compile_options(picket_options INTERFACE -march=x86-64-v2)
 endif()
+# Newer versions of clang reject the format strings inside fmt 10, unless their check is left to run time.
+if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 20 AND fmt_VERSION MATCHES "^10[.]")
+  target_compile_definitions(picket_options INTERFACE FMT_CONSTEVAL=)
+endif()
 if(PICKET_SANITIZE)
   target_compile_options(picket_options INTERFACE -fsanitize=${PICKET_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(picket_options INTERFACE -fsanitize=${PICKET_SANITIZE})
