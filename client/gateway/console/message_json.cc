@@ -53,7 +53,9 @@ std::string ScalarJson(const google::protobuf::Message& message, const FieldDesc
 void AppendFieldJson(const google::protobuf::Message& message, const FieldDescriptor* field, std::string* out) {
   const google::protobuf::Reflection& fields = *message.GetReflection();
   const bool repeated = field->is_repeated();
-  const bool nullable = field->has_optional_keyword() || field->message_type() == message.GetDescriptor();
+  // Protobuf gives each field that is declared `optional` a oneof of its own.
+  const bool optional = field->containing_oneof() != field->real_containing_oneof();
+  const bool nullable = optional || field->message_type() == message.GetDescriptor();
   if (nullable && !repeated && !fields.HasField(message, field)) {
     *out += "null";
     return;
