@@ -29,10 +29,11 @@ if [[ -z "$flags" ]]; then
   echo "== build it with g++, through find_package and through pkg-config"
   cmake -S "$example" -B "$work/gcc" -G Ninja -DCMAKE_CXX_COMPILER=g++ -DCMAKE_PREFIX_PATH="$work/prefix" >/dev/null
   cmake --build "$work/gcc"
-  PKG_CONFIG_PATH=$(dirname "$(find "$work/prefix" -name picket.pc)")
+  PKG_CONFIG_PATH=$(dirname "$(find "$work/prefix" -name picket.pc)")${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}
   export PKG_CONFIG_PATH
   read -ra options < <(pkg-config --cflags --libs picket)
-  g++ -std=c++23 -Wall -Wextra -Wno-missing-field-initializers -Werror "$example/hello.cc" "${options[@]}" -o "$work/hello"
+  read -ra link_options <<<"${LDFLAGS:-}"
+  g++ -std=c++23 -Wall -Wextra -Wno-missing-field-initializers -Werror "$example/hello.cc" "${options[@]}" "${link_options[@]}" -o "$work/hello"
   programs+=("$work/gcc/hello" "$work/hello")
   [[ "$("$picket" version)" == "picket $(pkg-config --modversion picket)" ]]
 fi
