@@ -26,6 +26,10 @@ execute_before_dh_installsystemd:
 # operator knows. The maintainer scripts do the rest, because debhelper ignores the instances of a template unit.
 override_dh_installsystemd:
 
+# Debian 12 wants the units in /lib and the mount helpers in /sbin. Debian 13 wants them under /usr, and has this command.
+execute_before_dh_installdeb:
+	if command -v dh_movetousr >/dev/null; then dh_movetousr; fi
+
 # dwz cannot read clang's DWARF 5.
 override_dh_dwz:
 
