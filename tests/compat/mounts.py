@@ -4,31 +4,17 @@ Only child processes touch it. If the test held one of its files, every fork wou
 master that the test has yet to start.
 """
 
-import ctypes
-import os
 import pathlib
-import shutil
 import subprocess
+import sys
 
 from local_cluster import COMMAND_SECONDS_MAX, LocalCluster, Programs, eventually
 
-LIBC = ctypes.CDLL(None)
-CLONE_NEWNS = 0x20000
-MS_REC_PRIVATE = 0x44000
+sys.path.append(str(pathlib.Path(__file__).parents[1] / "fault"))
+
+from own_mounts import LIBC, device_of, prepare_fuse  # noqa: E402
+
 MNT_DETACH = 2
-
-
-def prepare_fuse() -> str:
-    """Returns why nothing can be mounted, or "". Root gets a mount namespace, so a killed test leaves no mount."""
-    try:
-        os.close(os.open("/dev/fuse", os.O_RDWR))
-    except OSError as error:
-        return f"FUSE is not available: /dev/fuse: {error.strerror}"
-    if os.geteuid() != 0:
-        return "" if shutil.which("fusermount3") else "FUSE is not available: fusermount3 is not installed"
-    if LIBC.unshare(CLONE_NEWNS) != 0 or LIBC.mount(None, b"/", None, ctypes.c_ulong(MS_REC_PRIVATE), None) != 0:
-        return "FUSE is not available: no mount namespace"
-    return ""
 
 
 def require_fuse() -> None:
@@ -55,7 +41,7 @@ class Mount:
         def ready() -> bool:
             if self._processes[0].poll() is not None:
                 raise RuntimeError(f"the mount on {self.path} exited: {log.read_text()[-1000:]}")
-            return self._is_mounted()
+            return device_of(self.path) is not None
         try:
             eventually(ready, f"{self.path} is mounted")
         except RuntimeError:
@@ -67,12 +53,8 @@ class Mount:
         while self._processes:  # the mount first, so that the programs cannot close their files
             with self._processes.pop(0) as process:
                 process.kill()
-        if self._is_mounted() and LIBC.umount2(bytes(self.path), MNT_DETACH) != 0:
+        if device_of(self.path) and LIBC.umount2(bytes(self.path), MNT_DETACH) != 0:
             subprocess.run(["fusermount3", "-uz", self.path], check=True)
-
-    def _is_mounted(self) -> bool:
-        rows = map(str.split, pathlib.Path("/proc/self/mountinfo").read_text().splitlines())
-        return any(row[4] == str(self.path).replace(" ", r"\040") for row in rows)
 
     def _command(self, script: str) -> list[str]:
         return ["sh", "-ec", f'cd "$0"; {script}', str(self.path)]

@@ -15,7 +15,8 @@ sys.path.insert(0, os.environ["PICKET_SOURCE_DIR"] + "/tests/compat")
 
 from fixtures import HERE, MOUNT_LISTING, digest, unpack, without_new_keys  # noqa: E402
 from local_cluster import MASTER, LocalCluster, Programs, eventually  # noqa: E402
-from mounts import Mount, prepare_fuse  # noqa: E402
+from mounts import Mount  # noqa: E402
+from own_mounts import prepare_fuse  # noqa: E402
 
 YEAR = 365 * 24 * 3600
 EXIT_FENCED = 5

@@ -3,7 +3,6 @@
 import fcntl
 import os
 import pwd
-import shutil
 import signal
 import subprocess
 import unittest
@@ -86,9 +85,8 @@ class ExactCopy(ClusterTest):
 
     def test_a_failed_close(self):
         shim = f"{self.local}/close.so"
-        compiler = shutil.which("cc") or "clang-19"
         source = self.write("close.c", FAILING_CLOSE.encode())
-        subprocess.run([compiler, "-shared", "-fPIC", "-o", shim, source], check=True)
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, source], check=True)
         environment = dict(self.cluster.environment, LD_PRELOAD=shim, ASAN_OPTIONS="verify_asan_link_order=0")
         self.assert_get_keeps_the_old_file(environment, "Disk quota exceeded")
         with open(f"{self.local}/out", "wb") as out:

@@ -5,7 +5,6 @@ kernel's connection before it does anything else.
 """
 
 import contextlib
-import ctypes
 import errno
 import json
 import os
@@ -24,6 +23,7 @@ from typing import Any, Optional
 
 import harness
 from harness import Cluster, ClusterTest, background, freeze
+from own_mounts import LIBC, device_of, prepare_fuse
 
 MOUNT_PROGRAM = os.environ["PICKET_MOUNT_PROGRAM"]
 EXIT_SKIPPED = 77  # SKIP_RETURN_CODE in tests/fault/CMakeLists.txt
@@ -31,9 +31,6 @@ EXIT_PERMISSION = 4
 WATCHDOG_SECONDS = 240
 QUICK: dict[str, Any] = {"master_heartbeat": "200ms", "master_safemode_extension": "0s"}
 
-LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWNS = 0x20000
-MS_REC_PRIVATE = 0x44000
 MNT_FORCE_DETACH = 3
 
 # Evaluates each line of its input, and prints the value or the name of the errno.
@@ -46,12 +43,6 @@ for line in sys.stdin:
         outcome = {"errno": errno.errorcode[error.errno]}
     print(json.dumps(outcome, default=lambda v: v.decode() if isinstance(v, bytes) else None), flush=True)
 """
-
-
-def device_of(path: pathlib.Path) -> Optional[str]:
-    """MAJOR:MINOR of what is mounted there. It sends the mount no request."""
-    rows = map(str.split, pathlib.Path("/proc/self/mountinfo").read_text().splitlines())
-    return next((row[2] for row in rows if row[4] == str(path).replace(" ", r"\040")), None)
 
 
 def as_user(name: str, *groups: int) -> dict[str, Any]:
@@ -221,11 +212,7 @@ def skip(reason: str) -> None:
 def main() -> None:
     if os.geteuid() != 0:
         skip("needs root")
-    try:
-        os.close(os.open("/dev/fuse", os.O_RDWR))
-    except OSError as error:
-        skip(f"FUSE is not available: /dev/fuse: {error.strerror}")
-    if LIBC.unshare(CLONE_NEWNS) != 0 or LIBC.mount(None, b"/", None, ctypes.c_ulong(MS_REC_PRIVATE), None) != 0:
-        skip(f"FUSE is not available: no mount namespace: {os.strerror(ctypes.get_errno())}")
+    if reason := prepare_fuse():
+        skip(reason)
     os.umask(0o022)
     harness.main()

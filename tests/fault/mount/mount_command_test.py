@@ -9,8 +9,8 @@ import subprocess
 
 from harness import (EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_UNAVAILABLE, EXIT_USAGE, PICKET, background,
                      eventually)
-from mount.mount_case import (EXIT_PERMISSION, MOUNT_PROGRAM, QUICK, MountTest, as_user, device_of, free_port, main,
-                              metrics)
+from mount.mount_case import EXIT_PERMISSION, MOUNT_PROGRAM, QUICK, MountTest, as_user, free_port, main, metrics
+from own_mounts import device_of
 
 
 class Commands(MountTest):

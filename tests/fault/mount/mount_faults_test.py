@@ -6,7 +6,8 @@ import signal
 
 from group.group_case import ETCD, GroupCluster
 from harness import EXIT_FAILURE, KIB, MIB, background, eventually, freeze
-from mount.mount_case import QUICK, MountTest, device_of, free_port, main, metrics
+from mount.mount_case import QUICK, MountTest, free_port, main, metrics
+from own_mounts import device_of
 
 # close() reports the error if write() has not.
 FILL = ("[(f := os.open('big', os.O_CREAT | os.O_WRONLY)), *(os.write(f, bytes(1 << 20)) for _ in range(256)), "
