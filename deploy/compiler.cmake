@@ -1,12 +1,14 @@
-# Chooses the compiler, unless -DCMAKE_CXX_COMPILER or a clang in CXX names one: the oldest clang from 19 on, which is
-# the one that deploy/install-deps installs. The C compiler is the one of the same version.
+# Chooses the compiler, unless -DCMAKE_CXX_COMPILER or a clang in CXX names one: the clang that
+# deploy/install-deps prefers. The C compiler is the one of the same version.
 block()
   if(NOT CMAKE_CXX_COMPILER AND NOT CMAKE_TOOLCHAIN_FILE)
     set(names)
     if("$ENV{CXX}" MATCHES "clang")
       list(APPEND names "$ENV{CXX}")
     endif()
-    foreach(major RANGE 19 40)
+    execute_process(COMMAND bash ${CMAKE_CURRENT_LIST_DIR}/install-deps --versions clang OUTPUT_VARIABLE majors)
+    separate_arguments(majors UNIX_COMMAND "${majors}")
+    foreach(major IN LISTS majors)
       list(APPEND names clang++-${major})
     endforeach()
     # The last one lets CMakeLists.txt say which compiler is needed.
