@@ -17,11 +17,10 @@ uint64_t GenerationOf(const hadoop::WriteBlock& request) {
 }
 
 // Has all that Adopt shows the master, so a connection joins only a session that it could have adopted itself.
-std::string WriterKey(const hadoop::WriteBlock& request) {
+std::string WriterKey(const hadoop::WriteBlock& request, const Pool& pool) {
   const hadoop::Block& block = request.header().base().block();
   const uint64_t generation = PICKET_MUTANT(gateway_join_generation) ? 0 : GenerationOf(request);
-  return fmt::format("{}/{}/{}/{}{}", generation, block.id(), block.pool().size(), block.pool(),
-                     request.header().client());
+  return fmt::format("{}/{}/{}/{}", generation, block.id(), pool.Holder(request.header().client()).value, block.pool());
 }
 
 // The file must have all that was acknowledged, and nothing that the client has not sent.
@@ -46,7 +45,7 @@ Task<Result<std::shared_ptr<BlockWriter>>> BlockWriter::Join(Context& context, c
       const auto other = entry.second.lock();
       return !other || other->connections_ == 0;
     });
-    writer = context.block_writers.try_emplace(WriterKey(request), writer).first->second.lock();
+    writer = context.block_writers.try_emplace(WriterKey(request, access.pool), writer).first->second.lock();
   }
   ++writer->connections_;
   Status adopted = co_await writer->Adopt(request, access);
@@ -65,7 +64,7 @@ Task<Status> BlockWriter::Adopt(const hadoop::WriteBlock& request, const BlockAc
   if (session_) co_return session_->error() ? Fail(*session_->error()) : Status();
   const hadoop::Block& block = request.header().base().block();
   FileSystem fs = context_.client.As(access.caller);
-  const ClientId holder = HolderOf(access.pool.user, request.header().client());
+  const ClientId holder = access.pool.Holder(request.header().client());
 
   proto::StreamName name;
   name.set_holder(holder.value);

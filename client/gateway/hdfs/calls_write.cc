@@ -44,9 +44,9 @@ Task<Status> FindStream(Actor& actor, Result<proto::StreamName> name, bool to_gr
   co_return co_await AsStatus(to_grow ? streams::FindToGrow(&actor.fs, *name) : streams::Find(&actor.fs, *name), state);
 }
 
-void DescribeWritten(const Actor& actor, const proto::StreamState& state, uint64_t offset, uint64_t length,
-                     uint64_t stamp, hadoop::LocatedBlock* out) {
-  const std::string pool = Pool::Of(state.status(), actor.user()).ToString();
+void DescribeWritten(const Actor& actor, const std::string& client, const proto::StreamState& state, uint64_t offset,
+                     uint64_t length, uint64_t stamp, hadoop::LocatedBlock* out) {
+  const std::string pool = Pool::ForWriter(state.status(), actor.user(), client).ToString();
   DescribeBlock(pool, offset, length, stamp, IssueBlockToken(actor, pool, AccessMode::kWrite, state.revision()), out);
 }
 
@@ -111,7 +111,7 @@ Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, 
               fmt::format("the previous block of '{}' was not finished: {} bytes are sealed", actor.path, length))
             .WithNextStep("write the file again"));
   }
-  DescribeWritten(actor, state, length, 0, state.generation(), response->mutable_block());
+  DescribeWritten(actor, request.client(), state, length, 0, state.generation(), response->mutable_block());
   // HBase starts a new log whenever its pipeline is shorter than the replication factor.
   const size_t count = std::max<size_t>(kPipelineNodes, state.status().replication());
   const auto nodes = actor.context.roster.ForWrite(actor.client_address(), count, {}, UuidsOf(request.excluded()));
@@ -130,7 +130,7 @@ Task<Status> AdditionalNodeCall(Actor& actor, const hadoop::AdditionalNodeReques
   proto::StreamState state;
   PICKET_CO_TRY(co_await FindStream(actor, NameOf(actor, request.client(), block), false, &state));
   hadoop::LocatedBlock* out = response->mutable_block();
-  DescribeWritten(actor, state, block.id(), block.length(), block.stamp(), out);
+  DescribeWritten(actor, request.client(), state, block.id(), block.length(), block.stamp(), out);
   for (const hadoop::Node& node : request.existing()) {
     *out->add_nodes() = node;
     AddStorage(out);
@@ -148,16 +148,17 @@ Task<Status> UpdateBlockCall(Actor& actor, const hadoop::BlockRequest& request, 
   if (!name) co_return Fail(std::move(name).error());
   proto::StreamState state;
   PICKET_CO_TRY(co_await AsStatus(streams::TakeOver(&actor.fs, *name), &state));
-  // Java calls this after a failed write, whose acknowledgement has no room for a cause. If the file cannot grow, this
-  // is where the application learns why. Go calls it after every block, also the last one.
-  if (IsJavaClient(request.second())) {
+  // A client calls this after a failed write, whose acknowledgement has no room for a cause. If the file cannot grow,
+  // this is where the application learns why. Only Go calls it after every block, also the last one.
+  if (!IsGoClient(request.second())) {
     const uint64_t size = std::max<uint64_t>(state.status().chunk_size(), 1);
     const uint64_t length = state.status().length();
     const bool needs_quota = (length % size == 0 || state.over_quota()) && length < block.id() + size;
     const Status grows = co_await FindStream(actor, std::move(name), true, nullptr);
     if (!grows && (grows.error().code != Code::kQuotaExceeded || needs_quota)) co_return grows;
   }
-  DescribeWritten(actor, state, block.id(), block.length(), state.generation(), response->mutable_block());
+  DescribeWritten(actor, request.second(), state, block.id(), block.length(), state.generation(),
+                  response->mutable_block());
   co_return Status();
 }
 

@@ -39,6 +39,16 @@ std::string Pool::ToString() const {
   return fmt::format("{:x}.{:x}.{:x}.{}", file.inode.value, file.as_of, chunk_size, user);
 }
 
+Pool Pool::ForWriter(const proto::FileStatus& status, const std::string& user, const std::string& client_name) {
+  Pool pool = Of(status, user);
+  if (!IsJavaClient(client_name)) pool.file.as_of = HolderOf(user, client_name).value;
+  return pool;
+}
+
+ClientId Pool::Holder(const std::string& client_name) const {
+  return file.as_of != 0 ? ClientId(file.as_of) : HolderOf(user, client_name);
+}
+
 Result<Pool> Pool::Of(const hadoop::Block& block) {
   Pool pool;
   std::string_view text = block.pool();

@@ -21,9 +21,15 @@ struct Pool {
   static Pool Of(const proto::FileStatus& status, const std::string& user) {
     return {FileView(status), status.chunk_size(), user};
   }
+  // For the blocks that a client writes. hdfs-native states a new name on each data connection, so the pool carries
+  // the holder, in place of the snapshot that a writer never has. A Java client's does not: it keeps its pool through a
+  // pipeline recovery, where a gateway of release 0.3.0 would issue a token for the pool without the holder.
+  static Pool ForWriter(const proto::FileStatus& status, const std::string& user, const std::string& client_name);
   // kInvalidArgument for a block that no gateway has handed out.
   static Result<Pool> Of(const hadoop::Block& block);
   std::string ToString() const;
+  // Of the session to which a data connection under that name writes.
+  ClientId Holder(const std::string& client_name) const;
 };
 
 inline constexpr uint32_t kDiskStorage = 1;
@@ -33,6 +39,8 @@ inline constexpr uint64_t kReadStamp = 1;  // a grant changes a chunk's version,
 ClientId HolderOf(const std::string& user, const std::string& client_name);
 // Java's DFSClient, as opposed to other implementations.
 inline bool IsJavaClient(const std::string& client_name) { return client_name.starts_with("DFSClient_"); }
+// colinmarc/hdfs, which rclone and hdfs-cli use.
+inline bool IsGoClient(const std::string& client_name) { return client_name.starts_with("go-hdfs-"); }
 // Equal for a call and its retries at any gateway.
 proto::MutationId MutationOf(const hadoop::RequestHeader& header, const std::string& user, std::string_view request);
 

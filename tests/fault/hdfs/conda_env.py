@@ -1,4 +1,4 @@
-"""The conda-forge environments that provide Hadoop's jars, Spark, a JDK, rclone, fsspec and python-hdfs.
+"""The conda-forge environments that provide Hadoop's jars, Spark, a JDK, rclone, fsspec, python-hdfs and delta-rs.
 
 Run as a program, this module installs those that are missing in build/hdfs-clients/. It exits with 1 if that fails,
 and with 77 without micromamba. Tests only look the environments up; they download nothing.
@@ -95,6 +95,7 @@ CLIENTS = Environment("conda", "Hadoop, Spark and the other clients", (
     "pyspark=4.1.2", "rclone=1.73.3", "fsspec=2026.9.0", "python-hdfs=2.7.3", "openjdk=17", "requests"))
 # For the jars of Hadoop 3.3.4.
 OLD_HADOOP = Environment("conda-hadoop-3.3", "Hadoop 3.3", ("--no-deps", "--no-pyc", "python=3.11", "pyspark=3.5.5"))
+DELTA = Environment("conda-delta", "delta-rs", ("--no-pyc", "python=3.12", "deltalake=1.5.0"))
 
 
 def skip_reason() -> str:
@@ -165,7 +166,7 @@ def spark_home() -> pathlib.Path:
 
 def main() -> None:
     if shutil.which("micromamba"):
-        wanted = [OLD_HADOOP] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS, OLD_HADOOP]
+        wanted = [OLD_HADOOP, DELTA] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS, OLD_HADOOP, DELTA]
         try:
             with cache_lock():
                 for environment in wanted:

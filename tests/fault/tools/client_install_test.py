@@ -10,6 +10,7 @@ import unittest
 
 MODULE = pathlib.Path(__file__).resolve().parents[1] / "hdfs/conda_env.py"
 COMMAND = "`python3 -B tests/fault/hdfs/conda_env.py`"
+OTHERS = ["conda-hadoop-3.3", "conda-delta"]  # the environments after the first
 # Its first $FAILURES calls fail after they have made the directory, as an interrupted installation does.
 MICROMAMBA = """#!/bin/sh
 PATH=/usr/bin:/bin
@@ -44,22 +45,22 @@ class Install(unittest.TestCase):
     def calls(self) -> list[str]:
         return [os.path.basename(line) for line in (self.top / "calls").read_text().splitlines()]
 
-    def test_both_environments_are_installed_once(self) -> None:
+    def test_all_environments_are_installed_once(self) -> None:
         for _ in range(2):
             self.python(INSTALL, 0)
-        self.python("conda_env.require(); conda_env.old_hadoop_jars()", 0)
-        self.assertEqual(self.calls(), ["conda", "conda-hadoop-3.3"])
+        self.python("conda_env.require(); conda_env.old_hadoop_jars(); conda_env.DELTA.find()", 0)
+        self.assertEqual(self.calls(), ["conda", *OTHERS])
 
     def test_other_versions_are_replaced(self) -> None:
         self.python(INSTALL, 0)
         (self.top / "build/hdfs-clients/conda/picket-packages.txt").write_text("pyspark=1\n")
         self.assertIn(COMMAND, self.python("conda_env.require()", 1))
         self.python(INSTALL, 0)
-        self.assertEqual(self.calls(), ["conda", "conda-hadoop-3.3", "conda"])
+        self.assertEqual(self.calls(), ["conda", *OTHERS, "conda"])
 
     def test_failed_attempts_show_the_cause_and_are_repeated(self) -> None:
         self.assertEqual(self.python(INSTALL, 0, failures=2).count("connection refused"), 2)
-        self.assertEqual(self.calls(), ["conda"] * 3 + ["conda-hadoop-3.3"])
+        self.assertEqual(self.calls(), ["conda"] * 3 + OTHERS)
 
     def test_it_gives_up_after_growing_pauses(self) -> None:
         progress, error = self.python(INSTALL, 1, failures=99).split("ERROR: ")
@@ -87,7 +88,7 @@ class Install(unittest.TestCase):
         self.assertIn("is not a conda environment", self.python(INSTALL, 1, PICKET_CONDA_ENV=str(self.top)))
         (self.top / "conda-meta").mkdir()
         self.python(INSTALL, 0, PICKET_CONDA_ENV=str(self.top))
-        self.assertEqual(self.calls(), ["conda-hadoop-3.3"])
+        self.assertEqual(self.calls(), OTHERS)
 
 
 if __name__ == "__main__":
