@@ -36,8 +36,10 @@ void ParseDigest(std::string_view input) {
 std::vector<std::string> DigestSeeds() {
   DigestExchange exchange = SeedExchange();
   const std::string challenge = exchange.Challenge(Protection::kAuthentication);
+  DigestExchange with_3des = exchange;
+  with_3des.cipher = gateway::DigestCipher::kTripleDes;
   return {challenge, exchange.Respond(challenge).value() + R"(, authzid = "a\"b")",
-          DigestLayer(exchange, DigestLayer::kToServer).Wrap("message")};
+          with_3des.Respond(challenge).value(), DigestLayer(exchange, DigestLayer::kToServer).Wrap("message")};
 }
 
 // The input is a user name of DIGEST-MD5, and the identifier in one.

@@ -20,6 +20,7 @@ struct HadoopAlgorithms {
   EVP_MD* md5 = EVP_MD_fetch(library, "MD5", nullptr);
   EVP_MAC* hmac = EVP_MAC_fetch(library, "HMAC", nullptr);
   EVP_CIPHER* rc4 = EVP_CIPHER_fetch(library, "RC4", nullptr);
+  EVP_CIPHER* triple_des = EVP_CIPHER_fetch(library, "DES-EDE-CBC", nullptr);
   EVP_CIPHER* aes_ctr = EVP_CIPHER_fetch(library, "AES-128-CTR", nullptr);
 };
 
@@ -33,15 +34,16 @@ unsigned char* Octets(std::string* bytes) { return reinterpret_cast<unsigned cha
 
 class EvpStreamCipher final : public StreamCipher {
  public:
-  EvpStreamCipher(const EVP_CIPHER* cipher, std::string_view key, const unsigned char* iv) {
+  EvpStreamCipher(const EVP_CIPHER* cipher, std::string_view key, const unsigned char* iv, bool encrypt = true) {
     PICKET_CHECK(context_ && key.size() == kCipherKeyBytes);
-    PICKET_CHECK(EVP_EncryptInit_ex2(context_.get(), cipher, Octets(key), iv, nullptr) == 1);
+    PICKET_CHECK(EVP_CipherInit_ex2(context_.get(), cipher, Octets(key), iv, encrypt ? 1 : 0, nullptr) == 1);
+    EVP_CIPHER_CTX_set_padding(context_.get(), 0);
   }
 
   void Apply(std::string_view in, void* out) override {
     int written = 0;
-    PICKET_CHECK(in.empty() || EVP_EncryptUpdate(context_.get(), static_cast<unsigned char*>(out), &written, Octets(in),
-                                                 static_cast<int>(in.size())) == 1);
+    PICKET_CHECK(in.empty() || EVP_CipherUpdate(context_.get(), static_cast<unsigned char*>(out), &written, Octets(in),
+                                                static_cast<int>(in.size())) == 1);
   }
 
  private:
@@ -52,9 +54,10 @@ class EvpStreamCipher final : public StreamCipher {
 
 Status CheckHadoopCiphers() {
   const HadoopAlgorithms& all = Algorithms();
-  if (all.md5 != nullptr && all.hmac != nullptr && all.rc4 != nullptr && all.aes_ctr != nullptr) return {};
+  const bool ciphers = all.rc4 != nullptr && all.triple_des != nullptr && all.aes_ctr != nullptr;
+  if (all.md5 != nullptr && all.hmac != nullptr && ciphers) return {};
   ERR_clear_error();
-  return Fail(Error(Code::kUnsupported, "the gateway's OpenSSL lacks RC4 or MD5, which Hadoop's tokens need")
+  return Fail(Error(Code::kUnsupported, "the gateway's OpenSSL lacks RC4, 3DES or MD5, which Hadoop's tokens need")
                   .WithNextStep("install OpenSSL's legacy provider there and restart it, or use swebhdfs://"));
 }
 
@@ -85,6 +88,18 @@ std::string HmacMd5::Of(std::string_view first, std::string_view second) {
 
 std::unique_ptr<StreamCipher> NewRc4(std::string_view key) {
   return std::make_unique<EvpStreamCipher>(Algorithms().rc4, key, nullptr);
+}
+
+std::unique_ptr<StreamCipher> NewTripleDes(std::string_view key, bool encrypt) {
+  PICKET_CHECK(key.size() == kCipherKeyBytes);
+  // Each byte of the two DES keys has the next seven bits of `key`, and a parity bit that OpenSSL ignores.
+  std::string keys(kCipherKeyBytes, '\0');
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const unsigned char* const at = Octets(key) + 7 * i / 8;
+    keys[i] = static_cast<char>((at[0] << 8 | at[1]) >> (8 - 7 * i % 8));
+  }
+  const std::string_view iv = key.substr(kCipherKeyBytes - kDesBlockBytes);
+  return std::make_unique<EvpStreamCipher>(Algorithms().triple_des, keys, Octets(iv), encrypt);
 }
 
 std::unique_ptr<StreamCipher> NewAesCtr(std::string_view key, std::string_view iv) {

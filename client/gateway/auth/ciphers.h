@@ -12,13 +12,16 @@
 
 namespace picket::gateway {
 
-inline constexpr size_t kCipherKeyBytes = 16;  // of both ciphers' keys, and of an IV
+inline constexpr size_t kCipherKeyBytes = 16;  // of every cipher's key, and of an IV of AES
+inline constexpr size_t kDesBlockBytes = 8;
 
 // kUnsupported if OpenSSL lacks an algorithm. Everything else here requires that it has succeeded.
 Status CheckHadoopCiphers();
 
 std::string Md5Of(std::string_view bytes);
 std::unique_ptr<StreamCipher> NewRc4(std::string_view key);
+// Two-key 3DES in CBC mode, with the keys and the IV that RFC 2831 §2.4 takes from `key`. It takes only whole blocks.
+std::unique_ptr<StreamCipher> NewTripleDes(std::string_view key, bool encrypt);
 std::unique_ptr<StreamCipher> NewAesCtr(std::string_view key, std::string_view iv);
 
 class HmacMd5 {

@@ -28,6 +28,16 @@ std::string_view QopOf(Protection level) {
   return level == Protection::kIntegrity ? "auth-int" : "auth-conf";
 }
 
+std::string_view NameOfCipher(DigestCipher cipher) { return cipher == DigestCipher::kRc4 ? "rc4" : "3des"; }
+
+// Removes 1 to 8 bytes, each of which holds their number. False if `message` does not end so.
+bool RemoveDesPadding(std::string* message) {
+  const size_t count = message->empty() ? 0 : static_cast<unsigned char>(message->back());
+  if (count == 0 || count > kDesBlockBytes || !message->ends_with(std::string(count, message->back()))) return false;
+  message->resize(message->size() - count);
+  return true;
+}
+
 std::unexpected<Error> BadDigest(std::string_view problem) {
   return Fail(
       Error(Code::kPermissionDenied, fmt::format("the DIGEST-MD5 message {}", problem))
@@ -89,8 +99,8 @@ std::string DigestExchange::Challenge(Protection lowest) const {
   for (const Protection offered : kLevelsFromHighest) {
     if (offered >= lowest) levels.append(levels.empty() ? "" : ",").append(QopOf(offered));
   }
-  return fmt::format(R"(realm="{}",nonce="{}",qop="{}",charset=utf-8,cipher="rc4",algorithm=md5-sess)", service.realm,
-                     nonce, levels);
+  return fmt::format(R"(realm="{}",nonce="{}",qop="{}",charset=utf-8,{},algorithm=md5-sess)", service.realm, nonce,
+                     levels, service.ciphers);
 }
 
 Result<std::string> DigestExchange::ReadResponse(std::string_view response, Protection lowest) {
@@ -108,7 +118,10 @@ Result<std::string> DigestExchange::ReadResponse(std::string_view response, Prot
                     .WithNextStep(fmt::format("set its hadoop.rpc.protection to {}", ProtectionName(lowest))));
   }
   level = *chosen;
-  if (level == Protection::kPrivacy && said["cipher"] != "rc4") return BadDigest("names a cipher other than rc4");
+  cipher = said["cipher"] == NameOfCipher(DigestCipher::kTripleDes) ? DigestCipher::kTripleDes : DigestCipher::kRc4;
+  if (level == Protection::kPrivacy && said["cipher"] != NameOfCipher(cipher)) {
+    return BadDigest("names a cipher other than rc4 and 3des");
+  }
   user = said["username"];
   authzid = said["authzid"];
   client_nonce = said["cnonce"];
@@ -123,20 +136,20 @@ Result<std::string> DigestExchange::Respond(std::string_view challenge) {
   return fmt::format(
       R"(charset=utf-8,username="{}",realm="{}",nonce="{}",nc={},cnonce="{}",digest-uri="{}",response={},qop={}{})",
       user, service.realm, nonce, kFirstNonceCount, client_nonce, service.uri, ClientProof(), QopOf(level),
-      level == Protection::kPrivacy ? ",cipher=rc4" : "");
+      level == Protection::kPrivacy ? fmt::format(",cipher={}", NameOfCipher(cipher)) : "");
 }
 
 std::string DigestExchange::ClientProof() const { return DigestProof(*this, "AUTHENTICATE"); }
 std::string DigestExchange::ServerProof() const { return "rspauth=" + DigestProof(*this, ""); }
 
 DigestLayer::DigestLayer(const DigestExchange& exchange, Direction direction)
-    : DigestLayer(SessionKey(exchange), direction == kToServer ? "client-to-server" : "server-to-client",
-                  exchange.level) {}
+    : DigestLayer(SessionKey(exchange), direction == kToServer ? "client-to-server" : "server-to-client", exchange) {}
 
-DigestLayer::DigestLayer(const std::string& session_key, std::string_view direction, Protection level)
+DigestLayer::DigestLayer(const std::string& session_key, std::string_view direction, const DigestExchange& exchange)
     : mac_(Md5Of(fmt::format("{}Digest session key to {} signing key magic constant", session_key, direction))) {
-  if (level != Protection::kPrivacy) return;
-  cipher_ = NewRc4(Md5Of(fmt::format("{}Digest H(A1) to {} sealing key magic constant", session_key, direction)));
+  if (exchange.level != Protection::kPrivacy) return;
+  sealing_key_ = Md5Of(fmt::format("{}Digest H(A1) to {} sealing key magic constant", session_key, direction));
+  triple_des_ = exchange.cipher == DigestCipher::kTripleDes;
 }
 
 std::string DigestLayer::NextTrailer(std::string_view message) {
@@ -149,25 +162,30 @@ std::string DigestLayer::NextTrailer(std::string_view message) {
   return trailer;
 }
 
-void DigestLayer::ApplyCipher(std::string* token) {
-  if (cipher_) cipher_->Apply({token->data(), token->size() - kClearTrailerBytes}, token->data());
+void DigestLayer::ApplyCipher(std::string* token, bool encrypt) {
+  if (sealing_key_.empty()) return;
+  if (!cipher_) cipher_ = triple_des_ ? NewTripleDes(sealing_key_, encrypt) : NewRc4(sealing_key_);
+  cipher_->Apply({token->data(), token->size() - kClearTrailerBytes}, token->data());
 }
 
 std::string DigestLayer::Wrap(std::string message) {
-  message += NextTrailer(message);
-  ApplyCipher(&message);
+  const std::string trailer = NextTrailer(message);
+  const size_t padding = triple_des_ ? kDesBlockBytes - (message.size() + kDigestMacBytes) % kDesBlockBytes : 0;
+  message.append(padding, static_cast<char>(padding)).append(trailer);
+  ApplyCipher(&message, /*encrypt=*/true);
   return message;
 }
 
 Result<std::string> DigestLayer::Unwrap(std::string token) {
   if (token.size() < kDigestMacBytes + kClearTrailerBytes) return BadDigest("is too short to be protected");
-  ApplyCipher(&token);
-  const std::string_view all = token;
-  const size_t size = all.size() - kDigestMacBytes - kClearTrailerBytes;
-  if (!ConstantTimeEqual(NextTrailer(all.substr(0, size)), all.substr(size)) && !PICKET_MUTANT(gateway_layer_mac)) {
-    return BadDigest("was changed, repeated or reordered");
-  }
-  token.resize(size);
+  if (triple_des_ && (token.size() - kClearTrailerBytes) % kDesBlockBytes != 0) return BadDigest("ends inside a block");
+  ApplyCipher(&token, /*encrypt=*/false);
+  const std::string trailer = token.substr(token.size() - kDigestMacBytes - kClearTrailerBytes);
+  token.resize(token.size() - trailer.size());
+  // Bad padding gets the same work and the same answer as a bad MAC, or it would tell about the plaintext.
+  const bool padded = !triple_des_ || RemoveDesPadding(&token);
+  const bool signed_so = ConstantTimeEqual(NextTrailer(token), trailer) || PICKET_MUTANT(gateway_layer_mac);
+  if (!padded || !signed_so) return BadDigest("was changed, repeated or reordered");
   return token;
 }
 

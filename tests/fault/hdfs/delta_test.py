@@ -5,9 +5,11 @@ import pathlib
 from typing import Any
 
 import conda_env
+import kdc
 from clients import run
-from gateway_cluster import SUPERUSER, GatewayTest
+from gateway_cluster import CHUNK, SUPERUSER, GatewayTest
 from harness import main
+from kerberos_case import KerberosTest
 
 LARGE_ROWS = 600  # more than two chunks
 
@@ -25,6 +27,26 @@ class Delta(GatewayTest):
         self.assertEqual(table, {"version": 6, "rows": list(range(LARGE_ROWS + 6))})
 
 
+class SecureDelta(KerberosTest):
+    """hdfs-native knows only 3DES for DIGEST-MD5."""
+
+    settings: dict[str, Any] = {**KerberosTest.settings, "master_default_chunk_size": CHUNK}
+
+    def check(self, method: str, **variables: str) -> None:
+        self.shell(f"picket gateway config --auth {method} --dir {method}")
+        table = write_and_read(f"hdfs://picket/user/ann/{method}", HADOOP_CONF_DIR=f"{self.home}/{method}", **variables)
+        self.assertEqual(table, {"version": 0, "rows": list(range(LARGE_ROWS))})
+        self.assertEqual(self.cluster.ok("stat", "%u", f"/user/ann/{method}").out, "ann\n")
+
+    def test_with_kerberos(self) -> None:
+        self.check("kerberos", **self.tickets["ann"])
+
+    def test_with_a_token(self) -> None:
+        self.shell("picket token create --out ann.token")
+        self.check("token", HADOOP_TOKEN_FILE_LOCATION=f"{self.home}/ann.token")
+
+
 if __name__ == "__main__":
     conda_env.require()
+    kdc.require()
     main()

@@ -134,6 +134,9 @@ class JavaTokens(RelayedTest):
                 self.write_and_read_while_open(files, path)
                 self.assertEqual(path.encode() in self.relayed(), level != "privacy")
         self.assert_not_relayed(6 * len(DATA), DATA[:16])
+        rpc, data = (b"".join(bytes(seen) for name in GATEWAYS for seen in self.relays[name][port].streams)
+                     for port in (0, 1))
+        self.assertEqual([b'cipher="3des"' in seen for seen in (rpc, data)], [False, True], "only for the AES keys")
 
     def test_a_writer_outlives_its_gateway(self) -> None:
         files = self.files(self.token_file(self.user("dora")))
