@@ -205,7 +205,10 @@ Task<Result<CallContext>> Authenticator::VerifyTicket(std::string ticket, std::s
 
 void Authenticator::ReportFailure(std::string_view protocol, const std::string& address,
                                   const std::string& claimed_user, const Error& error, std::string_view method) {
-  if (IsRetryable(error.code)) return;
+  if (IsRetryable(error.code)) {
+    context_.refusals.Add(protocol, {.operation = "authentication", .user = claimed_user, .host = address}, error);
+    return;
+  }
   Env& env = context_.env;
   if (Context& first = context_.first(); &first != &context_) {
     first.env.Post([&first, protocol, address, claimed_user, error, method = std::string(method)] {

@@ -70,7 +70,7 @@ class Authenticator {
   Task<Result<std::string>> IssueTicket(CallContext caller, std::string path, AccessMode mode);
   Task<Result<CallContext>> VerifyTicket(std::string ticket, std::string path, AccessMode mode, std::string address);
 
-  // Logs, audits and counts a refusal, but not an error that the client should retry. `protocol` is a literal.
+  // Logs, audits and counts a refusal. An error that the client should retry is only logged. `protocol` is a literal.
   // The first loop does this for all.
   void ReportFailure(std::string_view protocol, const std::string& address, const std::string& claimed_user,
                      const Error& error, std::string_view method = {});

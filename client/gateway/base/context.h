@@ -15,6 +15,7 @@
 #include "client/gateway/base/admission.h"
 #include "client/gateway/base/loops/unconfirmed_reads.h"
 #include "client/gateway/base/options.h"
+#include "client/gateway/base/refusal_log.h"
 #include "client/gateway/base/roster.h"
 #include "client/gateway/base/users.h"
 
@@ -84,6 +85,7 @@ struct Context {
   std::shared_ptr<PendingPeers> pending_peers;
   Connections* connections = nullptr;
   Counters counters;
+  RefusalLog refusals{env};
   std::map<std::string, std::weak_ptr<BlockWriter>> block_writers;  // of the blocks that this loop is receiving
 
   // Used only in the first loop's Context.

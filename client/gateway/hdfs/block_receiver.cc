@@ -10,7 +10,6 @@
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 
 namespace picket::gateway {
 namespace {
@@ -101,7 +100,7 @@ void BlockReceiver::Abort(const Error& error) {
   writer_->Leave();
   session_->news().NotifyAll();
   context_.counters.fenced_writes += LosesSession(error.code) ? 1 : 0;
-  PICKET_LOG(env_, kWarning, "a write by {} fails: {}", stream_.peer_host(), error.ToString());
+  context_.refusals.Add("data", {.operation = "writeBlock", .host = stream_.peer_host()}, error);
   SendAck(unacknowledged_.empty() ? kHeartbeat : unacknowledged_.front().sequence,
           error.code == Code::kCorrupt ? kOpChecksumError : kOpError);
   stream_.ExpireAfter(kRequestTimeout);

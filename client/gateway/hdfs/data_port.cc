@@ -12,7 +12,6 @@
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/block.h"
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 
 namespace picket::gateway {
 namespace {
@@ -108,7 +107,7 @@ Task<Status> SendBlock(Context& context, ByteStream& stream, const hadoop::ReadB
     stream.NeverExpire();
     piece = co_await range->Next();
     if (!piece) {
-      PICKET_LOG(context.env, kWarning, "a read by {} breaks off: {}", stream.peer_host(), piece.error().ToString());
+      context.refusals.Add("data", {.operation = "readBlock", .host = stream.peer_host()}, piece.error());
       co_return Fail(Code::kConnectionLost, piece.error().message);
     }
   }
@@ -211,6 +210,7 @@ Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream) {
     context->counters.Count("data", name, done.has_value());
     if (!done) {
       if (done.error().code == Code::kConnectionLost) co_return;
+      context->refusals.Add("data", {.operation = name, .host = stream->peer_host()}, done.error());
       SendFailure(*stream, done.error());
       co_await stream->Linger();
       co_return;

@@ -9,7 +9,6 @@
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
-#include "common/obs/log.h"
 
 namespace picket::gateway {
 namespace {
@@ -58,6 +57,11 @@ struct RpcConnection {
     return transport.Send(RpcResponseFrame(header, nullptr));
   }
 
+  void LogRefusal(std::string_view operation, const Error& error) {
+    context.refusals.Add("rpc", {.operation = operation, .user = user.value_or(""), .host = stream->peer_host()},
+                         error);
+  }
+
   Context& context;
   const std::shared_ptr<ByteStream> stream;
   RpcTransport transport{context.env, *stream};
@@ -104,7 +108,8 @@ Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator 
   RequestInfo info{.operation = call->first};
   const Status done = co_await Execute(*connection, call->second, frame, &info);
   if (!done) {
-    PICKET_LOG(context.env, kDebug, "{} by {}: {}", call->first, info.user, done.error().ToString());
+    info.host = connection->stream->peer_host();
+    context.refusals.Add("rpc", info, done.error());
     co_await connection->Throw(frame.header, kApplication, ToJava(done.error(), info));
   }
   context.counters.Count("rpc", call->first, done.has_value());
@@ -117,18 +122,22 @@ Task<> RefuseCall(RpcConnection& connection, const RpcFrame& frame) {
   const std::string method = Printable(Abbreviated(frame.method.method()));
   const std::string& protocol = frame.method.protocol();
   connection.context.counters.Count("rpc", "unsupported", false);
+  const auto refuse = [&](Detail detail, const JavaException& exception) {
+    connection.LogRefusal("call", Error(Code::kUnsupported, exception.message));
+    return connection.Throw(frame.header, detail, exception);
+  };
   if (protocol != kClientProtocol && protocol != kDatanodeProtocol) {
-    return connection.Throw(frame.header, kNoSuchProtocol,
-                            {"org.apache.hadoop.ipc.RpcNoSuchProtocolException",
-                             fmt::format("Picket's gateway does not speak {}", Printable(Abbreviated(protocol)))});
+    return refuse(kNoSuchProtocol,
+                  {"org.apache.hadoop.ipc.RpcNoSuchProtocolException",
+                   fmt::format("Picket's gateway does not speak {}", Printable(Abbreviated(protocol)))});
   }
   if (const std::string_view feature = RefusedFeature(method); !feature.empty()) {
     const Error error(Code::kUnsupported, fmt::format("{}: Picket does not support {}", method, feature));
+    connection.LogRefusal("call", error);
     return connection.Throw(frame.header, kApplication, ToJava(error));
   }
-  return connection.Throw(frame.header, kNoSuchMethod,
-                          {"org.apache.hadoop.ipc.RpcNoSuchMethodException",
-                           fmt::format("Unknown method {} called on {} protocol.", method, protocol)});
+  return refuse(kNoSuchMethod, {"org.apache.hadoop.ipc.RpcNoSuchMethodException",
+                                fmt::format("Unknown method {} called on {} protocol.", method, protocol)});
 }
 
 Status CheckProtocolAllowed(const VerifiedClient* client, const RpcFrame& frame) {
@@ -211,9 +220,10 @@ Task<> RefuseClient(RpcConnection& connection, const hadoop::RequestHeader& requ
 
 Task<> RefuseProtocol(RpcConnection& connection, std::string_view preamble) {
   connection.context.counters.Count("rpc", "malformed", false);
+  const Error error(Code::kInvalidArgument, "this port speaks version 9 of Hadoop RPC");
+  connection.LogRefusal("connection", error);
   if (!preamble.starts_with("GET ")) {
-    return connection.Throw({}, kBadVersion,
-                            {"org.apache.hadoop.ipc.RPC$VersionMismatch", "this port speaks version 9 of Hadoop RPC"});
+    return connection.Throw({}, kBadVersion, {"org.apache.hadoop.ipc.RPC$VersionMismatch", error.message});
   }
   const std::string text = fmt::format("This is the Hadoop RPC port of a Picket gateway. Its HTTP port is {}.\n",
                                        connection.context.roster.self().http_port());
@@ -261,6 +271,7 @@ Task<> ServeRpc(Context* context, std::shared_ptr<ByteStream> stream) {
   const Error ended = (co_await ReadFrames(connection, &failed)).error();
   if (ended.code == Code::kInvalidArgument) {
     context->counters.Count("rpc", "malformed", false);
+    connection->LogRefusal("request", ended);
     co_await connection->Throw(failed, kBadHeader, {"org.apache.hadoop.ipc.RpcServerException", ended.message});
   } else if (ended.code != Code::kConnectionLost && connection->login.authenticated()) {
     // The client would take calls that are still running for failed.

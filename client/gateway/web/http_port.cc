@@ -63,6 +63,7 @@ Task<> ServeMonitor(Context& context, Exchange& http, std::string path) {
   const Status admitted = context.admission.CheckCertificate(*http.peer(), Role::kMonitor);
   if (path == "/metrics" && !admitted) {
     context.counters.Count("webhdfs", "refused", false);
+    context.refusals.Add("webhdfs", {.operation = "metrics", .host = http.client_ip()}, admitted.error());
     RespondWithError(http, admitted.error());
     co_return;
   }
@@ -129,11 +130,14 @@ Task<> ServeHttp(Context* context, std::shared_ptr<ByteStream> stream, ConsoleHa
   co_await ServeRequests(
       stream, context->options.idle_timeout,
       [context, console, &limits](Exchange& http) { return AnswerRequest(*context, http, console, limits); },
-      [context] { context->counters.Count("webhdfs", "malformed", false); });
+      [context, stream](const Error& error) {
+        context->counters.Count("webhdfs", "malformed", false);
+        context->refusals.Add("webhdfs", {.operation = "request", .host = stream->peer_host()}, error);
+      });
 }
 
 Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
-                     std::function<Task<Status>(Exchange&)> answer, std::function<void()> on_error) {
+                     std::function<Task<Status>(Exchange&)> answer, std::function<void(const Error&)> on_error) {
   for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout);) {
     Exchange http(*stream, idle_timeout);
     Status answered = co_await http.ReadHead();
@@ -143,7 +147,7 @@ Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
     }
     if (answered) answered = co_await answer(http);
     if (!answered) {
-      if (on_error) on_error();
+      if (on_error) on_error(answered.error());
       RespondWithError(http, answered.error());
     }
     if (!http.complete()) co_return;  // the client sees that the body is too short

@@ -20,7 +20,7 @@ Status CheckOwnHost(const HttpRequest& request, const Options& options);
 // Passes each request of a connection to `answer`, which responds unless it fails. `on_error`, if set, is called for
 // each failure, and for each request that does not parse.
 Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
-                     std::function<Task<Status>(Exchange&)> answer, std::function<void()> on_error);
+                     std::function<Task<Status>(Exchange&)> answer, std::function<void(const Error&)> on_error);
 
 // `console` is offered each request whose Host is the gateway's, and returns whether it has responded.
 using ConsoleHandler = Task<bool> (*)(Context& context, Exchange& http, Url url);

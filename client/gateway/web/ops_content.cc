@@ -108,7 +108,7 @@ Status RefuseRange(const WebCall& call, uint64_t length) {
   const Error error(Code::kShort,
                     fmt::format("'{}': the Range is outside its {} bytes", call.actor.request.path, length));
   call.http.AddHeader("Content-Range", fmt::format("bytes */{}", length));
-  call.http.Respond(416, kJsonType, ExceptionJson(ToJava(error)));
+  call.Refuse(416, error);
   return {};
 }
 

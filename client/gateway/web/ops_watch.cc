@@ -40,7 +40,7 @@ Task<Status> WatchOp(WebCall& call) {
   const Status asked = co_await AsStatus(call.actor.fs.Watch(request), &page);
   if (!asked && (asked.error().code == Code::kCompacted || asked.error().code == Code::kHistoryLost)) {
     const std::string code = fmt::format(R"(,"code":"{}")", CodeName(asked.error().code));
-    call.http.Respond(410, kJsonType, ExceptionJson(ToJava(asked.error()), code));
+    call.Refuse(410, asked.error(), code);
   }
   if (!asked) co_return call.http.begun() ? Status() : asked;
   std::string events;

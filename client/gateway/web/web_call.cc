@@ -5,7 +5,6 @@
 #include "client/gateway/base/operations.h"
 #include "client/gateway/web/json.h"
 #include "common/base/printable.h"
-#include "common/obs/log.h"
 
 namespace picket::gateway {
 namespace {
@@ -124,8 +123,13 @@ bool WebCall::Refused(const proto::FileStatus* present) const {
   const Error error =
       Error(Code::kConflict, fmt::format("the condition does not hold: '{}' {}", SubjectPath(*this), state))
           .WithNextStep("read it again, and repeat the change on what is there now");
-  http.Respond(status, kJsonType, ExceptionJson(ToJava(error), fmt::format(R"(,"resourceVersion":"{}")", version)));
+  Refuse(status, error, fmt::format(R"(,"resourceVersion":"{}")", version));
   return true;
+}
+
+void WebCall::Refuse(unsigned status, const Error& error, std::string_view more) const {
+  actor.context.refusals.Add("webhdfs", actor.request, error);
+  http.Respond(status, kJsonType, ExceptionJson(ToJava(error), more));
 }
 
 void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request) {
@@ -144,9 +148,8 @@ Task<> ServeWebHdfs(Context& context, Exchange& http, Url url, CallContext calle
   const Status done = co_await Dispatch(context, http, std::move(url), std::move(caller), &info);
   context.counters.Count("webhdfs", info.operation, done.has_value());
   if (done) co_return;
-  if (http.begun() && done.error().code != Code::kConnectionLost) {
-    PICKET_LOG(context.env, kWarning, "the response to {} breaks off: {}", http.client_ip(), done.error().ToString());
-  }
+  info.host = http.client_ip();
+  if (!http.begun() || done.error().code != Code::kConnectionLost) context.refusals.Add("webhdfs", info, done.error());
   RespondWithError(http, done.error(), info);
 }
 

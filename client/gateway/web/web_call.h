@@ -30,6 +30,8 @@ struct WebCall {
   }
   // Answers 304, 409 or 412 with the present version, and returns true, if the conditions do not hold.
   bool Refused(const proto::FileStatus* present) const;
+  // Responds with a status that RespondWithError does not give. `more` is as for ExceptionJson.
+  void Refuse(unsigned status, const Error& error, std::string_view more = {}) const;
   void AddETag(const proto::FileStatus& status) const;
 };
 

@@ -122,6 +122,9 @@ Task<std::optional<CallContext>> AuthenticateWebRequest(Context& context, Exchan
   if (caller) co_return std::move(*caller);
   if (!http.begun()) {
     context.counters.Count("webhdfs", "refused", false);
+    if (!context.options.secure()) {
+      context.refusals.Add("webhdfs", {.operation = "request", .host = http.client_ip()}, caller.error());
+    }
     RespondWithRefusal(http, caller.error());
   }
   co_return std::nullopt;
