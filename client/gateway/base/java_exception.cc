@@ -137,11 +137,18 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Code::kInvalidArgument, ErrorDetail::kBeyondEnd, "", "Cannot truncate to a larger file size."},
     {Code::kQuotaExceeded, ErrorDetail::kNameQuota, "", "The NameSpace quota (directories and files) is exceeded",
      "org.apache.hadoop.hdfs.protocol.NSQuotaExceededException"},
-    {Code::kQuotaExceeded, kAnyDetail, "getDelegationToken", "Too many delegation tokens", "java.io.IOException"},
+    {Code::kQuotaExceeded, kAnyDetail, "getdelegationtoken", "Too many delegation tokens", kIoException},
     {Code::kQuotaExceeded, kAnyDetail, "", "The DiskSpace quota is exceeded"},
     {Code::kUnsupported, ErrorDetail::kSpecialFile, "", "", kIoException},
     {Code::kSafeMode, kAnyDetail, "", "Name node is in safe mode."},
 });
+
+static_assert(std::ranges::none_of(kWordings,
+                                   [](const Wording& wording) {
+                                     return wording.operations.find_first_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ") !=
+                                            std::string_view::npos;
+                                   }),
+              "IsOneOf takes names in lower case");
 
 }  // namespace
 

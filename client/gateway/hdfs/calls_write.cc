@@ -8,6 +8,7 @@
 #include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/operations.h"
 #include "client/gateway/hdfs/block_forwarder.h"
+#include "client/gateway/hdfs/block_size.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/secure/block_tokens.h"
@@ -62,13 +63,6 @@ void DescribeOpened(const proto::FileStatus& status, uint64_t generation, hadoop
   out->set_file_id(generation);
 }
 
-// The size of a writer's blocks. Java requires a multiple of its checksum unit, which it does not send, but which
-// divides the size that it asked for. With whole MiB the unit is taken to be a power of two, so blocks stay aligned.
-uint64_t WriterBlockSize(uint64_t requested, uint64_t chunk_size) {
-  if (requested % (1 << 20) == 0 || requested > chunk_size) return chunk_size;
-  return chunk_size - chunk_size % requested;
-}
-
 Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hadoop::StatusResponse* response) {
   PICKET_CO_TRY(actor.About(request.path()));
   PICKET_CO_TRY(co_await CheckPolicyOfNewFile(actor, request.erasure_coding()));
@@ -86,7 +80,9 @@ Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hado
   const auto created = co_await actor.fs.CreateFor(HolderOf(actor.user(), request.client()), actor.path, options);
   if (!created) co_return Fail(created.error());
   DescribeOpened(created->status(), created->generation(), response->mutable_status());
-  response->mutable_status()->set_block_size(WriterBlockSize(request.block_size(), created->status().chunk_size()));
+  const uint64_t block_size =
+      co_await WriterBlockSize(actor, request.client(), created->status(), request.block_size());
+  response->mutable_status()->set_block_size(block_size);
   co_return Status();
 }
 
@@ -95,7 +91,10 @@ Task<Status> AppendCall(Actor& actor, const hadoop::PathAndText& request, hadoop
   PICKET_CO_TRY(actor.About(request.path()));
   const auto opened = co_await actor.fs.AppendFor(HolderOf(actor.user(), request.text()), actor.path);
   if (!opened) co_return AsFileRequest(Fail(opened.error()), actor.path);
-  DescribeOpened(opened->status(), opened->generation(), response->mutable_status());
+  const proto::FileStatus& file = opened->status();
+  DescribeOpened(file, opened->generation(), response->mutable_status());
+  const uint64_t block_size = co_await WriterBlockSize(actor, request.text(), file, file.chunk_size());
+  response->mutable_status()->set_block_size(block_size);
   co_return Status();
 }
 

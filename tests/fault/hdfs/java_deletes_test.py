@@ -5,7 +5,7 @@ from typing import Any
 
 import conda_env
 from gateway_cluster import CHUNK, JavaTest
-from hadoop import JavaObject
+from hadoop import JavaError, JavaObject
 from harness import eventually, main
 from lone_gateway import LoneGateway
 
@@ -105,6 +105,26 @@ class JavaDeletes(JavaTest):
             self.assertTrue(self.ann.isFileClosed(path))
             self.assert_content(path, bytes(kept))
         write(self.ann, path, bytes(99))
+
+    def test_a_last_block_that_does_not_fit_throws_the_class_itself(self) -> None:
+        def exceed(stream: JavaObject, size: int) -> None:
+            with self.assertRaises(JavaError) as caught:
+                stream.write(bytes(size))
+                stream.close()
+            self.assertEqual(caught.exception.classes[0], "DSQuotaExceededException", caught.exception)
+
+        for room, excess in (2000, 1000), (2 * CHUNK + 300_000, 5000):
+            with self.subTest(room):
+                directory = f"{self.top}/{room}"
+                self.ann.mkdirs(directory)
+                self.admin.setQuota(directory, UNCHANGED, 2 * room)
+                path = f"{directory}/f"
+                write(self.ann, path, bytes(room))
+                self.assert_content(path, bytes(room))
+                exceed(self.ann.create(path), room + excess)
+                self.ann.delete(path, False)
+                write(self.ann, path, bytes(700))
+                exceed(self.ann.append(path), room - 700 + excess)
 
 
 if __name__ == "__main__":

@@ -176,6 +176,17 @@ class SecureWebHdfs(KerberosTest):
             self.assertRegex(done.stderr.decode(), message)
 
 
+class TokenLimit(KerberosTest):
+    settings: dict[str, Any] = {**KerberosTest.settings, "master_max_tokens_per_user": 1}
+
+    def test_it_is_not_reported_as_a_disk_quota(self) -> None:
+        answer = self.shell("curl -sS --cacert ca.pem --negotiate -u : "
+                            "'https://node1:9870/webhdfs/v1/?op=GETDELEGATIONTOKEN'", **self.tickets["ann"])
+        refusal = json.loads(answer)["RemoteException"]
+        self.assertEqual(refusal["javaClassName"], "java.io.IOException")
+        self.assertRegex(refusal["message"], "^Too many delegation tokens .*max_tokens_per_user")
+
+
 if __name__ == "__main__":
     kdc.require()
     main()

@@ -170,12 +170,12 @@ TEST_F(OpenLog, ACreateHasAnExpiredLeaseRecovered) {
 }
 
 TEST_F(OpenLog, AStreamBeyondItsQuotaLearnsTheCauseFromANewMaster) {
+  ASSERT_TRUE(Do(stream_.Create(kBlock)));  // before the quota, which would make its blocks smaller
   proto::QuotaRequest quota;
   quota.set_action(proto::QuotaRequest::SET);
   quota.set_path("/");
   quota.set_max_bytes(1000);
   ASSERT_TRUE(Do(fs_->Change<proto::QuotaResponse>(proto::QUOTA, quota)));
-  ASSERT_TRUE(Do(stream_.Create(kBlock)));
   ASSERT_TRUE(Do(stream_.Write(1000, false)));
   Reboot(master());
   EXPECT_THAT(MessageOf(Do(stream_.Write(1000, false))), HasSubstr("DSQuotaExceededException"));

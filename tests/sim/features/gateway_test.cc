@@ -275,12 +275,15 @@ TEST_F(GatewayScene, ACloseRecoverySyncsTheStream) {
 }
 
 TEST_F(GatewayScene, AQuotaStopsANewChunkButNoFailOver) {
+  ASSERT_TRUE(Do(stream_.Create(kBlock)));  // before the quota, which would make its blocks smaller
   proto::QuotaRequest quota;
   quota.set_action(proto::QuotaRequest::SET);
   quota.set_path("/");
   quota.set_max_bytes(1000);
   ASSERT_TRUE(Do(fs_->Quota(quota)));
-  OpenWithAnOpenChunk();
+  ASSERT_TRUE(Do(stream_.Write(1000, false)));
+  ASSERT_TRUE(Do(stream_.Write(1000, false)));
+  ASSERT_FALSE(Chunk().sealed());
   gateways_[0]->Crash(Node::Death::kProcess);
   ASSERT_TRUE(Do(stream_.Write(1000, false)));
   EXPECT_THAT(MessageOf(Do(stream_.Write(kBlock, false))), HasSubstr("DSQuotaExceededException"));
