@@ -130,6 +130,19 @@ TEST_F(Gss, ATicketCountsOnceAndOnlyForItsService) {
   }
 }
 
+TEST_F(Gss, PrincipalsThatShareAKeyServeBothServices) {
+  using enum GssAcceptor::Service;
+  for (const char* const keytab : {"/nn_shared+HTTP_shared.keytab", "/HTTP_shared+nn_shared.keytab"}) {
+    const posix::GssSettings settings{dir_ + keytab, dir_ + "/replays", {"nn", "shared", "PICKET.TEST"}};
+    for (const auto& [service, principal] : {std::pair(kRpc, "nn/shared"), std::pair(kHttp, "HTTP/shared")}) {
+      const std::string ticket = Initiator(principal).Step();
+      EXPECT_EQ(RefusalOf(posix::MitContext().Accept(settings, service, ticket)), "accepted") << keytab << principal;
+      EXPECT_THAT(RefusalOf(posix::MitContext().Accept(settings, service, ticket)), HasSubstr("replay"));
+      EXPECT_THAT(RefusalOf(posix::MitContext().Accept(settings, service, Initiator().Step())), HasSubstr("refused"));
+    }
+  }
+}
+
 TEST_F(Gss, OnlyTheAgreedProtectionIsAccepted) {
   for (const auto& [choice, refusal] : {std::pair("\2\1\0\0"s, "below privacy"), std::pair("\10\1\0\0"s, "below"),
                                         std::pair("\4"s, "no protection"), std::pair("\4\1\0\0bob"s, "as 'bob'")}) {

@@ -5,6 +5,7 @@
         subprocess.run(["klist"], env=kdc.login("ann"))
 
 Run as `kdc.py DIRECTORY`, it leaves krb5.conf, gateway.keytab and ann.cache there, with tickets for the gateway.
+It also leaves the two keytabs of SHARING, in which the same principals come in either order.
 This module needs no cluster and does not import the test harness.
 """
 
@@ -18,6 +19,7 @@ import time
 
 PATH = "/usr/sbin:/usr/bin:" + os.environ["PATH"]
 SERVICES = ("nn/localhost", "HTTP/localhost")
+SHARING = ("nn/shared", "HTTP/shared")  # have one key, like those of an account in Active Directory
 SECONDS_MAX = 60
 EXIT_SKIPPED = 77
 CONFIG = """\
@@ -125,6 +127,13 @@ class Kdc:
         self.run("kadmin.local", "ktadd", "-k", str(partial), *([] if new_keys else ["-norandkey"]), *principals)
         return partial.replace(self.directory / ("+".join(principals).replace("/", "_") + ".keytab"))
 
+    def add_with_one_key(self, *principals: str) -> None:
+        """With that salt, a key depends only on the password and the realm."""
+        password = os.urandom(16).hex()
+        for principal in principals:
+            self.run("kadmin.local", "addprinc", "-pw", password, "-e", "aes256-cts:onlyrealm", principal)
+            self._principals.add(principal)
+
     def login(self, principal: str) -> dict[str, str]:
         """Runs kinit, which drops the principal's earlier tickets. Returns the environment of a client."""
         keytab = self.keytab(principal)
@@ -141,4 +150,7 @@ if __name__ == "__main__":
     require()
     with Kdc(sys.argv[1]) as kdc:
         kdc.keytab(*SERVICES).rename(kdc.directory / "gateway.keytab")
-        kdc.run("kvno", *SERVICES, **kdc.login("ann"))
+        kdc.add_with_one_key(*SHARING)
+        for order in SHARING, SHARING[::-1]:
+            kdc.keytab(*order)
+        kdc.run("kvno", *SERVICES, *SHARING, **kdc.login("ann"))

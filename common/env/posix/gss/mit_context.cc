@@ -8,6 +8,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/env/posix/gss/keytab.h"
 
 namespace picket::posix {
 namespace {
@@ -52,8 +53,8 @@ std::string GssMessage(OM_uint32 major, OM_uint32 minor) {
 }
 
 // Without a name, because importing that of a host can ask DNS. CheckTicketTarget limits the principal instead.
-Status AcquireKeys(const GssSettings& settings, bool with_spnego, GssCredential* credential) {
-  const std::string keytab = "FILE:" + settings.keytab;
+Status AcquireKeys(const std::string& keytab, const GssSettings& settings, bool with_spnego,
+                   GssCredential* credential) {
   const std::string replay_cache = "file2:" + settings.replay_cache;
   std::array<gss_key_value_element_desc, 2> files{{{"keytab", keytab.c_str()}, {"rcache", replay_cache.c_str()}}};
   const gss_key_value_set_desc store{files.size(), files.data()};
@@ -76,24 +77,48 @@ std::unexpected<Error> TicketRefused(const std::string& cause, std::string next_
       Error(Code::kPermissionDenied, "the Kerberos ticket is refused: " + cause).WithNextStep(std::move(next_step)));
 }
 
+bool IsPrincipalOfService(const std::string& principal, const GssSettings& settings, bool http) {
+  return http ? principal.starts_with("HTTP/") : principal == settings.principal.ToString();
+}
+
 Status CheckTicketTarget(const std::string& target, const GssSettings& settings, bool http) {
+  if (IsPrincipalOfService(target, settings, http) || PICKET_MUTANT(gss_target)) return {};
   const std::string own = settings.principal.ToString();
-  if ((http ? target.starts_with("HTTP/") : target == own) || PICKET_MUTANT(gss_target)) return {};
   return TicketRefused(fmt::format("it is for {}, not for {}", Printable(target), http ? "an HTTP principal" : own),
                        http ? "use the service name HTTP" : "correct dfs.namenode.kerberos.principal");
 }
 
 }  // namespace
 
-MitContext::~MitContext() {
+MitContext::~MitContext() { Reset(); }
+
+void MitContext::Reset() {
   OM_uint32 ignored = 0;
   if (context_ != nullptr) gss_delete_sec_context(&ignored, &context_, GSS_C_NO_BUFFER);
 }
 
 Result<GssClient> MitContext::Accept(const GssSettings& settings, GssAcceptor::Service service, std::string token) {
   const bool http = service == GssAcceptor::Service::kHttp;
+  // The library takes a ticket to be for the first principal whose key opens it, and in Active Directory all principals
+  // of an account have the same key. So it gets only the keys of this service.
+  const KeytabSelection own(settings.keytab,
+                            [&](const std::string& name) { return IsPrincipalOfService(name, settings, http); });
+  auto client = AcceptWithKeys(own.name(), settings, http, token);
+  if (!client) {
+    // The whole file shows why: it may be unusable, or have the principal that the ticket is for.
+    Reset();
+    client = AcceptWithKeys("FILE:" + settings.keytab, settings, http, std::move(token));
+  }
+  if (client && client->principal.starts_with("WELLKNOWN/")) {
+    return TicketRefused("it is anonymous", "run kinit with your own principal");
+  }
+  return client;
+}
+
+Result<GssClient> MitContext::AcceptWithKeys(const std::string& keytab, const GssSettings& settings, bool http,
+                                             std::string token) {
   GssCredential credential;
-  PICKET_TRY(AcquireKeys(settings, http, &credential));
+  PICKET_TRY(AcquireKeys(keytab, settings, http, &credential));
   gss_buffer_desc input{token.size(), token.data()};
   GssBuffer reply;
   GssName client;
@@ -114,10 +139,8 @@ Result<GssClient> MitContext::Accept(const GssSettings& settings, GssAcceptor::S
                          "run kinit again; if that fails too, check the clocks and the keytab");
   }
   PICKET_TRY(CheckTicketTarget(GssText(target), settings, http));
-  std::string principal = GssText(client);
-  if (principal.starts_with("WELLKNOWN/")) return TicketRefused("it is anonymous", "run kinit with your own principal");
   constexpr OM_uint32 kProtecting = GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG;
-  return GssClient{std::move(principal), GssText(reply), (flags & kProtecting) == kProtecting};
+  return GssClient{GssText(client), GssText(reply), (flags & kProtecting) == kProtecting};
 }
 
 Result<std::string> MitContext::Wrap(std::string message, bool encrypt) {

@@ -28,6 +28,11 @@ class MitContext {
   Result<std::string> Unwrap(std::string token, bool must_be_encrypted);
 
  private:
+  // `keytab` has the library's form, TYPE:NAME.
+  Result<GssClient> AcceptWithKeys(const std::string& keytab, const GssSettings& settings, bool http,
+                                   std::string token);
+  void Reset();
+
   gss_ctx_id_struct* context_ = nullptr;
 };
 
