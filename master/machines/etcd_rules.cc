@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/etcd_version.h"
 #include "common/base/mutation.h"
 
 namespace picket {
@@ -28,6 +29,11 @@ bool WantsAnotherVoter(std::span<const EtcdMember> members) {
 
 Status CheckCanGrow(std::span<const EtcdMember> members) {
   for (const EtcdMember& member : members) {
+    if (const auto old = ShortcomingOfEtcd(member.version); old && old->prevents_joins) {
+      return Fail(Error(Code::kConflict, fmt::format("no master can join while the etcd member at {} has {}",
+                                                     member.Location(), old->text))
+                      .WithNextStep(fmt::format("install {} there, and restart picket-etcd", kEtcdVersionsNeeded)));
+    }
     if (member.learner || member.healthy()) continue;
     return Fail(Error(Code::kConflict, fmt::format("no master can join while the etcd member at {} {}",
                                                    member.Location(), member.problem))

@@ -13,7 +13,7 @@ const EtcdMember* FindLearner(std::span<const EtcdMember> members);
 const EtcdMember* FindHealthyVoter(std::span<const EtcdMember> members, uint64_t except = 0);
 // Two voters stop when either fails, so the second member stays a learner until a third wants to join.
 bool WantsAnotherVoter(std::span<const EtcdMember> members);
-// kConflict while a voter is down.
+// kConflict while a voter is down, or runs a release without learners.
 Status CheckCanGrow(std::span<const EtcdMember> members);
 // kConflict unless a majority of the other voters is healthy. The learner replaces the only voter.
 Status CheckQuorumWithout(std::span<const EtcdMember> members, const EtcdMember& leaving);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/etcd_version.h"
 #include "common/base/printable.h"
 #include "common/obs/health_checks.h"
 #include "common/obs/units.h"
@@ -217,6 +218,19 @@ void JudgeStandbys(const ClusterFacts& facts, CheckResults& results) {
   results["standbys"].set_summary(CountOf(ready, "standby is", "standbys are") + " ready to take over");
 }
 
+// Comes after the other findings about etcd, whose remedy is the more urgent one.
+void JudgeEtcdVersions(const ClusterFacts& facts, CheckResults& results) {
+  for (const auto& member : facts.group.etcd_members()) {
+    const auto old = ShortcomingOfEtcd(member.version());
+    if (!old) continue;
+    if (results["etcd"].failures() == 0) {
+      results["etcd"].set_remedy(fmt::format("Upgrade one member at a time to {}.", kEtcdVersionsNeeded));
+      results["etcd"].set_command("etcd --version");
+    }
+    results.Report("etcd", fmt::format("the etcd member at {} has {}", member.address(), old->text));
+  }
+}
+
 void JudgeEtcd(const ClusterFacts& facts, CheckResults& results) {
   if (facts.group.group().empty()) return;
   uint64_t healthy = 0;
@@ -323,6 +337,7 @@ proto::ClusterStatusResponse JudgeCluster(const ClusterFacts& facts) {
   JudgePorts(facts, results);
   JudgeStandbys(facts, results);
   JudgeEtcd(facts, results);
+  JudgeEtcdVersions(facts, results);
   JudgeGateways(facts, results);
   JudgeCertificates(facts, results);
   JudgePeers(facts, results);

@@ -128,9 +128,22 @@ class MasterSetup {
     }
     if (etcd_.command.front().empty()) {
       machine_.plan.Refuse(kExitNotFound, "etcd", "is missing, and a master needs it; install the package etcd-server");
+    } else {
+      CheckEtcdVersion(etcd_.command.front());
     }
     if (etcd_.IsRunning()) return;
     for (const char* name : {"etcd", "etcd-peer"}) CheckPortFree(machine_, name, machine_.At(name).port);
+  }
+
+  void CheckEtcdVersion(const std::string& program) const {
+    const auto old = dev::ShortcomingOfEtcdProgram(program);
+    if (!old) return;
+    // A machine that has its member already must still be able to start its servers.
+    if (old->prevents_joins && !PathExists(etcd_.environment_file)) {
+      machine_.plan.Refuse(kExitFailure, program, old->text);
+    } else {
+      machine_.plan.Warn(program, old->text);
+    }
   }
 
   // A minority may be down.

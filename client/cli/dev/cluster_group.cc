@@ -80,7 +80,10 @@ DevResult<> Cluster::CheckGroup(const UpOptions& options, const State& state) co
                      "picket dev chooses this for the members of a group; to choose it, run picket-master yourself");
     }
   }
-  if (const auto program = FindEtcdProgram(); !program) return std::unexpected(program.error());
+  const auto program = FindEtcdProgram();
+  if (!program) return std::unexpected(program.error());
+  const auto old = ShortcomingOfEtcdProgram(*program);
+  if (old && old->prevents_joins) return DevFail(kExitFailure, *program, old->text);
   return {};
 }
 

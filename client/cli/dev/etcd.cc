@@ -1,12 +1,17 @@
 #include "client/cli/dev/etcd.h"
 
 #include <fmt/format.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <sstream>
+
+#include "client/cli/dev/process.h"
+#include "common/env/posix/fd.h"
+#include "common/env/posix/process/config_file.h"
 
 namespace picket::cli::dev {
 namespace {
@@ -31,6 +36,19 @@ DevResult<std::string> FindEtcdProgram() {
   return DevFail(kExitFailure, "etcd",
                  "not found on the PATH, and a group of masters needs it; install it (Debian: etcd-server), or set "
                  "PICKET_ETCD_PROGRAM");
+}
+
+std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program) {
+  constexpr std::string_view kLabel = "etcd Version: ";
+  const posix::UniqueFd output(memfd_create("version", MFD_CLOEXEC));
+  const std::string path = fmt::format("/proc/self/fd/{}", output.get());
+  if (!output || !RunProcess("/usr/bin/env", {"timeout", "10", program, "--version"}, path)) return std::nullopt;
+  const std::string said = ReadConfigFile(path).value_or("");
+  const size_t label = said.find(kLabel);
+  if (label == std::string::npos) return std::nullopt;
+  auto old = ShortcomingOfEtcd(std::string_view(said).substr(label + kLabel.size()));
+  if (old) old->text = fmt::format("has {}; install {}", old->text, kEtcdVersionsNeeded);
+  return old;
 }
 
 std::vector<std::string> EtcdArguments(const Layout& layout, const State& state, const Member& member) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "client/cli/dev/result.h"
 #include "client/cli/dev/state.h"
 #include "client/cli/shell/layout.h"
+#include "common/base/etcd_version.h"
 
 namespace picket::cli::dev {
 
@@ -18,6 +20,8 @@ inline constexpr std::array<std::string_view, 4> kEtcdSettings = {"election-time
 
 // $PICKET_ETCD_PROGRAM, or else `etcd` on the PATH.
 DevResult<std::string> FindEtcdProgram();
+// Asks the program for its version. The text is a whole message, with the next step. Nothing if it does not say.
+std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program);
 // Every URL is on the loopback interface.
 std::vector<std::string> EtcdArguments(const Layout& layout, const State& state, const Member& member);
 

@@ -145,6 +145,17 @@ class Checks(SetupCase):
         self.invite("gateway", "--dry-run")
         self.assertEqual(self.admin("cluster", "invitations").out, before)
 
+    def test_an_old_etcd(self) -> None:
+        machine, invitation, etcd = self.machine(2), self.invite("master"), self.scratch / "old-etcd"
+        machine.picket.etcd = str(etcd)
+        etcd.write_text("#!/bin/sh\necho etcd Version: 3.3.25\n")
+        etcd.chmod(0o755)
+        for verb in ("create", "join"):
+            self.refused(machine, EXIT_FAILURE, "version 3.3.25, which has no learners", verb, stdin=invitation)
+        self.assertIn("no learners", machine.picket.run("dev", "up", "--masters=3", code=EXIT_FAILURE).err)
+        etcd.write_text("#!/bin/sh\necho etcd Version: 3.5.6\n")
+        self.assertIn("cannot free space", machine.run("join", "--dry-run", stdin=invitation).err)
+
     def test_ports_disks_and_settings(self) -> None:
         machine = self.machine(2)
         with socket.create_server((machine.address, 7403)):
@@ -259,7 +270,7 @@ class FirstStartOfEtcd(SetupCase):
         # Like an etcd that was killed during its first start, this one leaves data with which it never has a leader.
         leaderless = self.scratch / "etcd"
         leaderless.write_text(f'#!/bin/sh\nETCD_INITIAL_CLUSTER="$ETCD_INITIAL_CLUSTER,x=https://{NETWORK}.9:7403"\n'
-                              f'exec {shlex.quote(ETCD)}\n')
+                              f'exec {shlex.quote(ETCD)} "$@"\n')
         leaderless.chmod(0o755)
         first.picket.etcd = str(leaderless)
         with background(first.picket.start("cluster", "create", *first.options)) as create:

@@ -1,6 +1,7 @@
 // The checks of CLUSTER_STATUS, the known gateways, the event of a fail-over, and bounded directory sizes.
 #include "common/base/clock_offset.h"
 #include "common/obs/health_checks.h"
+#include "master/machines/etcd_rules.h"
 #include "master/status/verdict.h"
 #include "tests/sim/group/group_scene.h"
 
@@ -70,6 +71,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"degraded failover standbys", [](ClusterFacts& f) { f.group.mutable_members(0)->set_problem("full"); }},
       {"degraded etcd", [](ClusterFacts& f) { f.group.mutable_etcd_members(2)->set_problem("down"); }},
       {"degraded etcd", [](ClusterFacts& f) { f.group.add_warnings("slow"); }},
+      {"degraded etcd", [](ClusterFacts& f) { f.group.mutable_etcd_members(2)->set_version("3.5.6"); }},
       {"degraded gateways", [](ClusterFacts& f) { f.gateways[0].set_state(proto::KnownGateway::STOPPED); }},
       {"degraded safe_mode", [](ClusterFacts& f) { f.safe_mode = "manual"; }},
       {"degraded disks", [](ClusterFacts& f) { f.disk_problems = {"failed"}; }},
@@ -102,6 +104,15 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
     covered += expected + " ";
   }
   for (const auto& check : checks::kAll) EXPECT_TRUE(covered.contains(fmt::format(" {} ", check.name))) << check.name;
+}
+
+TEST(EtcdRules, NoMasterJoinsAnEtcdWithoutLearners) {
+  std::vector<EtcdMember> members = {{.id = 1, .address = {"a", 1}, .version = "3.4.3"}};
+  EXPECT_TRUE(CheckCanGrow(members));
+  members.push_back({.id = 2, .address = {"b", 1}, .version = "3.3.25"});
+  const Status grows = CheckCanGrow(members);
+  ASSERT_FALSE(grows);
+  EXPECT_TRUE(grows.error().message.contains("b:1 has version 3.3.25")) << grows.error().message;
 }
 
 TEST(ClusterVerdict, ManyFailuresAreCountedButNotAllNamed) {
