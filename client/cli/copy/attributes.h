@@ -45,6 +45,8 @@ class AttributeTarget {
   virtual client::Result<std::optional<uint32_t>> SetAcl(const AclEntries&) { return std::nullopt; }
 
   Attributes initial;  // when it was opened
+  // Set by a SetTime that succeeded, if the file system has a smaller range and took this time instead.
+  std::optional<int64_t> substituted_time_ns;
 };
 
 // The part of `mode` that is safe under any owner and group: no set-ID bits, and for the group and the others only what

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "client/cli/copy/accounts.h"
+#include "client/cli/output/text.h"
 #include "common/env/posix/process/os_user.h"
 
 namespace picket::cli {
@@ -21,8 +22,16 @@ uint32_t WithoutUmask(uint32_t mode) {
   return mode & ~mask;
 }
 
+void WarnOfSubstitutedTime(Context& context, const AttributeTarget& target, const std::string& path,
+                           int64_t wanted_ns) {
+  if (!target.substituted_time_ns) return;
+  context.Warn(path, fmt::format("its file system cannot store the modification time {}, so it has {}",
+                                 UtcTime(wanted_ns), UtcTime(*target.substituted_time_ns)));
+}
+
 client::Result<> Preserver::Apply(AttributeTarget& target, const std::string& path, const Attributes& source) {
   AppliedAttributes applied = ApplyAttributes(target, source, rules_.preserved);
+  WarnOfSubstitutedTime(context_, target, path, source.mtime_ns);
   const auto excuse = [&](client::Result<>& result, std::string_view what, const std::string& name) {
     if (result || result.error().kind != client::ErrorKind::kPermissionDenied) return;
     result = {};

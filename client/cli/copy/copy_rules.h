@@ -28,6 +28,9 @@ struct CopyRules {
 uint32_t NewCopyMode(const GlobalOptions& options, const Attributes& source, bool mirror = false);
 uint32_t WithoutUmask(uint32_t mode);
 
+// Warns if the target has taken another time than `wanted_ns`.
+void WarnOfSubstitutedTime(Context& context, const AttributeTarget& target, const std::string& path, int64_t wanted_ns);
+
 // ApplyAttributes for a whole command. Where a user cannot be expected to set an owner or group, it warns once instead
 // of failing for each file. Thread-safe.
 class Preserver {

@@ -20,6 +20,7 @@
 #include <memory>
 #include <random>
 
+#include "client/cli/copy/file_time.h"
 #include "client/cli/output/file_kind.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
@@ -32,7 +33,6 @@ using client::ErrorKind;
 using client::Result;
 
 constexpr std::string_view kHiddenPrefix = ".picket-get-";
-constexpr int64_t kNsPerSecond = 1'000'000'000;
 
 std::unexpected<Error> Failed(int error_number, std::string_view subject) {
   return std::unexpected(LocalError(error_number, subject));
@@ -172,7 +172,7 @@ Result<LocalStatus> StatLocal(const std::string& path, bool follow_symlink) {
   status.allocated_bytes = static_cast<uint64_t>(st.st_blocks) * 512;
   status.length = static_cast<uint64_t>(st.st_size);
   status.mode = st.st_mode & 07777;
-  status.mtime_ns = st.st_mtim.tv_sec * kNsPerSecond + st.st_mtim.tv_nsec;
+  status.mtime_ns = ClampedNanos(st.st_mtim);
   status.owner = st.st_uid;
   status.group = st.st_gid;
   status.identity = {st.st_dev, st.st_ino};

@@ -8,16 +8,18 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <tuple>
 #include <utility>
 
 #include "client/cli/copy/accounts.h"
+#include "client/cli/copy/file_time.h"
 #include "client/cli/copy/local_acl.h"
 
 namespace picket::cli {
 namespace {
 
-constexpr int64_t kSecondNs = 1'000'000'000;
+constexpr time_t kCoarsestTimeSeconds = 2;  // FAT's
 constexpr auto kUnchangedId = static_cast<uid_t>(-1);
 
 client::Result<> ResultOfCall(int returned, std::string_view action) {
@@ -36,7 +38,7 @@ class LocalTarget final : public AttributeTarget {
       return std::unexpected(LocalError(errno, "reading the attributes"));
     }
     auto target = std::make_unique<LocalTarget>(fd, std::move(owned), path);
-    target->initial = {st.st_mode & 07777, st.st_mtim.tv_sec * kSecondNs + st.st_mtim.tv_nsec, LocalUserName(st.st_uid),
+    target->initial = {st.st_mode & 07777, ClampedNanos(st.st_mtim), LocalUserName(st.st_uid),
                        LocalGroupName(st.st_gid), S_ISDIR(st.st_mode)};
     target->symlink_ = S_ISLNK(st.st_mode);
     return target;
@@ -48,11 +50,17 @@ class LocalTarget final : public AttributeTarget {
                         "setting the mode");
   }
   client::Result<> SetTime(int64_t mtime_ns) override {
-    const int64_t nanos = (mtime_ns % kSecondNs + kSecondNs) % kSecondNs;
-    const timespec time{.tv_sec = (mtime_ns - nanos) / kSecondNs, .tv_nsec = nanos};
+    const timespec time = TimespecOf(mtime_ns);
     const timespec times[2] = {time, time};
-    return ResultOfCall(fd_ < 0 ? utimensat(AT_FDCWD, path_.c_str(), times, AT_SYMLINK_NOFOLLOW) : futimens(fd_, times),
-                        "setting the times");
+    const int set = fd_ < 0 ? utimensat(AT_FDCWD, path_.c_str(), times, AT_SYMLINK_NOFOLLOW) : futimens(fd_, times);
+    if (set != 0) return ResultOfCall(set, "setting the times");
+    // Linux clamps a time to the file system's range without an error.
+    struct stat st{};
+    if ((fd_ < 0 ? lstat(path_.c_str(), &st) : fstat(fd_, &st)) == 0 &&
+        std::abs(st.st_mtim.tv_sec - time.tv_sec) > kCoarsestTimeSeconds) {
+      substituted_time_ns = ClampedNanos(st.st_mtim);
+    }
+    return {};
   }
   client::Result<> SetOwner(const std::string& owner) override {
     const auto id = LocalUserId(owner);

@@ -97,8 +97,7 @@ std::string PermissionText(uint32_t mode) {
 }
 
 std::string UtcTime(int64_t unix_ns) {
-  const int64_t seconds = SecondsFloor(unix_ns);
-  const int64_t fraction = unix_ns - seconds * kNsPerSecond;
+  const int64_t fraction = (unix_ns % kNsPerSecond + kNsPerSecond) % kNsPerSecond;
   std::string text = UtcTime(unix_ns, "%Y-%m-%dT%H:%M:%S");
   if (fraction != 0) text += fmt::format(".{:09}", fraction);
   return text + "Z";

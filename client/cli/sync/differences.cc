@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "client/cli/copy/file_time.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/tree/deferred_removals.h"
@@ -106,7 +107,8 @@ class DifferenceWalker {
     const bool may_stay = existing != nullptr && MayBeSame(source, *existing) && HasRoomForNames(source, *existing) &&
                           Claim(source, *existing);
     const bool special = IsSpecial(item.special);
-    const bool unchanged = may_stay && (special || !options_.checksum) && HaveSameAttributes(item, existing->item);
+    const bool by_content = options_.checksum || IsClampedTime(item.mtime_ns);
+    const bool unchanged = may_stay && (special || !by_content) && HaveSameAttributes(item, existing->item);
     if (linked) {
       first_names_[source.file] = may_stay ? FirstName{item.target, existing->file, unchanged, existing->link_count}
                                            : FirstName{item.target, std::nullopt};

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/cli/copy/accounts.h"
+#include "client/cli/copy/file_time.h"
 #include "client/cli/copy/local_target.h"
 #include "client/cli/copy/plan.h"
 #include "client/cli/shell/remote_path.h"
@@ -200,7 +201,7 @@ class TreeSync {
       if (differs && (geteuid() == 0 ? (file.mode & kSetIdBits) != 0 : old.owner != LocalUserName(geteuid())))
         return false;
     }
-    if (!options_.checksum && old.mtime_ns == file.mtime_ns) return true;
+    if (!options_.checksum && old.mtime_ns == file.mtime_ns && !IsClampedTime(file.mtime_ns)) return true;
     const auto remote = client_.Stat(download_ ? file.source : file.target);
     if (!remote && remote.error().kind == client::ErrorKind::kNotFound) return false;
     if (!remote) return std::unexpected(remote.error());
@@ -217,6 +218,8 @@ class TreeSync {
       return false;
     } else if ((*local)->initial.mtime_ns != file.mtime_ns) {
       set = (*local)->SetTime(file.mtime_ns);
+      // With -p, the step that finishes the file warns.
+      if (!options_.preserve) WarnOfSubstitutedTime(context_, **local, file.target, file.mtime_ns);
     }
     // A user who may not set the time of a file may still be allowed to replace it.
     if (!set && set.error().kind == client::ErrorKind::kPermissionDenied) return false;

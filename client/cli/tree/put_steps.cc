@@ -1,10 +1,14 @@
 #include "client/cli/tree/put_steps.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
+#include "client/cli/copy/file_time.h"
 #include "client/cli/copy/local_source.h"
 #include "client/cli/copy/remote_target.h"
 #include "client/cli/copy/upload.h"
+#include "client/cli/output/text.h"
 #include "client/cli/tree/stored_writes.h"
 
 namespace picket::cli {
@@ -82,6 +86,13 @@ BatchResults PutBatch(Context& context, client::Client& client, const UploadOpti
   return std::move(batch).Write(context, client, progress);
 }
 
+void WarnOfClampedTime(Context& context, const PlannedItem& item) {
+  if (!IsClampedTime(item.mtime_ns)) return;
+  context.Warn(item.source, fmt::format("its modification time is {} than Picket can store, so the copy has {}; if "
+                                        "the time is wrong, correct it with touch",
+                                        item.mtime_ns > 0 ? "later" : "earlier", UtcTime(item.mtime_ns)));
+}
+
 }  // namespace
 
 PlanSteps PutSteps(Context& context, client::Client& client, const UploadOptions& options) {
@@ -92,6 +103,13 @@ PlanSteps PutSteps(Context& context, client::Client& client, const UploadOptions
   steps.copy_batch = [&context, &client, options](Progress& progress, const Items& files) {
     return PutBatch(context, client, options, progress, files);
   };
+  for (auto* step : {&steps.finish_file, &steps.finish_directory}) {
+    if (!*step || !options.rules.preserved.time) continue;
+    *step = [&context, finish = *step](const PlannedItem& item) {
+      WarnOfClampedTime(context, item);
+      return finish(item);
+    };
+  }
   return steps;
 }
 
