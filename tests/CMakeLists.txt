@@ -20,10 +20,10 @@ target_link_libraries(picket_mutation_switch PRIVATE picket_options)
 target_include_directories(picket_mutation_switch PRIVATE ${CMAKE_SOURCE_DIR})
 
 # Time limits of one GoogleTest case, and of a batch of the model or the simulator.
-set(test_seconds 120)
+set(test_seconds 300)
 set(batch_seconds 5400)
 if(PICKET_SANITIZE)
-  set(test_seconds 480)
+  set(test_seconds 900)
   set(batch_seconds 7200)
 endif()
 

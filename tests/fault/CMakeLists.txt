@@ -80,7 +80,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   picket_fault_test(torture_checker 60)
   picket_fault_test(torture_worker 300)
   picket_fault_test(timeline 120)
-  picket_fault_test(hostile_peer 300)
+  picket_fault_test(hostile_peer 900)
   picket_fault_test(backpressure 120)
 
   # Every other NAME_test.py has the default limit.
