@@ -23,9 +23,15 @@ void WritePace::Found(ServerId server) {
 
 void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun) {
   // The others' times include this server's link, so they are compared with each other.
-  const Nanos quickest = std::ranges::min(members.subspan(1), {}, &Done::ended).ended - begun;
+  const Done first = std::ranges::min(members.subspan(1), {}, &Done::ended);
+  const Nanos quickest = first.ended - begun;
   // If even that one took so long, the times are those of queues on full links.
-  if (quickest >= 1s) return;
+  if (quickest >= 1s) {
+    for (const Done& member : members.subspan(1)) queued_until_[member.server] = member.ended + kQueueMemory;
+    return;
+  }
+  // On such links, a put that happens to find one queue empty is no measure for the others.
+  if (const auto queued = queued_until_.find(first.server); queued != queued_until_.end() && begun < queued->second) return;
   for (const Done& member : members) {
     const Nanos time = member.ended - begun;
     // Puts that queued behind each other on one connection show a single burst, however far apart they end.

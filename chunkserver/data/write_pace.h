@@ -38,6 +38,8 @@ class WritePace {
   std::set<ServerId> TakeSlow() { return std::exchange(slow_, {}); }
 
  private:
+  static constexpr Nanos kQueueMemory = 30s;
+
   void Found(ServerId server);
 
   struct Late {
@@ -45,6 +47,7 @@ class WritePace {
     Mono ended;
   };
   std::map<std::pair<ServerId, bool>, Late> late_;
+  std::map<ServerId, Mono> queued_until_;
   std::set<ServerId> slow_;
   std::function<void()> found_;
 };

@@ -343,6 +343,21 @@ TEST(WritePace, OneHiccupIsOneHoweverManyPacketsItHolds) {
   EXPECT_TRUE(pace.TakeSlow().empty());
 }
 
+TEST(WritePace, ALuckyPutOnFullLinksIsNoMeasure) {
+  WritePace pace;
+  const auto put = [&pace](Nanos at, Nanos second, Nanos third) {
+    const Mono begun = Mono() + at;
+    const std::vector<WritePace::Done> members = {
+        {ServerId(1), begun}, {ServerId(2), begun + second}, {ServerId(3), begun + third}};
+    pace.PutTook(members, true, begun);
+  };
+  put(0s, 5s, 6s);
+  put(10s, 300ms, 6s);
+  EXPECT_TRUE(pace.TakeSlow().empty());
+  put(60s, 300ms, 6s);
+  EXPECT_EQ(pace.TakeSlow(), std::set{ServerId(3)});
+}
+
 class HeartbeatOfACopyTest : public HeartbeatTest {
  protected:
   HeartbeatOfACopyTest() : HeartbeatTest(2) {
