@@ -123,6 +123,7 @@ Task<Status> Master::LoadTables() {
   PICKET_CO_TRY(co_await p.names.Open());
   PICKET_CO_TRY(p.sessions.Load());
   PICKET_CO_TRY(p.attachments.Load());
+  if (!p.attachments.all().empty()) p.purge.NoteMount();
   PICKET_CO_TRY(p.range_locks.Load());
   PICKET_CO_TRY(co_await p.keys.Open());
   PICKET_CO_TRY(p.known.Load());
@@ -219,6 +220,7 @@ void Master::RegisterHandlers() {
   p.streams.Register(&p.server);
   p.attachment_service.Register(&p.server);
   p.range_lock_service.Register(&p.server);
+  p.open_file_reports.Register(&p.server);
   p.watches.Register(&p.server);
   p.gateways.Register(&p.server);
   p.report.Register(&p.server);

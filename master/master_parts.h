@@ -21,6 +21,7 @@
 #include "master/attachments/attachment_reaper.h"
 #include "master/attachments/attachment_service.h"
 #include "master/attachments/lock_service.h"
+#include "master/attachments/open_file_reports.h"
 #include "master/chunks/chunk_report.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
@@ -32,6 +33,7 @@
 #include "master/coding/policy_walker.h"
 #include "master/files/file_limits.h"
 #include "master/files/goal_changes.h"
+#include "master/files/held_locks.h"
 #include "master/files/open_files.h"
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
@@ -293,6 +295,7 @@ struct Master::Parts {
         sessions(env, store, SessionTable::Options{Millis(o.soft_limit), Millis(o.hard_limit), Millis(o.lock_delay)},
                  &fencing_log),
         attachments(env, store, answers, sessions, fencing_log),
+        held_locks(names, answers, sessions, secret.cluster, [this](const auto& lock) { return keys.Check(lock); }),
         range_locks(env, store),
         purge(env, names, sessions, o.read_grace),
         chunks(store, &names.snapshots()),
@@ -377,6 +380,7 @@ struct Master::Parts {
         attachment_service(env, store, Changes(store, answers, serving), names, sessions, attachments, range_locks,
                            KeptFiles(store, names, purge)),
         range_lock_service(env, store, Changes(store, answers, serving), names, files, attachments, range_locks),
+        open_file_reports(env, store, serving, names, sessions, purge),
         attachment_reaper(env, store, serving, names, sessions, recoverer, attachments, range_locks,
                           KeptFiles(store, names, purge),
                           std::bind_front(&SecurityAdmin::ReasonToDetach, &security_admin)),
@@ -449,6 +453,7 @@ struct Master::Parts {
   FencingLog fencing_log;
   SessionTable sessions;
   AttachmentTable attachments;
+  HeldLocks held_locks;
   RangeLockTable range_locks;
   PurgeQueue purge;
   ChunkTable chunks;
@@ -518,6 +523,7 @@ struct Master::Parts {
   StreamService streams;
   AttachmentService attachment_service;
   RangeLockService range_lock_service;
+  OpenFileReports open_file_reports;
   AttachmentReaper attachment_reaper;
   EventLog events;
   WatchService watches;

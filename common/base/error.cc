@@ -40,6 +40,7 @@ std::string_view CodeName(Code code) {
     case Code::kStaleGeneration: return "STALE_GENERATION";
     case Code::kStaleTimeline: return "STALE_TIMELINE";
     case Code::kStaleAttachment: return "STALE_ATTACHMENT";
+    case Code::kStaleLock: return "STALE_LOCK";
     case Code::kReplicaBehind: return "REPLICA_BEHIND";
     case Code::kReplicaUnclean: return "REPLICA_UNCLEAN";
     case Code::kNotPrimary: return "NOT_PRIMARY";
@@ -86,7 +87,7 @@ bool IsRetryable(Code code) {
 
 bool IsFenced(Code code) {
   return code == Code::kStaleEpoch || code == Code::kStaleVersion || code == Code::kStaleGeneration ||
-         code == Code::kStaleAttachment;
+         code == Code::kStaleAttachment || code == Code::kStaleLock;
 }
 
 bool IsDiskFailure(Code code) {

@@ -42,6 +42,7 @@ enum class Code : uint16_t {
   kStaleGeneration = 42,
   kStaleTimeline = 43,      // a restore has replaced this master's history (I230)
   kStaleAttachment = 44,    // the mount's attachment has ended, with its sessions and locks
+  kStaleLock = 45,          // a lock under which the change was made has ended
   // Fencing: ask the master again; says nothing against the replica (D18).
   kReplicaBehind = 50,
   kReplicaUnclean = 51,

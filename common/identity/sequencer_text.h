@@ -12,6 +12,7 @@
 namespace picket {
 
 inline constexpr size_t kMaxSequencerText = 16 << 10;  // a path is at most 8 KiB
+inline constexpr int kMaxSequencers = 16;               // in one request
 
 std::string SequencerText(const proto::Sequencer& sequencer);
 // kTokenForged for what is not one.

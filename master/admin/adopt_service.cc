@@ -344,7 +344,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   }
   AnswerTable::InFlight guard;
   if (!request.dry_run()) {
-    auto admitted = co_await changes_.Admit<proto::AdoptResponse>(request.mutation(), proto::ADOPT);
+    auto admitted = co_await changes_.Admit<proto::AdoptResponse>(request, proto::ADOPT);
     if (!admitted) co_return Fail(admitted.error());
     if (admitted->answer) co_return std::move(*admitted->answer);
     guard = std::move(admitted->guard);

@@ -114,7 +114,7 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
     co_return Fail(Code::kInvalidArgument,
                    "name at most " + std::to_string(kMaxPerCall) + " entries, and at least one to restore");
   }
-  auto admitted = co_await changes_.Admit<proto::QuarantineResponse>(request.mutation(), proto::QUARANTINE);
+  auto admitted = co_await changes_.Admit<proto::QuarantineResponse>(request, proto::QUARANTINE);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) co_return std::move(*admitted->answer);
   const proto::MutationId mutation = request.mutation();

@@ -272,6 +272,7 @@ bool IsRoutine(proto::Method method) {
     case proto::PUBLISH_LENGTH:
     case proto::RENEW_HOLDER:
     case proto::RENEW_ATTACHMENT:
+    case proto::OPEN_FILE_REPORT:
     case proto::LOCK_RANGE:
     case proto::TEST_LOCK:
     case proto::RELEASE_KEPT:

@@ -17,7 +17,7 @@ Result<size_t> KeptFiles::Release(Batch* batch, uint64_t attachment, std::span<c
     if (!file || file->inode.kept_for() == 0) continue;
     if (file->inode.kept_for() == attachment || PICKET_MUTANT(kept_release)) kept.push_back(std::move(*file));
   }
-  for (Entry& file : kept) purge_.AddUnreadable(batch, std::move(file), "it was deleted");
+  for (Entry& file : kept) purge_.AddForGood(batch, std::move(file), "it was deleted");
   return kept.size();
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/inode_path.h"
 #include "common/base/mutation.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/describe_holder.h"
@@ -65,6 +66,15 @@ Status OpenFiles::CheckConditionsAt(const proto::Conditions& conditions, const R
 Status OpenFiles::CheckTarget(const proto::Conditions& conditions, const Resolved& at) const {
   PICKET_TRY(CheckConditionsAt(conditions, at));
   return at.CheckExists();
+}
+
+Result<Resolved> OpenFiles::OrInGrace(Result<Resolved> at, const proto::Caller& caller, std::string_view path) const {
+  const auto by_inode = at ? std::nullopt : ParseInodePath(path, kAtPathPrefix);
+  if (!by_inode || !by_inode->below.empty() || at.error().code != Code::kNotFound) return at;
+  auto file = names_.Get(InodeId(by_inode->inode));
+  if (!file || !file->is_file() || !ReadGrace(env_, names_).MayRead(caller, *file)) return at;
+  file->anonymous = true;
+  return Resolved{.path = Path().Child(PathAt(by_inode->inode)), .depth = 1, .id = file->id, .target = std::move(*file)};
 }
 
 proto::FileStatus OpenFiles::StatusOf(const Entry& entry) const {

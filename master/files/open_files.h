@@ -90,6 +90,8 @@ class OpenFiles {
   // Whether the conditions hold of what is at the path (conditions.h). CheckTarget also requires that it exists.
   Status CheckConditionsAt(const proto::Conditions& conditions, const Resolved& at) const;
   Status CheckTarget(const proto::Conditions& conditions, const Resolved& at) const;
+  // For a request that only reads attributes: `at`, or else the removed file that "at:INODE" names, during its grace.
+  Result<Resolved> OrInGrace(Result<Resolved> at, const proto::Caller& caller, std::string_view path) const;
   // As clients see it.
   proto::FileStatus StatusOf(const Entry& entry) const;
   bool IsSnapshottable(InodeId directory) const { return names_.snapshots().snapshottable().contains(directory); }

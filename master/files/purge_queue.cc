@@ -12,6 +12,21 @@ void PurgeQueue::Add(Batch* batch, Entry entry, std::string_view reason) {
 }
 
 void PurgeQueue::AddFrom(Batch* batch, Entry entry, InodeId directory, std::string_view reason) {
+  Queue(batch, std::move(entry), directory, read_grace(), reason);
+}
+
+void PurgeQueue::AddForGood(Batch* batch, Entry entry, std::string_view reason) {
+  const InodeId directory = Namespace::ParentId(entry.inode);
+  Queue(batch, std::move(entry), directory, mount_grace(), reason);
+}
+
+void PurgeQueue::AddChild(Batch* batch, Entry child, const Entry& directory) {
+  child.inode.clear_readable_until_ns();  // only the grace of its directory counts now
+  const Nanos left(directory.inode.readable_until_ns() - env_.WallNanos());
+  Queue(batch, std::move(child), directory.id, std::max(left, mount_grace()), {});
+}
+
+void PurgeQueue::Queue(Batch* batch, Entry entry, InodeId directory, Nanos period, std::string_view reason) {
   if (Namespace::HasOtherNames(entry.inode) && Namespace::IsLinked(entry.inode)) Namespace::Reread(*batch, &entry);
   if (Namespace::HasOtherNames(entry.inode) && !PICKET_MUTANT(link_last_name)) {
     if (Namespace::IsLinked(entry.inode)) names_.Unlink(batch, &entry);
@@ -21,8 +36,8 @@ void PurgeQueue::AddFrom(Batch* batch, Entry entry, InodeId directory, std::stri
   // Nobody would seal the open chunks of a file that is being written, and only their deletion stops its writer.
   const auto session = sessions_.Find(entry.id);
   const bool unsettled = session && (session->created || session->recovering || !session->open_chunks.empty());
-  const bool readable = entry.is_directory() || (entry.inode.length() > 0 && !unsettled);
-  const record::Inode grace = readable ? grace_.Begin(entry, directory, read_grace_) : record::Inode();
+  if (entry.is_file() && entry.inode.length() == 0) period = std::min(period, mount_grace());
+  const record::Inode grace = unsettled ? record::Inode() : grace_.Begin(entry, directory, period);
   if (entry.is_file() && !reason.empty()) sessions_.ends().NoteFile(entry.id, std::string(reason));
   if (Namespace::IsLinked(entry.inode)) names_.Unlink(batch, &entry);
   sessions_.Drop(batch, entry.id);
@@ -40,11 +55,13 @@ void PurgeQueue::AddFrom(Batch* batch, Entry entry, InodeId directory, std::stri
   added_.NotifyAll();
 }
 
-void PurgeQueue::Keep(Batch* batch, Entry file, uint64_t attachment) {
+void PurgeQueue::Keep(Batch* batch, Entry file, InodeId directory, uint64_t attachment) {
+  const record::Inode grace = grace_.Begin(file, directory, mount_grace());  // other mounts may have it open too
   sessions_.ends().NoteFile(file.id, "it was deleted");
   if (Namespace::IsLinked(file.inode)) names_.Unlink(batch, &file);
   if (file.inode.trashed()) batch->Remove(Trash::RowOf(file));
   Trash::Forget(&file.inode);
+  file.inode.MergeFrom(grace);
   file.inode.set_kept_for(attachment);
   names_.PutInode(batch, &file);
   batch->Put(keys::KeptFile(attachment, file.id), std::string());

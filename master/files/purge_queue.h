@@ -2,6 +2,7 @@
 // a crash loses nothing, and adding a tree of any size is one row. A file waits for its readers first (read_grace.h).
 #pragma once
 
+#include <algorithm>
 #include <utility>
 
 #include "common/env/sync.h"
@@ -15,9 +16,13 @@ namespace picket {
 class PurgeQueue {
  public:
   PurgeQueue(Env& env, Namespace& names, SessionTable& sessions, Nanos read_grace = {})
-      : names_(names), sessions_(sessions), grace_(env, names), read_grace_(read_grace), added_(env) {}
+      : env_(env), names_(names), sessions_(sessions), grace_(env, names), read_grace_(read_grace), added_(env) {}
 
-  Nanos read_grace() const { return read_grace_; }
+  // While the cluster has mounts, every removed file stays for this long, so that they can report it as open.
+  static constexpr Nanos kMountGrace = 10s;
+  void NoteMount() { mounts_until_ = env_.Now() + kMountSilence; }
+  Nanos mount_grace() const { return env_.Now() < mounts_until_ ? kMountGrace : 0s; }
+  Nanos read_grace() const { return std::max(read_grace_, mount_grace()); }
   // The cluster is full: what is kept for readers is reclaimed now.
   void EndGrace() {
     grace_ended_ = true;
@@ -31,21 +36,31 @@ class PurgeQueue {
   void Add(Batch* batch, Entry entry, std::string_view reason = {});
   // The same for an entry that the batch has unlinked from `directory` already.
   void AddFrom(Batch* batch, Entry entry, InodeId directory, std::string_view reason);
+  // The same with a grace for mounts only.
+  void AddForGood(Batch* batch, Entry entry, std::string_view reason);
+  // The same for an entry of a directory that is taken apart, with what is left of that directory's grace.
+  void AddChild(Batch* batch, Entry child, const Entry& directory);
   // The same without a grace.
   void AddUnreadable(Batch* batch, Entry entry, std::string_view reason = {}) {
-    AddFrom(batch, std::move(entry), InodeId(), reason);
+    Queue(batch, std::move(entry), InodeId(), 0s, reason);
   }
   // For the last name of a file, which the batch may have unlinked already: the file and its session stay for the
   // attachment (kept_files.h).
-  void Keep(Batch* batch, Entry file, uint64_t attachment);
+  void Keep(Batch* batch, Entry file, InodeId directory, uint64_t attachment);
   // Signalled by Add, possibly before the batch is staged.
   Signal& added() { return added_; }
 
  private:
+  static constexpr Nanos kMountSilence = 1min;  // an idle mount reports three times within it
+
+  void Queue(Batch* batch, Entry entry, InodeId directory, Nanos period, std::string_view reason);
+
+  Env& env_;
   Namespace& names_;
   SessionTable& sessions_;
   const ReadGrace grace_;
   const Nanos read_grace_;
+  Mono mounts_until_;
   bool grace_ended_ = false;
   Signal added_;
 };

@@ -13,10 +13,32 @@ std::string ReadGrace::RowOf(const Entry& file) {
   return keys::internal::Key(keys::kGrace, static_cast<uint64_t>(file.inode.readable_until_ns()), file.id.value);
 }
 
+// That of a deleted file ends when the Reclaimer says so. After an outage it first waits for the mounts' reports.
+bool ReadGrace::IsRunning(const Entry& entry) const {
+  const int64_t until = entry.inode.readable_until_ns();
+  return until > env_.WallNanos() || (until != 0 && entry.is_file() && Namespace::IsDetached(entry.inode));
+}
+
+std::optional<Entry> ReadGrace::HolderOf(Entry file, std::set<InodeId>* ordinary) const {
+  std::vector<InodeId> passed;
+  while (!IsRunning(file)) {
+    const InodeId directory = Namespace::ParentId(file.inode);
+    if (!directory || directory == kRootInode || ordinary->contains(directory) || passed.size() == kMaxDepth) {
+      if (passed.size() < kMaxDepth) ordinary->insert(passed.begin(), passed.end());
+      return std::nullopt;
+    }
+    auto above = names_.Get(directory);
+    if (!above) return std::nullopt;
+    passed.push_back(directory);
+    file = std::move(*above);
+  }
+  return file;
+}
+
 std::optional<ReadGrace::Origin> ReadGrace::OriginOf(Entry entry, InodeId directory) const {
   Origin origin;
   for (;; directory = Namespace::ParentId(entry.inode)) {
-    origin.in_grace = entry.inode.readable_until_ns() > env_.WallNanos();
+    origin.in_grace = IsRunning(entry);
     if (origin.in_grace || directory == kRootInode) break;
     if (origin.record.trashed_parents_size() == kMaxDepth) return std::nullopt;
     auto above = names_.Get(directory);
@@ -35,7 +57,7 @@ std::optional<ReadGrace::Origin> ReadGrace::OriginOf(Entry entry, InodeId direct
 }
 
 record::Inode ReadGrace::Begin(const Entry& entry, InodeId directory, Nanos period) const {
-  auto origin = directory && period > 0s ? OriginOf(entry, directory) : std::nullopt;
+  auto origin = (directory || IsRunning(entry)) && period > 0s ? OriginOf(entry, directory) : std::nullopt;
   if (!origin || PICKET_MUTANT(grace_kept)) return {};
   // Each entry of a removed tree gets a copy, and the Reclaimer puts hundreds of them into one batch.
   constexpr size_t kMaxAclBytes = 4 << 10;

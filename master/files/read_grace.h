@@ -3,6 +3,8 @@
 // The inode records when that ends, and the directories that protected it. Runs on the master's executor.
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 
 #include "master/namespace/namespace.h"
@@ -18,6 +20,9 @@ class ReadGrace {
   record::Inode Begin(const Entry& entry, InodeId directory, Nanos period) const;
   // Whether the file, or a directory above it, is in its grace, and the caller could read it before and still could.
   bool MayRead(const proto::Caller& caller, const Entry& file) const;
+  // The file, or the directory above it, that is in its grace. Nothing if there is none. `ordinary` has directories
+  // that are known to be outside any grace, and gets further ones.
+  std::optional<Entry> HolderOf(Entry file, std::set<InodeId>* ordinary) const;
   // The row of a file that waits for the end of its grace.
   static std::string RowOf(const Entry& file);
 
@@ -28,6 +33,7 @@ class ReadGrace {
     record::Inode record;  // only `trashed_parents`, in no particular order
     bool in_grace = false;
   };
+  bool IsRunning(const Entry& entry) const;
   // The directories above the entry, or those that were before it or one of them was removed. Nothing if unknown.
   std::optional<Origin> OriginOf(Entry entry, InodeId directory) const;
 

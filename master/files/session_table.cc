@@ -24,6 +24,7 @@ SessionTable::Holder HolderFromRecord(const record::Holder& r, Mono now) {
   SessionTable::Holder holder{ClientId(r.client()), r.writer_id(), now};
   if (r.has_user()) holder.user = r.user();
   holder.locked_path = r.locked_path();
+  if (r.has_sequencer()) holder.sequencer = r.sequencer();
   return holder;
 }
 
@@ -32,6 +33,7 @@ void HolderToRecord(const SessionTable::Holder& holder, record::Holder* r) {
   r->set_writer_id(holder.writer_id);
   if (holder.user) *r->mutable_user() = *holder.user;
   r->set_locked_path(holder.locked_path);
+  if (holder.sequencer) *r->mutable_sequencer() = *holder.sequencer;
 }
 
 SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono now) {
@@ -42,6 +44,7 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   s.holders.push_back({ClientId(r.holder()), r.writer_id(), now});
   if (r.has_user()) s.holders.back().user = r.user();
   s.holders.back().locked_path = r.locked_path();
+  if (r.has_sequencer()) s.holders.back().sequencer = r.sequencer();
   for (const record::Holder& other : r.others()) s.holders.push_back(HolderFromRecord(other, now));
   if (r.has_successor()) s.successor = HolderFromRecord(r.successor(), now);
   s.first_generation = Generation(r.first_generation() != 0 ? r.first_generation() : r.generation());
@@ -58,6 +61,7 @@ SessionTable::Session FromRecord(InodeId inode, const record::Session& r, Mono n
   s.reason = r.reason();
   s.created = r.created();
   s.attachment = PICKET_MUTANT(attachment_sessions) ? 0 : r.attachment();
+  if (!PICKET_MUTANT(lock_sessions_durable)) s.locks.assign(r.locks().begin(), r.locks().end());
   return s;
 }
 
@@ -69,6 +73,7 @@ record::Session ToRecord(const SessionTable::Session& s) {
   r.set_writer_id(s.holders[0].writer_id);
   if (const auto& user = s.holders[0].user) *r.mutable_user() = *user;
   r.set_locked_path(s.holders[0].locked_path);
+  if (const auto& sequencer = s.holders[0].sequencer) *r.mutable_sequencer() = *sequencer;
   for (size_t i = 1; i < s.holders.size(); ++i) HolderToRecord(s.holders[i], r.add_others());
   if (s.successor) HolderToRecord(*s.successor, r.mutable_successor());
   r.set_first_generation(s.first_generation.value);
@@ -85,6 +90,7 @@ record::Session ToRecord(const SessionTable::Session& s) {
   r.set_reason(s.reason);
   r.set_created(s.created);
   r.set_attachment(s.attachment);
+  r.mutable_locks()->Add(s.locks.begin(), s.locks.end());
   return r;
 }
 
@@ -103,6 +109,9 @@ Status SessionTable::Load() {
   of_first_generation_.clear();
   of_holder_.clear();
   of_attachment_.clear();
+  under_lock_.clear();
+  under_path_.clear();
+  of_locked_path_.clear();
   delays_.clear();
   const Mono now = env_.Now();
   std::string after;
@@ -226,6 +235,7 @@ void SessionTable::Keep(const Session& session) {
   of_first_generation_[session.first_generation] = session.inode;
   if (!session.shared()) of_holder_.emplace(session.holder(), session.inode);
   if (session.attachment != 0) of_attachment_.emplace(session.attachment, session.inode);
+  IndexLocks(session, /*add=*/true);
   sessions_[session.inode] = session;
 }
 
@@ -239,6 +249,7 @@ void SessionTable::Erase(InodeId inode) {
   of_first_generation_.erase(it->second.first_generation);
   of_holder_.erase({it->second.holder(), inode});
   of_attachment_.erase({it->second.attachment, inode});
+  IndexLocks(it->second, /*add=*/false);
   sessions_.erase(it);
 }
 
@@ -279,6 +290,8 @@ SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
   session.lock = spec.lock;
   session.lock_delay = Millis(spec.lock_delay_ms != 0 ? spec.lock_delay_ms : options_.lock_delay_ms);
   session.created = spec.created;
+  Bind(spec, &session);
+  EndMovedLocks(batch, spec);
   if (LockDelayLeft(spec.inode) == Nanos(0) && delays_.erase(spec.inode) > 0) batch->Remove(keys::LockDelay(spec.inode));
   Put(batch, session);
   RecordGrant(session, spec.holder);
@@ -291,6 +304,8 @@ SessionTable::Session SessionTable::Join(Batch* batch, const Spec& spec) {
   Session session = it->second;
   std::erase_if(session.holders, [&](const Holder& h) { return spec.Replaces(h); });
   session.holders.push_back(Holder{spec.holder, spec.writer_id, env_.Now(), spec.user, spec.locked_path});
+  Bind(spec, &session);
+  EndMovedLocks(batch, spec);
   Put(batch, session);
   RecordGrant(session, spec.holder);
   return session;
@@ -453,7 +468,10 @@ Nanos SessionTable::LockDelayLeft(InodeId inode) const {
 
 Status SessionTable::CheckWriter(InodeId inode, Generation generation, ClientId holder) const {
   Status judged = JudgeWriter(inode, generation, holder);
-  if (judged && holder != kRecoveryHolder) return CheckAttached(sessions_.at(inode));
+  if (judged && holder != kRecoveryHolder) {
+    PICKET_TRY(CheckAttached(sessions_.at(inode)));
+    return PICKET_MUTANT(lock_session_steps) ? Status() : CheckLocks(sessions_.at(inode), holder);
+  }
   if (!judged && judged.error().token != 0 && holder != kRecoveryHolder) {
     Record({.kind = FencingEvent::Kind::kRefusal,
             .token = generation.value,

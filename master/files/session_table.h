@@ -12,6 +12,7 @@
 // 6. Every chunk of the file that is unsealed or between two committed sets is among its `open_chunks`.
 // 7. What is in memory is what is staged; when the store fails, it is read anew (HDFS-17861).
 // 8. A mount's session names its attachment until its recovery has finished, and has the attachment's limits.
+// 9. A session names the locks under which it was opened until its recovery has finished (I391).
 // Runs on the master's executor.
 #pragma once
 
@@ -30,6 +31,7 @@
 #include "master/files/end_reasons.h"
 #include "master/store/meta_store.h"
 #include "master/txn/attachment_fence.h"
+#include "master/txn/lock_fence.h"
 #include "proto/common.pb.h"
 
 namespace picket {
@@ -50,6 +52,7 @@ class SessionTable {
   // After MetaStore::Open: reads every session and lock-delay.
   Status Load();
   void SetAttachments(AttachmentFence* attachments) { attachments_ = attachments; }
+  void SetLocks(const LockFence* locks) { locks_ = locks; }
   // Counts every session and attachment as just renewed, after a time in which no renewal could be accepted.
   void RenewAll();
 
@@ -59,6 +62,7 @@ class SessionTable {
     Mono renewed;
     std::optional<record::SessionUser> user = {};  // who opened it (session_access.h)
     std::string locked_path = {};                  // of a lock: the path that its sequencer names
+    std::optional<proto::Sequencer> sequencer = {};  // of a lock, as it was issued
 
     // Whether `other` may replace this holder by naming its writer id or client id: the same user, or a superuser.
     bool YieldsTo(const std::optional<record::SessionUser>& other) const;
@@ -86,6 +90,7 @@ class SessionTable {
     // Sealed by the master for a snapshot, while the writer takes them for open (chunk_suspender.h).
     std::vector<ChunkId> suspended_chunks;
     uint64_t attachment = 0;      // of the mount that opened it; 0 = none
+    std::vector<record::SessionLock> locks;
 
     ClientId holder() const { return holders.empty() ? ClientId() : holders[0].client; }
     Mono renewed() const;         // the newest of all holders
@@ -118,6 +123,7 @@ class SessionTable {
     std::string locked_path = {};
     uint64_t chunk_count = 0;     // of the file
     uint64_t attachment = 0;      // the caller's
+    std::vector<proto::Sequencer> locks = {};  // the session ends with each of them
 
     // Whether it is this holder again: the same client, or the same logical writer of the same user.
     bool Replaces(const Holder& present) const;
@@ -125,6 +131,8 @@ class SessionTable {
   // What a request asks for: kInvalidArgument without a holder, or with a limit, writer id or lock-delay that
   // makes no sense.
   Status CheckSpec(const Spec& spec) const;
+  // Sets the spec's attachment and locks to the caller's. REQUIRES: its `lock` is set.
+  void SetFences(const proto::Caller& caller, Spec* spec) const;
   // Fills in the table's limits where none are given.
   proto::SessionLimits LimitsOf(const proto::SessionLimits& asked) const;
   // kInvalidArgument, about `whose`.
@@ -183,6 +191,15 @@ class SessionTable {
   std::vector<InodeId> OfAttachment(uint64_t attachment) const;
   void RenewAttached(uint64_t attachment);
 
+  // Stores the sequencer with the holder that it names. REQUIRES: that holder has the lock.
+  void NoteSequencer(Batch* batch, const proto::Sequencer& sequencer);
+  // The sessions that were opened under a lock of that file or that path, with their first generations.
+  std::vector<std::pair<InodeId, Generation>> OpenedUnder(InodeId lock, const std::string& path) const;
+  // kStaleLock if a lock has ended under which the session was opened: by that holder, or by any.
+  Status CheckLocks(const Session& session, std::optional<ClientId> holder = {}) const;
+  // The holder has stopped writing, so the session no longer ends with its locks. REQUIRES: open.
+  void Unbind(Batch* batch, InodeId inode, ClientId holder);
+
   static constexpr uint32_t kMinLimitMs = 1000;
   static constexpr uint32_t kMaxLimitMs = 24 * 3600 * 1000;
   static constexpr uint32_t kMaxLockDelayMs = 3600 * 1000;
@@ -193,7 +210,7 @@ class SessionTable {
   // The fence of every step that only the file's writer may take (AddChunk, Grant, CommitSeal, Close,
   // Abandon). kNotFound: no such file; kStaleGeneration: a newer session fenced this one;
   // kNotLeaseHolder: somebody else's session, or none (closed). With token, mark, holder, next step.
-  // kStaleAttachment: the session's attachment has ended.
+  // kStaleAttachment, kStaleLock: the session's attachment has ended, or a lock under which the holder opened it.
   Status CheckWriter(InodeId inode, Generation generation, ClientId holder) const;
 
   // False: this holder does not have that session any more.
@@ -215,6 +232,10 @@ class SessionTable {
   };
   Status CheckAttached(const Session& session) const;
   void EndSilentAttachment(Batch* batch, const Session& session);
+  static void Bind(const Spec& spec, Session* session);
+  // Ends the locks that were taken on the spec's path while it led to other files.
+  void EndMovedLocks(Batch* batch, const Spec& spec);
+  void IndexLocks(const Session& session, bool add);
   Status JudgeWriter(InodeId inode, Generation generation, ClientId holder) const;
   void RecordGrant(const Session& session, ClientId holder) const;
   void Put(Batch* batch, const Session& session);
@@ -227,12 +248,16 @@ class SessionTable {
   Options options_;
   FencingLog* const log_;
   AttachmentFence* attachments_ = nullptr;
+  const LockFence* locks_ = nullptr;
   uint32_t last_generation_ = 0;  // of this epoch
   std::map<InodeId, Session> sessions_;
   std::map<std::string, std::set<InodeId>, std::less<>> of_writer_;  // sessions of one logical writer alone
   std::map<Generation, InodeId> of_first_generation_;
   std::set<std::pair<ClientId, InodeId>> of_holder_;                 // of exclusive sessions
   std::set<std::pair<uint64_t, InodeId>> of_attachment_;
+  std::set<std::pair<InodeId, InodeId>> under_lock_;  // by the lock's file
+  std::set<std::pair<std::string, InodeId>> under_path_;
+  std::set<std::pair<std::string, InodeId>> of_locked_path_;
   std::map<InodeId, Delayed> delays_;
   EndReasons ends_;
 };

@@ -165,7 +165,7 @@ Task<Result<size_t>> Trash::ExpireSome() {
   if (count == 0) co_return size_t{0};
   for (const Entry& entry : expired) PICKET_CO_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, entry));
   for (Entry& entry : expired) {
-    purge_.AddUnreadable(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");
+    purge_.AddForGood(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");
   }
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());

@@ -36,6 +36,7 @@ proto::Caller VerifiedCaller(const proto::Principal& row) {
 
 // A host's attachment is its own, and serves all of its users.
 bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
+  if (request.method == proto::OPEN_FILE_REPORT) return request.As<proto::OpenFileReport>().files().empty();
   if (request.method != proto::DETACH)
     return request.method == proto::ATTACH || request.method == proto::RENEW_ATTACHMENT;
   const uint64_t named = request.As<proto::DetachRequest>().attachment();
@@ -81,6 +82,7 @@ Status CallerGate::Admit(RpcRequest& request) {
   if (!caller) return Fail(caller.error());
   if (PICKET_MUTANT(caller_replaced)) return {};
   caller->set_attachment(claims.caller->attachment());
+  *caller->mutable_sequencers() = claims.caller->sequencers();
   SetCaller(request, *caller);
   if (claims.mutation == nullptr || claims.mutation->client() == 0) return {};
   if (role == Role::kUser && !PICKET_MUTANT(mutation_id_of_user)) {

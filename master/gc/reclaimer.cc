@@ -39,9 +39,11 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
 
 Task<> Reclaimer::Run() {
   env_.Spawn(trimmer_.Run());
+  resumed_ = env_.Now();
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
       co_await env_.Sleep(kQuietPause);
+      resumed_ = env_.Now();
       continue;
     }
     const auto next_expiry = QueueExpired();
@@ -66,6 +68,8 @@ Task<> Reclaimer::Run() {
 Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   PICKET_TRY(store_.CheckWritable());
   const bool all = purge_.TakeGraceEnded();
+  // Until then, no report of a mount could prolong a grace.
+  if (const Nanos left = resumed_ + purge_.mount_grace() - env_.Now(); left > 0s && !all) return left;
   auto rows = store_.Scan(keys::kGrace, grace_after_, kMaxPartsPerStep);
   if (rows && rows->empty() && !std::exchange(grace_after_, "").empty()) rows = store_.Scan(keys::kGrace, "", kMaxPartsPerStep);
   if (!rows) return Fail(rows.error());
@@ -75,13 +79,18 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   for (const MetaRow& row : *rows) {
     const Nanos left(static_cast<int64_t>(keys::NumberBeforeLast(row.key)) - env_.WallNanos());
     if (left > 0s && !all) {
-      next = left;
+      next = std::min(left, next.value_or(left));
       break;
     }
     auto file = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
     batch.Remove(row.key);
-    if (file) expired.push_back(std::move(*file));
+    if (file && !all && file->inode.readable_until_ns() > env_.WallNanos()) {  // it has been prolonged
+      batch.Put(ReadGrace::RowOf(*file), std::string());
+      next = 0s;
+    } else if (file) {
+      expired.push_back(std::move(*file));
+    }
   }
   // Only a full step leaves a hint, so that no row stays behind it when the clock has been set back.
   grace_after_ = expired.size() == kMaxPartsPerStep ? rows->back().key : "";
@@ -146,10 +155,7 @@ Result<Reclaimer::Part> Reclaimer::Read(Entry entry, size_t limit) const {
 }
 
 void Reclaimer::Take(Batch* batch, Part part) {
-  for (Entry& child : part.children) {
-    child.inode.clear_readable_until_ns();  // only the grace of its directory counts now
-    purge_.Add(batch, std::move(child));
-  }
+  for (Entry& child : part.children) purge_.AddChild(batch, std::move(child), part.entry);
   for (ChunkRow& chunk : part.chunks) chunks_.TurnToGarbage(batch, chunk.id, std::move(chunk.record));
   if (!part.last) {
     sessions_.Drop(batch, part.entry.id);

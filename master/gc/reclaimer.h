@@ -59,6 +59,7 @@ class Reclaimer {
   std::string grace_after_;
   InodeId directory_;
   std::string child_after_;
+  Mono resumed_;            // when it began, or last waited for the master to take changes
   bool caught_up_ = false;  // the last step took all that there was
 };
 

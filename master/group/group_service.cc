@@ -14,6 +14,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.add_features(proto::HelloResponse::LINKS);
   response.add_features(proto::HelloResponse::ATTACHMENTS);
   response.add_features(proto::HelloResponse::CODING);
+  response.add_features(proto::HelloResponse::LOCK_FENCE);
   return response;
 }
 

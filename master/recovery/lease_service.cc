@@ -201,7 +201,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
       };
     }
     if (!admission->answer) PICKET_CO_TRY(co_await recoverer_.CancelTakeOver(ask));
-    if (!remembered) PICKET_CO_TRY(changes_.CheckAttachment(request.caller()));
+    if (!remembered) PICKET_CO_TRY(changes_.CheckFences(request.caller()));
     auto fenced = co_await recoverer_.Begin(std::move(ask));
     if (!fenced) co_return Fail(fenced.error());
     response.set_generation(fenced->value);

@@ -400,6 +400,9 @@ bool Recoverer::HelpsReaders(ChunkId chunk) const {
 std::string Recoverer::ReasonToRecover(const SessionTable::Session& session) const {
   if (session.recovering) return session.reason.empty() ? "resumed after a restart of the master" : session.reason;
   if (std::string barred = options_.barred ? options_.barred(session) : ""; !barred.empty()) return barred;
+  if (const Status held = sessions_.CheckLocks(session); !held && held.error().code == Code::kStaleLock) {
+    if (!PICKET_MUTANT(lock_ends_streams)) return held.error().message;
+  }
   const Nanos silent = env_.Now() - session.renewed();
   if (silent >= session.hard_limit) return "the lease was not renewed within its hard limit (hard_limit)";
   if (silent < session.soft_limit) return "";

@@ -24,7 +24,7 @@ void AclService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::AclResponse>> AclService::Get(proto::AclRequest request) {
-  const auto entry = TargetOf(CheckAccess(names_, request));
+  const auto entry = TargetOf(files_.OrInGrace(CheckAccess(names_, request), request.caller(), request.path()));
   proto::AclResponse response;
   response.set_revision(store_.revision());
   if (entry) {

@@ -204,6 +204,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     }
     const auto session = file->as_of == kNow ? sessions_.Find(file->id) : std::nullopt;
     *response.mutable_status() = StatusWithSession(*file, session);
+    if (file->as_of == kNow && Namespace::IsDetached(file->inode)) response.mutable_status()->set_link_count(0);
     if (verified_by_inode) {  // the caller may be unable to list the directory
       response.mutable_status()->clear_name();
       response.mutable_status()->clear_trashed_from();

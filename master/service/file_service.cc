@@ -269,7 +269,7 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   spec.session.limits = request.limits();
   spec.session.created = true;
   spec.session.user = SessionUserOf(names_, request.caller());
-  spec.session.attachment = request.caller().attachment();
+  sessions_.SetFences(request.caller(), &spec.session);
   spec.expected_bytes = request.expected_bytes();
   PICKET_TRY(sessions_.CheckSpec(spec.session));
   spec.conditions = request.conditions();
@@ -332,18 +332,18 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
   trash_.Restored(batch, &renamed->entry);
   proto::RenameResponse response;
   if (!renamed->replaced) return response;
-  if (request.keep_replaced()) response.set_kept_inode(Keep(batch, request.caller(), &*renamed->replaced));
+  const InodeId grace_in = Namespace::ParentId(renamed->entry.inode);
+  if (request.keep_replaced()) response.set_kept_inode(Keep(batch, request.caller(), &*renamed->replaced, grace_in));
   if (response.kept_inode() == 0) {
-    const InodeId grace_in = Namespace::ParentId(renamed->entry.inode);
     purge_.AddFrom(batch, std::move(*renamed->replaced), grace_in, "it was replaced by a rename");
   }
   return response;
 }
 
-uint64_t FileService::Keep(Batch* batch, const proto::Caller& caller, Entry* entry) {
+uint64_t FileService::Keep(Batch* batch, const proto::Caller& caller, Entry* entry, InodeId directory) {
   if (caller.attachment() == 0 || !entry->is_file() || Namespace::HasOtherNames(entry->inode)) return 0;
   const InodeId id = entry->id;
-  purge_.Keep(batch, std::move(*entry), caller.attachment());
+  purge_.Keep(batch, std::move(*entry), directory, caller.attachment());
   return id.value;
 }
 
@@ -374,8 +374,8 @@ Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& re
   if (request.skip_trash() || keeps || Trash::Contains(at->path)) {
     names_.Touch(batch, &*at->directory, entry->is_directory() ? -1 : 0);
     NoteEvent(batch, EventOf(EventKind::kDelete, *entry), at->path);
-    if (keeps) response.set_kept_inode(Keep(batch, request.caller(), &*entry));
-    if (response.kept_inode() == 0) purge_.AddUnreadable(batch, std::move(*entry), "it was deleted");
+    if (keeps) response.set_kept_inode(Keep(batch, request.caller(), &*entry, at->directory->id));
+    if (response.kept_inode() == 0) purge_.AddForGood(batch, std::move(*entry), "it was deleted");
     return response;
   }
   std::string user = request.user().empty() ? request.caller().user() : request.user();

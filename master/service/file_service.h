@@ -103,7 +103,7 @@ class FileService {
   Task<Result<proto::SummaryResponse>> Summary(proto::SummaryRequest request, Mono deadline, ProgressReport progress);
 
   // Keeps a file that has lost its last name for the caller's attachment, if it has one. Returns the file's ID, or 0.
-  uint64_t Keep(Batch* batch, const proto::Caller& caller, Entry* entry);
+  uint64_t Keep(Batch* batch, const proto::Caller& caller, Entry* entry, InodeId directory);
   // Of SetAttributes: a file's goal; a directory's defaults.
   Status SetGoal(const proto::SetAttributesRequest& request, Entry* file, Batch* batch);
   static Status SetDefaults(const proto::SetAttributesRequest& request, const Path& path, Entry* entry);

@@ -18,6 +18,8 @@
 namespace picket {
 namespace {
 
+constexpr size_t kStreamsEndedAtOnce = 64;
+
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
 
 bool OnlyAppends(const proto::OpenRequest& request) {
@@ -72,7 +74,7 @@ Result<SessionTable::Spec> OpenService::SpecOf(const proto::OpenRequest& request
   spec.limits = request.limits();
   spec.lock_delay_ms = request.lock_delay_ms();
   spec.user = SessionUserOf(names_, request.caller());
-  spec.attachment = request.caller().attachment();
+  sessions_.SetFences(request.caller(), &spec);
   if (spec.lock && request.path().starts_with(kAtPathPrefix)) {
     spec.locked_path = request.path();
   } else if (spec.lock) {
@@ -134,7 +136,11 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   if (!at) return Fail(at.error());
   const Path& path = at->path;
   PICKET_TRY(CheckOutsideTrash(path));
-  if (!at->target && request.create()) return Make(request, &*at, spec);
+  if (!at->target && request.create()) {
+    auto streams = StreamsBefore(spec, InodeId());
+    if (!streams.empty()) return Step{.streams = std::move(streams)};
+    return Make(request, &*at, spec);
+  }
   PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
   const auto session = sessions_.Find(at->id);
   Entry& entry = *at->target;
@@ -178,11 +184,13 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
       sessions_.Drop(&step.batch, entry.id, !claim->own_writer);
       if (!session->lock) NoteEventAtEachName(names_, &step.batch, EventOf(EventKind::kClose, entry), entry, path);
       if (spec.lock && !claim->own_writer) step.refusal = Delayed(path, entry.id);
-      if (!step.refusal) step.opened = OpenIn(&step.batch, spec, &entry);
+      if (!step.refusal) step.streams = StreamsBefore(spec, entry.id);
+      if (!step.refusal && step.streams.empty()) step.opened = OpenIn(&step.batch, spec, &entry);
       break;
     case Claim::Way::kFree:
       if (auto delayed = spec.lock ? Delayed(path, entry.id) : std::nullopt) return Fail(std::move(*delayed));
-      step.opened = OpenIn(&step.batch, spec, &entry);
+      step.streams = StreamsBefore(spec, entry.id);
+      if (step.streams.empty()) step.opened = OpenIn(&step.batch, spec, &entry);
       break;
   }
   if (step.opened && !spec.lock && claim->way != Claim::Way::kJoin) {
@@ -209,7 +217,12 @@ Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, 
       good = co_await options_.make_writable(step->entry->id, std::move(step->shared), deadline);
       continue;
     }
+    if (step && !step->streams.empty()) {
+      good = co_await EndStreams(std::move(*step), spec->locked_path, deadline);
+      continue;
+    }
     if (step && step->opened) {
+      IssueSequencer(&step->batch, request.path(), *step->opened, spec->holder);
       auto answer = co_await changes_.Commit(std::move(step->batch), request.mutation(), proto::OPEN_FILE,
                                              Answer(*step->entry, *step->opened));
       if (!answer) co_return Fail(answer.error());
@@ -237,6 +250,42 @@ Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, 
   }
 }
 
+std::vector<std::pair<InodeId, Generation>> OpenService::StreamsBefore(const SessionTable::Spec& spec,
+                                                                       InodeId lock) const {
+  if (!spec.lock || PICKET_MUTANT(lock_awaits_streams)) return {};
+  return sessions_.OpenedUnder(lock, spec.locked_path);
+}
+
+Task<Status> OpenService::EndStreams(Step step, std::string path, Mono deadline) {
+  env_.Reached("lock_awaits_streams");
+  if (!step.batch.empty()) PICKET_CO_TRY(co_await store_.Commit(std::move(step.batch)));
+  Status outcome;
+  const auto end = [&](size_t i) {
+    return EndStream(step.streams[i].first, step.streams[i].second, path, deadline, &outcome);
+  };
+  co_await InLanes(&env_, kStreamsEndedAtOnce, step.streams.size(), end);
+  co_return outcome;
+}
+
+Task<> OpenService::EndStream(InodeId file, Generation first_generation, std::string path, Mono deadline,
+                              Status* outcome) const {
+  if (sessions_.OfFirstGeneration(first_generation) != file) co_return;  // it has ended meanwhile
+  Recoverer::Ask ask;
+  ask.inode = file;
+  ask.reason = fmt::format("the lock of {} is no longer held: another client is taking it", Quoted(path));
+  ask.deadline = deadline;
+  auto closed = co_await options_.recover(std::move(ask));
+  if (closed || closed.error().code == Code::kNotFound) co_return;
+  closed.error().message =
+      fmt::format("the last holder of {} was writing under it, and {}", Quoted(path), closed.error().message);
+  *outcome = Fail(std::move(closed).error());
+}
+
+void OpenService::IssueSequencer(Batch* batch, const std::string& path, const SessionTable::Session& session,
+                                 ClientId holder) {
+  if (session.lock && options_.sequencer) sessions_.NoteSequencer(batch, options_.sequencer(path, session, holder));
+}
+
 Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(proto::OpenRequest request,
                                                                       SessionTable::Spec spec, Step step, Mono deadline) {
   auto answer = std::make_shared<std::optional<proto::OpenResponse>>();
@@ -246,13 +295,16 @@ Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(proto::Ope
   ask.reason = step.await ? "lease recovery for " + DescribeUser(spec.user) : step.recover;
   if (!step.await) {
     ask.then = [this, answer, spec, own_writer = step.own_writer, mutation = request.mutation(),
-                caller = request.caller(), anonymous = step.entry->anonymous](Batch* batch, Entry* closed) -> Status {
-      if (!PICKET_MUTANT(attachment_rechecked)) PICKET_TRY(changes_.CheckAttachment(caller));
+                caller = request.caller(), path = request.path(),
+                anonymous = step.entry->anonymous](Batch* batch, Entry* closed) -> Status {
+      if (!PICKET_MUTANT(attachment_rechecked)) PICKET_TRY(changes_.CheckFences(caller));
       closed->anonymous = anonymous || Namespace::HasOtherNames(closed->inode);
       // A lock that was not released: its delay has just begun.
       if (spec.lock && !own_writer && sessions_.LockDelayLeft(closed->id) > Nanos(0)) return {};
+      if (!StreamsBefore(spec, closed->id).empty()) return {};
       if (!spec.lock) PICKET_TRY(NoteEventOf(names_, batch, EventKind::kAppend, *closed));
       const SessionTable::Session session = OpenIn(batch, spec, closed);
+      IssueSequencer(batch, path, session, spec.holder);
       answer->emplace(Answer(*closed, session));
       changes_.Remember(batch, mutation, proto::OPEN_FILE, &**answer);
       return {};
@@ -286,7 +338,10 @@ Task<Result<proto::OpenResponse>> OpenService::Complete(proto::OpenRequest reque
       if (!last) co_return Fail(last.error());
       if (*last) *response.mutable_last_chunk() = options_.describe(**last);
     }
-    if (session->lock && options_.sequencer) {
+    const SessionTable::Holder* const holder = sessions_.FindHolder(inode, ClientId(request.holder()));
+    if (holder != nullptr && holder->sequencer) {
+      *response.mutable_sequencer() = *holder->sequencer;
+    } else if (session->lock && options_.sequencer) {
       *response.mutable_sequencer() = options_.sequencer(request.path(), *session, ClientId(request.holder()));
     }
     PICKET_CO_TRY(co_await store_.ReadBarrier());
@@ -304,6 +359,7 @@ Result<OpenService::Step> OpenService::LookAtRelease(const proto::ReleaseRequest
   const SessionTable::Session session = *sessions_.Find(inode);
   Step step;
   if (session.holders.size() > 1) {
+    sessions_.Unbind(&step.batch, inode, holder);
     sessions_.Leave(&step.batch, inode, holder);
     return step;
   }
@@ -340,6 +396,8 @@ Task<Status> OpenService::Ended(proto::ReleaseRequest request, Mono deadline) co
 }
 
 Task<Result<proto::ReleaseResponse>> OpenService::Release(proto::ReleaseRequest request, Mono deadline) {
+  // A lock can be given back after those under which it was taken have ended.
+  if (request.has_caller()) request.mutable_caller()->clear_sequencers();
   auto admitted = co_await changes_.Admit<proto::ReleaseResponse>(request, proto::RELEASE);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) {

@@ -8,6 +8,7 @@
 // 3. The pending content of an overwrite has no name: opening the path opens the old file.
 // 4. A lock that was not released keeps others from the lock for its lock-delay; its own writer comes back at
 //    once. Sessions that write wait for no lock-delay: their bytes are fenced.
+// 5. A lock is granted only when every session that was opened under its last holders has ended (I391).
 // Runs on the master's executor.
 #pragma once
 
@@ -68,6 +69,8 @@ class OpenService {
     std::string recover;            // not empty: the file is recovered first, for this reason
     bool await = false;             // it is being recovered
     std::vector<ChunkRow> shared;   // it first needs its own copies of these
+    // Sessions under the last lock, with their first generations. They are recovered after the batch.
+    std::vector<std::pair<InodeId, Generation>> streams;
     bool own_writer = false;
     std::optional<Error> refusal;   // after the batch
   };
@@ -75,6 +78,10 @@ class OpenService {
   Result<Step> Look(const proto::OpenRequest& request, const SessionTable::Spec& spec);
   Result<Step> Make(const proto::OpenRequest& request, Resolved* at, const SessionTable::Spec& spec);
   SessionTable::Session OpenIn(Batch* batch, SessionTable::Spec spec, Entry* entry);
+  std::vector<std::pair<InodeId, Generation>> StreamsBefore(const SessionTable::Spec& spec, InodeId lock) const;
+  Task<Status> EndStreams(Step step, std::string path, Mono deadline);
+  Task<> EndStream(InodeId file, Generation first_generation, std::string path, Mono deadline, Status* outcome) const;
+  void IssueSequencer(Batch* batch, const std::string& path, const SessionTable::Session& session, ClientId holder);
   // Recovers for a claimant, or awaits a recovery: the answer, if its session was opened in the closing batch.
   Task<Result<std::optional<proto::OpenResponse>>> Claimed(proto::OpenRequest request, SessionTable::Spec spec,
                                                            Step step, Mono deadline);

@@ -115,7 +115,8 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
   if (admitted->answer) co_return std::move(*admitted->answer);
   for (;;) {
     // From here to Stage without a co_await: what is counted is what is there.
-    auto directory = Directory(request);
+    const Status fenced = changes_.CheckFences(request.caller());
+    Result<Entry> directory = fenced ? Directory(request) : Fail(fenced.error());
     Result<std::optional<Quotas::Tally>> below = std::optional(Quotas::Tally());
     Quotas& quotas = names_.quotas();
     const auto present = directory ? quotas.all().find(directory->id) : quotas.all().end();

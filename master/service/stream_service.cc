@@ -145,7 +145,7 @@ proto::StreamState StreamService::StateOf(const Stream& stream) const {
 Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& request) {
   const auto stream = ResolveSettled(request.name(), request.caller());
   if (!stream) return Fail(stream.error());
-  PICKET_TRY(changes_.CheckAttachment(request.caller()));
+  PICKET_TRY(changes_.CheckFences(request.caller()));
   const Entry& file = stream->file;
   const ClientId holder(request.name().holder());
   if (request.exact() && !PICKET_MUTANT(stream_own_generation)) {
@@ -188,7 +188,7 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
   for (;;) {
     // From here to Stage without a wait.
     PICKET_CO_TRY(store_.CheckWritable());
-    const Status live = changes_.CheckAttachment(request.caller());
+    const Status live = changes_.CheckFences(request.caller());
     auto stream = live ? Resolve(request.name(), request.caller()) : Fail(live.error());
     if (!stream) co_return Fail(co_await changes_.Refuse(request.mutation(), stream.error()));
     Entry& file = stream->file;

@@ -1,8 +1,8 @@
 #include "master/service/token_service.h"
 
 #include "common/base/mutation.h"
+#include "master/files/held_locks.h"
 #include "master/files/session_access.h"
-#include "master/files/trash.h"
 #include "master/namespace/access.h"
 
 namespace picket {
@@ -65,34 +65,15 @@ Result<proto::CheckSequencerResponse> TokenService::Judge(const std::string& tex
     if (e.code == Code::kTokenExpired) *response.mutable_sequencer() = std::move(*sequencer);
     return response;
   }
-  const InodeId inode(sequencer->inode());
-  const ClientId holder(sequencer->holder());
-  response.set_verdict(Response::STALE);
+  const auto ended = WhyLockHasEnded(names_, sessions_, *sequencer);
+  if (!ended) return Fail(ended.error());
+  response.set_verdict(ended->empty() ? Response::VALID : Response::STALE);
+  response.set_detail(*ended);
   *response.mutable_sequencer() = *sequencer;
-  auto file = names_.Get(inode);
-  if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
-  if (!file) {
-    response.set_detail("the file is gone");
-    return response;
-  }
-  auto path = names_.PathOf(inode);
-  if (!path) return Fail(path.error());
-  const auto locked = names_.Resolve(nullptr, sequencer->path(), Purpose::kId);
+  const InodeId inode(sequencer->inode());
+  if (const auto file = names_.Get(inode)) response.set_newest_generation(file->inode.generation());
   const auto session = sessions_.Find(inode);
-  response.set_newest_generation(file->inode.generation());
   if (session && !session->recovering) response.set_holder(ToString(session->holder()));
-  if (file->inode.generation() != sequencer->generation() && !PICKET_MUTANT(sequencer_generation)) {
-    response.set_detail("a newer generation fenced it");
-  } else if (!session) {
-    response.set_detail("it was released, and nobody has taken the file since");
-  } else if (session->recovering || session->mode != sequencer->mode() || !session->Holds(holder)) {
-    response.set_detail("its holder has left");
-  } else if (!*path || Trash::Contains(**path) || !locked || locked->id != inode) {
-    // Whoever is shown a sequencer goes by its path, which another one may have locked by now.
-    response.set_detail("its file was moved or deleted");
-  } else {
-    response.set_verdict(Response::VALID);
-  }
   return response;
 }
 

@@ -79,7 +79,7 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
   spec.holder = ClientId(request.holder());
   spec.writer_id = request.writer_id();
   spec.user = SessionUserOf(names_, request.caller());
-  spec.attachment = request.caller().attachment();
+  sessions_.SetFences(request.caller(), &spec);
   const Status good = sessions_.CheckSpec(spec);
   for (;;) {
     auto admitted = co_await changes_.Admit<proto::TruncateResponse>(request, proto::TRUNCATE);

@@ -180,7 +180,8 @@ proto::CommitFileResponse WholeFiles::Link(Batch* batch, const Plan& plan, Resol
 
 WholeFiles::Committing WholeFiles::BeginCommit(proto::CommitFileRequest* request) {
   request->mutable_create()->mutable_caller()->Swap(request->mutable_caller());
-  request->mutable_caller()->set_attachment(request->create().caller().attachment());  // Changes::Make checks it
+  request->mutable_caller()->set_attachment(request->create().caller().attachment());  // Changes::Make checks these
+  *request->mutable_caller()->mutable_sequencers() = request->create().caller().sequencers();
   request->mutable_create()->set_expected_bytes(request->sealed().length());
   if (request->sealed().drop_empty()) return {{Fail(Code::kInvalidArgument, "an empty file has no chunk to commit")}};
   std::optional<record::Chunk> taken;

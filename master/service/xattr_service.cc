@@ -71,7 +71,7 @@ Result<record::Xattrs> XattrService::Of(const Entry& entry) const {
 }
 
 Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& request) const {
-  const auto at = CheckAccess(names_, request);
+  const auto at = files_.OrInGrace(CheckAccess(names_, request), request.caller(), request.path());
   if (!at) return Fail(at.error());
   PICKET_TRY(at->CheckExists());
   auto present = Of(*at->target);

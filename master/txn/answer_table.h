@@ -15,6 +15,7 @@
 #include "common/env/sync.h"
 #include "master/store/meta_store.h"
 #include "master/txn/attachment_fence.h"
+#include "master/txn/lock_fence.h"
 #include "proto/common.pb.h"
 #include "proto/rpc.pb.h"
 
@@ -50,9 +51,11 @@ class AnswerTable {
   // Asked of each mutation that was not done before. Its refusal is not kept: the same may be sent again.
   void SetGate(std::function<Status(proto::Method)> gate) { gate_ = std::move(gate); }
   void SetAttachments(const AttachmentFence* attachments) { attachments_ = attachments; }
-  // kStaleAttachment if the caller names an attachment that has ended.
-  Status CheckAttachment(const proto::Caller& caller) const {
-    return caller.attachment() == 0 || attachments_ == nullptr ? Status() : attachments_->Check(caller.attachment());
+  void SetLocks(const LockFence* locks) { locks_ = locks; }
+  // kStaleAttachment or kStaleLock if the caller names an attachment or a lock that has ended.
+  Status CheckFences(const proto::Caller& caller) const {
+    if (caller.attachment() != 0 && attachments_ != nullptr) PICKET_TRY(attachments_->Check(caller.attachment()));
+    return caller.sequencers().empty() || locks_ == nullptr ? Status() : locks_->Check(caller);
   }
   // Waits while the same mutation is in progress. kInvalidArgument without a client id or sequence,
   // kConflict when that sequence was another method, kDedupWindowExceeded when the client said that it
@@ -114,6 +117,7 @@ class AnswerTable {
   MetaStore& store_;
   std::function<Status(proto::Method)> gate_;
   const AttachmentFence* attachments_ = nullptr;
+  const LockFence* locks_ = nullptr;
   Signal done_;
   std::set<std::pair<uint64_t, uint64_t>> in_flight_;
   std::map<uint64_t, Client> clients_;

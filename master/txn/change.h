@@ -28,7 +28,7 @@ class Changes {
     std::optional<Response> answer;  // it was done before
     AnswerTable::InFlight guard;     // else: go on, holding this
   };
-  // Also refuses a caller whose attachment has ended (I335). A handler that waits afterwards must check again.
+  // Also refuses a caller whose attachment or lock has ended (I335, I390). A handler that waits afterwards must check again.
   // The request must outlive the call.
   template <class Response, class Request>
     requires requires(const Request& request) { request.caller(); }
@@ -46,7 +46,7 @@ class Changes {
     if (!admission->answer) {
       // Memory changes before the batch is staged, and a store that failed refuses it (HDFS-17861).
       PICKET_CO_TRY(store_.CheckWritable());
-      if (const Status live = caller != nullptr ? CheckAttachment(*caller) : Status(); !live) {
+      if (const Status live = caller != nullptr ? CheckFences(*caller) : Status(); !live) {
         co_return Fail(co_await Refuse(mutation, live.error()));
       }
     } else {
@@ -77,7 +77,7 @@ class Changes {
     if (!PICKET_MUTANT(answer_unwritten)) answers_.KeepUnwritten(mutation, response.SerializeAsString());
     co_return response;
   }
-  Status CheckAttachment(const proto::Caller& caller) const { return answers_.CheckAttachment(caller); }
+  Status CheckFences(const proto::Caller& caller) const { return answers_.CheckFences(caller); }
   // What to answer a change that was refused.
   Task<Error> Refuse(proto::MutationId mutation, Error error) const {
     if (const auto staged = StageRefusal(mutation, error); !staged) co_return staged.error();
@@ -105,7 +105,7 @@ class Changes {
     if (!admission) return Made{Fail(admission.error()), store_.revision()};  // it may repeat a staged refusal
     if (admission->answer) return Made{std::move(*admission->answer), store_.revision()};
     Batch batch;
-    const Status live = CheckAttachment(request.caller());
+    const Status live = CheckFences(request.caller());
     auto changed = live ? change(request, &batch) : Fail(live.error());
     if (!changed) {
       if (const Status staged = StageRefusal(request.mutation(), changed.error()); !staged) return Made{Fail(staged.error())};

@@ -126,11 +126,16 @@ class ReleasedData(unittest.TestCase):
         for path in ("/locks/held", "/locks/shared", "/locks/delayed"):
             self.exits(EXIT_CONFLICT, "lock", path, "--", "true")
         self.cluster.run("lock", "--shared", "/locks/shared", "--", "true")
-        generation = self.cluster.run("lock", "--writer-id=holder", "/locks/held", "--", "sh", "-c",
+        # The release's lock fences changes, although its row has no sequencer.
+        self.cluster.environment["PICKET_SEQUENCER"] = self.manifest["sequencer"]
+        self.cluster.run("touch", "/locks/shared")
+        generation = self.cluster.run("lock", "--no-fence", "--writer-id=holder", "/locks/held", "--", "sh", "-c",
                                       '"$0" sequencer show --json "$PICKET_SEQUENCER"', str(self.programs.picket))
         self.assertGreater(json.loads(generation)["generation"],
                            self.cluster.json("sequencer", "show", self.manifest["sequencer"])["generation"])
         self.exits(EXIT_FENCED, "sequencer", "check", self.manifest["sequencer"])
+        self.exits(EXIT_FENCED, "touch", "/locks/shared")
+        del self.cluster.environment["PICKET_SEQUENCER"]
 
     def write_on(self) -> None:
         """Changes files of each kind. The snapshot must keep its content."""
@@ -192,7 +197,7 @@ class FirstRelease(ReleasedData):
         self.assertIn("format = 3\n", identity.read_text())
         self.cluster.start(MASTER, self.programs)
         eventually(lambda: self.cluster.attempt("ls", "/").returncode == 0, "the master responds")
-        self.assertIn("format = 6\n", identity.read_text())
+        self.assertIn("format = 7\n", identity.read_text())
         cursor = self.cluster.json("watch", "--print-cursor", "/")["cursor"]
         self.cluster.stop(MASTER)
         self.cluster.start(MASTER, self.programs)
@@ -240,11 +245,11 @@ class SecondRelease(SinceSecondRelease):
         identity, backup = self.directory / MASTER / "picket.toml", self.directory / "new-backup"
         self.assertIn("format = 4\n", identity.read_text())
         self.assertEqual(start(), "creator")
-        self.assertIn("format = 6\n", identity.read_text())
+        self.assertIn("format = 7\n", identity.read_text())
         self.cluster.run("admin", "new-file-group", "directory")
         self.cluster.run("setfacl", "-m", "user:bob:r--", "/closed/small")
         self.cluster.run("admin", "backup", str(backup))
-        self.assertIn("format = 6\n", (backup / "manifest").read_text())
+        self.assertIn("format = 7\n", (backup / "manifest").read_text())
         self.cluster.stop(MASTER)
         shutil.rmtree(self.directory / MASTER)
         self.cluster.tool(self.programs.master, "restore", "--from", backup, "--dir", self.directory / MASTER,

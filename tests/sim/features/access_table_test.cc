@@ -148,6 +148,7 @@ const AccessRow kAccessRows[] = {
     {proto::LIST_ATTACHMENTS, "ListAttachments", "", kOwnerOnly, Given::kAnnsMount, "$D"},
     {proto::LOCK_RANGE, "LockRange", "inode: $I lock { type: EXCLUSIVE }", kNeedsR, Given::kMount},
     {proto::TEST_LOCK, "LockRange", "inode: $I lock { type: EXCLUSIVE }", kNeedsR, Given::kMount},
+    {proto::OPEN_FILE_REPORT, "OpenFileReport", "files { inode: $I }", kAnybody},
     {proto::RELEASE_KEPT, "ReleaseKept", "inodes: $I", kAnybody, Given::kMount},
 
     {proto::RECOVER_LEASE, "RecoverLease", "path: '$D/secret'", kNeedsW, Given::kLock},

@@ -1,0 +1,37 @@
+// OPEN_FILE_REPORT (attachments.proto): tells a mount which of its open files have changed, and prolongs the read grace
+// of those that were deleted (I394). It keeps no table. Runs on the master's executor.
+#pragma once
+
+#include "common/rpc/server.h"
+#include "master/files/purge_queue.h"
+#include "master/txn/serving.h"
+#include "proto/attachments.pb.h"
+
+namespace picket {
+
+class OpenFileReports {
+ public:
+  static constexpr int kMaxFiles = 1024;
+  // A report prolongs a grace to kProlongedTo if less than kProlongedBelow is left.
+  static constexpr Nanos kProlongedTo = 2min;
+  static constexpr Nanos kProlongedBelow = 90s;
+
+  OpenFileReports(Env& env, MetaStore& store, const Serving& serving, Namespace& names, const SessionTable& sessions,
+                  PurgeQueue& purge)
+      : env_(env), store_(store), serving_(serving), names_(names), sessions_(sessions), purge_(purge) {}
+
+  void Register(RpcServer* server);
+
+ private:
+  Task<Result<proto::OpenFileReportResponse>> Take(proto::OpenFileReport report);
+  Status Prolong(Entry holder);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  Namespace& names_;
+  const SessionTable& sessions_;
+  PurgeQueue& purge_;
+};
+
+}  // namespace picket
