@@ -32,21 +32,22 @@ Result<> Translated(const Status& done) { return done ? Result<>() : PublicFailu
 
 class BlockingClient final : public NameCalls {
  public:
-  explicit BlockingClient(std::shared_ptr<LoopThread> loop)
-      : NameCalls(loop), loop_(std::move(loop)), master_(loop_->options().master.ToString()), user_(loop_->options().user) {}
+  explicit BlockingClient(std::shared_ptr<ClientLoop> loop)
+      : NameCalls(loop), loop_(std::move(loop)), master_(loop_->thread()->options().master.ToString()),
+        user_(loop_->thread()->options().user) {}
 
   Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
     auto file = Run<std::unique_ptr<FileWriter>>(
         path, [path = std::string(path), create = ToCore(options)](FileSystem& files) { return files.Create(path, create); });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingWriter>(loop_->thread(), std::move(*file), std::string(path));
   }
 
   Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options,
                                std::vector<std::string>* warnings) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    return StatusFrom(path, [&, copy = loop_->Copy(bytes), create = ToCore(options)](FileSystem& files) {
+    return StatusFrom(path, [&, copy = loop_->thread()->Copy(bytes), create = ToCore(options)](FileSystem& files) {
       return files.WriteFile(std::string(path), copy, create, warnings);
     });
   }
@@ -55,7 +56,7 @@ class BlockingClient final : public NameCalls {
     auto file =
         Run<std::unique_ptr<FileReader>>(path, [path = std::string(path)](FileSystem& files) { return files.Open(path); });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingReader>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingReader>(loop_->thread(), std::move(*file), std::string(path));
   }
 
   Result<std::string> ReadFile(std::string_view path, uint64_t max_bytes) override {
@@ -71,7 +72,7 @@ class BlockingClient final : public NameCalls {
           return files.OpenForAppend(path, append);
         });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingWriter>(loop_->thread(), std::move(*file), std::string(path));
   }
 
   Result<std::unique_ptr<client::RandomWriter>> OpenForWrite(std::string_view path,
@@ -82,7 +83,7 @@ class BlockingClient final : public NameCalls {
           return files.OpenForWrite(path, append);
         });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingRandomWriter>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingRandomWriter>(loop_->thread(), std::move(*file), std::string(path));
   }
 
   Result<std::unique_ptr<client::RecordAppender>> AppendRecords(std::string_view path,
@@ -93,14 +94,14 @@ class BlockingClient final : public NameCalls {
           return files.AppendRecords(path, append);
         });
     if (!appender) return PublicFailure(appender.error());
-    return std::make_unique<BlockingRecordAppender>(loop_, std::move(*appender));
+    return std::make_unique<BlockingRecordAppender>(loop_->thread(), std::move(*appender));
   }
 
   Result<std::unique_ptr<client::RecordReader>> ReadRecords(std::string_view path) override {
     auto reader = Run<std::unique_ptr<picket::RecordReader>>(
         path, [path = std::string(path)](FileSystem& files) { return files.ReadRecords(path); });
     if (!reader) return PublicFailure(reader.error());
-    return std::make_unique<BlockingRecordReader>(loop_, std::move(*reader));
+    return std::make_unique<BlockingRecordReader>(loop_->thread(), std::move(*reader));
   }
 
   Result<std::unique_ptr<Lock>> TakeLock(std::string_view path, const client::LockOptions& options) override {
@@ -114,7 +115,13 @@ class BlockingClient final : public NameCalls {
     auto taken = Run<std::shared_ptr<LockSession>>(
         path, [path = std::string(path), lock](FileSystem& files) { return files.Lock(path, lock); });
     if (!taken) return PublicFailure(taken.error());
-    return std::make_unique<BlockingLock>(loop_, std::move(*taken), std::string(path));
+    return std::make_unique<BlockingLock>(loop_->thread(), std::move(*taken), std::string(path));
+  }
+
+  Result<std::unique_ptr<Client>> UnderLock(std::string_view sequencer) override {
+    auto view = Run<std::unique_ptr<FileSystem>>([&](FileSystem& files) { return files.UnderLock(std::string(sequencer)); });
+    if (!view) return PublicFailure(view.error());
+    return std::make_unique<BlockingClient>(std::make_shared<ClientLoop>(loop_->thread(), std::move(*view)));
   }
 
   Result<SequencerState> CheckSequencer(std::string_view text, std::string_view server) override {
@@ -485,7 +492,7 @@ class BlockingClient final : public NameCalls {
     return Public(*status, std::string(path));
   }
 
-  const std::shared_ptr<LoopThread> loop_;
+  const std::shared_ptr<ClientLoop> loop_;
   const std::string master_;
   const std::string user_;
 };
@@ -495,7 +502,7 @@ class BlockingClient final : public NameCalls {
 Result<std::unique_ptr<Client>> Client::Connect(const Options& options) {
   auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  return std::make_unique<BlockingClient>(std::move(*loop));
+  return std::make_unique<BlockingClient>(std::make_shared<ClientLoop>(std::move(*loop)));
 }
 
 std::vector<WrittenFile> Client::WriteFiles(const std::vector<NewFile>& files) {
@@ -537,6 +544,10 @@ Result<> Client::MarkSnapshottable(std::string_view, bool) {
 
 Result<SnapshotDiffPage> Client::SnapshotDiff(std::string_view, std::string_view, std::string_view, std::string_view) {
   return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not compare snapshots"));
+}
+
+Result<std::unique_ptr<Client>> Client::UnderLock(std::string_view) {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not fence changes by a lock"));
 }
 
 Result<std::vector<GatewayInfo>> Client::Gateways() {

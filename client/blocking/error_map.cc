@@ -41,6 +41,7 @@ ErrorKind KindOf(Code code) {
     case Code::kStaleEpoch:
     case Code::kStaleTimeline:
     case Code::kStaleAttachment:
+    case Code::kStaleLock:
     case Code::kStaleVersion:
     case Code::kStaleGeneration:
     case Code::kNotLeaseHolder: return ErrorKind::kFenced;

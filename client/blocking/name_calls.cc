@@ -19,7 +19,7 @@ Task<Unit> Finished(Task<> task) {
 
 // `call` asks for all of them.
 template <class Call>
-std::vector<Result<FileStatus>> OfEach(LoopThread& loop, const std::vector<std::string>& paths, Call call) {
+std::vector<Result<FileStatus>> OfEach(ClientLoop& loop, const std::vector<std::string>& paths, Call call) {
   static_assert(Client::kManyInFlight == FileSystem::kManyInFlight);
   std::vector<Result<FileStatus>> results(paths.size());
   const auto take = [&](size_t i, const picket::Result<proto::FileStatus>& status) {
@@ -34,12 +34,12 @@ std::vector<Result<FileStatus>> OfEach(LoopThread& loop, const std::vector<std::
 Result<ListPage> NameCalls::List(std::string_view path, std::string_view start_after, uint32_t limit) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
   if (auto good = CheckText("name to start after", start_after); !good) return PublicFailure(good.error());
-  return ListOnePage(*loop_, std::string(path), std::string(start_after), limit);
+  return ListOnePage(*loop_->thread(), std::string(path), std::string(start_after), limit);
 }
 
 Result<> NameCalls::ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  return ListAllPages(*loop_, std::string(path), visit);
+  return ListAllPages(*loop_->thread(), std::string(path), visit);
 }
 
 std::vector<Result<FileStatus>> NameCalls::StatMany(const std::vector<std::string>& paths) {
@@ -59,7 +59,7 @@ std::vector<WrittenFile> NameCalls::WriteFiles(const std::vector<NewFile>& files
   const auto give = [&](size_t i) -> picket::Result<WholeFile> {
     PICKET_TRY(CheckWriterId(files[i].options.writer_id));
     PICKET_TRY(CheckText("path", files[i].path));
-    return WholeFile{files[i].path, loop_->Copy(files[i].bytes), ToCore(files[i].options)};
+    return WholeFile{files[i].path, loop_->thread()->Copy(files[i].bytes), ToCore(files[i].options)};
   };
   const auto take = [&](size_t i, const picket::Result<proto::FileStatus>& status, std::vector<std::string> warnings) {
     results[i].status = status ? Result<FileStatus>(Public(*status, files[i].path)) : PublicFailure(status.error());
@@ -206,7 +206,7 @@ Result<> NameCalls::RemoveXattr(std::string_view path, std::string_view name) {
 }
 
 Result<WatchPage> NameCalls::Watch(std::string_view path, const WatchOptions& options) {
-  return WatchPath(*loop_, path, options);
+  return WatchPath(*loop_->thread(), path, options);
 }
 
 }  // namespace picket::client

@@ -7,14 +7,14 @@
 #include <string_view>
 #include <vector>
 
-#include "client/blocking/loop_thread.h"
+#include "client/blocking/client_loop.h"
 #include "picket/client.h"
 
 namespace picket::client {
 
 class NameCalls : public Client {
  public:
-  explicit NameCalls(std::shared_ptr<LoopThread> loop) : loop_(std::move(loop)) {}
+  explicit NameCalls(std::shared_ptr<ClientLoop> loop) : loop_(std::move(loop)) {}
 
   Result<ListPage> List(std::string_view path, std::string_view start_after, uint32_t limit) final;
   Result<> ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) final;
@@ -54,7 +54,7 @@ class NameCalls : public Client {
   Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
   Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);
 
-  const std::shared_ptr<LoopThread> loop_;
+  const std::shared_ptr<ClientLoop> loop_;
 };
 
 }  // namespace picket::client

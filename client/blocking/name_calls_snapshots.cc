@@ -11,7 +11,7 @@ namespace {
 
 // Runs call(files, path, names...) on the loop.
 template <class Call, class... Names>
-Result<proto::SnapshotResponse> RunSnapshotCall(LoopThread& loop, Call call, std::string_view path, Names... names) {
+Result<proto::SnapshotResponse> RunSnapshotCall(ClientLoop& loop, Call call, std::string_view path, Names... names) {
   for (const picket::Status& good : {CheckText("path", path), CheckText("snapshot name", names)...}) {
     if (!good) return PublicFailure(good.error());
   }

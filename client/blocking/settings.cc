@@ -1,6 +1,8 @@
 #include "client/blocking/settings.h"
 
 #include <cstdlib>
+#include <iterator>
+#include <sstream>
 
 #include "common/base/printable.h"
 #include "common/env/posix/io_threads.h"
@@ -38,6 +40,12 @@ picket::Result<std::string> MasterFromFile(const Options& options) {
 std::string Variable(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;
+}
+
+std::vector<std::string> InheritedSequencers() {
+  // `picket lock` up to release 0.3.0 sets only the second.
+  std::istringstream words(Variable(std::getenv("PICKET_FENCE") != nullptr ? "PICKET_FENCE" : "PICKET_SEQUENCER"));
+  return {std::istream_iterator<std::string>(words), {}};
 }
 
 std::string ConfigFile(const Options& options) {
@@ -96,6 +104,7 @@ picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
   if (options.user.empty() || options.group.empty()) out.groups = OsGroups(kMaxGroups);
   out.group = options.group.empty() ? out.groups.front() : options.group;
   if (!options.user.empty()) out.groups.clear();
+  if (options.inherit_locks) out.sequencers = InheritedSequencers();
   out.connect_timeout = std::chrono::milliseconds(options.connect_timeout_ms);
   out.operation_timeout = std::chrono::milliseconds(options.operation_timeout_ms);
   return out;

@@ -20,6 +20,8 @@ picket::Result<size_t> ResolveIoThreads(const Options& options);
 
 // "" if it is not set.
 std::string Variable(const char* name);
+// Of the `picket lock` commands inside which this process runs, outermost first.
+std::vector<std::string> InheritedSequencers();
 // The configuration file, which need not exist; "" if there is no place for one.
 std::string ConfigFile(const Options& options);
 

@@ -26,6 +26,8 @@ bool TakeGlobalOptions(std::vector<std::string>& args, GlobalOptions& options) {
       options.json = true;
     } else if (arg == "--no-glob") {
       options.no_glob = true;
+    } else if (arg == "--no-fence") {
+      options.no_fence = true;
     } else if (arg == "-v" || arg == "--verbose") {
       options.verbose = true;
     } else if (arg == "--master" || arg == "--config") {

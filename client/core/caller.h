@@ -25,6 +25,7 @@ struct CallContext {
   proto::Caller::Authentication authentication = proto::Caller::SIMPLE;
   uint32_t token_number = 0;
   uint64_t attachment = 0;  // see proto::Caller
+  std::vector<std::string> sequencers = {};
 };
 
 inline proto::Caller CallerOf(const CallContext& call) {
@@ -40,6 +41,7 @@ inline proto::Caller CallerOf(const CallContext& call) {
   caller.set_authentication(call.authentication);
   caller.set_token_number(call.token_number);
   caller.set_attachment(call.attachment);
+  caller.mutable_sequencers()->Add(call.sequencers.begin(), call.sequencers.end());
   return caller;
 }
 

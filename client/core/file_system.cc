@@ -58,7 +58,7 @@ FileSystem::FileSystem(std::shared_ptr<Shared> shared, CallContext call)
     std::tie(master_, records_, chunks_) = known->second;
     return;
   }
-  const CallContext user{call_.user, call_.group, call_.groups};
+  const CallContext user{.user = call_.user, .group = call_.group, .groups = call_.groups, .sequencers = call_.sequencers};
   if (CallerOf(user).SerializeAsString() != key) {
     // Locations that a gateway has got on its RPC port must serve its data port too.
     master_ = std::make_shared<MasterClient>(As(user).master(), caller);

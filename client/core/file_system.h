@@ -57,7 +57,8 @@ struct FileSystemOptions {
   Nanos operation_timeout = 90s;    // for one operation; for a writer: without any progress
   std::string local_host = {};      // replicas on this host are preferred for reads and new chunks; "": none are
   uint32_t allowed_mode = 0777;     // what the umask leaves, for implicit parents and lock files
-  CallContext call() const { return {user, group, groups}; }
+  std::vector<std::string> sequencers = {};  // see proto::Caller
+  CallContext call() const { return {.user = user, .group = group, .groups = groups, .sequencers = sequencers}; }
 };
 
 // How a write session is asked for, whatever it is for.
@@ -265,6 +266,9 @@ class FileSystem {
   // ---- locks
   // The lock of a path, which is made if it is missing; renewed until it is released, lost or detached.
   Task<Result<std::shared_ptr<LockSession>>> Lock(std::string path, LockOptions options);
+  // The same user under one more lock, with a client ID of its own. kUnsupported if the master would ignore the lock;
+  // kWrongCluster; kTokenForged for what is no sequencer.
+  Task<Result<std::unique_ptr<FileSystem>>> UnderLock(std::string sequencer);
   // Of the master, or, if `server` names one, of a chunkserver.
   Task<Result<proto::CheckSequencerResponse>> CheckSequencer(std::string text, Endpoint server = {});
 

@@ -83,7 +83,7 @@ class TargetDirectories {
       const auto set = target ? (*target)->SetMode((*target)->initial.mode & ~added) : std::unexpected(target.error());
       if (set) continue;
       context_.Fail(*path, set.error());
-      if (ExitCodeOf(set.error().kind) == kExitUnavailable) break;
+      if (IsHopeless(set.error())) break;
     }
     deferral_.reset();
   }

@@ -142,7 +142,7 @@ class Copier {
         if (results[i]) continue;
         context_.Fail(directories[i]->target, results[i].error());
         missing_.push_back(directories[i]->target);
-        if (ExitCodeOf(results[i].error().kind) == kExitUnavailable) hopeless_ = true;
+        if (IsHopeless(results[i].error())) hopeless_ = true;
       }
     }
   }
@@ -326,7 +326,7 @@ class Copier {
   }
 
   void End(Job::File* file, client::Result<uint64_t> bytes) {
-    if (!bytes && ExitCodeOf(bytes.error().kind) == kExitUnavailable) hopeless_ = true;
+    if (!bytes && IsHopeless(bytes.error())) hopeless_ = true;
     file->bytes = std::move(bytes);
     progress_.AddFilesDone(1);
   }

@@ -12,8 +12,9 @@ namespace {
 
 using namespace demo;
 
-constexpr Status (*kScenes[])(Play&) = {PlayPausedWriter, PlayRetries,         PlayOldPrimary,  PlayOldReplica,
-                                        PlayOldMaster,    PlayVolatileGrantor, PlayPausedMaster, PlayPausedMount};
+constexpr Status (*kScenes[])(Play&) = {PlayPausedJob,       PlayPausedWriter, PlayRetries,
+                                        PlayOldPrimary,      PlayOldReplica,   PlayOldMaster,
+                                        PlayVolatileGrantor, PlayPausedMaster, PlayPausedMount};
 
 // Each scene goes on from where the one before it ended: the first that breaks is the last one.
 void PlayAll(Context& context, Stage& stage, bool keep) {

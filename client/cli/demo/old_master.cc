@@ -12,9 +12,8 @@ Status PlayOldMaster(Play& play) {
   RawWriter& writer = play.writer;
   story.Begin("The old master");
   story.Explain(
-      "A replaced master, or a delayed command from it, must not change anything. Each start "
-      "of a master begins a new "
-      "epoch, and every command carries its epoch.");
+      "A command from a master that has been replaced must not change anything, however late it arrives. So each "
+      "start of a master gets a higher number, its epoch, and every command to a chunkserver carries that number.");
 
   const auto order = DelayedOrder::Make(play);
   if (!order) return Fail(order.error());
@@ -33,7 +32,7 @@ Status PlayOldMaster(Play& play) {
   PICKET_TRY(order->AwaitMark(stage, after->epoch));
   story.Tell("The master",
              fmt::format(
-                 "is restarted in epoch {}, which every chunkserver records on disk before it reports",
+                 "is restarted in epoch {}, which every chunkserver records on disk",
                  after->epoch));
   PICKET_TRY(ExpectRefusal(story, fmt::format("the command of epoch {}", before->epoch), name,
                            order->Send(stage, order->proof), Code::kStaleEpoch));
@@ -41,9 +40,7 @@ Status PlayOldMaster(Play& play) {
   if (!again) return Fail(again.error());
   story.Tell(
       "C",
-      fmt::format(
-          "retries its first request with the same mutation ID: the new master returns the original response, generation {}",
-          TokenText(again->generation())));
+      "repeats its very first request, and the restarted master still gives the original response");
   const auto content = ReadFile(stage, writer.path());
   if (!content || *content != "one\ntwo\nthree\n") return Fail(NotAsTold("the file was damaged by the restart"));
   story.End("The replica is intact: a command is checked by its epoch, however late it arrives.");

@@ -34,9 +34,9 @@ Status PlayOldPrimary(Play& play) {
   RawWriter& writer = play.writer;
   story.Begin("The old primary");
   story.Explain(
-      "The primary is the chunkserver that orders a chunk's writes. This one pauses during a write, the "
-      "others continue without "
-      "it, and then it resumes, still believing that it is the primary.");
+      "The primary is the chunkserver that orders a chunk's writes. This one pauses during a write. The master "
+      "chooses another, and gives the chunk a higher number, its version, which every write must name. Then the old "
+      "primary resumes, still believing that it is in charge.");
 
   play.old_token = writer.grant().token();
   play.old_primary = writer.grant().chain(0);
@@ -58,7 +58,7 @@ Status PlayOldPrimary(Play& play) {
   if (grant.length() != three.offset) return Fail(NotAsTold("the new pipeline does not continue from the last acknowledged byte"));
   story.Tell(
       "The master",
-      fmt::format("does not wait for the primary's lease; version {} is on {} servers, the primary is {}, "
+      fmt::format("does not wait for it: the chunk gets version {} on {} servers, the new primary is {}, "
                   "and C continues from byte {}",
                   TokenText(grant.token().version()), grant.chain_size(), name, grant.length()));
   PICKET_TRY(writer.Send(primary, grant.token(), {.serial = 1, .offset = three.offset, .bytes = three.bytes}));
@@ -69,7 +69,7 @@ Status PlayOldPrimary(Play& play) {
                            writer.Send(primary, token, {.serial = 4, .offset = 14, .bytes = "late\n"}),
                            Code::kStaleVersion));
   PICKET_TRY(stage.Resume(old_place));
-  story.Tell(old_name, "resumes (SIGCONT), with packet 3 and the revocation of its lease still in its sockets");
+  story.Tell(old_name, "resumes (SIGCONT), and finds packet 3 and its dismissal waiting");
   PICKET_TRY(AwaitLeaseEnd(stage, old_place, token.chunk()));
   PICKET_TRY(ExpectRefusal(story, "a write of the old version, at the old primary", old_name,
                            writer.Send(play.old_primary, token, {.serial = 4, .offset = 14, .bytes = "late\n"}),
@@ -77,8 +77,8 @@ Status PlayOldPrimary(Play& play) {
   const auto content = ReadFile(stage, writer.path());
   if (!content || *content != "one\ntwo\nthree\n") return Fail(NotAsTold("the old primary's writes are in the file"));
   story.End(
-      "\"three\" is stored once. Without its lease the old primary accepts no write, and it cannot forward one: the "
-      "other replicas have a newer version.");
+      "\"three\" is stored once. The old primary accepts no more writes, and could not pass one on, because the "
+      "other servers know the newer version.");
   return {};
 }
 

@@ -17,18 +17,18 @@ Status PlayOldReplica(Play& play) {
   const std::string name = stage.NameOf(place);
   story.Begin("The old replica");
   story.Explain(
-      "The same server still has its replica of the chunk, at the old version. Its checksums are valid, but its data is "
-      "out of date and must not be read.");
+      "That server still has its copy of the chunk, called a replica, which lacks the last write. Nothing in it is "
+      "damaged, so only its old version number shows that it must not be read.");
 
   const auto described = stage.client().DescribeChunk(chunk);
   if (!described) return Fail(Of(described.error()));
   const auto old =
       std::ranges::find(described->replicas, HexId(play.old_primary.server()), &client::ReplicaInfo::server);
   if (old != described->replicas.end() && old->counted) return Fail(NotAsTold("the old replica counts"));
-  story.Tell("chunk show", fmt::format("has the chunk at version {}, {}", TokenText(described->version),
+  story.Tell("The master", fmt::format("lists the chunk at version {}, {}", TokenText(described->version),
                                        old == described->replicas.end()
                                            ? "and no longer lists that replica"
-                                           : fmt::format("and the stale replica at {}: not counted", TokenText(old->version))));
+                                           : fmt::format("and does not count the stale replica at version {}", TokenText(old->version))));
   proto::ReadRequest read;
   read.set_chunk(chunk);
   read.set_version(version);
@@ -42,19 +42,19 @@ Status PlayOldReplica(Play& play) {
   story.Tell("A reader", "gets \"one\", \"two\", \"three\", from the valid replicas");
 
   PICKET_TRY(writer.SealAndClose(content->size()));
-  story.Tell("C", "seals the chunk and closes the file");
+  story.Tell("C", "finishes the chunk and closes the file");
   const auto closed = stage.client().DescribeChunk(chunk);
   if (!closed) return Fail(Of(closed.error()));
   const auto counted = std::ranges::count(closed->replicas, true, &client::ReplicaInfo::counted);
   if (!closed->sealed || counted != writer.grant().chain_size())
     return Fail(NotAsTold("the old replica counts in the sealed chunk"));
   story.Tell(
-      "chunk show",
-      fmt::format("has it sealed at version {}, {} bytes, with {} valid replicas; the stale replica is not one of them",
+      "The master",
+      fmt::format("has it complete at version {}, {} bytes, with {} valid replicas; the stale replica is not one of them",
                   TokenText(closed->version), closed->length, counted));
   story.End(
       "A stale replica is never read or counted. Once there are enough valid replicas, its server moves it "
-      "to quarantine.");
+      "aside, and later deletes it.");
   return {};
 }
 

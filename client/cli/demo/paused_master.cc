@@ -33,8 +33,9 @@ Status PlayPausedMaster(Play& play) {
   }
   story.Begin(kTitle);
   story.Explain(
-      "In a group of masters, a standby takes over when the active master stops renewing its lease. The old master may "
-      "only have been paused. When it wakes, it must change neither the journal in etcd nor a chunkserver.");
+      "Several masters can form a group. One is active, and writes every change to a shared log in etcd, the journal."
+      " If it falls silent, another takes over with a higher epoch. But the old one may only have been paused. When "
+      "it wakes, it must change neither the journal nor a chunkserver.");
   PICKET_TRY(stage.FormGroup());
   story.Tell("The cluster", "is started again with etcd and two masters");
 

@@ -80,10 +80,10 @@ Status PlayPausedWriter(Play& play) {
   Story& story = play.story;
   story.Begin("The paused writer");
   story.Explain(
-      "A and B want to write one file, and only the holder of its write lease may. A pauses for longer than its lease (a garbage "
-      "collection, a swapped-out process, a stopped virtual machine), wakes up, and still believes that it holds the lease. "
-      "In the "
-      "textbook the lease lasts 30 s and A wakes at t=31; here it lasts 3 s, so the timeline runs ten times faster.");
+      "A and B want to write the same file, and only the holder of its write lease may. Each new holder gets a higher"
+      " number, the file's generation, and sends it with every write. A pauses for longer than its lease (a garbage "
+      "collection, a stopped virtual machine), wakes up, and still believes that it is the holder. In the textbook "
+      "the lease lasts 30 s; here it lasts 3 s.");
 
   if (auto made = stage.client().Mkdir("/demo", /*parents=*/true); !made) return Fail(Of(made.error()));
   auto a = WriterProcess::Start(stage.client_config(), std::string(kPath));
@@ -110,9 +110,9 @@ Status PlayPausedWriter(Play& play) {
       static_cast<double>(story.elapsed().count()) * kClassicLeaseSeconds / static_cast<double>(kSoftLimit.count());
   story.Tell("B",
              fmt::format(
-                 "takes over the file after the soft limit, with generation {} (client {}); textbook time t={:.0f}",
+                 "takes over the file when A's lease has expired, with generation {} (client {}); textbook time t={:.0f}",
                  TokenText(second->generation), second->holders.front().client, book));
-  story.Tell("Each replica", fmt::format("has recorded a generation above {} on disk before B can write",
+  story.Tell("Each replica", fmt::format("(a copy of the data on a chunkserver) has noted on disk that generation {} is over",
                                          TokenText(first->generation)));
   if (auto wrote = (*b)->Write(kOfB); !wrote) return Fail(Of(wrote.error()));
   if (auto flushed = (*b)->Flush(); !flushed) return Fail(Of(flushed.error()));

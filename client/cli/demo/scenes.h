@@ -11,11 +11,12 @@ namespace picket::cli::demo {
 struct Play {
   Stage& stage;
   Story& story;
-  RawWriter writer;  // from the second scene on
+  RawWriter writer;  // from the third scene on
   proto::Hop old_primary = {};
   proto::WriteToken old_token = {};
 };
 
+Status PlayPausedJob(Play& play);
 Status PlayPausedWriter(Play& play);
 Status PlayRetries(Play& play);
 Status PlayOldPrimary(Play& play);

@@ -69,29 +69,26 @@ Status PlayVolatileGrantor(Play& play) {
   Story& story = play.story;
   story.Begin("A grantor that forgets (a model, not this cluster)");
   story.Explain(
-      "The paused writer once more, in this program's memory, with a resource that checks tokens as it should. Only "
-      "the service that hands the "
-      "tokens out differs: it keeps its counter in memory, and is restarted while A is paused.");
+      "Generations, versions and epochs are all fencing tokens: rising numbers, of which only the newest is accepted."
+      " This scene is a small calculation that shows why they must be stored on disk. The service that grants the "
+      "tokens is restarted while A is paused, once with its counter in memory and once with it on disk.");
   const Outcome forgets = Run(/*durable=*/false);
   const Outcome remembers = Run(/*durable=*/true);
   if (forgets.a != forgets.b || !forgets.late_write_accepted || remembers.late_write_accepted) {
     return Fail(NotAsTold("the model does not show what it should"));
   }
-  story.Tell("Model, volatile:",
+  story.Tell("Counter in memory:",
              fmt::format("A gets token {}; restart; B gets token {} too. B writes, then A writes late: ACCEPTED, the "
                          "resource holds \"{}\", and B's write is silently lost",
                          forgets.a, forgets.b, forgets.value));
-  story.Tell("Model, durable:", fmt::format("A gets token {}; restart; B gets token {}. B writes, then A writes late",
+  story.Tell("Counter on disk:", fmt::format("A gets token {}; restart; B gets token {}. B writes, then A writes late",
                                             remembers.a, remembers.b));
-  story.Refused("A (model, durable)", "the modelled resource", "STALE (model)",
+  story.Refused("A (counter on disk)", "the modelled resource", "STALE (model)",
                 fmt::format("token {} is older than the current token {}; the resource holds \"{}\"", remembers.a, remembers.mark,
                             remembers.value));
   story.End(
-      "Fencing works only if a token is never issued twice. Every token in Picket contains the master's epoch, "
-      "which is synced "
-      "to disk before its first response. With that disabled (mutation point meta_epoch_rises), the tests find a token "
-      "issued twice. The simulator plays this scene with a grantor that forgets beside the real master: "
-      "VolatileGrantor.LetsTheLateWriteThroughThatTheMasterRefuses.");
+      "Fencing works only if no token is issued twice. Every token in Picket contains the master's epoch, which is on"
+      " disk before the master answers its first request.");
   return {};
 }
 

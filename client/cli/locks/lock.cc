@@ -7,12 +7,14 @@
 #include <cstring>
 #include <optional>
 
+#include "client/blocking/settings.h"
 #include "client/cli/locks/supervisor.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/wait_notice.h"
+#include "common/identity/sequencer_text.h"
 
 namespace picket::cli {
 namespace {
@@ -47,6 +49,17 @@ std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& 
     context.Fail(path, lock.error());
     return nullptr;
   }
+}
+
+// The sequencers that the command's changes carry, separated by spaces.
+std::string FenceOf(Context& context, Client& client, const Lock& lock) {
+  if (context.options.no_fence) return "";
+  if (const auto view = client.UnderLock(lock.sequencer()); !view && view.error().kind == client::ErrorKind::kUnsupported) {
+    context.Warn(lock.path(), "the command's changes are not fenced: " + view.error().ToString());
+  }
+  std::string fence;
+  for (const std::string& outer : client::InheritedSequencers()) fence += outer + ' ';
+  return fence + lock.sequencer();
 }
 
 // Without an answer the lock's own time counts, as it does while the command runs.
@@ -112,6 +125,9 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(own)) return *code;
   if (paths.size() > 1) return context.UsageError("put -- before the command: picket lock PATH -- COMMAND...");
   if (command.empty()) return context.UsageError("a command is required: picket lock PATH -- COMMAND...");
+  if (!context.options.no_fence && std::ssize(client::InheritedSequencers()) >= kMaxSequencers) {
+    return context.UsageError(fmt::format("at most {} locks can be nested", kMaxSequencers));
+  }
 
   // Before any thread is started, so that all of them leave the signals alone.
   HeldSignals signals;
@@ -129,7 +145,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   if (!lock) return context.Finish();
   context.Note(fmt::format("{} is locked under generation {}", path, TokenText(lock->generation())));
 
-  Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms));
+  Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms), FenceOf(context, *client, *lock));
   if (ending.start_error != 0) {
     context.Fail(command[0], kExitFailure, std::strerror(ending.start_error));
     ending.code = ending.start_error == ENOENT ? kExitNoCommand : kExitNotExecutable;

@@ -24,7 +24,8 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kExpiryPoll{50};
 constexpr milliseconds kLongestGrace{5000};
-constexpr std::array kLockVariables = {"PICKET_SEQUENCER", "PICKET_LOCK_PATH", "PICKET_LOCK_GENERATION"};
+constexpr std::array kLockVariables = {"PICKET_SEQUENCER", "PICKET_LOCK_PATH", "PICKET_LOCK_GENERATION",
+                                       "PICKET_FENCE"};
 
 // Each value ends with a NUL. Fewer than all of them arrive if the lock was not taken.
 std::vector<std::pair<std::string, std::string>> ReceiveVariables(int socket) {
@@ -134,11 +135,12 @@ void Supervisor::PublishExpiry(client::Lock& lock) {
   shared_->expiry = now + milliseconds(lock.left_ms());
 }
 
-Supervisor::Ending Supervisor::Run(client::Lock& lock, milliseconds lock_delay) {
+Supervisor::Ending Supervisor::Run(client::Lock& lock, milliseconds lock_delay, const std::string& fence) {
   shared_->grace = std::min(kLongestGrace, milliseconds(lock.left_ms() / 4));
   shared_->grace_after_loss = lock_delay > milliseconds(0) ? std::min(shared_->grace, lock_delay / 4) : shared_->grace;
   PublishExpiry(lock);
-  const std::string values = lock.sequencer() + '\0' + lock.path() + '\0' + TokenText(lock.generation()) + '\0';
+  const std::string values =
+      lock.sequencer() + '\0' + lock.path() + '\0' + TokenText(lock.generation()) + '\0' + fence + '\0';
   send(socket_, values.data(), values.size(), MSG_NOSIGNAL);  // after a failure the command is not started
   close(std::exchange(socket_, -1));
   while (!AwaitEnd(*process_, signals_)) {

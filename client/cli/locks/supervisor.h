@@ -29,7 +29,8 @@ class Supervisor {
     int start_error = 0;  // the errno if the command could not be started
   };
   // Runs the command to its end. `lock_delay` is the lock's own, or 0. Call it once.
-  Ending Run(client::Lock& lock, std::chrono::milliseconds lock_delay);
+  // `fence` is the value of PICKET_FENCE.
+  Ending Run(client::Lock& lock, std::chrono::milliseconds lock_delay, const std::string& fence);
   // After Run: stops the processes that the command has left running.
   void StopLeftovers();
 

@@ -22,6 +22,12 @@ enum ExitCode : int {
 };
 
 int ExitCodeOf(client::ErrorKind kind);
+// The command runs under a lock that has ended.
+inline bool IsLostLock(const client::Error& error) { return error.code == "STALE_LOCK"; }
+// The command's further items would fail in the same way, so they are not tried.
+inline bool IsHopeless(const client::Error& error) {
+  return ExitCodeOf(error.kind) == kExitUnavailable || IsLostLock(error);
+}
 
 // What became of the items of one command, and the exit code that says it: of failures alone their
 // common code (or kExitFailure), of failures beside successes, or of skipped items, kExitPartial.
@@ -30,6 +36,8 @@ class Outcome {
   void Succeeded() { ++succeeded_; }
   void Skipped() { ++skipped_; }
   void Failed(int exit_code);
+  // The exit code is kExitFenced, whatever became of the items.
+  void LostLock() { lost_lock_ = true; }
   int exit_code() const;
   bool has_failures() const { return failed_ > 0; }
 
@@ -38,6 +46,7 @@ class Outcome {
   int skipped_ = 0;
   int failed_ = 0;
   int code_ = kExitOk;
+  bool lost_lock_ = false;
 };
 
 }  // namespace picket::cli

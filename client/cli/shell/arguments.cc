@@ -73,6 +73,7 @@ Arguments::Arguments(Context& context) : context_(context), impl_(std::make_uniq
       ->group("Global");
   app.add_flag("--json", context.options.json, "Print the result as one JSON document")->group("Global");
   app.add_flag("--no-glob", context.options.no_glob, "Take paths literally, not as patterns")->group("Global");
+  app.add_flag("--no-fence", context.options.no_fence, "Do not fence changes by the locks of picket lock")->group("Global");
   AddVerbose("-v,--verbose");
   impl_->texts = {&context.options.master, &context.options.config};
 }

@@ -52,6 +52,7 @@ client::Options Context::ClientOptions() {
   connect.master = client_ ? client_->master() : options.master;
   connect.config_file = options.config;
   connect.connect_timeout_ms = kConnectTimeoutMs;
+  connect.inherit_locks = !options.no_fence;
   if (connect.master.empty() && connect.config_file.empty()) connect.config_file = DevConfigFile();
   connect.on_wait = [this](const std::string& line) { ReportWait(line); };
   return connect;
@@ -129,6 +130,7 @@ void Context::Fail(std::string_view object, const client::Error& error) {
   Report(object, shown.ToString());
   std::lock_guard lock(mutex_);
   outcome_.Failed(ExitCodeOf(error.kind));
+  if (IsLostLock(error)) outcome_.LostLock();
 }
 
 void Context::Fail(std::string_view object, ExitCode code, std::string_view cause) {

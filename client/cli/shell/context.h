@@ -24,6 +24,7 @@ struct GlobalOptions {
   bool json = false;
   bool verbose = false;
   bool no_glob = false;
+  bool no_fence = false;
   bool hadoop_shell = false;  // the command line began with "dfs" or "fs"
   // From Hadoop's generic options.
   std::vector<std::string> file_systems = {};  // URIs that must name the cluster in use

@@ -46,7 +46,7 @@ std::vector<std::string> DeferredRemovals::Run(const RemovalSteps& steps) {
   const auto succeeded = [&](const std::string& path, const client::Result<>& result) {
     if (result) return true;
     context_.Fail(path, result.error());
-    available = ExitCodeOf(result.error().kind) != kExitUnavailable;
+    available = !IsHopeless(result.error());
     return false;
   };
   std::vector<std::string> removed;

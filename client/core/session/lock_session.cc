@@ -10,6 +10,15 @@ namespace {
 
 bool Held(Code code) { return code == Code::kLeaseConflict || code == Code::kLockDelayed; }
 
+proto::RenewRequest RenewalOf(const proto::OpenResponse& opened, ClientId holder) {
+  proto::RenewRequest request;
+  request.set_holder(holder.value);
+  auto* session = request.add_sessions();
+  session->set_inode(opened.status().inode());
+  session->set_generation(opened.generation());
+  return request;
+}
+
 }  // namespace
 
 LockSession::LockSession(Env& env, std::shared_ptr<MasterClient> master, proto::OpenResponse opened, Mono asked)
@@ -25,9 +34,16 @@ Task<Result<std::shared_ptr<LockSession>>> LockSession::Acquire(Env* env, std::s
                                                                 Nanos renew_period, Nanos timeout) {
   const Mono end = env->Now() + wait;
   while (true) {
-    const Mono asked = env->Now();
+    Mono asked = env->Now();
     auto opened = co_await master->Mutate<proto::OpenResponse>(proto::OPEN_FILE, request, asked + timeout);
     if (opened) {
+      // The request may have waited for recoveries, which must not use up the lock's time.
+      const Nanos third = std::chrono::milliseconds(opened->soft_limit_ms()) / 3;
+      if (const Mono now = env->Now(); now - asked > third) {
+        const auto renewed =
+            co_await master->Read<proto::RenewResponse>(proto::RENEW, RenewalOf(*opened, master->client()), now + third);
+        if (renewed && renewed->lost_inodes().empty()) asked = now;
+      }
       std::shared_ptr<LockSession> lock(new LockSession(*env, master, std::move(*opened), asked));
       env->Spawn(Renew(lock, renew_period));
       co_return lock;
@@ -53,11 +69,7 @@ Task<> LockSession::Renew(std::shared_ptr<LockSession> self, Nanos max_period) {
       continue;
     }
     sent = self->env_.Now();
-    proto::RenewRequest request;
-    request.set_holder(self->master_->client().value);
-    auto* session = request.add_sessions();
-    session->set_inode(self->opened_.status().inode());
-    session->set_generation(self->opened_.generation());
+    const proto::RenewRequest request = RenewalOf(self->opened_, self->master_->client());
     auto answer = co_await self->master_->Read<proto::RenewResponse>(proto::RENEW, request,
                                                                      std::min(sent + timeout, self->valid_until_));
     // The master ends the sessions of a user whom it no longer admits, without waiting for their limits.

@@ -10,7 +10,7 @@ Task<Error> ExplainLoss(Env* env, std::shared_ptr<MasterClient> master, InodeId 
   if (error.token == 0) error.token = generation.value;
   // A server of the first release blames another writer whatever raised the generation.
   if (error.code == Code::kStaleGeneration || error.next_step.empty()) error.next_step = text.next_step;
-  if (!error.holder.empty() || error.code == Code::kStaleAttachment) co_return error;
+  if (!error.holder.empty() || error.code == Code::kStaleAttachment || error.code == Code::kStaleLock) co_return error;
   proto::GetFileRequest request;
   request.set_inode(inode.value);
   request.set_limit(1);

@@ -54,6 +54,9 @@ struct Options {
   // Threads that send, receive, encrypt and checksum file data while several streams keep the client busy: 0 to 64.
   // They start when first needed. Not set: $PICKET_IO_THREADS, else the usable cores less one, at most 16.
   std::optional<uint32_t> io_threads = {};
+  // Inside `picket lock`, fences every change by its locks, as the command line does. Locks of other clusters are left
+  // out, and a master of release 0.3.0 or older ignores them all. Client::UnderLock fails in both cases.
+  bool inherit_locks = false;
 };
 
 enum class FileType : uint8_t { kFile, kDirectory };
@@ -500,6 +503,12 @@ class Client {
   // For the directory's owner and superusers. Without a policy it inherits again. The change is durable on return, and
   // the files are converted in the background. Returns the policy that applies afterwards.
   virtual Result<CodingInfo> SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy);
+
+  // A view of this client under a lock, given as Lock::sequencer(). Once the lock has ended, every change through the
+  // view fails with kFenced, and its writers are stopped before anybody else gets the lock. Reads go on. A view shares
+  // the client's thread and connections and may outlive it; its own views are under up to 16 locks at once.
+  // kUnsupported: the master is too old to fence.
+  virtual Result<std::unique_ptr<Client>> UnderLock(std::string_view sequencer);
 };
 
 // The library's version, such as "0.2.0".

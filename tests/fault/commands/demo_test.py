@@ -17,6 +17,7 @@ SECONDS_MAX = 90  # a slow machine; 15 s on an idle one
 
 # Of each scene: who refuses with which code, in this order.
 REFUSALS = [
+    ["STALE_LOCK", "STALE_LOCK"],
     ["LEASE_CONFLICT", "STALE_GENERATION", "STALE_VERSION"],
     ["OUT_OF_ORDER"],
     ["STALE_VERSION", "NOT_PRIMARY"],
@@ -24,8 +25,8 @@ REFUSALS = [
     ["PERMISSION_DENIED", "STALE_EPOCH"],
     ["STALE (model)"],
 ]
-TITLES = ["The paused writer", "Retries and late duplicates", "The old primary", "The old replica", "The old master",
-          "A grantor that forgets (a model, not this cluster)"]
+TITLES = ["The paused job", "The paused writer", "Retries and late duplicates", "The old primary", "The old replica",
+          "The old master", "A grantor that forgets (a model, not this cluster)"]
 if shutil.which("etcd"):
     REFUSALS.append(["STALE_EPOCH", "STALE_EPOCH"])
     TITLES.append("The paused master")
