@@ -4,6 +4,7 @@
 #include "client/mount/operations/directories.h"
 #include "client/mount/operations/files.h"
 #include "client/mount/operations/metadata.h"
+#include "client/mount/operations/open_file_reports.h"
 #include "client/mount/operations/reads.h"
 #include "client/mount/state/interruptible.h"
 #include "client/mount/state/progress_watch.h"
@@ -69,6 +70,7 @@ struct Mount::Parts {
   Names names{env, options, attachment, nodes, fence, revalidation};
   Files files{env, options, attachment, nodes, handles, fence, revalidation, sessions, writes, locks, names};
   Directories directories{env, options, attachment, nodes, handles};
+  OpenFileReports reports{env, attachment, nodes, handles, revalidation};
   Metadata metadata{env, attachment, nodes, handles, fence, revalidation, writes};
 };
 
@@ -94,11 +96,13 @@ Task<Status> Mount::Start() {
   const Status found = co_await p.FindRoot(&p.fs);
   // A host need not be allowed to act for the user who mounts. The first caller who may see the root finds it then.
   if (!found && !(p.options.several_users && found.error().code == Code::kPermissionDenied)) co_return found;
-  if (p.options.read_only) co_return Status();
-  co_return co_await p.attachment.Ensure();
+  if (!p.options.read_only) PICKET_CO_TRY(co_await p.attachment.Ensure());
+  p.env.Spawn(p.reports.Run());
+  co_return Status();
 }
 
 Task<> Mount::Parts::Finish() {
+  reports.Stop();
   std::vector<Task<Status>> commits;
   for (const NodeRef& node : nodes.Active()) {
     if (!node->kept()) commits.push_back(writes.Commit(node, /*close=*/true));
@@ -257,8 +261,9 @@ Task<Status> Mount::Flush(const Caller& caller, HandleId handle, uint64_t lock_o
                              [&](HandleRef file) { return parts_->files.Flush(std::move(file), lock_owner); });
 }
 
-Task<Status> Mount::Fsync(const Caller& caller, HandleId handle) {
-  return parts_->RunOnHandle(caller, handle, [&](HandleRef file) { return parts_->files.Fsync(std::move(file)); });
+Task<Status> Mount::Fsync(const Caller& caller, HandleId handle, bool data_only) {
+  return parts_->RunOnHandle(caller, handle,
+                             [&](HandleRef file) { return parts_->files.Fsync(std::move(file), data_only); });
 }
 
 Task<> Mount::Release(HandleId handle) { return parts_->files.Release(handle); }

@@ -62,13 +62,15 @@ class Mount {
   Task<Result<Opened>> Open(const Caller& caller, NodeId node, OpenFlags flags);
   // The bytes in pieces, for writev. They are fewer than `size` only at the end of the file.
   Task<Result<std::vector<Buffer>>> Read(Caller caller, HandleId handle, uint64_t offset, size_t size);
-  // Writes all of `bytes`. The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
+  // Writes all of `bytes`, and appends in the order of the calls.
+  // The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
   Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
   // Makes the file at least `offset + length` bytes long. It reserves no space.
   Task<Status> Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length);
   // close(2): commits the file, and releases the POSIX locks of `lock_owner`.
   Task<Status> Flush(const Caller& caller, HandleId handle, uint64_t lock_owner);
-  Task<Status> Fsync(const Caller& caller, HandleId handle);
+  // With `data_only`, as for fdatasync(2), it does not wait for the modification time to be stored.
+  Task<Status> Fsync(const Caller& caller, HandleId handle, bool data_only = false);
   // Ends the handle and the locks that are left on it, including that of flock(2).
   Task<> Release(HandleId handle);
 

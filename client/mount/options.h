@@ -14,19 +14,22 @@ struct Options {
   std::string mount_point;  // for display
   std::string mount_id;     // see AttachRequest
   bool read_only = false;
-  bool trash = false;          // the last name of a file goes to the trash, unless the file is open
-  bool several_users = false;  // allow_other
-  uint32_t replication = 0;    // of new files; 0: the cluster's default
-  uint32_t soft_limit_ms = 0;  // of the attachment; 0: the cluster's
-  uint32_t hard_limit_ms = 0;
-  Nanos cache_timeout = 1s;  // of names and attributes
-  Nanos busy_timeout = 10s;  // how long a writer waits for another client's session before EBUSY
+  bool trash = false;                         // the last name of a file goes to the trash, unless the file is open
+  bool several_users = false;                 // allow_other
+  uint32_t replication = 0;                   // of new files; 0: the cluster's default
+  uint32_t soft_limit_ms = 0;                 // of the attachment; 0: the cluster's
+  uint32_t hard_limit_ms = 24 * 3600 * 1000;  // a laptop that sleeps keeps what nobody else has asked for
+  Nanos cache_timeout = 1s;                   // of names and attributes
+  Nanos flush_period = 500ms;                 // buffered writes reach the replicas within twice this
+  Nanos sync_period = 20s;                    // and are durable after this
+  Nanos busy_timeout = 10s;                   // how long a writer waits for another client's session before EBUSY
   // Bounds of memory.
   uint64_t max_buffered_bytes = uint64_t{256} << 20;    // written and not yet acknowledged; writers wait beyond it
   uint64_t max_read_ahead_bytes = uint64_t{128} << 20;  // read and not yet asked for
   uint64_t max_nodes = 100'000;                         // beyond it the kernel is asked to forget the oldest
-  // The process (thread group) of a thread, or 0 if unknown. Null: each pid is a process. It is called when a lock is
-  // taken, and for changes only while some handle has lost a lock.
+  uint64_t max_listed_entries = 50'000;  // that open directories keep; beyond it a page is dropped after each call
+  // The process (thread group) of a thread, or 0 if it is gone or hidden. Null: each pid is a process. It is called
+  // when a lock is taken, and for changes only while some handle has lost a lock.
   std::function<uint32_t(uint32_t pid)> process_of = {};
   // The parent of a process, or 0 if unknown. Null: none has one. It is called only while some handle has lost a lock.
   std::function<uint32_t(uint32_t process)> parent_of = {};

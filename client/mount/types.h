@@ -55,9 +55,12 @@ struct User {
   bool operator==(const User&) const = default;
 };
 
+// Stands for every thread or process that the mount cannot see, such as one outside its PID namespace.
+inline constexpr uint32_t kHiddenProcess = UINT32_MAX;
+
 struct Caller {
   std::shared_ptr<const User> user = {};      // null: the user of the mount's FileSystem
-  uint32_t pid = 0;                           // of the thread, as FUSE gives it; 0: the kernel
+  uint32_t pid = 0;                           // of the thread, or kHiddenProcess; 0: the mount itself
   std::shared_ptr<Interrupt> interrupt = {};  // null: the call cannot be interrupted
 };
 
@@ -166,7 +169,10 @@ class KernelCache {
   // `done`, unless it is null, must be run on the executor afterwards, also after a failure. The kernel may need
   // reads and writes of the node to be answered first.
   virtual void InvalidateNode(NodeId node, int64_t offset, int64_t length, Fn done) = 0;
+  // Drops the name even if it is in use: getcwd(3) then fails below it, and what is mounted there is detached.
   virtual void InvalidateEntry(NodeId parent, std::string name) = 0;
+  // Drops the node's names unless they are in use. False: this kernel cannot do that.
+  virtual bool Prune(NodeId node) = 0;
 };
 
 struct Counters {

@@ -23,6 +23,7 @@ Task<Status> GetAttributes(Request* r, fuse_ino_t node) {
 }
 
 Task<Status> SetAttributes(Request* r, fuse_ino_t node, struct stat wanted, int fields, mount::HandleId handle) {
+  r->MarkAsChange();
   const auto has = [fields](int field) { return (fields & field) != 0; };
   mount::AttributeChange change{
       .atime_now = has(FUSE_SET_ATTR_ATIME_NOW), .mtime_now = has(FUSE_SET_ATTR_MTIME_NOW), .handle = handle};

@@ -30,6 +30,7 @@ fuse_file_info FileInfoOf(const mount::Opened& opened) {
 }
 
 Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode, int flags) {
+  r->MarkAsChange();
   const mount::NewNode made{mount::Kind::kFile, mode & ALLPERMS, fuse_req_ctx(r->raw())->umask};
   const auto created = co_await r->mount().Create(r->caller(), parent, std::move(name), made, OpenFlagsOf(flags));
   if (!created) co_return Fail(created.error());
@@ -43,6 +44,7 @@ Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode
 }
 
 Task<Status> Open(Request* r, fuse_ino_t node, int flags) {
+  if ((flags & O_TRUNC) != 0) r->MarkAsChange();
   const auto opened = co_await r->mount().Open(r->caller(), node, OpenFlagsOf(flags));
   if (!opened) co_return Fail(opened.error());
   const fuse_file_info file = FileInfoOf(*opened);
@@ -67,27 +69,33 @@ Task<Status> Read(Request* r, mount::HandleId handle, uint64_t offset, size_t si
 }
 
 Task<Status> Write(Request* r, fuse_file_info file, uint64_t offset, Buffer bytes) {
+  r->MarkAsChange();
   const size_t size = bytes.size();
   const bool from_cache = file.writepage != 0;
   const mount::WriteFlags flags{.append = !from_cache && (file.flags & O_APPEND) != 0, .from_cache = from_cache};
   PICKET_CO_TRY(co_await r->mount().Write(r->caller(), file.fh, offset, std::move(bytes), flags));
   // After a write through its cache the kernel sends FSYNC for O_SYNC, but not after a direct one.
-  if (!from_cache && (file.flags & O_DSYNC) != 0) PICKET_CO_TRY(co_await r->mount().Fsync(r->caller(), file.fh));
+  if (!from_cache && (file.flags & O_DSYNC) != 0) {
+    PICKET_CO_TRY(co_await r->mount().Fsync(r->caller(), file.fh, /*data_only=*/(file.flags & O_SYNC) != O_SYNC));
+  }
   fuse_reply_write(r->raw(), size);
   co_return Status();
 }
 
 Task<Status> Allocate(Request* r, mount::HandleId handle, int mode, uint64_t offset, uint64_t length) {
+  r->MarkAsChange();
   if (mode != 0) co_return mount::Refuse(std::errc::operation_not_supported, "fallocate can only extend a file");
   co_return r->Reply(co_await r->mount().Allocate(r->caller(), handle, offset, length));
 }
 
 Task<Status> Flush(Request* r, mount::HandleId handle, uint64_t lock_owner) {
+  r->MarkAsChange();
   co_return r->Reply(co_await r->mount().Flush(r->caller(), handle, lock_owner));
 }
 
-Task<Status> Fsync(Request* r, mount::HandleId handle) {
-  co_return r->Reply(co_await r->mount().Fsync(r->caller(), handle));
+Task<Status> Fsync(Request* r, mount::HandleId handle, bool data_only) {
+  r->MarkAsChange();
+  co_return r->Reply(co_await r->mount().Fsync(r->caller(), handle, data_only));
 }
 
 Task<Status> Release(Request* r, mount::HandleId handle) {
@@ -116,8 +124,8 @@ void AddFileOperations(fuse_lowlevel_ops* table) {
   table->flush = [](fuse_req_t req, fuse_ino_t, fuse_file_info* file) {
     StartOperation(req, "flush", Needs::kHandleOnly, Flush, file->fh, file->lock_owner);
   };
-  table->fsync = [](fuse_req_t req, fuse_ino_t, int, fuse_file_info* file) {
-    StartOperation(req, "fsync", Needs::kHandleOnly, Fsync, file->fh);
+  table->fsync = [](fuse_req_t req, fuse_ino_t, int data_only, fuse_file_info* file) {
+    StartOperation(req, "fsync", Needs::kHandleOnly, Fsync, file->fh, data_only != 0);
   };
   table->release = [](fuse_req_t req, fuse_ino_t, fuse_file_info* file) {
     StartOperation(req, "release", Needs::kHandleOnly, Release, file->fh);

@@ -1,5 +1,7 @@
 #include "client/mount/fuse/invalidator.h"
 
+#include <unistd.h>
+
 #include "client/mount/state/progress_watch.h"
 
 namespace picket::fuse {
@@ -8,6 +10,21 @@ namespace {
 // Several, so that a file whose chunkservers are slow does not hold up the others.
 constexpr size_t kPageThreads = 4;
 constexpr Nanos kStopPollPeriod = 10ms;
+
+// FUSE_NOTIFY_PRUNE of Linux 6.18, which Debian's libfuse cannot send yet. An older kernel refuses it with EINVAL.
+bool SendPrune(fuse_session* session, mount::NodeId node) {
+  const struct {
+    uint32_t length = 40;  // fuse_out_header
+    int32_t code = 9;
+    uint64_t unique = 0;
+    uint32_t count = 1;  // fuse_notify_prune_out
+    uint32_t padding = 0;
+    uint64_t spare = 0;
+    uint64_t node = 0;
+  } message{.node = node};
+  static_assert(sizeof(message) == 40);
+  return ::write(fuse_session_fd(session), &message, sizeof(message)) == sizeof(message);
+}
 
 }  // namespace
 
@@ -36,6 +53,17 @@ void Invalidator::InvalidateEntry(mount::NodeId parent, std::string name) {
     if (!stopped_) fuse_lowlevel_notify_inval_entry(session, parent, name.c_str(), name.size());
     env_.Post([this] { --queued_names_; });
   });
+}
+
+bool Invalidator::Prune(mount::NodeId node) {
+  if (!prunes_) prunes_ = SendPrune(device_.session(), 0);  // no node has this ID, so the kernel waits for nothing
+  if (!*prunes_ || queued_names_ >= kMaxQueuedNames) return *prunes_;
+  ++queued_names_;
+  name_thread_.Submit([this, session = device_.session(), node] {
+    if (!stopped_) SendPrune(session, node);
+    env_.Post([this] { --queued_names_; });
+  });
+  return true;
 }
 
 Task<> Invalidator::Stop(Nanos timeout) {

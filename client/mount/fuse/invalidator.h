@@ -5,6 +5,7 @@
 // hold.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "client/mount/fuse/device.h"
@@ -22,6 +23,7 @@ class Invalidator final : public mount::KernelCache {
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name) override;
+  bool Prune(mount::NodeId node) override;
 
   // Sends no more, and waits for those under way until no data has moved for `timeout`: they may be writing back
   // dirty pages. Requests must still be answered meanwhile.
@@ -34,6 +36,7 @@ class Invalidator final : public mount::KernelCache {
   posix::WorkerPool name_thread_;
   size_t queued_nodes_ = 0;
   size_t queued_names_ = 0;
+  std::optional<bool> prunes_;
   std::atomic<bool> stopped_ = false;
 };
 

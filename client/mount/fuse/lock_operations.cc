@@ -35,14 +35,16 @@ Task<Status> GetLock(Request* r, mount::HandleId handle, mount::FileLock wanted)
 }
 
 Task<Status> SetLock(Request* r, mount::HandleId handle, mount::FileLock lock, bool wait) {
+  if (lock.type == LockType::kUnlock) r->MarkAsChange();
   if (wait) r->HeedAllSignals();
   co_return r->Reply(co_await r->mount().SetLock(r->caller(), handle, lock, wait));
 }
 
 Task<Status> Flock(Request* r, mount::HandleId handle, uint64_t owner, int operation) {
-  mount::FileLock lock{.owner = owner, .pid = r->caller().pid};
+  mount::FileLock lock{.owner = owner, .pid = static_cast<uint32_t>(fuse_req_ctx(r->raw())->pid)};
   if ((operation & LOCK_UN) == 0) lock.type = (operation & LOCK_SH) != 0 ? LockType::kShared : LockType::kExclusive;
   const bool wait = (operation & (LOCK_NB | LOCK_UN)) == 0;
+  if (lock.type == LockType::kUnlock) r->MarkAsChange();
   if (wait) r->HeedAllSignals();
   co_return r->Reply(co_await r->mount().Flock(r->caller(), handle, lock, wait));
 }

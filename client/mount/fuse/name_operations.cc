@@ -29,17 +29,20 @@ Task<Status> Lookup(Request* r, fuse_ino_t parent, std::string name) {
 }
 
 Task<Status> Mknod(Request* r, fuse_ino_t parent, std::string name, mode_t mode, dev_t device) {
+  r->MarkAsChange();
   const mount::NewNode made{KindOfMode(mode), mode & ALLPERMS, fuse_req_ctx(r->raw())->umask, major(device),
                             minor(device)};
   co_return co_await r->ReplyEntry(co_await r->mount().Mknod(r->caller(), parent, std::move(name), made));
 }
 
 Task<Status> Mkdir(Request* r, fuse_ino_t parent, std::string name, mode_t mode) {
+  r->MarkAsChange();
   const mount::NewNode made{mount::Kind::kDirectory, mode & ALLPERMS, fuse_req_ctx(r->raw())->umask};
   co_return co_await r->ReplyEntry(co_await r->mount().Mkdir(r->caller(), parent, std::move(name), made));
 }
 
 Task<Status> Symlink(Request* r, fuse_ino_t parent, std::string name, std::string target) {
+  r->MarkAsChange();
   co_return co_await r->ReplyEntry(
       co_await r->mount().Symlink(r->caller(), parent, std::move(name), std::move(target)));
 }
@@ -52,19 +55,23 @@ Task<Status> ReadLink(Request* r, fuse_ino_t node) {
 }
 
 Task<Status> Link(Request* r, fuse_ino_t node, fuse_ino_t parent, std::string name) {
+  r->MarkAsChange();
   co_return co_await r->ReplyEntry(co_await r->mount().Link(r->caller(), node, parent, std::move(name)));
 }
 
 Task<Status> Unlink(Request* r, fuse_ino_t parent, std::string name) {
+  r->MarkAsChange();
   co_return r->Reply(co_await r->mount().Unlink(r->caller(), parent, std::move(name)));
 }
 
 Task<Status> Rmdir(Request* r, fuse_ino_t parent, std::string name) {
+  r->MarkAsChange();
   co_return r->Reply(co_await r->mount().Rmdir(r->caller(), parent, std::move(name)));
 }
 
 Task<Status> Rename(Request* r, fuse_ino_t parent, std::string name, fuse_ino_t new_parent, std::string new_name,
                     unsigned flags) {
+  r->MarkAsChange();
   if (flags != 0 && flags != RENAME_NOREPLACE) {
     co_return mount::Refuse(std::errc::invalid_argument, "RENAME_EXCHANGE and RENAME_WHITEOUT are not supported");
   }

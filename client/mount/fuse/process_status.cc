@@ -1,6 +1,7 @@
 #include "client/mount/fuse/process_status.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <array>
 #include <charconv>
@@ -43,10 +44,17 @@ uint64_t NumberAfter(std::string_view text, std::string_view label, int base) {
 constexpr uint64_t kEndingSignals =
     1U << (SIGKILL - 1) | 1U << (SIGINT - 1) | 1U << (SIGTERM - 1) | 1U << (SIGHUP - 1) | 1U << (SIGQUIT - 1);
 
+// The kernel names callers by their IDs in this process's namespace, which is not always the one that /proc shows.
+bool ProcIsOwn() {
+  std::array<char, 16> link{};
+  return ::readlink("/proc/self", link.data(), link.size() - 1) > 0 && std::to_string(::getpid()) == link.data();
+}
+
 }  // namespace
 
 ProcessStatus ReadProcessStatus(uint32_t thread) {
-  if (thread == 0) return {};
+  static const bool kProcIsOwn = ProcIsOwn();
+  if (thread == 0 || !kProcIsOwn) return {};
   const posix::UniqueFd file(::open(("/proc/" + std::to_string(thread) + "/status").c_str(), O_RDONLY | O_CLOEXEC));
   std::string text;
   std::array<char, 4096> piece;
@@ -55,10 +63,12 @@ ProcessStatus ReadProcessStatus(uint32_t thread) {
     if (got > 0) text.append(piece.data(), static_cast<size_t>(got));
   }
   const uint64_t pending = NumberAfter(text, "\nSigPnd:\t", 16) | NumberAfter(text, "\nShdPnd:\t", 16);
+  const uint64_t ending = pending & ~NumberAfter(text, "\nSigBlk:\t", 16) & kEndingSignals;
   return {.process = static_cast<uint32_t>(NumberAfter(text, "\nTgid:\t", 10)),
           .parent = static_cast<uint32_t>(NumberAfter(text, "\nPPid:\t", 10)),
           .groups = NumbersAfter(text, "\nGroups:\t"),
-          .asked_to_end = (pending & ~NumberAfter(text, "\nSigBlk:\t", 16) & kEndingSignals) != 0};
+          .asked_to_end = ending != 0,
+          .ending = (ending & ~NumberAfter(text, "\nSigCgt:\t", 16)) != 0};
 }
 
 }  // namespace picket::fuse

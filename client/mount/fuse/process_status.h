@@ -14,9 +14,11 @@ struct ProcessStatus {
   uint32_t parent = 0;
   std::vector<uint32_t> groups;  // supplementary
   bool asked_to_end = false;     // SIGKILL, SIGINT, SIGTERM, SIGHUP or SIGQUIT is pending and not blocked
+  bool ending = false;           // one of those has no handler
 };
 
-// Empty if the thread is gone or in a PID namespace that this process cannot see.
+// Empty if the thread is gone or in a PID namespace that this process cannot see, or if /proc is of
+// another namespace.
 ProcessStatus ReadProcessStatus(uint32_t thread);
 
 }  // namespace picket::fuse

@@ -44,17 +44,26 @@ double SecondsOf(Nanos duration) { return std::chrono::duration<double>(duration
 Request::Request(fuse_req_t request, std::string_view operation)
     : request_(request), services_(ServicesOf(request)), operation_(operation), began_(services_.env.Now()) {
   services_.stats.Began();
-  caller_.pid = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
+  const pid_t thread = fuse_req_ctx(request)->pid;
+  caller_.pid = thread != 0 ? static_cast<uint32_t>(thread) : mount::kHiddenProcess;
   caller_.interrupt = std::make_shared<mount::Interrupt>();
-  fuse_req_interrupt_func(request, [](fuse_req_t, void* self) { static_cast<Request*>(self)->CheckSignals(); }, this);
+  fuse_req_interrupt_func(
+      request, [](fuse_req_t, void* self) { static_cast<Request*>(self)->CheckSignalsSoon(); }, this);
+}
+
+// Not at once: the operation may not have said yet which signals it heeds.
+void Request::CheckSignalsSoon(Nanos delay) {
+  signal_check_.emplace(services_.env, delay, [this] { CheckSignals(); });
 }
 
 void Request::CheckSignals() {
   const ProcessStatus status = ReadProcessStatus(caller_.pid);
-  if (status.process == 0 || status.asked_to_end || services_.env.Now() >= heed_signals_from_) {
+  const bool hidden = status.process == 0;
+  const bool overdue = services_.env.Now() >= heed_signals_from_;
+  if (changes_ ? status.ending || (hidden && overdue) : status.asked_to_end || hidden || overdue) {
     return caller_.interrupt->Raise();
   }
-  signal_check_.emplace(services_.env, kSignalCheckPeriod, [this] { CheckSignals(); });
+  CheckSignalsSoon(kSignalCheckPeriod);
 }
 
 Request::~Request() { services_.stats.Ended(operation_, services_.env.Now() - began_); }
@@ -139,7 +148,8 @@ Task<Status> Request::ReplyAttributes(Result<mount::Attributes> attributes) {
 }
 
 void Request::ReplyError(const Error& error) {
-  const int error_number = ErrnoOf(error);
+  int error_number = ErrnoOf(error);
+  if (changes_ && error_number == EINTR) error_number = EIO;  // a hidden process may live on, and must not repeat it
   fuse_reply_err(request_, error_number);
   services_.stats.Failed(operation_, error_number, error);
 }

@@ -53,6 +53,9 @@ class Request {
   Task<Status> Identify();
   // For a wait that programs expect any signal to end.
   void HeedAllSignals() { heed_signals_from_ = began_; }
+  // For a call that changes something. It may take effect after it was interrupted, and a program repeats a call that
+  // has failed with EINTR. So only the end of its process interrupts it.
+  void MarkAsChange() { changes_ = true; }
   const mount::Caller& caller() const { return caller_; }
   mount::Mount& mount() const { return services_.mount; }
   Services& services() const { return services_; }
@@ -70,12 +73,14 @@ class Request {
  private:
   // The kernel reports only the first signal, and not which it was, so this repeats until it has interrupted the call.
   void CheckSignals();
+  void CheckSignalsSoon(Nanos delay = {});
 
   fuse_req_t const request_;  // libfuse frees it with the reply
   Services& services_;
   const std::string_view operation_;
   const Mono began_;
   Mono heed_signals_from_ = began_ + kIgnoreSignalsFor;
+  bool changes_ = false;
   std::optional<ScopedTimer> signal_check_;
   mount::Caller caller_;
 };

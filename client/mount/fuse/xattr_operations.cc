@@ -36,6 +36,7 @@ Task<Status> GetAcl(Request* r, fuse_ino_t node, bool defaults, size_t room) {
 }
 
 Task<Status> SetAcl(Request* r, fuse_ino_t node, bool defaults, std::string value) {
+  r->MarkAsChange();
   const auto acl = co_await DecodeAcl(std::move(value), defaults, &r->services().users, &r->services().groups);
   if (!acl) co_return Fail(acl.error());
   co_return r->Reply(co_await r->mount().SetAcl(r->caller(), node, defaults, *acl));
@@ -55,6 +56,7 @@ Task<Status> ListXattrs(Request* r, fuse_ino_t node, size_t room) {
 }
 
 Task<Status> SetXattr(Request* r, fuse_ino_t node, std::string name, std::string value, int flags) {
+  r->MarkAsChange();
   mount::XattrMode mode = mount::XattrMode::kCreateOrReplace;
   if ((flags & XATTR_CREATE) != 0) mode = mount::XattrMode::kCreate;
   if ((flags & XATTR_REPLACE) != 0) mode = mount::XattrMode::kReplace;
@@ -67,6 +69,7 @@ Task<Status> SetXattr(Request* r, fuse_ino_t node, std::string name, std::string
 }
 
 Task<Status> RemoveXattr(Request* r, fuse_ino_t node, std::string name) {
+  r->MarkAsChange();
   co_return r->Reply(co_await r->mount().RemoveXattr(r->caller(), node, std::move(name)));
 }
 

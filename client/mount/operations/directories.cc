@@ -1,5 +1,8 @@
 #include "client/mount/operations/directories.h"
 
+#include <algorithm>
+#include <set>
+
 #include "client/mount/state/fence.h"
 #include "client/mount/state/interruptible.h"
 
@@ -9,45 +12,82 @@ Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   const auto listing = std::make_shared<Listing>(*node, caller.user);
-  const Status loaded = co_await Load(listing, kFirstOffset, kFirstPageEntries);
+  const Status loaded = co_await Load(listing, "", kFirstPageEntries);
   if (!loaded) co_return FailOfNode(loaded.error());
   const HandleId handle = handles_.NewId();
   open_[handle] = listing;
-  if (cached_entries_ > kMaxCachedEntries) DropPage(*listing);
+  if (cached_entries_ > options_.max_listed_entries) DropPage(*listing);
   co_return handle;
 }
 
-Task<Status> Directories::Load(std::shared_ptr<Listing> listing, uint64_t offset, uint32_t limit) {
-  const auto [first, start_after] = *std::prev(listing->starts.upper_bound(offset));
+int Directories::Listing::IndexAfter(const std::string& name) const {
+  const auto next = std::partition_point(entries.begin(), entries.end(),
+                                         [&name](const proto::FileStatus& entry) { return entry.name() <= name; });
+  return static_cast<int>(next - entries.begin());
+}
+
+Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t limit) {
   const Mono asked = env_.Now();
   const uint64_t entry_changes = listing->node->entry_changes;
   Result<proto::ListResponse> page;
   if (!listing->node->removed) {
     const Client client = attachment_.As(listing->user);
-    page = co_await client->List(listing->node->Path(), start_after, limit);
+    page = co_await client->List(listing->node->Path(), after, limit);
   }
   if (!page) co_return Fail(std::move(page).error());
   if (page->is_file()) co_return Refuse(std::errc::not_a_directory, "it is a file");
   DropPage(*listing);
   listing->entries.Swap(page->mutable_entries());
-  const auto count = static_cast<size_t>(listing->entries.size());
-  cached_entries_ += count;
-  listing->first = first;
+  cached_entries_ += static_cast<size_t>(listing->entries.size());
+  listing->after = std::move(after);
+  listing->more = page->more() && !listing->entries.empty();
   listing->asked = asked;
   listing->entry_changes = entry_changes;
-  listing->starts.erase(listing->starts.upper_bound(first), listing->starts.end());
-  listing->end.reset();
-  if (page->more() && count > 0) {
-    listing->starts[first + count] = listing->entries.rbegin()->name();
-  } else {
-    listing->end = first + count;
-  }
   co_return Status();
+}
+
+Task<Status> Directories::Reach(Caller caller, ListingRef listing, std::string name) {
+  if (listing->Follows(name)) co_return Status();
+  const Status loaded = co_await Load(std::move(listing), std::move(name), 0);
+  PICKET_CO_TRY(CheckWanted(caller));
+  co_return loaded;
+}
+
+Task<Result<std::optional<std::string>>> Directories::PlaceOf(Caller caller, ListingRef listing, uint64_t offset) {
+  ListingOffsets& offsets = listing->offsets;
+  const ListingOffsets::Place place = offsets.Find(std::min(offset, offsets.newest()));
+  std::string name = place.after;
+  // An offset from before a rewind, or of another handle, counts entries.
+  while (offsets.newest() < offset) {
+    PICKET_CO_TRY(co_await Reach(caller, listing, name));
+    int index = listing->IndexAfter(name);
+    if (index == listing->entries.size()) co_return std::nullopt;
+    for (; index < listing->entries.size() && offsets.newest() < offset; ++index) {
+      offsets.Add(offsets.newest(), name, listing->entries[index].name());
+      name = listing->entries[index].name();
+    }
+  }
+  if (place.passed.empty()) co_return name;
+  // The kernel usually comes back to one of the entries that it has just been given.
+  for (const proto::FileStatus& entry : listing->entries) {
+    if (ListingOffsets::Hash(entry.name()) == place.passed.back()) co_return entry.name();
+  }
+  const std::set<uint64_t> passed(place.passed.begin(), place.passed.end());
+  for (std::string seen = place.after; seen < place.last;) {
+    PICKET_CO_TRY(co_await Reach(caller, listing, seen));
+    for (int index = listing->IndexAfter(seen); index < listing->entries.size() && seen < place.last; ++index) {
+      seen = listing->entries[index].name();
+      if (passed.contains(ListingOffsets::Hash(seen))) name = seen;
+    }
+    if (!listing->more) break;
+  }
+  co_return name;
 }
 
 void Directories::DropPage(Listing& listing) {
   cached_entries_ -= static_cast<size_t>(listing.entries.size());
   google::protobuf::RepeatedPtrField<proto::FileStatus>().Swap(&listing.entries);
+  listing.after.reset();
 }
 
 bool Directories::IsFresh(const Listing& listing) const {
@@ -64,36 +104,42 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::Read(Caller caller, Handl
                                                             Fits fits) {
   const auto open = open_.find(id);
   if (open == open_.end()) co_return Refuse(std::errc::bad_file_descriptor, "no directory is open under this handle");
-  const std::shared_ptr<Listing> listing = open->second;
+  const ListingRef listing = open->second;
   if (offset == 0 && (std::exchange(listing->begun, true) || !IsFresh(*listing))) {
     DropPage(*listing);
-    listing->end.reset();
+    listing->offsets = {};
   }
-  const uint64_t wanted = std::max(offset, kFirstOffset);
-  while (!listing->Has(wanted) && (!listing->end || wanted < *listing->end)) {
-    const Status loaded = co_await Load(listing, wanted, 0);
-    if (!open_.contains(id)) DropPage(*listing);
-    PICKET_CO_TRY(CheckWanted(caller));
-    PICKET_CO_TRY(loaded);
-  }
+  auto entries = co_await ReadFrom(std::move(caller), listing, offset, plus, std::move(fits));
+  const bool ended = entries && entries->empty();
+  if (ended || !open_.contains(id) || cached_entries_ > options_.max_listed_entries) DropPage(*listing);
+  co_return entries;
+}
 
+Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, ListingRef listing, uint64_t offset,
+                                                                bool plus, Fits fits) {
   std::vector<DirectoryEntry> entries;
-  for (; offset < kFirstOffset; ++offset) {
+  auto place = co_await PlaceOf(caller, listing, std::max(offset, ListingOffsets::kStart));
+  if (!place) co_return Fail(std::move(place).error());
+  if (!*place) co_return entries;
+  PICKET_CO_TRY(co_await Reach(caller, listing, **place));
+
+  for (; offset < ListingOffsets::kStart; ++offset) {
     DirectoryEntry dots = Dots(*listing, offset);
     if (!fits(dots.name)) co_return entries;
     entries.push_back(std::move(dots));
   }
   const NodeRef& parent = listing->node;
   const bool enters = plus && IsFresh(*listing);
-  for (; listing->Has(offset); ++offset) {
-    const proto::FileStatus& status = listing->entries[static_cast<int>(offset - listing->first)];
+  const std::string* previous = &**place;
+  for (int index = listing->IndexAfter(*previous); index < listing->entries.size(); ++index) {
+    const proto::FileStatus& status = listing->entries[index];
     const std::string& name = status.name();
     if (!fits(name)) break;
     Entry entry = enters ? nodes_.EntryOf(*parent, *nodes_.Enter(parent, name, status, listing->asked))
                          : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
-    entries.push_back({name, offset + 1, std::move(entry)});
+    offset = listing->offsets.Add(offset, *std::exchange(previous, &name), name);
+    entries.push_back({name, offset, std::move(entry)});
   }
-  if (entries.empty() || cached_entries_ > kMaxCachedEntries) DropPage(*listing);
   co_return entries;
 }
 

@@ -1,5 +1,5 @@
-// Open directories. An offset is the position of an entry in the listing, after "." and "..". Each handle keeps one
-// page of entries, and the name after which each earlier page began, so that it can seek back.
+// Open directories. Each handle caches one page of entries, which it can drop at any time: a listing goes on after the
+// name that its offset stands for.
 #pragma once
 
 #include <functional>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/mount/state/handles.h"
+#include "client/mount/state/listing_offsets.h"
 
 namespace picket::mount {
 
@@ -24,29 +25,36 @@ class Directories {
   size_t size() const { return open_.size(); }
 
  private:
-  static constexpr uint64_t kFirstOffset = 2;
-  static constexpr uint32_t kFirstPageEntries = 256;   // a program may open a directory and not read it
-  static constexpr size_t kMaxCachedEntries = 50'000;  // of all handles; beyond it a page is dropped after each call
+  static constexpr uint32_t kFirstPageEntries = 256;  // a program may open a directory and not read it
 
   struct Listing {
     NodeRef node;
     UserRef user;
-    std::map<uint64_t, std::string> starts = {{kFirstOffset, ""}};
-    std::optional<uint64_t> end = {};  // the offset after the last entry, once it is known
-    bool begun = false;                // offset 0 is then a rewind
+    ListingOffsets offsets = {};
+    bool begun = false;  // offset 0 is then a rewind
     // The page.
-    uint64_t first = kFirstOffset;
+    std::optional<std::string> after = {};  // unset: there is none
     google::protobuf::RepeatedPtrField<proto::FileStatus> entries = {};
+    bool more = false;
     Mono asked = {};
     uint64_t entry_changes = 0;  // of the node, when the page was asked for
 
-    bool Has(uint64_t offset) const {
-      return offset >= first && offset - first < static_cast<uint64_t>(entries.size());
+    // Whether the page has what follows that name, which may be nothing.
+    bool Follows(const std::string& name) const {
+      return after && *after <= name && (!more || name < entries.rbegin()->name());
     }
+    // The index of that entry.
+    int IndexAfter(const std::string& name) const;
   };
+  using ListingRef = std::shared_ptr<Listing>;
 
-  // Loads the page that has `offset`, or the next one on the way to it.
-  Task<Status> Load(std::shared_ptr<Listing> listing, uint64_t offset, uint32_t limit);
+  Task<Status> Load(ListingRef listing, std::string after, uint32_t limit);
+  // Makes the page follow that name.
+  Task<Status> Reach(Caller caller, ListingRef listing, std::string name);
+  // The name after which the listing goes on at `offset`. Nothing: that is beyond its end.
+  Task<Result<std::optional<std::string>>> PlaceOf(Caller caller, ListingRef listing, uint64_t offset);
+  Task<Result<std::vector<DirectoryEntry>>> ReadFrom(Caller caller, ListingRef listing, uint64_t offset, bool plus,
+                                                     Fits fits);
   void DropPage(Listing& listing);
   // Whether the page may still be used for names and attributes.
   bool IsFresh(const Listing& listing) const;

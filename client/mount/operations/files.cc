@@ -14,7 +14,15 @@ uint32_t RightsToOpen(OpenFlags flags) {
   return (flags.read ? kReadRight : 0) | (flags.write || flags.truncate ? kWriteRight : 0);
 }
 
-Status Reported(Node& node, Status outcome) {
+// The outcome of fsync or close. It includes a loss that a write has reported: the program could not tell from that
+// error that earlier writes were lost too.
+Status Reported(Handle& handle, Status outcome, bool with_losses) {
+  Node& node = *handle.node;
+  if (with_losses && std::exchange(handle.told_by_sync, node.losses) != node.losses) {
+    handle.told_by_write = node.losses;
+    node.failure_reported = true;
+    if (outcome && !PICKET_MUTANT(mount_loss_told)) outcome = Fail(*node.last_loss);
+  }
   if (!outcome && node.failure) node.failure_reported = true;
   return outcome;
 }
@@ -98,7 +106,7 @@ Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags) {
 
 Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up) {
   if (flags.write) PICKET_CO_TRY(fence_.CheckWritable(*node));
-  if (flags.truncate) PICKET_CO_TRY(fence_.MayChange(caller.pid, *node));
+  if (flags.truncate) PICKET_CO_TRY(fence_.MayChange(caller, *node));
   const NodeTable::Use use(nodes_, node);
   co_await names_.AwaitRemovals(node);
   ++node->active->opening;
@@ -112,7 +120,11 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
   const bool by_name = !looked_up && node->names.size() == 1 && node->name_count() == 1;
-  const auto revision = co_await Ask(caller, node, flags, by_name);
+  auto revision = co_await Ask(caller, node, flags, by_name);
+  // The file had the name during this call, and the kernel will not try again.
+  if (!revision && IsFenced(revision.error().code) && looked_up && !PICKET_MUTANT(mount_opens_replaced)) {
+    if (auto replaced = co_await AskForReplaced(caller, node, flags)) revision = *replaced;
+  }
   if (!revision) co_return Fail(revision.error());
   const bool keep_cache = node->PagesAreCurrent() || PICKET_MUTANT(mount_open_revalidates);
   if (flags.truncate) PICKET_CO_TRY(co_await writes_.Empty(caller, node));
@@ -168,6 +180,15 @@ Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, 
   co_return file->revision();
 }
 
+Task<std::optional<uint64_t>> Files::AskForReplaced(Caller caller, NodeRef node, OpenFlags flags) {
+  if (flags.write || flags.truncate || node->in_snapshot()) co_return std::nullopt;
+  const Mono asked = env_.Now();
+  auto file = co_await revalidation_.AskByInode(caller.user, node);
+  if (!file || (flags.execute && (file->status().mode() & 0111) == 0)) co_return std::nullopt;
+  nodes_.Update(*node, std::move(*file->mutable_status()), asked);
+  co_return file->revision();
+}
+
 // ---- closing ---------------------------------------------------------------------------------------
 
 Task<Status> Files::Flush(HandleRef handle, uint64_t lock_owner) {
@@ -184,11 +205,12 @@ Task<Status> Files::Flush(HandleRef handle, uint64_t lock_owner) {
     outcome = co_await writes_.Commit(node, /*close=*/true);
   }
   const Status unlocked = co_await locks_.ReleaseOwner(node, lock_owner);
-  co_return Reported(*node, outcome ? unlocked : outcome);
+  co_return Reported(*handle, outcome ? unlocked : outcome, handle->flags.write);
 }
 
-Task<Status> Files::Fsync(HandleRef handle) {
-  co_return Reported(*handle->node, co_await writes_.Commit(handle->node.ref(), /*close=*/false));
+Task<Status> Files::Fsync(HandleRef handle, bool data_only) {
+  Status synced = co_await writes_.Sync(handle->node.ref(), data_only);
+  co_return Reported(*handle, std::move(synced), /*with_losses=*/true);
 }
 
 Task<> Files::Release(HandleId id) {

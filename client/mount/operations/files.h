@@ -27,7 +27,7 @@ class Files {
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
   Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags);
   Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
-  Task<Status> Fsync(HandleRef handle);
+  Task<Status> Fsync(HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
   // The thread's open has ended at a lookup, so its next open is not a repetition.
   void LookupFailed(uint32_t pid) { told_stale_.erase(pid); }
@@ -44,6 +44,8 @@ class Files {
   // Gets the status as that user, and checks the rights. Returns the master's revision.
   Task<Result<uint64_t>> Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name);
   Task<Result<proto::GetFileResponse>> AskAt(Caller caller, std::string path, bool locate);
+  // The same for reading a file that has just lost its name. Nothing if that is not possible.
+  Task<std::optional<uint64_t>> AskForReplaced(Caller caller, NodeRef node, OpenFlags flags);
   Opened AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags);
 
   Env& env_;

@@ -97,6 +97,7 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
     if (node->active->locks.empty()) ++counters_.locked_files;
     HeldLocks& held = node->active->locks[{lock.owner, flock}];
     held.ranges.Add(lock.first, lock.last + 1);
+    held.unwanted.Remove(lock.first, lock.last + 1);
     if (std::exchange(held.handle, handle->id) != handle->id) {
       held.processes = {fence_.ProcessOf(caller.pid)};
       if (handle->pid != caller.pid) held.processes.push_back(fence_.ProcessOf(handle->pid));
@@ -129,12 +130,36 @@ Task<Status> Locks::UnlockInTurn(NodeRef node, FileLock lock, bool flock) {
   held = locks.find({lock.owner, flock});
   if (held == locks.end()) co_return fence_.Check(node);
   // The locks of a deleted file have gone with it.
-  if (!unlocked && unlocked.error().code != Code::kNotFound) co_return Fail(unlocked.error());
+  const bool done = unlocked || unlocked.error().code == Code::kNotFound;
+  if (!done && (!MayPass(unlocked.error()) || PICKET_MUTANT(mount_cleanup_retried))) co_return Fail(unlocked.error());
   held->second.ranges.Remove(lock.first, lock.last + 1);
-  if (held->second.ranges.empty()) locks.erase(held);
+  if (!done) {
+    // No program repeats an unlock, and close(2) cannot be repeated.
+    held->second.unwanted.Add(lock.first, lock.last + 1);
+    if (!std::exchange(node->active->retrying_unlocks, true)) env_.Spawn(RetryUnlocks(NodeTable::Use(nodes_, node)));
+    co_return Status();
+  }
+  held->second.unwanted.Remove(lock.first, lock.last + 1);
+  if (held->second.ranges.empty() && held->second.unwanted.empty()) locks.erase(held);
   if (locks.empty()) --counters_.locked_files;
   released_.NotifyAll();
   co_return Status();
+}
+
+Task<> Locks::RetryUnlocks(NodeTable::Use node) {
+  const auto waits = [](const auto& held) { return !held.second.unwanted.empty(); };
+  Activity& active = *node->active;
+  for (bool progressed = false; std::ranges::any_of(active.locks, waits);) {
+    if (!progressed) co_await env_.Sleep(kUnlockRetryDelay);
+    const auto turn = co_await active.lock_turn.Lock();
+    const auto held = std::ranges::find_if(active.locks, waits);
+    if (held == active.locks.end()) break;
+    const LockOwner owner = held->first;
+    const auto [first, end] = held->second.unwanted.front();
+    (void)co_await UnlockInTurn(node.ref(), {.owner = owner.owner, .first = first, .last = end - 1}, owner.flock);
+    progressed = !active.locks.contains(owner) || !active.locks[owner].unwanted.Overlaps(first, end);
+  }
+  active.retrying_unlocks = false;
 }
 
 Task<Status> Locks::ReleaseOwner(NodeRef node, uint64_t owner) {

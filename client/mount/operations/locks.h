@@ -31,11 +31,14 @@ class Locks {
  private:
   static constexpr Nanos kFirstPoll = 2ms;
   static constexpr Nanos kLongestPoll = 100ms;
+  static constexpr Nanos kUnlockRetryDelay = 1s;
 
   // One request. Its answer has a conflict, or the lock is held.
   Task<Result<proto::LockRangeResponse>> Try(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
   Task<Status> Unlock(NodeRef node, FileLock lock, bool flock);
   Task<Status> UnlockInTurn(NodeRef node, FileLock lock, bool flock);
+  // Runs until the master has released all HeldLocks::unwanted of the node, or the attachment has ended.
+  Task<> RetryUnlocks(NodeTable::Use node);
 
   Env& env_;
   Counters& counters_;

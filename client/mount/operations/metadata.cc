@@ -58,9 +58,15 @@ Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
     const Status fetched = co_await revalidation_.Fetch(caller.user, node);
     // fstat(2) needs no rights.
     const bool open = node->active && node->active->handles > 0;
-    if (!fetched && !node->removed && !(open && fetched.error().code == Code::kPermissionDenied)) {
-      co_return Fail(fetched.error());
-    }
+    // A file that was replaced right after its lookup still has the attributes that the lookup found.
+    const bool known = !fetched && (node->removed || (open && fetched.error().code == Code::kPermissionDenied) ||
+                                    (!expired && IsFenced(fetched.error().code)));
+    if (!fetched && !known) co_return Fail(fetched.error());
+  }
+  // Whoever sees the new time must not read the old bytes. The kernel drops the pages itself if the size differs.
+  if (node->active && node->active->readers > 0 && node->session() == nullptr && !node->written_elsewhere() &&
+      node->active->session_turn.waiting() == 0 && node->kernel_length == node->length()) {
+    co_await revalidation_.DropStalePages(node);
   }
   co_return ReportAttributes(*node, env_.Now());
 }
@@ -68,7 +74,7 @@ Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
 Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange change) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
-  PICKET_CO_TRY(fence_.MayChange(caller.pid, **node));
+  PICKET_CO_TRY(fence_.MayChange(caller, **node));
   PICKET_CO_TRY(fence_.Check(*node));
   if (NeedsOwner(change)) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
   if (change.size) PICKET_CO_TRY(co_await SetSize(caller, *node, &change));
@@ -134,7 +140,9 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   auto answer = co_await fence_.Change<proto::SetAttributesResponse>(caller, node, proto::SET_ATTRIBUTES, request);
   if (!answer) co_return FailOfNode(std::move(answer).error());
   nodes_.Update(*node, std::move(*answer->mutable_status()), asked);
-  if (change.mtime_ns && node->session() != nullptr) node->session()->mtime_ns = *change.mtime_ns;
+  if (change.mtime_ns && node->session() != nullptr) {
+    node->session()->mtime_ns = node->session()->stored_mtime_ns = *change.mtime_ns;
+  }
   co_return Status();
 }
 
@@ -143,7 +151,14 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   if (!node) co_return Fail(node.error());
   if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
   const Client client = attachment_.As(caller.user);
-  const Status allowed = co_await client->Access((*node)->Path(), rights);
+  Status allowed = co_await client->Access((*node)->Path(), rights);
+  // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
+  if (!allowed && allowed.error().code == Code::kNotFound && !(*node)->names.empty()) {
+    const Node::Name name = (*node)->names.back();
+    if (const auto parent = nodes_.Get(name.parent)) {
+      allowed = co_await client->Access((*parent)->PathOf(name.name), rights);
+    }
+  }
   if (!allowed) co_return FailOfNode(allowed.error());
   // The master grants a superuser everything, but POSIX lets nobody execute a file without any x bit.
   if ((rights & kExecuteRight) != 0 && !(*node)->is_directory() && ((*node)->status.mode() & 0111) == 0) {
@@ -212,7 +227,7 @@ Task<Status> Metadata::ChangeXattr(Caller caller, NodeId id, std::string name, s
                                    XattrMode mode) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
-  PICKET_CO_TRY(fence_.MayChange(caller.pid, **node));
+  PICKET_CO_TRY(fence_.MayChange(caller, **node));
   if (!IsStoredXattr(name)) {
     co_return Refuse(std::errc::operation_not_supported, "only user.* and trusted.* attributes are stored");
   }
@@ -241,7 +256,7 @@ Task<Result<proto::Acl>> Metadata::GetAcl(Caller caller, NodeId id) {
 Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Acl entries) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
-  PICKET_CO_TRY(fence_.MayChange(caller.pid, **node));
+  PICKET_CO_TRY(fence_.MayChange(caller, **node));
   if (entries.entries().empty() && !defaults) {
     // As on Linux, the mode stays.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));

@@ -74,7 +74,15 @@ Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string n
   auto status = co_await client->Stat((*parent)->PathOf(name));
   if (!status) {
     if (status.error().code == Code::kNotFound) nodes_.DropName(**parent, name);
-    co_return Fail(std::move(status).error());
+    // Linux 6.1 takes any failure for the end of the name: it would detach the mounts below a directory, and break
+    // getcwd(3) there for all users. So a known directory is returned without validity, and the next call is refused.
+    const NodeRef known = nodes_.Child(**parent, name);
+    if (!known || !known->is_directory() || PICKET_MUTANT(mount_refusal_keeps_name)) {
+      co_return Fail(std::move(status).error());
+    }
+    ++known->lookups;
+    nodes_.Expire(*known);
+    co_return nodes_.EntryOf(**parent, *known);
   }
   if (const NodeRef known = nodes_.OfInode(status->inode())) std::ignore = fence_.Check(known);
   const NodeRef node = nodes_.Enter(*parent, name, std::move(*status), asked);
@@ -86,7 +94,7 @@ Result<NodeRef> Names::ParentToChange(const Caller& caller, NodeId parent_id, co
   auto parent = nodes_.Get(parent_id);
   if (!parent) return parent;
   PICKET_TRY(CheckEntryName(name));
-  PICKET_TRY(fence_.MayChange(caller.pid, **parent));
+  PICKET_TRY(fence_.MayChange(caller, **parent));
   return parent;
 }
 
@@ -201,7 +209,7 @@ Task<> Names::Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Cli
   if (kept_inode == 0) co_return;
   // Another client may have given the name to another file.
   const NodeRef kept = nodes_.OfInode(kept_inode);
-  if (!kept) co_return co_await ReleaseKept(client, kept_inode);
+  if (!kept) co_return env_.Spawn(ReleaseKept(client, kept_inode));
   const NodeTable::Use use(nodes_, kept);
   kept->removed = true;
   if (!attachment_.Holds(client)) {
@@ -219,15 +227,18 @@ Task<> Names::ReleaseIfUnused(NodeRef node) {
   const auto turn = co_await node->active->session_turn.Lock();
   if (!unused()) co_return;
   fence_.DropSession(*node);
-  co_await ReleaseKept(std::exchange(node->active->kept_by, nullptr), node->key.first);
+  env_.Spawn(ReleaseKept(std::exchange(node->active->kept_by, nullptr), node->key.first));
 }
 
 Task<> Names::ReleaseKept(Client client, uint64_t inode) {
   proto::ReleaseKeptRequest request;
   request.add_inodes(inode);
-  const auto released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, std::move(request));
-  if (!released && !IsFenced(released.error().code)) {
-    PICKET_LOG(client->env(), kWarning, "the deleted inode {} keeps its space until the mount ends: {}", inode,
+  auto released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);
+  while (!released && co_await fence_.ShouldInsist(client, released.error())) {
+    released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);
+  }
+  if (!released && attachment_.Holds(client) && !IsFenced(released.error().code)) {
+    PICKET_LOG(env_, kWarning, "the deleted inode {} keeps its space until the mount ends: {}", inode,
                released.error().ToString());
   }
 }

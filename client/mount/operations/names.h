@@ -57,7 +57,7 @@ class Names {
   void Changed(Node& parent);
   // The name no longer leads to `node`, which may be null.
   Task<> Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Client client);
-  static Task<> ReleaseKept(Client client, uint64_t inode);
+  Task<> ReleaseKept(Client client, uint64_t inode);
 
   Env& env_;
   const Options& options_;

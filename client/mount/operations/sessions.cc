@@ -71,7 +71,7 @@ Status Sessions::Begin(const NodeRef& node, Client client, OpenedSession opened)
   auto session = std::make_shared<Session>();
   session->length = session->handed_length = session->flushed_length = opened.status.length();
   session->untouched = opened.status.length() == 0 && opened.status.chunk_count() == 0;
-  session->mtime_ns = opened.status.mtime_ns();
+  session->mtime_ns = session->stored_mtime_ns = opened.status.mtime_ns();
   auto writer = client->StartRandomWriter(std::move(opened), {.path = node->status.name(), .patience = kForever},
                                           /*waits_for_servers=*/true);
   if (!writer) return Fail(std::move(writer).error());

@@ -20,7 +20,7 @@ Status CheckFileEnd(uint64_t offset, uint64_t size) {
 Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
   while (true) {
     PICKET_CO_TRY(co_await fence_.Confirm(node));
-    PICKET_CO_TRY(fence_.CheckProcess(caller.pid));
+    PICKET_CO_TRY(fence_.CheckProcess(caller));
     PICKET_CO_TRY(CheckWanted(caller));
     const Session* session = node->session();
     if (session == nullptr || session->committing) {
@@ -50,9 +50,19 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
   caller.user = handle->user;
   if (flags.from_cache) caller.pid = handle->pid;
   if (flags.from_cache) node->may_have_pages = true;
+  const uint64_t losses = flags.from_cache ? node->losses : handle->told_by_write;
+  // The kernel sends a large direct write as several requests at once, and appended ones must not pass each other.
+  FifoLock::Ticket turn;
+  if (flags.append && !PICKET_MUTANT(mount_appends_in_order)) turn = co_await node->active->write_turn.Lock();
   if (Status admitted = co_await Admit(std::move(caller), node, flags.from_cache); !admitted) {
     if (flags.from_cache) fence_.LosePages(node, size, admitted.error());
     co_return admitted;
+  }
+  if (node->losses != losses && !flags.from_cache && !PICKET_MUTANT(mount_loss_told)) {
+    handle->told_by_write = node->losses;
+    node->failure_reported = true;
+    CloseIfIdle(node);
+    co_return Fail(*node->last_loss);
   }
 
   Session& session = *node->session();
@@ -63,10 +73,13 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
   session.uncommitted_bytes += size;
   session.mtime_ns = session.written_ns = env_.WallNanos();
   session.idle.reset();
+  if (!session.dirty_since) session.dirty_since = env_.Now();
   counters_.bytes_written += size;
   node->kernel_length = std::max(node->kernel_length, offset + size);
   Recharge(session);
+  StartTending(node);
   StartDrain(node);
+  turn.Release();
   if (!flags.from_cache) co_await ShowToReaders(handle, at, size, at != offset);
   co_return Status();
 }
@@ -116,17 +129,22 @@ Task<> Writes::Drain(NodeTable::Use node, std::shared_ptr<Session> session) {
       if (!co_await FlushWriter(node.ref(), session)) break;
     } else if (!co_await HandOver(node.ref(), session)) {
       break;
+    } else if (!session->evicting) {
+      session->flowing = true;
     }
   }
   session->draining = false;
 }
 
 Status Writes::Judge(const NodeRef& node, const Session& session, const Status& outcome) {
-  if (node->session() != &session) return node->failure ? Fail(*node->failure) : Stale("the session has ended");
-  if (outcome) return outcome;
-  PICKET_TRY(fence_.Check(node));
-  fence_.Kill(node, outcome.error());
-  return outcome;
+  if (!outcome && node->session() == &session) {
+    PICKET_TRY(fence_.Check(node));
+    if (node->session() == &session) fence_.WriterFailed(node, outcome.error());
+    return outcome;
+  }
+  if (node->session() == &session) return {};
+  if (const auto& cause = node->failure ? node->failure : node->last_loss) return Fail(*cause);
+  return Stale("the session has ended");
 }
 
 Task<Status> Writes::HandOver(NodeRef node, std::shared_ptr<Session> session) {
@@ -152,6 +170,71 @@ Task<Status> Writes::FlushWriter(NodeRef node, std::shared_ptr<Session> session)
   co_return Status();
 }
 
+// ---- in the background -----------------------------------------------------------------------------
+
+void Writes::StartTending(const NodeRef& node) {
+  const std::shared_ptr<Session>& session = node->active->session;
+  if (!PICKET_MUTANT(mount_writes_behind) && !std::exchange(session->tended, true)) env_.Spawn(Tend(node, session));
+}
+
+Task<> Writes::Tend(std::weak_ptr<Node> weak_node, std::weak_ptr<Session> weak_session) {
+  while (true) {
+    co_await env_.Sleep(options_.flush_period);
+    const NodeRef node = weak_node.lock();
+    const std::shared_ptr<Session> session = weak_session.lock();
+    if (!node || !session || node->session() != session.get()) co_return;
+    const NodeTable::Use use(nodes_, node);
+    (void)co_await fence_.Confirm(node);
+    const auto turn = co_await node->active->session_turn.Lock();
+    if (node->session() != session.get() || !co_await TendInTurn(node, session)) co_return;
+    session->tended = session->dirty_since || session->time_due;
+    if (!session->tended) co_return;
+  }
+}
+
+Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) {
+  if (node->kept()) session->dirty_since.reset();  // it ends with this mount, and nobody else can open it
+  const bool syncs = session->dirty_since && env_.Now() - *session->dirty_since >= options_.sync_period;
+  // A stream pushes its own bytes on, and a flush would only empty its window.
+  const bool flows = std::exchange(session->flowing, false) || session->draining;
+  const bool behind = session->dirty_since && (!session->pending.empty() || session->unflushed_bytes > 0);
+  if (behind && flows && !syncs) co_return Status();
+  const int64_t mtime_ns = session->mtime_ns;
+  if (syncs || behind) {
+    const uint64_t uncommitted = session->uncommitted_bytes;
+    if (syncs) session->dirty_since.reset();
+    session->committing = true;  // or a busy writer would keep the buffer from ever becoming empty
+    while (!session->pending.empty()) PICKET_CO_TRY(co_await HandOver(node, session));
+    session->committing = false;
+    session->pending.Clear();
+    PICKET_CO_TRY(co_await FlushWriter(node, session));
+    if (syncs) {
+      const Status synced = co_await session->writer->Sync();
+      PICKET_CO_TRY(Judge(node, *session, synced));
+      session->uncommitted_bytes -= uncommitted;
+    }
+  }
+  if (syncs || session->time_due) (void)co_await StoreTime(node, session, mtime_ns);
+  co_return Judge(node, *session, Status());
+}
+
+// After the bytes, so that whoever copies the file by its time does not pair the new time with the old bytes.
+Task<Status> Writes::StoreTime(NodeRef node, std::shared_ptr<Session> session, int64_t mtime_ns) {
+  session->time_due = false;
+  if (mtime_ns == session->stored_mtime_ns || node->kept() || PICKET_MUTANT(mount_sync_stores_time)) co_return Status();
+  const Mono asked = env_.Now();
+  auto status = co_await session->client->SetTime(node->Path(), mtime_ns);
+  if (status) {
+    session->stored_mtime_ns = mtime_ns;
+    nodes_.Update(*node, std::move(*status), asked);
+  } else if (status.error().code == Code::kStaleAttachment) {
+    co_return Fail(std::move(status).error());
+  } else {
+    session->time_due = MayPass(status.error());  // otherwise the close stores it
+  }
+  co_return Status();
+}
+
 // ---- commits ---------------------------------------------------------------------------------------
 
 Task<Status> Writes::Commit(NodeRef node, bool close) {
@@ -159,6 +242,22 @@ Task<Status> Writes::Commit(NodeRef node, bool close) {
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   co_return co_await CommitInTurn(node, close);
+}
+
+Task<Status> Writes::Sync(NodeRef node, bool data_only) {
+  const NodeTable::Use use(nodes_, node);
+  PICKET_CO_TRY(co_await fence_.Confirm(node));
+  const auto turn = co_await node->active->session_turn.Lock();
+  PICKET_CO_TRY(co_await CommitInTurn(node, /*close=*/false));
+  const std::shared_ptr<Session> session = node->active->session;
+  if (!session || session->mtime_ns == session->stored_mtime_ns) co_return Status();
+  session->time_due = true;
+  if (!data_only) {
+    const Status stored = co_await StoreTime(node, session, session->mtime_ns);
+    PICKET_CO_TRY(Judge(node, *session, stored));
+  }
+  if (session->time_due) StartTending(node);
+  co_return Status();
 }
 
 Task<Status> Writes::Store(NodeRef node, std::shared_ptr<Session> session, bool close) {
@@ -189,6 +288,7 @@ Task<Status> Writes::CommitInTurn(NodeRef node, bool close) {
   if (!close) {
     session->committing = false;
     session->uncommitted_bytes = 0;
+    session->dirty_since.reset();
     session->pending.Clear();
     session->NoteFlushed();
     Recharge(*session);

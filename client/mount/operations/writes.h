@@ -2,6 +2,7 @@
 //
 // A write returns once its bytes are buffered under an open session. A task gives the buffer to the writer whenever it
 // holds a packet's worth. A file that was empty and stays within one packet is put whole when it is committed.
+// Another task flushes what stays behind, and syncs it, as the kernel does with dirty pages (I395).
 #pragma once
 
 #include "client/mount/operations/sessions.h"
@@ -28,6 +29,8 @@ class Writes {
   Task<Status> Write(Caller caller, HandleRef handle, uint64_t offset, Buffer bytes, WriteFlags flags);
   // Makes all writes durable. With `close` it also ends the session, so that other clients can write.
   Task<Status> Commit(NodeRef node, bool close);
+  // fsync(2). With `data_only` the modification time is stored a moment later.
+  Task<Status> Sync(NodeRef node, bool data_only);
   // With `only_grow`, a file that is long enough stays as it is.
   Task<Status> Truncate(Caller caller, NodeRef node, uint64_t length, bool only_grow);
   // O_TRUNC: also sets the modification time of a file that is empty already.
@@ -51,14 +54,18 @@ class Writes {
   static bool ShouldDrain(const Session& session);
   void StartDrain(const NodeRef& node);
   Task<> Drain(NodeTable::Use node, std::shared_ptr<Session> session);
+  void StartTending(const NodeRef& node);
+  Task<> Tend(std::weak_ptr<Node> node, std::weak_ptr<Session> session);
   Task<> CloseIdle(NodeTable::Use node);
 
   // These require the node's session_turn.
   Task<Status> HandOver(NodeRef node, std::shared_ptr<Session> session);
+  Task<Status> TendInTurn(NodeRef node, std::shared_ptr<Session> session);
+  Task<Status> StoreTime(NodeRef node, std::shared_ptr<Session> session, int64_t mtime_ns);
   Task<Status> CommitInTurn(NodeRef node, bool close);
   Task<Status> Store(NodeRef node, std::shared_ptr<Session> session, bool close);
   Task<Status> TruncateInTurn(Caller caller, NodeRef node, uint64_t length);
-  // The outcome of a call of the writer. A failure ends the node.
+  // The outcome of a call of the writer. A failure ends the session.
   Status Judge(const NodeRef& node, const Session& session, const Status& outcome);
 
   Env& env_;

@@ -28,27 +28,45 @@ void Fence::DropSession(Node& node) {
   memory_freed_.NotifyAll();
 }
 
+uint64_t Fence::Discard(Node& node) {
+  const Session* session = node.session();
+  const uint64_t bytes = session != nullptr ? session->uncommitted_bytes : 0;
+  if (session != nullptr && attachment_.Holds(session->client)) {
+    env_.Spawn(EndSession(session->client, node.key.first, node.own_generation));
+  }
+  DropSession(node);
+  counters_.bytes_discarded += bytes;
+  if (bytes > 0) node.lost_bytes = bytes + (std::exchange(node.failure_reported, false) ? 0 : node.lost_bytes);
+  ++node.content_changes;
+  nodes_.Expire(node);
+  node.own_generation = 0;
+  node.cached.reset();
+  return bytes;
+}
+
+void Fence::WriterFailed(const NodeRef& node, Error cause) {
+  if (!MayPass(cause) || node->failure || PICKET_MUTANT(mount_loss_passes)) return Kill(node, std::move(cause));
+  const NodeTable::Use use(nodes_, node);
+  const uint64_t bytes = Discard(*node);
+  PICKET_LOG(env_, kWarning, "{}: up to {} bytes were not committed: {}", node->Describe(), bytes, cause.ToString());
+  if (bytes > 0) ++node->losses;
+  node->last_loss = std::move(cause);
+  ++node->refused_writes;
+  kernel_.InvalidateNode(node->id, 0, 0, nullptr);
+  if (node->active->handles == 0) NoteUnreported(*node);
+}
+
 void Fence::Kill(const NodeRef& node, Error cause) {
   if (node->failure) return;
   const NodeTable::Use use(nodes_, node);
   const bool lost = LosesSession(cause.code) || cause.code == Code::kNotFound || cause.code == Code::kStaleTimeline;
-  if (const Session* session = node->session()) {
-    node->lost_bytes = session->uncommitted_bytes;
-    counters_.bytes_discarded += session->uncommitted_bytes;
-    if (attachment_.Holds(session->client))
-      env_.Spawn(EndSession(session->client, node->key.first, node->own_generation));
-    DropSession(*node);
-  }
+  const uint64_t bytes = Discard(*node);
   PICKET_LOG(env_, kWarning, "{} can no longer be written through its open handles; {} bytes were not committed: {}",
-             node->Describe(), node->lost_bytes, cause.ToString());
+             node->Describe(), bytes, cause.ToString());
   if (lost) {
     ++counters_.nodes_fenced;
     if (!IsFenced(cause.code)) cause.code = Code::kStaleGeneration;
   }
-  ++node->content_changes;
-  nodes_.Expire(*node);
-  node->own_generation = 0;
-  node->cached.reset();
   if (PICKET_MUTANT(mount_node_dies)) return;
   node->failure = std::move(cause);
   nodes_.Retire(*node);
@@ -57,6 +75,7 @@ void Fence::Kill(const NodeRef& node, Error cause) {
 }
 
 void Fence::LosePages(const NodeRef& node, uint64_t bytes, Error cause) {
+  if (!node->failure && std::exchange(node->failure_reported, false)) node->lost_bytes = 0;
   Kill(node, std::move(cause));
   node->lost_bytes += bytes;
   counters_.bytes_discarded += bytes;
@@ -71,8 +90,8 @@ void Fence::AttachmentLost(const Error& cause) {
     Activity& active = *node->active;
     if (!active.locks.empty()) --counters_.locked_files;
     for (const auto& [owner, held] : std::exchange(active.locks, {})) {
-      if (held.releasing) continue;
-      for (const uint32_t process : held.processes) lost_locks_.emplace(held.handle, process);
+      if (held.releasing || held.ranges.empty()) continue;
+      lost_locks_.emplace(held.handle, LostLock{held.processes, attachment_.NameOf(held.user)});
       lock_users.insert(attachment_.NameOf(held.user));
     }
     active.kept_by.reset();
@@ -88,7 +107,7 @@ Status Fence::Check(const NodeRef& node) {
   if (const Session* session = node->session(); session != nullptr && session->writer->failure()) {
     Error cause = *session->writer->failure();
     if (cause.code == Code::kStaleAttachment) attachment_.Lose(session->client->call().attachment, cause);
-    Kill(node, std::move(cause));
+    WriterFailed(node, std::move(cause));
   }
   return node->failure ? Fail(*node->failure) : Status();
 }
@@ -101,15 +120,25 @@ Task<Status> Fence::Confirm(NodeRef node) {
 }
 
 uint32_t Fence::ProcessOf(uint32_t pid) const {
-  const uint32_t process = options_.process_of && pid != 0 ? options_.process_of(pid) : 0;
-  return process != 0 ? process : pid;
+  if (!options_.process_of || pid == 0 || pid == kHiddenProcess) return pid;
+  const uint32_t process = options_.process_of(pid);
+  return process != 0 ? process : kHiddenProcess;
 }
 
-Status Fence::CheckProcess(uint32_t pid) const {
-  if (lost_locks_.empty() || pid == 0 || PICKET_MUTANT(mount_process_fenced)) return {};
-  uint32_t process = ProcessOf(pid);
-  for (int i = 0; i < kMaxAncestors && process != 0; ++i) {
-    if (std::ranges::any_of(lost_locks_, [&](const auto& lost) { return lost.second == process; })) {
+Status Fence::CheckProcess(const Caller& caller) const {
+  if (lost_locks_.empty() || caller.pid == 0 || PICKET_MUTANT(mount_process_fenced)) return {};
+  const auto is_visible = [this](uint32_t process) { return ProcessOf(process) != kHiddenProcess; };
+  uint32_t process = ProcessOf(caller.pid);
+  for (const auto& [handle, lost] : lost_locks_) {
+    // If the holders have ended, some process has inherited the file and is no longer their descendant.
+    const bool unknown = process == kHiddenProcess || std::ranges::none_of(lost.processes, is_visible);
+    if (unknown && lost.user == attachment_.NameOf(caller.user) && !PICKET_MUTANT(mount_hidden_fenced)) {
+      return Stale("an unknown process has lost a lock, and its user can change nothing until that file is closed");
+    }
+  }
+  for (int i = 0; i < kMaxAncestors && process != 0 && process != kHiddenProcess; ++i) {
+    const auto held = [process](const auto& lost) { return std::ranges::count(lost.second.processes, process) > 0; };
+    if (std::ranges::any_of(lost_locks_, held)) {
       return Stale(
           fmt::format("process {} has lost a lock, and can change nothing until it closes that file", process));
     }
@@ -124,9 +153,9 @@ Status Fence::CheckWritable(const Node& node) const {
   return {};
 }
 
-Status Fence::MayChange(uint32_t pid, const Node& node) const {
+Status Fence::MayChange(const Caller& caller, const Node& node) const {
   PICKET_TRY(CheckWritable(node));
-  return CheckProcess(pid);
+  return CheckProcess(caller);
 }
 
 Task<bool> Fence::ShouldRepeat(Client client, Error error) {
@@ -140,18 +169,34 @@ Task<bool> Fence::ShouldRepeat(Client client, Error error) {
   co_return true;
 }
 
+Task<bool> Fence::ShouldInsist(Client client, Error error) {
+  if ((!IsRetryable(error.code) && !MayPass(error)) || PICKET_MUTANT(mount_cleanup_retried)) co_return false;
+  co_await env_.Sleep(kInsistDelay);
+  co_return attachment_.Holds(client);
+}
+
 Task<> Fence::EndSession(Client client, uint64_t inode, uint64_t generation) {
-  const auto status = co_await client->Stat(PathAt(inode));
-  if (!status || !status->open() || status->generation() != generation) co_return;
-  const auto recovered = co_await client->RecoverLease(PathAt(inode), /*wait=*/false);
-  if (!recovered) PICKET_LOG(env_, kWarning, "inode {} stays open: {}", inode, recovered.error().ToString());
+  while (true) {
+    const auto status = co_await client->Stat(PathAt(inode));
+    if (status ? !status->open() || status->generation() != generation : status.error().code == Code::kNotFound) break;
+    Status ended = status ? Status() : Fail(status.error());
+    if (ended) {
+      const auto recovered = co_await client->RecoverLease(PathAt(inode), /*wait=*/false);
+      if (recovered) break;
+      ended = Fail(recovered.error());
+    }
+    if (co_await ShouldInsist(client, ended.error())) continue;
+    PICKET_LOG(env_, kWarning, "inode {} stays open: {}", inode, ended.error().ToString());
+    break;
+  }
 }
 
 void Fence::NoteUnreported(Node& node) {
-  if (!node.failure || node.lost_bytes == 0 || node.removed || std::exchange(node.failure_reported, true)) return;
+  const std::optional<Error>& cause = node.failure ? node.failure : node.last_loss;
+  if (!cause || node.lost_bytes == 0 || node.removed || std::exchange(node.failure_reported, true)) return;
   if (unreported_.size() < kMaxUnreported) {
     unreported_.push_back(
-        fmt::format("{}: up to {} bytes were lost: {}", node.Describe(), node.lost_bytes, node.failure->ToString()));
+        fmt::format("{}: up to {} bytes were lost: {}", node.Describe(), node.lost_bytes, cause->ToString()));
   } else if (unreported_.size() == kMaxUnreported) {
     unreported_.emplace_back("further files lost writes too; the log names them");
   }

@@ -1,11 +1,13 @@
 // What happens when the mount loses a session, a lock or its attachment (I353 to I355).
 //
 // The node dies: its buffered bytes are dropped, every later change through it fails, and the next lookup of its file
-// gets a new node, with a clean page cache. Other failures of a writer, such as a full quota, end the node in the
-// same way with their own error.
+// gets a new node, with a clean page cache. Other failures of a writer end the node in the same way with their own
+// error, unless they may pass, as a full quota does. Those cost only the buffered bytes, which each handle is told
+// (I396).
 //
 // A lock usually guards other files. So its loss also ends the nodes that its user has open for writing, and its
-// holders and their descendants can change nothing until the locked file is closed.
+// holders and their descendants can change nothing until the locked file is closed. If the mount cannot tell who those
+// are, that goes for all processes of the user.
 #pragma once
 
 #include <map>
@@ -20,6 +22,12 @@ inline std::unexpected<Error> Stale(std::string message) { return Fail(Code::kSt
 
 // The answer says nothing about the request, so a new one may succeed.
 inline bool IsTransient(const Error& error) { return IsRetryable(error.code) && error.code != Code::kSafeMode; }
+
+// A lack of space, or a master that takes no changes. The same request may succeed later, but not soon.
+inline bool MayPass(const Error& error) {
+  return error.code == Code::kNoSpace || error.code == Code::kQuotaExceeded || error.code == Code::kReadOnly ||
+         error.code == Code::kSafeMode || error.detail == ErrorDetail::kClusterFull;
+}
 
 // For a call about a node itself: if its file is gone, the error is ESTALE as in NFS.
 inline std::unexpected<Error> FailOfNode(Error error) {
@@ -40,6 +48,8 @@ class Fence {
         handles_(handles) {}
 
   void Kill(const NodeRef& node, Error cause);
+  // The node's writer has failed. Its session ends, and the node dies unless the cause may pass.
+  void WriterFailed(const NodeRef& node, Error cause);
   // The write-back of a mapping has failed, which no program is waiting to hear.
   void LosePages(const NodeRef& node, uint64_t bytes, Error cause);
   void AttachmentLost(const Error& cause);
@@ -48,9 +58,10 @@ class Fence {
   // The same, but if the node holds something under an attachment that may have ended, it waits for the master's word.
   Task<Status> Confirm(NodeRef node);
   // Fails if the node is read-only, or if the thread's process has lost a lock.
-  Status MayChange(uint32_t pid, const Node& node) const;
+  Status MayChange(const Caller& caller, const Node& node) const;
   Status CheckWritable(const Node& node) const;
-  Status CheckProcess(uint32_t pid) const;
+  Status CheckProcess(const Caller& caller) const;
+  // kHiddenProcess if it is not known.
   uint32_t ProcessOf(uint32_t pid) const;
   bool HasLostLock(HandleId handle) const { return lost_locks_.contains(handle); }
   void HandleReleased(HandleId handle) { lost_locks_.erase(handle); }
@@ -63,7 +74,7 @@ class Fence {
     while (true) {
       if (attachment_.id() == 0) PICKET_CO_TRY(co_await attachment_.Ensure());
       if (subject) PICKET_CO_TRY(Check(subject));
-      PICKET_CO_TRY(CheckProcess(caller.pid));
+      PICKET_CO_TRY(CheckProcess(caller));
       const Client client = attachment_.As(caller.user);
       if (!attachment_.Holds(client)) continue;
       if constexpr (requires { request.holder(); }) request.set_holder(client->id().value);
@@ -72,6 +83,9 @@ class Fence {
       if (answer || !co_await ShouldRepeat(client, answer.error())) co_return answer;
     }
   }
+
+  // For a clean-up that has failed with `error`: pauses, and returns whether to try again under that client.
+  Task<bool> ShouldInsist(Client client, Error error);
 
   // Records writes that were lost, if no call has reported it. For a node whose last handle is gone.
   void NoteUnreported(Node& node);
@@ -84,6 +98,15 @@ class Fence {
   static constexpr size_t kMaxUnreported = 100;
   static constexpr int kMaxAncestors = 128;
   static constexpr Nanos kRepeatDelay = 200ms;
+  static constexpr Nanos kInsistDelay = 1s;
+
+  struct LostLock {
+    std::vector<uint32_t> processes;  // that held it
+    std::string user;
+  };
+
+  // Drops the node's session, and has the master end it. Returns the bytes that may have been lost.
+  uint64_t Discard(Node& node);
 
   Task<bool> ShouldRepeat(Client client, Error error);
   // The attachment would renew for ever the session of a writer that has failed.
@@ -96,7 +119,7 @@ class Fence {
   Attachment& attachment_;
   NodeTable& nodes_;
   const Handles& handles_;
-  std::multimap<HandleId, uint32_t> lost_locks_;  // to the processes that held them
+  std::multimap<HandleId, LostLock> lost_locks_;
   std::vector<std::string> unreported_;
   Signal memory_freed_{env_};
 };

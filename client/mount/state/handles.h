@@ -18,6 +18,9 @@ struct Handle {
   bool direct_io = false;
   bool released = false;
   ReadAhead ahead = {};
+  // Up to which of Node::losses it has been told by a write, and by fsync or close.
+  uint64_t told_by_write = 0;
+  uint64_t told_by_sync = 0;
 };
 
 using HandleRef = std::shared_ptr<Handle>;
@@ -29,6 +32,7 @@ class Handles {
   HandleRef Add(NodeRef node, const Caller& caller, OpenFlags flags) {
     auto handle =
         std::make_shared<Handle>(NewId(), NodeTable::Use(nodes_, std::move(node)), caller.user, caller.pid, flags);
+    handle->told_by_write = handle->told_by_sync = handle->node->losses;
     Count(*handle, 1);
     return open_[handle->id] = handle;
   }

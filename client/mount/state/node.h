@@ -35,6 +35,12 @@ struct Session {
   bool evicting = false;            // the mount needs its memory
   bool draining = false;            // a task gives `pending` to the writer
   std::optional<ScopedTimer> idle;  // closes a session that nobody has written to
+  // For the writing in the background.
+  int64_t stored_mtime_ns = 0;      // what the master has
+  std::optional<Mono> dirty_since;  // the first write since the last sync
+  bool flowing = false;             // a full packet has gone to the writer in this period
+  bool time_due = false;            // synced writes are newer than `stored_mtime_ns`
+  bool tended = false;              // a task flushes and syncs it
 
   void NoteFlushed() {
     flushed_length = handed_length;
@@ -51,6 +57,7 @@ struct LockOwner {
 
 struct HeldLocks {
   RangeSet ranges;
+  RangeSet unwanted;                // given up by the owner, but the master could not take the change yet
   HandleId handle = 0;              // through which the last one was taken
   std::vector<uint32_t> processes;  // the one that took it, and the one that opened the handle
   UserRef user;
@@ -59,17 +66,20 @@ struct HeldLocks {
 
 // The state of a node that is open, or that holds something at the master.
 struct Activity {
-  explicit Activity(Env& env) : session_turn(env), lock_turn(env) {}
+  explicit Activity(Env& env) : write_turn(env), session_turn(env), lock_turn(env) {}
   size_t users = 0;  // handles, and calls in progress
   int handles = 0;
   int opening = 0;  // calls that may add a handle
   int readers = 0;
   int writers = 0;
+  FifoLock write_turn;    // keeps writes in the order of their arrival
   FifoLock session_turn;  // held to open or close the session, and to call its writer
   std::shared_ptr<Session> session;
   FifoLock lock_turn;
   std::map<LockOwner, HeldLocks> locks;
-  Client kept_by;  // the file has no name, and the master keeps it for this client's attachment
+  bool retrying_unlocks = false;
+  bool refreshing = false;  // because another client has written the file
+  Client kept_by;           // the file has no name, and the master keeps it for this client's attachment
 };
 
 // Identifies a file's content while nobody writes it, because each write session has a new generation.
@@ -112,7 +122,9 @@ struct Node {
   bool removed = false;                  // this mount has removed its last name
   int removals = 0;                      // calls in progress that may do so
 
-  std::optional<Error> failure;  // the node is dead, for good (I353)
+  std::optional<Error> failure;    // the node is dead, for good (I353)
+  std::optional<Error> last_loss;  // a passing fault has cost buffered writes, and the node lives on
+  uint64_t losses = 0;             // counts those; each handle hears of them once
   bool failure_reported = false;
   uint64_t lost_bytes = 0;
   std::unique_ptr<Activity> active;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
+
 namespace picket::mount {
 namespace {
 
@@ -94,11 +96,14 @@ void NodeTable::Touch(Node& node) {
 }
 
 void NodeTable::EvictOne() {
-  // Directories go last: getcwd(3) fails in one whose name was dropped, until it is looked up again.
-  std::list<NodeId>& candidates = by_use_[by_use_[1].size() > by_use_[0].size() ? 1 : 0];
+  std::list<NodeId>& candidates = by_use_[prunes_ && by_use_[1].size() > by_use_[0].size() ? 1 : 0];
+  if (candidates.empty()) return;
   const NodeRef node = Find(candidates.front());
   Touch(*node);
   if (node->active || node->children) return;
+  prunes_ = kernel_.Prune(node->id);
+  // The mount cannot tell whether a directory is in use. An older kernel forgets them when it is short of memory.
+  if (prunes_ || (node->is_directory() && !PICKET_MUTANT(mount_keeps_directories))) return;
   for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name);
 }
 

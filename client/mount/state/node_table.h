@@ -78,6 +78,7 @@ class NodeTable {
   Env& env_;
   KernelCache& kernel_;
   const Options& options_;
+  bool prunes_ = true;  // see KernelCache::Prune
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;
   std::unordered_map<Node::Key, NodeId, KeyHash> by_key_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <utility>
 
 namespace picket::mount {
 
@@ -11,6 +12,8 @@ class RangeSet {
  public:
   bool empty() const { return ends_.empty(); }
   size_t size() const { return ends_.size(); }
+  // The lowest range. REQUIRES: !empty().
+  std::pair<uint64_t, uint64_t> front() const { return *ends_.begin(); }
   void Clear() { ends_.clear(); }
 
   bool Overlaps(uint64_t begin, uint64_t end) const {

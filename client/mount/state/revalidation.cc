@@ -13,10 +13,7 @@ Task<Status> Revalidation::Fetch(UserRef user, NodeRef node) {
   auto status = co_await client->Stat(node->Path());
   if (!status && node->active && node->active->handles > 0 && !node->in_snapshot()) {
     // An open file may be readable although its path is not: in the trash, replaced, or below a closed directory.
-    proto::GetFileRequest request;
-    request.set_inode(node->key.first);
-    request.set_limit(1);
-    auto file = co_await client->Ask<proto::GetFileResponse>(proto::GET_FILE, request);
+    auto file = co_await AskByInode(user, node);
     if (file) status = std::move(*file->mutable_status());
   }
   if (!status) co_return FailOfNode(std::move(status).error());
@@ -26,6 +23,14 @@ Task<Status> Revalidation::Fetch(UserRef user, NodeRef node) {
   nodes_.Update(*node, std::move(*status), asked);
   if (node->written_elsewhere()) co_await Measure(std::move(user), node);
   co_return Status();
+}
+
+Task<Result<proto::GetFileResponse>> Revalidation::AskByInode(UserRef user, NodeRef node) {
+  const Client client = attachment_.As(user);
+  proto::GetFileRequest request;
+  request.set_inode(node->key.first);
+  request.set_limit(1);
+  co_return co_await client->Ask<proto::GetFileResponse>(proto::GET_FILE, request);
 }
 
 Task<> Revalidation::Measure(UserRef user, NodeRef node) {

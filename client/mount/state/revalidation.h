@@ -16,6 +16,8 @@ class Revalidation {
 
   // Asks for the node's status. ESTALE if its file is gone.
   Task<Status> Fetch(UserRef user, NodeRef node);
+  // Also finds a file that was removed, during its read grace. It needs the right to read.
+  Task<Result<proto::GetFileResponse>> AskByInode(UserRef user, NodeRef node);
   // Asks a replica for the length of a file that another client is writing. A failure leaves the known length.
   Task<> Measure(UserRef user, NodeRef node);
   // After an open or a lock, whose answer had that revision of the master: reads see all that was flushed before it.

@@ -179,7 +179,8 @@ TEST_F(MountNames, ASmallFileTakesFewRequests) {
     proto::RpcHeader header;
     if (&from != &a_.node || !header.ParseFromString(frame.header)) return;
     const proto::Method method = header.method();
-    if (method != proto::HELLO && method != proto::RENEW_ATTACHMENT) sent.push_back(proto::Method_Name(method));
+    if (method == proto::HELLO || method == proto::RENEW_ATTACHMENT || method == proto::OPEN_FILE_REPORT) return;
+    sent.push_back(proto::Method_Name(method));
   });
   Put(a_, "f", Pattern(1, 50'000));
   EXPECT_THAT(std::exchange(sent, {}), testing::ElementsAre("STAT", "CREATE", "PUT_CHUNK", "COMMIT_SEAL"));

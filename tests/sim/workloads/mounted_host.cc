@@ -26,7 +26,16 @@ void MountedHost::Remember(mount::NodeId parent, const std::string& name, const 
 
 void MountedHost::InvalidateEntry(mount::NodeId parent, std::string name) {
   const auto known = names_.extract({parent, std::move(name)});
-  if (known) env_.Post([this, dropped = known.mapped()] { mount_.Forget(dropped.node, dropped.lookups); });
+  if (!known) return;
+  broke_one_in_use = broke_one_in_use || in_use.contains(known.mapped().node);
+  env_.Post([this, dropped = known.mapped()] { mount_.Forget(dropped.node, dropped.lookups); });
+}
+
+bool MountedHost::Prune(mount::NodeId node) {
+  const auto known = std::ranges::find(names_, node, [](const auto& name) { return name.second.node; });
+  if (prunes && known != names_.end() && !in_use.contains(node))
+    InvalidateEntry(known->first.first, known->first.second);
+  return prunes;
 }
 
 void MountedHost::InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) {

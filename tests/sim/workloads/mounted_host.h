@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "client/core/file_system.h"
@@ -45,6 +46,10 @@ class MountedHost final : mount::KernelCache {
   // Takes an entry that the mount has returned.
   void Remember(mount::NodeId parent, const std::string& name, const mount::Entry& entry);
 
+  bool prunes = true;                   // as Linux from 6.18 on
+  std::set<mount::NodeId> in_use = {};  // as working directories or mount points
+  bool broke_one_in_use = false;
+
  private:
   struct Page {
     std::string bytes;  // kPageBytes of them
@@ -65,6 +70,7 @@ class MountedHost final : mount::KernelCache {
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name) override;
+  bool Prune(mount::NodeId node) override;
   Task<> DropPages(mount::NodeId node, uint64_t begin, uint64_t end, Fn done);
   Task<> WriteBack(mount::NodeId node);
   Task<Status> Fill(File file, uint64_t first_page, uint64_t end_page);

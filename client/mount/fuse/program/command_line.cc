@@ -197,7 +197,7 @@ Result<Settings> ParseCommandLine(const std::vector<std::string>& args) {
   for (const auto option : std::views::split(options, ',')) {
     PICKET_TRY(ApplyOption(std::string_view(option.begin(), option.end()), sloppy, &s));
   }
-  if (s.mount.hard_limit_ms != 0 && s.mount.soft_limit_ms > s.mount.hard_limit_ms) {
+  if (s.mount.soft_limit_ms > s.mount.hard_limit_ms) {
     return Fail(Code::kInvalidArgument, "soft_limit must not exceed hard_limit");
   }
   if (s.mount.several_users) s.kernel_options.emplace_back("default_permissions");
