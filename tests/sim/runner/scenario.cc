@@ -98,6 +98,7 @@ Status ParseLine(const std::string& line, Scenario* scenario) {
 std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng rng) {
   std::vector<std::string> all = WorkloadNames();
   std::erase(all, kMountWorkload);
+  std::erase(all, kJobWorkload);
   std::erase(all, kCodingWorkload);
   if (!scenario.work.empty()) {
     std::vector<std::string> work = scenario.work;

@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 10> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 11> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -20,6 +20,7 @@ constexpr std::array<std::pair<std::string_view, Maker>, 10> kAll = {{
     {kGatewayWorkload, MakeGatewayStreams},
     {kMountWorkload, MakeMounts},
     {kCodingWorkload, MakeCoding},
+    {kJobWorkload, MakeFencedJobs},
 }};
 
 }  // namespace

@@ -68,6 +68,7 @@ std::unique_ptr<Workload> MakeSnapshots(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeSnapshotWriters(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
 // The steps of MakeSnapshots, on files that are large enough for erasure coding, under changing policies.
 std::unique_ptr<Workload> MakeCoding(const Surroundings& surroundings);
 // Every client does the work of each.
@@ -75,6 +76,8 @@ std::unique_ptr<Workload> MakeTogether(std::vector<std::unique_ptr<Workload>> pa
 
 // It expects no error from a disk or a clock, and runs only where it is named.
 inline constexpr std::string_view kMountWorkload = "mounts";
+// Its short locks are made for faults of clients and masters, and it runs only where it is named.
+inline constexpr std::string_view kJobWorkload = "fenced_jobs";
 // Every eighth seed that names no workload runs it beside its own.
 inline constexpr std::string_view kCodingWorkload = "coding";
 // It needs a cluster with gateways, and runs only where it is named.

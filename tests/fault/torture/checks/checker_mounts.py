@@ -16,6 +16,6 @@ def check(run_dir: str, violations: Violations) -> int:
     checker_counters.check_final(history, violations, workload=None)
     first_fault = min((e["t"] for e in checker_history.events(run_dir) if e["kind"] == "fault"), default=math.inf)
     for operation in history.operations:
-        if operation.code and operation.answered < first_fault:
+        if operation.code and operation.code != "JobLostItsLock" and operation.answered < first_fault:
             violations.add("mount-failed", operation.path, f"before any fault: {operation}", operation)
     return len(history.operations)

@@ -30,7 +30,7 @@ class Mounts:
         self.nodes = [self._mount(f"mount{number}") for number in range(1, count + 1)]
         self.clients = [self._client(f"m{number}", f"m{number}", number, "--mount", self._directory(node.name))
                         for number, node in enumerate(self.nodes, 1)]
-        self.finals = [self._client("m-final", "final", 0, "--picket", cluster.programs["picket"])] if count else []
+        self.finals = [self._client("m-final", "final", 0)] if count else []
 
     def _directory(self, name: str) -> str:
         return str(self._cluster.path("mounts", name))
@@ -47,7 +47,8 @@ class Mounts:
         package = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
         node = self._cluster.make_node(name, "mount-client", [
             sys.executable, "-B", "-m", "torture.mounts.worker", "--history", history, "--id", str(number),
-            "--seed", str(self._cluster.options.seed), *more], {"PYTHONPATH": package, **self._environment})
+            "--seed", str(self._cluster.options.seed), "--picket", self._cluster.programs["picket"], *more],
+            {"PYTHONPATH": package, **self._environment})
         node.workload = "mount"
         node.history = history
         return node  # type: ignore[no-any-return]
