@@ -214,6 +214,8 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     PICKET_LOG(env_, kWarning, "chunk {}: a packet could not be written: {}", ToString(packet.chunk()),
                applied.error().ToString());
     changes_.Changed(packet.chunk());
+    // The replica is open, so what is missing is its directory on the disk.
+    if (applied.error().code == Code::kNotFound) applied.error().code = Code::kIoError;
     co_return Fail(BlameSelf(std::move(applied).error(), self_.server));
   }
   replica->out_of_step = Version();

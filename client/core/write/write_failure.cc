@@ -14,9 +14,12 @@ WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeat
       // the wrong one takes a good member out of the set.
       if (named) return {WriteVerdict::kBlame, named};
       return {WriteVerdict::kProbe, {}};
+    case Code::kNotFound:
+      // The master has granted the chunk with this member again, so only that server has lost it.
+      if (named && repeated) return {WriteVerdict::kBlame, named};
+      return {WriteVerdict::kAskAgain, {}};
     case Code::kUnavailable:
     case Code::kConnectionLost:
-    case Code::kNotFound:
     case Code::kShort:
     case Code::kInternal:
     case Code::kStaleVersion:

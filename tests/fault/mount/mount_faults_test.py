@@ -51,6 +51,19 @@ class Group(MountTest):
         self.assertTrue(other("open('file').read() == ''.join(digit * (3 << 20) for digit in '012')"))
 
 
+class VanishedDirectory(MountTest):
+    chunkservers = 3
+
+    def test_an_overwrite_goes_on_without_the_primary(self):
+        program = self.program(self.mount().path)
+        program("open('file', 'wb').write(bytes(8192)), (f := os.open('file', os.O_RDWR))")
+        program("os.write(f, b'1'), os.fsync(f)")
+        first = self.cluster.chunks(f"{self.root}/file")[0]["replicas"][0]["server"]
+        shutil.rmtree(self.cluster.data_dir(self.cluster.server_name(first)))
+        program("os.write(f, b'2'), os.fsync(f), os.close(f)")
+        self.assertEqual((self.mount() / "file").read_bytes(), b"12" + bytes(8190))
+
+
 class Faults(MountTest):
     chunkservers = 1
     settings = {**QUICK, "master_default_replication": 1, "master_default_chunk_size": "4MiB",
