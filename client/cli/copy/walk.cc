@@ -34,7 +34,7 @@ bool Sink::Skip(std::string_view object, std::string_view reason) const {
 
 bool Sink::Fail(std::string_view object, const client::Error& error) const {
   if (context != nullptr) context->Fail(object, error);
-  return ExitCodeOf(error.kind) != kExitUnavailable;
+  return !IsHopeless(error);
 }
 
 bool IsPlainName(std::string_view name) {

@@ -23,7 +23,7 @@ Status PlayOldMaster(Play& play) {
       "The master",
       fmt::format("of epoch {} sends {} a command to delete its replica of {} at version {}. The network delays the command",
                   before->epoch, name, writer.path(), TokenText(order->request.version())));
-  PICKET_TRY(ExpectRefusal(story, "the same command from a client, who cannot sign it", name, order->Send(stage, ""),
+  PICKET_TRY(ExpectRefusal(story, "a client's unsigned copy of that command", name, order->Send(stage, ""),
                            Code::kPermissionDenied));
   PICKET_TRY(stage.RestartMaster());
   const auto after = stage.client().Report();

@@ -69,7 +69,7 @@ Status PlayOldPrimary(Play& play) {
                            writer.Send(primary, token, {.serial = 4, .offset = 14, .bytes = "late\n"}),
                            Code::kStaleVersion));
   PICKET_TRY(stage.Resume(old_place));
-  story.Tell(old_name, "resumes (SIGCONT), and finds packet 3 and its dismissal waiting");
+  story.Tell(old_name, "resumes (SIGCONT), and receives packet 3 and the master's notice that it was replaced");
   PICKET_TRY(AwaitLeaseEnd(stage, old_place, token.chunk()));
   PICKET_TRY(ExpectRefusal(story, "a write of the old version, at the old primary", old_name,
                            writer.Send(play.old_primary, token, {.serial = 4, .offset = 14, .bytes = "late\n"}),

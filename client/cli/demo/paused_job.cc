@@ -40,13 +40,14 @@ Status PlayPausedJob(Play& play) {
   story.Explain(
       "A job takes a lock, as `picket lock` does, and then publishes its result in another file. Its machine is "
       "paused, the lock expires, and a second job takes over. Then the first one wakes up, unaware that any time has "
-      "passed. Every change that it sends names the lock under which it was made.");
+      "passed. Every change that it sends names the lock, with a number that grows with each holder: its generation, "
+      "or token.");
 
   auto a = StartJob(play.stage);
   if (!a) return Fail(a.error());
   story.Tell("Job A", fmt::format("takes the lock {} and begins to compute", kJobLock));
   a->lock.reset();
-  story.Tell("Job A", "stands still, so nothing renews its lock");
+  story.Tell("Job A", "is paused, so nothing renews its lock");
   const auto b = StartJob(play.stage);
   if (!b) return Fail(b.error());
   if (const auto put = b->files->WriteFile(kJobResult, "result of B\n"); !put) return Fail(Of(put.error()));

@@ -82,8 +82,8 @@ Status PlayPausedWriter(Play& play) {
   story.Explain(
       "A and B want to write the same file, and only the holder of its write lease may. Each new holder gets a higher"
       " number, the file's generation, and sends it with every write. A pauses for longer than its lease (a garbage "
-      "collection, a stopped virtual machine), wakes up, and still believes that it is the holder. In the textbook "
-      "the lease lasts 30 s; here it lasts 3 s.");
+      "collection, a stopped virtual machine), wakes up, and still believes that it is the holder. A lease of 30 s is "
+      "typical; here it lasts 3 s.");
 
   if (auto made = stage.client().Mkdir("/demo", /*parents=*/true); !made) return Fail(Of(made.error()));
   auto a = WriterProcess::Start(stage.client_config(), std::string(kPath));
@@ -110,7 +110,7 @@ Status PlayPausedWriter(Play& play) {
       static_cast<double>(story.elapsed().count()) * kClassicLeaseSeconds / static_cast<double>(kSoftLimit.count());
   story.Tell("B",
              fmt::format(
-                 "takes over the file when A's lease has expired, with generation {} (client {}); textbook time t={:.0f}",
+                 "takes over the file when A's lease has expired, with generation {} (client {}); with a 30 s lease at t={:.0f}",
                  TokenText(second->generation), second->holders.front().client, book));
   story.Tell("Each replica", fmt::format("(a copy of the data on a chunkserver) has noted on disk that generation {} is over",
                                          TokenText(first->generation)));
@@ -147,7 +147,7 @@ Status PlayPausedWriter(Play& play) {
                  "follows the error's advice: opens the file again, reads B's line, redoes its work, under generation {}",
                  TokenText(status->generation)));
   PICKET_TRY(PlayLatePacket(play));
-  story.End("Safety did not depend on clocks or timeouts: the replicas keep the newest generation on disk.");
+  story.End("Safety did not depend on clocks or timeouts: the replicas keep the newest generation and the chunk's version on disk.");
   return {};
 }
 

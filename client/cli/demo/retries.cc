@@ -11,7 +11,7 @@ Status PlayRetries(Play& play) {
   story.Begin("Retries and late duplicates");
   story.Explain(
       "A response can be lost, and a message can arrive twice or late. So each request to the master has an ID, and "
-      "each packet of data has a serial number. A retry is then harmless, and a late duplicate is refused.");
+      "each packet of data has a serial number. A retry is then harmless, and a late duplicate is refused. C is a client, and its tokens here are those serial numbers.");
 
   const auto first = writer.Create();
   if (!first) return Fail(first.error());

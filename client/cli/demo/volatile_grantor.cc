@@ -67,7 +67,7 @@ Outcome Run(bool durable) {
 
 Status PlayVolatileGrantor(Play& play) {
   Story& story = play.story;
-  story.Begin("A grantor that forgets (a model, not this cluster)");
+  story.Begin("A lock service that forgets (a model, not this cluster)");
   story.Explain(
       "Generations, versions and epochs are all fencing tokens: rising numbers, of which only the newest is accepted."
       " This scene is a small calculation that shows why they must be stored on disk. The service that grants the "

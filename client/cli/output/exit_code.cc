@@ -44,7 +44,6 @@ void Outcome::Failed(int exit_code) {
 }
 
 int Outcome::exit_code() const {
-  if (lost_lock_) return kExitFenced;
   if (failed_ > 0) return succeeded_ + skipped_ > 0 ? kExitPartial : code_;
   return skipped_ > 0 ? kExitPartial : kExitOk;
 }

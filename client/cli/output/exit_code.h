@@ -36,8 +36,6 @@ class Outcome {
   void Succeeded() { ++succeeded_; }
   void Skipped() { ++skipped_; }
   void Failed(int exit_code);
-  // The exit code is kExitFenced, whatever became of the items.
-  void LostLock() { lost_lock_ = true; }
   int exit_code() const;
   bool has_failures() const { return failed_ > 0; }
 
@@ -46,7 +44,6 @@ class Outcome {
   int skipped_ = 0;
   int failed_ = 0;
   int code_ = kExitOk;
-  bool lost_lock_ = false;
 };
 
 }  // namespace picket::cli

@@ -127,10 +127,10 @@ void Context::Fail(std::string_view object, const client::Error& error) {
   if (!object.empty() && shown.message.starts_with(fmt::format("{}: ", object))) {
     shown.message.erase(0, object.size() + 2);
   }
-  Report(object, shown.ToString());
+  // Once the lock is lost, every further item fails for the same reason.
+  if (!IsLostLock(error) || !lost_lock_.exchange(true)) Report(object, shown.ToString());
   std::lock_guard lock(mutex_);
   outcome_.Failed(ExitCodeOf(error.kind));
-  if (IsLostLock(error)) outcome_.LostLock();
 }
 
 void Context::Fail(std::string_view object, ExitCode code, std::string_view cause) {
@@ -172,7 +172,7 @@ int Context::Finish() {
   }
   out.Flush();
   if (Interrupted()) return InterruptedExitCode();
-  return outcome_.exit_code();
+  return lost_lock_ ? kExitFenced : outcome_.exit_code();
 }
 
 void Context::Report(std::string_view object, std::string_view text) {

@@ -2,6 +2,7 @@
 // and the tally that becomes the exit code. Reports may come from any thread.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -70,7 +71,7 @@ class Context {
 
   // Whether Fail has been called.
   bool HasFailed();
-  // The exit code of all that was reported. An interruption wins.
+  // The exit code of all that was reported. An interruption wins, and then a lost lock.
   int Finish();
 
  private:
@@ -79,6 +80,7 @@ class Context {
 
   std::mutex mutex_;
   Outcome outcome_;
+  std::atomic<bool> lost_lock_ = false;
   std::map<std::string, uint64_t> repeated_warnings_;
   std::unique_ptr<client::Client> client_;
 };

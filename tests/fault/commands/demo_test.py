@@ -26,7 +26,7 @@ REFUSALS = [
     ["STALE (model)"],
 ]
 TITLES = ["The paused job", "The paused writer", "Retries and late duplicates", "The old primary", "The old replica",
-          "The old master", "A grantor that forgets (a model, not this cluster)"]
+          "The old master", "A lock service that forgets (a model, not this cluster)"]
 if shutil.which("etcd"):
     REFUSALS.append(["STALE_EPOCH", "STALE_EPOCH"])
     TITLES.append("The paused master")
