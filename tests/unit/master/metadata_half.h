@@ -98,6 +98,7 @@ struct MetadataHalf {
     out.sequencer = [](const std::string& path, const SessionTable::Session& session, ClientId holder) {
       proto::Sequencer s;
       s.set_path(path);
+      s.set_inode(session.inode.value);
       s.set_generation(session.generation.value);
       s.set_holder(holder.value);
       s.set_mode(session.mode);
