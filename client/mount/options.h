@@ -33,6 +33,8 @@ struct Options {
   std::function<uint32_t(uint32_t pid)> process_of = {};
   // The parent of a process, or 0 if unknown. Null: none has one. It is called only while some handle has lost a lock.
   std::function<uint32_t(uint32_t process)> parent_of = {};
+  // Whether a process has a descriptor with that st_ino. Null: none has. It is called as seldom as `parent_of`.
+  std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
 };
 
 }  // namespace picket::mount

@@ -38,7 +38,8 @@ void AttachmentReaper::RemoveLocksOfDeletedFiles(Batch* batch) {
   for (const InodeId id : files) {
     const auto file = names_.Get(id);
     const bool deleted =
-        file ? id != kRootInode && Namespace::IsDetached(file->inode) : file.error().code == Code::kNotFound;
+        file ? id != kRootInode && Namespace::IsDetached(file->inode) && file->inode.readable_until_ns() == 0
+             : file.error().code == Code::kNotFound;
     if (deleted) locks_.RemoveOfFile(batch, id);
   }
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "master/files/read_grace.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 
@@ -41,6 +42,11 @@ Result<Entry> RangeLockService::LockableFile(const Request& request) const {
   const proto::Caller& caller = request.caller();
   auto file = names_.Get(InodeId(request.inode()));
   if (!file) return file;
+  // Other mounts may still have it open.
+  if (file->inode.readable_until_ns() != 0 && !Namespace::IsLinked(file->inode) &&
+      ReadGrace(env_, names_).MayRead(caller, *file)) {
+    return file;
+  }
   if (file->id != kRootInode && Namespace::IsDetached(file->inode)) {
     return Fail(Code::kNotFound, fmt::format("file {} does not exist any more: it was deleted", ToString(file->id)));
   }

@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 #include <csignal>
+#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -44,6 +45,18 @@ uint64_t NumberAfter(std::string_view text, std::string_view label, int base) {
 constexpr uint64_t kEndingSignals =
     1U << (SIGKILL - 1) | 1U << (SIGINT - 1) | 1U << (SIGTERM - 1) | 1U << (SIGHUP - 1) | 1U << (SIGQUIT - 1);
 
+// Empty if it cannot be read.
+std::string ReadProcFile(const std::string& path) {
+  const posix::UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::string text;
+  std::array<char, 4096> piece;
+  for (auto got = static_cast<ssize_t>(piece.size()); file && got == static_cast<ssize_t>(piece.size());) {
+    got = ::read(file.get(), piece.data(), piece.size());
+    if (got > 0) text.append(piece.data(), static_cast<size_t>(got));
+  }
+  return text;
+}
+
 // The kernel names callers by their IDs in this process's namespace, which is not always the one that /proc shows.
 bool ProcIsOwn() {
   std::array<char, 16> link{};
@@ -55,13 +68,7 @@ bool ProcIsOwn() {
 ProcessStatus ReadProcessStatus(uint32_t thread) {
   static const bool kProcIsOwn = ProcIsOwn();
   if (thread == 0 || !kProcIsOwn) return {};
-  const posix::UniqueFd file(::open(("/proc/" + std::to_string(thread) + "/status").c_str(), O_RDONLY | O_CLOEXEC));
-  std::string text;
-  std::array<char, 4096> piece;
-  for (auto got = static_cast<ssize_t>(piece.size()); file && got == static_cast<ssize_t>(piece.size());) {
-    got = ::read(file.get(), piece.data(), piece.size());
-    if (got > 0) text.append(piece.data(), static_cast<size_t>(got));
-  }
+  const std::string text = ReadProcFile("/proc/" + std::to_string(thread) + "/status");
   const uint64_t pending = NumberAfter(text, "\nSigPnd:\t", 16) | NumberAfter(text, "\nShdPnd:\t", 16);
   const uint64_t ending = pending & ~NumberAfter(text, "\nSigBlk:\t", 16) & kEndingSignals;
   return {.process = static_cast<uint32_t>(NumberAfter(text, "\nTgid:\t", 10)),
@@ -69,6 +76,15 @@ ProcessStatus ReadProcessStatus(uint32_t thread) {
           .groups = NumbersAfter(text, "\nGroups:\t"),
           .asked_to_end = ending != 0,
           .ending = (ending & ~NumberAfter(text, "\nSigCgt:\t", 16)) != 0};
+}
+
+bool HasInodeOpen(uint32_t process, uint64_t inode) {
+  std::error_code error;
+  std::filesystem::directory_iterator descriptor("/proc/" + std::to_string(process) + "/fdinfo", error);
+  for (; !error && descriptor != std::filesystem::directory_iterator(); descriptor.increment(error)) {
+    if (NumberAfter(ReadProcFile(descriptor->path()), "\nino:\t", 10) == inode) return true;
+  }
+  return false;
 }
 
 }  // namespace picket::fuse

@@ -21,4 +21,8 @@ struct ProcessStatus {
 // another namespace.
 ProcessStatus ReadProcessStatus(uint32_t thread);
 
+// Whether the process has a descriptor with that st_ino, on any file system. It sends no request to one. False if this
+// process may not look, and before Linux 5.14.
+bool HasInodeOpen(uint32_t process, uint64_t inode);
+
 }  // namespace picket::fuse

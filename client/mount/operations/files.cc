@@ -123,7 +123,10 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   auto revision = co_await Ask(caller, node, flags, by_name);
   // The file had the name during this call, and the kernel will not try again.
   if (!revision && IsFenced(revision.error().code) && looked_up && !PICKET_MUTANT(mount_opens_replaced)) {
-    if (auto replaced = co_await AskForReplaced(caller, node, flags)) revision = *replaced;
+    if (auto replaced = co_await AskForReplaced(caller, node, flags)) {
+      revision = *replaced;
+      flags.truncate = false;
+    }
   }
   if (!revision) co_return Fail(revision.error());
   const bool keep_cache = node->PagesAreCurrent() || PICKET_MUTANT(mount_open_revalidates);
@@ -181,10 +184,13 @@ Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, 
 }
 
 Task<std::optional<uint64_t>> Files::AskForReplaced(Caller caller, NodeRef node, OpenFlags flags) {
-  if (flags.write || flags.truncate || node->in_snapshot()) co_return std::nullopt;
+  if (node->in_snapshot()) co_return std::nullopt;
   const Mono asked = env_.Now();
   auto file = co_await revalidation_.AskByInode(caller.user, node);
   if (!file || (flags.execute && (file->status().mode() & 0111) == 0)) co_return std::nullopt;
+  // Only a deleted file is opened for writing without a check of the rights, since the master refuses all its writes.
+  if ((flags.write || flags.truncate) && file->status().link_count() != 0) co_return std::nullopt;
+  if (flags.truncate && file->status().length() > 0) co_return std::nullopt;
   nodes_.Update(*node, std::move(*file->mutable_status()), asked);
   co_return file->revision();
 }

@@ -44,7 +44,7 @@ class Files {
   // Gets the status as that user, and checks the rights. Returns the master's revision.
   Task<Result<uint64_t>> Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name);
   Task<Result<proto::GetFileResponse>> AskAt(Caller caller, std::string path, bool locate);
-  // The same for reading a file that has just lost its name. Nothing if that is not possible.
+  // The same for a file that has just lost its name. Nothing if that is not possible.
   Task<std::optional<uint64_t>> AskForReplaced(Caller caller, NodeRef node, OpenFlags flags);
   Opened AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags);
 

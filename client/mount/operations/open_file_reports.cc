@@ -27,7 +27,8 @@ Task<> OpenFileReports::Run() {
     size_t count = 0;
     for (const auto& [id, handle] : handles_.all()) {
       const NodeRef& node = handle->node.ref();
-      if (!handle->flags.read || node->failure || node->in_snapshot() || node->kept()) continue;
+      const bool needed = handle->flags.read || node->session() == nullptr;  // it may be open only to be locked
+      if (!needed || node->failure || node->in_snapshot() || node->kept()) continue;
       ReportedFiles& reported = by_user[attachment_.NameOf(handle->user)];
       if (!reported.ids.insert(node->id).second) continue;
       reported.user = handle->user;

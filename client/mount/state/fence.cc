@@ -91,7 +91,7 @@ void Fence::AttachmentLost(const Error& cause) {
     if (!active.locks.empty()) --counters_.locked_files;
     for (const auto& [owner, held] : std::exchange(active.locks, {})) {
       if (held.releasing || held.ranges.empty()) continue;
-      lost_locks_.emplace(held.handle, LostLock{held.processes, attachment_.NameOf(held.user)});
+      lost_locks_.emplace(held.handle, LostLock{held.processes, attachment_.NameOf(held.user), node->key.first});
       lock_users.insert(attachment_.NameOf(held.user));
     }
     active.kept_by.reset();
@@ -136,15 +136,38 @@ Status Fence::CheckProcess(const Caller& caller) const {
       return Stale("an unknown process has lost a lock, and its user can change nothing until that file is closed");
     }
   }
-  for (int i = 0; i < kMaxAncestors && process != 0 && process != kHiddenProcess; ++i) {
-    const auto held = [process](const auto& lost) { return std::ranges::count(lost.second.processes, process) > 0; };
-    if (std::ranges::any_of(lost_locks_, held)) {
-      return Stale(
-          fmt::format("process {} has lost a lock, and can change nothing until it closes that file", process));
-    }
+  std::vector<uint32_t> lineage;
+  while (std::ssize(lineage) < kMaxAncestors && process != 0 && process != kHiddenProcess) {
+    lineage.push_back(process);
     process = options_.parent_of ? options_.parent_of(process) : 0;
   }
+  for (const auto& [handle, lost] : lost_locks_) {
+    const auto holder = std::ranges::find_first_of(lineage, lost.processes);
+    if (holder == lineage.end() && !HasInherited(lineage, lost.inode)) continue;
+    return Stale(fmt::format("process {} has lost a lock, and can change nothing until it closes that file",
+                             holder == lineage.end() ? lineage.front() : *holder));
+  }
   return {};
+}
+
+// A process whose parent has ended is no longer a descendant of the holder, but still has its descriptor.
+bool Fence::HasInherited(const std::vector<uint32_t>& lineage, uint64_t inode) const {
+  if (!options_.has_open || PICKET_MUTANT(mount_orphan_fenced)) return false;
+  if (env_.Now() >= unrelated_until_) {
+    unrelated_.clear();
+    unrelated_until_ = env_.Now() + 1s;
+  }
+  const auto has_open = [&](uint32_t process) {
+    if (unrelated_.contains({process, inode})) return false;
+    if (options_.has_open(process, inode)) return true;
+    unrelated_.emplace(process, inode);
+    return false;
+  };
+  const auto opened_by_them = [&](const auto& entry) {
+    const Handle& handle = *entry.second;
+    return handle.node->key.first == inode && std::ranges::count(lineage, ProcessOf(handle.pid)) > 0;
+  };
+  return std::ranges::any_of(lineage, has_open) && std::ranges::none_of(handles_.all(), opened_by_them);
 }
 
 Status Fence::CheckWritable(const Node& node) const {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -103,7 +104,11 @@ class Fence {
   struct LostLock {
     std::vector<uint32_t> processes;  // that held it
     std::string user;
+    uint64_t inode = 0;
   };
+
+  // Whether the first process, or one of its ancestors that follow, has a locked file open that none of them opened.
+  bool HasInherited(const std::vector<uint32_t>& lineage, uint64_t inode) const;
 
   // Drops the node's session, and has the master end it. Returns the bytes that may have been lost.
   uint64_t Discard(Node& node);
@@ -120,6 +125,9 @@ class Fence {
   NodeTable& nodes_;
   const Handles& handles_;
   std::multimap<HandleId, LostLock> lost_locks_;
+  // Processes and files that /proc has shown to be unrelated. A process inherits nothing later, but its ID is reused.
+  mutable std::set<std::pair<uint32_t, uint64_t>> unrelated_;
+  mutable Mono unrelated_until_;
   std::vector<std::string> unreported_;
   Signal memory_freed_{env_};
 };

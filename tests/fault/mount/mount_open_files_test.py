@@ -141,6 +141,28 @@ class OpenFiles(MountTest):
         program("os.write(f, b'again'), os.fsync(f), os.close(f)")
         self.assertEqual(self.stored("log"), b"again")
 
+    def test_an_orphan_of_a_job_that_lost_its_lock_is_fenced(self):
+        old, new = self.mount("-o", "soft_limit=2s"), self.mount()
+        job = self.program(old.path)
+        go, outcome = pathlib.Path(self.scratch, "go"), pathlib.Path(self.scratch, "outcome")
+        late = f"for i in $(seq 600); do test -e {go} && break; sleep .1; done; echo late >result; echo $? >{outcome}"
+        job("fcntl.flock(f := os.open('lock', os.O_CREAT | os.O_RDWR), fcntl.LOCK_EX), os.set_inheritable(f, True)")
+        job(f"os.system({f'({late}) </dev/null >/dev/null 2>&1 &'!r})")
+        with old.stopped():
+            self.command("flock", new / "lock", "sh", "-c", f"echo new >{new / 'result'}")
+        go.touch()
+        self.assertNotEqual(eventually(lambda: outcome.exists() and outcome.read_text(), "the orphan writes"), "0\n")
+        self.assertEqual(self.stored("result"), b"new\n")
+
+    def test_without_a_cache_a_rename_elsewhere_shows_at_once(self):
+        here, there = self.mount("-o", "cache_timeout=0s"), self.mount()
+        for turn in range(5):
+            (there / "current").mkdir()
+            (there / "current/turn").write_text(str(turn))
+            self.assertEqual((here / "current/turn").read_text(), str(turn))
+            (there / "current").rename(there / f"old-{turn}")
+            self.assertFalse((here / "current").exists())
+
     def test_a_mount_in_a_pid_namespace_fences_a_job_outside(self):
         old, new = self.mount_point(), self.mount()
         container = self.enterContext(background(subprocess.Popen(

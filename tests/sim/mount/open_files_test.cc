@@ -270,6 +270,35 @@ TEST_F(MountOpenFiles, ADescriptorHearsOfALossOnceAndThenWorksAgain) {
   EXPECT_EQ(Get(a_, "log"), "fits");
 }
 
+TEST_F(MountOpenFiles, AnOrphanWithTheLockedFileIsFenced) {
+  constexpr uint32_t kOrphan = 300;
+  constexpr uint32_t kNextJob = 301;
+  Mount(a_, {.has_open = [](uint32_t process, uint64_t) { return process == kOrphan || process == kNextJob; }});
+  Put(a_, "lock", "");
+  Must(a_, a_->Lock(Open(a_, "lock", kBoth, 200), LockType::kExclusive));
+  PauseBeyondSoftLimit(a_);
+  const File successor = Open(b_, "lock", kBoth);
+  Must(b_, b_->Lock(successor, LockType::kExclusive, /*wait=*/true));
+  Must(b_, b_->Close(successor));
+  a_.node.Resume();
+  EXPECT_EQ(Try(a_, a_->WriteFile({.pid = kOrphan}, "result", "late")), "ESTALE");
+  EXPECT_EQ(Try(a_, a_->WriteFile({.pid = 400}, "other", "fine")), "ok");
+  Must(a_, a_->Lock(Open(a_, "lock", kBoth, kNextJob), LockType::kExclusive));
+  EXPECT_EQ(Try(a_, a_->WriteFile({.pid = kNextJob}, "result", "fine")), "ok");
+}
+
+TEST_F(MountOpenFiles, AFileThatIsDeletedElsewhereCanStillBeLocked) {
+  Put(a_, "lock", "");
+  const File first = Open(b_, "lock", kWrite, 200);
+  const File second = Open(a_, "lock", kRead, 201);
+  ASSERT_TRUE(Do(fs_->Remove("/m/lock", false, true)));
+  Must(b_, b_->Lock(first, LockType::kExclusive));
+  world_.RunFor(10min);
+  EXPECT_NE(Try(a_, a_->Lock(second, LockType::kShared)), "ok");
+  Must(b_, b_->Close(first));
+  Must(a_, a_->Lock(second, LockType::kShared));
+}
+
 TEST_F(MountOpenFiles, ALockOfAnUnknownProcessFencesItsUser) {
   constexpr uint32_t kEnded = 300;
   for (const uint32_t holder : {mount::kHiddenProcess, kEnded}) {

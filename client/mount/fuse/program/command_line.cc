@@ -24,8 +24,9 @@ Usage:
 Options of -o:
   ro, allow_other, trash, nonempty, dev, suid, noexec, sync, encrypt,
   config=FILE, credentials=DIRECTORY, replication=N, soft_limit=DURATION,
-  hard_limit=DURATION, stop_timeout=DURATION, write_buffer=SIZE,
-  read_buffer=SIZE, max_nodes=N, metrics=ADDRESS, log=FILE, log_level=LEVEL
+  hard_limit=DURATION, stop_timeout=DURATION, cache_timeout=DURATION,
+  write_buffer=SIZE, read_buffer=SIZE, max_nodes=N, metrics=ADDRESS,
+  log=FILE, log_level=LEVEL
 
 See picket-mount(8).
 )";
@@ -51,6 +52,13 @@ Status ParseLimit(std::string_view text, uint32_t* into_ms) {
   const auto limit = ParseDuration(text);
   if (!limit || *limit < 1s || *limit > 24h) return Fail(Code::kInvalidArgument, "use a duration from 1s to 24h");
   *into_ms = static_cast<uint32_t>(*limit / 1ms);
+  return {};
+}
+
+Status ParseCacheTimeout(std::string_view text, Nanos* into) {
+  const auto timeout = ParseDuration(text);
+  if (!timeout || *timeout < 0s || *timeout > 1s) return Fail(Code::kInvalidArgument, "use a duration from 0s to 1s");
+  *into = *timeout;
   return {};
 }
 
@@ -89,6 +97,7 @@ std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
       {"soft_limit", [m](std::string_view value) { return ParseLimit(value, &m->soft_limit_ms); }},
       {"hard_limit", [m](std::string_view value) { return ParseLimit(value, &m->hard_limit_ms); }},
       {"stop_timeout", [s](std::string_view value) { return ParseLimit(value, &s->stop_timeout_ms); }},
+      {"cache_timeout", [m](std::string_view value) { return ParseCacheTimeout(value, &m->cache_timeout); }},
       {"write_buffer", [m](std::string_view value) { return ParseBufferSize(value, &m->max_buffered_bytes); }},
       {"read_buffer", [m](std::string_view value) { return ParseBufferSize(value, &m->max_read_ahead_bytes); }},
       {"max_nodes", [m](std::string_view value) { return ParseCount(value, 1000, 100'000'000, &m->max_nodes); }},

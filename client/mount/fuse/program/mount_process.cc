@@ -46,6 +46,7 @@ mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim) 
   options.mount_point = WithValidUtf8(options.mount_point);
   options.process_of = [](uint32_t thread) { return ReadProcessStatus(thread).process; };
   options.parent_of = [](uint32_t process) { return ReadProcessStatus(process).parent; };
+  options.has_open = HasInodeOpen;
   return options;
 }
 
