@@ -79,6 +79,16 @@ TEST_F(MountOpenFiles, SyncsStoreTheTime) {
   }
 }
 
+TEST_F(MountOpenFiles, ClosingAnUnwrittenFileKeepsItsChangeTime) {
+  const File file = Open(a_, "f", kWrite);
+  const int64_t created = Do(fs_->Stat("/m/f"))->ctime_ns();
+  world_.RunFor(100ms);
+  Must(a_, a_->Close(file));
+  world_.RunFor(3s);
+  EXPECT_FALSE(Do(fs_->Stat("/m/f"))->open());
+  EXPECT_EQ(Do(fs_->Stat("/m/f"))->ctime_ns(), created);
+}
+
 TEST_F(MountOpenFiles, AReaderSeesAnOverwriteOfTheSameSize) {
   Put(a_, "f", "1111");
   const File reader = Open(b_, "f", kRead);
