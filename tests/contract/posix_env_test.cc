@@ -119,10 +119,11 @@ TEST(PosixEnv, TasksDieBeforeTheObjectsTheyUse) {
 }
 
 // A thread at work when the stop comes: its work ends first, then what it used goes.
-Task<> SlowWork(Env* env, std::atomic<bool>* begun, std::atomic<bool>* ended) {
+Task<> SlowWork(Env* env, std::atomic<bool>* begun, std::atomic<bool>* stopping, std::atomic<bool>* ended) {
   int local = 0;
-  Fn work = [&local, begun, ended] {
+  Fn work = [&local, begun, stopping, ended] {
     *begun = true;
+    while (!*stopping) std::this_thread::yield();
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
     local = 1;
     *ended = true;
@@ -132,10 +133,12 @@ Task<> SlowWork(Env* env, std::atomic<bool>* begun, std::atomic<bool>* ended) {
 }
 TEST(PosixEnv, TeardownWaitsForRunningWork) {
   std::atomic<bool> begun = false;
+  std::atomic<bool> stopping = false;
   std::atomic<bool> ended = false;
   PosixEnv env(Quiet());
-  env.Spawn(SlowWork(&env, &begun, &ended));
+  env.Spawn(SlowWork(&env, &begun, &stopping, &ended));
   while (!begun) env.RunOnce(1ms);
+  stopping = true;
   env.TearDown();
   EXPECT_TRUE(ended);
 }
