@@ -116,7 +116,8 @@ class Campaign:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            sys.exit(f"another run, or one of its steps, is using {self._directory}; wait for it or stop it")
+            sys.exit(f"another run, or one of its steps, is using {self._directory}; wait for it or stop it "
+                     f"(fuser {self._directory}/lock names its processes)")
         for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             if ending != signal.SIGHUP or signal.getsignal(ending) != signal.SIG_IGN:  # nohup
                 signal.signal(ending, signal.default_int_handler)
