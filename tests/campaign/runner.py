@@ -44,12 +44,11 @@ def digest_of_sources(root: pathlib.Path) -> str:
     return digest.hexdigest()[:16]
 
 
-def stop(process: subprocess.Popen[bytes]) -> None:
-    """Ends a step with all the processes of its group, which get time to remove their clusters."""
+def await_end(process: subprocess.Popen[bytes]) -> None:
+    """Gives the processes of an interrupted step time to remove their clusters, and then kills them."""
     deadline = time.monotonic() + STOP_SECONDS_MAX
     with contextlib.suppress(ProcessLookupError):
         with contextlib.suppress(KeyboardInterrupt):
-            os.killpg(process.pid, signal.SIGINT)
             while time.monotonic() < deadline:
                 process.poll()
                 os.killpg(process.pid, 0)
@@ -89,16 +88,20 @@ class Campaign:
         print(f"==> {time.strftime('%T')} {step.name}: {step.command}\n    log: {self._log(step.name)}", flush=True)
         begun, state = time.monotonic(), INTERRUPTED
         self._record(step.name, state, 0)  # in case this process is killed
+        # The step is interrupted when the pipe closes, which also happens if this process is killed. Its shell holds
+        # the lock too, and so keeps the next run out until the step has ended.
+        shell = f'{{ read -r; kill -INT 0; }} <&0 {lock}>&- & bash -eo pipefail -c "$0" {lock}>&- </dev/null; exit'
+        watched, lifeline = os.pipe()
         with self._log(step.name).open("w") as log:
-            # The waiting shell holds the lock too, so a step that outlives a killed run keeps the next one out.
             process = subprocess.Popen(
-                ["bash", "-c", f'bash -eo pipefail -c "$0" {lock}>&-; exit', step.command], cwd=self._root,
-                env=os.environ | {"SOURCES": self._sources}, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                pass_fds=[lock], process_group=0)
+                ["bash", "-c", shell, step.command], cwd=self._root, env=os.environ | {"SOURCES": self._sources},
+                stdin=watched, stdout=log, stderr=log, pass_fds=[lock], process_group=0)
+        os.close(watched)
         try:
-            state = PASSED if process.wait() == 0 else FAILED
+            with open(lifeline, "wb"):
+                state = PASSED if process.wait() == 0 else FAILED
         except KeyboardInterrupt:
-            stop(process)
+            await_end(process)
             raise
         finally:
             self._record(step.name, state, time.monotonic() - begun)

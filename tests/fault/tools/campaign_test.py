@@ -43,9 +43,9 @@ class Campaigns(unittest.TestCase):
         self.output = process.communicate(timeout=50)[0]
         return process.returncode, (self.root / "build/calls").read_text().split()
 
-    def start_waiting(self) -> tuple[subprocess.Popen[str], int]:
+    def start_waiting(self, first: str = ":", last: str = "cat") -> tuple[subprocess.Popen[str], int]:
         """The run, and the process ID of a command inside its waiting step."""
-        (self.root / "build/wait").write_text("echo $$ > build/new; mv build/new build/pid; exec cat\n")
+        (self.root / "build/wait").write_text(f"{first}; echo $$ > build/new; mv build/new build/pid; exec {last}\n")
         process = self.start("first", "waits")
         eventually((self.root / "build/pid").exists, "the step waits")
         (self.root / "build/wait").unlink()
@@ -84,8 +84,13 @@ class Campaigns(unittest.TestCase):
         self.assertFalse(os.path.exists(f"/proc/{inner}/exe"))
         self.assertEqual(self.finish(self.start("first", "waits")), (0, ["waits"]))
 
-    def test_a_step_that_outlives_a_killed_run_keeps_the_next_run_out(self) -> None:
+    def test_a_step_ends_with_a_killed_run(self) -> None:
         process, inner = self.start_waiting()
+        process.kill()
+        eventually(lambda: not os.path.exists(f"/proc/{inner}/exe"), "the step ends")
+
+    def test_a_step_that_outlives_a_killed_run_keeps_the_next_run_out(self) -> None:
+        process, inner = self.start_waiting("trap '' INT", "sleep 60")
         process.kill()
         process.wait()
         self.assertEqual(self.finish(self.start("first", "waits")), (1, []))
