@@ -100,7 +100,9 @@ void RespondWithConsoleError(Exchange& http, const Error& error) {
 Task<bool> ServeGatewayConsole(Context& context, Exchange& http, Url url) {
   if (!url.path().starts_with(kConsoleApiPrefix)) co_return ServeConsoleAsset(http, url);
   const Status served = co_await ServeGatewayConsoleApi(context, http, std::move(url));
-  if (!served) RespondWithConsoleError(http, served.error());
+  if (served) co_return true;
+  context.refusals.Add("console", {.operation = "query", .host = http.client_ip()}, served.error());
+  RespondWithConsoleError(http, served.error());
   co_return true;
 }
 

@@ -35,6 +35,12 @@ class Refusals(WebTest):
         self.assertEqual(self.gateway.call("DELETE", "DELETE", path, headers={"If-Match": '"other"'}).status, 412)
         logged(self.gateway, f"refused webhdfs delete of '{path}' by '{SUPERUSER}' from 127.0.0.1: CONFLICT")
 
+    def test_the_console(self) -> None:
+        connection = wire.Connection(self.gateway.http, TIMEOUT_S)
+        self.addCleanup(connection.close)
+        connection.send(b"POST /console/api/viewer?user.name=bob HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        logged(self.gateway, "refused console query from 127.0.0.1: INVALID_ARGUMENT")
+
     def test_other_protocols_and_unknown_calls(self) -> None:
         for address, protocol in (self.gateway.rpc, "rpc connection"), (self.gateway.http, "webhdfs request"):
             connection = wire.Connection(address, TIMEOUT_S)
