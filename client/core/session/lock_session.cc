@@ -103,11 +103,17 @@ Task<Status> LockSession::Release(std::shared_ptr<LockSession> self, Nanos timeo
       self->lost_ = co_await ExplainLoss(&self->env_, self->master_, InodeId(self->opened_.status().inode()),
                                          Generation(self->opened_.generation()), lost,
                                          {self->sequencer().path() + ": the lock is lost", lost.next_step});
+      // The master keeps the session of a lock whose file was moved, and it would keep others from that file.
+      if (self->lost_->holder == ToString(self->master_->client())) (void)co_await SendRelease(self, timeout);
     }
     co_return Fail(*self->lost_);
   }
   if (self->ended_) co_return Status();
   self->End();
+  co_return co_await SendRelease(self, timeout);
+}
+
+Task<Status> LockSession::SendRelease(std::shared_ptr<LockSession> self, Nanos timeout) {
   proto::ReleaseRequest request;
   request.set_inode(self->opened_.status().inode());
   request.set_generation(self->opened_.generation());

@@ -58,6 +58,7 @@ class LockSession : public std::enable_shared_from_this<LockSession> {
   LockSession(Env& env, std::shared_ptr<MasterClient> master, proto::OpenResponse opened, Mono asked);
   static Task<> Renew(std::shared_ptr<LockSession> self, Nanos max_period);
   Nanos Valid() const;
+  static Task<Status> SendRelease(std::shared_ptr<LockSession> self, Nanos timeout);
   // It ends by this process's clock, whoever looks first.
   void LoseIfLate();
   void Lose(Error error);

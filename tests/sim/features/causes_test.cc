@@ -155,6 +155,8 @@ TEST_F(Causes, ALockIsLostWhenItsDirectoryIsRenamed) {
   world_.RunFor(MasterOptions().soft_limit / 2);
   ASSERT_TRUE((*lock)->lost());
   EXPECT_THAT((*lock)->lost()->message, testing::HasSubstr("was renamed"));
+  EXPECT_FALSE(Do(LockSession::Release(*lock, 5s)));
+  EXPECT_FALSE(Do(fs_->Stat("/there/lock"))->open()) << "the lost lock keeps nobody from the file";
 }
 
 TEST_F(Causes, AFileOfKnownSizeMustFitIntoTheQuota) {
