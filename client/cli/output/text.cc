@@ -9,6 +9,7 @@
 #include <ctime>
 #include <vector>
 
+#include "client/cli/copy/file_time.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
 
@@ -30,10 +31,6 @@ std::string Strftime(const tm& when, const char* format) {
   const size_t n = strftime(text.data(), text.size(), format, &when);
   return std::string(text.data(), n);
 }
-
-constexpr int64_t kNsPerSecond = 1'000'000'000;
-
-int64_t SecondsFloor(int64_t ns) { return ns / kNsPerSecond - (ns % kNsPerSecond < 0 ? 1 : 0); }
 
 }  // namespace
 
@@ -97,21 +94,21 @@ std::string PermissionText(uint32_t mode) {
 }
 
 std::string UtcTime(int64_t unix_ns) {
-  const int64_t fraction = (unix_ns % kNsPerSecond + kNsPerSecond) % kNsPerSecond;
+  const int64_t fraction = TimespecOf(unix_ns).tv_nsec;
   std::string text = UtcTime(unix_ns, "%Y-%m-%dT%H:%M:%S");
   if (fraction != 0) text += fmt::format(".{:09}", fraction);
   return text + "Z";
 }
 
 std::string UtcTime(int64_t unix_ns, const char* format) {
-  const time_t seconds = SecondsFloor(unix_ns);
+  const time_t seconds = TimespecOf(unix_ns).tv_sec;
   tm when{};
   gmtime_r(&seconds, &when);
   return Strftime(when, format);
 }
 
 std::string LocalTime(int64_t unix_ns, const char* format) {
-  const time_t seconds = SecondsFloor(unix_ns);
+  const time_t seconds = TimespecOf(unix_ns).tv_sec;
   tm when{};
   localtime_r(&seconds, &when);
   return Strftime(when, format);
@@ -122,7 +119,7 @@ std::optional<int64_t> ParseLocalTimestamp(const std::string& text) {
   tm when{};
   if (strptime(text.c_str(), kFormat, &when) == nullptr || when.tm_year < 70 || when.tm_year > 361) return std::nullopt;
   when.tm_isdst = -1;
-  const int64_t unix_ns = mktime(&when) * kNsPerSecond;
+  const int64_t unix_ns = mktime(&when) * kSecondNs;
   // strptime takes short fields, and mktime turns 31 February into a day in March.
   return LocalTime(unix_ns, kFormat) == text ? std::optional(unix_ns) : std::nullopt;
 }
