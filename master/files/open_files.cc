@@ -284,16 +284,9 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, Even
   entry.inode.set_mtime_ns(mtime_ns != 0 ? mtime_ns : env_.WallNanos());
   if (!directory) PICKET_TRY(NoteEventOf(names_, batch, event, entry));
   sessions_.Drop(batch, entry.id);
-  // A mount ends the session of an unwritten file after close(2) has returned, which must not move the ctime.
-  if (!directory && unwritten) {
-    const int64_t ctime_ns = entry.inode.ctime_ns();
-    names_.PutInode(batch, &entry);
-    entry.inode.set_ctime_ns(ctime_ns);
-    names_.PutUnchanged(batch, entry);
-    return entry;
-  }
   if (!directory) {
-    names_.PutInode(batch, &entry);
+    // A mount ends the session of an unwritten file after close(2) has returned, which must not move the ctime.
+    names_.PutInode(batch, &entry, /*keep_ctime=*/unwritten);
     return entry;
   }
   const std::string name = entry.inode.replaces_name();

@@ -285,9 +285,9 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, Resolved old_place, R
   return renamed;
 }
 
-void Namespace::PutInode(Batch* batch, Entry* entry) const {
+void Namespace::PutInode(Batch* batch, Entry* entry, bool keep_ctime) const {
   entry->inode.set_mod_revision(store_.next_revision());
-  if (!PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
+  if (!keep_ctime && !PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
   PutUnchanged(batch, *entry);
 }
 

@@ -196,7 +196,7 @@ class Namespace {
                          bool replace_empty_directory = false, std::span<const record::Inode> new_parents = {});
 
   // Writes a changed inode: its mod_revision becomes the batch's revision, and its ctime now.
-  void PutInode(Batch* batch, Entry* entry) const;
+  void PutInode(Batch* batch, Entry* entry, bool keep_ctime = false) const;
   // Writes an inode in which nothing changed that users see as its content or attributes (who holds it, say):
   // its mod_revision stays.
   void PutUnchanged(Batch* batch, const Entry& entry) const;
