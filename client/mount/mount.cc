@@ -66,11 +66,11 @@ struct Mount::Parts {
   CloseGroups close_groups{env};
   Writes writes{env, options, counters, nodes, fence, revalidation, sessions, close_groups};
   Reads reads{env, options, counters, attachment, handles, fence, revalidation, writes};
-  Locks locks{env, counters, attachment, nodes, fence, revalidation, writes};
+  OpenFileReports reports{env, attachment, nodes, handles, revalidation};
+  Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports};
   Names names{env, options, attachment, nodes, fence, revalidation};
   Files files{env, options, attachment, nodes, handles, fence, revalidation, sessions, writes, locks, names};
   Directories directories{env, options, attachment, nodes, handles};
-  OpenFileReports reports{env, attachment, nodes, handles, revalidation};
   Metadata metadata{env, attachment, nodes, handles, fence, revalidation, writes};
 };
 

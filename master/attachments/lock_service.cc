@@ -76,6 +76,9 @@ Result<proto::LockRangeResponse> RangeLockService::Look(const Request& request) 
   } else {
     *response.mutable_status() = files_.StatusOf(*file);
     HideUnlistedName(names_, request.caller(), *file, response.mutable_status());
+    if (const auto since = locks_.released().SinceOthers(file->id, wanted.owner.attachment)) {
+      response.set_released_elsewhere_ms(static_cast<uint32_t>(*since / 1ms));
+    }
   }
   return response;
 }

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/attachments/load_rows.h"
@@ -10,7 +12,7 @@
 
 namespace picket {
 
-RangeLockTable::RangeLockTable(Env& env, MetaStore& store) : store_(store) {
+RangeLockTable::RangeLockTable(Env& env, MetaStore& store) : store_(store), released_(env) {
   store_.OnFailure([this, &env] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env, kError, "range locks: {}", loaded.error().ToString());
   });
@@ -20,6 +22,7 @@ Status RangeLockTable::Load() {
   rows_.clear();
   of_attachment_.clear();
   size_ = 0;
+  released_.NoteUnknown();
   if (PICKET_MUTANT(range_locks_durable)) return {};
   return LoadRows<record::RangeLocks>(store_, keys::kRangeLocks, "range locks",
                                       [this](std::string_view key, const auto& row) {
@@ -90,6 +93,12 @@ void RangeLockTable::RemoveOfFile(Batch* batch, InodeId file) {
 }
 
 void RangeLockTable::Put(Batch* batch, Key key, std::vector<LockedRange> locks) {
+  const auto is_given_up = [&locks](const LockedRange& held) {
+    return held.type == proto::RangeLock::EXCLUSIVE && std::ranges::count(locks, held) == 0;
+  };
+  if (const auto before = rows_.find(key); before != rows_.end() && std::ranges::any_of(before->second, is_given_up)) {
+    released_.Note(key.first, key.second);
+  }
   record::RangeLocks row;
   for (const LockedRange& lock : locks) *row.add_locks() = ToProto(lock);
   if (locks.empty()) {

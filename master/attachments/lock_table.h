@@ -10,6 +10,7 @@
 #include "common/base/ids.h"
 #include "common/env/env.h"
 #include "master/attachments/lock_ranges.h"
+#include "master/attachments/released_locks.h"
 #include "master/store/meta_store.h"
 
 namespace picket {
@@ -25,6 +26,7 @@ class RangeLockTable {
 
   Status Load();
   size_t size() const { return size_; }
+  const ReleasedLocks& released() const { return released_; }
   size_t CountOf(uint64_t attachment) const;
   // The locks that keep `wanted` from being granted.
   std::vector<LockedRange> Conflicting(InodeId file, const LockedRange& wanted) const;
@@ -49,6 +51,7 @@ class RangeLockTable {
   std::map<Key, std::vector<LockedRange>> rows_;
   std::map<uint64_t, Held> of_attachment_;
   size_t size_ = 0;
+  ReleasedLocks released_;
 };
 
 }  // namespace picket

@@ -26,7 +26,7 @@ Status OpenFileReports::Prolong(Entry holder) {
   return {};
 }
 
-Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFileReport report) {
+Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFileReportRequest report) {
   if (report.files_size() > kMaxFiles) {
     co_return Fail(Code::kInvalidArgument,
                    fmt::format("the report names {} files; the limit is {}", report.files_size(), kMaxFiles));
@@ -35,7 +35,7 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
   const ReadGrace grace(env_, names_);
   std::set<InodeId> ordinary;
   proto::OpenFileReportResponse response;
-  for (const proto::OpenFileReport::File& known : report.files()) {
+  for (const proto::OpenFileReportRequest::File& known : report.files()) {
     const auto file = names_.Get(InodeId(known.inode()));
     if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
     if (!file || !file->is_file()) continue;

@@ -23,7 +23,7 @@ class OpenFileReports {
   void Register(RpcServer* server);
 
  private:
-  Task<Result<proto::OpenFileReportResponse>> Take(proto::OpenFileReport report);
+  Task<Result<proto::OpenFileReportResponse>> Take(proto::OpenFileReportRequest report);
   Status Prolong(Entry holder);
 
   Env& env_;

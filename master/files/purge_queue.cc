@@ -35,8 +35,10 @@ void PurgeQueue::Queue(Batch* batch, Entry entry, InodeId directory, Nanos perio
   }
   // Nobody would seal the open chunks of a file that is being written, and only their deletion stops its writer.
   const auto session = sessions_.Find(entry.id);
-  const bool unsettled = session && (session->created || session->recovering || !session->open_chunks.empty());
-  if (entry.is_file() && entry.inode.length() == 0) period = std::min(period, mount_grace());
+  const bool empty = entry.is_file() && entry.inode.length() == 0;
+  const bool unsettled =
+      session && ((session->created && !empty) || session->recovering || !session->open_chunks.empty());
+  if (empty) period = std::min(period, mount_grace());
   const record::Inode grace = unsettled ? record::Inode() : grace_.Begin(entry, directory, period);
   if (entry.is_file() && !reason.empty()) sessions_.ends().NoteFile(entry.id, std::string(reason));
   if (Namespace::IsLinked(entry.inode)) names_.Unlink(batch, &entry);

@@ -36,7 +36,7 @@ proto::Caller VerifiedCaller(const proto::Principal& row) {
 
 // A host's attachment is its own, and serves all of its users.
 bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
-  if (request.method == proto::OPEN_FILE_REPORT) return request.As<proto::OpenFileReport>().files().empty();
+  if (request.method == proto::OPEN_FILE_REPORT) return request.As<proto::OpenFileReportRequest>().files().empty();
   if (request.method != proto::DETACH)
     return request.method == proto::ATTACH || request.method == proto::RENEW_ATTACHMENT;
   const uint64_t named = request.As<proto::DetachRequest>().attachment();

@@ -225,7 +225,7 @@ const std::vector<const FileDescriptor*>& Files() {
 
 std::unique_ptr<Message> RequestOf(proto::Method method) {
   (void)Files();
-  const std::string name = "picket.proto." + MessageName(method) + (method == proto::OPEN_FILE_REPORT ? "" : "Request");
+  const std::string name = "picket.proto." + MessageName(method) + "Request";
   const Descriptor* type = google::protobuf::DescriptorPool::generated_pool()->FindMessageTypeByName(name);
   if (type == nullptr) return nullptr;
   return std::unique_ptr<Message>(google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());

@@ -64,20 +64,27 @@ Task<Status> Locks::Set(Caller caller, HandleRef handle, FileLock lock, bool flo
     PICKET_CO_TRY(co_await writes_.Commit(node, /*close=*/true));
   }
   for (Nanos delay = kFirstPoll;; delay = std::min(2 * delay, kLongestPoll)) {
-    const Mono asked = env_.Now();
     auto answer = co_await Try(caller, handle, lock, flock, wait);
     if (!answer) co_return FailOfNode(std::move(answer).error());
-    if (!answer->has_conflict()) {
-      if (PICKET_MUTANT(mount_lock_revalidates)) co_return Status();
-      nodes_.Update(*node, std::move(*answer->mutable_status()), asked);
-      co_await revalidation_.Revalidate(handle->user, node, answer->revision());
-      co_return fence_.Check(node);
-    }
+    if (!answer->has_conflict()) co_return fence_.Check(node);
     // As in Linux, a conversion gives the old lock up first. Otherwise two that convert would wait for each other.
     if (flock) PICKET_CO_TRY(co_await Unlock(node, lock, flock));
     if (!wait) co_return Refuse(std::errc::resource_unavailable_try_again, "another owner holds the lock");
     co_await released_.WaitFor(delay);
     if (caller.interrupt && caller.interrupt->raised()) co_return Interrupted();
+  }
+}
+
+Task<> Locks::Revalidate(Caller caller, NodeRef node, proto::LockRangeResponse granted, Mono asked) {
+  const Mono released = env_.Now() - std::chrono::milliseconds(granted.released_elsewhere_ms());
+  nodes_.Update(*node, std::move(*granted.mutable_status()), asked);
+  co_await revalidation_.Revalidate(caller.user, node, granted.revision());
+  if (!granted.has_released_elsewhere_ms() || PICKET_MUTANT(mount_lock_catches_up)) co_return;
+  co_await nodes_.cache_period().Outlast(released);
+  while (true) {
+    const Status current = co_await reports_.CatchUp(released);
+    if (current || !IsTransient(current.error()) || !CheckWanted(caller)) co_return;
+    co_await env_.Sleep(kLongestPoll);
   }
 }
 
@@ -90,6 +97,7 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
   while (true) {
     if (handle->released) co_return Interrupted();
     Client client;
+    const Mono asked = env_.Now();
     auto answer = co_await fence_.Change<proto::LockRangeResponse>(caller, node, proto::LOCK_RANGE, request, &client);
     if (!answer || answer->has_conflict()) co_return answer;
     if (!attachment_.Holds(client)) continue;
@@ -104,6 +112,7 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
     }
     held.user = handle->user;
     held.releasing = handle->released;
+    if (!PICKET_MUTANT(mount_lock_revalidates)) co_await Revalidate(caller, node, *answer, asked);
     if (CheckWanted(caller)) co_return answer;
     if (!held_before) (void)co_await UnlockInTurn(node, lock, flock);
     co_return Interrupted();

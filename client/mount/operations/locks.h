@@ -1,9 +1,10 @@
 // Advisory locks of fcntl(2) and flock(2). The master decides; the mount remembers which ranges each owner holds.
 //
-// Taking a lock revalidates the file's cache, and giving one up commits the file first (I357). Files in snapshots never
-// change, so every lock on them is granted.
+// Taking a lock revalidates the file's cache, and all other caches if another mount has just held it. Giving one up
+// commits the file first (I357). Files in snapshots never change, so every lock on them is granted.
 #pragma once
 
+#include "client/mount/operations/open_file_reports.h"
 #include "client/mount/operations/writes.h"
 #include "proto/attachments.pb.h"
 
@@ -12,14 +13,15 @@ namespace picket::mount {
 class Locks {
  public:
   Locks(Env& env, Counters& counters, Attachment& attachment, NodeTable& nodes, Fence& fence,
-        Revalidation& revalidation, Writes& writes)
+        Revalidation& revalidation, Writes& writes, OpenFileReports& reports)
       : env_(env),
         counters_(counters),
         attachment_(attachment),
         nodes_(nodes),
         fence_(fence),
         revalidation_(revalidation),
-        writes_(writes) {}
+        writes_(writes),
+        reports_(reports) {}
 
   Task<Result<FileLock>> Test(HandleRef handle, FileLock lock);
   Task<Status> Set(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
@@ -35,6 +37,8 @@ class Locks {
 
   // One request. Its answer has a conflict, or the lock is held.
   Task<Result<proto::LockRangeResponse>> Try(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
+  // Returns when no cache of this mount hides what the lock's earlier holders have changed.
+  Task<> Revalidate(Caller caller, NodeRef node, proto::LockRangeResponse granted, Mono asked);
   Task<Status> Unlock(NodeRef node, FileLock lock, bool flock);
   Task<Status> UnlockInTurn(NodeRef node, FileLock lock, bool flock);
   // Runs until the master has released all HeldLocks::unwanted of the node, or the attachment has ended.
@@ -47,6 +51,7 @@ class Locks {
   Fence& fence_;
   Revalidation& revalidation_;
   Writes& writes_;
+  OpenFileReports& reports_;
   Signal released_{env_};  // by any owner on this mount
 };
 

@@ -116,7 +116,7 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (change.atime_now) change.atime_ns = now;
   if (change.mtime_now) change.mtime_ns = now;
   if (JoinsClose(*node, attachment_.NameOf(caller.user), change, env_.Now())) {
-    if (change.mtime_ns) node->session()->mtime_ns = *change.mtime_ns;
+    if (change.mtime_ns) node->session()->SetTime(*change.mtime_ns);
     co_return Status();
   }
   proto::SetAttributesRequest request;
@@ -141,7 +141,8 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (!answer) co_return FailOfNode(std::move(answer).error());
   nodes_.Update(*node, std::move(*answer->mutable_status()), asked);
   if (change.mtime_ns && node->session() != nullptr) {
-    node->session()->mtime_ns = node->session()->stored_mtime_ns = *change.mtime_ns;
+    node->session()->SetTime(*change.mtime_ns);
+    node->session()->stored_mtime_ns = *change.mtime_ns;
   }
   co_return Status();
 }

@@ -19,44 +19,63 @@ struct ReportedFiles {
 // The mount's own session, also one that is being opened, keeps all other writers out.
 bool IsWrittenHere(const Node& node) { return node.session() != nullptr || node.active->session_turn.waiting() > 0; }
 
+// One user's refusal must not affect the files of the others.
+bool IsAboutUser(const Error& error) { return error.code == Code::kPermissionDenied; }
+
 }  // namespace
 
 Task<> OpenFileReports::Run() {
   for (Mono idle_until; !stopped_;) {
-    std::map<std::string, ReportedFiles> by_user;
-    size_t count = 0;
-    for (const auto& [id, handle] : handles_.all()) {
-      const NodeRef& node = handle->node.ref();
-      const bool needed = handle->flags.read || node->session() == nullptr;  // it may be open only to be locked
-      if (!needed || node->failure || node->in_snapshot() || node->kept()) continue;
-      ReportedFiles& reported = by_user[attachment_.NameOf(handle->user)];
-      if (!reported.ids.insert(node->id).second) continue;
-      reported.user = handle->user;
-      reported.files.push_back(node);
-      ++count;
-    }
-    Status sent;
-    if (count == 0 && env_.Now() >= idle_until) {
-      sent = co_await Send(nullptr, {});
+    Result<size_t> count = co_await SendAll(nullptr);
+    if (count == 0U && env_.Now() >= idle_until) {
+      if (const Status sent = co_await Send(nullptr, {}, nullptr); !sent) count = Fail(sent.error());
       idle_until = env_.Now() + kIdlePeriod;
     }
-    for (const auto& [name, reported] : by_user) {
-      const std::span<const NodeRef> files = reported.files;
-      for (size_t at = 0; at < files.size(); at += kFilesPerReport) {
-        sent = co_await Send(reported.user, files.subspan(at, std::min(kFilesPerReport, files.size() - at)));
-      }
-    }
-    const bool old_master = !sent && sent.error().code == Code::kUnsupported;
-    const Nanos period = std::clamp(kPeriodPerFile * static_cast<int64_t>(count), kShortestPeriod, kLongestPeriod);
-    by_user.clear();
-    co_await env_.Sleep(old_master ? kIdlePeriod : period);
+    const bool old_master = !count && count.error().code == Code::kUnsupported;
+    const Nanos period = kPeriodPerFile * static_cast<int64_t>(count.value_or(0));
+    co_await env_.Sleep(old_master ? kIdlePeriod : std::clamp(period, kShortestPeriod, kLongestPeriod));
   }
 }
 
-Task<Status> OpenFileReports::Send(UserRef user, std::span<const NodeRef> files) {
-  proto::OpenFileReport report;
+Task<Status> OpenFileReports::CatchUp(Mono changed) {
+  if (changed <= caught_up_to_) co_return Status();
+  const Mono begun = env_.Now();
+  Refreshes refreshes;
+  const Result<size_t> sent = co_await SendAll(&refreshes);
+  if (!sent) co_return Fail(sent.error());
+  for (Task<Status>& refresh : refreshes) PICKET_CO_TRY(co_await std::move(refresh));
+  caught_up_to_ = std::max(caught_up_to_, begun);
+  co_return Status();
+}
+
+Task<Result<size_t>> OpenFileReports::SendAll(Refreshes* awaited) {
+  std::map<std::string, ReportedFiles> by_user;
+  Result<size_t> count = 0;
+  for (const auto& [id, handle] : handles_.all()) {
+    const NodeRef& node = handle->node.ref();
+    const bool needed = handle->flags.read || node->session() == nullptr;  // it may be open only to be locked
+    if (!needed || node->failure || node->in_snapshot() || node->kept()) continue;
+    ReportedFiles& reported = by_user[attachment_.NameOf(handle->user)];
+    if (!reported.ids.insert(node->id).second) continue;
+    reported.user = handle->user;
+    reported.files.push_back(node);
+    ++*count;
+  }
+  for (const auto& [name, reported] : by_user) {
+    const std::span<const NodeRef> files = reported.files;
+    for (size_t at = 0; at < files.size(); at += kFilesPerReport) {
+      const Status sent =
+          co_await Send(reported.user, files.subspan(at, std::min(kFilesPerReport, files.size() - at)), awaited);
+      if (!sent && !IsAboutUser(sent.error())) count = Fail(sent.error());
+    }
+  }
+  co_return count;
+}
+
+Task<Status> OpenFileReports::Send(UserRef user, std::span<const NodeRef> files, Refreshes* awaited) {
+  proto::OpenFileReportRequest report;
   for (const NodeRef& node : files) {
-    proto::OpenFileReport::File& file = *report.add_files();
+    proto::OpenFileReportRequest::File& file = *report.add_files();
     file.set_inode(node->key.first);
     file.set_generation(node->status.generation());
     file.set_length(node->status.length());
@@ -66,20 +85,29 @@ Task<Status> OpenFileReports::Send(UserRef user, std::span<const NodeRef> files)
   if (!response) co_return Fail(response.error());
   const std::set<uint64_t> changed(response->changed().begin(), response->changed().end());
   for (const NodeRef& node : files) {
-    if (!node->active || node->active->readers == 0 || node->active->refreshing || IsWrittenHere(*node)) continue;
+    if (!node->active || node->active->readers == 0 || IsWrittenHere(*node)) continue;
     // The end of a session need not change the generation or the length.
     const bool written = changed.contains(node->key.first) || node->written_elsewhere();
     // A lookup may have brought the new status already.
     if ((!written && node->PagesAreCurrent()) || node->failure || PICKET_MUTANT(mount_refreshes_open_files)) continue;
-    node->active->refreshing = true;
-    env_.Spawn(Refresh(user, NodeTable::Use(nodes_, node), written, response->revision()));
+    if (awaited != nullptr) {
+      awaited->push_back(Refresh(user, NodeTable::Use(nodes_, node), written, response->revision()));
+    } else if (!std::exchange(node->active->refreshing, true)) {
+      env_.Spawn(RefreshInBackground(user, NodeTable::Use(nodes_, node), written, response->revision()));
+    }
   }
   co_return Status();
 }
 
-Task<> OpenFileReports::Refresh(UserRef user, NodeTable::Use node, bool changed, uint64_t revision) {
-  if (changed) (void)co_await revalidation_.Fetch(user, node.ref());
+Task<Status> OpenFileReports::Refresh(UserRef user, NodeTable::Use node, bool changed, uint64_t revision) {
+  Status fetched;
+  if (changed) fetched = co_await revalidation_.Fetch(user, node.ref());
   if (!IsWrittenHere(*node)) co_await revalidation_.Revalidate(user, node.ref(), revision);
+  co_return fetched || !IsTransient(fetched.error()) ? Status() : fetched;
+}
+
+Task<> OpenFileReports::RefreshInBackground(UserRef user, NodeTable::Use node, bool changed, uint64_t revision) {
+  (void)co_await Refresh(std::move(user), NodeTable::Use(nodes_, node.ref()), changed, revision);
   node->active->refreshing = false;
 }
 

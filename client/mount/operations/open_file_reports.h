@@ -5,6 +5,7 @@
 #pragma once
 
 #include <span>
+#include <vector>
 
 #include "client/mount/state/revalidation.h"
 
@@ -19,6 +20,8 @@ class OpenFileReports {
   // Runs until Stop.
   Task<> Run();
   void Stop() { stopped_ = true; }
+  // Returns when the open files show what other clients wrote before that time.
+  Task<Status> CatchUp(Mono changed);
 
  private:
   static constexpr size_t kFilesPerReport = 1024;
@@ -27,14 +30,20 @@ class OpenFileReports {
   static constexpr Nanos kPeriodPerFile = 250us;
   static constexpr Nanos kIdlePeriod = 20s;
 
-  Task<Status> Send(UserRef user, std::span<const NodeRef> files);
-  Task<> Refresh(UserRef user, NodeTable::Use node, bool changed, uint64_t revision);
+  using Refreshes = std::vector<Task<Status>>;
+
+  // Reports all files, and returns their number. With `awaited` the caller runs the refreshes, and none is left out.
+  Task<Result<size_t>> SendAll(Refreshes* awaited);
+  Task<Status> Send(UserRef user, std::span<const NodeRef> files, Refreshes* awaited);
+  Task<Status> Refresh(UserRef user, NodeTable::Use node, bool changed, uint64_t revision);
+  Task<> RefreshInBackground(UserRef user, NodeTable::Use node, bool changed, uint64_t revision);
 
   Env& env_;
   Attachment& attachment_;
   NodeTable& nodes_;
   const Handles& handles_;
   Revalidation& revalidation_;
+  Mono caught_up_to_;
   bool stopped_ = false;
 };
 

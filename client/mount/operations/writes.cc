@@ -71,7 +71,8 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
   session.pending.Add(env_, at, std::move(bytes));
   session.length = std::max(session.length, at + size);
   session.uncommitted_bytes += size;
-  session.mtime_ns = session.written_ns = env_.WallNanos();
+  session.written_ns = env_.WallNanos();
+  session.SetTime(session.written_ns);
   session.idle.reset();
   if (!session.dirty_since) session.dirty_since = env_.Now();
   counters_.bytes_written += size;
@@ -199,6 +200,8 @@ Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) 
   const bool flows = std::exchange(session->flowing, false) || session->draining;
   const bool behind = session->dirty_since && (!session->pending.empty() || session->unflushed_bytes > 0);
   if (behind && flows && !syncs) co_return Status();
+  if (!behind && (syncs || !session->seen_mtime_ns)) co_await FollowOthersTime(node, session);
+  PICKET_CO_TRY(Judge(node, *session, Status()));
   const int64_t mtime_ns = session->mtime_ns;
   if (syncs || behind) {
     const uint64_t uncommitted = session->uncommitted_bytes;
@@ -218,6 +221,18 @@ Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) 
   co_return Judge(node, *session, Status());
 }
 
+// Once the writes have paused, a time that another client sets is the later one, and must not be overwritten.
+Task<> Writes::FollowOthersTime(NodeRef node, std::shared_ptr<Session> session) {
+  if (node->kept() || PICKET_MUTANT(mount_keeps_others_time)) co_return;
+  const int64_t own = session->mtime_ns;
+  const auto status = co_await session->client->Stat(node->Path());
+  if (!status || session->mtime_ns != own) co_return;
+  if (session->seen_mtime_ns && *session->seen_mtime_ns != status->mtime_ns()) {
+    session->mtime_ns = session->stored_mtime_ns = status->mtime_ns();
+  }
+  session->seen_mtime_ns = status->mtime_ns();
+}
+
 // After the bytes, so that whoever copies the file by its time does not pair the new time with the old bytes.
 Task<Status> Writes::StoreTime(NodeRef node, std::shared_ptr<Session> session, int64_t mtime_ns) {
   session->time_due = false;
@@ -226,6 +241,7 @@ Task<Status> Writes::StoreTime(NodeRef node, std::shared_ptr<Session> session, i
   auto status = co_await session->client->SetTime(node->Path(), mtime_ns);
   if (status) {
     session->stored_mtime_ns = mtime_ns;
+    if (session->seen_mtime_ns) session->seen_mtime_ns = mtime_ns;
     nodes_.Update(*node, std::move(*status), asked);
   } else if (status.error().code == Code::kStaleAttachment) {
     co_return Fail(std::move(status).error());
@@ -282,6 +298,10 @@ Task<Status> Writes::CommitInTurn(NodeRef node, bool close) {
   const std::shared_ptr<Session> session = node->active->session;
   if (!session) co_return Status();
   session->committing = true;
+  if (session->seen_mtime_ns) {
+    co_await FollowOthersTime(node, session);
+    PICKET_CO_TRY(Judge(node, *session, Status()));
+  }
   session->writer->set_mtime_ns(session->mtime_ns);
   const Mono asked = env_.Now();
   PICKET_CO_TRY(co_await Store(node, session, close));
@@ -351,7 +371,7 @@ Task<Status> Writes::Empty(Caller caller, NodeRef node) {
   PICKET_CO_TRY(fence_.Check(node));
   if (node->length() == 0 && node->session() == nullptr) PICKET_CO_TRY(co_await sessions_.Open(caller, node, false));
   if (node->length() > 0) co_return co_await TruncateInTurn(std::move(caller), node, 0);
-  node->session()->mtime_ns = env_.WallNanos();
+  node->session()->SetTime(env_.WallNanos());
   CloseIfIdle(node);
   co_return Status();
 }

@@ -61,6 +61,7 @@ class Writes {
   // These require the node's session_turn.
   Task<Status> HandOver(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> TendInTurn(NodeRef node, std::shared_ptr<Session> session);
+  Task<> FollowOthersTime(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> StoreTime(NodeRef node, std::shared_ptr<Session> session, int64_t mtime_ns);
   Task<Status> CommitInTurn(NodeRef node, bool close);
   Task<Status> Store(NodeRef node, std::shared_ptr<Session> session, bool close);

@@ -15,6 +15,15 @@ bool HoldsSomething(const Node& node) {
   return node.active && (node.active->session || node.active->kept_by || !node.active->locks.empty());
 }
 
+// Has the master end the file's session of that generation, if it still has it.
+Task<Status> RecoverIfOpen(Client client, uint64_t inode, uint64_t generation) {
+  const auto status = co_await client->Stat(PathAt(inode));
+  if (!status) co_return status.error().code == Code::kNotFound ? Status() : Fail(status.error());
+  if (!status->open() || status->generation() != generation) co_return Status();
+  const auto recovered = co_await client->RecoverLease(PathAt(inode), /*wait=*/false);
+  co_return recovered ? Status() : Fail(recovered.error());
+}
+
 }  // namespace
 
 void Fence::DropSession(Node& node) {
@@ -45,7 +54,11 @@ uint64_t Fence::Discard(Node& node) {
 }
 
 void Fence::WriterFailed(const NodeRef& node, Error cause) {
-  if (!MayPass(cause) || node->failure || PICKET_MUTANT(mount_loss_passes)) return Kill(node, std::move(cause));
+  // A process that has found the file's name may be about to open it, which a dead node would refuse.
+  const bool deleted_unwritten = cause.code == Code::kNotFound && node->session() && node->session()->written_ns == 0;
+  if ((!MayPass(cause) && !deleted_unwritten) || node->failure || PICKET_MUTANT(mount_loss_passes)) {
+    return Kill(node, std::move(cause));
+  }
   const NodeTable::Use use(nodes_, node);
   const uint64_t bytes = Discard(*node);
   PICKET_LOG(env_, kWarning, "{}: up to {} bytes were not committed: {}", node->Describe(), bytes, cause.ToString());
@@ -199,19 +212,11 @@ Task<bool> Fence::ShouldInsist(Client client, Error error) {
 }
 
 Task<> Fence::EndSession(Client client, uint64_t inode, uint64_t generation) {
-  while (true) {
-    const auto status = co_await client->Stat(PathAt(inode));
-    if (status ? !status->open() || status->generation() != generation : status.error().code == Code::kNotFound) break;
-    Status ended = status ? Status() : Fail(status.error());
-    if (ended) {
-      const auto recovered = co_await client->RecoverLease(PathAt(inode), /*wait=*/false);
-      if (recovered) break;
-      ended = Fail(recovered.error());
-    }
-    if (co_await ShouldInsist(client, ended.error())) continue;
-    PICKET_LOG(env_, kWarning, "inode {} stays open: {}", inode, ended.error().ToString());
-    break;
+  Status ended = co_await RecoverIfOpen(client, inode, generation);
+  while (!ended && co_await ShouldInsist(client, ended.error())) {
+    ended = co_await RecoverIfOpen(client, inode, generation);
   }
+  if (!ended) PICKET_LOG(env_, kWarning, "inode {} stays open: {}", inode, ended.error().ToString());
 }
 
 void Fence::NoteUnreported(Node& node) {

@@ -41,7 +41,13 @@ struct Session {
   bool flowing = false;             // a full packet has gone to the writer in this period
   bool time_due = false;            // synced writes are newer than `stored_mtime_ns`
   bool tended = false;              // a task flushes and syncs it
+  // The master's time as seen after `mtime_ns` was last set. If it changes, another client has set a later one.
+  std::optional<int64_t> seen_mtime_ns;
 
+  void SetTime(int64_t time_ns) {
+    mtime_ns = time_ns;
+    seen_mtime_ns.reset();
+  }
   void NoteFlushed() {
     flushed_length = handed_length;
     unflushed.Clear();

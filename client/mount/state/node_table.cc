@@ -72,7 +72,7 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
     // Two for one, because the kernel keeps those that are in use.
     for (int i = 0; i < 2 && nodes_.size() >= options_.max_nodes; ++i) EvictOne();
     node = Add(key, std::move(status));
-    node->valid_until = asked + options_.cache_timeout;
+    node->valid_until = cache_period_.ValidUntil(asked);
   }
   if (key.second != 0) node->snapshot_path = parent->PathOf(name);
   ++node->lookups;

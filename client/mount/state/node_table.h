@@ -9,6 +9,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "client/mount/state/cache_period.h"
 #include "client/mount/state/node.h"
 
 namespace picket::mount {
@@ -32,7 +33,7 @@ class NodeTable {
 
   // Takes a status that was asked for at `asked`.
   void Update(Node& node, proto::FileStatus status, Mono asked) const {
-    node.Update(std::move(status), asked + options_.cache_timeout);
+    node.Update(std::move(status), cache_period_.ValidUntil(asked));
   }
   // This mount has changed the node without learning its new status.
   void Expire(Node& node) const {
@@ -61,6 +62,7 @@ class NodeTable {
   };
   // The nodes that have an Activity, in the order of their IDs.
   std::vector<NodeRef> Active() const;
+  CachePeriod& cache_period() { return cache_period_; }
   size_t size() const { return nodes_.size(); }
 
  private:
@@ -78,6 +80,7 @@ class NodeTable {
   Env& env_;
   KernelCache& kernel_;
   const Options& options_;
+  CachePeriod cache_period_{env_, options_.cache_timeout};
   bool prunes_ = true;  // see KernelCache::Prune
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;

@@ -228,8 +228,8 @@ class AccessTable : public Scene, public testing::WithParamInterface<proto::Meth
 
   Result<RpcReply> Send(proto::Method method, const std::string& type, std::string text, const AccessColumn& as) {
     using google::protobuf::DescriptorPool;
-    const auto* descriptor = DescriptorPool::generated_pool()->FindMessageTypeByName(
-        "picket.proto." + type + (type.ends_with("FileReport") ? "" : "Request"));
+    const auto* descriptor =
+        DescriptorPool::generated_pool()->FindMessageTypeByName("picket.proto." + type + "Request");
     if (descriptor == nullptr) return Fail(Code::kInternal, "no request type " + type);
     if (descriptor->FindFieldByName("caller") != nullptr) {
       text += fmt::format(" caller {{ user: '{}' groups: '{}' in_session_steps: true attachment: {} }}", as.user,

@@ -1,4 +1,5 @@
 // Descriptors and listings that stay open while time passes, other clients work, and faults come and go (I394 to I399).
+#include <array>
 #include <set>
 
 #include "proto/attachments.pb.h"
@@ -89,6 +90,76 @@ TEST_F(MountOpenFiles, ClosingAnUnwrittenFileKeepsItsChangeTime) {
   EXPECT_EQ(Do(fs_->Stat("/m/f"))->ctime_ns(), created);
 }
 
+TEST_F(MountOpenFiles, AWriterKeepsATimeThatAnotherClientSetAfterItsLastWrite) {
+  for (const Nanos later : {1s, 60s}) {  // with and without a sync in the background
+    const File file = Open(a_, "f", kWrite);
+    Must(a_, a_->Write(file, 0, "x"));
+    world_.RunFor(2s);
+    ASSERT_TRUE(Do(fs_->SetTime("/m/f", later.count())));
+    world_.RunFor(later);
+    Must(a_, a_->Close(file));
+    EXPECT_EQ(StoredTime("f"), later.count());
+  }
+  const File file = Open(a_, "f", kWrite);
+  Must(a_, a_->Write(file, 0, "y"));
+  world_.RunFor(2s);
+  ASSERT_TRUE(Do(fs_->SetTime("/m/f", 5)));
+  Must(a_, a_->Write(file, 0, "z"));
+  world_.RunFor(2s);
+  const int64_t written = Stat(a_, "f").mtime_ns;
+  Must(a_, a_->Close(file));
+  EXPECT_NE(written, 5);
+  EXPECT_EQ(StoredTime("f"), written) << "the write came later";
+}
+
+TEST_F(MountOpenFiles, TheNextHolderOfALockSeesAllThatWasChangedUnderIt) {
+  for (const char* name : {"lock", "todo", "counter"}) Put(a_, name, "0");
+  world_.RunFor(20s);
+  const std::array<File, 2> locks = {Open(a_, "lock", kBoth), Open(b_, "lock", kBoth)};
+  const std::array<File, 2> counters = {Open(a_, "counter", kRead), Open(b_, "counter", kRead)};
+  Nanos begun{};
+  for (size_t turn = 0; turn < 6; ++turn) {
+    const Machine& machine = turn % 2 == 0 ? a_ : b_;
+    const Machine& next = turn % 2 == 0 ? b_ : a_;
+    if (turn == 3) begun = world_.now();
+    Must(machine, machine->Lock(locks[turn % 2], LockType::kExclusive));
+    EXPECT_EQ(Must(machine, machine->Read(counters[turn % 2], 0, 1)), std::to_string(turn));
+    const std::string name = turn == 0 ? "todo" : std::to_string(turn);
+    if (turn > 1) EXPECT_EQ(Try(machine, machine->Resolve({}, std::to_string(turn - 1))), "NOT_FOUND");
+    Must(next, next->Resolve({}, name));
+    Must(next, next->Read(counters[1 - turn % 2], 0, 1));
+    Must(machine, machine->Rename({}, name, std::to_string(turn + 1)));
+    Put(machine, "counter", std::to_string(turn + 1));
+    Must(machine, machine->Lock(locks[turn % 2], LockType::kUnlock));
+  }
+  EXPECT_LT(world_.now() - begun, 1s) << "only the first turns wait";
+}
+
+TEST_F(MountOpenFiles, AMountThatLocksAloneGoesOnCaching) {
+  const File file = Open(a_, "lock", kBoth);
+  world_.RunFor(20s);
+  for (const LockType type : {LockType::kExclusive, LockType::kUnlock, LockType::kExclusive}) {
+    Must(a_, a_->Lock(file, type));
+  }
+  EXPECT_GT(Must(a_, a_.mount().Lookup({}, kRootNode, "lock")).valid_for, 0s);
+}
+
+TEST_F(MountOpenFiles, ANewFileThatIsDeletedRightAfterItsLookupStillOpens) {
+  for (const Machine* opener : {&a_, &b_}) {
+    const File created = Open(a_, "f", kWrite);
+    const mount::NodeId node = Must(*opener, (*opener)->Resolve({}, "f", /*again=*/true));
+    ASSERT_TRUE(Do(fs_->Remove("/m/f", false, true)));
+    Must(a_, a_->Close(created));
+    world_.RunFor(1s);
+    EXPECT_EQ(Try(*opener, opener->mount().Open({.pid = 200}, node, kWrite)), "ESTALE") << "the kernel tries again";
+    const mount::Opened opened = Must(*opener, opener->mount().Open({.pid = 200}, node, kWrite));
+    const File file{{.pid = 200}, node, opened, kWrite};
+    Must(*opener, (*opener)->Lock(file, LockType::kExclusive));
+    EXPECT_EQ(Try(*opener, (*opener)->Write(file, 0, "late")), "ESTALE");
+    world_.RunFor(2s);
+  }
+}
+
 TEST_F(MountOpenFiles, AReaderSeesAnOverwriteOfTheSameSize) {
   Put(a_, "f", "1111");
   const File reader = Open(b_, "f", kRead);
@@ -160,7 +231,7 @@ TEST_F(MountOpenFiles, AUserWhoCouldNotReadADeletedFileCannotKeepIt) {
   const uint64_t before = Inodes();
   const uint64_t inode = Do(fs_->WriteFile("/m/secret", Buffer::Copy("x"), {.mode = 0600}))->inode();
   ASSERT_TRUE(Do(fs_->Remove("/m/secret", false, true)));
-  proto::OpenFileReport report;
+  proto::OpenFileReportRequest report;
   report.add_files()->set_inode(inode);
   FileSystem eve = fs_->As({.user = "eve", .group = "eve"});
   for (int i = 0; i < 15; ++i) {
