@@ -5,9 +5,10 @@
 #include <cstdint>
 #include <ctime>
 
+#include "client/cli/output/timespec.h"
+
 namespace picket::cli {
 
-inline constexpr int64_t kSecondNs = 1'000'000'000;
 inline constexpr int64_t kMaxTimeSeconds = INT64_MAX / kSecondNs;
 
 // A time outside the range becomes its nearer end.
@@ -19,11 +20,6 @@ inline int64_t ClampedNanos(const timespec& time) {
 // It stands for any time beyond it, so it does not show that a file is unchanged.
 inline bool IsClampedTime(int64_t time_ns) {
   return time_ns == kMaxTimeSeconds * kSecondNs || time_ns == -kMaxTimeSeconds * kSecondNs;
-}
-
-inline timespec TimespecOf(int64_t time_ns) {
-  const int64_t borrowed = time_ns % kSecondNs < 0 ? 1 : 0;
-  return {.tv_sec = time_ns / kSecondNs - borrowed, .tv_nsec = time_ns % kSecondNs + borrowed * kSecondNs};
 }
 
 }  // namespace picket::cli

@@ -9,7 +9,7 @@
 #include <ctime>
 #include <vector>
 
-#include "client/cli/copy/file_time.h"
+#include "client/cli/output/timespec.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
 
