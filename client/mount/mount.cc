@@ -140,8 +140,9 @@ Counters Mount::counters() const {
 
 Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::string name) {
   close_groups.LookupBegan(parent, caller.pid);
+  const Mono begun = env.Now();
   auto entry = co_await names.Lookup(caller, parent, std::move(name));
-  if (!entry) files.LookupFailed(caller.pid);
+  files.LookupEnded(caller.pid, begun, entry.has_value());
   co_return entry;
 }
 

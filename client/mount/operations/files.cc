@@ -91,15 +91,26 @@ Task<Result<Created>> Files::OpenExisting(Caller caller, NodeId parent, std::str
 
 // ---- opening ---------------------------------------------------------------------------------------
 
+// If a cached name is gone, the kernel looks it up once more at once. The open ends only if that fails too.
+void Files::LookupEnded(uint32_t pid, Mono begun, bool found) {
+  const auto told = told_stale_.find(pid);
+  if (told == told_stale_.end() || (found && !told->second.name_missing)) return;
+  if (told->second.name_missing && (!found || begun - told->second.when > kLookupRepeatedWithin)) {
+    told_stale_.erase(told);
+  } else {
+    told->second = {env_.Now(), !found};
+  }
+}
+
 Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   const auto told = told_stale_.extract(caller.pid);
-  const bool repeated = told && env_.Now() - told.mapped() < kRepeatedWithin;
+  const bool repeated = told && !told.mapped().name_missing && env_.Now() - told.mapped().when < kRepeatedWithin;
   auto opened = co_await OpenNode(caller, *node, flags, repeated);
   if (!opened && IsFenced(opened.error().code) && !repeated) {
     if (told_stale_.size() >= kMaxToldStale) told_stale_.erase(told_stale_.begin());
-    told_stale_[caller.pid] = env_.Now();
+    told_stale_[caller.pid] = {env_.Now()};
   }
   co_return opened;
 }

@@ -29,12 +29,18 @@ class Files {
   Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
   Task<Status> Fsync(HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
-  // The thread's open has ended at a lookup, so its next open is not a repetition.
-  void LookupFailed(uint32_t pid) { told_stale_.erase(pid); }
+  // Tells the repetition of an open from the thread's next one.
+  void LookupEnded(uint32_t pid, Mono begun, bool found);
 
  private:
   static constexpr size_t kMaxToldStale = 1024;
   static constexpr Nanos kRepeatedWithin = 1s;
+  static constexpr Nanos kLookupRepeatedWithin = 100ms;
+
+  struct ToldStale {
+    Mono when;
+    bool name_missing = false;  // at the latest lookup, which ended at `when`
+  };
 
   Task<Result<Created>> CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags);
   Task<Result<Created>> OpenExisting(Caller caller, NodeId parent, std::string name, OpenFlags flags);
@@ -59,8 +65,8 @@ class Files {
   Writes& writes_;
   Locks& locks_;
   Names& names_;
-  // Threads whose open got ESTALE, and when. The kernel repeats an open only once.
-  std::map<uint32_t, Mono> told_stale_;
+  // Threads whose open got ESTALE. The kernel repeats an open only once.
+  std::map<uint32_t, ToldStale> told_stale_;
 };
 
 }  // namespace picket::mount

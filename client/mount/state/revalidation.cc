@@ -11,8 +11,9 @@ Task<Status> Revalidation::Fetch(UserRef user, NodeRef node) {
   const Client client = attachment_.As(user);
   const Mono asked = env_.Now();
   auto status = co_await client->Stat(node->Path());
-  if (!status && node->active && node->active->handles > 0 && !node->in_snapshot()) {
-    // An open file may be readable although its path is not: in the trash, replaced, or below a closed directory.
+  const bool open = node->active && node->active->handles > 0;
+  if (!status && (open || status.error().code == Code::kNotFound) && !node->in_snapshot()) {
+    // A file may be readable although its path is not: in the trash, replaced, or below a closed directory.
     auto file = co_await AskByInode(user, node);
     if (file) status = std::move(*file->mutable_status());
   }

@@ -160,6 +160,19 @@ TEST_F(MountOpenFiles, ANewFileThatIsDeletedRightAfterItsLookupStillOpens) {
   }
 }
 
+TEST_F(MountOpenFiles, ARepeatedOpenSurvivesANameThatGoesAndComesBack) {
+  const mount::Caller thread{.pid = 200};
+  Put(a_, "f", "1");
+  const mount::NodeId first = Must(b_, b_->Resolve({}, "f"));
+  Must(a_, a_->Unlink({}, "f"));
+  EXPECT_EQ(Try(b_, b_.mount().Open(thread, first, kRead)), "ESTALE");
+  EXPECT_EQ(Try(b_, b_.mount().Lookup(thread, kRootNode, "f")), "NOT_FOUND");
+  Must(a_, a_.mount().Mknod({}, kRootNode, "f", {.mode = 0644}));
+  const mount::NodeId second = Must(b_, b_.mount().Lookup(thread, kRootNode, "f")).node;
+  Must(a_, a_.mount().Unlink({}, kRootNode, "f"));
+  EXPECT_EQ(Try(b_, b_.mount().Open(thread, second, kRead)), "ok");
+}
+
 TEST_F(MountOpenFiles, AReaderSeesAnOverwriteOfTheSameSize) {
   Put(a_, "f", "1111");
   const File reader = Open(b_, "f", kRead);
