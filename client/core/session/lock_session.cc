@@ -104,7 +104,9 @@ Task<Status> LockSession::Release(std::shared_ptr<LockSession> self, Nanos timeo
                                          Generation(self->opened_.generation()), lost,
                                          {self->sequencer().path() + ": the lock is lost", lost.next_step});
       // The master keeps the session of a lock whose file was moved, and it would keep others from that file.
-      if (self->lost_->holder == ToString(self->master_->client())) (void)co_await SendRelease(self, timeout);
+      // This client may have joined a shared session again.
+      const bool remains = self->lost_->holder == ToString(self->master_->client());
+      if (remains && self->sequencer().mode() == proto::EXCLUSIVE) (void)co_await SendRelease(self, timeout);
     }
     co_return Fail(*self->lost_);
   }
