@@ -92,10 +92,15 @@ class Smoke(unittest.TestCase):
         self.assertEqual(shown.stdout, again.stdout)
 
     def test_gateways_that_die_and_stop_cost_the_writer_nothing(self):
-        done = subprocess.run(self.command("--minutes", "0.2", "--scenario", "gateways", "--clients", "1", "--json"),
-                              capture_output=True, text=True, timeout=240)
-        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
-        hdfs = json.loads(done.stdout)["hdfs"]
+        # On a busy machine, the few faults of a short run may all fall between two blocks. Every run must pass.
+        for minutes in "0.2", "0.5", "1":
+            shutil.rmtree(self.directory, ignore_errors=True)
+            done = subprocess.run(self.command("--minutes", minutes, "--scenario", "gateways", "--clients", "1", "--json"),
+                                  capture_output=True, text=True, timeout=240)
+            self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
+            hdfs = json.loads(done.stdout)["hdfs"]
+            if hdfs["pipeline_recoveries"] > 0:
+                break
         self.assertEqual(hdfs["gateways"], 3)
         self.assertGreater(hdfs["pipeline_recoveries"], 0)
         self.assertGreater(hdfs["longest_stall"]["seconds"], 0)
