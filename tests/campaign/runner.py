@@ -140,7 +140,16 @@ class Campaign:
         print(self.table())
         return 0 if all(self._state(name) == PASSED for name in chosen) else 1
 
-    def table(self) -> str:
+    def is_running(self) -> bool:
+        """Whether a run, or one of its steps, holds the lock."""
+        try:
+            with (self._directory / "lock").open() as lock:
+                fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except OSError as error:
+            return isinstance(error, BlockingIOError)
+        return False
+
+    def table(self, running: bool = False) -> str:
         lines = ["", f"{'STEP':<14} {'RESULT':<12} {'MINUTES':>7}"]
         for step in self._steps.values():
             state, result = self._state(step.name), self._result(step.name)
@@ -150,6 +159,8 @@ class Campaign:
                 remark = "" if state == PASSED else str(self._log(step.name).relative_to(self._root))
             else:
                 remark = f"{result.state} on other sources" if result else self._obstacle(step)
+            if running and result and state == INTERRUPTED and result.seconds == 0:
+                state, minutes = "running", ""
             lines.append(f"{step.name:<14} {state:<12} {minutes:>7}  {remark}".rstrip())
         states = [self._state(name) for name in self._steps]
         passed, failed = states.count(PASSED), states.count(FAILED)

@@ -21,8 +21,8 @@ set_tests_properties(lint docs_check PROPERTIES LABELS "lint;quick" COST 60)
 # These look at the sources, so one build is enough for them. Both commands use build/release.
 if(CMAKE_BINARY_DIR STREQUAL "${CMAKE_SOURCE_DIR}/build/release")
   # It begins first and yields to the other tests. Its longest job has one thread and must not be the last to end, so
-  # its priority is above that of the seeds.
-  add_test(NAME lint_new_code COMMAND nice -n 10 ${CMAKE_CURRENT_SOURCE_DIR}/new-code)
+  # it needs about a third of a core throughout.
+  add_test(NAME lint_new_code COMMAND nice -n 5 ${CMAKE_CURRENT_SOURCE_DIR}/new-code)
   set_tests_properties(lint_new_code PROPERTIES LABELS lint COST 20000 TIMEOUT ${batch_seconds})
   add_test(NAME lint_changed_code CONFIGURATIONS quick COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/new-code --changed)
   set_tests_properties(lint_changed_code PROPERTIES LABELS "lint;quick" COST 20000 TIMEOUT ${batch_seconds})

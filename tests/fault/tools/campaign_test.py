@@ -84,6 +84,20 @@ class Campaigns(unittest.TestCase):
         self.assertFalse(os.path.exists(f"/proc/{inner}/exe"))
         self.assertEqual(self.finish(self.start("first", "waits")), (0, ["waits"]))
 
+    def test_the_table_tells_a_running_step_from_an_interrupted_one(self) -> None:
+        listing = DRIVER.partition("sys.exit")[0] + (
+            "campaign = Campaign(pathlib.Path.cwd(), pathlib.Path.cwd() / 'build', steps)\n"
+            "print(campaign.table(campaign.is_running()))")
+
+        def table() -> str:
+            return subprocess.check_output([sys.executable, "-B", "-c", listing], cwd=self.root, text=True,
+                                           env=os.environ | {"PYTHONPATH": str(TESTS)})
+
+        process, _ = self.start_waiting()
+        self.assertRegex(table(), "waits +running")
+        process.kill()
+        eventually(lambda: "interrupted" in table(), "the step is shown as interrupted")
+
     def test_a_step_ends_with_a_killed_run(self) -> None:
         process, inner = self.start_waiting()
         process.kill()
