@@ -198,12 +198,15 @@ Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) 
   const bool syncs = session->dirty_since && env_.Now() - *session->dirty_since >= options_.sync_period;
   // A stream pushes its own bytes on, and a flush would only empty its window.
   const bool flows = std::exchange(session->flowing, false) || session->draining;
-  const bool behind = session->dirty_since && (!session->pending.empty() || session->unflushed_bytes > 0);
-  if (behind && flows && !syncs) co_return Status();
-  if (!behind && (syncs || !session->seen_mtime_ns)) co_await FollowOthersTime(node, session);
+  // Asked again after each wait, because a write may arrive during it.
+  const auto behind = [&session] {
+    return session->dirty_since && (!session->pending.empty() || session->unflushed_bytes > 0);
+  };
+  if (behind() && flows && !syncs) co_return Status();
+  if (!behind() && (syncs || !session->seen_mtime_ns)) co_await FollowOthersTime(node, session);
   PICKET_CO_TRY(Judge(node, *session, Status()));
   const int64_t mtime_ns = session->mtime_ns;
-  if (syncs || behind) {
+  if (syncs || behind()) {
     const uint64_t uncommitted = session->uncommitted_bytes;
     if (syncs) session->dirty_since.reset();
     session->committing = true;  // or a busy writer would keep the buffer from ever becoming empty
