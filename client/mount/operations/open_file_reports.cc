@@ -25,6 +25,7 @@ bool IsAboutUser(const Error& error) { return error.code == Code::kPermissionDen
 }  // namespace
 
 Task<> OpenFileReports::Run() {
+  Nanos period = kShortestPeriod;
   for (Mono idle_until; !stopped_;) {
     Result<size_t> count = co_await SendAll(nullptr);
     if (count == 0U && env_.Now() >= idle_until) {
@@ -32,8 +33,8 @@ Task<> OpenFileReports::Run() {
       idle_until = env_.Now() + kIdlePeriod;
     }
     const bool old_master = !count && count.error().code == Code::kUnsupported;
-    const Nanos period = kPeriodPerFile * static_cast<int64_t>(count.value_or(0));
-    co_await env_.Sleep(old_master ? kIdlePeriod : std::clamp(period, kShortestPeriod, kLongestPeriod));
+    if (count) period = std::clamp(kPeriodPerFile * static_cast<int64_t>(*count), kShortestPeriod, kLongestPeriod);
+    co_await env_.Sleep(old_master ? kIdlePeriod : period);
   }
 }
 
