@@ -70,6 +70,7 @@ Task<Status> Master::StartAlone(ExpectedMetadata expected) {
   co_await p.registration.history().Start();
   RegisterSingleMaster(env_, &p.server, p.store, p.secret);
   PICKET_CO_TRY(Serve());
+  p.room.WatchDirectory(p.dir.path(), p.secret.cluster);
   env_.Spawn(base_->authority.Run(&p.store, nullptr));
   env_.Spawn(p.metadata_scrubber.Run());
   co_return Status();
@@ -130,6 +131,7 @@ Task<Status> Master::LoadTables() {
   PICKET_CO_TRY(p.duties.Load());
   PICKET_CO_TRY(p.gateways.Load());
   PICKET_CO_TRY(co_await p.security_admin.Load());
+  co_await p.backups.LoadLastBackup(p.dir.Path(kLastBackupFile));
   co_return p.safe_mode.Load();
 }
 
@@ -168,38 +170,49 @@ Status Master::Serve() {
   const Endpoint advertised = Advertised(options_, p.server.port());
   p.report.SetAddress(advertised);
   p.advertised = advertised;
-  env_.Spawn(p.security_admin.Run());
-  env_.Spawn(p.delegation.PurgeLoop());
-  env_.Spawn(p.answers.SweepLoop());
-  env_.Spawn(p.reclaimer.Run());
-  p.machines.Start();
-  env_.Spawn(p.trash.ExpireLoop());
-  env_.Spawn(p.events.Run());
-  env_.Spawn(p.goals.Run());
-  env_.Spawn(p.sweeper.Run());
-  env_.Spawn(p.garbage.Run());
-  env_.Spawn(p.stale.Run());
-  env_.Spawn(p.repairer.Run());
-  env_.Spawn(p.excess.Run());
-  env_.Spawn(p.departures.Run());
-  env_.Spawn(p.mover.Replenish(&p.serving));
-  env_.Spawn(p.balancer.Run());
-  env_.Spawn(p.policy_walker.Run());
-  env_.Spawn(p.recoverer.Run());
-  env_.Spawn(p.attachment_reaper.ScanLoop());
-  env_.Spawn(p.attachment_reaper.ReleaseLoop());
-  env_.Spawn(p.keys.Run());
-  env_.Spawn(p.known.Run());
-  env_.Spawn(p.status.ProbePorts());
-  env_.Spawn(p.safe_mode.Run());
-  env_.Spawn(p.gateways.Run());
-  env_.Spawn(p.disks.Run());
-  env_.Spawn(p.room.Run());
-  if (!options_.backup.dir.empty()) env_.Spawn(p.backup_schedule.Run());
-  PICKET_LOG(env_, kInfo, "the master of cluster {} serves at {} in epoch {}", p.secret.cluster,
-             advertised.ToString(), p.store.epoch().number);
+  p.StartBackgroundTasks(env_);
+  PICKET_LOG(env_, kInfo, "the master of cluster {} serves at {} in epoch {}", p.secret.cluster, advertised.ToString(),
+             p.store.epoch().number);
   started_ = true;
   return {};
+}
+
+void Master::Parts::StartBackgroundTasks(Env& env) {
+  const auto spawn_reporting = [this](const std::string& name, auto& owner, auto loop) {
+    tasks.Spawn(name, (owner.*loop)(tasks.ReporterOf(name)));
+  };
+  tasks.Spawn("CA rotation", security_admin.Run());
+  spawn_reporting("delegation token expiry", delegation, &DelegationService::PurgeLoop);
+  spawn_reporting("retry cache expiry", answers, &AnswerTable::SweepLoop);
+  const std::string purging = "the purge of deleted files";
+  tasks.Spawn(purging, reclaimer.Run(tasks.ReporterOf(purging), tasks.ReporterOf("trash trimming")));
+  machines.Start();
+  spawn_reporting("trash expiry", trash, &Trash::ExpireLoop);
+  spawn_reporting("event expiry", events, &EventLog::Run);
+  spawn_reporting("the change of replication factors", goals, &GoalChanges::Run);
+  spawn_reporting("the snapshot sweep", sweeper, &SnapshotSweeper::Run);
+  spawn_reporting(BacklogSampler::kGarbageCollection, garbage, &GarbageCollector::Run);
+  spawn_reporting("stale replica collection", stale, &StaleCollector::Run);
+  tasks.Spawn(BacklogSampler::kRepair, repairer.Run());
+  tasks.Spawn("excess replica removal", excess.Run());
+  spawn_reporting(BacklogSampler::kDecommissioning, departures, &Departures::Run);
+  tasks.Spawn("the repair of open chunks", mover.Replenish(&serving));
+  tasks.Spawn("balancing", balancer.Run());
+  env.Spawn(policy_walker.Run());  // it ends if conversion is off, so only its backlog is watched
+  tasks.Spawn(BacklogSampler::kLeaseRecovery, recoverer.Run());
+  tasks.Spawn("mount expiry", attachment_reaper.ScanLoop());
+  tasks.Spawn("the release of ended mounts", attachment_reaper.ReleaseLoop());
+  spawn_reporting("token key rotation", keys, &TokenKeys::Run);
+  tasks.Spawn("the recording of chunkservers", known.Run());
+  env.Spawn(status.ProbePorts());
+  env.Spawn(safe_mode.Run());
+  tasks.Spawn("the monitoring of gateways", gateways.Run());
+  tasks.Spawn("the monitoring of disks", disks.Run());
+  tasks.Spawn("the removal of replaced chunkservers", server_admin.ForgetReplaced());
+  tasks.Spawn("the monitoring of the master's disk", room.Run());
+  if (!backup_schedule.status().options.dir.empty()) tasks.Spawn("the backup schedule", backup_schedule.Run());
+  env.Spawn(backlogs.Run());
+  env.Spawn(status.WatchScrubs());
 }
 
 void Master::RegisterHandlers() {
@@ -233,6 +246,7 @@ void Master::RegisterHandlers() {
   p.balancer.Register(&p.server);
   p.quarantine.Register(&p.server);
   p.adopt.Register(&p.server);
+  p.mend.Register(&p.server);
   p.safe_mode_service.Register(&p.server);
   p.fsck.Register(&p.server);
   p.explain.Register(&p.server);
@@ -281,6 +295,11 @@ const SecurityView* Master::security() const { return base_ ? &base_->security :
 Result<std::string> Master::Health() const {
   if (base_ != nullptr && base_->member != nullptr && !active()) return base_->member->Health();
   return started_ ? parts_->metrics.Health() : Fail(Code::kUnavailable, "starting");
+}
+
+Result<std::vector<ChunkRow>> Master::ChunkRecords() const {
+  if (!active()) return Fail(Code::kUnavailable, "the master is not active");
+  return parts_->chunks.Scan(ChunkId(), SIZE_MAX);
 }
 
 uint16_t Master::port() const { return started_ ? parts_->server.port() : options_.listen.port; }

@@ -13,6 +13,7 @@
 #include "master/admin/backup_service.h"
 #include "master/admin/disk_service.h"
 #include "master/admin/gateway_list.h"
+#include "master/admin/mend_service.h"
 #include "master/admin/quarantine_service.h"
 #include "master/admin/repair_service.h"
 #include "master/admin/safe_mode_service.h"
@@ -91,6 +92,7 @@
 #include "master/service/truncate_service.h"
 #include "master/service/whole_files.h"
 #include "master/service/xattr_service.h"
+#include "master/status/backlog_sampler.h"
 #include "master/status/status_service.h"
 #include "master/store/meta_store.h"
 #include "master/store/metadata_scrubber.h"
@@ -246,6 +248,15 @@ inline ClusterFacts::Backups BackupFacts(const BackupStatus& scheduled, const Ba
           scheduled.options.dir.empty() ? 0ns : scheduled.options.interval, scheduled.failure};
 }
 
+inline StatusService::Settings StatusSettings(const MasterOptions& o) {
+  return {.etcd_quota = o.group.etcd_quota,
+          .servers_for_a_write = AdminOptions(o).min_in_service,
+          .default_replication = o.default_replication,
+          .default_chunk_size = o.default_chunk_size,
+          .metadata_scrub_period = o.metadata_scrub_period,
+          .repair_is_off = o.repair_max_clones == 0};
+}
+
 inline Endpoint Advertised(const MasterOptions& o, uint16_t port) {
   Endpoint advertised = o.advertise.host.empty() ? o.listen : o.advertise;
   if (advertised.port == 0 || o.advertise.host.empty()) advertised.port = port;
@@ -285,6 +296,7 @@ struct Master::Parts {
       : dir(base.dir),
         secret(base.secret),
         store(base.store),
+        tasks(env),
         room(env, store, serving, MetadataRoom::Options{dir.Path(kMetadataDir), o.disk_reserve}),
         metadata_scrubber(base.metadata_scrubber),
         security(base.security),
@@ -392,6 +404,7 @@ struct Master::Parts {
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
         fragment_adopter(env, {store, serving, names, sessions, chunks, servers, locations, leases, view, orders},
                          fragment_builder),
+        mend(env, names, chunks, view, copier),
         copy_adopter(env, chunks, locations, view, copier),
         adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
               recoverer, registration, serving, fragment_adopter, copy_adopter),
@@ -416,19 +429,38 @@ struct Master::Parts {
         census(env, chunks, health),
         server_admin(env, Changes(store, answers, serving), store, servers, known, duties, departures, repair_view,
                      repairer, census, AdminOptions(o)),
-        report(env, store, names, sessions, chunks, view, servers, locations, serving, safe_mode, census,
+        report(env, store, names, sessions, chunks, view, servers, locations, serving, safe_mode, census, health,
                secret.cluster),
         fencing_events(env, store, names, servers, fencing_log, advertised),
         activity(env, {store, names, sessions, servers, known, repairer, server, census, report}, fencing_log,
                  o.heartbeat),
-        status(env, {store, serving, room, metadata_scrubber, safe_mode, servers, disks, repairer, principals, gateways,
-                     report, activity, census, base.audit.problem(), o.group.etcd_quota, AdminOptions(o).min_in_service,
+        backlogs(env, {serving, safe_mode, servers, sessions, repairer, departures, conversions, census}, tasks),
+        status(env, {store,
+                     serving,
+                     room,
+                     metadata_scrubber,
+                     safe_mode,
+                     servers,
+                     known,
+                     disks,
+                     repairer,
+                     recoverer,
+                     principals,
+                     gateways,
+                     report,
+                     activity,
+                     tasks,
+                     census,
+                     scrub,
+                     base.audit.problem(),
+                     StatusSettings(o),
                      [&base] { return base.GroupStatus(); },
                      [&base] { return base.member ? base.member->ReadMembership() : proto::GroupMembership(); },
                      [this] { return BackupFacts(backup_schedule.status(), backups); }}),
         metrics(env, store, room, metadata_scrubber, names, sessions, leases, servers, safe_mode, serving, repairer,
                 clones, excess, census, server, conversions) {}
 
+  void StartBackgroundTasks(Env& env);
   static uint64_t Millis64(Nanos duration) { return static_cast<uint64_t>(duration / 1ms); }
   // Of all masters, for clients; empty if this one does not know its own.
   std::string Addresses() const {
@@ -444,6 +476,7 @@ struct Master::Parts {
   Serving serving;
   // Metadata.
   MetaStore& store;
+  BackgroundTasks tasks;
   MetadataRoom room;
   MetadataScrubber& metadata_scrubber;
   SecurityView& security;
@@ -531,6 +564,7 @@ struct Master::Parts {
   RepairService repair_service;
   QuarantineService quarantine;
   FragmentAdopter fragment_adopter;
+  MendService mend;
   CopyAdopter copy_adopter;
   AdoptService adopt;
   SafeModeService safe_mode_service;
@@ -551,6 +585,7 @@ struct Master::Parts {
   ClusterReport report;
   FencingEventService fencing_events;
   ActivityService activity;
+  BacklogSampler backlogs;
   StatusService status;
   MasterMetrics metrics;
 };

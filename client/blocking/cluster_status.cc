@@ -42,6 +42,14 @@ std::vector<std::string> WhyNoneIsActive(const MastersInfo& info) {
   return findings;
 }
 
+ClusterMargin PublicMargin(const proto::ClusterMargin& margin) {
+  const auto level = [](const proto::ClusterMargin::Level& from) {
+    return ClusterMargin::Level{from.losses(), from.chunks(), from.total()};
+  };
+  return {level(margin.servers()), level(margin.hosts()),      level(margin.racks()),
+          margin.chunks(),         margin.unreadable_chunks(), margin.age_ms()};
+}
+
 Result<proto::ClusterStatusResponse> AskActiveMaster(Options options) {
   options.operation_timeout_ms =
       std::min(options.operation_timeout_ms, std::max(options.connect_timeout_ms, kStatusTimeoutMs));
@@ -68,6 +76,8 @@ Result<ClusterStatus> GetClusterStatus(const Options& options) {
     return WithoutActiveMaster(masters->cluster_id, {response.error().message});
   }
   ClusterStatus status{response->verdict(), masters->cluster_id, masters->active, {}};
+  if (response->has_margin()) status.margin = PublicMargin(response->margin());
+  status.margin_text = response->margin_text();
   for (const proto::CheckResult& check : response->checks()) {
     status.checks.push_back({.name = check.name(),
                              .severity = check.severity(),

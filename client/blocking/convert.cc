@@ -136,6 +136,8 @@ ClusterInfo Public(const proto::ClusterReportResponse& from, std::string master)
   to.open_files = from.open_files();
   to.chunks_under_goal = from.chunks_under_goal();
   to.chunks_missing = from.chunks_missing();
+  to.chunks_misplaced = from.chunks_misplaced();
+  to.chunks_counted = !from.counting();
   to.garbage_chunks = from.garbage_chunks();
   to.coded = client::Public(from.coded());
   for (const auto& server : from.servers()) to.servers.push_back(Public(server));

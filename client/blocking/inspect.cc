@@ -78,6 +78,9 @@ FsckPage Public(const proto::FsckResponse& from) {
   to.totals.coding = Public(totals.coding());
   to.totals.fragments = totals.fragments();
   to.totals.fragment_goals = totals.fragment_goals();
+  to.totals.chunks_misplaced = totals.chunks_misplaced();
+  to.totals.trash_chunks_unreadable = totals.trash_chunks_unreadable();
+  to.totals.trash_chunks_at_risk = totals.trash_chunks_at_risk();
   to.cursor = from.cursor();
   to.warning = from.warning();
   return to;

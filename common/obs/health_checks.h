@@ -1,5 +1,5 @@
 // The list of checks behind `picket cluster status`, the console and deploy/monitoring/alerts.yml.
-// master/status/verdict.cc decides them. Their names and alerts are part of the public interface.
+// master/status/verdict.h decides them. Their names and alerts are part of the public interface.
 #pragma once
 
 #include <array>
@@ -26,15 +26,21 @@ inline constexpr auto kAll = std::to_array<Definition>({
     {"active_master", kCritical, "PicketNoActiveMaster",
      "Start the masters; a group also needs a majority of its etcd members.", "picket admin masters"},
     {"metadata_writable", kCritical, "PicketMetadataReadOnly",
-     "Free space on the master's disk or in etcd, or replace the disk.", "picket admin report"},
+     "Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you "
+     "stop the master, and then replace it.",
+     "picket admin report"},
     {"history", kCritical, "PicketHistoryLost", "Start the master on its newest metadata, or adopt the restored ones.",
      "picket admin adopt --dry-run"},
     {"any_chunkserver", kCritical, "PicketNoChunkserver", "Start or add chunkservers.", "picket admin report"},
-    {"chunks_readable", kCritical, "PicketChunksUnreadable", "Bring back the servers or disks that held the replicas.",
+    {"chunks_readable", kCritical, "PicketChunksUnreadable",
+     "Bring back the servers or disks that held the replicas. Restore what is lost with 'picket chunk mend', or delete "
+     "the files, also from snapshots and the trash.",
      "picket fsck /"},
     {"space_left", kCritical, "PicketSpaceExhausted", "Add a server or a disk, or delete files.", "picket df -h"},
 
-    {"chunkservers", kWarning, "PicketChunkserverDead", "Start the server, or decommission it if it is gone for good.",
+    {"chunkservers", kWarning, "PicketChunkserverDead",
+     "Start the server. After a disk swap run 'sudo picket cluster replace-disk' on its machine, and after a change of "
+     "address 'sudo picket cluster change-address'. If it is gone for good, decommission it by its ID.",
      "picket admin report"},
     {"write_replicas", kWarning, "PicketTooFewChunkservers",
      "Start, add or recommission chunkservers, or lower min_write_replicas.", "picket admin report"},
@@ -52,7 +58,10 @@ inline constexpr auto kAll = std::to_array<Definition>({
      "systemctl status picket-gateway"},
     {"safe_mode", kWarning, "PicketSafeMode", "Start the missing chunkservers, or leave safe mode.",
      "picket admin safemode get"},
-    {"disks", kWarning, "PicketDiskUnusable", "Replace the disk, or free space on it.", "picket admin report"},
+    {"disks", kWarning, "PicketDiskUnusable",
+     "Free space on the disk, or mount or repair it. Put a new disk into service with 'picket disk add', or with 'sudo "
+     "picket cluster replace-disk' on its machine if it is the server's only one.",
+     "picket admin report"},
     {"metadata_scrub", kWarning, "PicketMetadataScrubFailing",
      "Check the master's disk, and keep the newest backup safe.", "picket admin report"},
     {"metadata_current", kWarning, "PicketReplicasAhead", "Adopt or discard the replicas.",
@@ -78,6 +87,18 @@ inline constexpr auto kAll = std::to_array<Definition>({
      "Remove the cause that the active master logs; it tries again by itself.", "journalctl -u picket-master"},
     {"audit_log", kWarning, "PicketAuditLogFailing", "Make sure that the active master can write to its audit log.",
      "journalctl -u picket-master"},
+    {"placement", kWarning, "PicketChunksMisplaced",
+     "Start or add chunkservers with free space on other hosts or racks, or store coded files as replicas.",
+     "picket fsck /"},
+    {"census", kWarning, "PicketChunksNotCounted", "Wait for the count; if it fails, check the master's disk.",
+     "picket cluster status"},
+    {"background_tasks", kWarning, "PicketBackgroundTaskFailing",
+     "Remove the cause that the active master logs; if there is none, restart it.", "journalctl -u picket-master"},
+    {"scrub", kWarning, "PicketScrubBehind", "Change the setting that is named, and restart that server.",
+     "picket scrub status"},
+    {"first_backup", kWarning, "PicketNoBackup",
+     "Back up the metadata to another machine, and set backup_dir for scheduled backups.",
+     "picket admin backup ./picket-backup"},
 
     {"backup", kInfo, "PicketBackupOld", "Back up the metadata, or let the master do so on a schedule.",
      "picket admin backup ./picket-backup"},

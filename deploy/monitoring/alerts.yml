@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The master {{ $labels.instance }} rejects changes.
-          remedy: Free space on the master's disk or in etcd, or replace the disk.
+          remedy: Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you stop the master, and then replace it.
           action: Run `picket admin report`.
 
       - alert: PicketHistoryLost
@@ -56,7 +56,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Unreadable chunks in {{ $labels.job }}: {{ $value }}."
-          remedy: Bring back the servers or disks that held the replicas.
+          remedy: Bring back the servers or disks that held the replicas. Restore what is lost with 'picket chunk mend', or delete the files, also from snapshots and the trash.
           action: Run `picket fsck /`.
 
       - alert: PicketSpaceExhausted
@@ -64,7 +64,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No chunkserver of {{ $labels.job }} has free space.
+          summary: Too few chunkservers of {{ $labels.job }} have free space for a write.
           remedy: Add a server or a disk, or delete files.
           action: Run `picket df -h`.
 
@@ -77,7 +77,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Dead chunkservers in {{ $labels.job }}: {{ $value }}."
-          remedy: Start the server, or decommission it if it is gone for good.
+          remedy: Start the server. After a disk swap run 'sudo picket cluster replace-disk' on its machine, and after a change of address 'sudo picket cluster change-address'. If it is gone for good, decommission it by its ID.
           action: Run `picket admin report`.
 
       - alert: PicketTooFewChunkservers
@@ -152,7 +152,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Chunkservers with an unusable disk in {{ $labels.job }}: {{ $value }}."
-          remedy: Replace the disk, or free space on it.
+          remedy: Free space on the disk, or mount or repair it. Put a new disk into service with 'picket disk add', or with 'sudo picket cluster replace-disk' on its machine if it is the server's only one.
           action: Run `picket admin report`.
 
       - alert: PicketMetadataScrubFailing
@@ -291,6 +291,51 @@ groups:
           remedy: Make sure that the active master can write to its audit log.
           action: Run `journalctl -u picket-master`.
 
+      - alert: PicketChunksMisplaced
+        expr: max by (job) (picket_check_failures{check="placement"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Chunks of {{ $labels.job }} that depend too much on one host or rack: {{ $value }}."
+          remedy: Start or add chunkservers with free space on other hosts or racks, or store coded files as replicas.
+          action: Run `picket fsck /`.
+
+      - alert: PicketChunksNotCounted
+        expr: max by (job) (picket_check_failures{check="census"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The master of {{ $labels.job }} does not know the state of the chunks.
+          remedy: Wait for the count; if it fails, check the master's disk.
+          action: Run `picket cluster status`.
+
+      - alert: PicketBackgroundTaskFailing
+        expr: max by (job) (picket_check_failures{check="background_tasks"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Background tasks of {{ $labels.job }} that have stopped or fallen behind: {{ $value }}."
+          remedy: Remove the cause that the active master logs; if there is none, restart it.
+          action: Run `journalctl -u picket-master`.
+
+      - alert: PicketScrubBehind
+        expr: max by (job) (picket_check_failures{check="scrub"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Servers of {{ $labels.job }} whose scrub is off or overdue: {{ $value }}."
+          remedy: Change the setting that is named, and restart that server.
+          action: Run `picket scrub status`.
+
+      - alert: PicketNoBackup
+        expr: max by (job) (picket_check_failures{check="first_backup"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The only master of {{ $labels.job }} has never been backed up.
+          remedy: Back up the metadata to another machine, and set backup_dir for scheduled backups.
+          action: Run `picket admin backup ./picket-backup`.
+
       - alert: PicketBackupOld
         expr: max by (job) (picket_check_failures{check="backup"}) > 0
         for: 15m
@@ -341,6 +386,18 @@ groups:
           summary: '{{ $labels.job }} is too small for an erasure coding policy, so {{ $value }} chunks stay replicated.'
           remedy: Start or add chunkservers, or choose a code with fewer fragments.
           action: Run `picket admin repair status`.
+
+      # The margin has fallen to nothing. Files that are kept without redundancy on purpose fail neither check.
+      - alert: PicketMarginLost
+        expr: >-
+          max by (job, level) (picket_margin) == 0
+          and on (job, level) max by (job, level) (max_over_time(picket_margin[1d])) > 0
+          and on (job) max by (job) (picket_check_failures{check=~"replication|placement"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The loss of one more {{ $labels.level }} can lose data of {{ $labels.job }}.
+          action: Run `picket cluster status`.
 
       # Single processes, as Prometheus sees them.
       - alert: PicketMasterUnhealthy

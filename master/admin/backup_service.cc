@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <limits>
+#include <utility>
 
 #include "common/env/sync.h"
 #include "common/obs/log.h"
@@ -105,8 +107,20 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
 Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::MetadataBackupRequest request) {
   PICKET_CO_TRY(CheckAccess(names_, request));
   auto piece = co_await NextPiece(std::move(request));
-  if (piece && !piece->manifest().empty()) last_served_ns_ = env_.WallNanos();
+  if (!piece || piece->manifest().empty()) co_return piece;
+  last_served_ns_ = env_.WallNanos();
+  if (last_backup_file_.empty() || std::exchange(saving_last_backup_, true)) co_return piece;
+  const Status saved = co_await WriteFileAtomic(&env_.fs(), last_backup_file_, std::to_string(last_served_ns_));
+  saving_last_backup_ = false;
+  if (!saved) PICKET_LOG(env_, kWarning, "the time of the backup is not recorded: {}", saved.error().ToString());
   co_return piece;
+}
+
+Task<> BackupService::LoadLastBackup(std::string file) {
+  last_backup_file_ = std::move(file);
+  const auto text = co_await ReadFile(&env_.fs(), last_backup_file_);
+  if (text) std::from_chars(text->data(), text->data() + text->size(), last_served_ns_);
+  if (last_served_ns_ < 0) last_served_ns_ = 0;
 }
 
 Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request,

@@ -11,6 +11,7 @@
 
 #include <map>
 #include <memory>
+#include <string>
 
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
@@ -32,6 +33,8 @@ class BackupService {
   // Serve without the check of the caller. The `scheduled` backup, of which there is one at a time, is exempt from
   // kMaxBackups, so that slow or abandoned copies cannot block it.
   Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request, bool scheduled = false);
+  // Reads last_served_ns from that file, and keeps it there from now on. A missing or damaged file means never.
+  Task<> LoadLastBackup(std::string file);
   // When a client last received the end of a backup from this master; 0: never.
   int64_t last_served_ns() const { return last_served_ns_; }
   // Releases the tables that the backup holds.
@@ -57,6 +60,8 @@ class BackupService {
   const ClusterSecret& secret_;
   std::map<uint64_t, std::shared_ptr<Backup>> backups_;
   int64_t last_served_ns_ = 0;
+  std::string last_backup_file_;
+  bool saving_last_backup_ = false;
 };
 
 }  // namespace picket

@@ -28,6 +28,19 @@ Task<proto::ServerScrub> ScrubService::Ask(ScrubService* self, proto::Hop hop, b
   co_return out;
 }
 
+Task<std::map<ServerId, std::string>> ScrubService::Problems() {
+  std::vector<Task<proto::ServerScrub>> asks;
+  for (const auto& [id, server] : servers_.all()) {
+    if (servers_.LivenessOf(server) == Liveness::kLive) asks.push_back(Ask(this, servers_.HopOf(server), false));
+  }
+  const std::vector<proto::ServerScrub> answers = co_await WhenAll(&env_, std::move(asks));
+  std::map<ServerId, std::string> problems;
+  for (const proto::ServerScrub& server : answers) {
+    if (!server.status().problem().empty()) problems[ServerId(server.hop().server())] = server.status().problem();
+  }
+  co_return problems;
+}
+
 Status ScrubService::Annotate(proto::ScrubFinding* finding) const {
   auto record = chunks_.Get(ChunkId(finding->chunk()));
   if (record && *record && IsFragment(**record)) record = chunks_.Get(ChunkId((*record)->fragment_of()));

@@ -3,6 +3,8 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <map>
+#include <string>
 #include <vector>
 
 #include "common/env/env.h"
@@ -24,6 +26,8 @@ class ScrubService {
   void Register(RpcServer* server);
   // kNotFound: the named server has not registered.
   Task<Result<proto::ScrubResponse>> Serve(proto::ScrubRequest request);
+  // ScrubStatus.problem of each live server that answers and has one.
+  Task<std::map<ServerId, std::string>> Problems();
 
   static constexpr Nanos kTimeout = 5s;
   static constexpr size_t kMaxFindings = 5000;  // in one answer, shared by its servers

@@ -23,13 +23,13 @@ void GoalChanges::Add(Batch* batch, InodeId file) {
   added_.NotifyAll();
 }
 
-Task<> GoalChanges::Run() {
+Task<> GoalChanges::Run(BackgroundTasks::Reporter reporter) {
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
       co_await env_.Sleep(kPause);
       continue;
     }
-    auto step = co_await Take();
+    auto step = co_await reporter.Step(Take());
     if (!step) {
       PICKET_LOG(env_, kWarning, "giving chunks their new goal: {}", step.error().ToString());
       co_await env_.Sleep(kPauseAfterError);

@@ -17,6 +17,7 @@
 #include "master/files/session_table.h"
 #include "master/files/sharing_files.h"
 #include "master/namespace/namespace.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -38,7 +39,7 @@ class GoalChanges {
   // The file's goal becomes another one in this batch.
   void Add(Batch* batch, InodeId file);
   // Runs as long as the master may change something and its store is well.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
   // What one step came to. Durable on return.
   // kWaits: only files are left whose last chunk is open, or whose shared chunks cannot be copied now.
   enum class Step { kNothing, kWorked, kWaits };

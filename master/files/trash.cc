@@ -119,13 +119,13 @@ void Trash::Restored(Batch* batch, Entry* entry) const {
   names_.PutInode(batch, entry);
 }
 
-Task<> Trash::ExpireLoop() {
+Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kExpiryPeriod);
     for (;;) {
       if (store_.failed() || !serving_.Check()) co_return;
       if (serving_.quiet()) break;
-      auto expired = co_await ExpireSome();
+      auto expired = co_await reporter.Step(ExpireSome());
       if (!expired) PICKET_LOG(env_, kWarning, "emptying the trash: {}", expired.error().ToString());
       if (!expired || *expired == 0) break;
     }

@@ -12,6 +12,7 @@
 
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -40,7 +41,7 @@ class Trash {
   void Describe(const Entry& entry, proto::FileStatus* status) const;
 
   // Runs as long as the master may delete and its store is well.
-  Task<> ExpireLoop();
+  Task<> ExpireLoop(BackgroundTasks::Reporter reporter = {});
   // Hands what is over its time to the purge queue, at most kMaxExpiredAtOnce; how many. Durable on return.
   Task<Result<size_t>> ExpireSome();
 

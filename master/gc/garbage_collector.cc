@@ -6,11 +6,11 @@
 
 namespace picket {
 
-Task<> GarbageCollector::Run() {
+Task<> GarbageCollector::Run(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(options_.interval);
     leases_.Sweep();
-    auto ok = co_await Pass();
+    auto ok = co_await reporter.Step(Pass());
     if (ok) continue;
     const bool stops = store_.failed() || !serving_.Check();
     PICKET_LOG(env_, kWarning, "the garbage collector {}: {}", stops ? "stops" : "tries again later",

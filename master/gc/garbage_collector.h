@@ -17,6 +17,7 @@
 #include "master/gc/delete_orders.h"
 #include "master/servers/lease_table.h"
 #include "master/servers/server_table.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -45,7 +46,7 @@ class GarbageCollector {
         options_(options) {}
 
   // Runs as long as the master may delete.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
   // One pass over the garbage: orders what is due, forgets what is gone.
   Task<Status> Pass();
 

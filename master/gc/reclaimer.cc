@@ -37,8 +37,8 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
 
 }  // namespace
 
-Task<> Reclaimer::Run() {
-  env_.Spawn(trimmer_.Run());
+Task<> Reclaimer::Run(BackgroundTasks::Reporter reporter, BackgroundTasks::Reporter trimmer_reporter) {
+  env_.Spawn(trimmer_.Run(trimmer_reporter));
   resumed_ = env_.Now();
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
@@ -47,7 +47,8 @@ Task<> Reclaimer::Run() {
       continue;
     }
     const auto next_expiry = QueueExpired();
-    Result<bool> stepped = next_expiry ? co_await Step() : Fail(next_expiry.error());
+    if (!next_expiry) reporter.End(&next_expiry.error());
+    Result<bool> stepped = next_expiry ? co_await reporter.Step(Step()) : Fail(next_expiry.error());
     if (!stepped) {
       PICKET_LOG(env_, kWarning, "reclaiming deleted files: {}", stepped.error().ToString());
       co_await env_.Sleep(kPauseAfterError);

@@ -10,6 +10,7 @@
 #include "master/files/session_table.h"
 #include "master/gc/trash_trimmer.h"
 #include "master/namespace/namespace.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -22,7 +23,7 @@ class Reclaimer {
         trimmer_(env, store, serving, names, purge) {}
 
   // Runs as long as the master may delete and its store is well, and so does the TrashTrimmer that it starts.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {}, BackgroundTasks::Reporter trimmer_reporter = {});
   // One step; false when the queue is empty. Durable on return.
   Task<Result<bool>> Step();
 

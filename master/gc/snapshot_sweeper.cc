@@ -13,13 +13,13 @@ constexpr Nanos kQuietPause = 1s;
 
 }  // namespace
 
-Task<> SnapshotSweeper::Run() {
+Task<> SnapshotSweeper::Run(BackgroundTasks::Reporter reporter) {
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
       co_await env_.Sleep(kQuietPause);
       continue;
     }
-    auto swept = co_await Sweep();
+    auto swept = co_await reporter.Step(Sweep());
     if (!swept) {
       PICKET_LOG(env_, kWarning, "giving back what removed snapshots kept: {}", swept.error().ToString());
       co_await env_.Sleep(kPauseAfterError);

@@ -14,6 +14,7 @@
 #include "master/chunks/chunk_table.h"
 #include "master/files/goal_changes.h"
 #include "master/namespace/namespace.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -33,7 +34,7 @@ class SnapshotSweeper {
         attention_(attention) {}
 
   // Runs as long as the master may delete and its store is well.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
   // Looks at every image, if a snapshot has been removed or a recount is due; false otherwise. Durable on return.
   Task<Result<bool>> Sweep();
 

@@ -7,10 +7,10 @@
 
 namespace picket {
 
-Task<> StaleCollector::Run() {
+Task<> StaleCollector::Run(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(options_.interval);
-    auto ok = co_await Pass();
+    auto ok = co_await reporter.Step(Pass());
     if (ok) continue;
     const bool stops = store_.failed() || !serving_.Check();
     PICKET_LOG(env_, kWarning, "collecting stale replicas {}: {}", stops ? "stops" : "is tried again later",

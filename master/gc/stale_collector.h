@@ -24,6 +24,7 @@
 #include "master/chunks/location_map.h"
 #include "master/files/session_table.h"
 #include "master/gc/delete_orders.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 #include "master/write/reserved_chunks.h"
 
@@ -51,7 +52,7 @@ class StaleCollector {
         options_(options) {}
 
   // Runs as long as the master may delete.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
   // Goes on from where the pass before ended; at most kMaxPerPass chunks.
   Task<Status> Pass();
 

@@ -18,14 +18,15 @@ constexpr size_t kTreesPerSync = 256;
 
 }  // namespace
 
-Task<> TrashTrimmer::Run() {
+Task<> TrashTrimmer::Run(BackgroundTasks::Reporter reporter) {
   while (!store_.failed() && serving_.Check()) {
     for (const InodeId quota : quotas_.TakeGrown()) grown_.try_emplace(quota, env_.Now());
     if (grown_.empty() && quotas_.unreleased().empty() && (scanned_ || quotas_.all().empty())) {
+      reporter.End(nullptr);
       co_await quotas_.trash_due().Wait();
       continue;
     }
-    const Status passed = serving_.quiet() ? Status() : co_await Pass();
+    const Status passed = serving_.quiet() ? Status() : co_await reporter.Step(Pass());
     if (!passed) {
       PICKET_LOG(env_, kWarning, "trimming the trash: {}", passed.error().ToString());
       scanned_ = false;

@@ -10,6 +10,7 @@
 
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -20,7 +21,7 @@ class TrashTrimmer {
       : env_(env), store_(store), serving_(serving), names_(names), quotas_(names.quotas()), purge_(purge) {}
 
   // Runs as long as the master may delete and its store is well.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
 
  private:
   Status CheckMayChange() const;

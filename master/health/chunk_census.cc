@@ -1,5 +1,7 @@
 #include "master/health/chunk_census.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
@@ -22,14 +24,57 @@ void KeepMostEndangered(std::vector<ChunkCensus::Endangered>* files) {
   });
 }
 
+void CountMargin(const ChunkFinding& chunk, ChunkCensus::Counts* counts) {
+  if (chunk.unreadable()) ++counts->unreadable;
+  if (chunk.state == proto::Health::UNDER_GOAL) {
+    counts->highest_unmet_goal = std::max(counts->highest_unmet_goal, chunk.goal());
+  }
+  for (size_t i = 0; i < counts->levels.size(); ++i) {
+    ChunkCensus::Level& level = counts->levels[i];
+    if (level.chunks == 0 || chunk.margin[i] < level.margin) {
+      level.margin = chunk.margin[i];
+      level.chunks = 0;
+    }
+    if (chunk.margin[i] == level.margin) ++level.chunks;
+    if (chunk.misplaced(i)) ++level.misplaced;
+  }
+}
+
+Status CountConversion(const ChunkRow& row, const ChunkFinding& finding, CodingView* coding,
+                       ChunkCensus::Counts* counts) {
+  const auto left = [counts] { return counts->coding.chunks_to_encode() + counts->coding.chunks_to_decode(); };
+  const uint64_t before = left();
+  PICKET_TRY(coding->Count(row, finding, /*in_snapshot=*/false, &counts->coding));
+  if (left() == before) return {};
+  const auto plan = coding->PlanFor(row);
+  if (!plan) return Fail(plan.error());
+  if (plan->step != CodingPlan::Step::kWait) ++counts->due_conversions;
+  return {};
+}
+
 }  // namespace
 
+void ChunkCensus::BeginIfRested() {
+  if (running_ || env_.Now() < next_) return;
+  running_ = true;
+  begun_ = env_.Now();
+  env_.Spawn(Run(this));
+}
+
+void ChunkCensus::KeepRecent() {
+  if (!last_ || env_.Now() - last_->ended >= IdlePause()) BeginIfRested();
+}
+
+std::string ChunkCensus::Problem() const {
+  if (!failure_.empty()) return "the chunks cannot be counted: " + failure_;
+  if (!last_) return "the chunks are still being counted, so the state of the data is not known yet";
+  const Nanos age = env_.Now() - last_->ended;
+  if (age < 10min + 3 * IdlePause()) return "";
+  return fmt::format("the last count of the chunks is {} min old, and the next one has not ended", age / 1min);
+}
+
 Task<std::optional<ChunkCensus::Counts>> ChunkCensus::Ask(Nanos patience) {
-  if (!running_ && env_.Now() >= next_) {
-    running_ = true;
-    begun_ = env_.Now();
-    env_.Spawn(Run(this));
-  }
+  BeginIfRested();
   const Mono end = env_.Now() + patience;
   while (!last_ && running_ && env_.Now() < end) (void)co_await ended_.WaitFor(end - env_.Now());
   co_return last_;
@@ -43,11 +88,12 @@ Task<std::optional<ChunkCensus::Counts>> ChunkCensus::AskFresh(Nanos patience) {
 }
 
 Task<> ChunkCensus::Run(ChunkCensus* self) {
-  if (Status walked = co_await self->Walk(); !walked) {
-    PICKET_LOG(self->env_, kWarning, "the chunks cannot be counted: {}", walked.error().ToString());
-  }
+  const Status walked = co_await self->Walk();
+  self->failure_ = walked ? "" : walked.error().ToString();
+  if (!walked) PICKET_LOG(self->env_, kWarning, "{}", self->Problem());
+  self->took_ = self->env_.Now() - self->begun_;
   self->running_ = false;
-  self->next_ = self->env_.Now() + std::max(kFresh, kRests * (self->env_.Now() - self->begun_));
+  self->next_ = self->env_.Now() + std::max(kFresh, kRests * self->took_);
   self->ended_.NotifyAll();
 }
 
@@ -73,6 +119,7 @@ Task<Status> ChunkCensus::Walk() {
       if (IsFragment(row.record)) continue;
       if (row.record.inode() == 0) {
         ++counts.garbage;
+        if (health_.AwaitsDeletion(row.id) && ++counts.undeleted == 1) counts.first_undeleted = row.id;
         continue;
       }
       const ChunkFinding finding = health_.Judge(row, servers);
@@ -80,10 +127,11 @@ Task<Status> ChunkCensus::Walk() {
       if (finding.Count(&Redundancy::readable) > finding.goal()) ++counts.above_goal;
       if (finding.in_one_rack) ++counts.in_one_rack;
       counts.Add(finding);
+      CountMargin(finding, &counts);
       if (finding.coded()) counts.lacking_fragments += finding.lacking();
-      PICKET_CO_TRY(coding.Count(row, finding, /*in_snapshot=*/false, &counts.coding));
+      PICKET_CO_TRY(CountConversion(row, finding, &coding, &counts));
       const size_t margin = LossesUntilUnreadable(finding);
-      if (finding.coded() && margin == 1) ++counts.without_spare_fragment;
+      if (finding.lacking() > 0 && margin == 1) ++counts.on_last_copy;
       if (finding.state == proto::Health::MISSING && finding.awaits_adoption()) ++counts.awaiting_adoption;
       if (finding.state < proto::Health::UNDER_GOAL || margin >= to_beat) continue;
       counts.endangered.push_back({InodeId(row.record.inode()), row.id, finding.state,

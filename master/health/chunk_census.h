@@ -3,6 +3,7 @@
 // took. Runs on the master's executor.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
@@ -19,12 +20,14 @@ struct ChunkTotals {
   uint64_t total = 0;  // without garbage and fragments
   uint64_t under_goal = 0;
   uint64_t missing = 0;
+  uint64_t misplaced = 0;  // see ChunkFinding
   uint64_t garbage = 0;
   uint64_t ahead = 0;  // replicas that this history did not make (D14)
   proto::CodingProgress coding;  // only the census counts more than `coded`
 
-  void Add(const Redundancy& chunk) {
+  void Add(const ChunkFinding& chunk) {
     ++total;
+    if (chunk.misplaced()) ++misplaced;
     if (chunk.lacking() > 0) ++under_goal;
     if (chunk.missing()) ++missing;
     ahead += chunk.ahead;
@@ -43,12 +46,24 @@ class ChunkCensus {
     bool coded = false;  // then these two count fragments
     size_t margin = 0;   // the fewest losses that make it unreadable
   };
+  // Of one level of failure domains.
+  struct Level {
+    uint32_t margin = 0;     // the least of any chunk
+    uint64_t chunks = 0;     // that have this margin; 0 only if there is no chunk
+    uint64_t misplaced = 0;  // at this level
+  };
   struct Counts : ChunkTotals {
+    std::array<Level, kMarginLevels.size()> levels{};
+    uint64_t unreadable = 0;
+    size_t highest_unmet_goal = 0;  // of the chunks that lack replicas or fragments
+    uint64_t due_conversions = 0;   // nothing but the converter holds them up
+    uint64_t undeleted = 0;         // garbage chunks that live servers still have
+    ChunkId first_undeleted;
     std::array<uint64_t, kHealthStates> chunks{};  // by proto::Health::State
     uint64_t above_goal = 0;
     uint64_t in_one_rack = 0;
     uint64_t lacking_fragments = 0;
-    uint64_t without_spare_fragment = 0;
+    uint64_t on_last_copy = 0;  // they have lost replicas or fragments, and the next loss makes them unreadable
     uint64_t awaiting_adoption = 0;    // of the missing chunks
     uint64_t blocked_conversions = 0;  // the cluster is too small for their policy
     std::string coding_lack;           // for one of them
@@ -64,7 +79,14 @@ class ChunkCensus {
   Task<std::optional<Counts>> Ask(Nanos patience);
   // The same, but it also waits for a later count, until that has run for `patience`.
   Task<std::optional<Counts>> AskFresh(Nanos patience);
+  // Begins a count if nobody has asked for a long time, so that the last one is never very old. To be called regularly.
+  void KeepRecent();
+  const std::optional<Counts>& last() const { return last_; }
+  // Why there is no recent count; empty if there is one.
+  std::string Problem() const;
 
+  static constexpr Nanos kRecent = 1min;  // KeepRecent waits so long, at least,
+  static constexpr int kIdleRests = 10;   // or so many times as long as the last walk took
   static constexpr size_t kMaxEndangered = 50;
   static constexpr size_t kStep = 256;  // chunks looked at between two turns
   static constexpr Nanos kFresh = 5s;   // a count is given out that long, at least
@@ -73,13 +95,17 @@ class ChunkCensus {
  private:
   static Task<> Run(ChunkCensus* self);
   Task<Status> Walk();
+  void BeginIfRested();
+  Nanos IdlePause() const { return std::max(kRecent, kIdleRests * took_); }
 
   Env& env_;
   const ChunkTable& chunks_;
   const HealthView& health_;
   std::optional<Counts> last_;
-  Mono next_;  // no walk begins before
-  Mono begun_;  // the latest walk
+  Mono next_;            // no walk begins before
+  Mono begun_;           // the latest walk
+  Nanos took_{};         // the last walk that ended
+  std::string failure_;  // of that walk
   bool running_ = false;
   Signal ended_;
 };

@@ -71,13 +71,14 @@ Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono unt
   for (;;) {
     auto rows = chunks_.Scan(after, kStep);
     if (!rows) co_return Fail(rows.error());
+    const ServersNow servers = health_.Servers();
     for (const ChunkRow& row : *rows) {
       if (IsFragment(row.record)) continue;
       if (row.record.inode() == 0) {
         ++counts.garbage;
         continue;
       }
-      counts.Add(view_.RedundancyOf(row.id, row.record));
+      counts.Add(health_.Judge(row, servers));
       AddCodedChunk(row.record, row.record.replication(), counts.coding.mutable_coded());
     }
     if (rows->size() < kStep) break;
@@ -94,10 +95,12 @@ Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono unt
 
 proto::ClusterReportResponse ClusterReport::Summarize(const std::optional<Counts>& counts) const {
   proto::ClusterReportResponse report;
+  report.set_counting(!counts);
   if (counts) {
     report.set_chunk_count(counts->total);
     report.set_chunks_under_goal(counts->under_goal);
     report.set_chunks_missing(counts->missing);
+    report.set_chunks_misplaced(counts->misplaced);
     report.set_garbage_chunks(counts->garbage);
     if (counts->coding.coded().chunks() > 0) *report.mutable_coded() = counts->coding.coded();
   }

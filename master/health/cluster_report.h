@@ -29,8 +29,8 @@ proto::ServerReport ReportOf(const Server& server, Liveness liveness, Duty duty,
 class ClusterReport {
  public:
   ClusterReport(Env& env, MetaStore& store, Namespace& names, SessionTable& sessions, ChunkTable& chunks,
-                ChunkView& view, ServerTable& servers, const LocationMap& locations,
-                const Serving& serving, const SafeMode& safe_mode, ChunkCensus& census, std::string cluster)
+                ChunkView& view, ServerTable& servers, const LocationMap& locations, const Serving& serving,
+                const SafeMode& safe_mode, ChunkCensus& census, const HealthView& health, std::string cluster)
       : env_(env),
         started_(env.Now()),
         store_(store),
@@ -43,6 +43,7 @@ class ClusterReport {
         serving_(serving),
         safe_mode_(safe_mode),
         census_(census),
+        health_(health),
         cluster_(std::move(cluster)) {}
 
   // The master's address, known when it listens.
@@ -78,6 +79,7 @@ class ClusterReport {
   const Serving& serving_;
   const SafeMode& safe_mode_;
   ChunkCensus& census_;
+  const HealthView& health_;
   const std::string cluster_;
   std::string address_;
   std::vector<std::function<std::string()>> notes_;

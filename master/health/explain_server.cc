@@ -18,6 +18,11 @@ Redundancy RedundancyWithout(const ChunkView& view, const ChunkRow& chunk, Serve
   return JudgeRedundancy(chunk.record, replicas, [&view](ServerId id) { return view.AvailabilityOf(id); });
 }
 
+void AddDecommissionStep(ServerId id, Duty duty, proto::ExplainResponse* page) {
+  if (duty != Duty::kInService) return;
+  AddStep(page, "picket server decommission --wait " + ToString(id), "if it is gone for good, removes it from service");
+}
+
 void ExplainDuty(ServerId id, Duty duty, proto::ExplainResponse* page) {
   const std::string name = ToString(id);
   AddFact(page, "duty", std::string(DutyName(duty)));
@@ -96,6 +101,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
               fmt::format("{}:{} (last known)", known->second.hop().host(), known->second.hop().port()));
     }
     AddStep(&page, "picket-chunkserver --config FILE", "run this on its host to make its replicas available again");
+    AddDecommissionStep(id, duty, &page);
     co_return page;
   }
   const Liveness liveness = servers_.LivenessOf(*server);
@@ -108,6 +114,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
   AddFact(&page, "space",
           fmt::format("{} of {} bytes are free", server->space.free_bytes(), server->space.total_bytes()));
   AddFact(&page, "replicas", fmt::format("{}{}", at_least, replicas));
+  if (!server->space.disk_faults().empty()) page.add_reasons(server->space.disk_faults());
   if (fragments > 0) AddFact(&page, "fragments", fmt::format("{}{} of the replicas", at_least, fragments));
   if (liveness != Liveness::kLive) {
     page.add_reasons(
@@ -115,6 +122,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
                     liveness == Liveness::kSuspect ? "it gets no new replicas" : "its replicas are considered lost"));
     AddStep(&page, "picket-chunkserver --config FILE",
             "if it is not running, run this on its host to make its replicas available again");
+    AddDecommissionStep(id, duty, &page);
   }
   if (liveness == Liveness::kLive && duty == Duty::kInService && servers_.RoomOf(*server) == 0) {
     page.add_reasons("its disks are full or recently failed a write: it gets no new replicas, but still serves reads");

@@ -20,6 +20,14 @@ namespace {
 
 using proto::Health;
 
+std::string_view StateOf(const ChunkFinding& finding) {
+  return finding.misplaced() ? "misplaced" : HealthName(finding.state);
+}
+
+std::string DescribeSurvival(const Margin& margin) {
+  return fmt::format("servers: {}, hosts: {}, racks: {} may be lost", margin[kServerLevel], margin[kHostLevel],
+                     margin[kRackLevel]);
+}
 
 }  // namespace
 
@@ -136,6 +144,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
   }
   uint64_t index = 0, chunks = 0, bad = 0, pending = 0, pending_shared = 0, kept_higher = 0;
   FileCoding file_coding;
+  Margin margin{};
   for (;;) {
     auto rows = chunks_.OfFile(entry.id, index, kStep);
     if (!rows) co_return Fail(rows.error());
@@ -154,9 +163,12 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
       }
       const ChunkFinding finding = health_.Judge(row, servers);
       worst = std::max(worst, finding.state);
-      if ((finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts) || ++bad > kMaxReasons) continue;
+      for (size_t i = 0; i < margin.size(); ++i) {
+        margin[i] = chunks == 1 ? finding.margin[i] : std::min(margin[i], finding.margin[i]);
+      }
+      if ((finding.state < Health::UNDER_GOAL && !finding.misplaced()) || ++bad > kMaxReasons) continue;
       page.add_reasons(fmt::format("chunk {} (number {}) is {}: {}", ToString(row.id), row.record.index(),
-                                   HealthName(finding.state), health_.Reason(row, finding)));
+                                   StateOf(finding), health_.Reason(row, finding)));
       if (bad == 1) {
         AddReplicas(row, &page);
         AddSteps(row, finding, path.ToString(), &page);
@@ -172,11 +184,15 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
     co_await env_.Sleep(Nanos(0));
   }
   page.set_state(bad == 0 ? std::string(HealthName(worst))
-                          : fmt::format("{}: {} of {} chunk{} {} unhealthy", HealthName(worst), bad, chunks,
+                          : fmt::format("{}: {} of {} chunk{} {} unhealthy",
+                                        worst < Health::UNDER_GOAL ? "misplaced" : HealthName(worst), bad, chunks,
                                         chunks == 1 ? "" : "s", bad == 1 ? "is" : "are"));
-  AddFact(&page, "length", fmt::format("{} byte{} in {} chunk{}", entry.inode.length(),
-                                       entry.inode.length() == 1 ? "" : "s", chunks, chunks == 1 ? "" : "s"));
-  AddFact(&page, "goal", fmt::format("{} replica{}", entry.inode.replication(), entry.inode.replication() == 1 ? "" : "s"));
+  AddFact(&page, "length",
+          fmt::format("{} byte{} in {} chunk{}", entry.inode.length(), entry.inode.length() == 1 ? "" : "s", chunks,
+                      chunks == 1 ? "" : "s"));
+  AddFact(&page, "goal",
+          fmt::format("{} replica{}", entry.inode.replication(), entry.inode.replication() == 1 ? "" : "s"));
+  if (chunks > 0 && worst <= Health::UNDER_GOAL) AddFact(&page, "margin", DescribeSurvival(margin));
   AddFact(&page, "generation", Generation(entry.inode.generation()).ToString());
   if (bad > kMaxReasons) page.add_reasons(fmt::format("and {} more chunks", bad - kMaxReasons));
   PICKET_CO_TRY(AddPolicy(entry, caller, &page));
@@ -250,6 +266,7 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
     AddStep(page, fmt::format("picket explain {}", ToString(finding.may_have[i])),
             "shows the state of a server that may hold a replica; start that server if it is down");
   }
+  if (finding.misplaced()) AddStep(page, "picket admin report", "shows the hosts and racks, and their free space");
   switch (finding.state) {
     case Health::UNDER_GOAL:
       if (chunk.record.sealed())
@@ -267,6 +284,12 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
                 "previews adopting the replicas that are newer than the master's metadata");
       AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : ShellWord(path)),
               "also searches the quarantine for a replica");
+      if (!path.empty() && finding.state == Health::LOST) {
+        AddStep(page, fmt::format("picket chunk mend {} LOCAL_FILE", ShellWord(path)),
+                "restores the lost chunks from a good copy of the file");
+        AddStep(page, fmt::format("picket get --salvage {} LOCAL_FILE", ShellWord(path)),
+                "saves what is left, with zeros for what is lost");
+      }
       if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= HealthView::kNamed &&
           !finding.awaits_adoption() && (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;
@@ -309,7 +332,7 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
   }
   const bool kept = record.inode() == kKeptInode.value;
   const ChunkFinding finding = health_.Judge(row, health_.Servers());
-  page.set_state(fmt::format("{}, {}", record.sealed() ? "sealed" : "open", HealthName(finding.state)));
+  page.set_state(fmt::format("{}, {}", record.sealed() ? "sealed" : "open", StateOf(finding)));
   const uint64_t references = chunks_.References(id).value_or(0);
   // A coded chunk counts the reference of its only file too.
   if (references > (finding.coded() ? 1 : 0))
@@ -325,6 +348,7 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
   if (!finding.coded()) {
     AddFact(&page, "replicas", fmt::format("{} valid, replication factor {}", finding.readable, record.replication()));
   }
+  if (!finding.unreadable()) AddFact(&page, "margin", DescribeSurvival(finding.margin));
   if (const std::string reason = health_.Reason(row, finding); !reason.empty()) page.add_reasons(reason);
   PICKET_TRY(AddChunkCoding(row, finding, &page));
   if (const auto lease = leases_.Find(id); lease && !record.sealed()) {

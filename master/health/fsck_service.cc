@@ -33,6 +33,8 @@ proto::FsckFile FileOf(const Path& path, const Entry& entry) {
   return file;
 }
 
+bool IsTrashPath(std::string_view text) { return text.substr(1, text.find('/', 1) - 1) == kTrashName; }
+
 std::set<ServerId> GoneIn(const proto::FsckRequest& request) {
   std::set<ServerId> gone;
   for (const uint64_t server : request.gone()) gone.insert(ServerId(server));
@@ -56,10 +58,15 @@ struct FsckService::Page {
     if (file.chunks_size() > 0) return true;
     return request.open_files() && file.state() == Health::BEING_WRITTEN;
   }
+  // A file in the trash is only counted, unless the request is about the trash.
+  bool OnlyCounts(const proto::FsckFile& file) const {
+    return above_trash && !file.path().empty() && IsTrashPath(file.path());
+  }
   // All of the file was looked at.
   void Finish(proto::FsckFile file) {
-    Count(response.mutable_totals()->mutable_files(), file.state());
     Done(file.path());
+    if (OnlyCounts(file)) return;
+    Count(response.mutable_totals()->mutable_files(), file.state());
     if (Names(file)) Add(std::move(file));
   }
   void FinishAll(KeptFile* file) {
@@ -68,6 +75,7 @@ struct FsckService::Page {
   }
   // Its beginning was: what is to be named of it is.
   void Break(proto::FsckFile file) {
+    if (OnlyCounts(file)) return;
     if (Names(file) || file.chunks_size() > 0) Add(std::move(file));
   }
   void Add(proto::FsckFile file) {
@@ -111,6 +119,7 @@ struct FsckService::Page {
   proto::FsckResponse response;
   proto::FsckCursor last;
   size_t bytes = 0;
+  bool above_trash = false;
   uint64_t skipped = 0;  // directories that the caller may not list, in the answers before too
 };
 
@@ -173,6 +182,14 @@ Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRo
                                 bool in_snapshot) const {
   proto::FsckTotals& totals = *page->response.mutable_totals();
   const ChunkFinding finding = health_.Judge(row, page->servers);
+  if (page->OnlyCounts(*file)) {
+    if (finding.state >= Health::MISSING) {
+      totals.set_trash_chunks_unreadable(totals.trash_chunks_unreadable() + 1);
+    } else if (finding.state >= Health::UNDER_GOAL || finding.misplaced()) {
+      totals.set_trash_chunks_at_risk(totals.trash_chunks_at_risk() + 1);
+    }
+    return {};
+  }
   Worsen(file, finding.state);
   Count(totals.mutable_chunks(), finding.state);
   PICKET_TRY(coding->Count(row, finding, in_snapshot, totals.mutable_coding()));
@@ -187,9 +204,11 @@ Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRo
   if (present > finding.goal()) totals.set_chunks_above_goal(totals.chunks_above_goal() + 1);
   if (finding.in_one_rack) totals.set_chunks_in_one_rack(totals.chunks_in_one_rack() + 1);
   if (finding.on_one_host) totals.set_chunks_on_one_host(totals.chunks_on_one_host() + 1);
-  if (finding.in_one_rack || finding.on_too_few_hosts)
+  if (finding.misplaced()) totals.set_chunks_misplaced(totals.chunks_misplaced() + 1);
+  if (finding.in_one_rack || finding.on_too_few_hosts || finding.misplaced())
     totals.set_chunks_misreplicated(totals.chunks_misreplicated() + 1);
-  if (finding.state < Health::UNDER_GOAL && !finding.on_too_few_hosts && !page->request.all_chunks()) return {};
+  const bool crowded = finding.on_too_few_hosts || finding.misplaced();
+  if (finding.state < Health::UNDER_GOAL && !crowded && !page->request.all_chunks()) return {};
   proto::FsckChunk* chunk = file->add_chunks();
   *chunk->mutable_location() = view_.Describe(row, true);
   chunk->set_state(finding.state);
@@ -213,7 +232,7 @@ Task<Result<bool>> FsckService::LookAtFile(Page* page, proto::FsckFile file, uin
     page->servers = health_.Servers(std::move(page->servers.gone));
   }
   proto::FsckTotals& totals = *page->response.mutable_totals();
-  totals.set_bytes(totals.bytes() + file.length());
+  if (!page->OnlyCounts(file)) totals.set_bytes(totals.bytes() + file.length());
   page->Finish(std::move(file));
   co_return true;
 }
@@ -281,6 +300,7 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
   }
   Page page(request, health_.Servers(GoneIn(request)), std::min(env_.Now() + kMaxTime, AnswerBy(env_.Now(), deadline)));
   page.skipped = cursor.skipped();
+  page.above_trash = !Trash::Contains(*top);
   if (!cursor.kept_after().empty()) {
     PICKET_CO_TRY(co_await LookAtKept(&page, *top, std::move(cursor)));
     co_return page.Take();
@@ -313,17 +333,15 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
     if (!item) co_return Fail(item.error());
     if (!*item) break;
     const Entry& entry = (*item)->entry;
-    if (Trash::Contains((*item)->path) && !Trash::Contains(*top)) {
-      if (entry.is_directory()) walk.Skip();
-      continue;
-    }
+    const bool only_counted = page.above_trash && Trash::Contains((*item)->path);
     if (entry.is_directory()) {
-      page.response.mutable_totals()->set_directories(page.response.totals().directories() + 1);
-      if (!may_list(entry)) ++page.skipped;
+      if (only_counted && PICKET_MUTANT(fsck_counts_trash)) walk.Skip();
+      if (!only_counted) page.response.mutable_totals()->set_directories(page.response.totals().directories() + 1);
+      if (!only_counted && !may_list(entry)) ++page.skipped;
       page.Done((*item)->path.ToString());
     } else {
       proto::FsckFile file = FileOf((*item)->path, entry);
-      JudgeSession(entry, &page, &file);
+      if (!only_counted) JudgeSession(entry, &page, &file);
       auto whole = co_await LookAtFile(&page, std::move(file), entry.as_of, 0);
       if (!whole) co_return Fail(whole.error());
       if (!*whole) co_return page.Take();

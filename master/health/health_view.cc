@@ -31,12 +31,29 @@ bool MayBecomeReadable(const ChunkFinding& finding, const std::vector<JudgedRepl
          std::cmp_greater_equal(std::ranges::count_if(finding.fragments, within_reach), finding.code.data);
 }
 
+// A decommissioned server may be switched off at any moment, so it does not count.
+Margin PresentMargin(const std::vector<JudgedReplica>& replicas, const ErasureCode& code,
+                     const RepairServers& servers) {
+  std::vector<PlacedReplica> placed;
+  placed.reserve(replicas.size());
+  for (const JudgedReplica& replica : replicas) {
+    const auto found = servers.find(replica.server);
+    if (found == servers.end() || !IsReadable(replica.worth)) continue;
+    const RepairServer& server = found->second;
+    if (server.liveness == Liveness::kDead && !PICKET_MUTANT(verdict_counts_dead)) continue;
+    if (server.duty == Duty::kLetGo) continue;
+    placed.push_back({replica.server, server.host, server.rack, static_cast<bool>(replica.fragment), replica.index});
+  }
+  return MarginOf(placed, code.data);
+}
+
 }  // namespace
 
 ServersNow HealthView::Servers(std::set<ServerId> gone) const {
   ServersNow now;
   now.all = repair_.Servers();
   now.gone = std::move(gone);
+  now.layout = servers_.Layout();
   std::set<std::string> racks, hosts;
   for (const auto& [id, server] : now.all) {
     if (server.is_there()) racks.insert(server.rack);
@@ -52,7 +69,9 @@ ServersNow HealthView::Servers(std::set<ServerId> gone) const {
 }
 
 ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers) const {
-  ChunkFinding finding{view_.RedundancyOf(chunk.id, chunk.record)};
+  const std::vector<JudgedReplica> replicas = view_.Replicas(chunk.id, &chunk.record);
+  ChunkFinding finding{
+      JudgeRedundancy(chunk.record, replicas, [this](ServerId server) { return view_.AvailabilityOf(server); })};
   finding.may_have = finding.offline;
   std::erase_if(finding.may_have, [&servers](ServerId server) { return servers.gone.contains(server); });
   if (finding.missing()) {
@@ -60,21 +79,30 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
       if (std::ranges::find(finding.may_have, server) == finding.may_have.end()) finding.may_have.push_back(server);
     }
   }
-  if (finding.coded() && finding.missing() &&
-      !MayBecomeReadable(finding, view_.Replicas(chunk.id, &chunk.record), servers)) {
+  if (finding.coded() && finding.missing() && !MayBecomeReadable(finding, replicas, servers)) {
     finding.may_have.clear();
   }
   finding.may_be_unadopted =
       finding.missing() && unadopted_.MayInclude(chunk.record, servers.gone) && !PICKET_MUTANT(lost_while_unadopted);
-  finding.state = JudgeHealth(chunk.record, finding, !finding.may_have.empty() || finding.awaits_adoption());
+  finding.awaits_salvage = finding.missing() && (finding.coded() || finding.damaged.size() > 1) &&
+                           finding.MayBeSalvaged() && !repairer_.IsBeyondSalvage(chunk.id);
+  const bool may_return = !finding.may_have.empty() || finding.awaits_adoption() || finding.awaits_salvage;
+  finding.state = JudgeHealth(chunk.record, finding, may_return);
   if ((servers.several_racks || servers.several_hosts) && finding.state == proto::Health::HEALTHY) {
-    const std::vector<JudgedReplica> replicas = view_.Replicas(chunk.id, &chunk.record);
     const Spread spread = JudgeSpread(RepairCase{chunk.record, replicas, servers.all, RepairRules()});
     finding.in_one_rack = spread.in_one_rack;
     finding.on_too_few_hosts = spread.on_too_few_hosts;
     finding.on_one_host = spread.on_too_few_hosts && spread.hosts == 1;
   }
+  if (!finding.unreadable()) finding.margin = PresentMargin(replicas, finding.code, servers.all);
+  finding.promised = PromisedMargin(chunk.record, servers.layout);
   return finding;
+}
+
+bool HealthView::AwaitsDeletion(ChunkId garbage) const {
+  return std::ranges::any_of(locations_.Of(garbage), [this](const Replica& replica) {
+    return servers_.LivenessOf(replica.server) == Liveness::kLive;
+  });
 }
 
 std::string HealthView::NameOf(ServerId id) const {
@@ -174,13 +202,29 @@ std::string HealthView::DescribeFragments(const ChunkRow& chunk, const ChunkFind
                      finding.goal(), finding.code.Name(), finding.code.data, fmt::join(lacking, ", fragment "));
 }
 
-std::string HealthView::CodedReason(const ChunkRow& chunk, const ChunkFinding& finding) const {
-  if (finding.lacking() == 0) {
-    if (!finding.on_too_few_hosts && !finding.in_one_rack) return "";
-    const std::string repair = RepairOf(chunk);
-    return fmt::format("too many of its fragments are {}{}{}", finding.on_too_few_hosts ? "on one host" : "in one rack",
-                       repair.empty() ? "" : "; ", repair);
+std::string HealthView::PlacementReason(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  const bool by_host = finding.on_too_few_hosts || finding.misplaced(kHostLevel);
+  const bool by_rack = finding.in_one_rack || finding.misplaced(kRackLevel);
+  std::string text;
+  if (finding.misplaced(kServerLevel)) {
+    text = "it depends on a decommissioned server, or one server has several of its fragments";
+  } else if (!by_host && !by_rack) {
+    return "";
+  } else if (finding.coded()) {
+    text = fmt::format("too many of its fragments are {}", by_host ? "on one host" : "in one rack");
+  } else if (by_host && finding.margin[kHostLevel] == 0) {
+    text = "all its replicas are on one host";
+  } else {
+    text =
+        by_rack ? "all its replicas are in one rack" : "some of its replicas share a host while another host has none";
   }
+  if (const std::string repair = RepairOf(chunk); !repair.empty()) return fmt::format("{}; {}", text, repair);
+  if (!chunk.record.sealed()) return text + "; it will be moved once it is sealed";
+  return finding.misplaced() ? text + "; no running chunkserver with free space is a better place" : text;
+}
+
+std::string HealthView::CodedReason(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  if (finding.lacking() == 0) return PlacementReason(chunk, finding);
   std::string text = DescribeFragments(chunk, finding);
   if (finding.state == proto::Health::UNDER_GOAL) {
     const std::string repair = RepairOf(chunk);
@@ -198,6 +242,11 @@ std::string HealthView::CodedReason(const ChunkRow& chunk, const ChunkFinding& f
 }
 
 std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& finding) const {
+  if (finding.awaits_salvage && finding.state == proto::Health::MISSING) {
+    const std::string what = finding.coded() ? DescribeFragments(chunk, finding) : "every replica has damaged blocks";
+    const std::string repair = RepairOf(chunk);
+    return fmt::format("{}; reads and repair combine the intact blocks{}{}", what, repair.empty() ? "" : "; ", repair);
+  }
   if (finding.coded() && finding.state != proto::Health::CONTRADICTORY) return CodedReason(chunk, finding);
   switch (finding.state) {
     case proto::Health::UNDER_GOAL: {
@@ -230,14 +279,7 @@ std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& findin
       return "its replicas do not match the acknowledged writes; it is frozen until an operator runs 'picket admin "
              "adopt'";
     default:
-      if (finding.on_too_few_hosts && (finding.on_one_host || !finding.in_one_rack)) {
-        const std::string repair = RepairOf(chunk);
-        return fmt::format("{}{}{}",
-                           finding.on_one_host ? "all its replicas are on one host"
-                                               : "some of its replicas share a host while another host has none",
-                           repair.empty() ? "" : "; ", repair);
-      }
-      return finding.in_one_rack ? "all its replicas are in one rack" : "";
+      return PlacementReason(chunk, finding);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "master/chunks/chunk_view.h"
+#include "master/chunks/margin.h"
 #include "master/health/coding_view.h"
 #include "master/health/health.h"
 #include "master/health/unadopted_replicas.h"
@@ -25,6 +26,7 @@ struct ServersNow {
   // They may have replicas that nobody has told this master of: known and not registered, or not reported in full.
   std::vector<ServerId> unheard;
   std::set<ServerId> gone;  // an operator does not expect them back
+  ClusterLayout layout;
   bool several_racks = false;
   bool several_hosts = false;
 };
@@ -36,7 +38,14 @@ struct ChunkFinding : Redundancy {
   bool on_one_host = false;        // the same, and all its replicas are on one
   std::vector<ServerId> may_have;  // of a chunk that nobody can read: whose return may help
   bool may_be_unadopted = false;   // the same: it may be among the UnadoptedReplicas
+  bool awaits_salvage = false;     // the same: the intact blocks of its damaged copies may make it whole
+  Margin margin = {};
+  Margin promised = {};
 
+  // It has all its replicas or fragments, but they survive fewer losses than promised, at that level or at any.
+  bool misplaced(size_t level) const { return state < proto::Health::UNDER_GOAL && margin[level] < promised[level]; }
+  bool misplaced() const { return misplaced(kServerLevel) || misplaced(kHostLevel) || misplaced(kRackLevel); }
+  bool unreadable() const { return state > proto::Health::UNDER_GOAL; }
   bool awaits_adoption() const { return missing() && (ahead > 0 || may_be_unadopted); }
 };
 
@@ -60,6 +69,8 @@ class HealthView {
   ServersNow Servers(std::set<ServerId> gone = {}) const;
   CodingView Coding() const { return CodingView(coding_); }
   ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
+  // Whether a live server still has a replica of this garbage chunk.
+  bool AwaitsDeletion(ChunkId garbage) const;
   // Why it is so, in one line; "" when it is well.
   std::string Reason(const ChunkRow& chunk, const ChunkFinding& finding) const;
   // What repair does, or would do, for a sealed chunk, and what hinders it; "" when there is nothing to do.
@@ -77,6 +88,7 @@ class HealthView {
   std::string Leftovers(const ChunkRow& chunk) const;
   // "8 of 9 fragments, and rs-6-3 needs 6; lacking: fragment 2 on SERVER"
   std::string DescribeFragments(const ChunkRow& chunk, const ChunkFinding& finding) const;
+  std::string PlacementReason(const ChunkRow& chunk, const ChunkFinding& finding) const;
   std::string CodedReason(const ChunkRow& chunk, const ChunkFinding& finding) const;
 
   const ChunkView& view_;

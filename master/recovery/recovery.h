@@ -21,6 +21,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -97,6 +98,10 @@ class Recoverer {
 
   // From the moment that it is asked for, which is before the session says so.
   bool Runs(InodeId inode) const { return jobs_.contains(inode); }
+  // The files whose recovery waits for a server, or has failed and will be tried again.
+  size_t waiting_count() const {
+    return static_cast<size_t>(std::ranges::count_if(jobs_, [](const auto& job) { return job.second->waits(); }));
+  }
   // What a job is doing, into the fields of LeaseInfo from `recovering` on. False: none runs.
   bool Describe(InodeId inode, proto::LeaseInfo* out) const;
 

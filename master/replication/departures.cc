@@ -35,15 +35,16 @@ uint64_t Departures::SessionOf(ServerId server) const {
   return known == nullptr ? 0 : known->session;
 }
 
-Task<> Departures::Run() {
+Task<> Departures::Run(BackgroundTasks::Reporter reporter) {
   Nanos pause = options_.tick;
   for (;;) {
     co_await wake_.WaitFor(pause);
     if (store_.failed() || !serving_.Check()) co_return;
     pause = options_.tick;
+    if (duties_.all().empty()) reporter.End(nullptr);
     if (serving_.quiet() || duties_.all().empty()) continue;
     const Mono begun = env_.Now();
-    auto ok = co_await Tick();
+    auto ok = co_await reporter.Step(Tick());
     if (!ok) PICKET_LOG(env_, kWarning, "servers that leave are looked at again later: {}", ok.error().ToString());
     pause = std::max(pause, (env_.Now() - begun) * kPauses);
   }

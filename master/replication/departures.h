@@ -23,6 +23,7 @@
 #include "master/replication/open_mover.h"
 #include "master/replication/repair_view.h"
 #include "master/servers/server_duties.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -53,7 +54,7 @@ class Departures {
              const ServerTable& servers, const SessionTable& sessions, ServerDuties& duties, OpenMover& mover,
              Options options);
 
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
   // Somebody changed a duty.
   void Wake() { wake_.NotifyAll(); }
   // Of the last whole walk for its present duty; null: there is none yet.

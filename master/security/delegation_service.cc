@@ -236,11 +236,11 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
   return response;
 }
 
-Task<> DelegationService::PurgeLoop() {
+Task<> DelegationService::PurgeLoop(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kTokenPurgePeriod);
     if (principals_.state().mode() == proto::SecurityState::OFF || !store_.CheckWritable()) continue;
-    const Status purged = co_await Purge();
+    const Status purged = co_await reporter.Step(Purge());
     if (!purged) PICKET_LOG(env_, kWarning, "purging delegation tokens: {}", purged.error().ToString());
   }
 }

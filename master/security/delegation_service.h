@@ -6,6 +6,7 @@
 #include "common/rpc/server.h"
 #include "master/security/delegation_table.h"
 #include "master/security/principals.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/change.h"
 
 namespace picket {
@@ -21,7 +22,7 @@ class DelegationService {
                     const Principals& principals, Options options);
 
   void Register(RpcServer* server);
-  Task<> PurgeLoop();
+  Task<> PurgeLoop(BackgroundTasks::Reporter reporter = {});
 
  private:
   using Request = proto::DelegationRequest;

@@ -53,11 +53,11 @@ Task<Status> TokenKeys::Open() {
   co_return Status();
 }
 
-Task<> TokenKeys::Run() {
+Task<> TokenKeys::Run(BackgroundTasks::Reporter reporter) {
   while (!store_.failed()) {
     co_await env_.Sleep(kLook);
     if (!store_.CheckWritable()) continue;
-    auto stepped = co_await Step();
+    auto stepped = co_await reporter.Step(Step());
     if (!stepped) PICKET_LOG(env_, kWarning, "the token keys stay as they are: {}", stepped.error().ToString());
   }
 }

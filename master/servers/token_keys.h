@@ -19,6 +19,7 @@
 #include "common/identity/token_signer.h"
 #include "master/servers/server_table.h"
 #include "master/store/meta_store.h"
+#include "master/txn/background_tasks.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
 
@@ -36,7 +37,7 @@ class TokenKeys {
   // open with this secret.
   Task<Status> Open();
   // Rotates, and moves on to a new key, as long as the store takes changes. REQUIRES: Open.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
   // One look: signs with the newest key once all have it; rotates when that is due. Durable on return.
   Task<Status> Step();
 

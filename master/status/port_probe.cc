@@ -33,14 +33,18 @@ Task<Status> PortProbe::Greet(Endpoint address, Nanos timeout) {
 
 Task<> PortProbe::Probe(std::string name, Target target) {
   Status greeted = co_await Greet(target.address, kTimeout + target.congestion);
+  Mono failing_since = env_.Now();
   if (!greeted) {
     co_await env_.Sleep(kPeriod);  // it may be restarting
     greeted = co_await Greet(target.address, 2 * kTimeout + target.congestion);
   }
   --asking_;
+  if (!ProblemOf(name, target).empty()) failing_since = states_[name].failing_since;
   states_[name] = {.due = env_.Now() + (greeted ? kFreshFor : 0ns),
                    .answered = greeted.has_value(),
-                   .problem = greeted ? "" : greeted.error().message};
+                   .problem = greeted ? "" : greeted.error().message,
+                   .session = target.session,
+                   .failing_since = failing_since};
 }
 
 bool PortProbe::Answered(const std::string& name) const {
@@ -48,9 +52,14 @@ bool PortProbe::Answered(const std::string& name) const {
   return found != states_.end() && found->second.answered;
 }
 
-std::string PortProbe::ProblemOf(const std::string& name) const {
+std::string PortProbe::ProblemOf(const std::string& name, const Target& target) const {
   const auto found = states_.find(name);
-  return found == states_.end() ? "" : found->second.problem;
+  return found == states_.end() || found->second.session != target.session ? "" : found->second.problem;
+}
+
+bool PortProbe::HeardSinceFailure(const std::string& name, const Target& target) const {
+  const auto found = states_.find(name);
+  return found == states_.end() || target.heard > found->second.failing_since;
 }
 
 }  // namespace picket

@@ -19,7 +19,9 @@ class PortProbe {
 
   struct Target {
     Endpoint address;
-    Nanos congestion{};  // is added to the timeout
+    Nanos congestion{};        // is added to the timeout
+    uint64_t session = 0;      // a failure says nothing about a later one
+    Mono heard = Mono::max();  // its last heartbeat
   };
 
   explicit PortProbe(Env& env) : env_(env) {}
@@ -28,7 +30,9 @@ class PortProbe {
   void Advance(const std::map<std::string, Target>& targets);
   bool Answered(const std::string& name) const;
   // Empty unless two attempts in a row have failed.
-  std::string ProblemOf(const std::string& name) const;
+  std::string ProblemOf(const std::string& name, const Target& target) const;
+  // Whether the server has shown since the first of those attempts that it still runs.
+  bool HeardSinceFailure(const std::string& name, const Target& target) const;
 
  private:
   struct State {
@@ -36,6 +40,8 @@ class PortProbe {
     bool asking = false;
     bool answered = false;
     std::string problem;
+    uint64_t session = 0;
+    Mono failing_since{};
   };
   Task<> Probe(std::string name, Target target);
   Task<Status> Greet(Endpoint address, Nanos timeout);

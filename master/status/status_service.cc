@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "common/obs/units.h"
 #include "common/security/pki.h"
+#include "master/servers/named_server.h"
 
 namespace picket {
 namespace {
@@ -55,6 +57,13 @@ Task<> StatusService::ProbePorts() {
   }
 }
 
+Task<> StatusService::WatchScrubs() {
+  for (;;) {
+    co_await env_.Sleep(kScrubPoll);
+    scrub_problems_ = co_await in_.scrub.Problems();
+  }
+}
+
 std::map<std::string, PortProbe::Target> StatusService::RunningServers(const proto::GroupStatusResponse& group) const {
   std::map<std::string, PortProbe::Target> running;
   for (const auto& member : group.members()) {
@@ -65,24 +74,28 @@ std::map<std::string, PortProbe::Target> StatusService::RunningServers(const pro
     const Duty duty = in_.servers.DutyOf(id);
     if (duty == Duty::kLetGo || duty == Duty::kMaintenance || in_.servers.LivenessOf(server) != Liveness::kLive)
       continue;
-    running["chunkserver " + server.endpoint.ToString()] = {server.endpoint, in_.servers.CongestionOf(server)};
+    running["chunkserver " + server.endpoint.ToString()] = {server.endpoint, in_.servers.CongestionOf(server),
+                                                            server.session, server.heard};
   }
   return running;
 }
 
 void StatusService::AddPorts(ClusterFacts* facts) const {
   for (const auto& [name, target] : RunningServers(facts->group)) {
-    if (std::string problem = ports_.ProblemOf(name); !problem.empty()) {
+    std::string problem = ports_.ProblemOf(name, target);
+    if (problem.empty()) {
+      if (!ports_.Answered(name)) ++facts->untested_ports;
+    } else if (ports_.HeardSinceFailure(name, target)) {
       facts->unreachable[name] = std::move(problem);
-    } else if (!ports_.Answered(name)) {
-      ++facts->untested_ports;
+    } else {
+      facts->vanished_servers.push_back(name);
     }
   }
 }
 
 Task<ClusterFacts> StatusService::Gather() {
   ClusterFacts facts;
-  facts.census = co_await in_.census.AskFresh(kPatience);
+  (void)co_await in_.census.AskFresh(kPatience);
   facts.group = in_.group();
   std::vector<std::string> standbys;
   for (const auto& member : facts.group.members()) {
@@ -91,10 +104,14 @@ Task<ClusterFacts> StatusService::Gather() {
   co_await standbys_.Refresh(std::move(standbys), kPatience);
 
   facts.now_ns = env_.WallNanos();
+  facts.census = in_.census.last();
   if (facts.census) facts.census_age = env_.Now() - facts.census->ended;
+  facts.census_problem = in_.census.Problem();
   AddMaster(&facts);
   AddGroup(&facts);
   AddChunkservers(&facts);
+  AddRoom(&facts);
+  AddBackgroundWork(&facts);
   AddPorts(&facts);
   AddGateways(&facts);
   AddCertificates(&facts);
@@ -108,6 +125,7 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   } else if (const Status writable = in_.store.CheckWritable(); !writable) {
     facts->read_only = writable.error().message;
   }
+  facts->disk_problem = in_.room.disk_problem();
   if (!in_.serving.Check()) facts->history_lost = in_.serving.Describe();
   if (in_.safe_mode.mode() != proto::SafeModeResponse::OFF) facts->safe_mode = in_.safe_mode.Describe();
   facts->metadata_scrub = in_.scrubber.Describe();
@@ -118,7 +136,7 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
 }
 
 void StatusService::AddGroup(ClusterFacts* facts) const {
-  facts->etcd_quota = in_.etcd_quota;
+  facts->etcd_quota = in_.settings.etcd_quota;
   const proto::GroupMembership admitted = in_.membership().value_or(proto::GroupMembership());
   for (const auto& master : admitted.masters()) {
     const auto same = [&master](const auto& member) { return member.address() == master.address(); };
@@ -137,17 +155,57 @@ void StatusService::AddGroup(ClusterFacts* facts) const {
 void StatusService::AddChunkservers(ClusterFacts* facts) const {
   in_.activity.AddServers(/*all=*/false, &facts->activity);
   facts->servers_in_service = in_.servers.live_count();
-  facts->servers_for_a_write = in_.servers_for_a_write;
+  facts->servers_for_a_write = in_.settings.servers_for_a_write;
+  facts->successors = FindReplaced(in_.servers, in_.known);
+  facts->layout = in_.servers.Layout();
   facts->chunks_with_last_replica = in_.repairer.queue().waiting(RepairPriority::kLastCopy);
   facts->blocked_repairs = in_.repairer.queue().blocked_count();
   for (const auto& [id, server] : in_.servers.all()) {
     if (in_.servers.DutyOf(id) == Duty::kLetGo || server.forgotten) continue;
     const std::string name = "chunkserver " + server.endpoint.ToString();
     AddNewestCertificate(in_.principals.Find(Role::kChunkserver, ToHex(id.value)), name, facts);
-    if (in_.servers.LivenessOf(server) != Liveness::kLive) continue;
-    facts->peers.push_back({name, server.software, in_.activity.ClockOffsetMsOf(id)});
+    const bool live = in_.servers.LivenessOf(server) == Liveness::kLive;
+    // A server whose last disk has failed counts as dead.
+    const bool current =
+        live || (server.space.disks() == proto::Space::DISKS_FAILED && !facts->successors.contains(id));
     const auto trouble = in_.disks.troubles().find(id);
-    if (trouble != in_.disks.troubles().end()) facts->disk_problems.push_back(name + " " + trouble->second);
+    if (current && trouble != in_.disks.troubles().end()) facts->disk_problems.push_back(name + " " + trouble->second);
+    if (live) facts->peers.push_back({name, server.software, in_.activity.ClockOffsetMsOf(id)});
+  }
+}
+
+void StatusService::AddRoom(ClusterFacts* facts) const {
+  constexpr size_t kMaxNamed = 5;
+  facts->default_replication = in_.settings.default_replication;
+  facts->default_chunk_size = in_.settings.default_chunk_size;
+  for (const PlacementCandidate& candidate : in_.servers.Candidates()) {
+    if (!candidate.live) continue;
+    if (candidate.free_bytes >= in_.settings.default_chunk_size) {
+      ++facts->servers_with_room;
+    } else if (facts->full_servers.size() < kMaxNamed) {
+      facts->full_servers.push_back(fmt::format("{} has {} free",
+                                                in_.servers.Find(candidate.server)->endpoint.ToString(),
+                                                FormatSizeRounded(candidate.free_bytes)));
+    }
+  }
+}
+
+void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
+  facts->repair_is_off = in_.settings.repair_is_off;
+  facts->waiting_recoveries = in_.recoverer.waiting_count();
+  facts->task_troubles = in_.tasks.Troubles();
+  const Nanos period = in_.settings.metadata_scrub_period;
+  const int64_t began_ns = in_.scrubber.progress().pass_began_ns();
+  if (period == 0ns) {
+    facts->scrub_problems.emplace_back("the master does not scrub its metadata: metadata_scrub_period is 0");
+  } else if (began_ns != 0 && Nanos(facts->now_ns - began_ns) > period + 10min) {
+    facts->scrub_problems.emplace_back(
+        "the master's scrub of its metadata is overdue: raise metadata_scrub_bandwidth or metadata_scrub_period");
+  }
+  for (const auto& [id, problem] : scrub_problems_) {
+    const Server* server = in_.servers.Find(id);
+    if (server == nullptr || in_.servers.DutyOf(id) == Duty::kLetGo) continue;
+    facts->scrub_problems.push_back(fmt::format("chunkserver {}: {}", server->endpoint.ToString(), problem));
   }
 }
 

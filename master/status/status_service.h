@@ -1,5 +1,5 @@
 // CLUSTER_STATUS and the metric picket_check_failures: gathers the facts that verdict.h judges. Its cost grows with the
-// number of servers only. Runs on the master's executor.
+// number of servers and of lease recoveries only. Runs on the master's executor.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,9 @@
 #include "common/obs/metrics.h"
 #include "master/admin/disk_service.h"
 #include "master/admin/gateway_list.h"
+#include "master/admin/scrub_service.h"
 #include "master/health/activity_service.h"
+#include "master/recovery/recovery.h"
 #include "master/security/principals.h"
 #include "master/status/port_probe.h"
 #include "master/status/standby_probe.h"
@@ -21,7 +23,16 @@ namespace picket {
 class StatusService {
  public:
   static constexpr Nanos kPatience = 500ms;  // for a new count of the chunks, and again for the standbys
+  static constexpr Nanos kScrubPoll = 1min;
 
+  struct Settings {
+    uint64_t etcd_quota;
+    size_t servers_for_a_write;
+    size_t default_replication;
+    uint64_t default_chunk_size;
+    Nanos metadata_scrub_period;
+    bool repair_is_off;
+  };
   struct Sources {
     const MetaStore& store;
     const Serving& serving;
@@ -29,16 +40,19 @@ class StatusService {
     const MetadataScrubber& scrubber;
     const SafeMode& safe_mode;
     const ServerTable& servers;
+    const KnownServers& known;
     const DiskService& disks;
     const Repairer& repairer;
+    const Recoverer& recoverer;
     const Principals& principals;
     const GatewayList& gateways;
     const ClusterReport& report;
     const ActivityService& activity;
+    const BackgroundTasks& tasks;
     ChunkCensus& census;
+    ScrubService& scrub;
     const Status& audit_log;
-    uint64_t etcd_quota;
-    size_t servers_for_a_write;
+    Settings settings;
     std::function<proto::GroupStatusResponse()> group;           // returns an empty one for a single master
     std::function<Result<proto::GroupMembership>()> membership;  // likewise
     std::function<ClusterFacts::Backups()> backups;
@@ -50,6 +64,8 @@ class StatusService {
   Task<> Measure(MetricsPage* page);
   // Runs all the time, because a port that drops packets takes longer to detect than a request may wait.
   Task<> ProbePorts();
+  // Asks the chunkservers regularly whether their scrubs are on schedule.
+  Task<> WatchScrubs();
 
  private:
   Task<Result<proto::ClusterStatusResponse>> Serve(bool with_gateways);
@@ -59,6 +75,8 @@ class StatusService {
   void AddMaster(ClusterFacts* facts) const;
   void AddGroup(ClusterFacts* facts) const;
   void AddChunkservers(ClusterFacts* facts) const;
+  void AddRoom(ClusterFacts* facts) const;
+  void AddBackgroundWork(ClusterFacts* facts) const;
   void AddGateways(ClusterFacts* facts) const;
   void AddCertificates(ClusterFacts* facts) const;
 
@@ -66,6 +84,7 @@ class StatusService {
   const Sources in_;
   StandbyProbe standbys_;
   PortProbe ports_;
+  std::map<ServerId, std::string> scrub_problems_;
 };
 
 }  // namespace picket

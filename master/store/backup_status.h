@@ -3,10 +3,15 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "common/env/env.h"
 
 namespace picket {
+
+// In the master's directory: the Unix time, in nanoseconds, of the last backup that a client took or that the directory
+// was restored from, as a decimal number. Only the cluster's status depends on it.
+inline constexpr std::string_view kLastBackupFile = "last_backup";
 
 struct BackupOptions {
   std::string dir = {};  // empty: no backups are scheduled

@@ -200,10 +200,10 @@ void AnswerTable::KeepUnwritten(const proto::MutationId& mutation, Result<std::s
   if (client.refused.size() > kMaxRefusalsPerClient) client.refused.erase(client.refused.begin());
 }
 
-Task<> AnswerTable::SweepLoop() {
+Task<> AnswerTable::SweepLoop(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kSweepPeriod);
-    auto swept = co_await Sweep();
+    auto swept = co_await reporter.Step(Sweep());
     if (!swept) PICKET_LOG(env_, kWarning, "forgetting old answers: {}", swept.error().ToString());
     if (store_.failed()) co_return;
   }

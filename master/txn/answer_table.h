@@ -15,6 +15,7 @@
 #include "common/env/sync.h"
 #include "master/store/meta_store.h"
 #include "master/txn/attachment_fence.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/lock_fence.h"
 #include "proto/common.pb.h"
 #include "proto/rpc.pb.h"
@@ -87,7 +88,7 @@ class AnswerTable {
   bool RememberRefusal(Batch* batch, const proto::MutationId& mutation, const Error& error);
 
   // Runs for ever: forgets the answers of clients from which nothing came for kKeepNanos.
-  Task<> SweepLoop();
+  Task<> SweepLoop(BackgroundTasks::Reporter reporter = {});
   // One pass; durable on return.
   Task<Status> Sweep();
 

@@ -100,12 +100,13 @@ Result<bool> EventLog::TrimSome() {
   return due;
 }
 
-Task<> EventLog::Run() {
+Task<> EventLog::Run(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kTrimPeriod);
     for (bool again = true; again && !serving_.quiet();) {
       if (store_.failed() || !serving_.Check()) co_return;
       const auto trimmed = TrimSome();
+      reporter.End(trimmed ? nullptr : &trimmed.error());
       if (!trimmed) PICKET_LOG(env_, kWarning, "removing old events: {}", trimmed.error().ToString());
       again = trimmed && *trimmed;
       if (again) again = (co_await store_.ReadBarrier()).has_value();

@@ -9,6 +9,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/store/meta_store.h"
+#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {
@@ -24,7 +25,7 @@ class EventLog {
   // Right after the store's activation. For metadata of an earlier format, it stages that events begin now.
   Status Load();
   // Removes the rows that are beyond the retention.
-  Task<> Run();
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
 
   uint64_t compacted_revision() const { return compacted_; }
   // Of the newest batch with events that this process has staged.

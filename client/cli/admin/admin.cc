@@ -26,10 +26,12 @@ void PrintReport(Output& out, const client::ClusterInfo& cluster) {
   fact("Revision", fmt::format("{}", cluster.revision));
   fact("Uptime", DurationText(cluster.uptime_ms / 1000));
   fact("Files and directories", fmt::format("{} ({} being written)", cluster.inode_count, cluster.open_files));
-  fact("Chunks", fmt::format("{}", cluster.chunk_count));
-  fact("  under-replicated", fmt::format("{}", cluster.chunks_under_goal));
-  fact("  missing", fmt::format("{}", cluster.chunks_missing));
-  fact("  pending deletion", fmt::format("{}", cluster.garbage_chunks));
+  const auto chunks = [&cluster](uint64_t count) { return cluster.chunks_counted ? std::to_string(count) : "unknown"; };
+  fact("Chunks", chunks(cluster.chunk_count));
+  fact("  under-replicated", chunks(cluster.chunks_under_goal));
+  if (cluster.chunks_misplaced > 0) fact("  misplaced", chunks(cluster.chunks_misplaced));
+  fact("  missing", chunks(cluster.chunks_missing));
+  fact("  pending deletion", chunks(cluster.garbage_chunks));
   if (cluster.coded.chunks > 0) fact("  erasure coded", CodedText(cluster.coded));
   out.Write(facts.Render());
   out.Print("Servers ({}):\n", cluster.servers.size());

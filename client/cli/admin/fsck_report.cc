@@ -106,6 +106,9 @@ void FsckReport::Add(client::FsckPage page) {
   totals_.chunks_in_one_rack += page.totals.chunks_in_one_rack;
   totals_.chunks_misreplicated += page.totals.chunks_misreplicated;
   totals_.chunks_on_one_host += page.totals.chunks_on_one_host;
+  totals_.chunks_misplaced += page.totals.chunks_misplaced;
+  totals_.trash_chunks_unreadable += page.totals.trash_chunks_unreadable;
+  totals_.trash_chunks_at_risk += page.totals.trash_chunks_at_risk;
   totals_.open_files += page.totals.open_files;
   totals_.coding.Add(page.totals.coding);
   totals_.fragments += page.totals.fragments;
@@ -194,16 +197,17 @@ uint64_t FsckReport::CorruptFiles() const {
 }
 
 bool FsckReport::IsDegraded() const {
-  return Files(Health::kUnderGoal) + Files(Health::kStuck) + totals_.chunks_on_one_host > 0;
+  return Files(Health::kUnderGoal) + Files(Health::kStuck) > 0 ||
+         totals_.chunks_on_one_host + totals_.chunks_misplaced + totals_.trash_chunks_at_risk > 0;
 }
 
 std::string_view FsckReport::Status() const {
-  if (CorruptFiles() > 0) return "CORRUPT";
+  if (CorruptFiles() + totals_.trash_chunks_unreadable > 0) return "CORRUPT";
   return IsDegraded() ? "DEGRADED" : "HEALTHY";
 }
 
 ExitCode FsckReport::CodeWithout(size_t given_up) const {
-  if (CorruptFiles() > given_up) return kExitCorrupt;
+  if (CorruptFiles() > given_up || totals_.trash_chunks_unreadable > 0) return kExitCorrupt;
   return IsDegraded() ? kExitPartial : kExitOk;
 }
 
@@ -230,6 +234,7 @@ void FsckReport::PrintSummary(const std::string& path) {
   count("Under-replicated chunks:", Chunks(Health::kUnderGoal));
   count("Mis-replicated chunks:", totals_.chunks_misreplicated);
   if (totals_.chunks_on_one_host > 0) count("Chunks on one host only:", totals_.chunks_on_one_host);
+  if (totals_.chunks_misplaced > 0) count("Misplaced chunks:", totals_.chunks_misplaced);
   const uint64_t replicated = chunks - std::min(chunks, totals_.coding.coded.chunks);
   const double average = replicated == 0 ? 0 : static_cast<double>(totals_.replicas) / static_cast<double>(replicated);
   if (replicated > 0 || chunks == 0) line("Average chunk replication:", fmt::format("{:.2f}", average));
@@ -244,6 +249,12 @@ void FsckReport::PrintSummary(const std::string& path) {
   line("Contradictory chunks:", fmt::format("{}", Chunks(Health::kContradictory)));
   line("Corrupt files:", fmt::format("{}", CorruptFiles()));
   out_.Write(table.Render(1));
+  if (totals_.trash_chunks_unreadable + totals_.trash_chunks_at_risk > 0) {
+    out_.Print(
+        "\nChunks in the trash: {} unreadable, {} under-replicated or misplaced. 'picket fsck /.Trash' lists their "
+        "files, and 'picket trash empty PATH' deletes one for good.\n",
+        totals_.trash_chunks_unreadable, totals_.trash_chunks_at_risk);
+  }
   out_.Print("\nThe filesystem under path '{}' is {}\n", out_.Name(path), Status());
 }
 
@@ -267,6 +278,9 @@ void FsckReport::Finish(const std::string& path, Json more) {
                 {"chunks_in_one_rack", totals_.chunks_in_one_rack},
                 {"chunks_on_one_host", totals_.chunks_on_one_host},
                 {"chunks_misreplicated", totals_.chunks_misreplicated},
+                {"chunks_misplaced", totals_.chunks_misplaced},
+                {"trash_chunks_unreadable", totals_.trash_chunks_unreadable},
+                {"trash_chunks_at_risk", totals_.trash_chunks_at_risk},
                 {"fragments", totals_.fragments},
                 {"fragment_goals", totals_.fragment_goals},
                 {"conversion", cli::FactsOf(totals_.coding)},

@@ -1,4 +1,4 @@
-// picket cluster status: the verdict, each failed check with its remedy, and what is in order.
+// picket cluster status: the verdict, the margin, each failed check with its remedy, and what is in order.
 #include "client/cli/cluster/status.h"
 
 #include <algorithm>
@@ -7,6 +7,19 @@
 
 namespace picket::cli {
 namespace {
+
+Json MarginAsJson(const client::ClusterMargin& margin) {
+  const auto level = [&margin](const client::ClusterMargin::Level& one) {
+    return Json{
+        {"losses", margin.chunks == 0 ? Json() : Json(one.losses)}, {"chunks", one.chunks}, {"total", one.total}};
+  };
+  return {{"servers", level(margin.servers)},
+          {"hosts", level(margin.hosts)},
+          {"racks", level(margin.racks)},
+          {"chunks", margin.chunks},
+          {"unreadable_chunks", margin.unreadable_chunks},
+          {"age_ms", margin.age_ms}};
+}
 
 Json ClusterStatusAsJson(const client::ClusterStatus& status) {
   const auto or_null = [](const std::string& text) { return text.empty() ? Json() : Json(text); };
@@ -22,6 +35,8 @@ Json ClusterStatusAsJson(const client::ClusterStatus& status) {
                       {"command", check.command}});
   }
   return {{"verdict", status.verdict},
+          {"margin", status.margin ? MarginAsJson(*status.margin) : Json()},
+          {"margin_text", or_null(status.margin_text)},
           {"cluster_id", or_null(status.cluster_id)},
           {"active_master", or_null(status.active_master)},
           {"checks", std::move(checks)}};
@@ -39,6 +54,7 @@ void PrintClusterStatus(Output& out, const client::ClusterStatus& status, bool v
   } else {
     out.Print("The cluster is {}: {} of {} checks pass.\n", out.Name(status.verdict),
               std::ssize(status.checks) - failed, status.checks.size());
+    if (!status.margin_text.empty()) out.Print("{}\n", out.Name(status.margin_text));
   }
   for (const client::ClusterCheck& check : status.checks) {
     if (check.failures == 0) continue;

@@ -58,6 +58,8 @@ std::string ServerConfig(const Layout& layout, const State& state, const Member&
     Set(table, "etcd", state.Addresses("etcd"));
     if (state.secure) Set(table, "etcd_ca", layout.etcd_ca());
     if (state.secure) Set(table, "etcd_identity", layout.etcd_client_identity());
+  } else {
+    Set(table, "backup_dir", layout.data("backups"));
   }
   if (const auto settings = state.settings.find(member.role); settings != state.settings.end()) {
     for (const auto& [key, value] : settings->second) Set(table, key, value);

@@ -74,10 +74,11 @@ std::string DfsAdminReport(const client::ClusterInfo& cluster, bool safe_mode, c
   text += SizeLine("DFS Remaining", free);
   text += SizeLine("DFS Used", used);
   text += PercentLine("DFS Used", used, used + free);
+  const auto chunks = [&cluster](uint64_t count) { return cluster.chunks_counted ? std::to_string(count) : "unknown"; };
   text += fmt::format(
       "Replicated Blocks:\n\tUnder replicated blocks: {}\n\tMissing blocks: {}\n\tPending deletion blocks: {}\n\n"
       "{:-<49}\n",
-      cluster.chunks_under_goal, cluster.chunks_missing, cluster.garbage_chunks, "");
+      chunks(cluster.chunks_under_goal), chunks(cluster.chunks_missing), chunks(cluster.garbage_chunks), "");
 
   const bool all = !groups.live && !groups.dead && !groups.decommissioning && !groups.maintenance;
   const auto list = [&](std::string_view title, bool chosen, const std::function<bool(const ServerInfo&)>& belongs) {

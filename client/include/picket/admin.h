@@ -75,6 +75,8 @@ struct ClusterInfo {
   uint64_t garbage_chunks = 0;
   std::vector<ServerInfo> servers;
   CodingTotals coded = {};
+  bool chunks_counted = true;     // false: the figures of chunks are not known yet
+  uint64_t chunks_misplaced = 0;  // see FsckTotals
 };
 
 // ---- safe mode -------------------------------------------------------------------------------------

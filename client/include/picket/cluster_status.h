@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,11 +22,29 @@ struct ClusterCheck {
   std::string command;  // the first step of the remedy
 };
 
+// How many servers, hosts or racks may be lost at once without losing data, also of snapshots and the trash.
+struct ClusterMargin {
+  struct Level {
+    uint32_t losses = 0;  // any so many may be lost
+    uint64_t chunks = 0;  // that survive no more than that
+    uint32_t total = 0;   // how many the cluster has, running or not
+  };
+  Level servers;
+  Level hosts;
+  Level racks;
+  uint64_t chunks = 0;             // all of them; if 0, `losses` means nothing
+  uint64_t unreadable_chunks = 0;  // if not 0, every `losses` is 0
+  int64_t age_ms = 0;              // of the count
+};
+
 struct ClusterStatus {
   std::string verdict;               // "healthy", "degraded" or "critical"
   std::string cluster_id;            // empty if no master answers
   std::string active_master;         // empty if none is active
   std::vector<ClusterCheck> checks;  // the most severe first
+  // Empty if it is not known: the chunks have not been counted yet, or no master is active, or it is of release 0.3.0.
+  std::optional<ClusterMargin> margin = {};
+  std::string margin_text = {};  // the same as a sentence; can be empty if the margin is not known
 };
 
 // Does not wait for a master to become active. Without one, the verdict is "critical" and the only check is

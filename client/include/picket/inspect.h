@@ -64,6 +64,10 @@ struct FsckTotals {
   // Coded chunks count here, and not in `replicas` and `goals`.
   uint64_t fragments = 0;
   uint64_t fragment_goals = 0;
+  uint64_t chunks_misplaced = 0;  // at their goal, but they survive the loss of fewer hosts or racks than they should
+  // The trash, when the root is checked. The other totals leave it out.
+  uint64_t trash_chunks_unreadable = 0;
+  uint64_t trash_chunks_at_risk = 0;  // under their goal, or misplaced
 };
 struct FsckPage {
   std::vector<FileCheck> files;

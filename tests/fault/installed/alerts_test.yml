@@ -119,6 +119,19 @@ tests:
       - expr: ALERTS
         eval_time: 20m
 
+  - name: a margin that has fallen to nothing, and one that never was more
+    interval: 1m
+    input_series:
+      - {series: 'picket_margin{job="picket", instance="m", level="rack"}', values: 1x2 0x18}
+      - {series: 'picket_margin{job="picket", instance="m", level="host"}', values: 0x20}
+      - {series: 'picket_check_failures{job="picket", instance="m", check="placement"}', values: 1x20}
+      - {series: 'picket_margin{job="picket-setrep", instance="m", level="server"}', values: 2x2 0x18}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="PicketMarginLost", job="picket", level="rack"}', value: 1}
+
   - name: alerts about one server keep the labels of its target
     interval: 1m
     input_series:

@@ -28,7 +28,8 @@ ClusterFacts BarelyHealthyFacts() {
   facts.activity.mutable_cluster()->set_software("1.0");
   facts.activity.mutable_cluster()->set_uptime_ms(24h * 30 / 1ms);
   facts.activity.set_live_servers(3);
-  facts.servers_in_service = facts.servers_for_a_write = 2;
+  facts.servers_in_service = facts.servers_for_a_write = facts.servers_with_room = 2;
+  facts.default_replication = 3;
   facts.activity.set_total_bytes(100);
   facts.activity.set_free_bytes(16);
   facts.metadata_free_bytes = uint64_t{2} << 30;
@@ -49,7 +50,6 @@ ClusterFacts BarelyHealthyFacts() {
 
 TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
   const std::vector<std::pair<std::string, void (*)(ClusterFacts&)>> cases{
-      {"healthy", [](ClusterFacts& f) { f.census.reset(); }},
       {"healthy", [](ClusterFacts& f) { f.group.Clear(); }},
       {"healthy", [](ClusterFacts& f) { f.backups.period = 84h; }},
       {"healthy",
@@ -89,6 +89,19 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"degraded scheduled_backup", [](ClusterFacts& f) { f.backups.period = 83h; }},
       {"degraded scheduled_backup", [](ClusterFacts& f) { f.backups = {f.now_ns, 1h, "full"}; }},
       {"degraded audit_log", [](ClusterFacts& f) { f.audit_log = "full"; }},
+      {"critical space_left", [](ClusterFacts& f) { --f.servers_with_room; }},
+      {"degraded space", [](ClusterFacts& f) { ++f.servers_in_service; }},
+      {"degraded chunkservers", [](ClusterFacts& f) { f.vanished_servers = {"chunkserver a:1"}; }},
+      {"degraded open_chunks", [](ClusterFacts& f) { f.waiting_recoveries = 1; }},
+      {"degraded placement", [](ClusterFacts& f) { f.census->misplaced = f.census->levels[1].misplaced = 1; }},
+      {"degraded census", [](ClusterFacts& f) { f.census_problem = "counting"; }},
+      {"degraded background_tasks", [](ClusterFacts& f) { f.task_troubles = {{"stopped", ""}}; }},
+      {"degraded scrub", [](ClusterFacts& f) { f.scrub_problems = {"off"}; }},
+      {"degraded first_backup backup",
+       [](ClusterFacts& f) {
+         f.group.Clear();
+         f.backups.last_ns = 0;
+       }},
       {"healthy backup", [](ClusterFacts& f) { --f.backups.last_ns; }},
       {"healthy backup", [](ClusterFacts& f) { f.backups.last_ns = 0; }},
       {"healthy versions", [](ClusterFacts& f) { f.peers[0].software = "0.9"; }},
@@ -104,6 +117,24 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
     covered += expected + " ";
   }
   for (const auto& check : checks::kAll) EXPECT_TRUE(covered.contains(fmt::format(" {} ", check.name))) << check.name;
+}
+
+TEST(ClusterVerdict, AMarginThatIsNotKnownIsNotZero) {
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.census.reset();
+  const proto::ClusterStatusResponse status = JudgeCluster(facts);
+  EXPECT_FALSE(status.has_margin());
+  EXPECT_THAT(status.margin_text(), testing::HasSubstr("not known"));
+}
+
+TEST(ClusterVerdict, AReplacedServerIsNamedByItsIdAndNeedsNoAction) {
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.activity.set_missed_servers(1);
+  facts.activity.add_servers()->mutable_report()->mutable_hop()->set_server(1);
+  facts.successors[ServerId(1)] = ServerId(2);
+  const proto::CheckResult check = CheckNamed(JudgeCluster(facts), "chunkservers");
+  EXPECT_THAT(check.findings(0), testing::StartsWith("chunkserver 0000000000000001 "));
+  EXPECT_THAT(check.remedy(), testing::StartsWith("Wait"));
 }
 
 TEST(EtcdRules, NoMasterJoinsAnEtcdWithoutLearners) {
@@ -215,6 +246,19 @@ TEST_F(ClusterChecks, ADeadChunkserverWithoutReplicasIsMissedAfterFailovers) {
   EXPECT_EQ(ResultOf("chunkservers").failures(), 0);
 }
 
+TEST_F(ClusterChecks, AKilledChunkserverIsNeverBlamedOnAFirewall) {
+  // One of these rounds kills it shortly before its port is due for a test.
+  for (int round = 0; round < 12; ++round) {
+    cluster_.Stop(server(0));
+    for (int second = 0; second < 20; ++second) {
+      if (second == 14) cluster_.Boot(&server(0));
+      world_.RunFor(1s);
+      ASSERT_EQ(ResultOf("ports").failures(), 0) << round << " " << second;
+    }
+    world_.RunFor(3s);
+  }
+}
+
 TEST_F(ClusterChecks, OneChunkserverIsTooFewForAWrite) {
   for (size_t i = 0; i < 2; ++i) {
     cluster_.Stop(server(i));
@@ -239,6 +283,11 @@ TEST_F(ClusterChecks, WrongClocksAndOtherReleasesAreNamed) {
                                                                   ContainsRegex("of chunkserver .* is 7 min behind"),
                                                                   ContainsRegex("of gateway gw:1 is 30 s ahead")));
   EXPECT_THAT(ResultOf("versions").findings(), testing::ElementsAre(ContainsRegex("gw:1 runs an earlier release")));
+  set_clock(member(1), 0min);
+  set_clock(server(1), 0min);
+  world_.RunFor(10s);
+  AnnounceGatewayAt(1);
+  EXPECT_THAT(ResultOf("clocks").findings(), testing::IsEmpty());
 }
 
 TEST_F(ClusterChecks, AFailoverNamesBothMastersAndItsCause) {

@@ -17,7 +17,7 @@ const VERDICTS = {
 /** The checks that each page tells more about. */
 const DETAILS = Object.entries({
   servers: ["any_chunkserver", "chunkservers", "write_replicas", "disks", "space", "space_left", "space_headroom"],
-  repair: ["chunks_readable", "last_replica", "replication", "repair", "coding"],
+  repair: ["chunks_readable", "last_replica", "replication", "repair", "placement", "coding"],
   gateways: ["gateways"],
   writers: ["open_chunks"],
 });
@@ -46,6 +46,7 @@ export function verdictCard(status) {
   return h(`section.verdict.${tone}`, {},
     h("div.summary", {}, h("h1", {}, title), h("span", {}, tone === "ok" && sentence(summary.join(", and "))),
       link("checks", {}, `${count(all.length - failed.length)} of ${count(all.length)} checks pass`)),
+    status.margin_text && h("p.margin", {}, status.margin_text),
     failed.map(failure));
 }
 

@@ -1,0 +1,47 @@
+// Tells BackgroundTasks regularly how much work waits for the tasks that can fall behind without failing. It also
+// keeps the census recent, from which some of the figures come. Runs on the master's executor.
+#pragma once
+
+#include "master/chunks/safe_mode.h"
+#include "master/coding/conversion_status.h"
+#include "master/files/session_table.h"
+#include "master/health/chunk_census.h"
+#include "master/replication/departures.h"
+#include "master/replication/repairer.h"
+#include "master/txn/background_tasks.h"
+
+namespace picket {
+
+class BacklogSampler {
+ public:
+  static constexpr Nanos kPeriod = 30s;
+  static constexpr const char* kRepair = "repair";
+  static constexpr const char* kDecommissioning = "decommissioning";
+  static constexpr const char* kLeaseRecovery = "lease recovery";
+  static constexpr const char* kGarbageCollection = "garbage collection";
+  static constexpr const char* kConversion = "erasure coding conversion";
+
+  struct Sources {
+    const Serving& serving;
+    const SafeMode& safe_mode;
+    const ServerTable& servers;
+    const SessionTable& sessions;
+    const Repairer& repairer;
+    const Departures& departures;
+    const ConversionStatus& conversions;
+    ChunkCensus& census;
+  };
+  BacklogSampler(Env& env, const Sources& sources, BackgroundTasks& tasks) : env_(env), in_(sources), tasks_(tasks) {}
+
+  Task<> Run();
+
+ private:
+  void Sample();
+  void Note(const char* task, BackgroundTasks::Backlog backlog);
+
+  Env& env_;
+  const Sources in_;
+  BackgroundTasks& tasks_;
+};
+
+}  // namespace picket

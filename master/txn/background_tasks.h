@@ -1,0 +1,88 @@
+// Knows whether the master's background tasks work. A task is in trouble if its loop has ended, if its steps keep
+// failing, if one step does not end, or if its backlog does not shrink. Nothing but the cluster's status depends on it.
+// Runs on the master's executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/error.h"
+#include "common/env/env.h"
+
+namespace picket {
+
+class BackgroundTasks {
+  struct State;
+
+ public:
+  static constexpr Nanos kFailingFor = 1min;
+  static constexpr Nanos kLongestStep = 1h;
+  static constexpr Nanos kStalledFor = 30min;
+
+  // How a loop reports its steps. It must not outlive its BackgroundTasks. A default one reports to nobody.
+  class Reporter {
+   public:
+    Reporter() = default;
+
+    // Runs one step, and returns its result.
+    template <class T>
+    Task<Result<T>> Step(Task<Result<T>> step) const {
+      Begin();
+      Result<T> result = co_await std::move(step);
+      End(result ? nullptr : &result.error());
+      co_return result;
+    }
+    // For a step that never suspends. `error` is null if it succeeded, or if nothing is left to do.
+    void End(const Error* error) const;
+
+   private:
+    friend class BackgroundTasks;
+    Reporter(Env* env, State* state) : env_(env), state_(state) {}
+    void Begin() const;
+
+    Env* env_ = nullptr;
+    State* state_ = nullptr;
+  };
+
+  struct Backlog {
+    uint64_t left = 0;
+    std::string unit;     // "chunks"
+    uint64_t marker = 0;  // any value that changes when some of the work gets done
+    Mono counted;         // when `left` was true
+    std::string command;  // that shows why the work waits
+  };
+  struct Trouble {
+    std::string text;
+    std::string command;  // empty: only the master's log says more
+  };
+
+  explicit BackgroundTasks(Env& env) : env_(env) {}
+
+  Reporter ReporterOf(const std::string& name) { return {&env_, &tasks_[name]}; }
+  // Spawns a loop that is to run for as long as the master serves.
+  void Spawn(const std::string& name, Task<> loop) { env_.Spawn(Supervise(&tasks_[name], std::move(loop))); }
+  // To be called regularly.
+  void NoteBacklog(const std::string& name, Backlog backlog);
+
+  std::vector<Trouble> Troubles() const;
+
+ private:
+  struct State {
+    bool ended = false;
+    std::optional<Mono> step_began;
+    std::string error;  // of the last step
+    Mono first_failure;
+    Mono last_failure;
+    Backlog backlog;
+    Mono progressed;
+  };
+  static Task<> Supervise(State* state, Task<> loop);
+
+  Env& env_;
+  std::map<std::string, State> tasks_;
+};
+
+}  // namespace picket
