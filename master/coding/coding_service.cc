@@ -67,7 +67,8 @@ Task<Result<proto::CodingResponse>> CodingService::Serve(proto::CodingRequest re
 }
 
 std::string CodingService::WarningFor(const proto::CodingPolicy& policy) const {
-  return policy.code().data() == 0 ? "" : DescribeLack(FragmentRules::From(policy), servers_.Candidates());
+  if (policy.code().data() == 0) return "";
+  return DescribeLack(FragmentRules::From(policy), servers_.Candidates(), servers_.Layout());
 }
 
 Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry) const {

@@ -96,7 +96,8 @@ Result<std::vector<ServerId>> ConversionPool::PlaceWithout(const Conversion::Sub
                          .chunk_length = subject.chunk.record.length(),
                          .replicas = view_.RedundancyOf(subject.chunk.id, subject.chunk.record).confirmed,
                          .exclude = std::move(exclude),
-                         .tie = env_.Random()},
+                         .tie = env_.Random(),
+                         .layout = servers_.Layout()},
                         servers_.Candidates());
 }
 

@@ -102,7 +102,7 @@ Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* ta
   const std::optional<AppliedPolicy>& applied = *found;
   if (!applied || applied->in_trash) return std::nullopt;
   if (!applied->replicates()) {
-    std::string lack = DescribeLack(FragmentRules::From(applied->policy), servers_.Candidates());
+    std::string lack = DescribeLack(FragmentRules::From(applied->policy), servers_.Candidates(), servers_.Layout());
     if (!lack.empty()) {
       tally->lack = std::move(lack);
       return std::nullopt;

@@ -26,8 +26,8 @@ class FragmentPlacer {
       hosts.insert(candidate.host);
       racks.insert(candidate.rack);
     }
-    several_hosts_ = hosts.size() > 1 && !PICKET_MUTANT(fragment_hosts);
-    several_racks_ = racks.size() > 1 && !PICKET_MUTANT(fragment_racks);
+    several_hosts_ = std::max(hosts.size(), request.layout.hosts) > 1 && !PICKET_MUTANT(fragment_hosts);
+    several_racks_ = std::max(racks.size(), request.layout.racks) > 1 && !PICKET_MUTANT(fragment_racks);
   }
 
   Result<std::vector<ServerId>> PlaceAll() {
@@ -86,6 +86,10 @@ class FragmentPlacer {
       if (candidate.live && candidate.takes_fragments && candidate.free_bytes < fragment_bytes_) ++full;
     }
     std::string text;
+    const auto live = static_cast<size_t>(std::ranges::count_if(candidates_, &PlacementCandidate::live));
+    if (request_.layout.servers > live) {
+      text += fmt::format("; chunkservers that are down or in maintenance: {}", request_.layout.servers - live);
+    }
     if (old > 0) text += fmt::format("; chunkservers that need an upgrade to store fragments: {}", old);
     if (full > 0) text += fmt::format("; chunkservers without free space: {}", full);
     return text;
@@ -153,8 +157,10 @@ Result<std::vector<ServerId>> PlaceFragments(const FragmentPlacementRequest& req
   return FragmentPlacer(request, candidates).PlaceAll();
 }
 
-std::string DescribeLack(const FragmentRules& rules, const std::vector<PlacementCandidate>& candidates) {
-  const auto placed = PlaceFragments({rules, rules.code.data * FragmentLayout::kPieceSize}, candidates);
+std::string DescribeLack(const FragmentRules& rules, const std::vector<PlacementCandidate>& candidates,
+                         const ClusterLayout& layout) {
+  const uint64_t shortest = rules.code.data * FragmentLayout::kPieceSize;
+  const auto placed = PlaceFragments({.rules = rules, .chunk_length = shortest, .layout = layout}, candidates);
   return placed ? std::string() : fmt::format("{}; {}", placed.error().message, placed.error().next_step);
 }
 

@@ -3,6 +3,7 @@
 // 1. Each fragment goes to another server, and only to one that takes fragments.
 // 2. Each goes to another host, or up to m to one host with `share_hosts`. A cluster on one host is exempt.
 // 3. At most m go to one rack, unless `ignore_racks` is set. A cluster in one rack is exempt.
+//    Hosts and racks that are down count for both exemptions, so an outage delays a conversion and never crowds it.
 // 4. Within these rules, racks, hosts and disks are chosen as for replicas (placement.h).
 #pragma once
 
@@ -15,6 +16,7 @@
 #include "common/base/erasure/code.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
+#include "master/servers/cluster_layout.h"
 #include "master/servers/placement.h"
 
 namespace picket {
@@ -57,6 +59,7 @@ struct FragmentPlacementRequest {
   std::vector<ServerId> replicas = {};
   std::vector<ServerId> exclude = {};  // never these
   uint64_t tie = 0;                    // random: spreads the choice among equals
+  ClusterLayout layout = {};           // ServerTable::Layout()
 };
 
 // The server for each index. kUnavailable, with what the cluster lacks, if the rules cannot be kept.
@@ -65,6 +68,7 @@ Result<std::vector<ServerId>> PlaceFragments(const FragmentPlacementRequest& req
                                              const std::vector<PlacementCandidate>& candidates);
 
 // What the cluster lacks for these rules, with the next step; empty if it can hold a coded chunk.
-std::string DescribeLack(const FragmentRules& rules, const std::vector<PlacementCandidate>& candidates);
+std::string DescribeLack(const FragmentRules& rules, const std::vector<PlacementCandidate>& candidates,
+                         const ClusterLayout& layout);
 
 }  // namespace picket

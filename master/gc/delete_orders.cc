@@ -32,7 +32,9 @@ bool DeleteOrders::StillThere(const Victim& victim) const {
 }
 
 void DeleteOrders::Start(const Victim& victim) {
-  if (!in_flight_.contains({victim.chunk, victim.replica.server})) env_.Spawn(Run(this, victim));
+  if (in_flight_.contains({victim.chunk, victim.replica.server})) return;
+  servers_.NoteDeletion(victim.replica.server, victim.replica.length);
+  env_.Spawn(Run(this, victim));
 }
 
 Task<> DeleteOrders::Run(DeleteOrders* self, Victim victim) {

@@ -29,7 +29,7 @@ Status CodingView::LookUp(InodeId file) {
 const std::string& CodingView::LackFor(const proto::CodingPolicy& policy) {
   const auto [known, is_new] = lacks_.try_emplace(policy.SerializeAsString());
   if (is_new && policy.code().data() > 0) {
-    known->second = DescribeLack(FragmentRules::From(policy), in_.servers.Candidates());
+    known->second = DescribeLack(FragmentRules::From(policy), in_.servers.Candidates(), in_.servers.Layout());
   }
   return known->second;
 }

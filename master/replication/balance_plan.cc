@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/replication/fragment_plan.h"
+#include "master/replication/repair_room.h"
 
 namespace picket {
 
@@ -54,7 +55,7 @@ std::optional<ServerId> PlanMove(const RepairCase& chunk, ServerId source, const
     const int64_t after = std::abs(from->excess_bytes - length) + std::abs(to->excess_bytes + length);
     if (after >= before && !PICKET_MUTANT(balance_improves)) continue;
     const RepairServer& target = chunk.servers.at(to->server);
-    if (target.free_bytes < bytes || !MayReceive(chunk, target)) continue;
+    if (RoomForCopy(target, RepairPriority::kBalance) < bytes || !MayReceive(chunk, target)) continue;
     if (std::ranges::find(chunk.replicas, to->server, &JudgedReplica::server) != chunk.replicas.end()) continue;
     if (fragment) {
       if (MayMoveFragment(chunk, replica->index, source, to->server)) return to->server;

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "common/base/mutation.h"
+#include "master/replication/repair_room.h"
 
 namespace picket {
 
@@ -84,8 +85,9 @@ std::vector<uint32_t> FragmentStanding::Lacking() const {
 }
 
 bool FragmentStanding::CanTake(const RepairServer& server, uint32_t index) const {
+  const auto priority = redundancy_.survivable_losses() == 0 ? RepairPriority::kLastCopy : RepairPriority::kBelowGoal;
   return server.is_there() && server.in_service() && server.takes_fragments &&
-         server.free_bytes >= layout_.FragmentLength(index);
+         RoomForCopy(server, priority) >= layout_.FragmentLength(index);
 }
 
 FragmentStanding::Targets FragmentStanding::BestTargets(uint32_t index) const {
@@ -145,7 +147,8 @@ std::optional<FragmentStanding::Misplaced> FragmentStanding::FindMisplaced() con
 ServerId FragmentStanding::PickVictim(uint32_t index, const std::vector<ServerId>& holders) const {
   const std::vector<FragmentSite> siblings = Siblings(index);
   return std::ranges::max(holders, {}, [&](ServerId id) {
-    return std::tuple(CrowdingAmong(siblings, id), UsedPerMille(chunk_.servers.at(id)), id);
+    const RepairServer& server = chunk_.servers.at(id);
+    return std::tuple(CrowdingAmong(siblings, id), FillOf(server), UsedPerMille(server), id);
   });
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "master/files/trash.h"
+#include "master/replication/repair_room.h"
 
 namespace picket {
 
@@ -15,6 +16,9 @@ RepairServers RepairView::Servers() const {
     s.replica_bytes = server.space.replica_bytes();
     s.recent_creations = server.recent_creations;
     s.takes_fragments = server.takes_fragments;
+    s.headroom_bytes = HeadroomOf(s);
+    s.incoming_bytes = server.bytes_to_copy + server.earlier_bytes_to_copy;
+    s.outgoing_bytes = server.bytes_to_delete;
   }
   for (const auto& [id, duty] : servers_.duties()) {
     if (out.contains(id)) continue;

@@ -5,6 +5,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/replication/salvage_plan.h"
 
 namespace picket {
 
@@ -223,7 +224,10 @@ Nanos RetryBlockedAfter(const std::vector<JudgedReplica>& replicas) {
 void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairServers& servers, bool blocks_client) {
   if (clones_.Find(chunk) != nullptr) return;
   const auto replicas = view_.chunks().Replicas(chunk, &record);
-  RepairPlan plan = JudgeRepair(RepairCase{record, replicas, servers, options_.rules});
+  const RepairRules rules = RulesFor(chunk);
+  const RepairCase found{record, replicas, servers, rules};
+  if (failed_salvages_.Contains(chunk)) failed_salvages_.ForgetUnless(chunk, SalvageKey(found));
+  RepairPlan plan = JudgeRepair(found);
   using Step = RepairPlan::Step;
   if (plan.step != Step::kRemove) excess_.Forget(chunk);
   if (plan.step == Step::kNothing || plan.step == Step::kRemove) {
@@ -235,6 +239,12 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   if (plan.step == Step::kBlocked && queue_.Contains(chunk)) {
     queue_.Block(chunk, std::move(plan.reason), env_.Now() + RetryBlockedAfter(replicas));
   }
+}
+
+RepairRules Repairer::RulesFor(ChunkId chunk) const {
+  RepairRules rules = options_.rules;
+  rules.failed_salvage = failed_salvages_.KeyToSkip(chunk, env_.Now());
+  return rules;
 }
 
 Status Repairer::StartCopies() {
@@ -252,14 +262,16 @@ Status Repairer::StartCopies() {
     if (!found) return Fail(found.error());
     const record::Chunk record = *found ? **found : record::Chunk();
     const auto replicas = view_.chunks().Replicas(chunk, &record);
-    RepairRules rules = options_.rules;
+    RepairRules rules = RulesFor(chunk);
     rules.avoid = queue_.avoid(chunk);
+    rules.failures = queue_.failures(chunk);
     rules.tie = env_.Random();
     RepairPlan plan = PlanRepair(RepairCase{record, replicas, servers, rules});
     switch (plan.step) {
       case RepairPlan::Step::kClone:
         if (!clones_.Start(view_.chunks(), chunk, record, plan)) break;
         CloneOrders::CountInto(&servers, clones_.Find(chunk)->facts);
+        servers.at(plan.target).incoming_bytes += clones_.Find(chunk)->facts.length;
         if (plan.in_place) env_.Reached("repair_in_place");
         queue_.Started(chunk);
         break;
@@ -302,7 +314,7 @@ void Repairer::OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> ans
   if (ended) {
     ++counts_.done;
     counts_.bytes += clone.facts.length;
-    if (!clone.facts.inputs.empty()) {
+    if (clone.facts.fragment && !clone.facts.inputs.empty()) {
       env_.Reached("fragment_rebuilt");
       ++counts_.rebuilt;
       counts_.rebuilt_bytes += clone.facts.length;
@@ -311,6 +323,9 @@ void Repairer::OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> ans
   } else {
     env_.Reached("clone_failed");
     ++counts_.failed;
+    if (clone.facts.salvage != 0 && ended.error().code == Code::kCorrupt) {
+      failed_salvages_.Note(clone.chunk, clone.facts.salvage, env_.Now());
+    }
     const ServerId failed(ended.error().server != 0 ? ended.error().server : clone.facts.target.value);
     if (failed == clone.facts.target) servers_.NoteRefusal(failed, ended.error().code);
     PICKET_LOG(env_, kWarning, "{}chunk {} was not {} from {} to {}: {}",

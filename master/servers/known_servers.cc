@@ -35,6 +35,7 @@ KnownServers::KnownServers(Env& env, MetaStore& store, ServerTable& servers)
 Status KnownServers::Load() {
   known_.clear();
   recorded_.clear();
+  servers_.recorded_sites().clear();
   std::string after;
   for (;;) {
     auto rows = store_.Scan(keys::kKnownServers, after, kLoadPage);
@@ -53,6 +54,7 @@ void KnownServers::Forget(Batch* batch, ServerId server) {
   batch->Remove(keys::KnownServer(server));
   known_.erase(server);
   recorded_.erase(server);
+  servers_.recorded_sites().erase(server);
 }
 
 void KnownServers::Remember(ServerId id, proto::ServerReport row) {
@@ -61,6 +63,7 @@ void KnownServers::Remember(ServerId id, proto::ServerReport row) {
   } else {
     known_[id] = row;
   }
+  servers_.recorded_sites()[id] = {.host = row.hop().host(), .rack = row.rack()};
   recorded_[id] = std::move(row);
 }
 

@@ -1,5 +1,5 @@
 // The chunkservers that have registered in this cluster, durably: so that a master that has just started can tell
-// an operator who is still away. Nothing else is concluded from it, and locations are never persisted.
+// an operator who is still away, and knows the cluster's layout (ServerTable::Layout). Locations are never persisted.
 //
 // 1. A row per server: where it was reached last, its rack, its software. It is written when one of these changes.
 // 2. At most kMax: beyond, one that is away makes room.

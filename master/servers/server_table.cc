@@ -1,6 +1,7 @@
 #include "master/servers/server_table.h"
 
 #include <algorithm>
+#include <set>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -56,7 +57,9 @@ void ServerTable::Contact(Server* server) {
 
 Nanos ServerTable::SilenceOf(const Server& server) const {
   // Revoking a server's certificate ends its session, and it counts as dead from then on.
-  if (server.session == 0) return env_.Now() - server.heard + options_.dead_after;
+  // So does one that has reported the failure of its last disk.
+  const bool diskless = server.space.disks() == proto::Space::DISKS_FAILED && !PICKET_MUTANT(diskless_is_dead);
+  if (server.session == 0 || diskless) return env_.Now() - server.heard + options_.dead_after;
   return env_.Now() - std::max(server.heard, hears_since_);
 }
 
@@ -120,10 +123,31 @@ std::vector<PlacementCandidate> ServerTable::Candidates() const {
   return out;
 }
 
+ClusterLayout ServerTable::Layout() const {
+  size_t servers = 0;
+  std::set<std::string_view> hosts, racks;
+  const auto count = [&](ServerId id, std::string_view host, std::string_view rack) {
+    if (DutyOf(id) == Duty::kLeaving || DutyOf(id) == Duty::kLetGo) return;
+    if (PICKET_MUTANT(layout_counts_absent) && LivenessOf(id) != Liveness::kLive) return;
+    ++servers;
+    hosts.insert(host);
+    racks.insert(rack);
+  };
+  for (const auto& [id, server] : servers_) {
+    if (!server.forgotten) count(id, server.endpoint.host, server.rack);
+  }
+  for (const auto& [id, site] : recorded_sites_) {
+    if (!servers_.contains(id)) count(id, site.host, site.rack);
+  }
+  return {.servers = servers, .hosts = hosts.size(), .racks = racks.size()};
+}
+
 void ServerTable::Heard(Server* server, const proto::Space& space) {
   Contact(server);
   writes_.Expire(env_.Now());
   server->space = space;
+  server->earlier_bytes_to_copy = std::exchange(server->bytes_to_copy, 0);
+  server->bytes_to_delete = 0;
   server->recent_creations = server->recent_creations * 3 / 4;
 }
 
@@ -158,6 +182,14 @@ uint64_t ServerTable::RoomOf(const Server& server) const {
 
 void ServerTable::NoteCreation(ServerId id) {
   if (Server* server = Find(id)) ++server->recent_creations;
+}
+
+void ServerTable::NoteCopy(ServerId id, uint64_t bytes) {
+  if (Server* server = Find(id)) server->bytes_to_copy += bytes;
+}
+
+void ServerTable::NoteDeletion(ServerId id, uint64_t bytes) {
+  if (Server* server = Find(id)) server->bytes_to_delete += bytes;
 }
 
 }  // namespace picket

@@ -15,6 +15,7 @@
 #include "common/base/ids.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
+#include "master/servers/cluster_layout.h"
 #include "master/servers/placement.h"
 #include "master/servers/write_load.h"
 #include "proto/chunkserver_master.pb.h"
@@ -58,6 +59,10 @@ struct Server {
   std::optional<uint64_t> security = {};  // the number of its SecurityState; nothing: a release without TLS
   bool takes_fragments = false;  // its release knows erasure coding
   bool forgotten = false;  // by an operator, until it registers again: it has no name, and is in no list
+  // Ordered since its last heartbeat, and so not yet part of `space`.
+  uint64_t bytes_to_copy = 0;
+  uint64_t bytes_to_delete = 0;
+  uint64_t earlier_bytes_to_copy = 0;  // ordered before that heartbeat, which may have left before the order arrived
 };
 
 class ServerTable {
@@ -119,12 +124,25 @@ class ServerTable {
   // Every server, as placement sees it.
   std::vector<PlacementCandidate> Candidates() const;
 
+  // Counts every server that has ever registered, running or not, until an operator decommissions or forgets it. So an
+  // outage changes neither the rules of placement nor the margin that the cluster promises. It walks all servers.
+  ClusterLayout Layout() const;
+  struct Site {
+    std::string host;
+    std::string rack;
+  };
+  // Where servers were last, for those that have not registered with this master. Only KnownServers changes it.
+  std::map<ServerId, Site>& recorded_sites() { return recorded_sites_; }
+
   // Something came from it: it lives. When nobody was heard for `suspect_after`, it was this master that was cut off or
   // slept: then all others have as long again to come back before they count as dead.
   void Contact(Server* server);
   // A heartbeat: it lives; what was created lately counts less.
   void Heard(Server* server, const proto::Space& space);
   void NoteCreation(ServerId id);
+  // It was ordered to store a copy of that size, or to delete a replica.
+  void NoteCopy(ServerId id, uint64_t bytes);
+  void NoteDeletion(ServerId id, uint64_t bytes);
   WriteLoad& writes() { return writes_; }
   // It did not make a replica, with that error: if that is its disk's fault, it has no room for `dead_after`.
   void NoteRefusal(ServerId id, Code code);
@@ -153,6 +171,7 @@ class ServerTable {
   Mono hears_since_;
   std::map<ServerId, Server> servers_;
   std::map<ServerId, Duty> duties_;
+  std::map<ServerId, Site> recorded_sites_;
   WriteLoad writes_;
   uint64_t last_session_;
   Signal changed_;

@@ -37,6 +37,8 @@ Result<std::vector<ServerId>> PlaceOn(const Candidates& all, FragmentRules rules
   return PlaceFragments({.rules = rules, .chunk_length = 64 << 20, .replicas = replicas, .tie = tie}, all);
 }
 
+std::string LackOf(const FragmentRules& rules, const Candidates& all) { return DescribeLack(rules, all, {}); }
+
 size_t MostInOne(std::string PlacementCandidate::* domain, const Candidates& all, const std::vector<ServerId>& chosen) {
   EXPECT_EQ(std::set(chosen.begin(), chosen.end()).size(), chosen.size()) << "a server has two fragments";
   std::map<std::string, size_t> count;
@@ -67,21 +69,21 @@ TEST(FragmentPlacement, ReplicasOnOneHostGetOneParityFragment) {
 TEST(FragmentPlacement, AClusterOnOneHostSpreadsOverItsServers) {
   const Candidates all = Grid(1, 1, 9);
   EXPECT_EQ(MostInOne(&PlacementCandidate::host, all, PlaceOn(all).value()), 9U);
-  EXPECT_THAT(DescribeLack(kSixThree, Grid(1, 1, 8)), HasSubstr("needs 9 chunkservers, and the cluster has 8"));
+  EXPECT_THAT(LackOf(kSixThree, Grid(1, 1, 8)), HasSubstr("needs 9 chunkservers, and the cluster has 8"));
 }
 
 TEST(FragmentPlacement, HostsAreSharedOnlyByWaiverAndUpToParity) {
   const FragmentRules shared{.code = {6, 3}, .share_hosts = true};
   const Candidates three = Grid(1, 3, 5);
-  EXPECT_THAT(DescribeLack(kSixThree, three), HasSubstr("needs 9 hosts, and the cluster has 3"));
-  EXPECT_EQ(DescribeLack(shared, three), "");
+  EXPECT_THAT(LackOf(kSixThree, three), HasSubstr("needs 9 hosts, and the cluster has 3"));
+  EXPECT_EQ(LackOf(shared, three), "");
   EXPECT_EQ(MostInOne(&PlacementCandidate::host, three, PlaceOn(three, shared).value()), 3U);
-  EXPECT_THAT(DescribeLack(shared, Grid(1, 2, 5)), HasSubstr("at least 3 hosts"));
+  EXPECT_THAT(LackOf(shared, Grid(1, 2, 5)), HasSubstr("at least 3 hosts"));
 }
 
 TEST(FragmentPlacement, TwoRacksNeedTheWaiver) {
   const Candidates all = Grid(2, 6, 1);
-  EXPECT_THAT(DescribeLack(kSixThree, all), HasSubstr("at least 3 racks"));
+  EXPECT_THAT(LackOf(kSixThree, all), HasSubstr("at least 3 racks"));
   EXPECT_EQ(MostInOne(&PlacementCandidate::rack, all, PlaceOn(all, {.code = {6, 3}, .ignore_racks = true}).value()),
             5U);
 }
@@ -94,12 +96,19 @@ TEST(FragmentPlacement, ARackThatIsDownStillCountsIfItHasAReplica) {
   EXPECT_FALSE(PlaceOn(all, kSixThree, {ServerId(1), ServerId(10)}));
 }
 
+TEST(FragmentPlacement, HostsAndRacksOfTheLayoutCountWhileTheyAreDown) {
+  EXPECT_EQ(DescribeLack(kSixThree, Grid(1, 1, 9), {.servers = 9, .hosts = 1, .racks = 1}), "");
+  EXPECT_THAT(DescribeLack(kSixThree, Grid(1, 1, 9), {.servers = 10, .hosts = 2, .racks = 1}), HasSubstr("9 hosts"));
+  EXPECT_THAT(DescribeLack(kSixThree, Grid(1, 9, 1), {.servers = 18, .hosts = 18, .racks = 2}),
+              testing::AllOf(HasSubstr("at least 3 racks"), HasSubstr("down or in maintenance: 9")));
+}
+
 TEST(FragmentPlacement, LeavesOutOldAndFullServersAndSaysSo) {
   Candidates all = Grid(1, 10, 1);
   all[0].takes_fragments = false;
   EXPECT_THAT(PlaceOn(all, kSixThree, {ServerId(1)}).value(), testing::Not(testing::Contains(ServerId(1))));
   all[1].free_bytes = 1000;
-  EXPECT_THAT(DescribeLack(kSixThree, all),
+  EXPECT_THAT(LackOf(kSixThree, all),
               testing::AllOf(HasSubstr("upgrade to store fragments: 1"), HasSubstr("without free space: 1")));
 }
 

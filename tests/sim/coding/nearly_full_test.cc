@@ -1,0 +1,104 @@
+// The ways out of a cluster that is nearly full, and a server's `capacity`.
+#include <fmt/format.h>
+
+#include <string>
+
+#include "tests/sim/coding/repair_scene.h"
+
+namespace picket::sim {
+namespace {
+
+class SmallDisks : public FragmentScene {
+ protected:
+  explicit SmallDisks(const Cluster::Shape& shape = Servers(4)) : FragmentScene(shape) {}
+
+  static std::string Numbered(const std::string& stem, int number) { return fmt::format("{}{}", stem, number); }
+  // Beyond the reserve.
+  uint64_t FreeBytes(size_t i) {
+    const uint64_t free = server(i).disk().Space().free_bytes;
+    return free - std::min(free, ChunkserverOptions().reserve_bytes);
+  }
+  size_t SealedReplicas(size_t i) const {
+    return static_cast<size_t>(std::ranges::count_if(cluster_.ReplicasOf(i), [](const auto& replica) {
+      return replica.second.slot.state == cs::ReplicaState::kSealed;
+    }));
+  }
+};
+
+TEST_F(SmallDisks, RepairLeavesRoomToConvertAndGoesOnAfterwards) {
+  constexpr int kLargeFiles = 16;
+  constexpr int kSmallFiles = 24;
+  for (int i = 0; i < kLargeFiles; ++i) PutFile(2 * kMiB, Numbered(kFile, i));
+  for (int i = 0; i < kSmallFiles; ++i) PutFile(kMiB / 4, Numbered("/small", i));
+  for (size_t i = 0; i < 4; ++i) server(i).disk().foreign_bytes = FreeBytes(i) - (9 * kMiB / 4);
+  Destroy(3);
+  world_.RunFor(2min);
+  for (size_t i = 0; i < 3; ++i) ASSERT_GT(FreeBytes(i), 5 * kMiB / 4) << "a fragment would not fit on server " << i;
+  const proto::RepairStatusResponse repair = RepairStatus();
+  EXPECT_TRUE(std::ranges::any_of(repair.blocked(), [](const auto& blocked) {
+    return blocked.reason().contains("for writes and erasure coding");
+  })) << repair.DebugString();
+
+  SetPolicy(kRs21);
+  for (int i = 0; i < kLargeFiles; ++i) ASSERT_TRUE(AwaitHealthy(Numbered(kFile, i))) << i;
+  EXPECT_TRUE(Eventually([&] {
+    return SealedReplicas(0) + SealedReplicas(1) + SealedReplicas(2) == size_t{3} * (kLargeFiles + kSmallFiles);
+  }));
+  ExpectFile(2 * kMiB, Numbered(kFile, 0));
+}
+
+class ThreeSmallDisks : public SmallDisks {
+ protected:
+  ThreeSmallDisks() : SmallDisks(Servers(3)) {}
+};
+
+TEST_F(ThreeSmallDisks, ALowerReplicationFreesSpaceOnEveryServer) {
+  constexpr int kFiles = 30;
+  for (int i = 0; i < kFiles; ++i) PutFile(100'000, Numbered(kFile, i));
+  for (size_t i = 0; i < 3; ++i) server(i).disk().foreign_bytes = FreeBytes(i) - ((i == 1 ? 47 : 50) * kMiB);
+  world_.RunFor(1min);
+  for (int i = 0; i < kFiles; ++i) SetGoal(2, Numbered(kFile, i));
+  ASSERT_TRUE(
+      Eventually([&] { return SealedReplicas(0) + SealedReplicas(1) + SealedReplicas(2) == size_t{2} * kFiles; }));
+  for (size_t i = 0; i < 3; ++i) EXPECT_THAT(SealedReplicas(i), testing::AllOf(testing::Ge(17U), testing::Le(23U)));
+}
+
+class LimitedCapacity : public SmallDisks {
+ protected:
+  static constexpr uint64_t kCapacity = 4 * kMiB;
+
+  LimitedCapacity() : SmallDisks(Limited()) {}
+  static Cluster::Shape Limited() {
+    Cluster::Shape shape = Servers(3);
+    shape.capacity_bytes = kCapacity;
+    return shape;
+  }
+  // Much faster than heartbeats report the space.
+  void Fill(const std::string& stem) {
+    for (int i = 0; i < 8; ++i) {
+      if (!Do(fs_->WriteFile(Numbered(stem, i), PatternBuffer(1, 0, kMiB), {.chunk_size = kMiB}))) return;
+    }
+  }
+  // Of replicas and of the quarantine.
+  uint64_t DataBytes(size_t i) {
+    uint64_t bytes = 0;
+    for (const std::string& path : server(i).disk().Files()) {
+      if (path.ends_with(".data")) bytes += server(i).disk().Find(path)->size();
+    }
+    return bytes;
+  }
+};
+
+TEST_F(LimitedCapacity, HoldsForAFastWriterAndForTheQuarantine) {
+  Fill(kFile);
+  for (size_t i = 0; i < 3; ++i) EXPECT_EQ(DataBytes(i), kCapacity);
+  ASSERT_TRUE(Do(fs_->Remove(kDirectory, true, /*skip_trash=*/true)));
+  ASSERT_TRUE(Eventually([&] { return SealedReplicas(0) + SealedReplicas(1) + SealedReplicas(2) == 0; }));
+  world_.RunFor(1min);
+  Fill("/again");
+  EXPECT_EQ(SealedReplicas(0), kCapacity / kMiB);
+  EXPECT_TRUE(Eventually([&] { return DataBytes(0) == kCapacity; }));
+}
+
+}  // namespace
+}  // namespace picket::sim
