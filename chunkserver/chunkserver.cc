@@ -3,6 +3,7 @@
 #include "chunkserver/control/clone_service.h"
 #include "chunkserver/control/fragment_describer.h"
 #include "chunkserver/control/heartbeat.h"
+#include "chunkserver/control/master_announcement.h"
 #include "chunkserver/control/order_service.h"
 #include "chunkserver/control/recovery_service.h"
 #include "chunkserver/data/mutation.h"
@@ -18,6 +19,7 @@
 #include "chunkserver/maintenance/scrub_service.h"
 #include "chunkserver/maintenance/security_keeper.h"
 #include "chunkserver/server_metrics.h"
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"
 #include "common/rpc/methods.h"
@@ -33,6 +35,7 @@ cs::ReplicaStore::Options StoreOptions(Env& env, const ChunkserverOptions& o, co
   out.dir = dirs.open.front().path();
   out.cluster = dirs.open.front().identity().cluster;
   out.reserve_bytes = o.reserve_bytes;
+  out.capacity_bytes = o.capacity_bytes;
   out.quarantined_for = o.quarantined_for;
   return out;
 }
@@ -102,7 +105,7 @@ struct Chunkserver::Parts {
         records(e, self, store, leases, changes, mutations, coded),
         seals(e, self, store, leases, channels, changes, verifier),
         puts(e, self, state, store, channels, changes, verifier, pace),
-        reads(e, self, store, changes, traffic, coded),
+        reads(e, self, store, changes, traffic, coded, salvage),
         gate(e, self, state, changes.refusals()),
         retirer(e, gate, store, leases, changes, verifier),
         prefetcher(e, gate, channels),
@@ -112,10 +115,11 @@ struct Chunkserver::Parts {
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
         scrubs(gate, scrubber),
-        disks(e, gate, state, store, leases, changes, verifier, secret, o.reserve_bytes),
+        disks(e, gate, state, store, leases, changes, verifier, secret, {o.reserve_bytes, o.disk_patience, o.restart}),
         recoveries(e, gate, store, leases, channels, changes),
         master(e, o.master),
         coded(e, self, secret, store, source, master, coding_counters),
+        salvage(e, self, secret, master, reader),
         credentials(e, secret, security, master),
         sequencers(e, store, verifier, master),
         stopping(e),
@@ -177,6 +181,7 @@ struct Chunkserver::Parts {
   cs::RecoveryService recoveries;
   MasterChannel master;
   cs::CodedReader coded;
+  cs::SalvageReader salvage;
   cs::SecurityKeeper credentials;
   cs::SequencerCheck sequencers;
   std::unique_ptr<cs::Registrar> registrar;
@@ -233,6 +238,7 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::SCRUB_REPLICAS>(bind_front(&cs::ScrubService::Scrub, &scrubs));
   server.Handle<proto::MANAGE_DISKS, ServerKind::kChunkserver>(bind_front(&cs::DiskKeeper::Manage, &disks));
   server.Handle<proto::DESCRIBE_REPLICA>(bind_front(&cs::OrderService::Describe, &orders));
+  server.Handle<proto::ANNOUNCE_MASTER>(bind_front(&cs::TakeAnnouncement, &env, secret.cluster));
   server.HandleAtOnce<proto::HELLO>([this](const auto&) { return Hello(); });
 }
 
@@ -241,6 +247,7 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   options.advertise = std::move(advertise);
   options.security_number = [this] { return credentials.number(); };
   options.learn_security = [this](const std::string& bytes) { credentials.Learn(bytes); };
+  options.describe_disks = [this] { return disks.Describe(); };
   const auto dirs = [this] {
     std::vector<std::string> paths;
     for (const cs::DiskPtr& disk : store.disks()) {
@@ -296,6 +303,9 @@ Task<Status> Chunkserver::Start() {
   if (Status read = co_await p.state.Open(cs::StateFiles(*dirs), p.self.server, dirs->missing.empty(), known); !read) {
     co_return RefuseStart(std::move(read).error());
   }
+  if (options_.after_disk_failure && !PICKET_MUTANT(disk_return_forgets_power)) {
+    PICKET_CO_TRY(co_await p.state.ForgetPower());
+  }
   if (p.state.mark().epoch.number > 0) co_await ReportMissingReplicas(&env_, &*dirs);
   p.TakeBoot();
   p.state.OnBootChange([&p] { p.TakeBoot(); });
@@ -324,7 +334,7 @@ Task<Status> Chunkserver::Start() {
   env_.Spawn(WatchQuarantine(this));
   env_.Spawn(p.store.CheckIndexes(&p.stopped));
   env_.Spawn(p.scrubber.Run());
-  env_.Spawn(p.disks.Run());
+  p.disks.Watch([&p] { p.heartbeat->BeatSoon(); });
   co_return Status();
 }
 

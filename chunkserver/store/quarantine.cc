@@ -182,6 +182,7 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   packed_.erase(name);
   if (const auto noted = since_ns_.extract(name)) {
     const uint64_t with_meta = bytes_.extract({noted.mapped(), name}).mapped();
+    total_bytes_ -= with_meta;
     if (!size) size = with_meta - kMetaBytes;
   }
   if (!size) size = (co_await SizeOf(dir_ + "/" + name + ".data")).value_or(0);
@@ -199,7 +200,8 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
 }
 
 void Quarantine::Note(std::string name, int64_t since_ns, uint64_t bytes) {
-  if (const auto noted = since_ns_.extract(name)) bytes_.erase({noted.mapped(), name});
+  if (const auto noted = since_ns_.extract(name)) total_bytes_ -= bytes_.extract({noted.mapped(), name}).mapped();
+  total_bytes_ += bytes;
   since_ns_[name] = since_ns;
   bytes_[{since_ns, std::move(name)}] = bytes;
 }

@@ -88,6 +88,8 @@ class Quarantine {
   Task<Status> Look();
   // At most `limit`, from where the last offer ended: what the master keeps holds up nothing behind it.
   std::vector<Leaver> Offer(uint64_t lacking_bytes, size_t limit);
+  // Of all entries that this process knows.
+  uint64_t total_bytes() const { return total_bytes_; }
   // Either of its files is there, or was when it was last seen.
   Task<bool> Has(std::string name);
 
@@ -115,6 +117,7 @@ class Quarantine {
   const Nanos kept_for_;
   using Age = std::pair<int64_t, std::string>;  // wall time of the deletion, and the name
   std::map<Age, uint64_t> bytes_;               // of each entry, both files
+  uint64_t total_bytes_ = 0;                    // their sum
   std::map<std::string, int64_t> since_ns_;     // the same entries
   std::map<std::string, PackedPtr> packed_;     // those of them that are in the put log
   Age offered_;                                 // the last one

@@ -65,8 +65,16 @@ Task<Status> Quarantines::Look() {
   co_return all;
 }
 
+uint64_t Quarantines::BytesOverCapacity() const {
+  if (capacity_bytes_ == 0) return 0;
+  uint64_t used = inventory_.totals().bytes;
+  for (const DiskPtr& disk : disks_) used += disk->quarantine.total_bytes();
+  return used - std::min(used, capacity_bytes_);
+}
+
 std::vector<Leaver> Quarantines::Offer(size_t limit) {
   std::vector<Leaver> out;
+  uint64_t over_capacity = BytesOverCapacity();
   for (const DiskPtr& disk : disks_) {
     // Room is made before a writer finds none: for two of the largest chunks, on a small disk a quarter of it.
     const auto [total, free] = disk->space;
@@ -75,6 +83,9 @@ std::vector<Leaver> Quarantines::Offer(size_t limit) {
     disk->puts->SetTight(lacking > 0);
     // What was purged from the put log is not free before it is compacted.
     if (lacking > 0) lacking -= std::min(lacking, disk->puts->totals().due);
+    const uint64_t share = disk->read_only ? 0 : std::min(over_capacity, disk->quarantine.total_bytes());
+    over_capacity -= share;
+    lacking = std::max(lacking, share);
     std::ranges::move(disk->quarantine.Offer(lacking, std::max<size_t>(limit / disks_.size(), 1)),
                       std::back_inserter(out));
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "chunkserver/store/disk.h"
+#include "chunkserver/store/inventory.h"
 
 namespace picket::cs {
 
@@ -32,12 +33,22 @@ class Quarantines {
 
  private:
   friend class ReplicaStore;
-  Quarantines(Env& env, const std::vector<DiskPtr>& disks, uint64_t reserve_bytes)
-      : env_(env), disks_(disks), reserve_bytes_(reserve_bytes) {}
+  Quarantines(Env& env, const std::vector<DiskPtr>& disks, const Inventory& inventory, uint64_t reserve_bytes,
+              uint64_t capacity_bytes)
+      : env_(env),
+        disks_(disks),
+        inventory_(inventory),
+        reserve_bytes_(reserve_bytes),
+        capacity_bytes_(capacity_bytes) {}
+
+  // By how much replicas and entries together exceed the server's capacity.
+  uint64_t BytesOverCapacity() const;
 
   Env& env_;
   const std::vector<DiskPtr>& disks_;  // the store's
+  const Inventory& inventory_;         // likewise
   const uint64_t reserve_bytes_;
+  const uint64_t capacity_bytes_;  // 0: no limit
 };
 
 }  // namespace picket::cs

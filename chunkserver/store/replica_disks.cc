@@ -345,6 +345,14 @@ Task<> ReplicaStore::Lose(ReplicaPtr replica, Retirement retirement) {
 }
 
 Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
+  // The master knows the free space only as of the last heartbeat.
+  if (options_.capacity_bytes > 0 && !PICKET_MUTANT(capacity_enforced)) {
+    if (const uint64_t used = inventory().totals().bytes; used + chunk_size > options_.capacity_bytes) {
+      co_return Fail(Error(Code::kNoSpace, "the replicas of this server take " + std::to_string(used) + " of the " +
+                                               std::to_string(options_.capacity_bytes) + " bytes of its `capacity`")
+                         .WithNextStep("place the chunk on another server"));
+    }
+  }
   const std::vector<DiskPtr> disks = disks_;
   std::vector<uint64_t> free;
   uint64_t most = 0;

@@ -32,7 +32,7 @@ ReplicaStore::ReplicaStore(Env& env, Options options)
     : env_(env),
       options_(std::move(options)),
       disks_{std::make_shared<Disk>(env, options_.dir, options_.cluster, options_.quarantined_for, options_.puts)},
-      quarantine_(env, disks_, options_.reserve_bytes) {}
+      quarantine_(env, disks_, inventory_, options_.reserve_bytes, options_.capacity_bytes) {}
 
 Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
   for (const std::string& name : {ReplicasDir(dir), PutsDir(dir), QuarantineDir(dir), AsideDir(dir)}) {
@@ -114,6 +114,14 @@ Task<Status> ReplicaStore::Use(ReplicaPtr replica) {
   if (replica->unconfirmed()) PICKET_CO_TRY(co_await Trust(replica));
   PICKET_CO_TRY(co_await replica->file->Load());
   Touch(replica.get());
+  co_return Status();
+}
+
+Task<Status> ReplicaStore::ClearCorrupt(ReplicaPtr replica) {
+  PICKET_CO_TRY(co_await Trust(replica));
+  PICKET_CO_TRY(co_await replica->file->ClearCorrupt());
+  replica->Forget();
+  Count(replica.get());
   co_return Status();
 }
 

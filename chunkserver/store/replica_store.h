@@ -115,6 +115,7 @@ class ReplicaStore {
     std::string dir;  // the first one
     std::string cluster;
     uint64_t reserve_bytes = 0;  // of each disk, that no new replica takes
+    uint64_t capacity_bytes = 0;  // for replicas and the quarantine on all disks together; 0: no limit
     Nanos quarantined_for = 24h;
     size_t max_loaded = 400;
     PutLogLimits puts;
@@ -147,7 +148,8 @@ class ReplicaStore {
   std::vector<ReplicaPtr> Leave(const DiskPtr& disk);
   // A tombstone in memory is left, which refuses late orders. REQUIRES: the lock; its disk has been left.
   Task<> Lose(ReplicaPtr replica, Retirement retirement);
-  // The disk where a new replica may go, one with the space of a whole chunk beyond the reserve. kNoSpace.
+  // The disk where a new replica may go, one with the space of a whole chunk beyond the reserve. kNoSpace,
+  // also if it would exceed the capacity.
   Task<Result<DiskPtr>> RoomFor(uint64_t chunk_size);
 
   // Null when nothing is known of the chunk; a tombstone is a Replica.
@@ -167,6 +169,8 @@ class ReplicaStore {
   Task<Status> Put(ReplicaPtr replica, WholeReplica whole);
   // Seals a finished copy, durably if `sync`; a small one moves into the put log. REQUIRES: the lock, and Use.
   Task<Status> SealCopy(ReplicaPtr replica, Generation generation, bool sync);
+  // ReplicaFile::ClearCorrupt, after which the replica serves again. REQUIRES: the lock, and a replica.
+  Task<Status> ClearCorrupt(ReplicaPtr replica);
   // Leaves a durable tombstone and moves the bytes to quarantine; of one that was never finished they go for
   // good. REQUIRES: the lock.
   Task<Status> Delete(ReplicaPtr replica, Retirement retirement);
