@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
@@ -19,6 +20,7 @@
 namespace picket {
 
 class SecurityView;
+struct ChunkRow;
 
 struct MasterOptions {
   std::string dir;                       // made by InitMaster
@@ -111,6 +113,9 @@ class Master {
   Result<std::string> Health() const;
   // Null, or in mode OFF, until the state is loaded.
   const SecurityView* security() const;
+  // The record of every chunk, in the order of IDs, for the simulator's checkers. It does not yield, so it is only for
+  // small clusters. kUnavailable unless the master is active.
+  Result<std::vector<ChunkRow>> ChunkRecords() const;
   uint16_t port() const;
   const std::string& cluster() const;
 

@@ -216,6 +216,7 @@ void Cluster::Boot(Node* node) {
     options.listen = Endpoint(node->host(), kChunkserverPort);
     options.master = master_endpoint();
     options.rack = fmt::format("rack-{}", RackOf(i));
+    options.capacity_bytes = shape_.capacity_bytes;
     node->Start([options](Env& env) { return std::make_unique<RoleProcess<Chunkserver>>(env, options); });
   }
   for (size_t i = 0; i < clients_.size(); ++i) {
@@ -347,6 +348,9 @@ void Cluster::RotOneBit(Node* node, uint64_t pick) {
       paths.push_back(path);
     }
   }
+  for (const ChunkId chunk : harm_.scattered) {
+    std::erase(paths, cs::ReplicaStore::ReplicasDir(kDir) + "/" + cs::ReplicaFile::DataName(chunk));
+  }
   if (paths.empty()) return;
   const std::string& path = paths[pick % paths.size()];
   node->disk().FlipBit(path, pick / 7 % node->disk().Find(path)->size(), static_cast<uint8_t>(pick));
@@ -400,11 +404,13 @@ void Cluster::Apply(const Fault& f) {
       return Until(f.lasts, node, [&disk] { disk.extra_latency = Nanos(0); });
     case FaultKind::kReadErrors:
     case FaultKind::kWriteErrors:
-    case FaultKind::kSyncErrors: {
+    case FaultKind::kSyncErrors:
+    case FaultKind::kDeadDisk: {
       Damage(node);
-      disk.fail_reads = f.kind == FaultKind::kReadErrors;
-      disk.fail_writes = f.kind == FaultKind::kWriteErrors;
-      disk.fail_syncs = f.kind == FaultKind::kSyncErrors;
+      const bool dead = f.kind == FaultKind::kDeadDisk;
+      disk.fail_reads = dead || f.kind == FaultKind::kReadErrors;
+      disk.fail_writes = dead || f.kind == FaultKind::kWriteErrors;
+      disk.fail_syncs = dead || f.kind == FaultKind::kSyncErrors;
       return Until(f.lasts, node, [this, node, &disk] {
         disk.fail_reads = disk.fail_writes = disk.fail_syncs = false;
         Recycle(node);
@@ -419,6 +425,7 @@ void Cluster::Apply(const Fault& f) {
     case FaultKind::kBitRot:
       Damage(node);
       return RotOneBit(node, static_cast<uint64_t>(f.argument));
+    case FaultKind::kScatter: return;  // ScatteredFiles does it
     case FaultKind::kClockDrift: return node->SetDrift(f.argument);
     case FaultKind::kWallJump: return node->JumpWall(std::chrono::seconds(f.argument));
     case FaultKind::kLoss:
@@ -534,6 +541,7 @@ void Cluster::CheckDisks() {
       const cs::Slot& s = replica.slot;
       // What was sealed without a sync may lawfully lack bytes after a power loss; its server knows.
       if (s.state != cs::ReplicaState::kSealed || s.durable_length < s.length) continue;
+      if (harm_.scattered.contains(chunk)) continue;  // nothing may have read its bad block
       const auto [at, added] = first_with.try_emplace({chunk, s.version, s.digest}, servers_[i]->name(), replica);
       const uint64_t size = std::min(replica.size, s.length);
       std::vector<uint32_t> table;

@@ -42,6 +42,7 @@ class Cluster {
     bool gateways = false;      // one in each client's process
     size_t masters = 1;         // more than one: a group on a simulated etcd
     bool form_group = true;     // false: m0 starts as a single master, and the other masters stay off
+    uint64_t capacity_bytes = 0;  // of each chunkserver; 0: its whole disk
   };
   static constexpr uint16_t kMasterPort = 7400;
   static constexpr uint16_t kChunkserverPort = 7500;
@@ -92,7 +93,12 @@ class Cluster {
   const ClusterSecret& secret() const { return secret_; }
   ProtocolChecker& checker() { return checker_; }
 
+  const MasterOptions& master_options() const { return shape_.master; }
+  // The operator has asked to take the server out of service, and does not know it to be back.
+  bool MayBeOutOfService(size_t i) const { return operator_->MayBeOut(ids_[i]); }
+
   const Harm& harm() const { return harm_; }
+  void NoteScattered(ChunkId id) { harm_.scattered.insert(id); }
   // A replica's bytes as they are on its disk now; nothing when there is none.
   std::optional<std::string> ReplicaBytes(ServerId server, ChunkId chunk) const;
 

@@ -69,7 +69,8 @@ std::optional<std::string> CodedChunkComplaint(const Cluster& cluster, const pro
       if (++here > 1) return cluster.servers()[server]->name() + " has two of its fragments";
       if (++in_rack[cluster.RackOf(server)] > code.parity && cluster.racks() > 1)
         return "a rack has too many fragments";
-      damaged = damaged || cluster.harm().damaged.contains(cluster.server_id(server));
+      damaged = damaged || cluster.harm().damaged.contains(cluster.server_id(server)) ||
+                cluster.harm().scattered.contains(ChunkId(fragment.id()));
       contents.at(fragment.index()) =
           replica->second.Read(layout.HeaderLength(), layout.ContentLength(fragment.index()));
     }

@@ -12,11 +12,12 @@
 namespace picket::sim {
 namespace {
 
-constexpr std::array<std::string_view, 27> kNames = {
+constexpr std::array<std::string_view, 29> kNames = {
     "kill",        "power",        "power-at",    "pause",     "cut",     "split",       "isolate",   "reset", "slow-disk",
     "read-errors", "write-errors", "sync-errors", "disk-full", "bit-rot", "clock-drift", "wall-jump", "loss",
     "decommission", "maintenance", "late-requests", "hung-disk",
-    "failover", "etcd-cut", "etcd-election", "etcd-down", "etcd-flaky", "etcd-quota"};
+    "failover", "etcd-cut", "etcd-election", "etcd-down", "etcd-flaky", "etcd-quota",
+    "dead-disk", "scatter"};
 
 Nanos Seconds(double s) { return Nanos(static_cast<int64_t>(std::llround(s * 1e9))); }
 double ToSeconds(Nanos t) { return static_cast<double>(t.count()) * 1e-9; }
@@ -78,6 +79,21 @@ class Budget {
   const size_t away_;
   std::map<std::string, Nanos> until_;
 };
+
+// For a plan that names no kinds. A long outage of the damaged server may become the death of its disk, which keeps to
+// the budget, and blocks may rot.
+void AddDiskDamage(Rng& rng, const FaultPlan& plan, const std::string& damaged, std::vector<Fault>* faults) {
+  for (Fault& f : *faults) {
+    const bool outage = f.kind == FaultKind::kKill || f.kind == FaultKind::kPause || f.kind == FaultKind::kSlowDisk;
+    if (outage && f.node == damaged && f.lasts >= 3s && rng.Chance(0.5)) f.kind = FaultKind::kDeadDisk;
+  }
+  if (plan.to <= plan.from || !rng.Chance(0.25)) return;
+  Fault f;
+  f.kind = FaultKind::kScatter;
+  f.at = std::chrono::duration_cast<std::chrono::milliseconds>(Nanos(rng.Range(plan.from.count(), plan.to.count() - 1)));
+  f.argument = rng.Range(0, 1 << 30);
+  faults->insert(std::ranges::upper_bound(*faults, f.at, {}, &Fault::at), f);
+}
 
 }  // namespace
 
@@ -152,7 +168,7 @@ std::vector<Fault> DrawFaults(Rng rng, const FaultPlan& plan) {
   };
   for (Nanos at = plan.from;;) {
     at += std::chrono::milliseconds(rng.Range(1, 2 * mean_gap_ms));
-    if (at >= plan.to) return faults;
+    if (at >= plan.to) break;
     Fault f;
     f.at = std::chrono::duration_cast<std::chrono::milliseconds>(at);
     uint64_t pick = rng.Below(total);
@@ -203,10 +219,14 @@ std::vector<Fault> DrawFaults(Rng rng, const FaultPlan& plan) {
       case FaultKind::kEtcdFlaky: f.node.clear(); f.argument = rng.Range(5, 70); break;
       case FaultKind::kEtcdElection:
       case FaultKind::kEtcdQuota: f.node.clear(); f.lasts /= 2; break;
+      case FaultKind::kDeadDisk: f.node = damaged; break;
+      case FaultKind::kScatter: f.node.clear(); f.argument = rng.Range(0, 1 << 30); f.lasts = Nanos(0); break;
     }
     f.lasts = std::chrono::duration_cast<std::chrono::milliseconds>(f.lasts);
     if (budget.Allows(f)) faults.push_back(std::move(f));
   }
+  if (plan.kinds.empty()) AddDiskDamage(rng, plan, damaged, &faults);
+  return faults;
 }
 
 void DrawLate(Rng rng, const FaultPlan& plan, int64_t percent, std::vector<Fault>* faults) {

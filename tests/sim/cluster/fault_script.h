@@ -35,13 +35,16 @@ enum class FaultKind : uint8_t {
   kMaintenance,   // the same, for a while in which it is not missed
   kLate,          // with a chance of argument percent, a step of the protocol brings old requests back (late_requests.h)
   kHungDisk,      // a master's writes do not end
-  // The rest does nothing to a single master.
+  // These do nothing to a single master.
   kFailover,      // an operator asks the active master to resign
   kEtcdCut,       // the master does not reach endpoint argument of etcd; 3: none of them
   kEtcdElection,  // etcd has no leader
   kEtcdDown,      // endpoint argument of etcd is down; with two, etcd has no quorum
   kEtcdFlaky,     // argument percent of the calls to etcd are lost, late, or applied and reported as failed
   kEtcdQuota,     // etcd refuses every put
+  // These hit chunkservers.
+  kDeadDisk,      // every operation of the server's only disk fails, and its process goes on
+  kScatter,       // a different block rots in each replica or fragment of a chunk (scattered_files.h)
 };
 
 // Names of nodes that are resolved when the fault begins: the master that holds the seat, and the two after it.

@@ -30,6 +30,11 @@ bool Operator::done() const {
   return std::ranges::none_of(wishes_, [](const auto& wish) { return wish.second.asking; });
 }
 
+bool Operator::MayBeOut(ServerId server) const {
+  const auto wish = wishes_.find(server);
+  return wish != wishes_.end() && (wish->second.asking || wish->second.action != proto::ServerAdminRequest::RECOMMISSION);
+}
+
 FileSystemOptions Operator::ClientOptions() const {
   FileSystemOptions options;
   options.master = master_;

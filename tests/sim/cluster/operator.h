@@ -26,6 +26,7 @@ class Operator {
   void FailOver(uint32_t epoch);
   // Nothing is left to be asked.
   bool done() const;
+  bool MayBeOut(ServerId server) const;
 
  private:
   struct Wish {

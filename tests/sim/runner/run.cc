@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <bit>
+#include <optional>
 
 #include "tests/sim/checkers/coding_checker.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/convergence.h"
+#include "tests/sim/cluster/scattered_files.h"
+#include "tests/sim/cluster/verdict_checker.h"
 #include "tests/sim/workloads/workload.h"
 
 namespace picket::sim {
@@ -72,21 +75,47 @@ void Converge(World& world, Cluster& cluster, int64_t percent) {
   }
 }
 
-void Drive(World& world, Cluster& cluster, Workload& workload, const Plan& plan, const std::set<size_t>& skip) {
+// Most of a plan's faults end before the master must have noticed them. So some runs end with one that stays.
+void JudgeLastingFault(const World& world, const Cluster& cluster, VerdictChecker& verdict) {
+  Rng rng = world.Stream("lasting fault");
+  const size_t count = cluster.servers().size();
+  if (count < 2 || !rng.Chance(0.3)) return;
+  const size_t chosen = rng.Below(count);
+  const uint64_t kind = rng.Below(5);
+  for (size_t i = 0; i < count; ++i) {
+    const auto hit = [&](FaultKind fault) {
+      verdict.Apply({.kind = fault, .node = cluster.servers()[i]->name(), .lasts = 24h});
+    };
+    if (kind == 0 && i == chosen) hit(FaultKind::kKill);
+    if (kind == 1 && i == chosen) hit(FaultKind::kDeadDisk);
+    if (kind == 2 && cluster.RackOf(i) == cluster.RackOf(chosen)) hit(FaultKind::kIsolate);
+    if (kind == 3 && i != chosen) hit(FaultKind::kDiskFull);
+    if (kind == 4 && i != chosen) hit(FaultKind::kPause);
+  }
+  verdict.AwaitAgreement();
+}
+
+void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& verdict, ScatteredFiles& scattered,
+           const Plan& plan, const std::set<size_t>& skip) {
   const std::vector<Fault>& faults = plan.faults;
-  cluster.Start();
+  for (const Fault& fault : faults) {
+    if (fault.kind == FaultKind::kScatter) scattered.Prepare(static_cast<uint64_t>(fault.argument));
+  }
   if (world.failed()) return;
   if (std::ranges::any_of(faults, [](const Fault& f) { return f.kind == FaultKind::kLate; })) cluster.RememberRequests();
   const Nanos begin = world.now();
   for (size_t i = 0; i < faults.size(); ++i) {
     if (skip.contains(i)) continue;
-    world.At(begin + faults[i].at, [&cluster, &fault = faults[i]] { cluster.Apply(fault); });
+    world.At(begin + faults[i].at, [&verdict, &scattered, &fault = faults[i]] {
+      verdict.Apply(fault);
+      if (fault.kind == FaultKind::kScatter) scattered.Damage(static_cast<uint64_t>(fault.argument));
+    });
   }
   cluster.StartClients(&workload);
   world.RunFor(std::chrono::seconds(plan.settings.seconds));
   if (world.failed()) return;
 
-  cluster.HealAll();
+  verdict.HealAll();
   if (!world.RunUntil([&] { return cluster.AllRegistered(); }, kHealLimit)) {
     return world.Fail("not-healed", "a server does not come back after the last fault");
   }
@@ -109,10 +138,14 @@ void Drive(World& world, Cluster& cluster, Workload& workload, const Plan& plan,
       !world.failed()) {
     return world.Fail("stuck", "the final reading does not end");
   }
+  scattered.Verify();
   Converge(world, cluster, plan.settings.settle_percent);
   if (world.failed()) return;
   cluster.CheckDisks();
   cluster.CheckLeaks();
+  verdict.AwaitAgreement();
+  if (!world.failed()) JudgeLastingFault(world, cluster, verdict);
+  verdict.Stop();
   cluster.CheckMembersEqual();
 }
 
@@ -138,7 +171,10 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
                                   .harm = &cluster.harm(),
                                   .gateways = cluster.gateway_hosts()};
   std::unique_ptr<Workload> workload = MakeWorkload(plan.work, surroundings);
-  Drive(world, cluster, *workload, plan, options.skip);
+  ScatteredFiles scattered(world, cluster);
+  std::optional<VerdictChecker> verdict;
+  cluster.Start();
+  if (!world.failed()) Drive(world, cluster, *workload, verdict.emplace(world, cluster), scattered, plan, options.skip);
 
   if (world.failed()) cluster.NoteReplicas();
   result.hash = world.hash();
@@ -147,6 +183,8 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   result.marks = world.marks();
   result.summary = fmt::format("servers={} clients={} faults={} events={} {}", shape.chunkservers, shape.clients,
                                plan.faults.size(), cluster.checker().events(), workload->Summary());
+  if (verdict) result.summary += fmt::format(" verdicts={}", verdict->looks());
+  if (scattered.damaged() > 0) result.summary += fmt::format(" scattered={}", scattered.damaged());
   if (coding.conversions() > 0) result.summary += fmt::format(" conversions={}", coding.conversions());
   if (const MasterGroup* group = cluster.group()) result.summary += fmt::format(" terms={}", group->checker().terms());
   if (const LateRequests* late = cluster.late_requests()) {

@@ -20,6 +20,7 @@ namespace picket::sim {
 struct Harm {
   std::set<ServerId> damaged;    // disk errors, rot
   std::set<ServerId> powerless;  // un-synced bytes
+  std::set<ChunkId> scattered;   // chunks and fragments with a bad block in each copy, which excuses no loss
   // All replicas of something written so may be gone. A set of replicas never shrinks below two.
   bool MayLose(uint32_t replication, bool synced) const {
     std::set<ServerId> servers = damaged;
