@@ -80,6 +80,8 @@ def _facts(report):
     if errors := (report.get("mounts") or {}).get("errors"):
         rows.append(("errors on mounts", ", ".join(f"{count} {name}" for name, count in sorted(errors.items()))))
     rows.append(("quiet again after", seconds_text(report["seconds_until_quiet"])))
+    if "statuses_judged" in report:
+        rows.append(("statuses judged", str(report["statuses_judged"])))
     replicas = report.get("replicas")
     if replicas:
         rows.append(("replicas compared", f"{replicas['replicas']}, in {replicas['chunks']} chunks"))

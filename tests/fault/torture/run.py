@@ -13,6 +13,7 @@ from .events import Events
 from .links import bridge
 from .links.loopback import Loopback
 from .scheduler import Scheduler
+from .status_watch import StatusWatch
 from .world import World
 
 REPLICATION = 3
@@ -37,6 +38,7 @@ class Run:
         self.events = None
         self.world = None
         self._watch = None
+        self._status_watch = None
         self._not_applicable = {}
         self._figures = {}
 
@@ -93,6 +95,8 @@ class Run:
         cluster.start_mounts()
         self._watch = tokens.Watch(self.world, os.path.join(self.directory, "tokens.jsonl"))
         self._watch.start()
+        self._status_watch = StatusWatch(self.world)
+        self._status_watch.start()
         for node in cluster.clients:
             node.start()
         steps = plan.make(self.options.seed, chosen, self.options.minutes * 60, cluster.lease_s,
@@ -114,6 +118,9 @@ class Run:
         for node in cluster.finals:
             self._read_back(node)
         self.events.phase("check")
+        if took is not None:
+            self._status_watch.judge_calm_cluster(self._stopping)
+        self._figures["statuses_judged"] = self._status_watch.looks
         self._figures["replicas"] = replicas.compare(self.world)
         self._watch.stop()
 
@@ -182,6 +189,8 @@ class Run:
     def _end(self, network):
         if self._watch:
             self._watch.stop()
+        if self._status_watch:
+            self._status_watch.stop()
         if self.world:
             self.world.cluster.stop_all()
         if network:

@@ -37,5 +37,5 @@ def again(directory):
     with open(os.path.join(directory, "report.json")) as file:
         before = json.load(file)
     seen = [v for v in before["violations"] if not v.get("checker")]
-    kept = {"replicas": before["replicas"]} if "replicas" in before else {}
+    kept = {name: before[name] for name in ("replicas", "statuses_judged") if name in before}
     return make(directory, seen, before["verdict"] == "interrupted", kept)

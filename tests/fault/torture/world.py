@@ -13,6 +13,7 @@ class World:
         self.lease_s = cluster.lease_s
         self.busy = set()        # names of nodes that a fault has
         self.rotten = {}         # chunk: names of the chunkservers whose replica a fault has spoilt
+        self.dead_disks = {}     # name of a chunkserver: since when (monotonic) its only disk is dead
         self.foreign_master = False  # the master runs with metadata that are not its own
         self.violations = []
         self.kept = {}           # what faults remember from one injection to the next, by fault name

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import time
 
 from .base import Cost, Fault, one_of
 
@@ -54,6 +55,24 @@ class FsyncFails(DiskEio):
 
     def rules(self, glob, world, rng):
         return [f"fsync {glob} eio p={rng.choice((0.1, 1))}"]
+
+
+class DeadDisk(DiskEio):
+    name = "dead-disk"
+    text = "every operation on a chunkserver's only disk fails, for longer than the status may take to say so"
+    hold = (11.5, 12.5)
+
+    def rules(self, glob, world, rng):
+        return [f"any {glob} eio"]
+
+    def inject(self, world, targets, rng):
+        details = super().inject(world, targets, rng)
+        world.dead_disks[targets[0].name] = time.monotonic()
+        return details
+
+    def heal(self, world, targets):
+        del world.dead_disks[targets[0].name]
+        super().heal(world, targets)
 
 
 class DiskSlow(_Rules):
@@ -190,4 +209,4 @@ class MasterFsync(_Rules):
         return True
 
 
-FAULTS = [DiskFull, DiskEio, FsyncFails, DiskSlow, SlowSyncs, TornWrite, CrashPoint, MasterFsync]
+FAULTS = [DiskFull, DiskEio, FsyncFails, DeadDisk, DiskSlow, SlowSyncs, TornWrite, CrashPoint, MasterFsync]
