@@ -4,6 +4,7 @@
 // then the replicas are read, and only then is anything served or said to the master.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -34,6 +35,11 @@ struct ChunkserverOptions {
   std::string disks;
   Nanos scrub_period = 24h * 14;               // every replica is read again once in it; 0: never
   uint64_t scrub_bytes_per_second = 16 << 20;  // at most
+  Nanos disk_patience = 45s;                   // after which a disk that hangs has failed
+  // Called when the server cannot go on with its open files, because its last disk has failed. It must end the server,
+  // and start another with `after_disk_failure`. Without it, the server is silent until that disk passes its test.
+  std::function<void()> restart = {};
+  bool after_disk_failure = false;  // what was written without a sync may be lost, as after a power cut
 };
 
 // Makes a data directory for a new chunkserver of the secret's cluster, durable on return.

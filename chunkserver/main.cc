@@ -12,11 +12,13 @@
 
 #include "chunkserver/add_disk.h"
 #include "chunkserver/chunkserver.h"
+#include "chunkserver/disk/data_dirs.h"
 #include "chunkserver/join.h"
 #include "common/base/utf8.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/first_line.h"
 #include "common/env/posix/process/config_file.h"
+#include "common/obs/log.h"
 #include "common/security/monitor_gate.h"
 
 namespace picket {
@@ -27,13 +29,24 @@ struct Settings {
   std::vector<std::string> disks;
   Endpoint http;
   std::string rack_script;
-  Nanos disk_patience = 45s;
   int64_t io_threads = kAutomaticIoThreads;
 };
 
+// What outlives a server within its process.
+struct ProcessState {
+  bool disk_failed = false;  // and no server has started since
+  bool secured = false;      // a directory has had a security state, which a failed disk no longer shows
+};
+
+// After the failure of its last disk, the process keeps no file open, so that the disk can be unmounted and checked. It
+// starts a new server when a directory can be opened again.
 class ChunkserverDaemon final : public Daemon {
  public:
-  ChunkserverDaemon(Env& env, Settings settings) : env_(env), settings_(std::move(settings)) {}
+  ChunkserverDaemon(Env& env, Settings settings, ProcessState& process)
+      : env_(env), settings_(std::move(settings)), process_(process) {
+    process_.secured = process_.secured || HasSecurityState(settings_.options.dir) ||
+                       std::ranges::any_of(settings_.disks, HasSecurityState);
+  }
   Task<Status> Start() override {
     if (!settings_.rack_script.empty()) {
       // Nothing is served yet that it could hold up.
@@ -42,26 +55,64 @@ class ChunkserverDaemon final : public Daemon {
       settings_.options.rack = std::move(*rack);
     }
     settings_.options.disks = fmt::format("{}", fmt::join(settings_.disks, ","));
-    server_.emplace(env_, settings_.options);
-    co_return co_await server_->Start();
+    settings_.options.after_disk_failure = process_.disk_failed;
+    settings_.options.restart = [this] {
+      process_.disk_failed = true;
+      process_.secured = RequiresTls();
+      abandon(Status());
+    };
+    Status started;
+    if (process_.disk_failed) started = co_await TryDirectories();
+    if (started) started = co_await server_.emplace(env_, settings_.options).Start();
+    if (started) process_.disk_failed = false;
+    if (!process_.disk_failed) co_return started;
+    waiting_ = Error(Code::kIoError, "this server waits for a disk that works: " + started.error().message)
+                   .WithNextStep("mount or repair the disk; for a new one, run 'picket cluster replace-disk'");
+    env_.Log(LogLevel::kError, waiting_->ToString());
+    env_.Spawn(AwaitDisk());
+    co_return Status();
   }
   Task<> Stop() override {
-    server_->Stop();
+    if (server_) server_->Stop();
     co_return;
   }
-  Task<> Measure(MetricsPage* page) override { return server_->Measure(page); }
-  Result<std::string> Health() const override { return server_->Health(); }
+  Task<> Measure(MetricsPage* page) override {
+    if (waiting_) page->Gauge("picket_healthy", "1 when /healthz says so.", 0);
+    if (server_ && !waiting_) co_await server_->Measure(page);
+  }
+  Result<std::string> Health() const override {
+    if (waiting_) return Fail(*waiting_);
+    return server_ ? server_->Health() : Fail(Code::kUnavailable, "starting");
+  }
   Status AdmitMonitor(const PeerIdentity& peer) const override { return monitors().Admit(peer, env_.WallNanos()); }
   bool RequiresTls() const override { return monitors().RequiresTls(); }
 
  private:
-  MonitorGate monitors() const { return {server_ ? server_->security() : nullptr, secured_}; }
+  MonitorGate monitors() const { return {server_ ? server_->security() : nullptr, process_.secured}; }
+
+  Task<Status> TryDirectories() {
+    const auto dirs = co_await cs::OpenDataDirs(&env_, settings_.options.dir, settings_.options.disks);
+    if (!dirs) co_return Fail(dirs.error());
+    co_return Status();
+  }
+
+  // A server whose start has failed holds the directories' locks, so then only a new start can try them.
+  Task<> AwaitDisk() {
+    for (Status usable = Fail(*waiting_); !usable;) {
+      co_await env_.Sleep(kDiskWait);
+      usable = Status();
+      if (!server_) usable = co_await TryDirectories();
+    }
+    abandon(Status());
+  }
 
   static constexpr std::chrono::seconds kRackScriptTime{10};
+  static constexpr std::chrono::seconds kDiskWait{5};
 
   Env& env_;
   Settings settings_;
-  const bool secured_ = HasSecurityState(settings_.options.dir) || std::ranges::any_of(settings_.disks, HasSecurityState);
+  ProcessState& process_;
+  std::optional<Error> waiting_;
   std::optional<Chunkserver> server_;
 };
 
@@ -100,11 +151,11 @@ void Bind(Config* config, Settings* s) {
   config->List("disks", &s->disks,
                "Further data directories, on other disks, created by `picket disk add`.\n"
                "The server remembers them; listing them here lets it start even if `dir` has failed.");
-  config->Duration("disk_patience", &s->disk_patience, 1s, 1h,
-                   "A disk that hangs for this long is marked failed and its replicas are reported lost,\n"
-                   "unless it is the server's last disk. It should be longer than a busy disk needs,\n"
-                   "and shorter than the master's `dead_after`.");
-  BindIoThreads(config, &s->io_threads, "Threads that send, receive, encrypt and checksum file data when the server is busy.");
+  config->Duration("disk_patience", &o->disk_patience, 1s, 1h,
+                   "A disk that hangs for this long is marked failed and its replicas are reported lost.\n"
+                   "It should be longer than a busy disk needs, and shorter than the master's `dead_after`.");
+  BindIoThreads(config, &s->io_threads,
+                "Threads that send, receive, encrypt and checksum file data when the server is busy.");
   config->Addresses("master", &o->master, "The master's address, or the addresses of a group of masters.", 7400);
   config->Address("listen", &o->listen,
                   "The address on which clients, the master and other chunkservers connect.\n"
@@ -193,10 +244,11 @@ int main(int argc, char** argv) {
   spec.config = &config;
   spec.listen = &settings.options.listen;
   spec.http = &settings.http;
-  spec.disk_patience = &settings.disk_patience;
+  spec.disk_patience = &settings.options.disk_patience;
   spec.io_threads = &settings.io_threads;
   spec.check = [&](std::vector<std::string>* warnings) { return CheckSettings(config, settings, warnings); };
-  spec.make = [&settings](Env& env) { return std::make_unique<ChunkserverDaemon>(env, settings); };
+  ProcessState process;
+  spec.make = [&](Env& env) { return std::make_unique<ChunkserverDaemon>(env, settings, process); };
   spec.tools.push_back({"init", kInitSummary, &init_config, [&init](Env& env) { return Init(&env, init); }});
   spec.tools.back().example = "--dir /var/lib/picket/chunkserver --secret cluster.secret";
   spec.tools.back().check = [&init]() -> Status {

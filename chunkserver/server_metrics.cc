@@ -43,6 +43,10 @@ Task<> ServerMetrics::Measure(MetricsPage* page) {
 
 Result<std::string> ServerMetrics::Health() const {
   if (state_.failed()) return Fail(Code::kIoError, "its disk failed to take its state: start it anew on a good one");
+  if (const proto::Space space = registrar_ != nullptr ? registrar_->options().describe_disks() : proto::Space();
+      space.disks() != proto::Space::DISKS_WORK) {
+    return Fail(Code::kIoError, "no disk of this server works: " + space.disk_faults());
+  }
   const std::string why = heartbeat_ == nullptr ? "starting" : heartbeat_->complaint();
   if (heartbeat_ == nullptr || !heartbeat_->registered()) {
     return Fail(Code::kUnavailable, "not registered with a master: " + (why.empty() ? "trying" : why));

@@ -56,6 +56,10 @@ void Heartbeat::LearnStandbys(const std::vector<std::string>& addresses) {
 
 Task<> Heartbeat::Run() {
   for (int failures = 0; !stopped_;) {
+    if (DisksHaveFailed()) {
+      (void)co_await stopping_.WaitFor(kConnectionCheck);
+      continue;
+    }
     found_ = false;
     auto session = co_await registrar_.Register();
     if (stopped_) co_return;
@@ -100,6 +104,7 @@ Task<Error> Heartbeat::BeatUntilLost(MasterSession session) {
     if (silent > 0) pause = std::min(pause, NextDelay(Pauses(), silent, env_.Random()));
     co_await AwaitBeat(pause);
     if (stopped_) co_return Error(Code::kUnavailable, "stopping");
+    if (told_disks_failed_ && DisksHaveFailed()) continue;
     auto answer = co_await BeatOnce(&session);
     if (stopped_) co_return Error(Code::kUnavailable, "stopping");
     if (!answer) {
@@ -133,7 +138,8 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   beat.set_session(session->number);
   beat.set_security(registrar_.options().security_number());
   beat.set_key_ring(verifier_.ring_number());
-  *beat.mutable_space() = co_await housekeeper_.Space();
+  if (!DisksHaveFailed()) *beat.mutable_space() = co_await housekeeper_.Space();
+  beat.mutable_space()->MergeFrom(registrar_.options().describe_disks());
   const auto extensions = leases_.TakeExtensions();
   for (const auto& e : extensions) *beat.add_extensions() = e;
   const size_t limit = std::exchange(change_limit_, kFewChanges);
@@ -157,6 +163,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
     changes_.PutBack(std::move(changes));
     co_return answer;
   }
+  told_disks_failed_ = beat.space().disks() == proto::Space::DISKS_FAILED;
   changes_.refusals().Delivered();
   registrar_.options().learn_security(answer->security());
   verifier_.LearnClock(answer->wall_ns(), sent);

@@ -1,5 +1,6 @@
 // The conversation with the master: register, beat, and begin again whenever that ends, for whatever
-// reason and for ever (HDFS-7009). Without a master the server goes on serving what it may.
+// reason and for ever (HDFS-7009). Without a master the server goes on serving what it may. When its last disk has
+// failed, it says so once and then is silent, so that every master counts it as dead.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -67,6 +68,7 @@ class Heartbeat {
   static constexpr Nanos kLongestPause = 10s;
 
  private:
+  bool DisksHaveFailed() const { return registrar_.options().describe_disks().disks() == proto::Space::DISKS_FAILED; }
   Task<> AwaitBeat(Nanos pause);
   // Beats until the session is lost; says why.
   Task<Error> BeatUntilLost(MasterSession session);
@@ -95,7 +97,8 @@ class Heartbeat {
   bool stopped_ = false;
   bool registered_ = false;
   bool soon_ = false;
-  bool found_ = false;  // a master has become active: nothing waits
+  bool told_disks_failed_ = false;  // in the last heartbeat that was answered
+  bool found_ = false;              // a master has become active: nothing waits
   std::string complaint_;
 };
 

@@ -54,6 +54,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   complete.mutable_mark()->set_revision(mark.revision);
   complete.mutable_mark()->set_timeline(mark.timeline);
   *complete.mutable_space() = co_await Space();
+  complete.mutable_space()->MergeFrom(options_.describe_disks());
   const Mono sent = env_.Now();
   auto registered =
       co_await master_.Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, complete, kCallTimeout);

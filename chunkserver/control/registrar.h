@@ -31,6 +31,7 @@ class Registrar {
     // The number of the SecurityState here, and where another one from the master goes.
     std::function<uint64_t()> security_number;
     std::function<void(const std::string&)> learn_security;
+    std::function<proto::Space()> describe_disks;  // DiskKeeper::Describe
   };
   Registrar(Env& env, const Self& self, const ClusterSecret& secret, ServerState& state, ReplicaStore& store,
             MasterChannel& master, TokenVerifier& verifier, Options options)

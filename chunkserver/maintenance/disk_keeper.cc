@@ -2,14 +2,18 @@
 
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 
 namespace picket::cs {
 namespace {
 
-constexpr char kTrialFile[] = "/trial";  // overwritten at each check
-constexpr size_t kTrialBytes = 4096;
+using DiskFault = DirectoryProbe::Fault;
+
+constexpr uint32_t kMostPassesNeeded = 360;  // an hour
+constexpr Nanos kLastHeartbeatTime = 2s;
+constexpr size_t kMaxDiskFaultBytes = 600;
 
 std::string StateOf(const std::string& dir) { return dir + "/" + kStateFile; }
 
@@ -18,11 +22,13 @@ void ShowNoRoom(const Disk& disk, proto::DiskReport* report) {
   report->set_reason(disk.no_room);
 }
 
-// What a failed check says against the disk; empty if nothing.
-std::string Verdict(Env* env, const std::string& dir, const Error& error) {
-  if (!IsResourceShortage(error) || PICKET_MUTANT(disk_shortage)) return error.message;
-  PICKET_LOG(*env, kWarning, "{} is not checked this time: {}", dir, error.ToString());
-  return "";
+void ShowFault(const DirectoryProbe::Finding& finding, proto::DiskReport* report) {
+  if (finding.fault == DiskFault::kNone) return;
+  if (finding.fault == DiskFault::kUnwritable && report->state() == "read-only") return;
+  report->set_state(finding.fault == DiskFault::kHangs        ? "hanging"
+                    : finding.fault == DiskFault::kUnwritable ? "read-only"
+                                                              : "failed");
+  report->set_reason(WithValidUtf8(finding.why));
 }
 
 }  // namespace
@@ -41,7 +47,8 @@ Task<Status> DiskKeeper::Open(DataDirs dirs) {
       if (!added) {
         PICKET_LOG(env_, kError, "{} cannot be read, and is left out: {}", path, added.error().ToString());
         state_.DropCopy(StateOf(path));
-        row = Row{std::nullopt, nullptr, added.error().message};
+        row.dir.reset();
+        row.failed = added.error().message;
         continue;
       }
     }
@@ -75,56 +82,101 @@ Task<> DiskKeeper::SaveList(std::string also) {
 
 // ---- what fails ------------------------------------------------------------------------------------
 
-Task<> DiskKeeper::Run() {
-  while (!stopped_) {
-    (void)co_await stopping_.WaitFor(kCheckEvery);
-    if (stopped_) co_return;
-    if (store_.disks().size() < 2) continue;
-    std::vector<Task<bool>> checks;
-    for (const DiskPtr& disk : store_.disks()) checks.push_back(CheckOne(this, disk->dir));
-    (void)co_await WhenAll(&env_, std::move(checks));
+void DiskKeeper::Watch(std::function<void()> changed) {
+  changed_ = std::move(changed);
+  for (const auto& [path, row] : rows_) StartProbe(path);
+}
+
+void DiskKeeper::Stop() {
+  stopped_ = true;
+  for (auto& [path, row] : rows_) row.probe.reset();
+}
+
+void DiskKeeper::StartProbe(const std::string& path) {
+  if (stopped_) return;
+  Row& row = rows_.at(path);
+  row.finding = {};
+  row.probe = std::make_unique<DirectoryProbe>(
+      env_, DirectoryProbe::Options{path, gate_.self().cluster, gate_.self().server, "replicas"},
+      [this, path](const DirectoryProbe::Finding& finding) { Note(path, finding); });
+}
+
+proto::Space::Disks DiskKeeper::StateOfServing(const Row& row) const {
+  const DiskFault fault = row.finding.fault;
+  if (fault == DiskFault::kNone || (fault == DiskFault::kHangs && row.finding.hung_for < options_.patience)) {
+    return proto::Space::DISKS_WORK;
   }
+  return fault == DiskFault::kUnwritable ? proto::Space::DISKS_UNWRITABLE : proto::Space::DISKS_FAILED;
 }
 
-Task<std::string> DiskKeeper::Try(std::string dir) {
-  Fs& fs = env_.fs();
-  auto identity = co_await ReadFile(&fs, dir + "/picket.toml");
-  if (!identity && identity.error().code == Code::kNotFound) co_return "it has no picket.toml: an unmounted disk?";
-  if (!identity) co_return Verdict(&env_, dir, identity.error());
-  auto file = co_await fs.Open(dir + kTrialFile, OpenMode::kCreate);
-  Status tried;
-  if (!file) {
-    tried = Fail(file.error());
-  } else {
-    Buffer page = Buffer::Allocate(kTrialBytes);
-    std::memset(page.data(), 0, page.size());
-    tried = co_await (*file)->WriteAt(0, page);
-    if (tried) tried = co_await (*file)->Sync();
+proto::Space DiskKeeper::Describe() const {
+  proto::Space::Disks best = proto::Space::DISKS_FAILED;
+  std::string faults;
+  for (const auto& [path, row] : rows_) {
+    if (row.disk) best = std::min(best, StateOfServing(row));
+    const std::string& why = row.disk ? row.finding.why : row.failed;
+    if (!why.empty()) faults += fmt::format("{}{}: {}", faults.empty() ? "" : "; ", path, why);
   }
-  if (tried || tried.error().code == Code::kNoSpace) co_return "";
-  co_return Verdict(&env_, dir, tried.error());
+  proto::Space space;
+  space.set_disks(best);
+  space.set_disk_faults(WithValidUtf8(Abbreviated(faults, kMaxDiskFaultBytes)));
+  return space;
 }
 
-Task<bool> DiskKeeper::CheckOne(DiskKeeper* self, std::string path) {
-  co_await self->Check(std::move(path));
-  co_return true;
+void DiskKeeper::Note(const std::string& path, const DirectoryProbe::Finding& finding) {
+  Row& row = rows_.at(path);
+  const bool passed = finding.fault == DiskFault::kNone;
+  if (!row.disk) {
+    row.passes = passed ? row.passes + 1 : 0;
+    if (row.passes < row.passes_needed || PICKET_MUTANT(disk_taken_back)) return;
+    row.passes = 0;
+    row.passes_needed = std::min(2 * row.passes_needed, kMostPassesNeeded);
+    return env_.Spawn(TakeBack(path));
+  }
+  const auto before = std::pair(row.finding.fault, StateOfServing(row));
+  row.finding = finding;
+  row.disk->fault = finding.why;
+  if (before != std::pair(finding.fault, StateOfServing(row))) {
+    env_.Log(passed ? LogLevel::kInfo : LogLevel::kError,
+             passed ? path + " passes its test again" : fmt::format("{} fails its test: {}", path, finding.why));
+    changed_();
+  }
+  // A failed sync is final for the files that are open, and for this incarnation's server_state.
+  if (passed && (before.first == DiskFault::kUnwritable || state_.failed())) env_.Spawn(Restart());
+  if (!passed && finding.fault != DiskFault::kHangs) env_.Spawn(GiveUp(path));
 }
 
-Task<> DiskKeeper::Check(std::string path) {
-  if ((co_await Try(path)).empty()) co_return;
-  const std::string why = co_await Try(path);
-  if (why.empty()) co_return;
+Task<> DiskKeeper::GiveUp(std::string path) {
   auto ticket = co_await changing_.Lock();
   const auto row = rows_.find(path);
   if (row == rows_.end() || !row->second.disk) co_return;
-  if (store_.disks().size() < 2) co_return;  // the others have failed meanwhile
+  const DirectoryProbe::Finding finding = row->second.finding;
+  if (finding.fault == DiskFault::kNone || finding.fault == DiskFault::kHangs) co_return;
+  if (store_.disks().size() < 2) {
+    if (finding.fault != DiskFault::kUnwritable) env_.Spawn(Restart());
+    co_return;
+  }
   PICKET_LOG(env_, kError,
-             "{} has failed: {}; its replicas are reported lost, the other {} directories serve on. When the disk is "
-             "replaced: 'picket disk add'; to forget it: 'picket disk rm'",
-             path, why, store_.disks().size() - 1);
+             "{} has failed: {}; its replicas are reported lost, the other {} directories serve on. It is used again "
+             "when it works. For a new disk: 'picket disk add'; to forget it: 'picket disk rm'",
+             path, finding.why, store_.disks().size() - 1);
   const DiskPtr disk = row->second.disk;
-  row->second.failed = why;
+  row->second.failed = finding.why;
   co_await TakeOut(disk);
+  changed_();
+}
+
+Task<> DiskKeeper::TakeBack(std::string path) {
+  const Status added = co_await Add(path, IfEmpty::kRefuse);
+  if (!added) PICKET_LOG(env_, kWarning, "{} passes its test, but is not used: {}", path, added.error().ToString());
+}
+
+Task<> DiskKeeper::Restart() {
+  if (!options_.restart) co_return;
+  co_await env_.Sleep(kLastHeartbeatTime);
+  if (stopped_) co_return;
+  env_.Log(LogLevel::kError, "this server closes its files, and starts again as soon as one of its disks works");
+  options_.restart();
 }
 
 Task<> DiskKeeper::TakeOut(DiskPtr disk) {
@@ -168,20 +220,21 @@ Task<Result<proto::ManageDisksResponse>> DiskKeeper::Manage(proto::ManageDisksRe
   while (r.path().size() > 1 && r.path().ends_with('/')) r.mutable_path()->pop_back();
   Status done = co_await gate_.Admit(r.header());
   if (done && r.action() == proto::ManageDisksRequest::CONTENT) co_return Content(r.path(), ChunkId(r.after()));
-  if (done && r.action() == proto::ManageDisksRequest::ADD) done = co_await Add(r.path());
+  if (done && r.action() == proto::ManageDisksRequest::ADD) done = co_await Add(r.path(), IfEmpty::kCreate);
   if (done && r.action() == proto::ManageDisksRequest::REMOVE) done = co_await Remove(r.path());
   if (!done) co_return Fail(BlameSelf(std::move(done).error(), gate_.self().server));
   co_return co_await List(r.brief());
 }
 
-Task<Status> DiskKeeper::Add(std::string path) {
+Task<Status> DiskKeeper::Add(std::string path, IfEmpty if_empty) {
   if (path.empty() || path.find_first_of("\n,") != std::string::npos) {
     co_return Fail(Code::kInvalidArgument, "the name of a data directory has no line breaks and no commas");
   }
   auto ticket = co_await changing_.Lock();
   if (const auto row = rows_.find(path); row != rows_.end() && row->second.disk) co_return Status();
+  if (if_empty == IfEmpty::kRefuse && !rows_.contains(path)) co_return Status();  // an operator has removed it
   auto dir = co_await DataDir::Inspect(&env_, path, kRole);
-  if (!dir && dir.error().code == Code::kNotFound) {
+  if (!dir && dir.error().code == Code::kNotFound && if_empty == IfEmpty::kCreate) {
     std::map<std::string, std::string> files;
     files[kSecretFile] = FormatClusterSecret(secret_);
     PICKET_CO_TRY(co_await InitDataDir(&env_, path, kRole, gate_.self().cluster, gate_.self().server, files));
@@ -204,8 +257,10 @@ Task<Status> DiskKeeper::Add(std::string path) {
   row.dir = std::move(*dir);
   row.disk = store_.disks().back();
   row.failed.clear();
+  StartProbe(path);
   removed_.erase(path);
   for (ChunkId chunk : *came) changes_.Changed(chunk);
+  changed_();
   PICKET_LOG(env_, kInfo, "{} serves too, with {} replicas", path, came->size());
   co_await SaveList();
   co_return Status();
@@ -243,6 +298,7 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
     if (!row.disk) continue;
     reports[path] = report;
     ShowNoRoom(*row.disk, report);
+    ShowFault(row.finding, report);
   }
   if (brief) co_return response;
   for (ChunkId after;;) {
@@ -260,14 +316,16 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
   for (proto::DiskReport& report : *response.mutable_disks()) {
     const auto row = rows_.find(report.path());
     const DiskPtr disk = row == rows_.end() ? nullptr : row->second.disk;
-    if (!disk) continue;
+    if (!disk || row->second.finding.fault == DiskFault::kHangs) continue;
+    const DirectoryProbe::Finding finding = row->second.finding;
     auto space = co_await MeasureDisk(&env_, disk);
     if (!space) continue;
     ShowNoRoom(*disk, &report);
+    ShowFault(finding, &report);
     report.set_total_bytes(space->total_bytes);
-    report.set_free_bytes(space->free_bytes - std::min(space->free_bytes, reserve_bytes_));
-    if (report.reason().empty() && report.free_bytes() < reserve_bytes_) {
-      report.set_reason("`reserve` (" + FormatSize(reserve_bytes_) + ") takes " +
+    report.set_free_bytes(space->free_bytes - std::min(space->free_bytes, options_.reserve_bytes));
+    if (report.reason().empty() && report.free_bytes() < options_.reserve_bytes) {
+      report.set_reason("`reserve` (" + FormatSize(options_.reserve_bytes) + ") takes " +
                         (report.free_bytes() == 0 ? "all" : "most") + " of the free space");
     }
   }

@@ -22,6 +22,8 @@ Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk) {
   std::string cause;
   if (volume->read_only) {
     cause = "the file system is read-only";
+  } else if (!disk->fault.empty()) {
+    cause = disk->fault;
   } else if (volume->free_inodes < kReservedInodes && !PICKET_MUTANT(disk_inodes)) {
     cause = "the file system has no free inodes";
   } else if (env->Now() < disk->over_quota_until) {

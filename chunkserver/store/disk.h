@@ -34,12 +34,13 @@ struct Disk {
   // Why it takes no new replica although it may have free bytes, as of the last MeasureDisk; empty if it does.
   std::string no_room;
   bool read_only = false;
+  std::string fault;  // what its last test has found, if anything
   Mono over_quota_until{};
 };
 using DiskPtr = std::shared_ptr<Disk>;
 
-// The disk's space for new replicas. No byte counts as free while it is out of inodes, over its quota or read-only;
-// `no_room` says which, and each change of that is logged.
+// The disk's space for new replicas. No byte counts as free while it is out of inodes, over its quota, read-only or
+// faulty; `no_room` says which, and each change of that is logged.
 Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk);
 // A write to the disk failed. Free space does not show a user's or group's quota, so only such an error does.
 void NoteWriteFailure(Env* env, Disk* disk, const Error& error);

@@ -3,5 +3,5 @@ picket_library(picket_sequencer
   LINK picket_base picket_proto)
 
 picket_library(picket_identity
-  SOURCES cluster_secret.cc data_dir.cc server_proof.cc token_signer.cc
+  SOURCES cluster_secret.cc data_dir.cc directory_probe.cc server_proof.cc token_signer.cc
   LINK picket_env picket_obs picket_sequencer OpenSSL::Crypto fmt::fmt)

@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
+#include "master/servers/named_server.h"
 
 namespace picket {
 
@@ -18,6 +19,12 @@ Task<Result<proto::ManageDisksResponse>> DiskService::Send(ServerId server, prot
     co_return Fail(
         Error(Code::kNotFound, "chunkserver " + ToString(server) + " has not registered with this master")
             .WithNextStep("list the chunkservers with 'picket admin report'"));
+  }
+  if (row->space.disks() == proto::Space::DISKS_FAILED) {
+    co_return Fail(
+        Error(Code::kIoError, "chunkserver " + ToString(server) + " has no working disk: " + row->space.disk_faults())
+            .WithNextStep("mount or repair the disk; for a new one, run 'sudo picket cluster replace-disk' "
+                          "on that machine"));
   }
   co_return co_await orders_.Send<proto::ManageDisksResponse>(proto::MANAGE_DISKS, server, row->incarnation,
                                                               orders_.NewAttempt(), std::move(order), timeout);
@@ -98,9 +105,18 @@ Task<> DiskService::Run() {
     if (all) ask_all_at = env_.Now() + kWatchEvery;
     std::vector<Task<bool>> asks;
     for (const auto& [id, server] : servers_.all()) {
+      if (IsGone(servers_, server)) {
+        troubles_.erase(id);
+        seen_.erase(id);
+        continue;
+      }
+      if (server.space.disks() == proto::Space::DISKS_FAILED) {
+        troubles_[id] = "has no working disk: " + server.space.disk_faults();
+        seen_[id] = {true, troubles_[id]};
+      }
       if (servers_.LivenessOf(server) != Liveness::kLive) continue;
-      const bool full = server.space.free_bytes() == 0;
-      const bool changed = full ? without_room_.insert(id).second : without_room_.erase(id) > 0;
+      const std::pair<bool, std::string> now(server.space.free_bytes() == 0, server.space.disk_faults());
+      const bool changed = std::exchange(seen_[id], now) != now;
       if (all || changed) asks.push_back(Watch(this, id));
     }
     (void)co_await WhenAll(&env_, std::move(asks));
@@ -111,7 +127,10 @@ Task<bool> DiskService::Watch(DiskService* self, ServerId server) {
   proto::ManageDisksRequest order;
   order.set_brief(true);
   auto answer = co_await self->Send(server, std::move(order), kWatchTimeout);
-  if (!answer) co_return false;
+  if (!answer) {
+    self->seen_.erase(server);  // so that one with a fault is asked again soon
+    co_return false;
+  }
   std::string failed;
   std::string no_room;
   for (const auto& disk : answer->disks()) {

@@ -7,8 +7,8 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/env/env.h"
@@ -31,7 +31,7 @@ class DiskService {
   // kNotFound: no such server has registered; kConflict; what the server answers.
   Task<Result<proto::DisksResponse>> Serve(proto::DisksRequest request);
 
-  // Asks every live server what has failed or is full; one whose free space ends or returns is asked at once.
+  // Asks every live server what has failed or is full; at once if its heartbeat shows a change.
   Task<> Run();
   // One clause for each server with a disk that has failed, is full or is read-only; empty: none is known.
   std::string Describe() const;
@@ -56,7 +56,8 @@ class DiskService {
   ServerTable& servers_;
   Orders& orders_;
   std::map<ServerId, std::string> troubles_;  // of registered servers: what Describe says of each
-  std::set<ServerId> without_room_;           // as of their last heartbeat
+  // As of their last heartbeat: whether they had no room, and the faults of their disks.
+  std::map<ServerId, std::pair<bool, std::string>> seen_;
 };
 
 }  // namespace picket

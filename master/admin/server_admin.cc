@@ -23,6 +23,8 @@ constexpr Nanos kCountPatience = 5s;  // with a new count of the chunks
 constexpr Nanos kCountPoll = 100ms;
 constexpr Nanos kCountAge = 10min;    // at most, where a count takes longer than that patience
 constexpr Nanos kSnapshotPathPatience = 200ms;
+constexpr Nanos kReplacedLook = 5s;
+constexpr Nanos kReplacedRetry = 1min;  // each attempt counts the chunks
 }  // namespace
 
 void ServerAdmin::Register(RpcServer* server) {
@@ -101,8 +103,54 @@ Result<ServerId> ServerAdmin::Named(const std::string& name) const {
   for (const auto& [id, duty] : duties_.all()) {
     if (name == ToString(id)) return id;
   }
-  return Fail(Error(Code::kNotFound, "there is no chunkserver \"" + name + "\" in this cluster")
-                  .WithNextStep("use an ID or address from: picket admin report"));
+  std::string step = "use an ID or address from: picket admin report";
+  for (const auto& [id, row] : known_.recorded()) {
+    const Endpoint at(row.hop().host(), static_cast<uint16_t>(row.hop().port()));
+    if (at.host == name) step = "add the port, as in " + at.ToString();
+  }
+  return Fail(Error(Code::kNotFound, "there is no chunkserver \"" + name + "\" in this cluster").WithNextStep(step));
+}
+
+Status ServerAdmin::CheckUnambiguous(ServerId server, const std::string& name) const {
+  if (name == ToString(server) || PICKET_MUTANT(replaced_address_refused)) return {};
+  for (const auto& [old, successor] : FindReplaced(servers_, known_)) {
+    if (successor != server) continue;
+    return Fail(Error(Code::kConflict, fmt::format("{} is the address of the running chunkserver {}, and was that of "
+                                                   "{}, which it has replaced",
+                                                   name, ToString(server), ToString(old)))
+                    .WithNextStep("give the ID; the replaced server is also forgotten by itself, once it is dead and "
+                                  "no chunk is missing"));
+  }
+  return {};
+}
+
+bool ServerAdmin::IsDead(ServerId id) const {
+  const Server* server = servers_.Find(id);
+  return server == nullptr ? servers_.AbsentAreDead() : servers_.LivenessOf(*server) == Liveness::kDead;
+}
+
+Task<> ServerAdmin::ForgetReplaced() {
+  const auto dead = [this](const auto& replaced) { return IsDead(replaced.first); };
+  for (Nanos pause = kReplacedLook; !store_.failed();) {
+    co_await env_.Sleep(std::exchange(pause, kReplacedLook));
+    if (std::ranges::none_of(FindReplaced(servers_, known_), dead)) continue;
+    const Status complete = co_await CheckNothingIsMissing();
+    if (!complete || !store_.CheckWritable()) {
+      pause = kReplacedRetry;
+      continue;
+    }
+    Batch batch;
+    for (const auto& [old, successor] : FindReplaced(servers_, known_)) {
+      if (!IsDead(old)) continue;
+      known_.Forget(&batch, old);
+      servers_.Forget(old);
+      PICKET_LOG(env_, kInfo, "chunkserver {} is forgotten: {} has replaced it at its address, and no chunk is missing",
+                 ToString(old), ToString(successor));
+    }
+    if (batch.empty()) continue;
+    const auto committed = co_await store_.Commit(std::move(batch));
+    if (!committed) PICKET_LOG(env_, kWarning, "replaced chunkservers stay listed: {}", committed.error().ToString());
+  }
 }
 
 Status ServerAdmin::CheckOthers(ServerId server, const std::string& name) const {
@@ -145,9 +193,7 @@ Result<proto::ServerAdminResponse> ServerAdmin::Forget(ServerId id, Batch* batch
         Error(Code::kConflict, "chunkserver " + name + " is not decommissioned, so its replicas may still be needed")
             .WithNextStep("decommission it first, even if it is dead: picket server decommission --wait " + name));
   }
-  const Server* server = servers_.Find(id);
-  const bool gone = server == nullptr ? servers_.AbsentAreDead() : IsGone(servers_, *server);
-  if (!gone && !PICKET_MUTANT(forget_gone)) {
+  if (!IsDead(id) && !PICKET_MUTANT(forget_gone)) {
     return Fail(Error(Code::kConflict, "chunkserver " + name + " is still running, or stopped only recently")
                     .WithNextStep("stop it, and try again once it is reported dead"));
   }
@@ -165,6 +211,7 @@ Result<proto::ServerAdminResponse> ServerAdmin::Forget(ServerId id, Batch* batch
 Result<proto::ServerAdminResponse> ServerAdmin::Change(const Request& request, Batch* batch) {
   auto server = Named(request.server());
   if (!server) return Fail(server.error());
+  if (request.action() == Request::DECOMMISSION) PICKET_TRY(CheckUnambiguous(*server, request.server()));
   const proto::ServerDuty::Kind now = duties_.Of(*server).kind();
   auto kind = proto::ServerDuty::IN_SERVICE;
   int64_t until_ns = 0;

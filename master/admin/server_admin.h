@@ -39,6 +39,8 @@ class ServerAdmin {
 
   // Before server->Start.
   void Register(RpcServer* server);
+  // Forgets each dead server whose address another has taken, once no chunk is missing. For ever.
+  Task<> ForgetReplaced();
 
   static constexpr uint64_t kMaxMaintenanceMs = uint64_t{30} * 24 * 3600 * 1000;
 
@@ -51,6 +53,9 @@ class ServerAdmin {
   Result<proto::ServerAdminResponse> Forget(ServerId server, Batch* batch);
   // By its id or its address: kNotFound with the next step.
   Result<ServerId> Named(const std::string& name) const;
+  // kConflict if `name` is an address that `server` has taken from one that is still listed.
+  Status CheckUnambiguous(ServerId server, const std::string& name) const;
+  bool IsDead(ServerId server) const;
   // kConflict: too few would be left to write to.
   Status CheckOthers(ServerId server, const std::string& name) const;
   // Servers that can hold replicas in the long run: in service and not given up, or in maintenance.

@@ -31,4 +31,18 @@ bool IsGone(const ServerTable& servers, const Server& server) {
          (servers.DutyOf(server.id) == Duty::kLetGo && servers.LivenessOf(server) == Liveness::kDead);
 }
 
+std::map<ServerId, ServerId> FindReplaced(const ServerTable& servers, const KnownServers& known) {
+  std::map<Endpoint, ServerId> live;
+  for (const auto& [id, server] : servers.all()) {
+    if (servers.LivenessOf(server) == Liveness::kLive) live[server.endpoint] = id;
+  }
+  std::map<ServerId, ServerId> replaced;
+  for (const auto& [id, row] : known.recorded()) {
+    if (servers.LivenessOf(id) == Liveness::kLive || servers.DutyOf(id) != Duty::kInService) continue;
+    const auto successor = live.find(Endpoint(row.hop().host(), static_cast<uint16_t>(row.hop().port())));
+    if (successor != live.end()) replaced[id] = successor->second;
+  }
+  return replaced;
+}
+
 }  // namespace picket

@@ -1,6 +1,7 @@
 // Chunkservers as operators see them: by name, and without those that are gone.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "master/servers/known_servers.h"
@@ -15,5 +16,8 @@ const Server* FindNamed(const ServerTable& servers, const std::string& name);
 ServerId FindKnown(const ServerTable& servers, const KnownServers& known, const std::string& name);
 // Let go by an operator, and dead since: nobody waits for it, and no list of servers has it.
 bool IsGone(const ServerTable& servers, const Server& server);
+// The servers in service that are not live and whose address a live one has now, as after a disk swap; each with that
+// successor.
+std::map<ServerId, ServerId> FindReplaced(const ServerTable& servers, const KnownServers& known);
 
 }  // namespace picket

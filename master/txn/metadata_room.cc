@@ -8,6 +8,18 @@
 
 namespace picket {
 
+DirectoryProbe::Options MasterProbeOptions(std::string dir, std::string cluster) {
+  return {std::move(dir), std::move(cluster), ServerId(), "meta/CURRENT"};
+}
+
+std::optional<Error> MasterDirectoryProblem(const std::string& dir, const DirectoryProbe::Finding& finding) {
+  if (finding.fault == DirectoryProbe::Fault::kNone) return std::nullopt;
+  return Error(Code::kReadOnly, fmt::format("the master's directory {} fails its test: {}", dir, finding.why))
+      .WithNextStep(
+          "if no other master works, run 'picket admin backup DIR' before you stop this one; then mount or repair the "
+          "disk, and restart the master");
+}
+
 Task<> MetadataRoom::Run() {
   for (;;) {
     co_await Look();
@@ -15,8 +27,23 @@ Task<> MetadataRoom::Run() {
   }
 }
 
+void MetadataRoom::WatchDirectory(const std::string& dir, std::string cluster) {
+  const auto note = [this, dir](const DirectoryProbe::Finding& finding) {
+    if (gone_) return;
+    std::optional<Error> problem = MasterDirectoryProblem(dir, finding);
+    const std::string text = problem ? problem->message : "";
+    if (std::exchange(disk_problem_, text) != text && problem) env_.Log(LogLevel::kError, problem->ToString());
+    gone_ = finding.fault == DirectoryProbe::Fault::kGone && !PICKET_MUTANT(master_directory_gone);
+    if (!gone_) return;
+    serving_.SetFull(true);
+    store_.SetFull(std::move(problem));
+  };
+  probe_.emplace(env_, MasterProbeOptions(dir, std::move(cluster)), note);
+}
+
 Task<> MetadataRoom::Look() {
   const auto space = co_await env_.fs().Space(options_.dir);
+  if (gone_) co_return;
   if (!space) {
     PICKET_LOG(env_, kWarning, "how much room the metadata have is unknown: {}", space.error().ToString());
     co_return;
