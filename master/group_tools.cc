@@ -11,60 +11,13 @@
 #include "master/member_copy.h"
 #include "master/security/authority.h"
 #include "master/security/principals.h"
+#include "master/stopped_master.h"
 #include "master/store/timeline.h"
 
 namespace picket {
 namespace {
 
 constexpr Nanos kToolTimeout = 5s;
-
-// The locked directory of a stopped master, and its database.
-struct StoppedMaster {
-  StoppedMaster(Env& e, GroupOptions o, DataDir d, ClusterSecret s)
-      : env(e), options(std::move(o)), dir(std::move(d)), secret(std::move(s)), store(e, {dir.Path(kMetadataDir)}) {}
-
-  Task<Status> WriteGroupFile(const GroupFile& file) {
-    group = file;
-    return WriteFileAtomic(&env.fs(), dir.Path(kGroupFile), FormatGroupFile(file));
-  }
-
-  // Identifies this directory in the head of a group that it has closed.
-  std::string closer() const { return fmt::format("{}", dir.identity().created_ns); }
-
-  Env& env;
-  const GroupOptions options;
-  DataDir dir;
-  const ClusterSecret secret;
-  MetaStore store;
-  std::optional<GroupFile> group;
-};
-
-Task<Result<std::unique_ptr<StoppedMaster>>> OpenStopped(Env* env, std::string path, GroupOptions options) {
-  auto dir = co_await DataDir::Inspect(env, std::move(path), "master");
-  if (!dir) co_return Fail(dir.error());
-  auto secret = co_await LoadClusterSecret(&env->fs(), dir->Path(kSecretFile));
-  if (!secret) co_return Fail(secret.error());
-  auto master = std::make_unique<StoppedMaster>(*env, std::move(options), std::move(*dir), std::move(*secret));
-  auto group = co_await ReadGroupFile(&env->fs(), master->dir.path());
-  if (!group) co_return Fail(group.error());
-  master->group = std::move(*group);
-  co_return master;
-}
-
-Task<Status> OpenStore(StoppedMaster* m) {
-  const auto expected = co_await ReadMetadataMarker(&m->env.fs(), m->dir.path());
-  if (!expected) co_return Fail(expected.error());
-  if (m->group) PICKET_CO_TRY(co_await InstallMemberCopy(&m->env, m->secret, m->dir.path()));
-  PICKET_CO_TRY(co_await m->store.Recover(*expected));
-  PICKET_CO_TRY(co_await DataDir::Claim(&m->env, &m->dir));
-  PICKET_CO_TRY(co_await m->store.PersistRecovered());
-  if (m->store.applied().revision == 0) {  // it has never run, and a log must not be empty
-    auto first = m->store.Stand();
-    if (!first) co_return Fail(first.error());
-    PICKET_CO_TRY(co_await m->store.Follow(std::vector{std::move(first->entry.bytes)}));
-  }
-  co_return co_await WriteMetadataMarker(&m->env.fs(), m->dir.path());
-}
 
 // The first member of a group has no other master from which to fetch the CA's key.
 Task<Status> CheckAuthorityKey(StoppedMaster* m) {

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "common/base/shell_word.h"
 #include "common/daemon/daemon.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/process/os_user.h"
@@ -19,6 +20,7 @@
 #include "master/group_tools.h"
 #include "master/join_tools.h"
 #include "master/master.h"
+#include "master/move_tool.h"
 #include "master/restore.h"
 #include "master/security_tools.h"
 
@@ -78,6 +80,9 @@ struct EtcdSettings {
     group.etcd_admin = [credentials = tls](Env& env) { return NewEtcdAdmin(env, credentials); };
     group.etcd_credentials = tls;
     group.etcd_managed = managed;
+    for (const auto& [flag, value] : {std::pair("etcd", &addresses), {"etcd-ca", &ca}, {"etcd-identity", &identity}}) {
+      if (!managed && !value->empty()) group.etcd_flags += fmt::format(" --{} {}", flag, ShellWord(*value));
+    }
     return group;
   }
 
@@ -421,6 +426,44 @@ struct GroupTools {
   Config init_etcd;
 };
 
+// `move`.
+struct MoveTool {
+  MoveTool() {
+    config.Text("dir", &move.dir, "The directory of a stopped master.");
+    config.Required();
+    config.Address("from", &move.from, "The address that this master has advertised so far.", kMasterPort);
+    config.Required();
+    config.Address("address", &move.to, "The address that it advertises from now on.", kMasterPort);
+    config.Required();
+    config.Bool("prepare", &prepare,
+                "Only check the address, and write it into the files of a stopped, managed etcd member.");
+    config.Text("etcd_listen", &move.etcd_listen,
+                "The IP address on which that member listens. Empty: the host of --address.");
+    config.AddressText("etcd", &etcd.addresses, std::string(kEtcdDoc) + " For a group with your own etcd.");
+    etcd.BindTls(&config);
+  }
+
+  Status LoadEtcd() {
+    std::error_code ignored;
+    if (!std::filesystem::exists(move.dir + "/" + std::string(kGroupFile), ignored)) return {};
+    etcd.FindManaged(move.dir);
+    if (!etcd.addresses.empty() || etcd.managed) return etcd.Load(move.dir);
+    return Fail(Code::kInvalidArgument, "--etcd is required for a member of a group whose etcd Picket does not manage");
+  }
+
+  void AddTo(DaemonSpec* spec) {
+    spec->tools.push_back(
+        {"move", "Tell the group and the chunkservers a master's new address, and exit", &config,
+         [this](Env& env) { return (prepare ? PrepareMove : FinishMove)(&env, move, etcd.ForTool()); },
+         [this] { return LoadEtcd(); }, "--dir /srv/master --from 10.0.0.1 --address 10.0.0.7"});
+  }
+
+  MasterMove move;
+  EtcdSettings etcd;
+  bool prepare = false;
+  Config config;
+};
+
 Task<Result<std::string>> Init(Env* env, std::string dir) {
   auto secret = co_await InitMaster(env, dir);
   if (!secret) co_return Fail(secret.error());
@@ -532,5 +575,7 @@ int main(int argc, char** argv) {
                         "--from ./backup --dir /var/lib/picket/master --secret cluster.secret"});
   GroupTools group_tools;
   group_tools.AddTo(&spec);
+  MoveTool move_tool;
+  move_tool.AddTo(&spec);
   return RunDaemon(argc, argv, spec);
 }

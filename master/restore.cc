@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 
@@ -20,6 +21,21 @@ namespace {
 Error UnreadableBackup(Error error) {
   if (error.next_step.empty()) error.next_step = "make that file readable, or use another backup";
   return error;
+}
+
+// `dir` has no manifest. It may be a backup_dir, whose backups are named after the cluster and the time.
+Task<Error> NoBackupIn(Fs* fs, std::string dir, std::string cluster) {
+  std::vector<std::string> names = (co_await fs->List(dir)).value_or(std::vector<std::string>());
+  std::ranges::sort(names, {}, [&cluster](const std::string& name) { return std::pair(name.starts_with(cluster), name); });
+  for (; !names.empty(); names.pop_back()) {
+    const std::string backup = dir + "/" + names.back();
+    const bool complete = co_await fs->Exists(backup + "/" + std::string(kBackupManifest));
+    if (!complete) continue;
+    co_return Error(Code::kNotFound, dir + " is not itself a backup, but has backups in its subdirectories")
+        .WithNextStep("give one of them, such as --from " + backup);
+  }
+  co_return Error(Code::kNotFound, dir + " holds no backup, or one that was not finished")
+      .WithNextStep("give a directory that `picket admin backup` made");
 }
 
 // Its pages one after the other, each checked against the one before.
@@ -180,8 +196,7 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::f
   const std::string manifest_path = options.from + "/" + std::string(kBackupManifest);
   auto text = co_await ReadFile(&env->fs(), manifest_path);
   if (!text && text.error().code == Code::kNotFound) {
-    co_return Fail(Error(Code::kNotFound, options.from + " holds no backup, or one that was not finished")
-                       .WithNextStep("give a directory that `picket admin backup` made"));
+    co_return Fail(co_await NoBackupIn(&env->fs(), options.from, secret->cluster));
   }
   if (!text) co_return Fail(UnreadableBackup(text.error()));
   auto manifest = ParseManifest(*text, *secret, manifest_path);
@@ -192,6 +207,7 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::f
   std::map<std::string, std::string> files;
   files[std::string(kSecretFile)] = FormatClusterSecret(*secret);
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
+  files[std::string(kLastBackupFile)] = std::to_string(manifest->made_ns);
   const std::string meta = options.dir + "/" + std::string(kMetadataDir);
   std::function<Task<Status>()> fill = [env, rows, meta, manifest = *manifest, last_step] {
     return FillAndFinish(Fill(env, rows, meta, manifest, /*new_timeline=*/true), last_step);

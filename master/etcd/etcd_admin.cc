@@ -59,6 +59,12 @@ class GrpcEtcdAdmin final : public EtcdAdmin {
   Task<Status> Promote(Endpoint at, uint64_t id) override {
     return Change(at, "/etcdserverpb.Cluster/MemberPromote", id);
   }
+  Task<Status> SetPeerUrl(Endpoint at, uint64_t id, std::string peer_url) override {
+    etcd::MemberUpdateRequest request;
+    request.set_id(id);
+    request.add_peer_urls(std::move(peer_url));
+    return Call(at, "/etcdserverpb.Cluster/MemberUpdate", request.SerializeAsString(), kMemberChangeTimeout, nullptr);
+  }
   Task<Status> Remove(Endpoint at, uint64_t id) override {
     return Change(at, "/etcdserverpb.Cluster/MemberRemove", id);
   }

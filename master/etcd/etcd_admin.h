@@ -40,6 +40,7 @@ class EtcdAdmin {
   virtual Task<Status> AddLearner(Endpoint at, std::string peer_url) = 0;
   // etcd refuses until the learner has caught up.
   virtual Task<Status> Promote(Endpoint at, uint64_t id) = 0;
+  virtual Task<Status> SetPeerUrl(Endpoint at, uint64_t id, std::string peer_url) = 0;
   virtual Task<Status> Remove(Endpoint at, uint64_t id) = 0;
   virtual Task<Status> MoveLeader(Endpoint leader, uint64_t to) = 0;
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/obs/log.h"
+#include "master/etcd/etcd_addresses.h"
 #include "master/security/authority.h"
 
 namespace picket {
@@ -44,6 +45,12 @@ void SetVariable(std::string* text, std::string_view name, const std::string& va
   }
 }
 
+std::string VariableIn(const std::string& text, std::string_view name) {
+  const std::string start = fmt::format("ETCD_{}=", name);
+  const size_t at = ("\n" + text).find("\n" + start);
+  return at == std::string::npos ? "" : text.substr(at + start.size(), text.find('\n', at) - at - start.size());
+}
+
 bool IsCurrentIdentity(const std::string& identity, const pki::Authority& authority, int64_t now_ns, Nanos lifetime) {
   const auto facts = pki::Inspect(identity);
   if (!facts || !pki::VerifyIdentity(identity, authority.certificate, now_ns)) return false;
@@ -80,6 +87,27 @@ Task<Status> SaveEtcdSettings(Env* env, EtcdFiles files, EtcdMemberSettings sett
   SetVariable(&text, "INITIAL_CLUSTER_STATE", first ? "new" : "existing");
   if (first) SetVariable(&text, "INITIAL_CLUSTER_TOKEN", settings.new_cluster_token);
   co_return co_await WriteFileAtomic(&env->fs(), files.environment, std::move(text));
+}
+
+Task<Result<EtcdMemberSettings>> ReadEtcdSettings(Env* env, EtcdFiles files) {
+  const auto text = co_await ReadFile(&env->fs(), files.environment);
+  if (!text) co_return Fail(text.error());
+  std::vector<Endpoint> found;
+  for (const char* name : {"ADVERTISE_CLIENT_URLS", "INITIAL_ADVERTISE_PEER_URLS", "LISTEN_CLIENT_URLS"}) {
+    const auto urls = ParseEtcdAddresses(VariableIn(*text, name), /*tls=*/true);
+    if (!urls || urls->empty()) {
+      co_return Fail(Code::kInvalidArgument, fmt::format("{} needs an https URL in ETCD_{}", files.environment, name));
+    }
+    found.push_back(urls->front());
+  }
+  EtcdMemberSettings settings;
+  settings.name = VariableIn(*text, "NAME");
+  settings.data_dir = VariableIn(*text, "DATA_DIR");
+  settings.client = found[0];
+  settings.peer = found[1];
+  settings.listen_host = found[2].host;
+  settings.initial_cluster = VariableIn(*text, "INITIAL_CLUSTER");
+  co_return settings;
 }
 
 Task<Result<std::string>> RenewEtcdIdentity(Env* env, EtcdFiles files, std::string host, Nanos lifetime) {

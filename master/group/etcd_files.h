@@ -43,6 +43,9 @@ Task<Status> SaveEtcdEndpoints(Env* env, EtcdFiles files, std::vector<Endpoint> 
 // In an existing file, replaces only the member's name, addresses, data directory and initial cluster.
 Task<Status> SaveEtcdSettings(Env* env, EtcdFiles files, EtcdMemberSettings settings);
 
+// What SaveEtcdSettings would replace. kInvalidArgument if an edit has left a URL that it does not understand.
+Task<Result<EtcdMemberSettings>> ReadEtcdSettings(Env* env, EtcdFiles files);
+
 // Returns the key and the certificate, after replacing one that is missing, due, or not for this host and CA.
 Task<Result<std::string>> RenewEtcdIdentity(Env* env, EtcdFiles files, std::string host, Nanos lifetime);
 // Keeps the file and `credentials` renewed.

@@ -26,7 +26,8 @@ struct GroupOptions {
 
   std::function<std::unique_ptr<EtcdAdmin>(Env&)> etcd_admin = {};  // null: etcd's members are not watched
   std::shared_ptr<TlsCredentials> etcd_credentials = {};            // what new connections to etcd use
-  bool etcd_managed = false;  // Picket issues etcd's certificates, and adds and removes its members
+  bool etcd_managed = false;    // Picket issues etcd's certificates, and adds and removes its members
+  std::string etcd_flags = {};  // for advice: what names this etcd to a command, each flag after a space
 };
 
 // For a renew_deadline that was not set: a longer lease alone would not let the active master wait longer for etcd.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "common/identity/data_dir.h"
 #include "common/identity/server_proof.h"
 #include "common/obs/log.h"
@@ -12,6 +13,7 @@
 #include "master/database/meta_database.h"
 #include "master/gate/caller_gate.h"
 #include "master/store/keys.h"
+#include "master/txn/metadata_room.h"
 
 namespace picket {
 namespace {
@@ -59,8 +61,8 @@ Status Member::Start(Status opened) {
     const std::string host = ParseEndpoint(options_.address).value_or(Endpoint()).host;
     if (!pki::Names(credentials->identity, host)) {
       return Fail(Error(Code::kInvalidArgument, etcd_.files().identity + " is not for a master at " + host)
-                      .WithNextStep("advertise the address with which this master joined; to change it, remove the "
-                                    "master and join again"));
+                      .WithNextStep("advertise the address with which this master joined; to change it, run "
+                                    "'picket cluster change-address'"));
     }
     env_.Spawn(KeepEtcdIdentity(&env_, etcd_.files(), host, options_.authority->lifetime(), credentials));
   }
@@ -80,6 +82,8 @@ Status Member::Start(Status opened) {
   PICKET_TRY(standby_server_.Start(options_.listen));
   PICKET_LOG(env_, kInfo, "the master of cluster {} stands by at {} in group {}, at revision {}", secret_.cluster,
              options_.address, options_.id, store_.applied().revision);
+  probe_.emplace(env_, MasterProbeOptions(options_.dir, secret_.cluster),
+                 [this](const DirectoryProbe::Finding& finding) { NoteDirectory(finding); });
   env_.Spawn(Publish());
   env_.Spawn(Run());
   if (options_.group.etcd_admin) env_.Spawn(etcd_.Run());
@@ -91,7 +95,9 @@ Task<> Member::Run() {
   ended_ = true;
   wake_.NotifyAll();
   if (leaving_) co_return;
-  if (problem_ && (removed_ || problem_->code == Code::kUnsupported)) {
+  if (displaced_) {
+    options_.quit(*displaced_);
+  } else if (problem_ && (removed_ || problem_->code == Code::kUnsupported)) {
     options_.quit(*problem_);
   } else {
     options_.restart();
@@ -100,8 +106,12 @@ Task<> Member::Run() {
 
 std::optional<Error> Member::Problem() const {
   if (problem_) return problem_;
+  if (roster_.HasTwin() && !PICKET_MUTANT(twin_noticed)) {
+    return Error(Code::kConflict, "another running master advertises " + options_.address + " too")
+        .WithNextStep("give each master its own address in `advertise` or `listen`");
+  }
   if (activating_since_ && term_->ended()) return term_->ended();
-  return term_ != nullptr && !elected_ && term_->trouble() ? term_->trouble() : disk_problem_;
+  return term_ != nullptr && !elected_ && term_->trouble() ? term_->trouble() : DiskProblem();
 }
 
 void Member::SetProblem(std::optional<Error> problem) {
@@ -112,7 +122,7 @@ void Member::SetProblem(std::optional<Error> problem) {
 
 // Returns false if this life must end.
 Task<bool> Member::FollowUntilElected() {
-  while (!leaving_) {
+  while (!leaving_ && !displaced_) {
     look_now_ = false;
     Status followed = opened_ ? store_.CheckReadable() : opened_;
     if (followed) followed = co_await follower_.CatchUp();
@@ -146,7 +156,7 @@ Task<bool> Member::FollowUntilElected() {
     Nanos pause = std::min(options_.group.retry_period, kLongestLook);
     if (followed) {
       SetProblem(std::nullopt);
-      const Nanos left = election_.StandAt(view, follower_.troubled_at(), !disk_problem_) - env_.Now();
+      const Nanos left = election_.StandAt(view, follower_.troubled_at(), !DiskProblem()) - env_.Now();
       if (left <= 0ns && roster_.known() && !leaving_ && co_await Stand(view)) co_return true;
       if (left > 0ns) pause = std::min(pause, left);
     } else if (!co_await Mend(std::move(followed).error())) {
@@ -157,11 +167,20 @@ Task<bool> Member::FollowUntilElected() {
   co_return false;
 }
 
+// For a member whose metadata are corrupt, or too old for the journal.
+std::string Member::WayOn(Code code) const {
+  const std::string wait =
+      "it is replaced by a copy from the active master, as soon as there is one; if all other masters are lost for "
+      "good, stop this one and ";
+  if (code == Code::kCorrupt) return wait + "restore the newest backup with 'picket-master restore'";
+  return fmt::format("{}give up the later changes with 'picket-master group create --anew --accept-loss --dir {}{}'",
+                     wait, ShellWord(options_.dir), options_.group.etcd_flags);
+}
+
 // Returns false if this life must end.
 Task<bool> Member::Mend(Error error) {
   const Code code = error.code;
-  if (code == Code::kCorrupt)
-    error.next_step = "it is replaced by a copy from the active master, as soon as there is one";
+  if (code == Code::kCorrupt || code == Code::kCompacted) error.next_step = WayOn(code);
   const bool refused_before = code == Code::kCompacted && problem_ && problem_->code == Code::kHistoryLost;
   if (!refused_before) SetProblem(std::move(error));
   if (code == Code::kUnsupported) co_return false;
@@ -278,8 +297,30 @@ Task<> Member::Publish() {
     (void)co_await roster_.Exchange(std::move(row), CheckActive().has_value());
     if (first && roster_.known()) wake_.NotifyAll();
     Supervise();
+    if (roster_.HasTwin()) co_await LeaveAddressToTwin();
     co_await env_.Sleep(MemberRoster::kPeriod);
   }
+}
+
+// Of two masters that advertise one address, the one that cannot be reached there exits.
+Task<> Member::LeaveAddressToTwin() {
+  const auto there = co_await election_.Ask(options_.address, /*look_now=*/false);
+  if (!there || there->group() != options_.id || there->process() == roster_.process()) co_return;
+  if (PICKET_MUTANT(twin_exits)) co_return;
+  displaced_ = Error(Code::kInvalidArgument, fmt::format("this master listens on {} and advertises {}, where another "
+                                                         "master of its group answers",
+                                                         options_.listen.ToString(), options_.address))
+                   .WithNextStep("set `advertise` to this master's own address");
+  if (elected_) term_->End(*displaced_);
+  wake_.NotifyAll();
+}
+
+void Member::NoteDirectory(const DirectoryProbe::Finding& finding) {
+  if (directory_gone_) return;
+  directory_gone_ = finding.fault == DirectoryProbe::Fault::kGone;
+  const bool known = directory_problem_.has_value();
+  directory_problem_ = MasterDirectoryProblem(options_.dir, finding);
+  if (directory_problem_ && !known) env_.Log(LogLevel::kError, directory_problem_->ToString());
 }
 
 Task<> Member::RefreshStandbys() {
@@ -337,8 +378,12 @@ void Member::Supervise() {
   active_->serving.SetStandbys(roster_.OtherAddresses());
   hot_.DropIfObsolete(active_->tables);
   const Status readable = store_.CheckReadable();
-  if (const auto problem = readable ? disk_problem_ : readable.error(); problem && roster_.BestStandby())
+  if (const auto problem = readable ? DiskProblem() : readable.error(); problem && roster_.BestStandby())
     term_->End(*problem);
+  if (directory_gone_) {  // its open files would still take changes, but no later start would find them
+    active_->serving.SetFull(true);
+    store_.SetFull(directory_problem_);
+  }
   const auto adopted = store_.Get(keys::Counter(keys::kAdoptedEpoch));
   if (adopted && *adopted && store_.durable_revision() == store_.revision()) {
     term_->End(Error(Code::kUnavailable, "an operator's adoption takes effect in the next term"));

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "common/identity/directory_probe.h"
 #include "common/obs/metrics.h"
 #include "common/rpc/server.h"
 #include "common/security/peer_gate.h"
@@ -81,6 +82,7 @@ class Member {
   Status CheckActive() const;
   EtcdMonitor& etcd() { return etcd_; }
   const MemberRoster& roster() const { return roster_; }
+  Task<Status> DeleteMove(std::string from) { return roster_.DeleteMove(std::move(from)); }
   proto::GroupStatusResponse GroupStatus() const;
   void Measure(MetricsPage* page) const;
   // Of a member that does not serve.
@@ -95,6 +97,10 @@ class Member {
   Task<> Lead();
   Task<> Publish();
   void Supervise();
+  void NoteDirectory(const DirectoryProbe::Finding& finding);
+  Task<> LeaveAddressToTwin();
+  std::string WayOn(Code code) const;
+  const std::optional<Error>& DiskProblem() const { return directory_problem_ ? directory_problem_ : disk_problem_; }
   void SetProblem(std::optional<Error> problem);
   std::optional<Error> Problem() const;
   // member_service.cc
@@ -126,6 +132,10 @@ class Member {
   Status opened_;
   std::optional<Error> problem_;  // with following the journal
   std::optional<Error> disk_problem_;
+  std::optional<Error> directory_problem_;
+  bool directory_gone_ = false;     // final: the open files are not those of the directory
+  std::optional<Error> displaced_;  // another master answers at the advertised address
+  std::optional<DirectoryProbe> probe_;
   proto::EpochId caught_up_with_;
   bool look_now_ = false;
   bool leaving_ = false;

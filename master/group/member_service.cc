@@ -92,6 +92,7 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   status.set_cluster(secret_.cluster);
   status.set_crc(store_.applied().crc);
   status.set_wall_ns(env_.WallNanos());
+  status.set_process(roster_.process());
   if (!takeover_.from().empty()) *status.mutable_takeover() = takeover_;
   if (trimmer_ != nullptr) status.set_etcd_used_bytes(trimmer_->used_bytes());
   etcd_.Describe(&status);

@@ -9,9 +9,37 @@ std::map<std::string, MemberRoster::Entry> MemberRoster::ParseOthers(const std::
     Entry entry{.mod_revision = row.mod_revision, .heard = env_.Now()};
     if (address == self_ || IsRemoved(address)) continue;
     if (found.size() + 1 >= MasterList::kMax || !journal_.Parse(row, &entry.row)) continue;
-    found.emplace(address, std::move(entry));
+    if (entry.row.moved_to().empty()) found.emplace(address, std::move(entry));
   }
   return found;
+}
+
+void MemberRoster::NoteMovesAndTwin(const std::vector<KvRow>& rows) {
+  moves_.clear();
+  for (const KvRow& row : rows) {
+    const std::string address = row.key.substr(journal_.MemberKey("").size());
+    proto::GroupMember member;
+    if (!journal_.Parse(row, &member)) continue;
+    if (!member.moved_to().empty()) {
+      if (address != self_) moves_[address] = {member.moved_to(), row.mod_revision};
+    } else if (address == self_ && member.process() != process_) {
+      // The first read finds the row of this member's earlier life.
+      if (std::exchange(foreign_revision_, row.mod_revision) == row.mod_revision || !read_before_) continue;
+      if (env_.Now() - std::exchange(foreign_write_at_, env_.Now()) >= live_for()) foreign_writes_ = 0;
+      ++foreign_writes_;
+    }
+  }
+}
+
+Task<Status> MemberRoster::DeleteMove(std::string from) {
+  const auto move = moves_.find(from);
+  if (move == moves_.end()) co_return Status();
+  KvTxn txn;
+  txn.compares = {{journal_.MemberKey(from), move->second.mod_revision}};
+  txn.removes = {{journal_.MemberKey(from)}};
+  PICKET_CO_TRY(co_await journal_.Txn(std::move(txn), kPeriod));
+  moves_.erase(from);
+  co_return Status();
 }
 
 Task<Result<std::vector<std::string>>> MemberRoster::ReadOtherAddresses() const {
@@ -38,6 +66,8 @@ Task<Status> MemberRoster::Exchange(proto::GroupMember own, bool active) {
   if (!result) co_return Fail(result.error());
   if (result->rows[1].empty()) co_return Status();
 
+  NoteMovesAndTwin(result->rows[0]);
+  own.set_process(process_);
   KvTxn write;
   write.puts = {journal_.Signed(journal_.MemberKey(self_), own.SerializeAsString())};
   std::map<std::string, Entry> found = ParseOthers(result->rows[0]);

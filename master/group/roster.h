@@ -24,9 +24,15 @@ class MemberRoster {
     bool changed = false;  // this process has seen it change; a row may be of a member that stopped long ago
   };
 
+  // The row that `picket-master move` has left at a member's former address.
+  struct Move {
+    std::string to;
+    int64_t mod_revision = 0;
+  };
+
   // With `forgets`, the row of a member that has been silent for kForgetAfter is deleted.
   MemberRoster(Env& env, JournalClient& journal, std::string self, bool forgets)
-      : env_(env), journal_(journal), self_(std::move(self)), forgets_(forgets) {}
+      : env_(env), journal_(journal), self_(std::move(self)), forgets_(forgets), process_(env.Random() | 1) {}
 
   // Writes this member's row, if the group has a head, and reads the others'. The active master also deletes the rows
   // of removed members; a standby may not know yet that one has joined again.
@@ -36,6 +42,15 @@ class MemberRoster {
   bool IsRemoved(const std::string& address) const { return removed_.contains(address); }
   // The other members that etcd lists now. Changes nothing.
   Task<Result<std::vector<std::string>>> ReadOtherAddresses() const;
+
+  // By former address. Those are not among others().
+  const std::map<std::string, Move>& moves() const { return moves_; }
+  // Deletes that row, unless a member has taken the address since.
+  Task<Status> DeleteMove(std::string from);
+
+  uint64_t process() const { return process_; }
+  // Another process keeps writing this member's row. A single write may be a late one of this member's earlier life.
+  bool HasTwin() const { return foreign_writes_ > 1 && env_.Now() - foreign_write_at_ < live_for(); }
 
   const std::string& self() const { return self_; }
   bool known() const { return read_before_; }
@@ -52,11 +67,17 @@ class MemberRoster {
 
  private:
   std::map<std::string, Entry> ParseOthers(const std::vector<KvRow>& rows) const;
+  void NoteMovesAndTwin(const std::vector<KvRow>& rows);
 
   Env& env_;
   JournalClient& journal_;
   const std::string self_;
   const bool forgets_;
+  const uint64_t process_;
+  std::map<std::string, Move> moves_;
+  uint64_t foreign_writes_ = 0;  // to this member's row, in close succession
+  int64_t foreign_revision_ = 0;
+  Mono foreign_write_at_;
   std::set<std::string> removed_;
   std::map<std::string, Entry> others_;
   bool read_before_ = false;

@@ -23,6 +23,15 @@ const EtcdMember* FindHealthyVoter(std::span<const EtcdMember> members, uint64_t
   return found;
 }
 
+std::string OldestEtcdVersion(std::span<const EtcdMember> members) {
+  std::optional<EtcdRelease> oldest;
+  for (const EtcdMember& member : members) {
+    auto release = EtcdRelease::Parse(member.version);
+    if (release && (!oldest || release->numbers < oldest->numbers)) oldest = std::move(release);
+  }
+  return oldest ? oldest->text : "";
+}
+
 bool WantsAnotherVoter(std::span<const EtcdMember> members) {
   return std::ranges::count(members, false, &EtcdMember::learner) > 1 || PICKET_MUTANT(second_stays_learner);
 }

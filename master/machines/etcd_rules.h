@@ -11,6 +11,8 @@ namespace picket {
 const EtcdMember* FindLearner(std::span<const EtcdMember> members);
 // The leader if possible. Null if there is none besides `except`.
 const EtcdMember* FindHealthyVoter(std::span<const EtcdMember> members, uint64_t except = 0);
+// MAJOR.MINOR.PATCH; empty if no member has told its version.
+std::string OldestEtcdVersion(std::span<const EtcdMember> members);
 // Two voters stop when either fails, so the second member stays a learner until a third wants to join.
 bool WantsAnotherVoter(std::span<const EtcdMember> members);
 // kConflict while a voter is down, or runs a release without learners.

@@ -279,7 +279,9 @@ Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::Mach
   const bool known_to_ca = std::ranges::count(principals_.state().masters(), address) > 0;
   if (masters.erase(address) == 0 && !known_to_ca && !roster_.IsRemoved(address)) {
     co_return Fail(Error(Code::kNotFound, "the group has no master at " + Printable(Abbreviated(address)))
-                       .WithNextStep(fmt::format("give one of {}", fmt::join(masters, ", "))));
+                       .WithNextStep(fmt::format("give one of {}; a chunkserver leaves with 'picket server "
+                                                 "decommission', and a gateway with 'picket gateway forget'",
+                                                 fmt::join(masters, ", "))));
   }
   if (address == roster_.self() && !roster_.BestStandby()) {
     co_return Fail(Error(Code::kConflict, "no standby is ready to take over from the master at " + address)
@@ -323,8 +325,33 @@ Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::Mach
   co_return leaving ? co_await RemoveEtcdMember(address) : Status();
 }
 
+Task<Status> GroupChanges::RecordMove(std::string from) {
+  const FifoLock::Ticket turn = co_await security_.turn().Lock();
+  std::string to = from;
+  for (size_t i = 0; i < MasterList::kMax && roster_.moves().contains(to); ++i) to = roster_.moves().at(to).to;
+  if (to == from) co_return Status();
+  auto membership = member_.ReadMembership();
+  if (!membership) co_return Fail(membership.error());
+  auto& masters = *membership->mutable_masters();
+  const auto is_moved = [&from](const RecordedMaster& entry) { return entry.address() == from && !entry.removed(); };
+  if (std::ranges::any_of(masters, is_moved) || std::ranges::count(principals_.state().masters(), from) > 0) {
+    if (const auto old = std::ranges::find_if(masters, is_moved); old != masters.end()) {
+      const std::string token_hash = old->token_hash();
+      masters.erase(old);
+      EntryOf(*membership, to).set_token_hash(token_hash);
+    }
+    proto::SecurityState state = principals_.state();
+    EraseFromField(state.mutable_masters(), [&from](const std::string& master) { return master == from; });
+    PICKET_CO_TRY(co_await Commit(std::move(*membership), Batch(), std::move(state)));
+    PICKET_LOG(env_, kInfo, "the master at {} has moved to {}", from, to);
+  }
+  co_return co_await member_.DeleteMove(std::move(from));
+}
+
 Task<Status> GroupChanges::Reconcile() {
   const FifoLock::Ticket turn = co_await changing_.Lock();
+  if (!roster_.moves().empty()) PICKET_CO_TRY(co_await RecordMove(roster_.moves().begin()->first));
+  if (!etcd_.options().etcd_managed) co_return Status();
   const auto membership = member_.ReadMembership();
   if (!membership) co_return Fail(membership.error());
   for (const RecordedMaster& entry : membership->masters()) {

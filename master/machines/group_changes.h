@@ -20,7 +20,7 @@ class GroupChanges {
   GroupChanges(Env& env, Member& member, CertificateAuthority& authority, const Principals& principals,
                SecurityAdmin& security, MachineInvitations& invitations);
 
-  // Promotes the learner, and finishes interrupted removals.
+  // Records changed addresses. If Picket manages etcd, also promotes the learner and finishes interrupted removals.
   Task<> Run();
 
   // Whether the machine with that token may run a master at `address`.
@@ -48,6 +48,7 @@ class GroupChanges {
   Task<Status> RecordPeerUrl(std::string address, std::string peer_url);
   Task<Status> RecordRemoval(std::string address);
   Task<Status> RemoveEtcdMember(std::string address);
+  Task<Status> RecordMove(std::string from);
   Task<Status> Reconcile();
 
   Env& env_;

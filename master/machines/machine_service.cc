@@ -9,6 +9,7 @@
 #include "common/obs/log.h"
 #include "common/security/machine_join.h"
 #include "master/etcd/etcd_addresses.h"
+#include "master/machines/etcd_rules.h"
 #include "master/security/ca_trial.h"
 
 namespace picket {
@@ -78,7 +79,7 @@ void MachineService::Register(RpcServer* server) {
 }
 
 void MachineService::Start() {
-  if (group_ && member_->etcd().options().etcd_managed) env_.Spawn(group_->Run());
+  if (group_) env_.Spawn(group_->Run());
 }
 
 Status MachineService::CheckSecure() const {
@@ -189,6 +190,7 @@ Task<Result<RpcReply>> MachineService::Join(RpcRequest raw) {
   if (member_ != nullptr) {
     for (const Endpoint& at : member_->etcd().options().etcd) response.add_etcd(at.ToString());
     response.set_etcd_managed(member_->etcd().options().etcd_managed);
+    if (response.etcd_managed()) response.set_etcd_version(OldestEtcdVersion(member_->etcd().members()));
   }
   co_return RpcReply(response.SerializeAsString(), Payload());
 }

@@ -152,7 +152,8 @@ Result<JoinOffer> CheckMachineInvitation(const JoiningMachine& machine) {
                   .software = answer->software(),
                   .etcd = {answer->etcd().begin(), answer->etcd().end()},
                   .etcd_managed = answer->etcd_managed(),
-                  .waiting_for = answer->waiting_for()};
+                  .waiting_for = answer->waiting_for(),
+                  .etcd_version = answer->etcd_version()};
   for (const int role : answer->roles()) offer.roles.emplace_back(MachineRoleName(role));
   return offer;
 }

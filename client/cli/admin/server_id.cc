@@ -19,6 +19,9 @@ client::Result<std::string> FindServerId(client::Client& client, const std::stri
   error.code = "NOT_FOUND";
   error.message = "no chunkserver has that id or address";
   error.next_step = "see them all with: picket admin report";
+  for (const client::ServerInfo& server : cluster->servers) {
+    if (server.address.starts_with(name + ":")) error.next_step = "add the port, as in " + server.address;
+  }
   return std::unexpected(std::move(error));
 }
 

@@ -5,7 +5,6 @@
 #include "client/cli/cluster/roles.h"
 
 namespace picket::cli::setup {
-namespace {
 
 DevResult<> CreateDataDirectory(Machine& machine, const std::string& program, const std::string& first,
                                 const std::string& directory) {
@@ -21,8 +20,6 @@ DevResult<> CreateDataDirectory(Machine& machine, const std::string& program, co
       RunAs(owner, {program, "init", "--dir", first, "--master", machine.masters, "--join", "-"}, *invitation));
   return {};
 }
-
-}  // namespace
 
 bool PlanChunkserver(Machine& machine) {
   using enum ServerSetup::Mismatch;

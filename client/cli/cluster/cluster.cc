@@ -114,7 +114,10 @@ std::string CheckOperands(const std::string& verb, size_t count) {
   if (verb == "invite") return count > 0 ? "" : fmt::format("give one or more of {}", fmt::join(kMachineRoles, ", "));
   if (verb == "withdraw") return count == 1 ? "" : "give one ID, as in: picket cluster invitations";
   if (verb == "remove") return count == 1 ? "" : "give one master's address, as in: picket admin masters";
-  if (verb == "join") return count <= 1 ? "" : "give at most one file with the invitation, and --disk before each disk";
+  if (verb == "join" || verb == "replace-disk") {
+    return count <= 1 ? "" : "give at most one file with the invitation, and --disk before each disk";
+  }
+  if (verb == "change-address" && count > 0) return "give the new address with --address";
   return count == 0 ? "" : verb + " takes only options";
 }
 
@@ -183,6 +186,8 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
   if (verb == "status") return RunClusterStatus(context);
   if (verb == "create") setup::CreateCluster(context, options);
   if (verb == "join") setup::JoinCluster(context, options, words.empty() ? "-" : words.front());
+  if (verb == "replace-disk") setup::ReplaceDisk(context, options, words.empty() ? "-" : words.front());
+  if (verb == "change-address") setup::ChangeAddress(context, options);
   if (verb == "invite") setup::InviteToCluster(context, options.roles, count, lifetime_ms, options.dry_run);
   if (verb == "invitations") setup::ListInvitations(context);
   if (verb == "withdraw") setup::WithdrawInvitation(context, words.front());

@@ -12,6 +12,8 @@ namespace picket::cli::setup {
 void CreateCluster(Context& context, SetupOptions options);
 // `source` is the invitation's file, or "-".
 void JoinCluster(Context& context, SetupOptions options, const std::string& source);
+void ReplaceDisk(Context& context, SetupOptions options, const std::string& source);
+void ChangeAddress(Context& context, SetupOptions options);
 
 void InviteToCluster(Context& context, const std::vector<std::string>& roles, uint32_t count, uint32_t lifetime_ms,
                      bool dry_run);

@@ -49,6 +49,20 @@ DevResult<> MakeDirectories(const std::filesystem::path& path) {
   return SyncParent(path);
 }
 
+DevResult<> PublishFile(const std::string& path, const std::string& text, const Account& owner, mode_t mode,
+                        bool replace) {
+  const std::filesystem::path parent = std::filesystem::path(path).parent_path();
+  PICKET_SETUP_TRY(MakeDirectories(parent));
+  PendingFile::RemoveAbandoned(parent);
+  auto file = PendingFile::Create(path);
+  if (!file) return FailWith(file.error());
+  PICKET_SETUP_TRY(SetOwner(file->fd(), path, owner, mode));
+  auto written = WriteLocalAt(file->fd(), 0, text);
+  if (written) written = file->Commit(replace);
+  if (!written) return FailWith(written.error());
+  return SyncParent(path);
+}
+
 }  // namespace
 
 DevResult<Host> Host::Find(const std::string& root) {
@@ -132,17 +146,13 @@ DevResult<> EnsureDirectory(const std::string& path, const Account& owner, mode_
 }
 
 DevResult<> EnsureFile(const std::string& path, const std::string& text, const Account& owner, mode_t mode) {
-  if (PathExists(path)) return {};
-  const std::filesystem::path parent = std::filesystem::path(path).parent_path();
-  PICKET_SETUP_TRY(MakeDirectories(parent));
-  PendingFile::RemoveAbandoned(parent);
-  auto file = PendingFile::Create(path);
-  if (!file) return FailWith(file.error());
-  PICKET_SETUP_TRY(SetOwner(file->fd(), path, owner, mode));
-  auto written = WriteLocalAt(file->fd(), 0, text);
-  if (written) written = file->Commit(/*replace=*/false);
-  if (!written) return FailWith(written.error());
-  return SyncParent(path);
+  return PathExists(path) ? DevResult<>() : PublishFile(path, text, owner, mode, /*replace=*/false);
+}
+
+DevResult<> ReplaceFile(const std::string& path, const std::string& text) {
+  struct stat status{};
+  if (stat(path.c_str(), &status) != 0) return FailWith(LocalError(errno, path));
+  return PublishFile(path, text, {"", status.st_uid, status.st_gid, ""}, status.st_mode & 0666, /*replace=*/true);
 }
 
 }  // namespace picket::cli::setup

@@ -57,5 +57,7 @@ bool IsEmptyDirectory(const std::string& path);
 DevResult<> EnsureDirectory(const std::string& path, const Account& owner, mode_t mode);
 // Does nothing if the file exists. It appears complete or not at all, and is durable on return.
 DevResult<> EnsureFile(const std::string& path, const std::string& text, const Account& owner, mode_t mode);
+// The same for a file that exists. It keeps its owner and mode.
+DevResult<> ReplaceFile(const std::string& path, const std::string& text);
 
 }  // namespace picket::cli::setup

@@ -37,7 +37,7 @@ class MasterSetup {
     server_.Set("etcd_ca", machine.options.etcd_ca, ServerSetup::Mismatch::kRefuse);
     server_.Set("etcd_identity", machine.options.etcd_identity, ServerSetup::Mismatch::kRefuse);
     dir_ = server_.Value("dir");
-    etcd_ = {&machine.host, "picket-etcd", {dev::FindEtcdProgram().value_or("")}, dir_ + "/etcd/etcd.env"};
+    etcd_ = EtcdService(machine.host, dir_);
   }
 
   ServerSetup PlanFirst() {
@@ -74,7 +74,10 @@ class MasterSetup {
     const bool joined = server_.is_configured() && !OwnerOf(dir_).role.empty() &&
                         (!manages_etcd() || PathExists(etcd_.environment_file));
     if (!joined || (offer && manages_etcd() && MayHaveLostEtcdMember(*offer))) {
-      if (offer && manages_etcd()) CheckEtcdReachable(offer->etcd);
+      if (offer && manages_etcd()) {
+        CheckEtcdReachable(offer->etcd);
+        CheckEtcdCanJoin(offer->etcd_version);
+      }
       machine_.plan.Add(
           "Join the group, and copy its metadata to " + dir_,
           [*this, joining]() -> DevResult<> {
@@ -144,6 +147,12 @@ class MasterSetup {
     } else {
       machine_.plan.Warn(program, old->text);
     }
+  }
+
+  void CheckEtcdCanJoin(const std::string& oldest) const {
+    const std::string& program = etcd_.command.front();
+    const std::string why = program.empty() ? "" : WhyEtcdCannotJoin(dev::VersionOfEtcdProgram(program), oldest);
+    if (!why.empty()) machine_.plan.Refuse(kExitFailure, program, "has " + why);
   }
 
   // A minority may be down.
@@ -304,6 +313,10 @@ class MasterSetup {
 };
 
 }  // namespace
+
+Service EtcdService(const Host& host, const std::string& master_dir) {
+  return {&host, "picket-etcd", {dev::FindEtcdProgram().value_or("")}, master_dir + "/etcd/etcd.env"};
+}
 
 ServerSetup PlanFirstMaster(Machine& machine) { return MasterSetup(machine).PlanFirst(); }
 

@@ -18,4 +18,11 @@ bool PlanJoiningMaster(Machine& machine, const client::JoiningMachine& joining,
 bool PlanChunkserver(Machine& machine);
 bool PlanGateway(Machine& machine);
 
+// The etcd member that Picket manages beside the master in `master_dir`.
+Service EtcdService(const Host& host, const std::string& master_dir);
+// With the chunkserver's `program`: makes `first` a new server's directory, or `directory` a further one of that
+// server.
+DevResult<> CreateDataDirectory(Machine& machine, const std::string& program, const std::string& first,
+                                const std::string& directory);
+
 }  // namespace picket::cli::setup

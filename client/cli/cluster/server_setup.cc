@@ -7,6 +7,7 @@
 
 #include "client/cli/cluster/network.h"
 #include "client/cli/dev/process.h"
+#include "common/base/text_input.h"
 
 namespace picket::cli::setup {
 namespace {
@@ -41,14 +42,19 @@ std::string ServerSetup::Value(const std::string& key) const {
   return found == values_.end() ? "" : found->second.text;
 }
 
+std::vector<std::string> ServerSetup::Values(const std::string& key) const {
+  const auto found = values_.find(key);
+  if (found == values_.end()) return {};
+  if (found->second.kind == TomlValue::Kind::kStrings) return found->second.strings;
+  return SplitNameList(found->second.text);
+}
+
 void ServerSetup::Set(const std::string& key, const std::string& text, Mismatch mismatch) {
   if (!text.empty()) SetToml(key, TomlQuote(text), mismatch);
 }
 
 void ServerSetup::SetList(const std::string& key, const std::vector<std::string>& texts, Mismatch mismatch) {
-  std::vector<std::string> quoted = texts;
-  for (std::string& text : quoted) text = TomlQuote(text);
-  if (!texts.empty()) SetToml(key, fmt::format("[{}]", fmt::join(quoted, ", ")), mismatch);
+  if (!texts.empty()) SetToml(key, TomlList(texts), mismatch);
 }
 
 void ServerSetup::SetToml(const std::string& key, const std::string& toml, Mismatch mismatch) {
@@ -57,18 +63,23 @@ void ServerSetup::SetToml(const std::string& key, const std::string& toml, Misma
   TomlValue& present = values_[key];
   if (!configured_) present = value;
   if (present.text == value.text && present.strings == value.strings) return;
+  const char* const change = key == "listen" ? "for a new address run picket cluster change-address"
+                             : key == "dir"  ? "for a new disk run picket cluster replace-disk"
+                                             : "edit it";
   const std::string text = fmt::format(
-      "exists without {} = {}, and is never overwritten; edit it, or give the options that match it", key, toml);
+      "exists without {} = {}, and is never overwritten; {}, or give the options that match it", key, toml, change);
   if (mismatch == Mismatch::kWarn) machine_->plan.Warn(config_path(), text);
   if (mismatch == Mismatch::kRefuse) machine_->plan.Refuse(kExitConflict, config_path(), text);
 }
 
 void ServerSetup::RefuseIfConfigured(const std::string& empty_directory) const {
   if (!configured_) return;
-  machine_->plan.Refuse(kExitConflict, empty_directory,
-                        fmt::format("holds no {0}, although {1} exists; mount its disk, or for a new {0} stop {2} and "
-                                    "move that file away",
-                                    role_, config_path(), service_.unit));
+  const std::string otherwise = role_ == "chunkserver"
+                                    ? "if the disk was replaced run picket cluster replace-disk"
+                                    : fmt::format("for a new {} stop {} and move that file away", role_, service_.unit);
+  machine_->plan.Refuse(
+      kExitConflict, empty_directory,
+      fmt::format("holds no {}, although {} exists; mount its disk, or {}", role_, config_path(), otherwise));
 }
 
 void ServerSetup::SetAddresses() {
@@ -121,6 +132,11 @@ DevResult<> ServerSetup::AwaitHealthy() const {
     return http && http->port != 0 ? CheckHealthz(*http) : CheckReachable(machine_->At(role_));
   };
   return service_.Await(*machine_, ready);
+}
+
+std::string TomlList(std::vector<std::string> texts) {
+  for (std::string& text : texts) text = TomlQuote(text);
+  return fmt::format("[{}]", fmt::join(texts, ", "));
 }
 
 void CheckPortFree(Machine& machine, const std::string& name, uint16_t port) {

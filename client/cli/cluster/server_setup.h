@@ -1,5 +1,5 @@
 // The checks and steps that all three servers have: program, configuration file, ports, start and health.
-// A configuration file that exists is never changed, and its values count.
+// A configuration file that exists is not changed here, and its values count.
 #pragma once
 
 #include <map>
@@ -25,6 +25,8 @@ class ServerSetup {
   bool is_configured() const { return configured_; }
   // The value in the existing file, or else in the one to be written. Empty if it has none.
   std::string Value(const std::string& key) const;
+  // The same for a setting that may be an array. A single string is split at its commas.
+  std::vector<std::string> Values(const std::string& key) const;
 
   void Set(const std::string& key, const std::string& text, Mismatch mismatch = Mismatch::kIgnore);
   void SetList(const std::string& key, const std::vector<std::string>& texts, Mismatch mismatch);
@@ -48,6 +50,8 @@ class ServerSetup {
   std::map<std::string, std::string> wanted_;  // in TOML's spelling
 };
 
+// In TOML's spelling.
+std::string TomlList(std::vector<std::string> texts);
 // Refuses a port that is in use. `name` is its name for --port.
 void CheckPortFree(Machine& machine, const std::string& name, uint16_t port);
 // Plans a drop-in file for the unit, if there is systemd and no such file.

@@ -1,11 +1,9 @@
 // picket cluster create and picket cluster join.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <chrono>
-#include <random>
 
 #include "client/blocking/error_map.h"
 #include "client/blocking/settings.h"
@@ -13,6 +11,7 @@
 #include "client/cli/cluster/local_servers.h"
 #include "client/cli/cluster/network.h"
 #include "client/cli/cluster/roles.h"
+#include "client/cli/cluster/setup_steps.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/invitation_input.h"
 #include "client/core/credentials/credential_keeper.h"
@@ -24,7 +23,6 @@ namespace {
 
 constexpr std::chrono::seconds kSkewToWarn{5};
 constexpr std::chrono::minutes kSkewToRefuse{5};
-constexpr char kOtherMastersHint[] = "; if the masters have changed, name the present ones with --master";
 
 std::chrono::nanoseconds WallClock() { return std::chrono::system_clock::now().time_since_epoch(); }
 
@@ -50,43 +48,12 @@ DevResult<> CheckOptionsFitRoles(const SetupOptions& options) {
   return {};
 }
 
-DevResult<> TakeAddress(Machine& machine, const DevResult<std::string>& address) {
-  if (!address) return std::unexpected(address.error());
-  const auto ip = OwnIpOf(*address);
-  if (!ip) return std::unexpected(ip.error());
-  if (IsLoopbackHost(*ip) && !IsLoopbackHost(*address)) {
-    return DevFail(kExitUsage, *address,
-                   "resolves to the loopback address " + *ip + " here; correct /etc/hosts, or give an IP address");
-  }
-  machine.options.address = *address;
-  machine.ip = *ip;
-  return {};
-}
-
-// The token makes repeated attempts of this machine count as one use of an invitation.
-void PlanStateDirectory(Machine& machine) {
-  if (PathExists(machine.token_file())) return;
-  const std::string directory = machine.host.Path("/var/lib/picket");
-  machine.plan.Add("Prepare " + directory, [=, &machine]() -> DevResult<> {
-    PICKET_SETUP_TRY(EnsureDirectory(directory, machine.host.server, 0755));
-    std::random_device random("/dev/urandom");
-    const std::string token = fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
-    return EnsureFile(machine.token_file(), token, machine.host.server, 0600);
-  });
-}
-
-client::JoiningMachine Applicant(const Machine& machine, const std::string& invitation) {
-  return {.invitation = invitation,
-          .token = FileText(machine.token_file()),
-          .host = machine.options.address,
-          .names = machine.options.names,
-          .masters = machine.masters};
-}
-
-DevResult<std::string> RedeemFor(const Machine& machine, const std::string& invitation, const std::string& role) {
-  auto redeemed = client::RedeemMachineInvitation(Applicant(machine, invitation), role);
-  if (!redeemed) return FailWith(redeemed.error());
-  return std::move(*redeemed);
+// TakeAddress for a machine that may have servers already.
+DevResult<> TakeAddressBeside(Machine& machine, const DevResult<std::string>& address, const LocalServers& local) {
+  auto taken = TakeAddress(machine, address);
+  if (!taken && address && *address == local.address)
+    taken.error().text += ", or if the machine has a new one, run picket cluster change-address";
+  return taken;
 }
 
 DevResult<> PlanCreation(Machine& machine) {
@@ -95,7 +62,7 @@ DevResult<> PlanCreation(Machine& machine) {
   const LocalServers local = FindLocalServers(host);
   if (options.address.empty()) options.address = local.address;
   PICKET_SETUP_TRY(CheckOptionsFitRoles(options));
-  PICKET_SETUP_TRY(TakeAddress(machine, options.address.empty() ? OnlyAddress() : options.address));
+  PICKET_SETUP_TRY(TakeAddressBeside(machine, options.address.empty() ? OnlyAddress() : options.address, local));
   machine.masters = machine.At("master").ToString();
   // There is no other machine to compare with, but the clock cannot be much older than this program.
   const auto program = StatLocal(host.cli, /*follow_symlink=*/true);
@@ -179,7 +146,7 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   if (options.address.empty()) options.address = local.address;
   auto address = options.address.empty() ? AddressTowards(*masters) : options.address;
   if (!address) address.error().text += kOtherMastersHint;
-  PICKET_SETUP_TRY(TakeAddress(machine, address));
+  PICKET_SETUP_TRY(TakeAddressBeside(machine, address, local));
   machine.cluster_id = invitation->cluster();
   machine.masters = masters->ToString();
   machine.redeem = [&machine, text](const std::string& role) { return RedeemFor(machine, *text, role); };
@@ -208,33 +175,6 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   auto refusal = FailWith(offer.error());
   if (refusal.error().code == kExitUnavailable) refusal.error().text += kOtherMastersHint;
   return refusal;
-}
-
-// Returns whether the machine is set up and the result should be printed as text.
-bool SetUp(Context& context, Machine& machine, const std::function<DevResult<>()>& make_plan) {
-  const SetupOptions& options = machine.options;
-  umask(022);
-  DevResult<LocalFd> lock;
-  if (auto host = Host::Find(options.root); machine.plan.Check(host)) {
-    machine.host = std::move(*host);
-    if (!options.dry_run) lock = machine.host.Lock();
-    if (machine.plan.Check(lock)) machine.plan.Check(make_plan());
-  }
-  const bool done = machine.plan.Run(options.dry_run);
-  if (context.options.json) {
-    Json report = {{"cluster_id", machine.cluster_id.empty() ? Json() : Json(machine.cluster_id)},
-                   {"master", machine.masters},
-                   {"address", options.address},
-                   {"roles", options.roles},
-                   {"dry_run", options.dry_run}};
-    report.update(machine.plan.report());
-    context.out.PrintJson(report);
-    return false;
-  }
-  if (!done || options.dry_run) return false;
-  context.out.Print("{} is in cluster {} as {}.\n", options.address, machine.cluster_id,
-                    fmt::join(options.roles, ", "));
-  return true;
 }
 
 }  // namespace

@@ -38,15 +38,18 @@ DevResult<std::string> FindEtcdProgram() {
                  "PICKET_ETCD_PROGRAM");
 }
 
-std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program) {
+std::string VersionOfEtcdProgram(const std::string& program) {
   constexpr std::string_view kLabel = "etcd Version: ";
   const posix::UniqueFd output(memfd_create("version", MFD_CLOEXEC));
   const std::string path = fmt::format("/proc/self/fd/{}", output.get());
-  if (!output || !RunProcess("/usr/bin/env", {"timeout", "10", program, "--version"}, path)) return std::nullopt;
+  if (!output || !RunProcess("/usr/bin/env", {"timeout", "10", program, "--version"}, path)) return "";
   const std::string said = ReadConfigFile(path).value_or("");
   const size_t label = said.find(kLabel);
-  if (label == std::string::npos) return std::nullopt;
-  auto old = ShortcomingOfEtcd(std::string_view(said).substr(label + kLabel.size()));
+  return label == std::string::npos ? "" : said.substr(label + kLabel.size());
+}
+
+std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program) {
+  auto old = ShortcomingOfEtcd(VersionOfEtcdProgram(program));
   if (old) old->text = fmt::format("has {}; install {}", old->text, kEtcdVersionsNeeded);
   return old;
 }

@@ -20,6 +20,8 @@ inline constexpr std::array<std::string_view, 4> kEtcdSettings = {"election-time
 
 // $PICKET_ETCD_PROGRAM, or else `etcd` on the PATH.
 DevResult<std::string> FindEtcdProgram();
+// What the program says its version is, possibly followed by further lines. Empty if it does not say.
+std::string VersionOfEtcdProgram(const std::string& program);
 // Asks the program for its version. The text is a whole message, with the next step. Nothing if it does not say.
 std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program);
 // Every URL is on the loopback interface.

@@ -300,6 +300,10 @@ std::optional<int> Arguments::Parse(std::vector<std::string> args) {
     std::string text = error.what();
     // The parser would say "paths is required".
     if (!impl_->positionals.empty() && text.starts_with(impl_->positionals)) {
+      // The value of an unknown option counts as an argument.
+      for (const std::string& extra : impl_->app.remaining()) {
+        if (extra.starts_with("--") && extra.size() > 2) return context_.UsageError("unknown option " + extra);
+      }
       if (impl_->words != nullptr) return context_.UsageError("too many arguments");
       const bool many = text.find("At Most") != std::string::npos;
       return context_.UsageError(fmt::format("too {} arguments; expected: {}", many ? "many" : "few", impl_->wanted));

@@ -62,6 +62,7 @@ struct JoinOffer {
   std::vector<std::string> etcd;  // client addresses; none for a single master
   bool etcd_managed = false;      // by Picket
   std::string waiting_for;        // with `master_address`: why that master is not a full member yet; empty if it is
+  std::string etcd_version = {};  // if Picket manages etcd: that of its oldest member; empty if it is not known
 };
 // Whether the machine could join. Changes nothing.
 Result<JoinOffer> CheckMachineInvitation(const JoiningMachine& machine);

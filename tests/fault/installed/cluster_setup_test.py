@@ -154,7 +154,9 @@ class Checks(SetupCase):
             self.refused(machine, EXIT_FAILURE, "version 3.3.25, which has no learners", verb, stdin=invitation)
         self.assertIn("no learners", machine.picket.run("dev", "up", "--masters=3", code=EXIT_FAILURE).err)
         etcd.write_text("#!/bin/sh\necho etcd Version: 3.5.6\n")
-        self.assertIn("cannot free space", machine.run("join", "--dry-run", stdin=invitation).err)
+        self.assertIn("cannot free space", machine.run("create", "--dry-run").err)
+        etcd.write_text("#!/bin/sh\necho etcd Version: 3.99.0\n")
+        self.refused(machine, EXIT_FAILURE, "minor version ahead of the group's etcd 3.", "join", stdin=invitation)
 
     def test_ports_disks_and_settings(self) -> None:
         machine = self.machine(2)
@@ -195,8 +197,11 @@ class Checks(SetupCase):
         self.assertIn("not in the group staf", self.admin("user", "modify", "bob", "--remove-groups=staf").err)
         for line, text in {"cluster invite master --count=100 --dry-run": "at most 16",
                            "cluster invite gateway --expires=2": "at most 30d",
-                           "user modify bob --add-groups=c --remove-groups=c": "not both"}.items():
+                           "user modify bob --add-groups=c --remove-groups=c": "not both",
+                           "sync --exclude-from patterns ./tree /tree": "unknown option --exclude-from"}.items():
             self.assertIn(text, self.first.picket.run(*line.split(), code=EXIT_USAGE).err)
+        self.assertIn("server decommission",
+                      self.first.picket.run("cluster", "remove", f"{NETWORK}.9", code=EXIT_NOT_FOUND).err)
 
     @unittest.skipUnless(clock.library(), "libfaketime is not installed")
     def test_a_wrong_clock(self) -> None:

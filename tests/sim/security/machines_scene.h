@@ -35,6 +35,12 @@ class ListedEtcd final : public EtcdAdmin {
     for (EtcdMember& member : state_.members) member.learner = member.learner && member.id != id;
     co_return Status();
   }
+  Task<Status> SetPeerUrl(Endpoint, uint64_t id, std::string peer_url) override {
+    for (EtcdMember& member : state_.members) {
+      if (member.id == id) member.peer_url = peer_url;
+    }
+    co_return Status();
+  }
   Task<Status> Remove(Endpoint, uint64_t id) override {
     if (state_.refuses_removals) co_return Fail(Code::kUnavailable, "etcdserver: unhealthy cluster");
     for (const EtcdMember& member : state_.members) EXPECT_FALSE(member.id == id && member.leader);

@@ -24,5 +24,17 @@ TEST(EtcdVersion, IsComparedByItsNumbers) {
   EXPECT_TRUE(ShortcomingOfEtcd("3.3.25\nGit SHA: 1").value_or(EtcdShortcoming()).text.starts_with("version 3.3.25, "));
 }
 
+TEST(EtcdVersion, ANewMemberHasTheGroupsMinorVersionOrTheNext) {
+  for (const char* version : {"3.5.0", "3.5.21\nGit SHA: 1", "3.6.4", "unknown"}) {
+    EXPECT_EQ(WhyEtcdCannotJoin(version, "3.5.16"), "") << version;
+  }
+  EXPECT_EQ(WhyEtcdCannotJoin("3.4.23", ""), "");
+  EXPECT_EQ(WhyEtcdCannotJoin("3.4.23\nGit SHA: 1", "3.5.16"),
+            "version 3.4.23, which is older than the group's etcd 3.5.16; install etcd 3.5 here");
+  for (const char* version : {"3.7.0", "3.10.0", "4.5.0"}) {
+    EXPECT_TRUE(WhyEtcdCannotJoin(version, "3.5.16").contains("ahead of")) << version;
+  }
+}
+
 }  // namespace
 }  // namespace picket

@@ -147,9 +147,13 @@ Status ApplyOption(std::string_view option, bool sloppy, Settings* s) {
     return {};
   }
   if (sloppy) return {};
+  for (const char* other : {"uid", "gid", "umask", "fmask", "dmask"}) {  // of file systems without owners and modes
+    if (name == other) return refuse("not supported: files have their own owners and modes; use chown and chmod");
+  }
   std::vector<std::string> known(std::begin(kKernelOptions), std::end(kKernelOptions));
   for (const auto& entry : parsers) known.push_back(entry.first);
   for (const auto& entry : switches) known.push_back(entry.first);
+  if (has_value) std::erase_if(known, [&parsers](const std::string& other) { return !parsers.contains(other); });
   const std::string hint = DidYouMean(name, known);
   return refuse("no such option" + (hint.empty() ? "; see: man picket-mount" : hint));
 }
