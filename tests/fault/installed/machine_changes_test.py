@@ -2,10 +2,11 @@
 
 import shutil
 import socket
+import subprocess
 
 from cluster_setup_test import EXIT_PERMISSION, NETWORK, Machine, SetupCase
 from group.group_case import require_etcd
-from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_UNAVAILABLE, EXIT_USAGE, eventually, main
+from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_UNAVAILABLE, EXIT_USAGE, MASTER_PROGRAM, eventually, main
 
 QUICK = ["--set=master.heartbeat=500ms", "--set=master.suspect_after=2s", "--set=master.dead_after=3s",
          "--set=master.repair_grace=1s", "--set=master.default_replication=2"]
@@ -66,6 +67,12 @@ class OneMaster(ChangeCase):
         self.await_passing("chunkservers", "standbys", "etcd")
         self.assertEqual(self.servers().keys(), {f"{first.address}:7401", address})
         self.assertEqual(self.admin("cat", "/f").out, "data")
+
+        state = first.root / "var/lib/picket"
+        eventually(lambda: list(state.glob("backups/*/manifest")), "there is a scheduled backup")
+        restore = subprocess.run([MASTER_PROGRAM, "restore", f"--from={state}/backups", f"--dir={first.root}/new",
+                                  f"--secret={state}/master/cluster.secret"], capture_output=True, timeout=60)
+        self.assertIn(f"such as --from {state}/backups/", restore.stderr.decode())
 
 
 class ThreeMasters(ChangeCase):

@@ -53,6 +53,7 @@ class Commands(MountTest):
                 (EXIT_FAILURE, [free.path, "--root", f"{self.root}/file"], "not a directory"),
                 (EXIT_USAGE, [free.path, "--root", "relative"], "absolute"),
                 (EXIT_USAGE, [free.path, "-o", "allow_others"], "no such option", "allow_other?"),
+                (EXIT_USAGE, [free.path, "-o", "uid=1000"], "not supported", "chown"),
                 (EXIT_USAGE, [free.path, "-o", "soft_limit=soon"], "1s to 24h"),
                 (EXIT_USAGE, [free.path, "-o", "soft_limit=2m,hard_limit=1m"], "must not exceed"),
                 (EXIT_USAGE, [free.path, "-o", "log"], "needs a value"),
