@@ -30,4 +30,13 @@ struct Blocks {
   InputCost cost;
 };
 
+// What a replica that may be damaged has on its disk: some of its bytes, or its CRC table.
+struct Unverified {
+  Buffer bytes;
+  std::vector<uint32_t> table;
+  uint32_t digest = 0;       // that it was sealed with
+  bool read_failed = false;  // and the replica is not marked corrupt, so a later read may give more
+  InputCost cost;
+};
+
 }  // namespace picket::cs

@@ -120,6 +120,37 @@ Task<Result<std::vector<uint32_t>>> ReplicaReader::CrcTable(ReplicaAddress from,
   co_return std::vector<uint32_t>(response.block_crcs().begin(), response.block_crcs().end());
 }
 
+Task<Result<Unverified>> ReplicaReader::ReadUnverified(ReplicaAddress from, uint64_t offset, uint64_t size,
+                                                       InputOptions options) {
+  if (IsLocal(from.server)) {
+    auto found = co_await local_.ReadUnverified(from.chunk, from.version, offset, size);
+    if (!found) co_return Fail(BlameSource(std::move(found).error(), from.server));
+    co_return found;
+  }
+  // Releases up to 0.3.0 ignore `unverified`: they answer for an intact range, and refuse otherwise.
+  proto::ReadReplicaRequest request = RequestFor(from);
+  request.set_unverified(true);
+  request.set_crc_table(size == 0);
+  request.set_offset(offset);
+  request.set_length(static_cast<uint32_t>(size));
+  auto reply = co_await Call(from.server, std::move(request), std::move(options));
+  if (!reply) co_return Fail(BlameSource(std::move(reply).error(), from.server));
+  proto::ReadReplicaResponse response;
+  if (!response.ParseFromString(reply->body) || reply->payload.size() != size) {
+    co_return Fail(BlameSource(EndsBefore(offset + size).error(), from.server));
+  }
+  Unverified found;
+  if (size > 0) found.bytes = reply->payload.buffer();
+  if (size == 0) found.table.assign(response.block_crcs().begin(), response.block_crcs().end());
+  found.digest = response.digest();
+  found.read_failed = response.read_failed();
+  found.cost = {.bytes = size,
+                .remote_bytes = size,
+                .remote_reads = 1,
+                .client_bytes_per_second = response.client_bytes_per_second()};
+  co_return found;
+}
+
 Task<Result<RpcReply>> ReplicaReader::Call(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options) {
   request.set_for_client(options.for_client);
   const auto channel = channels_.Get(Endpoint(server.host(), static_cast<uint16_t>(server.port())), request.chunk());

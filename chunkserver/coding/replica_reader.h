@@ -46,6 +46,8 @@ class ReplicaReader {
   Task<Result<Blocks>> ReadRemote(ReplicaAddress from, uint64_t offset, uint64_t size, InputOptions options);
   // Of a sealed replica.
   Task<Result<std::vector<uint32_t>>> CrcTable(ReplicaAddress from, InputOptions options);
+  // ReplicaSource::ReadUnverified on any server. This alone checks nothing.
+  Task<Result<Unverified>> ReadUnverified(ReplicaAddress from, uint64_t offset, uint64_t size, InputOptions options);
 
   // A server that was slow or did not answer is remembered for kSlowFor, so that each decoding need not wait for it.
   void NoteSlow(const proto::Hop& server);

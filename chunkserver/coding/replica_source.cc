@@ -60,4 +60,31 @@ Task<Result<std::vector<uint32_t>>> ReplicaSource::CrcTable(ChunkId chunk, Versi
   co_return locked->replica->file->BlockCrcs();
 }
 
+Task<Result<Unverified>> ReplicaSource::ReadUnverified(ChunkId chunk, Version version, uint64_t offset, uint64_t size) {
+  const LockedReplica locked = co_await store_.Locked(chunk);
+  PICKET_CO_TRY(FenceSalvage(locked.marks, version));
+  if (!locked.replica || locked.replica->unconfirmed()) {
+    co_return Fail(Code::kUnavailable, fmt::format("chunk {}: the replica's marks cannot be read", ToString(chunk)));
+  }
+  const auto file = locked.replica->file;
+  if (offset % kBlockSize != 0 || size > kMaxFramePayload || offset > kMaxChunkSize) {
+    co_return Fail(Code::kInvalidArgument,
+                   fmt::format("chunk {}: {} bytes at {} cannot be read at once", ToString(chunk), size, offset));
+  }
+  Unverified found;
+  found.digest = locked.marks.digest;
+  found.cost.bytes = size;
+  if (size == 0) {
+    auto table = co_await file->StoredCrcs(&found.read_failed);
+    if (!table) co_return Fail(std::move(table).error());
+    found.table = std::move(*table);
+  } else {
+    auto bytes = co_await file->ReadUnverified(offset, size, &found.read_failed);
+    if (!bytes) co_return Fail(std::move(bytes).error());
+    found.bytes = std::move(*bytes);
+  }
+  if (locked.marks.state == ReplicaState::kCorrupt) found.read_failed = false;
+  co_return found;
+}
+
 }  // namespace picket::cs

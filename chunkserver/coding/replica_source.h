@@ -24,6 +24,9 @@ class ReplicaSource {
   Task<Error> FoundCorrupt(ReplicaPtr replica, std::string why);
   // kConflict unless the replica is sealed.
   Task<Result<std::vector<uint32_t>>> CrcTable(ChunkId chunk, Version version);
+  // For a salvage, also of a replica that is marked corrupt: its CRC table if `size` is 0, or else exactly `size` bytes
+  // from `offset`, a block boundary. Takes the chunk's lock, and marks nothing.
+  Task<Result<Unverified>> ReadUnverified(ChunkId chunk, Version version, uint64_t offset, uint64_t size);
 
  private:
   Env& env_;

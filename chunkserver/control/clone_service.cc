@@ -39,8 +39,9 @@ bool IsOneBlock(const proto::CloneReplicaRequest& order) { return order.length()
 
 Status CheckOrder(const proto::CloneReplicaRequest& r, ServerId self) {
   const bool of_another = r.of_chunk() != 0 && r.of_chunk() != r.chunk() && r.of_version() != 0;
+  const bool has_source = r.has_salvage() || r.source().server() != self.value;
   const bool sane = r.chunk() != 0 && r.version() != 0 && ValidChunkSize(r.chunk_size()) &&
-                    r.length() <= r.chunk_size() && (of_another || (r.of_chunk() == 0 && r.source().server() != self.value));
+                    r.length() <= r.chunk_size() && (of_another || (r.of_chunk() == 0 && has_source));
   if (sane) return {};
   return Fail(Code::kInvalidArgument, "chunk " + ToHex(r.chunk()) + ": no copy of " + std::to_string(r.length()) +
                                           " bytes at version " + Version(r.version()).ToString() +
@@ -149,6 +150,7 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 // ---- a copy ----------------------------------------------------------------------------------------
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
+  if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return Refusal(std::move(prepared).error());
   if (IsOneBlock(copy->order) && !store_.Find(copy->chunk())) {
     const auto stored = co_await CopyWhole(copy);
     if (!stored) co_return Refusal(stored.error());
@@ -156,6 +158,9 @@ Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   }
   Status status;
   if (copy->stores()) {
+    const auto saved = co_await SaveDamaged(copy);
+    if (!saved) co_return Refusal(saved.error());
+    if (*saved) co_return copy->response;
     status = co_await Begin(copy);
     if (status && !copy->instance) co_return copy->response;
   } else {
@@ -167,6 +172,11 @@ Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   if (status && copy->build) {
     copy->build->CountSuccess();
     PICKET_LOG(env_, kInfo, "chunk {}: {}", ToString(copy->chunk()), copy->build->Describe());
+    co_return copy->response;
+  }
+  if (status && copy->salvager) {
+    env_.Reached("salvaged_to_new_replica");
+    PICKET_LOG(env_, kInfo, "chunk {}: put together from the intact blocks of its copies", ToString(copy->chunk()));
     co_return copy->response;
   }
   if (status) {
@@ -205,18 +215,23 @@ Task<Status> CloneService::Begin(CopyPtr copy) {
   co_return begun;
 }
 
+CloneTokens CloneService::TokensOf(const Copy& copy, const Marks& marks) const {
+  CloneTokens tokens;
+  tokens.version = copy.version();
+  tokens.generation = Generation(copy.order.generation());
+  tokens.attempt = copy.attempt();
+  tokens.length = copy.order.length();
+  // A new fragment's digest is unknown. Its ID was drawn for this coding, so a sealed one is the result of this
+  // command.
+  tokens.digest = copy.build && !copy.build->digest() ? marks.digest : copy.order.digest();
+  return tokens;
+}
+
 Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
   PICKET_CO_TRY(Wanted(*copy));
   const proto::CloneReplicaRequest& r = copy->order;
   PICKET_CO_TRY(gate_.Judge(r.header()));
-  CloneTokens tokens;
-  tokens.version = copy->version();
-  tokens.generation = Generation(r.generation());
-  tokens.attempt = copy->attempt();
-  tokens.length = r.length();
-  // A new fragment's digest is unknown. Its ID was drawn for this coding, so a sealed one is the result of this command.
-  tokens.digest = copy->build && !copy->build->digest() ? replica->marks().digest : r.digest();
-  auto step = FenceClone(replica->marks(), tokens);
+  auto step = FenceClone(replica->marks(), TokensOf(*copy, replica->marks()));
   if (!step) co_return Fail(step.error());
   copy->response.set_incarnation(gate_.self().incarnation.value);
   if (*step == CloneStep::kAlreadyThere) {

@@ -12,6 +12,9 @@
 // 6. A chunk of one block that is unknown here is fetched first, and then judged and stored in one step. That is the
 //    same as an order that arrives later, and it leaves nothing to remove.
 // 7. BUILD_FRAGMENT is a copy whose frames come from a FragmentBuild. One that only verifies stores nothing.
+// 8. A damaged replica here may have the last intact copy of a block. It is repaired in place by a salvage, and
+// replaced
+//    only after all frames have been read once without it.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -20,6 +23,7 @@
 #include <string>
 
 #include "chunkserver/coding/building/fragment_build.h"
+#include "chunkserver/coding/salvage/salvager.h"
 #include "chunkserver/control/rate_limiter.h"
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/disk/server_state.h"
@@ -80,6 +84,7 @@ class CloneService {
   // Makes the place for the copy, or finds that it is there already: then the copy has its response.
   Task<Status> Begin(CopyPtr copy);
   Task<Status> BeginLocked(CopyPtr copy, ReplicaPtr replica);
+  CloneTokens TokensOf(const Copy& copy, const Marks& marks) const;
   // False: the chunk has appeared here meanwhile, and nothing was stored.
   Task<Result<bool>> CopyWhole(CopyPtr copy);
   Task<Status> StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame);
@@ -91,6 +96,17 @@ class CloneService {
   Task<Status> Put(CopyPtr copy, Frame frame);
   Task<Status> Finish(CopyPtr copy);
   Task<> Discard(CopyPtr copy);
+
+  // ---- clone_service_salvage.cc
+  Status PrepareSalvage(Copy* copy);
+  // Rule 8. True: the replica here is whole again, and the copy has its response.
+  Task<Result<bool>> SaveDamaged(CopyPtr copy);
+  // Fetches all frames, and checks their digest. With `patched`, they also go into the damaged replica `instance`,
+  // until that fails.
+  Task<Status> ReadThrough(CopyPtr copy, InstanceId instance, Status* patched);
+  Task<Result<LockedReplica>> LockDamaged(CopyPtr copy, InstanceId instance);
+  Task<Status> PatchFrame(CopyPtr copy, InstanceId instance, Buffer bytes);
+  Task<Status> FinishPatch(CopyPtr copy, InstanceId instance);
 
   // ---- clone_service_fetch.cc
   Task<Status> Pace(CopyPtr copy, uint64_t bytes);

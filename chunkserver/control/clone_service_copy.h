@@ -45,13 +45,15 @@ struct CloneService::Copy final : ProgressSink {
   CopyKind kind() const { return KindOfCopy(order, build.get()); }
   bool stores() const { return !build || build->stores(); }
   uint64_t FrameSize(uint64_t at) const {
+    if (salvager) return salvager->StepSize(chunk(), at);
     return build ? build->StepSize(at) : std::min<uint64_t>(kMaxFramePayload, order.length() - at);
   }
 
   Env& env;
   const proto::CloneReplicaRequest order;
-  const BuildPtr build;  // null: the frames are those of the order's source
-  Mono deadline;         // of the last order that waits for it
+  const BuildPtr build;                // null: the frames are those of the order's source
+  std::shared_ptr<Salvager> salvager;  // of an order with `salvage`: the frames come from it
+  Mono deadline;                       // of the last order that waits for it
   const Nanos timeout;
   const ProgressReport master;
   RateLimiter limit;    // the order's own

@@ -52,6 +52,8 @@ Task<> CloneService::Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Re
   Result<Frame> frame;
   if (copy->build) {
     frame = co_await copy->build->Step(at, std::move(options));
+  } else if (copy->salvager) {
+    frame = co_await copy->salvager->Step(copy->chunk(), at, std::move(options));
   } else {
     const proto::CloneReplicaRequest& order = copy->order;
     const bool of_another = order.of_chunk() != 0;

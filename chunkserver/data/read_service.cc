@@ -47,6 +47,7 @@ Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request, Error r
 
 Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   const auto& r = request.As<proto::ReadRequest>();
+  if (r.salvage()) co_return co_await salvage_.Read(&r, request.deadline, request.progress);
   const Expected expected = ExpectedBy(r);
   if (expected == Expected::kFragment) {
     auto own = co_await coded_.ReadNamed(&r);
@@ -120,8 +121,22 @@ Task<Result<Payload>> ReadService::ReadCopy(ReplicaPtr replica, uint64_t begin, 
   co_return Payload(bytes->Slice(0, end - begin));
 }
 
+Task<Result<RpcReply>> ReadService::ReadUnverified(const proto::ReadReplicaRequest* r) {
+  const uint64_t size = r->crc_table() ? 0 : r->length();
+  auto found = co_await coded_.source().ReadUnverified(ChunkId(r->chunk()), Version(r->version()), r->offset(), size);
+  if (!found) co_return Fail(Blame(std::move(found).error()));
+  if (r->for_client()) traffic_.SentForClient(size);
+  proto::ReadReplicaResponse response;
+  response.set_client_bytes_per_second(traffic_.ClientBytesPerSecond(env_.Now()));
+  response.set_digest(found->digest);
+  response.set_read_failed(found->read_failed);
+  response.mutable_block_crcs()->Add(found->table.begin(), found->table.end());
+  co_return RpcReply(response.SerializeAsString(), size == 0 ? Payload() : Payload(std::move(found->bytes)));
+}
+
 Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
   const auto& r = request.As<proto::ReadReplicaRequest>();
+  if (r.unverified()) co_return co_await ReadUnverified(&r);
   if (r.crc_table()) {
     const auto table = co_await coded_.source().CrcTable(ChunkId(r.chunk()), Version(r.version()));
     if (!table) co_return Fail(Blame(table.error()));

@@ -7,10 +7,12 @@
 // 4. What one replica fills from is verified before it is sent: corruption is never copied on. Fragments are sent by
 //    sendfile and verified by the receiver, which after a mismatch asks again with `known_sha256`.
 // 5. A client reads a fragment only as a part of its chunk, through CodedReader (I374).
+// 6. A replica that is marked corrupt is read only for a salvage, which verifies each block against the chunk's digest.
 // Runs on the chunkserver's executor.
 #pragma once
 
 #include "chunkserver/coding/coded_reader.h"
+#include "chunkserver/coding/salvage/salvage_reader.h"
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
@@ -22,8 +24,8 @@ namespace picket::cs {
 class ReadService {
  public:
   ReadService(Env& env, const Self& self, ReplicaStore& store, ChangeLog& changes, TrafficMeter& traffic,
-              CodedReader& coded)
-      : env_(env), self_(self), store_(store), changes_(changes), traffic_(traffic), coded_(coded) {}
+              CodedReader& coded, SalvageReader& salvage)
+      : env_(env), self_(self), store_(store), changes_(changes), traffic_(traffic), coded_(coded), salvage_(salvage) {}
 
   Task<Result<RpcReply>> Read(RpcRequest request);
   Task<Result<RpcReply>> ReadReplica(RpcRequest request);
@@ -34,6 +36,7 @@ class ReadService {
  private:
   // `request` outlives the task.
   Task<Result<RpcReply>> ReadCoded(const RpcRequest* request, Error refusal);
+  Task<Result<RpcReply>> ReadUnverified(const proto::ReadReplicaRequest* request);
   Task<Result<proto::VerifyReplicaResponse>> VerifyStored(proto::VerifyReplicaRequest request, Mono deadline);
   Task<Status> Use(ReplicaPtr replica);
   Task<Result<Payload>> ReadCopy(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc);
@@ -46,6 +49,7 @@ class ReadService {
   ChangeLog& changes_;
   TrafficMeter& traffic_;
   CodedReader& coded_;
+  SalvageReader& salvage_;
 };
 
 }  // namespace picket::cs

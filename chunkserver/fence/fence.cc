@@ -128,6 +128,11 @@ Status FenceSource(const Marks& m, Version version) {
   return {};
 }
 
+Status FenceSalvage(Marks m, Version version) {
+  if (m.state == ReplicaState::kCorrupt) m.state = ReplicaState::kSealed;
+  return FenceSource(m, version);
+}
+
 Status FenceMutation(const Marks& m, const Self& self, const MutationTokens& t) {
   PICKET_TRY(JudgePresence(m));
   PICKET_TRY(JudgeVersion(m, t.version));

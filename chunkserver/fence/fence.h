@@ -48,6 +48,8 @@ struct Self {
 Status FenceRead(const Marks& marks, const Self& self, std::optional<Version> readable_from, Version version);
 // A replica reads the whole content, during a reconciliation or a copy: at exactly the named mark.
 Status FenceSource(const Marks& marks, Version version);
+// The same for a salvage, which may also read a replica that is marked corrupt.
+Status FenceSalvage(Marks marks, Version version);
 
 // ---- mutations -------------------------------------------------------------------------------------
 

@@ -163,6 +163,7 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
   const bool gone = state == ReplicaState::kNone || state == ReplicaState::kTombstone;
   if (gone || state == ReplicaState::kCorrupt) {
     log_.Passed(chunk);
+    if (!gone) co_await Recheck(replica);
     co_return true;
   }
   if (Status ready = co_await store_.Use(replica); !ready) {
@@ -215,6 +216,15 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
   co_return !bad;
 }
 
+Task<> Scrubber::Recheck(ReplicaPtr replica) {
+  if (!replica->file->MayBecomeWhole() || PICKET_MUTANT(scrub_clears_mark)) co_return;
+  last_bytes_ = replica->file->slot().length;
+  const Status cleared = co_await store_.ClearCorrupt(replica);
+  if (!cleared) co_return;
+  changes_.Changed(replica->chunk);
+  log_.Healed(replica->chunk, "found whole again by a scrub", env_.WallNanos());
+}
+
 // ---- findings --------------------------------------------------------------------------------------
 
 void Scrubber::Found(ChunkId chunk, const std::string& why) {
@@ -227,7 +237,7 @@ void Scrubber::CheckHealed() {
     const ReplicaState state = replica ? replica->marks().state : ReplicaState::kNone;
     std::string by;
     if (state == ReplicaState::kSealed || state == ReplicaState::kOpen) {
-      by = "copied anew from a good replica";
+      by = "copied anew from a good replica, or from intact blocks";
     } else if (state == ReplicaState::kNone ||
                (state == ReplicaState::kTombstone && replica->file->slot().retired == Retired::kDeleted)) {
       by = "taken away by the master: enough others count, or its file is gone";
@@ -258,6 +268,11 @@ proto::ScrubStatus Scrubber::Describe() const {
   proto::ScrubStatus status;
   status.set_state(State());
   log_.Report(&status);
+  if (options_.period <= 0ns) {
+    status.set_problem("scrubbing is off: scrub_period is 0");
+  } else if (log_.under_way() && Nanos(env_.WallNanos() - log_.now().pass_began_ns()) > options_.period + 10min) {
+    status.set_problem("its scrub is overdue: raise scrub_bandwidth or scrub_period");
+  }
   if (log_.under_way()) {
     status.set_left_bytes(left_);
     status.set_bytes_per_second(Rate() == UINT64_MAX ? 0 : Rate());

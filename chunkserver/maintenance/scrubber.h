@@ -3,9 +3,9 @@
 //
 // 1. A replica is read in steps, each inside the chunk's critical section: what is being written, sealed, filled or
 //    cut is never called bad (HDFS-2525, HDFS-5809). No step holds a writer up for more than kStep.
-// 2. What is bad becomes CORRUPT, loudly, and serves nothing any more. The master copies a good replica, here in its
+// 2. What is bad becomes CORRUPT, loudly, and serves only a salvage. The master copies a good replica, here in its
 //    place when no other server is fit, and orders this one deleted only when enough others count. Its bytes stay in
-//    quarantine.
+//    quarantine. While it is here, each pass reads it again, and clears the mark if it is whole.
 //    One that the disk cannot read is bad only when it stays so for minutes; meanwhile no other is judged.
 // 3. A finding is healed when the replica here is good again, or when the master had it deleted.
 // 4. A pass spreads over most of the period. A restart goes on with it where it was, but for the last minute.
@@ -65,6 +65,8 @@ class Scrubber {
   bool ReadAgain();
   // False when the replica is bad, and says why.
   Task<bool> ReadOn(const LockedReplica& locked, std::string* why);
+  // Reads a replica that is marked corrupt, all at once: nobody writes it.
+  Task<> Recheck(ReplicaPtr replica);
   void Found(ChunkId chunk, const std::string& why);
   std::string State() const;
 

@@ -469,7 +469,7 @@ Task<> ReplicaFile::Lose(Retirement r) {
 }
 
 Task<> ReplicaFile::MarkCorrupt(std::string why) {
-  PICKET_LOG(env_, kError, "chunk {}: the replica is corrupt: {}; it is kept, but serves nothing any more",
+  PICKET_LOG(env_, kError, "chunk {}: the replica is corrupt: {}; it is kept, and only its intact blocks are used",
              ToString(slot_.chunk), why);
   auto ticket = co_await slot_lock_.Lock();
   if (given_up_ || slot_.state == ReplicaState::kCorrupt) co_return;

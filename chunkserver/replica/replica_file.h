@@ -17,7 +17,7 @@
 //   Create ─▶ open ──Append──▶ open ──Seal──▶ sealed ──Raise(reopen)──▶ open
 //               ├─ Raise(recovering) ─▶ recovering ──Finish──▶ sealed
 //               │  Overwrite, Raise, Cut, SyncUpTo keep the state
-//               └─ Entomb ─▶ tombstone;   MarkCorrupt, a failed sync ─▶ corrupt
+//               └─ Entomb ─▶ tombstone;   MarkCorrupt, a failed sync ─▶ corrupt ──ClearCorrupt──▶ sealed
 //
 // REQUIRES, unless said otherwise: the caller holds the chunk's lock, and Load succeeded.
 // Runs on the chunkserver's executor.
@@ -186,6 +186,19 @@ class ReplicaFile {
   // The same until this process ends: nothing is written. Returns the failure, for the caller's answer.
   Status GiveUp(const char* what, const Error& cause);
 
+  // ---- a replica that may be damaged (replica_salvage.cc). Load is not required.
+  // `size` bytes at `offset`, a block boundary, as they are on the disk, with zeros for what cannot be read. A read error
+  // sets `*failed`; only a resource shortage is returned.
+  Task<Result<Buffer>> ReadUnverified(uint64_t offset, size_t size, bool* failed);
+  // The CRC table, likewise.
+  Task<Result<std::vector<uint32_t>>> StoredCrcs(bool* failed);
+  // It is marked corrupt, and was sealed until then.
+  bool MayBecomeWhole() const;
+  // Rewrites the blocks that differ from `bytes`, without a sync. REQUIRES: those are its sealed content at `offset`.
+  Task<Status> Patch(uint64_t offset, Buffer bytes);
+  // Reads all of it. If the bytes have the digest of its seal, it is sealed again with its old marks, durably.
+  Task<Status> ClearCorrupt();
+
   // The CRC of each block up to length().
   std::vector<uint32_t> BlockCrcs() const;
   uint32_t BlockCrc(uint64_t block) const { return open_->table[block]; }
@@ -301,6 +314,11 @@ class ReplicaFile {
   // bytes bear out.
   Task<Result<Progress>> FindEnd(Progress promised, Progress applied);
   Status Usable() const;
+  // REQUIRE slot_lock_, as do the next two. The CRC of each block, computed from its bytes.
+  Task<Result<std::vector<uint32_t>>> ComputeCrcs();
+  // Fails unless both slots on the disk are intact, and have the marks that are in memory.
+  Task<Status> CheckSlots(File* meta);
+  Task<Status> SealAgain(std::vector<uint32_t> crcs);
 
   Env& env_;
   const std::shared_ptr<DirSync> names_;

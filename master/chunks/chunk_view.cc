@@ -19,7 +19,9 @@ Worth ChunkView::Judge(const record::Chunk* record, const Replica& replica) cons
 JudgedReplica ChunkView::Judged(const record::Chunk* record, const Replica& replica) const {
   const Server* server = servers_.Find(replica.server);
   const bool in_session = server != nullptr && replica.session == server->session;
-  return {replica, Judge(record, replica), in_session, in_session && replica.instance};
+  JudgedReplica judged{replica, Judge(record, replica), in_session, in_session && replica.instance};
+  judged.damaged = IsSalvageSource(record, FactsOf(replica, Incarnation()), judged.worth);
+  return judged;
 }
 
 Result<std::optional<ChunkRow>> ChunkView::OwnerOf(ChunkId chunk) const {
@@ -59,7 +61,10 @@ std::vector<JudgedReplica> ChunkView::Replicas(ChunkId chunk, const record::Chun
 ServerAvailability ChunkView::AvailabilityOf(ServerId id) const {
   const Server* server = servers_.Find(id);
   if (server == nullptr) return {.duty = servers_.DutyOf(id), .missed = true};
-  return {servers_.LivenessOf(*server), servers_.DutyOf(id), server->reported,
+  // Replicas on a disk that cannot be written are replaced like those of a server that leaves, and are read until then.
+  const bool failing = server->space.disks() == proto::Space::DISKS_UNWRITABLE && !PICKET_MUTANT(unwritable_leaves);
+  const Duty duty = servers_.DutyOf(id);
+  return {servers_.LivenessOf(*server), failing && duty == Duty::kInService ? Duty::kLeaving : duty, server->reported,
           servers_.DeadFor(*server, PICKET_MUTANT(repair_waits) ? Nanos(0) : grace_), servers_.IsOverdue(*server)};
 }
 
@@ -113,6 +118,36 @@ proto::ChunkLocation ChunkView::Describe(const ChunkRow& chunk, bool all_replica
   std::sort(out.mutable_replicas()->pointer_begin(), out.mutable_replicas()->pointer_end(),
             [&rank](const auto* a, const auto* b) { return rank(*a) < rank(*b); });
   if (record.has_coding()) ArrangeCodedLocation(record, all_replicas, &out);
+  return out;
+}
+
+proto::ChunkCopies ChunkView::CopiesOf(ChunkId chunk, const record::Chunk& record) const {
+  proto::ChunkCopies out;
+  out.set_chunk(chunk.value);
+  out.set_version(record.current());
+  out.set_length(record.length());
+  out.set_digest(record.digest());
+  out.set_chunk_size(record.chunk_size());
+  if (record.has_coding()) *out.mutable_coding() = record.coding();
+  out.set_incomplete(env_.Now() < servers_.complete_by() || std::ranges::any_of(servers_.all(), [this](const auto& s) {
+                       return !s.second.reported && servers_.LivenessOf(s.second) != Liveness::kDead;
+                     }));
+  std::vector<JudgedReplica> replicas = Replicas(chunk, &record);
+  std::erase_if(replicas, [](const JudgedReplica& r) { return !r.damaged && !IsReadable(r.worth); });
+  std::ranges::sort(replicas, {}, [this](const JudgedReplica& r) {
+    return std::tuple(servers_.LivenessOf(r.server), r.damaged, r.fragment, r.server);
+  });
+  for (const JudgedReplica& replica : replicas) {
+    const Server* server = servers_.Find(replica.server);
+    if (server == nullptr || servers_.LivenessOf(*server) == Liveness::kDead) {
+      out.set_incomplete(true);
+      continue;
+    }
+    proto::ChunkCopies::Copy& copy = *out.add_copies();
+    *copy.mutable_server() = servers_.HopOf(*server);
+    copy.set_id(replica.fragment ? replica.fragment.value : chunk.value);
+    copy.set_version(replica.version.value);
+  }
   return out;
 }
 

@@ -28,6 +28,8 @@ class ChunkView {
   // What servers have reported, and members that have not reported yet, as they were granted. `record` may be null.
   // Of a coded chunk: its whole replicas, and then those of its fragments.
   std::vector<JudgedReplica> Replicas(ChunkId chunk, const record::Chunk* record) const;
+  // What a salvage may read: the readable and the damaged copies on servers that are not dead. REQUIRES: it is sealed.
+  proto::ChunkCopies CopiesOf(ChunkId chunk, const record::Chunk& record) const;
   // The chunk that a fragment belongs to, or any other chunk itself. Nothing if it has no record.
   Result<std::optional<ChunkRow>> OwnerOf(ChunkId chunk) const;
   ServerAvailability AvailabilityOf(ServerId id) const;

@@ -11,6 +11,7 @@ void CountReplica(const JudgedReplica& replica, const ServerAvailability& server
   if (dead && (readable || replica.worth == Worth::kUnclean)) out.offline.push_back(replica.server);
   if (!dead && replica.worth == Worth::kUnclean) ++out.unclean;
   if (!dead && replica.worth == Worth::kAhead) ++out.ahead;
+  if (!dead && replica.damaged && replica.in_session) out.damaged.push_back(replica.server);
   if (!dead && readable) ++out.readable;
   if (!dead && readable && (replica.in_session || PICKET_MUTANT(reported_now))) ++out.readable_in_session;
   if (!IsGood(replica.worth)) return;
@@ -27,6 +28,13 @@ void CountReplica(const JudgedReplica& replica, const ServerAvailability& server
 }
 
 }  // namespace
+
+bool Redundancy::MayBeSalvaged() const {
+  if (!damaged.empty()) return true;
+  if (Indexes(&Redundancy::damaged) == 0) return false;
+  const auto present = [](const Redundancy& one) { return one.readable > 0 || !one.damaged.empty(); };
+  return static_cast<size_t>(std::ranges::count_if(fragments, present)) >= code.data;
+}
 
 size_t Redundancy::survivable_losses() const {
   // A server may hold both a whole replica and a fragment, so the two margins do not add up.

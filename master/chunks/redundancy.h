@@ -18,6 +18,7 @@ struct JudgedReplica : Replica {
   bool reported = false;    // and knows its instance, by which it can be deleted
   ChunkId fragment = {};    // not 0: it is a replica of this fragment of the chunk, and no whole one
   uint32_t index = 0;       // of that fragment
+  bool damaged = false;     // IsSalvageSource
 };
 
 struct ServerAvailability {
@@ -49,6 +50,7 @@ struct Redundancy {
   size_t ahead = 0;                  // Worth::kAhead, likewise
   ErasureCode code = {};             // of a coded chunk
   std::vector<Redundancy> fragments = {};  // by index
+  std::vector<ServerId> damaged = {};      // marked corrupt, and a source of intact blocks; its server is not dead
 
   bool coded() const { return !fragments.empty(); }
   // The distinct indexes that have a replica by that standard, as in Indexes(&Redundancy::readable).
@@ -74,6 +76,8 @@ struct Redundancy {
   }
 
   bool missing() const { return !CanBeRead(&Redundancy::readable); }
+  // It has damaged copies, and with them a whole replica or k fragments. Only reading them shows whether they suffice.
+  bool MayBeSalvaged() const;
   size_t lacking() const { return goal() - std::min(goal(), Count(&Redundancy::readable)); }
   size_t survivable_losses() const;
   size_t removable() const { return std::max(in_service.size(), factor) - factor; }

@@ -57,6 +57,12 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
   return JudgeReplica(record, history.back().epoch(), replica);
 }
 
+bool IsSalvageSource(const record::Chunk* record, const ReplicaFacts& replica, Worth worth) {
+  if (worth != Worth::kStale || replica.state != proto::CORRUPT || !record->sealed()) return false;
+  // Above `current`, an attempt that is not committed has raised its mark (rule 3).
+  return replica.version.value >= record->current() || PICKET_MUTANT(salvage_stale_source);
+}
+
 std::string_view WorthName(Worth worth) {
   switch (worth) {
     case Worth::kMember: return "member";

@@ -41,7 +41,7 @@ struct ReplicaFacts {
   proto::ReplicaState state = proto::REPLICA_STATE_UNKNOWN;
   uint64_t length = 0;
   uint32_t digest = 0;
-  bool leaving = false;     // an order to delete it may have left
+  bool leaving = false;  // an order to delete it may have left
 };
 
 // The same by a master of that history (its activations, oldest first): a version of an epoch that it did not
@@ -51,6 +51,10 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
                    const ReplicaFacts& replica);
 // `record` null: the chunk is unknown. `epoch`: the judging master's number.
 Worth JudgeReplica(const record::Chunk* record, uint32_t epoch, const ReplicaFacts& replica);
+
+// The replica is marked corrupt, but is not out of date: its intact blocks are those of the sealed chunk. `worth`: as
+// judged above.
+bool IsSalvageSource(const record::Chunk* record, const ReplicaFacts& replica, Worth worth);
 
 // It counts towards the goal.
 constexpr bool IsGood(Worth worth) { return worth == Worth::kMember || worth == Worth::kCounted; }

@@ -144,7 +144,9 @@ Task<Result<SafeModeCount>> SafeMode::Count() const {
       if (!must_exist || (IsFragment(row.record) && !PICKET_MUTANT(safe_mode_fragments))) continue;
       ++count.chunks;
       const Redundancy redundancy = view_.RedundancyOf(row.id, row.record);
-      const bool reported = redundancy.CanBeRead(&Redundancy::readable_in_session);
+      // Only repair can make damaged copies whole, and it waits for the end of safe mode.
+      const bool reported = redundancy.CanBeRead(&Redundancy::readable_in_session) ||
+                            (redundancy.MayBeSalvaged() && !PICKET_MUTANT(safe_mode_salvage));
       if (reported) ++count.reported;
       if (redundancy.MeetsGoal(&Redundancy::readable_in_session)) ++count.at_goal;
       if (!reported && count.missing.size() < SafeModeCount::kMaxMissing) count.missing.push_back(row.id);

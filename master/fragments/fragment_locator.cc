@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
 #include "master/fragments/build_request.h"
 
 namespace picket {
@@ -13,10 +14,26 @@ void FragmentLocator::Register(RpcServer* server) {
 }
 
 Task<Result<proto::LocateFragmentsResponse>> FragmentLocator::Serve(proto::LocateFragmentsRequest request) {
-  auto response = Locate(ChunkId(request.chunk()), Version(request.version()));
+  const ChunkId chunk(request.chunk());
+  const Version version(request.version());
+  auto response = request.for_salvage() ? LocateCopies(chunk, version) : Locate(chunk, version);
   // The server caches the coding, so it must be one that no crash takes back.
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;
+}
+
+Result<proto::LocateFragmentsResponse> FragmentLocator::LocateCopies(ChunkId chunk, Version version) const {
+  const auto record = chunks_.Get(chunk);
+  if (!record) return Fail(record.error());
+  // A client may read a fragment only as a part of its chunk (I374).
+  const bool sealed = *record && (*record)->sealed() && (*record)->inode() != 0 && !IsFragment(**record);
+  if (!sealed || ((*record)->current() != version.value && !PICKET_MUTANT(salvage_reader_version))) {
+    return Fail(Code::kNotFound,
+                fmt::format("chunk {} is not sealed at version {}", ToString(chunk), version.ToString()));
+  }
+  proto::LocateFragmentsResponse response;
+  *response.mutable_copies() = view_.CopiesOf(chunk, **record);
+  return response;
 }
 
 Result<proto::LocateFragmentsResponse> FragmentLocator::Locate(ChunkId chunk, Version version) const {

@@ -1,6 +1,6 @@
 // LOCATE_FRAGMENTS: tells a chunkserver that must decode where the fragments of a chunk are. The answer is a hint, like
 // that of GET_FILE, so it is also given in safe mode and to a server that has not registered with this master yet.
-// Runs on the master's executor.
+// For a salvage it names the copies of any sealed chunk. Runs on the master's executor.
 #pragma once
 
 #include <functional>
@@ -27,6 +27,7 @@ class FragmentLocator {
  private:
   // kNotFound: the chunk is not coded at this version. kWaitingFor: too few fragments are reported yet.
   Task<Result<proto::LocateFragmentsResponse>> Serve(proto::LocateFragmentsRequest request);
+  Result<proto::LocateFragmentsResponse> LocateCopies(ChunkId chunk, Version version) const;
   Result<proto::LocateFragmentsResponse> Locate(ChunkId chunk, Version version) const;
 
   MetaStore& store_;

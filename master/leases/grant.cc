@@ -32,6 +32,17 @@ std::string Names(const std::vector<ServerId>& servers) {
   return out;
 }
 
+// kWaitingFor if the sealed chunk has damaged replicas, from which repair may make a valid one.
+Status CheckNotAwaitingSalvage(ChunkId chunk, const LocationMap& locations, const record::Chunk& record) {
+  const auto damaged = [&record](const Replica& replica) {
+    return IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale);
+  };
+  if (std::ranges::none_of(locations.Of(chunk), damaged)) return {};
+  Error error(Code::kWaitingFor, "chunk " + ToString(chunk) + ": its damaged replicas must be repaired first");
+  error.retry_after_ms = 1000;
+  return Fail(std::move(error).WithNextStep("see 'picket explain " + ToString(chunk) + "'"));
+}
+
 bool MayHaveLostBytes(const Round& round, const GrantPlan& plan) {
   const auto intact = [&](size_t i) { return round.seats[i].answer.clean || round.seats[i].answer.kept_power; };
   return !plan.set.empty() && std::ranges::none_of(plan.set, intact);
@@ -190,6 +201,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   }
   if (plan->step == GrantPlan::Step::kNotEnough) {
     locations_.attention().Add(work->ask.writer.chunk, true);
+    if (plan->set.empty()) PICKET_CO_TRY(CheckNotAwaitingSalvage(work->ask.writer.chunk, locations_, *record));
     co_return Fail(NotEnough(*work, *round, *plan));
   }
 

@@ -45,18 +45,23 @@ bool CloneOrders::Start(const ChunkView& view, ChunkId chunk, const record::Chun
   clone.attempt = orders_.NewAttempt();
   clone.facts = CloneFacts{source->id,       source->incarnation, target->id,      target->incarnation,
                            Version(output.current()), output.length(), output.digest(), plan.priority,
-                           plan.fragment, plan.index, plan.inputs};
+                           plan.fragment, plan.index, plan.inputs, plan.salvage};
   clone.in_place = plan.in_place;
   clone.begun = env_.Now();
 
   const uint64_t bytes_per_second = plan.bytes_per_second > 0 ? plan.bytes_per_second : options_.bytes_per_second;
   under_way_[chunk] = clone;
   servers_.NoteCreation(target->id);
+  servers_.NoteCopy(target->id, output.length());
   const auto send = [&](proto::Method method, auto request, uint64_t input_bytes) {
     request.set_bytes_per_second(bytes_per_second);
     env_.Spawn(Run(this, clone, method, std::move(request), Orders::TimeFor(input_bytes, bytes_per_second)));
   };
-  if (plan.inputs.empty()) {
+  if (plan.salvage != 0) {
+    proto::CloneReplicaRequest request = Orders::Request(clone.output(), output, *target);
+    *request.mutable_salvage() = view.CopiesOf(chunk, record);
+    send(proto::CLONE_REPLICA, std::move(request), record.length());
+  } else if (plan.inputs.empty()) {
     send(proto::CLONE_REPLICA, Orders::Request(clone.output(), output, *source), output.length());
   } else {
     proto::BuildFragmentRequest request = BuildRequestFor(view, servers_, chunk, record, plan.inputs);

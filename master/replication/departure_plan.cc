@@ -23,6 +23,11 @@ std::string NeededFor(const RepairCase& chunk, ServerId server) {
     return "its replica is newer than the master's metadata: see 'picket admin adopt --dry-run'";
   }
   if (record.inode() == 0) return "";
+  const bool has_damaged =
+      std::ranges::any_of(chunk.replicas, [server](const JudgedReplica& r) { return r.server == server && r.damaged; });
+  if (has_damaged && !RedundancyOf(chunk).CanBeRead(&Redundancy::confirmed) && !PICKET_MUTANT(let_go_damaged)) {
+    return "its damaged copy may have blocks that are intact nowhere else: see 'picket explain CHUNK'";
+  }
   if (record.has_coding()) return NeededForFragments(chunk, server);
   constexpr const char* kStopped = "the chunk is frozen: its replicas do not match the acknowledged writes";
   if (!record.sealed()) {

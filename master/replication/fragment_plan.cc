@@ -12,6 +12,7 @@
 #include "common/base/mutation.h"
 #include "common/base/rng.h"
 #include "master/replication/fragment_standing.h"
+#include "master/replication/salvage_plan.h"
 
 namespace picket {
 namespace {
@@ -73,7 +74,9 @@ class FragmentPlanner {
   }
 
   bool CanRebuild() const { return redundancy().CanBeRead(&Redundancy::confirmed); }
-  bool HasInputs(uint32_t index) const { return CanRebuild() || !standing_.Of(index).confirmed.empty(); }
+  bool HasInputs(uint32_t index) const {
+    return CanRebuild() || !standing_.Of(index).confirmed.empty() || MaySalvage(chunk_, redundancy());
+  }
 
   bool IsThere(ServerId id) const {
     const auto server = chunk_.servers.find(id);
@@ -93,6 +96,7 @@ class FragmentPlanner {
   }
 
   std::string WhyNoInputs() const {
+    if (redundancy().MayBeSalvaged()) return kSalvageFailed;
     std::set<std::string> away;
     for (const JudgedReplica& replica : chunk_.replicas) {
       const Redundancy& own = replica.fragment ? standing_.Of(replica.index) : redundancy();
@@ -222,6 +226,10 @@ class FragmentPlanner {
 
   void PickSources(RepairPlan* plan) const {
     const std::vector<ServerId>& copies = standing_.Of(plan->index).confirmed;
+    if (copies.empty() && (!CanRebuild() || SourcesKeepFailing(chunk_))) {
+      plan->source = PickSalvageInputs(chunk_, plan).value_or(ServerId());
+      return;
+    }
     plan->source = BestSource(copies, plan->target);
     // A copy that just failed at its source may fail again, so decoding is tried next.
     if (!copies.empty() && (!plan->source || plan->source != chunk_.rules.avoid)) return;

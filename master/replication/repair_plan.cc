@@ -9,6 +9,8 @@
 #include "common/base/mutation.h"
 #include "common/base/rng.h"
 #include "master/replication/fragment_plan.h"
+#include "master/replication/repair_room.h"
+#include "master/replication/salvage_plan.h"
 
 namespace picket {
 namespace {
@@ -18,6 +20,10 @@ struct Standing : Redundancy {
   std::map<std::string, size_t> racks;  // of those that are there: how many in each
   std::map<std::string, size_t> hosts;  // the same
 };
+
+bool MayBeCopied(const record::Chunk& record) {
+  return record.inode() != 0 && !record.integrity() && (record.sealed() || PICKET_MUTANT(repair_sealed_only));
+}
 
 Standing StandingOf(const RepairCase& chunk) {
   Standing out{RedundancyOf(chunk)};
@@ -41,7 +47,8 @@ size_t NeededInService(const RepairCase& chunk, const Standing& standing) {
 }
 
 bool HasRoomFor(const RepairCase& chunk, const RepairServer& server) {
-  return server.is_there() && server.in_service() && server.free_bytes >= chunk.record.length();
+  return server.is_there() && server.in_service() &&
+         RoomForCopy(server, RepairPriority::kSpread) >= chunk.record.length();
 }
 
 bool LiesOnTooFewHosts(const RepairCase& chunk, const Standing& standing) {
@@ -83,8 +90,8 @@ ServerId PickVictim(const RepairCase& chunk, const Standing& standing) {
     const bool leaves_one_rack = in_rack == 1 && standing.racks.size() == 2 && !PICKET_MUTANT(excess_rack);
     const size_t on_host = PICKET_MUTANT(excess_host) ? 0 : standing.hosts.at(server.host);
     return std::tuple(leaves_one_rack, -static_cast<int64_t>(on_host),
-                      PICKET_MUTANT(excess_rack) ? 0 : -static_cast<int64_t>(in_rack), -static_cast<int64_t>(per_mille),
-                      id);
+                      PICKET_MUTANT(excess_rack) ? 0 : -static_cast<int64_t>(in_rack), -FillOf(server),
+                      -static_cast<int64_t>(per_mille), id);
   };
   return *std::ranges::min_element(standing.in_service, {}, rank);
 }
@@ -95,6 +102,7 @@ const JudgedReplica* WhoLeaves(const RepairCase& chunk) {
 }
 
 std::string WhyNoSource(const RepairCase& chunk, const Standing& standing) {
+  if (standing.MayBeSalvaged()) return kSalvageFailed;
   if (standing.awaited.empty()) return "no valid replica is left: see 'picket explain CHUNK'";
   if (std::ranges::all_of(standing.awaited, [&chunk](ServerId id) { return chunk.servers.at(id).is_there(); })) {
     return "waiting for the next heartbeat of the live servers that hold it: " + Names(standing.awaited);
@@ -104,15 +112,18 @@ std::string WhyNoSource(const RepairCase& chunk, const Standing& standing) {
 
 RepairPlan Judge(const RepairCase& chunk, const Standing& standing) {
   RepairPlan plan;
-  if (!IsAtRest(chunk.record)) return plan;
+  // A grant or a recovery that has no replica to work with would never end.
+  if (!IsAtRest(chunk.record) && !(MayBeCopied(chunk.record) && standing.missing() && MaySalvage(chunk, standing))) {
+    return plan;
+  }
   plan.survivable_losses = standing.survivable_losses();
   const size_t goal = chunk.record.replication();
   const size_t there = standing.in_service.size();
   if (there + standing.awaited.size() < NeededInService(chunk, standing) || PICKET_MUTANT(repair_below_goal)) {
-    const size_t sources = standing.confirmed.size();
+    const bool has_source = !standing.confirmed.empty() || MaySalvage(chunk, standing);
     plan.priority = PriorityOf(chunk, standing);
-    plan.step = sources > 0 ? RepairPlan::Step::kClone : RepairPlan::Step::kBlocked;
-    if (sources > 0) return plan;
+    plan.step = has_source ? RepairPlan::Step::kClone : RepairPlan::Step::kBlocked;
+    if (has_source) return plan;
     plan.reason = WhyNoSource(chunk, standing);
     return plan;
   }
@@ -169,8 +180,9 @@ std::optional<ServerId> PickAmong(const RepairCase& chunk, const Standing& stand
   for (const auto& [rack, replicas] : standing.racks) request.racks.insert(request.racks.end(), replicas, rack);
   for (const auto& [host, replicas] : standing.hosts) request.hosts.insert(request.hosts.end(), replicas, host);
   std::vector<PlacementCandidate> free, others;
+  const RepairPriority priority = PriorityOf(chunk, standing);
   for (const auto& [id, s] : chunk.servers) {
-    if (!may(id, s)) continue;
+    if (!may(id, s) || RoomForCopy(s, priority) < request.chunk_bytes) continue;
     (IsBusy(chunk, s) ? others : free).push_back(AsCandidate(id, s));
   }
   for (const bool avoid : {true, false}) {
@@ -225,13 +237,11 @@ bool MaySend(const RepairCase& chunk, const RepairServer& server) {
 }
 
 bool MayReceive(const RepairCase& chunk, const RepairServer& server) {
-  return HasFreeSlot(chunk, server.copies_in, server.large_in);
+  return HasFreeSlot(chunk, server.copies_in, server.large_in) && !AwaitsSpaceReport(server, chunk.record.length());
 }
 
 bool IsAtRest(const record::Chunk& record) {
-  if (record.inode() == 0 || record.integrity()) return false;
-  if (!record.sealed() && !PICKET_MUTANT(repair_sealed_only)) return false;
-  return record.minted() == record.current() || PICKET_MUTANT(repair_at_rest);
+  return MayBeCopied(record) && (record.minted() == record.current() || PICKET_MUTANT(repair_at_rest));
 }
 
 Elsewhere CountElsewhere(const RepairCase& chunk, ServerId server) {
@@ -270,7 +280,8 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
   const Standing standing = StandingOf(chunk);
   RepairPlan plan = Judge(chunk, standing);
   if (plan.step != RepairPlan::Step::kClone) return plan;
-  const auto source = PickSource(chunk, standing);
+  const bool salvages = standing.confirmed.empty() || SourcesKeepFailing(chunk);
+  const auto source = salvages ? PickSalvageInputs(chunk, &plan) : PickSource(chunk, standing);
   const bool new_rack = plan.priority == RepairPriority::kSpread;
   const bool new_host = plan.priority == RepairPriority::kSpreadHosts;
   const bool spread = new_rack || new_host;
@@ -306,11 +317,7 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
   }
   if (spread) return RepairPlan();  // nothing is in danger but a whole rack or host
   plan.step = RepairPlan::Step::kBlocked;
-  std::vector<PlacementCandidate> all;
-  for (const auto& [id, s] : chunk.servers) {
-    all.push_back(PlacementCandidate{id, s.rack, s.is_there() && s.in_service(), s.total_bytes, s.free_bytes, 0});
-  }
-  const std::string full = DescribeUnfit(chunk.record.length(), all);
+  const std::string full = DescribeNoRoom(chunk.servers, chunk.record.length(), plan.priority);
   plan.reason = std::to_string(standing.in_service.size()) + " of " + std::to_string(chunk.record.replication()) +
                 " replicas, and no other server can take one" + (full.empty() ? "" : "; no free space: " + full);
   return plan;
@@ -318,7 +325,8 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
 
 CloneWorth JudgeClone(const RepairCase& chunk, const CloneFacts& clone, bool source_up, bool target_up,
                       std::string* why) {
-  if (!IsAtRest(chunk.record) || !IsCopyOf(chunk.record, clone)) {
+  const bool may_go_on = clone.salvage != 0 ? MayBeCopied(chunk.record) : IsAtRest(chunk.record);
+  if (!may_go_on || !IsCopyOf(chunk.record, clone)) {
     *why = "the chunk has changed";
     return CloneWorth::kNotWanted;
   }

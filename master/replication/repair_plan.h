@@ -15,6 +15,7 @@
 // 7. With two racks or more a chunk must not lie in one alone: it gets a copy in another (HDFS-3256: with one
 //    rack there is nothing to do).
 // 8. A chunk on fewer hosts than its goal gets a copy on a host that has none, if one has room.
+// 9. Without a source, the copy is salvaged from the damaged ones (salvage_plan.h). Rule 1 does not hold that up.
 // A coded chunk has rules of its own (fragment_plan.h).
 #pragma once
 
@@ -46,6 +47,9 @@ struct RepairServer : ServerAvailability {
   size_t large_out = 0;   // those of them with more than one block
   size_t large_in = 0;
   bool takes_fragments = false;
+  uint64_t headroom_bytes = 0;  // of free_bytes, which copies leave free (repair_room.h)
+  uint64_t incoming_bytes = 0;  // copies and deletions that were ordered too lately to show in the figures above
+  uint64_t outgoing_bytes = 0;
 };
 struct RepairServers : std::map<ServerId, RepairServer> {
   using map::map;
@@ -59,6 +63,8 @@ struct RepairRules {
   size_t max_copies_per_server = 4;  // from it, and to it
   ServerId avoid;                    // failed lately: only when nobody else will do
   uint64_t tie = 0;                  // random: spreads the choice among equals
+  uint32_t failures = 0;             // of its copies, in a row
+  uint64_t failed_salvage = 0;       // the SalvageKey of copies that were found not to suffice
 };
 
 // The chunk as the tables show it now. `replicas`: as ChunkView::Replicas gives them.
@@ -103,6 +109,7 @@ struct RepairPlan {
   ChunkId fragment;              // not 0: the step is about this fragment of the chunk
   uint32_t index = 0;            // of that fragment
   std::vector<ServerId> inputs;  // not empty: it is rebuilt from these, of which `source` is the first
+  uint64_t salvage = 0;          // not 0: it is salvaged from the inputs, and this is their SalvageKey
 };
 
 // The step, without choosing source and target: kClone means that some are to be chosen.
@@ -142,6 +149,7 @@ struct CloneFacts {
   ChunkId fragment = {};
   uint32_t index = 0;
   std::vector<ServerId> inputs = {};
+  uint64_t salvage = 0;
 };
 enum class CloneWorth {
   kWanted,

@@ -26,6 +26,7 @@
 #include "master/chunks/location_map.h"
 #include "master/replication/clone_orders.h"
 #include "master/replication/excess_remover.h"
+#include "master/replication/failed_salvages.h"
 #include "master/replication/repair_queue.h"
 #include "master/replication/repair_view.h"
 #include "master/txn/serving.h"
@@ -58,6 +59,8 @@ class Repairer {
 
   const RepairQueue& queue() const { return queue_; }
   const Counts& counts() const { return counts_; }
+  // A salvage has read all copies of the chunk that are there now, and some block is intact in none of them.
+  bool IsBeyondSalvage(ChunkId chunk) const { return failed_salvages_.Contains(chunk); }
   // "running", or what keeps it from it.
   std::string State() const;
   // What is left of the time that servers have to register, during which nothing is copied.
@@ -100,6 +103,7 @@ class Repairer {
   void BeginFastPass();
   Status Look(ChunkId chunk, const RepairServers& servers, bool blocks_client = false);
   void LookAt(ChunkId chunk, const record::Chunk& record, const RepairServers& servers, bool blocks_client = false);
+  RepairRules RulesFor(ChunkId chunk) const;
   Status StartCopies();
   void OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> answer);
   // kSuperseded: it does not count. From here no wait.
@@ -117,6 +121,7 @@ class Repairer {
   const Options options_;
   const Mono started_;
   RepairQueue queue_;
+  FailedSalvages failed_salvages_;
   Counts counts_;
   std::map<ServerId, Known> known_;  // at most ServerTable::kMaxServers
   std::deque<Walk> walks_;           // one per server at most

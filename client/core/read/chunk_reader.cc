@@ -45,7 +45,7 @@ Nanos TimeForCongestion(Env& env, const ChunkPlace& place) {
   return Congestion::kPausesPerOperation * allowance;
 }
 
-// Says so if more fragments are corrupt than the code can do without, because no server's return helps then.
+// Says so if more fragments are corrupt than the code can do without.
 // `refused` have just answered CORRUPT, which the master may not know yet.
 std::optional<Error> TooManyCorruptFragments(const ChunkPlace& place, const std::vector<ReplicaPlace>& refused) {
   if (!place.code) return std::nullopt;
@@ -62,12 +62,12 @@ std::optional<Error> TooManyCorruptFragments(const ChunkPlace& place, const std:
   if (corrupt.size() <= place.code->parity) return std::nullopt;
   Error error(Code::kCorrupt, "chunk " + ToString(place.chunk) + " cannot be decoded: " +
                                   std::to_string(corrupt.size()) + " of its " +
-                                  std::to_string(place.code->fragments()) + " fragments are corrupt, and " +
-                                  std::to_string(place.code->data) + " intact ones are needed");
+                                  std::to_string(place.code->fragments()) + " fragments are corrupt, and each block " +
+                                  "needs " + std::to_string(place.code->data) + " that are intact there");
   for (const auto& [index, server] : corrupt) {
     error.message += "; fragment " + std::to_string(index) + " on server " + server;
   }
-  return std::move(error).WithNextStep("put the file again from another copy; 'picket fsck' lists the damaged files");
+  return std::move(error).WithNextStep(ChunkReader::kNextStepIfCorrupt);
 }
 
 }  // namespace
@@ -227,6 +227,7 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     if (race->running.empty() && !race->refusals.empty() && std::ranges::all_of(race->refusals, denied)) {
       co_return Fail(race->refusals.front().error);
     }
+    if (auto salvaged = co_await SalvageAfter(self, race, round, *give_up)) co_return std::move(*salvaged);
     const Nanos delay = NextDelay(kRounds, round, env.Random());
     const bool all_corrupt = !race->refusals.empty() && std::ranges::all_of(race->refusals, [](const Refusal& r) {
       return r.error.code == Code::kCorrupt;
@@ -323,7 +324,7 @@ Error ChunkReader::Nobody(const Race& race) const {
     if (corrupt) error.code = Code::kCorrupt;
   }
   error.next_step = error.code == Code::kCorrupt
-                        ? "put the file again from another copy; a server that is down may have a good replica"
+                        ? kNextStepIfCorrupt
                         : "see which servers are missing with: picket admin report";
   return error;
 }

@@ -6,6 +6,7 @@
 // When no replica served, the locations are asked for again, until kGiveUpAfter has passed without progress. A
 // server that answers probes is waited for longer. The error then names the chunk, the version and what each server said.
 // Of a coded chunk, the server that stores the piece is the best replica, and the other holders are the next ones.
+// If damage is why none served, a server is asked to salvage the range from the intact blocks of all copies.
 // Shared by the readers of one user.
 #pragma once
 
@@ -36,6 +37,13 @@ struct ChunkBytes {
   ServerId from = {};
 };
 
+// What is left of a range of a damaged chunk.
+struct SalvagedBytes {
+  ChunkBytes bytes;            // with zeros for what is lost
+  std::vector<uint64_t> lost;  // the offsets of those blocks in the chunk, ascending
+  bool final = false;          // every copy that the master knows of was read
+};
+
 class ChunkReader {
  public:
   static constexpr Nanos kHedgeAfter = 1s;
@@ -45,6 +53,9 @@ class ChunkReader {
   static constexpr Nanos kTrustCacheFor = 4s;   // silence at remembered places: ask where it is now
   static constexpr Nanos kRefreshDegradedEvery = 5s;  // the locations, while pieces are being decoded
   static constexpr uint32_t kLocatePage = 64;  // chunks
+  static constexpr const char* kNextStepIfCorrupt =
+      "put the file again from another copy, or mend it with 'picket chunk mend'; 'picket get --salvage' reads what is "
+      "left; a server that is down may have a good replica";
 
   // What the ChunkReaders of all users of a client share.
   struct Shared {
@@ -67,6 +78,11 @@ class ChunkReader {
   // where their chunks have the same ones; 0: each chunk is a lane of its own.
   static Task<Result<ChunkBytes>> Read(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
                                        uint64_t offset, uint64_t size, uint64_t least = 0, uint64_t lane = 0);
+
+  // For a range that Read has failed to give, and others of its chunk. It does not wait for servers that are down, and
+  // fails only if the master does or access is denied. REQUIRES: `offset` is a block boundary.
+  static Task<Result<SalvagedBytes>> ReadWhatIsLeft(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
+                                                    uint64_t offset, uint64_t size);
 
   // These ask the master for a page of a file's chunks; where they are is remembered.
   Task<Result<proto::FileStatus>> Open(std::string path, Mono deadline);
@@ -135,6 +151,14 @@ class ChunkReader {
   void CancelLosers(const Race& race);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);
   static Task<> Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);
+
+  // ---- after a race that nobody has won (chunk_reader_salvage.cc)
+  // The bytes, or kCorrupt if a block of them is lost for good. Nothing if a salvage has no point, or does not tell.
+  static Task<std::optional<Result<ChunkBytes>>> SalvageAfter(std::shared_ptr<ChunkReader> self,
+                                                              std::shared_ptr<Race> race, int round, Mono give_up);
+  // The first answer from a server that has a copy, and has not been silent in the race.
+  static Task<std::optional<SalvagedBytes>> Salvage(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race,
+                                                    Mono end);
 
   static Task<> Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);
   Result<ChunkBytes> Judge(const Race& race, ServerId from, Result<RpcReply> reply, std::vector<uint32_t> crcs) const;

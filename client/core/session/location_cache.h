@@ -44,7 +44,7 @@ struct ChunkPlace {
   uint64_t extent = 0;                 // how far the file reaches into it: what it does not hold is a hole
   ServerId primary;                    // 0: none
   std::vector<ReplicaPlace> replicas;  // readable ones only
-  std::vector<ReplicaPlace> corrupt;   // never read: why there may be no other
+  std::vector<ReplicaPlace> corrupt;   // read only by a salvage
   uint64_t revision = 0;               // of the master's answer
   std::shared_ptr<const proto::ReadToken> token = nullptr;  // only with TLS
   std::optional<ErasureCode> code = std::nullopt;           // of a coded chunk

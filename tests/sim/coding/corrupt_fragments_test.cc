@@ -1,4 +1,4 @@
-// Chunks with more corrupt fragments than their code can do without.
+// Chunks with more fragments that are damaged in the same block than their code can do without.
 #include <gmock/gmock.h>
 
 #include <string>
@@ -20,9 +20,8 @@ class CorruptFragments : public FragmentScene, public testing::WithParamInterfac
     for (uint32_t i = 0; i < kRs32.fragments(); ++i) holders_.push_back(HolderOf(i));
   }
 
-  // In another block of each fragment.
   void Damage(uint32_t fragment) {
-    const uint64_t offset = FragmentLayout(kRs32, kBytes).HeaderLength() + (fragment * uint64_t{200'000});
+    const uint64_t offset = FragmentLayout(kRs32, kBytes).HeaderLength() + 200'000;
     Corrupt(holders_[fragment], FragmentId(chunk_, fragment), offset);
   }
   Result<Buffer> Read(uint64_t offset) {

@@ -239,7 +239,10 @@ SpaceInfo SimDisk::Space() const {
 }
 
 Result<size_t> SimDisk::Read(const Inode& inode, uint64_t offset, std::span<std::byte> into) {
-  PICKET_TRY(Enter(false, faults.fail_reads, "read"));
+  const bool bad = std::ranges::any_of(bad_sectors_, [&](const auto& sector) {
+    return sector.first.get() == &inode && sector.second - offset < into.size();
+  });
+  PICKET_TRY(Enter(false, faults.fail_reads || bad, "read"));
   return inode.Read(offset, into);
 }
 
@@ -249,6 +252,9 @@ Status SimDisk::Write(Inode& inode, uint64_t offset, std::span<const std::byte> 
   PICKET_TRY(NeedPages(inode.NewPages(offset, data.size())));
   node_.world().Mix(offset);
   node_.world().Mix(std::string_view(reinterpret_cast<const char*>(data.data()), data.size()));
+  std::erase_if(bad_sectors_, [&](const auto& sector) {
+    return sector.first.get() == &inode && sector.second - offset < data.size();
+  });
   inode.Write(offset, data, node_.world().config().writeback_chance, rng_);
   return {};
 }

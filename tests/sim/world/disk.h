@@ -17,6 +17,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/error.h"
@@ -92,6 +93,8 @@ class SimDisk {
   std::optional<std::string> Contents(const std::string& path) const;
   std::vector<std::string> Files() const;  // every file's path, sorted
   bool FlipBit(const std::string& path, uint64_t offset, uint8_t bit);
+  // Reads of that byte fail with EIO, until a write covers it.
+  void SpoilSector(const std::string& path, uint64_t offset) { bad_sectors_.emplace_back(Find(path), offset); }
   // All gone, as if the disk had been replaced.
   void Wipe();
 
@@ -129,6 +132,7 @@ class SimDisk {
   Names current_;
   Names durable_;
   std::vector<NameOp> journal_;
+  std::vector<std::pair<InodePtr, uint64_t>> bad_sectors_;
   uint64_t operations_ = 0;
   Nanos device_free_at_{};
   std::optional<Nanos> last_sync_start_;  // if a sync is last in the queue

@@ -102,6 +102,8 @@ bool Socket::Send(Frame frame) {
     auto bytes = SimFs::ReadSlice(node_, *slice);
     if (!bytes) {
       Break("cannot read the file to send: " + bytes.error().message);
+      // A real connection is closed then, which its peer notices.
+      if (const auto peer = peer_.lock()) peer->BreakAfter(1ms, "reset");
       return false;
     }
     frame.payload = Payload(std::move(*bytes));

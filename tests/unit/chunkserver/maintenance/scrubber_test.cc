@@ -86,7 +86,7 @@ TEST(ScrubberTest, FindsRotAndTellsWhenItHasHealed) {
   rig.ExpectWhole();
   const auto healed = Await(c, 0, [](const auto& s) { return s.healed() == 1; });
   EXPECT_EQ(healed.corrupt(), 0u);
-  EXPECT_EQ(healed.findings(0).healed_by(), "copied anew from a good replica");
+  EXPECT_EQ(healed.findings(0).healed_by(), "copied anew from a good replica, or from intact blocks");
   EXPECT_EQ(rig.FilesIn("data/quarantine/").size(), 2u) << "what was corrupt is kept";
 }
 

@@ -1,0 +1,69 @@
+#include "chunkserver/coding/salvage/salvage_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/identity/server_proof.h"
+
+namespace picket::cs {
+
+Task<Result<proto::ChunkCopies>> SalvageReader::AskMaster(uint64_t chunk, uint64_t version) {
+  proto::LocateFragmentsRequest request;
+  request.set_server(self_.server.value);
+  request.set_chunk(chunk);
+  request.set_version(version);
+  request.set_for_salvage(true);
+  std::string body = request.SerializeAsString();
+  Payload proof(Buffer::Copy(ServerProof(secret_, proto::LOCATE_FRAGMENTS, body)));
+  const auto reply = co_await master_.Call(proto::LOCATE_FRAGMENTS, std::move(body), std::move(proof), kMasterTimeout);
+  if (!reply) co_return Fail(reply.error());
+  proto::LocateFragmentsResponse response;
+  if (!response.ParseFromString(reply->body) || response.copies().chunk() != chunk) {
+    co_return Fail(Error(Code::kUnsupported, "chunk " + ToHex(chunk) + ": the master names no copies to salvage from")
+                       .WithNextStep("upgrade the master"));
+  }
+  co_return response.copies();
+}
+
+Result<std::shared_ptr<Salvager>> SalvageReader::SalvagerOf(const proto::ChunkCopies& copies) {
+  std::string serialized = copies.SerializeAsString();
+  const Kept* kept = kept_.Find(copies.chunk());
+  if (kept != nullptr && kept->copies == serialized && env_.Now() < kept->since + kKeptFor) return kept->salvager;
+  auto salvager = Salvager::For(reader_, copies);
+  if (!salvager) return salvager;
+  kept_.Put(copies.chunk(), {.copies = std::move(serialized), .since = env_.Now(), .salvager = *salvager});
+  return salvager;
+}
+
+Task<Result<RpcReply>> SalvageReader::Read(const proto::ReadRequest* request, Mono deadline, ProgressReport progress) {
+  const auto turn = co_await turn_.Lock();
+  // A caller that accepts progress notices waits for as long as it is connected.
+  if (progress.sink.expired() && env_.Now() >= deadline) co_return Fail(Code::kDeadlineExceeded, "the reader has gone");
+  const auto copies = co_await AskMaster(request->chunk(), request->version());
+  if (!copies) co_return Fail(copies.error());
+  const auto salvager = SalvagerOf(*copies);
+  if (!salvager) co_return Fail(salvager.error());
+
+  proto::ReadResponse response;
+  response.set_readable_length(copies->length());
+  response.set_sealed(true);
+  const uint64_t begin = request->offset() / kBlockSize * kBlockSize;
+  response.set_offset(begin);
+  if (request->offset() >= copies->length() || request->length() == 0) {
+    co_return RpcReply(response.SerializeAsString(), Payload());
+  }
+  constexpr uint64_t kPiece = FragmentLayout::kPieceSize;
+  const uint64_t end = std::min(
+      {BlocksIn(request->offset() + request->length()) * kBlockSize, (begin / kPiece + 1) * kPiece, copies->length()});
+  InputOptions options;
+  options.progress = std::move(progress);
+  options.for_client = true;
+  Salvager::Range range = co_await (*salvager)->Read(begin, end - begin, std::move(options));
+  env_.Reached(range.lost.empty() ? "read_salvaged" : "read_found_lost_block");
+  response.mutable_block_crcs()->Add(range.blocks.crcs.begin(), range.blocks.crcs.end());
+  response.mutable_lost_blocks()->Add(range.lost.begin(), range.lost.end());
+  response.set_loss_is_final(!range.lost.empty() && (*salvager)->heard_all() && !copies->incomplete());
+  co_return RpcReply(response.SerializeAsString(), Payload(std::move(range.blocks.bytes)));
+}
+
+}  // namespace picket::cs

@@ -1,0 +1,94 @@
+// CloneService: orders that salvage a chunk, and orders that meet a damaged replica of it here.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "chunkserver/control/clone_service.h"
+#include "chunkserver/control/clone_service_copy.h"
+#include "common/base/mutation.h"
+
+namespace picket::cs {
+
+Status CloneService::PrepareSalvage(Copy* copy) {
+  if (!copy->order.has_salvage()) return {};
+  auto salvager = Salvager::For(reader_, copy->order.salvage());
+  if (!salvager) return Fail(std::move(salvager).error());
+  if ((*salvager)->LengthOf(copy->chunk()) != copy->order.length()) {
+    return Fail(Code::kInvalidArgument,
+                "chunk " + ToString(copy->chunk()) + ": it is not the chunk to salvage, nor one of its fragments");
+  }
+  copy->salvager = std::move(*salvager);
+  return {};
+}
+
+Task<Result<bool>> CloneService::SaveDamaged(CopyPtr copy) {
+  const ReplicaPtr replica = store_.Find(copy->chunk());
+  // The source of another chunk's content has just been written. A copy that the fence refuses replaces nothing.
+  if (!replica || copy->order.of_chunk() != 0 || PICKET_MUTANT(clone_keeps_damaged)) co_return false;
+  const Marks marks = replica->marks();
+  if (marks.state != ReplicaState::kCorrupt || marks.version != copy->version()) co_return false;
+  if (!FenceClone(marks, TokensOf(*copy, marks))) co_return false;
+  PICKET_CO_TRY(gate_.Judge(copy->order.header()));
+  if (!copy->salvager) {
+    PICKET_CO_TRY(co_await ReadThrough(copy, marks.instance, nullptr));
+    co_return false;
+  }
+  Status patched;
+  PICKET_CO_TRY(co_await ReadThrough(copy, marks.instance, &patched));
+  if (patched) patched = co_await FinishPatch(copy, marks.instance);
+  if (patched) co_return true;
+  copy->salvager->LeaveOutLocal(copy->chunk());
+  Status without = co_await ReadThrough(copy, marks.instance, nullptr);
+  if (without) co_return false;
+  if (without.error().code != Code::kCorrupt) co_return Fail(std::move(without).error());
+  co_return Fail(Error(Code::kIoError, "chunk " + ToString(copy->chunk()) +
+                                           ": the damaged replica here is still needed, and cannot be rewritten: " +
+                                           patched.error().message)
+                     .WithNextStep("salvage it on another server; add one if there is none"));
+}
+
+Task<Status> CloneService::ReadThrough(CopyPtr copy, InstanceId instance, Status* patched) {
+  std::vector<uint32_t> crcs;
+  while (copy->length < copy->order.length()) {
+    PICKET_CO_TRY(co_await Ask(copy, copy->length));
+    auto frame = co_await Receive(copy);
+    if (!frame) co_return Fail(std::move(frame).error());
+    crcs.insert(crcs.end(), frame->crcs.begin(), frame->crcs.end());
+    if (patched != nullptr && *patched) *patched = co_await PatchFrame(copy, instance, std::move(frame->bytes));
+    copy->length += copy->FrameSize(copy->length);
+    copy->OnProgress(0);
+  }
+  copy->length = 0;
+  co_return CheckDigest(*copy, crcs);
+}
+
+Task<Result<LockedReplica>> CloneService::LockDamaged(CopyPtr copy, InstanceId instance) {
+  LockedReplica locked = co_await store_.Locked(copy->chunk());
+  const Marks marks = locked.marks;
+  PICKET_CO_TRY(Wanted(*copy));
+  PICKET_CO_TRY(gate_.Judge(copy->order.header()));
+  PICKET_CO_TRY(FenceClone(marks, TokensOf(*copy, marks)));
+  const bool same = marks.state == ReplicaState::kCorrupt && marks.instance == instance &&
+                    marks.version == copy->version() && marks.digest == copy->order.digest() &&
+                    locked.replica->file->slot().length == copy->order.length();
+  if (!same) co_return Fail(Code::kConflict, "it was not sealed with this content");
+  co_return std::move(locked);
+}
+
+Task<Status> CloneService::PatchFrame(CopyPtr copy, InstanceId instance, Buffer bytes) {
+  const auto locked = co_await LockDamaged(copy, instance);
+  if (!locked) co_return Fail(locked.error());
+  co_return co_await locked->replica->file->Patch(copy->length, std::move(bytes));
+}
+
+Task<Status> CloneService::FinishPatch(CopyPtr copy, InstanceId instance) {
+  const auto locked = co_await LockDamaged(copy, instance);
+  if (!locked) co_return Fail(locked.error());
+  PICKET_CO_TRY(co_await store_.ClearCorrupt(locked->replica));
+  env_.Reached("salvaged_in_place");
+  copy->response.set_incarnation(gate_.self().incarnation.value);
+  Sealed(copy.get(), locked->replica.get());
+  co_return Status();
+}
+
+}  // namespace picket::cs

@@ -1,0 +1,173 @@
+// ReplicaFile: a replica that may be damaged. It is read as it is, patched with verified blocks, and sealed again once
+// its bytes have the digest of its seal. A patch only ever makes a block right, so a crash at any point loses nothing.
+#include <algorithm>
+#include <cstring>
+#include <tuple>
+#include <utility>
+
+#include "chunkserver/disk/write_again.h"
+#include "chunkserver/replica/put_log.h"
+#include "chunkserver/replica/replica_file.h"
+#include "common/base/crc32c.h"
+#include "common/base/mutation.h"
+#include "common/env/compute.h"
+#include "common/obs/log.h"
+
+namespace picket::cs {
+namespace {
+
+// Fills `into` as far as it can. After a read error it tries each `unit` by itself, and leaves zeros where that fails.
+Task<Status> ReadWhatIsReadable(Fs* fs, std::string path, uint64_t offset, Buffer into, size_t unit, bool* failed) {
+  auto file = co_await fs->Open(std::move(path), OpenMode::kReadOnly);
+  if (!file && IsResourceShortage(file.error())) co_return Fail(std::move(file).error());
+  if (!file) {
+    *failed = file.error().code != Code::kNotFound;
+    co_return Status();
+  }
+  const auto whole = co_await (*file)->ReadAt(offset, into);
+  for (size_t at = 0; !whole && at < into.size(); at += unit) {
+    const Buffer part = into.Slice(at, std::min(unit, into.size() - at));
+    const auto read = co_await (*file)->ReadAt(offset + at, part);
+    if (read) continue;
+    if (IsResourceShortage(read.error())) co_return Fail(read.error());
+    std::memset(part.data(), 0, part.size());
+    *failed = true;
+  }
+  co_return Status();
+}
+
+std::unexpected<Error> StaysCorrupt(ChunkId chunk, const std::string& why) {
+  return Fail(Code::kCorrupt, "chunk " + ToString(chunk) + ": the replica stays corrupt: " + why);
+}
+
+}  // namespace
+
+Task<Result<Buffer>> ReplicaFile::ReadUnverified(uint64_t offset, size_t size, bool* failed) {
+  const auto ticket = co_await slot_lock_.Lock();
+  Buffer bytes = Buffer::Zeros(size);
+  if (!packed_) {
+    PICKET_CO_TRY(co_await ReadWhatIsReadable(&env_.fs(), DataPath(), offset, bytes, kBlockSize, failed));
+    co_return bytes;
+  }
+  const auto data = co_await log_->Read(packed_);
+  if (!data && IsResourceShortage(data.error())) co_return Fail(data.error());
+  *failed = !data && data.error().code == Code::kIoError;
+  if (data && offset == 0) std::copy_n(data->data(), std::min(size, data->size()), bytes.data());
+  co_return bytes;
+}
+
+Task<Result<std::vector<uint32_t>>> ReplicaFile::StoredCrcs(bool* failed) {
+  const auto ticket = co_await slot_lock_.Lock();
+  std::vector<uint32_t> crcs(BlocksIn(slot_.length));
+  if (crcs.empty()) co_return crcs;
+  if (packed_) {
+    crcs.front() = packed_->record.crc;
+    co_return crcs;
+  }
+  const Buffer bytes = Buffer::Zeros(crcs.size() * sizeof(uint32_t));
+  PICKET_CO_TRY(co_await ReadWhatIsReadable(&env_.fs(), MetaPath(), kTableOffset, bytes, kSlotSize, failed));
+  std::memcpy(crcs.data(), bytes.data(), bytes.size());
+  if (slot_.durable_length == slot_.length && slot_.length % kBlockSize != 0) crcs.back() = slot_.tail_crc;
+  co_return crcs;
+}
+
+// A reopening clears the sealed generation, and a recovery raises the other one. After a failed sync, reads may show
+// bytes that the disk does not have.
+bool ReplicaFile::MayBecomeWhole() const {
+  const bool was_sealed = slot_.sealed_generation && slot_.sealed_generation == slot_.generation;
+  return slot_.state == ReplicaState::kCorrupt && was_sealed && !given_up_ && !pending() && !tail_logged();
+}
+
+Task<Status> ReplicaFile::Patch(uint64_t offset, Buffer bytes) {
+  if (!MayBecomeWhole()) co_return StaysCorrupt(slot_.chunk, "it was not sealed, or its disk has failed");
+  bool failed = false;
+  const auto own = co_await ReadUnverified(offset, bytes.size(), &failed);
+  if (!own) co_return Fail(own.error());
+  const auto ticket = co_await slot_lock_.Lock();
+  if (packed_) co_return Status();  // the data of a record is never rewritten
+  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
+  if (!data) co_return Fail(data.error());
+  for (size_t at = 0; at < bytes.size(); at += kBlockSize) {
+    const Buffer block = bytes.Slice(at, std::min<size_t>(kBlockSize, bytes.size() - at));
+    // Zeros also stand for a block that could not be read, or that lies beyond the end of the file.
+    const bool zeros = block.view().find_first_not_of('\0') == std::string_view::npos;
+    if (!zeros && block.view() == own->view().substr(at, block.size())) continue;
+    PICKET_CO_TRY(co_await (*data)->WriteAt(offset + at, block));
+  }
+  co_return Status();
+}
+
+Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
+  if (packed_) {
+    const auto record = co_await log_->Read(packed_);
+    if (!record) co_return Fail(record.error());
+    co_return PieceCrcs(0, record->view());
+  }
+  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadOnly);
+  if (!data) co_return Fail(data.error());
+  std::vector<uint32_t> crcs;
+  for (uint64_t at = 0; at < slot_.length; at += kMaxFramePayload) {
+    const size_t size = std::min<uint64_t>(kMaxFramePayload, slot_.length - at);
+    const Buffer bytes = env_.Allocate(size).Slice(0, size);
+    const auto read = co_await (*data)->ReadAt(at, bytes);
+    if (!read) co_return Fail(read.error());
+    if (*read < size) co_return StaysCorrupt(slot_.chunk, "its data file is cut short");
+    const std::vector<uint32_t> part = co_await ComputePieceCrcs(&env_, at, bytes);
+    crcs.insert(crcs.end(), part.begin(), part.end());
+  }
+  co_return crcs;
+}
+
+// A slot that is damaged or cut off may have had higher marks, and no digest can show that.
+Task<Status> ReplicaFile::CheckSlots(File* meta) {
+  const Buffer slots = Buffer::Allocate(2 * kSlotSize);
+  const auto read = co_await meta->ReadAt(0, slots);
+  if (!read) co_return Fail(read.error());
+  std::string damage;
+  const auto newest = NewestSlot(slots.view().substr(0, *read), &damage);
+  const auto marks_of = [](const Slot& slot) { return std::tuple(slot.version, slot.generation, slot.instance); };
+  const bool intact = newest && *newest && damage.empty() && marks_of(**newest) == marks_of(slot_);
+  if (intact || PICKET_MUTANT(clear_corrupt_slots)) co_return Status();
+  co_return StaysCorrupt(slot_.chunk, "its version cannot be confirmed");
+}
+
+Task<Status> ReplicaFile::SealAgain(std::vector<uint32_t> crcs) {
+  Slot next = slot_;
+  next.state = ReplicaState::kSealed;
+  next.durable_length = next.length;
+  next.tail_crc = next.length % kBlockSize == 0 ? 0 : crcs.back();
+  if (packed_) co_return co_await WriteRecord(std::move(next));
+  const auto meta = co_await OpenMeta();
+  if (!meta) co_return Fail(meta.error());
+  PICKET_CO_TRY(co_await CheckSlots(meta->get()));
+  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
+  if (!data) co_return Fail(data.error());
+  PICKET_CO_TRY(co_await WriteAgain(data->get(), slot_.durable_length, slot_.length));
+  const Buffer table = Buffer::Zeros(TableBytes(slot_.chunk_size));
+  std::ranges::copy(std::as_bytes(std::span(crcs)), table.data());
+  PICKET_CO_TRY(co_await (*meta)->WriteAt(kTableOffset, table));
+  if (!PICKET_MUTANT(clear_corrupt_sync)) {
+    Status synced = co_await (*data)->Sync();
+    if (synced) synced = co_await (*meta)->Sync();
+    if (!synced) co_return GiveUp("sync", synced.error());
+  }
+  co_return co_await WriteSlot(*meta, std::move(next), true);
+}
+
+Task<Status> ReplicaFile::ClearCorrupt() {
+  const auto ticket = co_await slot_lock_.Lock();
+  if (!MayBecomeWhole()) co_return StaysCorrupt(slot_.chunk, "it was not sealed, or its disk has failed");
+  auto crcs = co_await ComputeCrcs();
+  if (!crcs) co_return Fail(std::move(crcs).error());
+  if (Crc32c(crcs->data(), crcs->size() * sizeof(uint32_t)) != slot_.digest && !PICKET_MUTANT(clear_corrupt_digest)) {
+    co_return StaysCorrupt(slot_.chunk, "its bytes do not have the digest of its seal");
+  }
+  open_.reset();
+  PICKET_CO_TRY(co_await SealAgain(std::move(*crcs)));
+  length_ = slot_.length;
+  env_.Reached("corrupt_mark_cleared");
+  PICKET_LOG(env_, kInfo, "chunk {}: the replica is whole again, and no longer marked corrupt", ToString(slot_.chunk));
+  co_return Status();
+}
+
+}  // namespace picket::cs
