@@ -140,6 +140,13 @@ Task<Result<proto::AdoptResponse>> ClusterAdmin::Adopt(proto::AdoptRequest reque
   return AllPages(fs_, std::move(request));
 }
 
+Task<Result<proto::MendChunkResponse>> ClusterAdmin::MendChunk(uint64_t chunk, uint64_t source) {
+  proto::MendChunkRequest request;
+  request.set_chunk(chunk);
+  request.set_source(source);
+  return fs_->Ask<proto::MendChunkResponse>(proto::MEND_CHUNK, request);
+}
+
 Task<Result<proto::FsckResponse>> ClusterAdmin::Fsck(proto::FsckRequest request) {
   if (!request.has_give_up()) return fs_->Ask<proto::FsckResponse>(proto::FSCK, request);
   request.mutable_give_up()->set_user(fs_->call().user);

@@ -49,6 +49,7 @@ class FailoverRequest;
 class LinkRequest;
 class MakeNodeRequest;
 class MetadataBackupRequest;
+class MendChunkRequest;
 class MkdirManyRequest;
 class NewFileGroupRequest;
 class QuarantineRequest;
@@ -108,6 +109,7 @@ Status CheckAccess(const Namespace& names, const proto::NewFileGroupRequest& req
 Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request);
 Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& request);
 Status CheckAccess(const Namespace& names, const proto::AdoptRequest& request);
+Status CheckAccess(const Namespace& names, const proto::MendChunkRequest& request);
 Status CheckAccess(const Namespace& names, const proto::DisksRequest& request);
 Status CheckAccess(const Namespace& names, const proto::ServerAdminRequest& request);
 Status CheckAccess(const Namespace& names, const proto::BalanceRequest& request);

@@ -45,6 +45,10 @@ Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& reque
   return Superuser(names, request.caller(), "restore or purge replicas in quarantine");
 }
 
+Status CheckAccess(const Namespace& names, const proto::MendChunkRequest& request) {
+  return Superuser(names, request.caller(), "mend a chunk");
+}
+
 Status CheckAccess(const Namespace& names, const proto::AdoptRequest& request) {
   if (request.dry_run()) return {};
   return Superuser(names, request.caller(), "adopt or discard what another history wrote");

@@ -7,6 +7,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/tree/mend.h"
 
 namespace picket::cli {
 namespace {
@@ -99,13 +100,47 @@ Result<std::vector<ChunkInfo>> Find(Client& client, const std::string& argument,
   return all;
 }
 
+void Mend(Context& context, Client& client, const std::string& argument, const std::string& local) {
+  const auto files = Expand(client, argument, /*no_glob=*/true);
+  if (!files) return context.Fail(argument, files.error());
+  const std::string& path = files->front().path;
+  const auto outcomes = MendFile(context, client, files->front(), local);
+  if (!outcomes) return context.Fail(path, outcomes.error());
+  Json mended = Json::array();
+  for (const auto& [chunk, result] : *outcomes) {
+    if (!result) {
+      context.Fail(path, result.error());
+      continue;
+    }
+    context.Succeed();
+    mended.push_back({{"id", HexId(chunk.id)}, {"index", chunk.index}, {"length", chunk.length}});
+    if (context.options.json) continue;
+    context.out.Print("{}: chunk {} (index {}, {} bytes) is mended\n", context.out.Name(path), HexId(chunk.id),
+                      chunk.index, chunk.length);
+  }
+  if (context.options.json) {
+    context.out.PrintJson({{"path", path}, {"mended", std::move(mended)}});
+  } else if (outcomes->empty()) {
+    context.out.Print("{}: no chunk is known to be lost\n", context.out.Name(path));
+  }
+}
+
 }  // namespace
 
 int RunChunk(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> words;
   Arguments arguments(context);
-  arguments.Words(words, 2);
+  arguments.Words(words, 3);
+  arguments.Kinds([](size_t index, const std::vector<std::string>&) {
+    return index == 2 ? WordKind::kLocalPath : WordKind::kRemotePath;
+  });
   if (auto code = arguments.Parse(args)) return *code;
+  if (words.front() == "mend") {
+    if (words.size() < 3) return context.UsageError("mend: a path and a local file are required");
+    if (Client* client = context.Connect()) Mend(context, *client, words[1], words[2]);
+    return context.Finish();
+  }
+  if (words.size() > 2) return context.UsageError("show: only one path or id is expected");
   if (words.size() < 2) return context.UsageError("show: a path or the id of a chunk is required");
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();

@@ -17,6 +17,7 @@
 #include "client/cli/tree/cp_steps.h"
 #include "client/cli/tree/get_steps.h"
 #include "client/cli/tree/local_removal.h"
+#include "client/cli/tree/mend.h"
 #include "client/cli/tree/put_steps.h"
 #include "client/cli/tree/remote_removal.h"
 #include "client/cli/tree/same_content.h"
@@ -188,7 +189,11 @@ class TreeSync {
 
   client::Result<bool> HasContentOfSource(const PlannedItem& file, const client::FileStatus& remote) {
     if (download_) return HasSameContent(client_, file.target, remote, nullptr);
-    if (options_.local_source) return HasSameContent(client_, file.source, remote, &live_servers_);
+    // Copying the file again would leave its snapshots with the lost chunks. Only a superuser can help those.
+    const auto mend = [&] {
+      if (!options_.dry_run) std::ignore = MendFile(context_, client_, remote, file.source);
+    };
+    if (options_.local_source) return HasSameContent(client_, file.source, remote, &live_servers_, mend);
     return HasSameChunks(client_, file.source, remote, live_servers_);
   }
 

@@ -21,6 +21,7 @@ using client::Result;
 struct GetOptions {
   bool force = false;
   bool preserve = false;
+  bool salvage = false;
   uint32_t threads = 0;  // 0: not given
 };
 
@@ -38,7 +39,8 @@ std::vector<client::FileStatus> ExpandAll(Context& context, Client& client, cons
 }
 
 void GetFiles(Context& context, Client& client, const GetOptions& options,
-              const std::vector<client::FileStatus>& sources, const Destination& destination) {
+              const std::vector<client::FileStatus>& sources, const Destination& destination,
+              SalvageReport& lost) {
   std::vector<RemoteRoot> roots;
   for (const client::FileStatus& source : sources) {
     // The store's root goes to the destination itself. With a slash, that may be a symbolic link.
@@ -47,13 +49,16 @@ void GetFiles(Context& context, Client& client, const GetOptions& options,
   }
   const Walk walk = RemoteWalk(client, std::move(roots));
   DownloadOptions download{.replace = options.force, .rules = {options.preserve ? kPreserveAll : Preserved()}};
+  if (options.salvage) download.salvage = &lost;
   if (options.threads > 1) {
     // Threads that have no file of their own help with the others' ranges.
     uint32_t files = 0;
     walk({.add = [&](PlannedItem&& item) { return item.directory || ++files < options.threads; }});
     download.streams = options.threads / std::max(files, 1U);
   }
-  PrintCopied(context, RunPlan(context, walk, GetSteps(context, client, download, options.threads), options.threads));
+  Json copied = RunPlan(context, walk, GetSteps(context, client, download, options.threads), options.threads);
+  if (!options.salvage) return PrintCopied(context, std::move(copied));
+  if (context.options.json) context.out.PrintJson({{"copied", std::move(copied)}, {"lost", lost.Ranges()}});
 }
 
 }  // namespace
@@ -64,6 +69,7 @@ int RunGet(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments.Flag("-f,--force", options.force, "Replace existing local files")
       .Flag("-p,--preserve", options.preserve, "Keep modes, modification times, owners and groups")
+      .Flag("--salvage", options.salvage, "Write zeros for what cannot be read, list those ranges, and exit with 7")
       .Number("-t,--threads", options.threads, 1, 64,
               "Read up to N large files, batches of small ones (4), or ranges of one file (1) at once")
       .Positionals("paths", paths, 1, Arguments::kAnyNumber,
@@ -84,18 +90,25 @@ int RunGet(Context& context, const std::vector<std::string>& args) {
   paths.pop_back();
   const auto sources = ExpandAll(context, *client, paths);
   if (sources.empty()) return context.Finish();
+  SalvageReport lost(context);
   if (target == "-") {
     if (options.preserve) context.Warn("", "-p has no effect: standard output has no attributes");
-    for (const client::FileStatus& source : sources) CatFile(context, *client, source.path);
-    return context.Finish();
+    for (const client::FileStatus& source : sources) {
+      if (options.salvage) {
+        lost.Print(*client, source);
+      } else {
+        CatFile(context, *client, source.path);
+      }
+    }
+    return lost.Finish();
   }
   const auto destination = LocalDestination(target, std::max(sources.size(), paths.size()));
   if (!destination) {
     context.Fail(target, destination.error());
   } else {
-    GetFiles(context, *client, options, sources, *destination);
+    GetFiles(context, *client, options, sources, *destination, lost);
   }
-  return context.Finish();
+  return lost.Finish();
 }
 
 }  // namespace picket::cli

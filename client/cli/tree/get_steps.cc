@@ -51,6 +51,7 @@ class Getter {
     client::Result<uint64_t> copied;
     auto file = Write(item, (*reader)->status(), [&](int fd) {
       copied = Download(client_, **reader, fd, progress, options_.streams, options_.rules.sparse);
+      if (!copied && Salvages(copied.error())) copied = options_.salvage->CopyTo(fd, client_, (*reader)->status());
       return copied ? client::Result<>() : std::unexpected(copied.error());
     });
     if (!file) return std::unexpected(file.error());
@@ -69,7 +70,7 @@ class Getter {
     std::vector<size_t> indices;
     for (size_t i = 0; i < files.size() && !Interrupted(); ++i) {
       const auto content = std::exchange(contents[i], std::nullopt);
-      if (!content) continue;
+      if (!content || (!*content && Salvages(content->error()))) continue;
       const auto fill = [&](int fd) {
         const std::string& bytes = (*content)->bytes;
         if (!options_.rules.sparse) return WriteLocalAt(fd, 0, bytes, /*write_back=*/false);
@@ -126,6 +127,8 @@ class Getter {
   }
 
  private:
+  bool Salvages(const client::Error& error) const { return options_.salvage != nullptr && client::IsDataLoss(error); }
+
   // Removes what a killed process has left in the file's directory.
   void Tidy(const PlannedItem& file) {
     const std::string directory = LocalParent(file.target);

@@ -6,6 +6,7 @@
 
 #include "client/cli/copy/copy_rules.h"
 #include "client/cli/copy/plan.h"
+#include "client/cli/copy/salvage_report.h"
 #include "picket/client.h"
 
 namespace picket::cli {
@@ -13,7 +14,8 @@ namespace picket::cli {
 struct DownloadOptions {
   bool replace = false;
   CopyRules rules = {};
-  uint32_t streams = 1;  // ranges of one file that are read at once
+  uint32_t streams = 1;              // ranges of one file that are read at once
+  SalvageReport* salvage = nullptr;  // if set, a file that cannot be read whole is copied with zeros for what is lost
 };
 
 // `workers` as for RunPlan. Raises the process's limit of open files, since a batch keeps its files open.

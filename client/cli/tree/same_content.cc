@@ -76,7 +76,7 @@ client::Result<bool> DifferentIfMissing(const client::Error& error) {
 }  // namespace
 
 client::Result<bool> HasSameContent(client::Client& client, const std::string& local, const client::FileStatus& remote,
-                                    LiveServers* live_servers) {
+                                    LiveServers* live_servers, const std::function<void()>& on_lost) {
   if (remote.open || remote.type != client::FileType::kFile) return false;
   const auto chunks = client.Chunks(remote.path);
   if (!chunks) return DifferentIfMissing(chunks.error());
@@ -90,9 +90,11 @@ client::Result<bool> HasSameContent(client::Client& client, const std::string& l
   }
   comparison.ExpectZerosUpTo(remote.length);
   auto same = comparison.ExpectEnd();
+  if (live_servers == nullptr || !same.value_or(false)) return same;
   for (const client::ChunkInfo& chunk : *chunks) {
-    if (live_servers != nullptr && same.value_or(false)) same = live_servers->HaveReplica(chunk);
+    if (same.value_or(false)) same = live_servers->HaveReplica(chunk);
   }
+  if (same && !*same && on_lost) on_lost();
   return same;
 }
 

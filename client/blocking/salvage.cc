@@ -1,0 +1,89 @@
+// Implements picket/salvage.h.
+#include "picket/salvage.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/security/connect.h"
+#include "client/blocking/text_checks.h"
+#include "client/core/read/salvaging_reader.h"
+#include "common/base/block.h"
+
+namespace picket::client {
+namespace {
+
+Task<picket::Result<std::unique_ptr<SalvagingReader>>> OpenForSalvage(FileSystem* files, std::string path,
+                                                                      uint64_t inode) {
+  auto file = co_await files->Open(path);
+  if (!file) co_return Fail(std::move(file).error());
+  if ((*file)->status().inode() != inode) {
+    co_return Fail(picket::Error(Code::kConflict, path + " was replaced while it was read").WithNextStep("try again"));
+  }
+  co_return std::make_unique<SalvagingReader>(std::move(*file), files->chunks());
+}
+
+void AddLostRange(const LostRange& range, std::vector<LostRange>* ranges) {
+  if (!ranges->empty()) {
+    LostRange& last = ranges->back();
+    if (last.offset + last.length == range.offset && last.may_return == range.may_return) {
+      last.length += range.length;
+      return;
+    }
+  }
+  ranges->push_back(range);
+}
+
+Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* reader,
+                                          const std::function<Result<>(std::string_view)>& take) {
+  std::vector<LostRange> lost;
+  for (uint64_t end = 0;;) {
+    const auto piece = loop.Run<picket::Result<SalvagedPiece>>([reader](FileSystem&) { return reader->Next(); });
+    if (!piece) return PublicFailure(piece.error());
+    if (piece->data.empty()) return lost;
+    end += piece->data.size();
+    for (const uint64_t at : piece->lost) {
+      AddLostRange({.offset = at, .length = std::min(kBlockSize, end - at), .may_return = !piece->final}, &lost);
+    }
+    if (auto taken = take(piece->data.view()); !taken) return std::unexpected(std::move(taken).error());
+  }
+}
+
+Result<bool> CallMendChunk(const Options& options, uint64_t chunk, uint64_t source) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  const auto response = (*loop)->Run<picket::Result<proto::MendChunkResponse>>(
+      [chunk, source](FileSystem& files) { return files.admin().MendChunk(chunk, source); });
+  if (response) return response->needed();
+  if (response.error().code != Code::kUnsupported) return PublicFailure(response.error());
+  return PublicFailure(
+      picket::Error(Code::kUnsupported, "this master is too old to mend chunks").WithNextStep("upgrade the master"));
+}
+
+}  // namespace
+
+Result<std::vector<LostRange>> SalvageFile(const Options& options, const FileStatus& file,
+                                           const std::function<Result<>(std::string_view)>& take) {
+  if (const auto valid = CheckText("path", file.path); !valid) return PublicFailure(valid.error());
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  auto reader = (*loop)->Run<picket::Result<std::unique_ptr<SalvagingReader>>>(
+      [&file](FileSystem& files) { return OpenForSalvage(&files, file.path, file.inode); });
+  if (!reader) return PublicFailure(reader.error());
+  auto lost = SalvageAll(**loop, reader->get(), take);
+  (*loop)->Dispose(std::move(*reader));
+  return lost;
+}
+
+Result<bool> ChunkNeedsMending(const Options& options, uint64_t chunk) { return CallMendChunk(options, chunk, 0); }
+
+Result<> MendChunk(const Options& options, uint64_t chunk, uint64_t source) {
+  if (source == 0) return PublicFailure(picket::Error(Code::kInvalidArgument, "0 is not the ID of a chunk"));
+  const auto mended = CallMendChunk(options, chunk, source);
+  if (!mended) return std::unexpected(mended.error());
+  return {};
+}
+
+}  // namespace picket::client

@@ -1,0 +1,22 @@
+// Restores the lost chunks of a file from a local copy. The bytes of each are written to a temporary file in the root
+// directory, from which the master has them copied if their length and digest are those that it has recorded.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/cli/shell/context.h"
+#include "picket/client.h"
+
+namespace picket::cli {
+
+struct MendOutcome {
+  client::ChunkInfo chunk;
+  client::Result<> result;
+};
+
+// One outcome for each chunk that was lost. kPermissionDenied if there is one, unless the user is a superuser.
+client::Result<std::vector<MendOutcome>> MendFile(Context& context, client::Client& client,
+                                                  const client::FileStatus& file, const std::string& local);
+
+}  // namespace picket::cli
