@@ -187,6 +187,7 @@ const AccessRow kAccessRows[] = {
     {proto::QUARANTINE, "Quarantine", "action: PURGE server: $N", kSuperuserOnly},
     {proto::ADOPT, "Adopt", "dry_run: true", kAnybody},
     {proto::ADOPT, "Adopt", "", kSuperuserOnly},
+    {proto::MEND_CHUNK, "MendChunk", "chunk: $C", kSuperuserOnly},
     {proto::SERVER_ADMIN, "ServerAdmin", "action: SHOW", kAnybody},
     {proto::SERVER_ADMIN, "ServerAdmin", "action: DECOMMISSION server: '$A'", kSuperuserOnly},
     {proto::BALANCE, "Balance", "action: PLAN threshold: 0.1", kAnybody},
