@@ -173,6 +173,7 @@ TEST_F(GroupTrimming, AStandbyThatWasLeftBehindNeverTakesOverWithoutACopy) {
   Start(1);
   EXPECT_FALSE(AwaitEpochAfter(before, 30s));
   EXPECT_THAT(ProblemOf(member(1)), testing::HasSubstr("no longer has the entry"));
+  EXPECT_THAT(ProblemOf(member(1)), testing::HasSubstr("group create --anew --accept-loss --dir /picket'"));
   Start(2);
   ExpectDirectories(10);
 }

@@ -1,4 +1,4 @@
-// Members that have lost their directory, that advertise another's address, or that are the last and lag.
+// Members that have lost their directory, or that advertise another's address.
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {
@@ -53,18 +53,6 @@ TEST_F(MemberFaults, OfTwoWithOneAdvertisedAddressTheUnreachableOneExits) {
   world_.RunFor(10s);
   EXPECT_EQ(ProblemOf(member(0)), "");
   EXPECT_EQ(&master(), &member(0));
-}
-
-TEST_F(MemberFaults, ALaggingSurvivorNamesTheCommand) {
-  Stop(1);
-  MakeDirectories(5);
-  world_.RunFor(15s);
-  Stop(0);
-  Stop(2);
-  Start(1);
-  world_.RunFor(5s);
-  EXPECT_THAT(ProblemOf(member(1)),
-              testing::HasSubstr("'picket-master group create --anew --accept-loss --dir /picket'"));
 }
 
 }  // namespace
