@@ -24,6 +24,11 @@ void KeepMostEndangered(std::vector<ChunkCensus::Endangered>* files) {
   });
 }
 
+size_t CountDeadServers(const ServersNow& servers) {
+  return static_cast<size_t>(
+      std::ranges::count_if(servers.all, [](const auto& server) { return server.second.liveness == Liveness::kDead; }));
+}
+
 void CountMargin(const ChunkFinding& chunk, ChunkCensus::Counts* counts) {
   if (chunk.unreadable()) ++counts->unreadable;
   if (chunk.state == proto::Health::UNDER_GOAL) {
@@ -81,6 +86,10 @@ Task<std::optional<ChunkCensus::Counts>> ChunkCensus::Ask(Nanos patience) {
 }
 
 Task<std::optional<ChunkCensus::Counts>> ChunkCensus::AskFresh(Nanos patience) {
+  // A count from before a death overstates the margin, so it is replaced as soon as the walk has had its rest.
+  if (last_ && last_->dead_servers != CountDeadServers(health_.Servers())) {
+    next_ = std::min(next_, last_->ended + kRests * took_);
+  }
   (void)co_await Ask(0ns);
   const Mono end = begun_ + patience;
   while (running_ && env_.Now() < end) (void)co_await ended_.WaitFor(end - env_.Now());
@@ -106,6 +115,7 @@ Task<Status> ChunkCensus::Walk() {
     co_await env_.Sleep(kRests * (env_.Now() - begun));
   }
   Counts counts;
+  counts.dead_servers = CountDeadServers(health_.Servers());
   counts.ahead = health_.unadopted().count();
   for (ChunkId after;;) {
     const Mono begun = env_.Now();

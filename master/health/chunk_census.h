@@ -54,6 +54,7 @@ class ChunkCensus {
   };
   struct Counts : ChunkTotals {
     std::array<Level, kMarginLevels.size()> levels{};
+    size_t dead_servers = 0;  // when the count began
     uint64_t unreadable = 0;
     size_t highest_unmet_goal = 0;  // of the chunks that lack replicas or fragments
     uint64_t due_conversions = 0;   // nothing but the converter holds them up

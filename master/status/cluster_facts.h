@@ -9,6 +9,7 @@
 #include "master/health/chunk_census.h"
 #include "master/txn/background_tasks.h"
 #include "proto/events.pb.h"
+#include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
 
 namespace picket {

@@ -23,6 +23,12 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
     const std::string address = Endpoint(hop.host(), static_cast<uint16_t>(hop.port())).ToString();
     std::string finding = fmt::format("chunkserver {} at {} is {}", id, address, missed.report().state());
     if (facts.successors.contains(ServerId(hop.server()))) {
+      if (missed.report().state() == "suspect") {  // the census still counts its replicas
+        results.Report("replication", fmt::format("chunkserver {} was replaced, so its replicas are gone", id),
+                       missed.report().replica_count());
+      }
+      // There is nothing to do about it, unless its disk may have a chunk that is missing.
+      if (facts.census && facts.census->chunks[proto::Health::MISSING] == 0) continue;
       finding += "; a new server has replaced it at that address";
       ++replaced;
     }

@@ -72,7 +72,7 @@ tests:
           - exp_labels: {job: picket-bad, severity: critical}
             exp_annotations:
               summary: "Unreadable chunks in picket-bad: 7."
-              remedy: Bring back the servers or disks that held the replicas.
+              remedy: Bring back the servers or disks that held the replicas. Restore what is lost with 'picket chunk mend', or delete the files, also from snapshots and the trash.
               action: Run `picket fsck /`.
     promql_expr_test:
       - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})

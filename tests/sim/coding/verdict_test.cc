@@ -72,6 +72,17 @@ TEST_F(VerdictsInThreeRacks, FragmentsThatCrowdIntoTwoRacksAreReportedEverywhere
   EXPECT_EQ(Ask().margin().racks().losses(), 1U);
 }
 
+TEST_F(Verdicts, TheMarginFallsInTheMomentInWhichAServerIsReportedDead) {
+  ClosedFile(100);
+  Destroy(Holder());
+  proto::ClusterStatusResponse status;
+  ASSERT_TRUE(Eventually([&] {
+    status = Ask();
+    return status.DebugString().contains(" is dead");
+  }));
+  EXPECT_EQ(status.margin().servers().losses(), 1U);
+}
+
 TEST_F(Verdicts, FsckOfTheRootAgreesAboutTheTrash) {
   ClosedFile(100, 1);
   const size_t holder = Holder();
@@ -129,7 +140,8 @@ TEST_F(Verdicts, ATaskThatFailsHangsOrEndsIsInTrouble) {
   EXPECT_THAT(tasks.Troubles(), troubled_by("bad row"));
   EXPECT_TRUE(Do(reporter.Step(StepOfTask(&me(), 1s, false))));
 
-  for (size_t i = 0; i < 5; ++i) Destroy(i);  // an hour of heartbeats is not needed
+  for (size_t i = 0; i < 5; ++i) Destroy(i);  // an hour of a running cluster is not needed
+  cluster_.Stop(master());
   const auto slow = Spawn(reporter.Step(StepOfTask(&me(), 63min, false)));
   world_.RunFor(62min);
   EXPECT_THAT(tasks.Troubles(), troubled_by("has not finished a step"));

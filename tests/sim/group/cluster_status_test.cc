@@ -132,6 +132,8 @@ TEST(ClusterVerdict, AReplacedServerIsNamedByItsIdAndNeedsNoAction) {
   facts.activity.set_missed_servers(1);
   facts.activity.add_servers()->mutable_report()->mutable_hop()->set_server(1);
   facts.successors[ServerId(1)] = ServerId(2);
+  EXPECT_EQ(CheckNamed(JudgeCluster(facts), "chunkservers").failures(), 0U);
+  facts.census->chunks[proto::Health::MISSING] = 1;
   const proto::CheckResult check = CheckNamed(JudgeCluster(facts), "chunkservers");
   EXPECT_THAT(check.findings(0), testing::StartsWith("chunkserver 0000000000000001 "));
   EXPECT_THAT(check.remedy(), testing::StartsWith("Wait"));
