@@ -50,7 +50,7 @@ class Scheduler:
         if not self._steps or self._steps[0].at > elapsed or time.monotonic() < self._try_again_at:
             return
         step = self._steps[0]
-        if self._waiting_since is None:
+        if self._waiting_since is None or self.world.dead_disks:  # a dead disk lasts longer than the wait
             self._waiting_since = time.monotonic()
         if self._begin(step):
             self._next()
