@@ -187,8 +187,8 @@ class ReplicaFile {
   Status GiveUp(const char* what, const Error& cause);
 
   // ---- a replica that may be damaged (replica_salvage.cc). Load is not required.
-  // `size` bytes at `offset`, a block boundary, as they are on the disk, with zeros for what cannot be read. A read error
-  // sets `*failed`; only a resource shortage is returned.
+  // `size` bytes at `offset`, a block boundary, as they are on the disk, with zeros for what cannot be read. A read
+  // error sets `*failed`; only a resource shortage is returned.
   Task<Result<Buffer>> ReadUnverified(uint64_t offset, size_t size, bool* failed);
   // The CRC table, likewise.
   Task<Result<std::vector<uint32_t>>> StoredCrcs(bool* failed);
@@ -314,7 +314,7 @@ class ReplicaFile {
   // bytes bear out.
   Task<Result<Progress>> FindEnd(Progress promised, Progress applied);
   Status Usable() const;
-  // REQUIRE slot_lock_, as do the next two. The CRC of each block, computed from its bytes.
+  // The CRC of each block, computed from its bytes. REQUIRES slot_lock_, as do the next two.
   Task<Result<std::vector<uint32_t>>> ComputeCrcs();
   // Fails unless both slots on the disk are intact, and have the marks that are in memory.
   Task<Status> CheckSlots(File* meta);

@@ -41,7 +41,7 @@ struct ReplicaFacts {
   proto::ReplicaState state = proto::REPLICA_STATE_UNKNOWN;
   uint64_t length = 0;
   uint32_t digest = 0;
-  bool leaving = false;  // an order to delete it may have left
+  bool leaving = false;     // an order to delete it may have left
 };
 
 // The same by a master of that history (its activations, oldest first): a version of an epoch that it did not

@@ -69,8 +69,8 @@ Salvager::Salvager(ReplicaReader& reader, const proto::ChunkCopies& copies, std:
   for (const proto::ChunkCopies::Copy& copy : copies.copies()) {
     const ChunkId id(copy.id());
     if (!LengthOf(id) || copies_.size() == kMaxCopies) continue;
-    copies_.push_back(
-        {.address = {.server = copy.server(), .chunk = id, .version = Version(copy.version())}, .index = IndexOf(id),
+    copies_.push_back({.address = {.server = copy.server(), .chunk = id, .version = Version(copy.version())},
+                       .index = IndexOf(id),
                        .rank = copies_.size()});
   }
 }

@@ -5,7 +5,7 @@
 //    the table counts when it has the digest of the master's record.
 // 2. Only the copies that the master has named are read, each at exactly the named version.
 // 3. A block that no copy has intact is decoded, if k fragments have that row intact.
-// One call at a time, and the caller must hold no chunk lock. A call holds one piece of each copy at most.
+// One call at a time, and the caller must hold no chunk lock. A call holds one piece of each fragment at most.
 // Runs on the chunkserver's executor.
 #pragma once
 
