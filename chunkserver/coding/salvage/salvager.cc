@@ -125,8 +125,9 @@ Task<std::optional<Unverified>> Salvager::ReadCopy(Copy* copy, uint64_t position
   if (code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost) {
     copy->failed = true;
     reader_.NoteSlow(copy->address.server);
-    if (!silence_) silence_ = std::move(found).error();
   }
+  // A copy that refuses may have the block too: a grant has raised its version, or its release cannot salvage.
+  if (code != Code::kNotFound && !silence_) silence_ = std::move(found).error();
   co_return std::nullopt;
 }
 

@@ -37,7 +37,7 @@ class Salvager {
 
   // REQUIRES: whole blocks of the chunk within one piece, and at least one.
   Task<Range> Read(uint64_t offset, uint64_t size, InputOptions options);
-  // Whether every copy that the last call needed has answered, so that a loss is not owed to a fault that may pass.
+  // Whether every copy that the last call needed was read, so that a loss is not owed to a fault that may pass.
   bool heard_all() const { return !silence_; }
 
   // These three are about the replica `id`, which is the chunk or one of its fragments. Nothing for any other.
@@ -97,7 +97,7 @@ class Salvager {
   std::vector<Copy> copies_;
   VotedTable table_;
   bool table_is_final_ = false;   // asking again would not add to it
-  std::optional<Error> silence_;  // of the first copy that did not answer in this call
+  std::optional<Error> silence_;  // of the first copy that could not be read in this call
   InputCost cost_;                // of this call
 };
 

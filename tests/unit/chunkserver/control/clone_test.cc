@@ -122,6 +122,26 @@ TEST_F(CloneTest, F14ASourceThatMissedTheVersionIsNone) {
   ExpectGone();
 }
 
+TEST_F(CloneTest, ASalvageReportsNoLossIfACopyHasRefused) {
+  SealedAt(kSource, content_);
+  ASSERT_TRUE(c_.Advance(kSource, kFirst, kSecond));
+  proto::CloneReplicaRequest r = Order();
+  proto::ChunkCopies& copies = *r.mutable_salvage();
+  copies.set_chunk(r.chunk());
+  copies.set_version(r.version());
+  copies.set_length(r.length());
+  copies.set_digest(r.digest());
+  copies.set_chunk_size(r.chunk_size());
+  proto::ChunkCopies::Copy& copy = *copies.add_copies();
+  *copy.mutable_server() = c_.Hop(kSource);
+  copy.set_id(r.chunk());
+  copy.set_version(r.version());
+  auto ended = Clone(r);
+  ASSERT_EQ(CodeOf(ended), Code::kUnavailable);
+  EXPECT_EQ(ended.error().server, c_.ids[kSource].value);
+  ExpectGone();
+}
+
 TEST_F(CloneTest, NothingIsCopiedBelowAMark) {
   SealedAt(kSource, content_);
   c_.Open({kTarget});
