@@ -133,6 +133,7 @@ void DiskKeeper::Note(const std::string& path, const DirectoryProbe::Finding& fi
     row.passes_needed = std::min(2 * row.passes_needed, kMostPassesNeeded);
     return env_.Spawn(TakeBack(path));
   }
+  if (finding.skipped && row.finding.fault == DiskFault::kUnwritable) return;
   const auto before = std::pair(row.finding.fault, StateOfServing(row));
   row.finding = finding;
   row.disk->fault = finding.why;
@@ -141,8 +142,10 @@ void DiskKeeper::Note(const std::string& path, const DirectoryProbe::Finding& fi
              passed ? path + " passes its test again" : fmt::format("{} fails its test: {}", path, finding.why));
     changed_();
   }
-  // A failed sync is final for the files that are open, and for this incarnation's server_state.
-  if (passed && (before.first == DiskFault::kUnwritable || state_.failed())) env_.Spawn(Restart());
+  // A failed sync is final for the files that are open, and for this incarnation's server_state. A start has to write,
+  // so until a test has written, the server goes on serving reads.
+  const bool must_restart = before.first == DiskFault::kUnwritable || state_.failed();
+  if (must_restart && passed && !finding.skipped) env_.Spawn(Restart());
   if (!passed && finding.fault != DiskFault::kHangs) env_.Spawn(GiveUp(path));
 }
 

@@ -7,8 +7,7 @@
 // 2. What is lost leaves a tombstone in memory. Without it a late order of this boot could create the replica anew,
 //    empty, under the marks of the one that had the data (F21).
 // 3. The last directory is never taken out; Describe tells the master what it can still do. If it cannot be read, or
-// can
-//    be written again after it could not, the server starts again: with other open files and a new incarnation.
+//    can be written again after it could not, the server starts again: with other open files and a new incarnation.
 // 4. Nothing is removed from a directory that goes. When it comes back, what is newer elsewhere counts, and nobody
 //    vouches for its unsealed replicas.
 // Runs on the chunkserver's executor.

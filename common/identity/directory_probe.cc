@@ -98,10 +98,10 @@ Task<Status> DirectoryProbe::State::WritePage(std::string path, std::string page
 }
 
 DirectoryProbe::Finding DirectoryProbe::State::Judge(Fault fault, const Error& error) const {
-  if (error.code == Code::kNoSpace) return {};
+  if (error.code == Code::kNoSpace) return {.skipped = true};
   if (IsResourceShortage(error) && !PICKET_MUTANT(disk_shortage)) {
     PICKET_LOG(env, kWarning, "{} is not checked this time: {}", options.dir, error.ToString());
-    return {};
+    return {.skipped = true};
   }
   return {fault, fmt::format("it cannot be {}: {}", fault == Fault::kUnwritable ? "written" : "read", error.message)};
 }

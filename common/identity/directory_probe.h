@@ -32,6 +32,7 @@ class DirectoryProbe {
     Fault fault = Fault::kNone;
     std::string why = {};  // "it cannot be written: ..."
     Nanos hung_for{};      // without the time during which the process was paused
+    bool skipped = false;  // no fault, but nothing was written either: space, descriptors or memory were lacking
   };
   struct Options {
     std::string dir;

@@ -172,6 +172,23 @@ TEST_F(DeadDisks, AServerStartsAgainAndDoesNotClaimToHaveKeptUnsyncedBytes) {
   cluster_.Stop(server(victim_));
 }
 
+TEST_F(DeadDisks, AServerDoesNotStartAgainWhileItsDiskIsFull) {
+  const auto asked = std::make_shared<bool>(false);
+  ChunkserverOptions options;
+  options.restart = [asked] { *asked = true; };
+  StartVictim(options);
+  disk().faults.fail_writes = true;
+  ExpectNoticed("it cannot be written");
+  disk().faults.fail_writes = false;
+  disk().faults.full_overwrites = true;
+  world_.RunFor(kNoticedWithin);
+  EXPECT_FALSE(*asked);
+  disk().faults.full_overwrites = false;
+  world_.RunFor(kNoticedWithin);
+  EXPECT_TRUE(*asked);
+  cluster_.Stop(server(victim_));
+}
+
 TEST_F(DeadDisks, OneOfSeveralIsNoticedAndTakenBack) {
   ASSERT_TRUE(Do(fs_->admin().Disks({cluster_.server_id(victim_).value, DiskCommand::Action::kAdd, "/second"})));
   SetMounted(disk(), false, "/second");
