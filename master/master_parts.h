@@ -110,8 +110,9 @@ namespace picket {
 
 inline uint32_t Millis(Nanos duration) { return static_cast<uint32_t>(duration / 1ms); }
 
-inline Granter::Options GrantOptions(const MasterOptions& o) {
+inline Granter::Options GrantOptions(const MasterOptions& o, const Repairer* repairer) {
   Granter::Options out;
+  out.beyond_salvage = [repairer](ChunkId chunk) { return repairer->IsBeyondSalvage(chunk); };
   out.min_write_replicas = o.min_write_replicas;
   return out;
 }
@@ -339,7 +340,7 @@ struct Master::Parts {
         copier(env, store, chunks, servers, locations, view, orders, names, serving, o.min_write_replicas),
         giver(env, sessions, servers, leases, orders, attempts, keys),
         reserved(env, sessions, chunks, servers, giver, o.min_write_replicas),
-        granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o)),
+        granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o, &repairer)),
         standing(env, chunks, leases, giver, attempts),
         add_chunk(env, store, Changes(store, answers, serving), names, sessions, chunks, servers, locations, orders,
                   giver, granter, standing, serving, known, AddChunkOptions(o, &purge, &suspender)),

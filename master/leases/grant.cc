@@ -32,17 +32,6 @@ std::string Names(const std::vector<ServerId>& servers) {
   return out;
 }
 
-// kWaitingFor if the sealed chunk has damaged replicas, from which repair may make a valid one.
-Status CheckNotAwaitingSalvage(ChunkId chunk, const LocationMap& locations, const record::Chunk& record) {
-  const auto damaged = [&record](const Replica& replica) {
-    return IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale);
-  };
-  if (std::ranges::none_of(locations.Of(chunk), damaged)) return {};
-  Error error(Code::kWaitingFor, "chunk " + ToString(chunk) + ": its damaged replicas must be repaired first");
-  error.retry_after_ms = 1000;
-  return Fail(std::move(error).WithNextStep("see 'picket explain " + ToString(chunk) + "'"));
-}
-
 bool MayHaveLostBytes(const Round& round, const GrantPlan& plan) {
   const auto intact = [&](size_t i) { return round.seats[i].answer.clean || round.seats[i].answer.kept_power; };
   return !plan.set.empty() && std::ranges::none_of(plan.set, intact);
@@ -201,7 +190,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   }
   if (plan->step == GrantPlan::Step::kNotEnough) {
     locations_.attention().Add(work->ask.writer.chunk, true);
-    if (plan->set.empty()) PICKET_CO_TRY(CheckNotAwaitingSalvage(work->ask.writer.chunk, locations_, *record));
+    if (plan->set.empty()) PICKET_CO_TRY(CheckNotDamaged(work->ask.writer.chunk, *record));
     co_return Fail(NotEnough(*work, *round, *plan));
   }
 
@@ -400,6 +389,22 @@ Error Granter::WaitingFor(const Attempt& attempt, const std::vector<ServerId>& s
   if (!servers.empty()) error.server = servers[0].value;
   error.retry_after_ms = static_cast<uint32_t>(retry_after / 1ms);
   return error;
+}
+
+Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
+  const auto damaged = [&](const Replica& replica) {
+    return servers_.LivenessOf(replica.server) != Liveness::kDead &&
+           IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale);
+  };
+  if (std::ranges::none_of(locations_.Of(chunk), damaged)) return {};
+  const std::string name = ToString(chunk);
+  if (options_.beyond_salvage && options_.beyond_salvage(chunk)) {
+    return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: some block is intact in no replica")
+                    .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));
+  }
+  Error error(Code::kWaitingFor, "chunk " + name + ": its damaged replicas must be repaired first");
+  error.retry_after_ms = 1000;
+  return Fail(std::move(error).WithNextStep("see 'picket explain " + name + "'"));
 }
 
 Error Granter::NotEnough(const Work& work, const Round& round, const GrantPlan& plan) const {

@@ -45,6 +45,7 @@ class Granter {
     Nanos patience = 15s;  // for members, while too few have answered
     Nanos linger = 5s;     // for the others, once enough have
     Promises::Options promises;
+    std::function<bool(ChunkId)> beyond_salvage;  // Repairer::IsBeyondSalvage
   };
   Granter(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
           LeaseTable& leases, Orders& orders, Attempts& attempts, LeaseGiver& giver, Options options);
@@ -64,7 +65,7 @@ class Granter {
     std::function<Status()> may_reopen;  // asked in the turn that opens the chunk, after any wait
     bool for_snapshot = false;           // all other grants wait while a snapshot of the file is being taken
   };
-  // kSuperseded, kWaitingFor (with retry_after_ms), kNotEnoughReplicas, kIntegrity, and the refusals of
+  // kSuperseded, kWaitingFor (with retry_after_ms), kNotEnoughReplicas, kIntegrity, kCorrupt, and the refusals of
   // Attempts::Admit. On success `current`, `members` and the answer are durable and the primary has its lease.
   Task<Result<proto::WriteGrant>> Grant(Ask ask);
   const Reconciler& reconciler() const { return reconciler_; }
@@ -106,6 +107,9 @@ class Granter {
   Task<Status> Stop(Attempt attempt, GrantPlan plan);
   Error WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
                    Nanos retry_after) const;
+  // For a chunk without a valid replica. If it is sealed and has damaged ones: kWaitingFor while repair may still put
+  // it together, and kCorrupt once that has failed.
+  Status CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const;
   Error NotEnough(const Work& work, const Round& round, const GrantPlan& plan) const;
 
   static constexpr int kMaxRounds = 6;

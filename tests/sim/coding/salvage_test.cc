@@ -200,6 +200,17 @@ TEST_F(SalvageReplicas, AnAppendWaitsForTheSalvage) {
   ExpectFile(kLength + 10, kFile);
 }
 
+TEST_F(SalvageReplicas, AnAppendFailsOnceTheSalvageHasFailed) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  Scrub();
+  ASSERT_TRUE(Eventually([&] { return RepairStatus().blocked_count() == 1; }, 2min));
+  Append({}, kFile);
+  Status written = Do(writer_->Write(PatternBuffer(1, kLength, 10)));
+  if (written) written = Close();
+  ASSERT_EQ(CodeOf(written), Code::kCorrupt);
+  EXPECT_THAT(written.error().next_step, HasSubstr("chunk mend"));
+}
+
 TEST_F(SalvageReplicas, ATruncationFindsTheDamage) {
   Scatter();
   for (const size_t i : holders_) Reboot(server(i));  // then a recovery verifies what it is asked for
