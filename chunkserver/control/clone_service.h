@@ -13,8 +13,7 @@
 //    same as an order that arrives later, and it leaves nothing to remove.
 // 7. BUILD_FRAGMENT is a copy whose frames come from a FragmentBuild. One that only verifies stores nothing.
 // 8. A damaged replica here may have the last intact copy of a block. It is repaired in place by a salvage, and
-// replaced
-//    only after all frames have been read once without it.
+//    replaced only after all frames have been read once without it.
 // Runs on the chunkserver's executor.
 #pragma once
 
