@@ -116,7 +116,6 @@ Json FactsOf(const client::ServerInfo& server) {
 Json FactsOf(const client::ClusterInfo& cluster) {
   Json servers = Json::array();
   for (const client::ServerInfo& server : cluster.servers) servers.push_back(FactsOf(server));
-  const auto chunks = [&cluster](uint64_t count) { return cluster.chunks_counted ? Json(count) : Json(); };
   return Json{
       {"master", cluster.master},
       {"cluster_id", cluster.cluster_id},
@@ -127,12 +126,13 @@ Json FactsOf(const client::ClusterInfo& cluster) {
       {"software", cluster.software},
       {"uptime_ms", cluster.uptime_ms},
       {"inodes", cluster.inode_count},
-      {"chunks", chunks(cluster.chunk_count)},
+      {"chunks_counted", cluster.chunks_counted},
+      {"chunks", cluster.chunk_count},
       {"open_files", cluster.open_files},
-      {"chunks_under_goal", chunks(cluster.chunks_under_goal)},
-      {"chunks_missing", chunks(cluster.chunks_missing)},
-      {"chunks_misplaced", chunks(cluster.chunks_misplaced)},
-      {"garbage_chunks", chunks(cluster.garbage_chunks)},
+      {"chunks_under_goal", cluster.chunks_under_goal},
+      {"chunks_missing", cluster.chunks_missing},
+      {"chunks_misplaced", cluster.chunks_misplaced},
+      {"garbage_chunks", cluster.garbage_chunks},
       {"coded", FactsOf(cluster.coded)},
       {"servers", std::move(servers)},
   };

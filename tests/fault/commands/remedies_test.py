@@ -61,6 +61,7 @@ class Servers(RemedyTest):
         margin = "All data survives the loss of any 2 servers, no host and no rack."
         self.awaiting(lambda: self.cluster.run("cluster", "status").out.splitlines()[1] == margin, margin)
         self.assertEqual(self.status()["margin"]["servers"], {"losses": 2, "chunks": 1, "total": 3})
+        self.assertIs(self.cluster.ok("admin", "report", "--json").json["chunks_counted"], True)
         self.cluster.kill("chunkserver-1")
         self.cluster.kill("chunkserver-2")
         self.failing(chunkservers="Start the server", write_replicas="Start", replication="Start or add chunkservers",
