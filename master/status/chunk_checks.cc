@@ -1,8 +1,11 @@
 #include "master/status/chunk_checks.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <string>
+#include <vector>
 
 #include "common/base/mutation.h"
 
@@ -95,10 +98,22 @@ void JudgePlacement(const ChunkCensus::Counts& census, CheckResults& results) {
   results["placement"].set_failures(census.misplaced);  // a chunk can fail at several levels
 }
 
-// "any 2 hosts", "no rack".
-std::string AnyOf(uint32_t count, std::string_view noun) {
-  if (count == 0) return fmt::format("no {}", noun);
-  return fmt::format("any {} {}{}", count, noun, count == 1 ? "" : "s");
+// REQUIRES: the data survives the loss of a server.
+std::string SurvivalText(const ChunkCensus::Counts& census) {
+  std::vector<std::string> survived;  // "any 2 hosts"
+  std::vector<std::string> fatal;     // "a rack"
+  for (size_t i = 0; i < census.levels.size(); ++i) {
+    const uint32_t losses = census.levels[i].margin;
+    if (losses == 0) {
+      fatal.push_back(fmt::format("a {}", kMarginLevels[i]));
+    } else {
+      survived.push_back(fmt::format("any {} {}{}", losses, kMarginLevels[i], losses == 1 ? "" : "s"));
+    }
+  }
+  std::string text = "All data survives the loss of " + survived.front();
+  for (size_t i = 1; i < survived.size(); ++i) text += (i + 1 == survived.size() ? " and " : ", ") + survived[i];
+  if (!fatal.empty()) text += fmt::format(", but not of {}", fmt::join(fatal, " or "));
+  return text + ".";
 }
 
 std::string MarginText(const ChunkCensus::Counts& census) {
@@ -112,8 +127,7 @@ std::string MarginText(const ChunkCensus::Counts& census) {
     return fmt::format("The loss of one server can lose data: {} of {} would not survive it.", servers.chunks,
                        CountOf(census.total, "chunk", "chunks"));
   }
-  return fmt::format("All data survives the loss of {}, {} and {}.", AnyOf(servers.margin, "server"),
-                     AnyOf(census.levels[kHostLevel].margin, "host"), AnyOf(census.levels[kRackLevel].margin, "rack"));
+  return SurvivalText(census);
 }
 
 }  // namespace

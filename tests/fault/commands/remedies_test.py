@@ -58,7 +58,7 @@ class Servers(RemedyTest):
         self.healthy()
         self.assertIsNone(self.status()["margin"]["servers"]["losses"])
         self.put("/f")
-        margin = "All data survives the loss of any 2 servers, no host and no rack."
+        margin = "All data survives the loss of any 2 servers, but not of a host or a rack."
         self.awaiting(lambda: self.cluster.run("cluster", "status").out.splitlines()[1] == margin, margin)
         self.assertEqual(self.status()["margin"]["servers"], {"losses": 2, "chunks": 1, "total": 3})
         self.assertIs(self.cluster.ok("admin", "report", "--json").json["chunks_counted"], True)

@@ -61,7 +61,7 @@ TEST_F(VerdictsInThreeRacks, FragmentsThatCrowdIntoTwoRacksAreReportedEverywhere
   EXPECT_EQ(Ask().margin().racks().total(), 3U);
   for (const size_t i : {2U, 5U, 8U}) Administer(i, proto::ServerAdminRequest::DECOMMISSION);
   AwaitFailing("placement");
-  EXPECT_EQ(Ask().margin_text(), "All data survives the loss of any 2 servers, any 2 hosts and no rack.");
+  EXPECT_EQ(Ask().margin_text(), "All data survives the loss of any 2 servers and any 2 hosts, but not of a rack.");
   EXPECT_EQ(FsckOfRoot().chunks_misplaced(), 1U);
   EXPECT_EQ(Do(fs_->Report()).value().chunks_misplaced(), 1U);
   EXPECT_THAT(Do(fs_->admin().Explain(kFile)).value().state(), HasSubstr("misplaced"));

@@ -127,6 +127,14 @@ TEST(ClusterVerdict, AMarginThatIsNotKnownIsNotZero) {
   EXPECT_THAT(status.margin_text(), testing::HasSubstr("not known"));
 }
 
+TEST(ClusterVerdict, TheMarginNamesWhatTheDataDoesNotSurvive) {
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.census->total = 1;
+  facts.census->levels[kServerLevel].margin = 1;
+  EXPECT_EQ(JudgeCluster(facts).margin_text(),
+            "All data survives the loss of any 1 server, but not of a host or a rack.");
+}
+
 TEST(ClusterVerdict, AReplacedServerIsNamedByItsIdAndNeedsNoAction) {
   ClusterFacts facts = BarelyHealthyFacts();
   facts.activity.set_missed_servers(1);
