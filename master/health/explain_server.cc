@@ -120,8 +120,13 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     page.add_reasons(
         fmt::format("no heartbeat for {} s: {}", silent_s,
                     liveness == Liveness::kSuspect ? "it gets no new replicas" : "its replicas are considered lost"));
-    AddStep(&page, "picket-chunkserver --config FILE",
-            "if it is not running, run this on its host to make its replicas available again");
+    if (server->space.disks() == proto::Space::DISKS_FAILED) {
+      AddStep(&page, "sudo picket cluster replace-disk",
+              "if its disk cannot be mounted or repaired, run this on its host with a new one");
+    } else {
+      AddStep(&page, "picket-chunkserver --config FILE",
+              "if it is not running, run this on its host to make its replicas available again");
+    }
     AddDecommissionStep(id, duty, &page);
   }
   if (liveness == Liveness::kLive && duty == Duty::kInService && servers_.RoomOf(*server) == 0) {

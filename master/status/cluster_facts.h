@@ -57,6 +57,8 @@ struct ClusterFacts {
   std::vector<BackgroundTasks::Trouble> task_troubles;
   std::vector<std::string> scrub_problems;
   std::vector<std::string> disk_problems;
+  // The missed servers that count as dead because their last disk has failed, each with its finding.
+  std::map<ServerId, std::string> without_disk;
   size_t servers_in_service = 0;   // and live
   size_t servers_for_a_write = 0;  // at the default replication
   size_t default_replication = 0;

@@ -16,9 +16,13 @@ constexpr double kLittleHeadroomShare = 0.85;
 // A server is named by its ID, because its address may belong to its replacement by now.
 void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
   const proto::ActivityResponse& all = facts.activity;
+  const size_t missed_count = all.missed_servers() - facts.without_disk.size();  // see JudgeDisks
+  size_t unnamed = missed_count;
   uint64_t replaced = 0;
   for (const auto& missed : all.servers()) {
     const proto::Hop& hop = missed.report().hop();
+    if (facts.without_disk.contains(ServerId(hop.server()))) continue;
+    --unnamed;
     const std::string id = ToHex(hop.server());
     const std::string address = Endpoint(hop.host(), static_cast<uint16_t>(hop.port())).ToString();
     std::string finding = fmt::format("chunkserver {} at {} is {}", id, address, missed.report().state());
@@ -34,10 +38,8 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
     }
     results.Report("chunkservers", finding);
     // 'picket admin report' lists only those that have registered with this master.
-    if (all.missed_servers() == 1 || hop.incarnation() == 0)
-      results["chunkservers"].set_command("picket explain " + id);
+    if (missed_count == 1 || hop.incarnation() == 0) results["chunkservers"].set_command("picket explain " + id);
   }
-  const uint32_t unnamed = all.missed_servers() - static_cast<uint32_t>(all.servers_size());
   results.Report("chunkservers", fmt::format("and {} more", unnamed), unnamed);
   for (const std::string& name : facts.vanished_servers) {
     results.Report("chunkservers", name + " does not answer, and has stopped sending heartbeats");
@@ -46,6 +48,17 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
   results["chunkservers"].set_remedy(
       "Wait: the master forgets a replaced server once it is dead and no chunk is missing.");
   results["chunkservers"].set_command("picket fsck /");
+}
+
+// A server without a disk is reported only here: it counts as dead, but starting it would not help.
+void JudgeDisks(const ClusterFacts& facts, CheckResults& results) {
+  for (const auto& [id, finding] : facts.without_disk) results.Report("disks", finding);
+  for (const std::string& problem : facts.disk_problems) results.Report("disks", problem);
+  if (facts.without_disk.empty() || !facts.disk_problems.empty()) return;
+  results["disks"].set_remedy(
+      "Mount or repair the disk; the server then uses it again by itself. For a new disk, run 'sudo picket cluster "
+      "replace-disk' on its machine. If the server is gone for good, decommission it by its ID.");
+  results["disks"].set_command("picket explain " + ToString(facts.without_disk.begin()->first));
 }
 
 void JudgeChunkservers(const ClusterFacts& facts, CheckResults& results) {
@@ -60,7 +73,7 @@ void JudgeChunkservers(const ClusterFacts& facts, CheckResults& results) {
                                facts.servers_for_a_write));
   }
   JudgeMissedServers(facts, results);
-  for (const std::string& problem : facts.disk_problems) results.Report("disks", problem);
+  JudgeDisks(facts, results);
 }
 
 void JudgePorts(const ClusterFacts& facts, CheckResults& results) {

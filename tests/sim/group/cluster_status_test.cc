@@ -147,6 +147,18 @@ TEST(ClusterVerdict, AReplacedServerIsNamedByItsIdAndNeedsNoAction) {
   EXPECT_THAT(check.remedy(), testing::StartsWith("Wait"));
 }
 
+TEST(ClusterVerdict, AServerWithoutADiskIsReportedOnce) {
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.activity.set_missed_servers(2);
+  facts.activity.add_servers()->mutable_report()->mutable_hop()->set_server(1);  // the other one is not named
+  facts.without_disk = {{ServerId(1), "no disk"}, {ServerId(2), "no disk"}};
+  const proto::ClusterStatusResponse status = JudgeCluster(facts);
+  EXPECT_EQ(FailedChecks(status), "degraded disks");
+  EXPECT_THAT(CheckNamed(status, "disks").remedy(), testing::StartsWith("Mount or repair the disk"));
+  facts.activity.set_missed_servers(3);
+  EXPECT_EQ(CheckNamed(JudgeCluster(facts), "chunkservers").failures(), 1U);
+}
+
 TEST(EtcdRules, NoMasterJoinsAnEtcdWithoutLearners) {
   std::vector<EtcdMember> members = {{.id = 1, .address = {"a", 1}, .version = "3.4.3"}};
   EXPECT_TRUE(CheckCanGrow(members));
