@@ -119,8 +119,10 @@ Task<Result<proto::MetadataBackupResponse>> BackupService::Serve(proto::Metadata
 Task<> BackupService::LoadLastBackup(std::string file) {
   last_backup_file_ = std::move(file);
   const auto text = co_await ReadFile(&env_.fs(), last_backup_file_);
-  if (text) std::from_chars(text->data(), text->data() + text->size(), last_served_ns_);
-  if (last_served_ns_ < 0) last_served_ns_ = 0;
+  if (!text) co_return;
+  const char* const end = text->data() + text->size();
+  int64_t time_ns = 0;
+  if (std::from_chars(text->data(), end, time_ns).ptr == end && time_ns > 0) last_served_ns_ = time_ns;
 }
 
 Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request,

@@ -93,16 +93,17 @@ void JudgePeers(const ClusterFacts& facts, CheckResults& results) {
 
 void JudgeBackups(const ClusterFacts& facts, CheckResults& results) {
   const ClusterFacts::Backups& backups = facts.backups;
+  // The standbys of a group hold copies of the metadata.
+  const bool has_standby = std::ranges::any_of(
+      facts.group.members(), [&facts](const auto& member) { return member.address() != facts.group.self().address(); });
   Nanos age = std::chrono::milliseconds(facts.activity.cluster().uptime_ms());
   std::string last = "no metadata backup since this master became active " + RoughDuration(age) + " ago";
   if (backups.last_ns != 0) {
     const Nanos since_last(facts.now_ns - backups.last_ns);
     last = "the last metadata backup was taken " + RoughDuration(since_last) + " ago";
-    age = std::min(age, since_last);  // another master may have a newer one
+    // Another master may know of a newer one, and a schedule needs time after a start.
+    age = has_standby || backups.period > 0ns ? std::min(age, since_last) : since_last;
   }
-  // The standbys of a group hold copies of the metadata.
-  const bool has_standby = std::ranges::any_of(
-      facts.group.members(), [&facts](const auto& member) { return member.address() != facts.group.self().address(); });
   if (backups.last_ns == 0 && !has_standby && !PICKET_MUTANT(verdict_first_backup)) {
     results.Report("first_backup", "the only master knows of no backup: if its disk is lost, so is every file");
   } else {

@@ -9,8 +9,8 @@
 
 namespace picket {
 
-// In the master's directory: the Unix time, in nanoseconds, of the last backup that a client took or that the directory
-// was restored from, as a decimal number. Only the cluster's status depends on it.
+// In the master's directory since format 7: the Unix time, in nanoseconds, of the last backup that a client took or
+// that the directory was restored from, as a decimal number. Only the cluster's status depends on it.
 inline constexpr std::string_view kLastBackupFile = "last_backup";
 
 struct BackupOptions {
