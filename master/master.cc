@@ -186,11 +186,16 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   spawn_reporting("retry cache expiry", answers, &AnswerTable::SweepLoop);
   const std::string purging = "the purge of deleted files";
   tasks.Spawn(purging, reclaimer.Run(tasks.ReporterOf(purging), tasks.ReporterOf("trash trimming")));
+  backlogs.Watch(purging, [this] { return reclaimer.MeasureBacklog(); });
   machines.Start();
-  spawn_reporting("trash expiry", trash, &Trash::ExpireLoop);
+  const std::string expiring = "trash expiry";
+  spawn_reporting(expiring, trash, &Trash::ExpireLoop);
+  backlogs.Watch(expiring, [this] { return trash.MeasureBacklog(); });
   spawn_reporting("event expiry", events, &EventLog::Run);
   spawn_reporting("the change of replication factors", goals, &GoalChanges::Run);
-  spawn_reporting("the snapshot sweep", sweeper, &SnapshotSweeper::Run);
+  const std::string sweeping = "the snapshot sweep";
+  spawn_reporting(sweeping, sweeper, &SnapshotSweeper::Run);
+  backlogs.Watch(sweeping, [this] { return sweeper.MeasureBacklog(); });
   spawn_reporting(BacklogSampler::kGarbageCollection, garbage, &GarbageCollector::Run);
   spawn_reporting("stale replica collection", stale, &StaleCollector::Run);
   tasks.Spawn(BacklogSampler::kRepair, repairer.Run());

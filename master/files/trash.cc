@@ -169,7 +169,21 @@ Task<Result<size_t>> Trash::ExpireSome() {
   }
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
+  expired_ += count;
   co_return count;
+}
+
+Result<BackgroundTasks::Backlog> Trash::MeasureBacklog() const {
+  uint64_t left = 0;
+  const auto count_before = [this, &left](std::string_view index, int64_t until_ns) {
+    return store_.Scan(index, "", kMaxExpiredAtOnce, [&left, until_ns](std::string_view key, std::string_view) {
+      if (static_cast<int64_t>(keys::NumberBeforeLast(key)) < until_ns) ++left;
+    });
+  };
+  const int64_t overdue_ns = env_.WallNanos() - (2 * kExpiryPeriod).count();
+  PICKET_TRY(count_before(keys::kOwnTrash, overdue_ns));
+  PICKET_TRY(count_before(keys::kTrash, overdue_ns - (static_cast<int64_t>(options_.retention_ms) * 1'000'000)));
+  return BackgroundTasks::Backlog{left, "trash entries", expired_, env_.Now(), "", left > 0};
 }
 
 }  // namespace picket

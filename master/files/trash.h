@@ -44,6 +44,8 @@ class Trash {
   Task<> ExpireLoop(BackgroundTasks::Reporter reporter = {});
   // Hands what is over its time to the purge queue, at most kMaxExpiredAtOnce; how many. Durable on return.
   Task<Result<size_t>> ExpireSome();
+  // The trashed roots that should have expired by now.
+  Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
   static constexpr size_t kMaxExpiredAtOnce = 64;
 
@@ -59,6 +61,7 @@ class Trash {
   Namespace& names_;
   PurgeQueue& purge_;
   Options options_;
+  uint64_t expired_ = 0;  // index rows, since the start
 };
 
 }  // namespace picket

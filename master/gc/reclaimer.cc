@@ -135,7 +135,20 @@ Task<Result<bool>> Reclaimer::Step() {
   for (Part& part : parts) Take(&batch, std::move(part));
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
+  ++steps_;
   co_return true;
+}
+
+Result<BackgroundTasks::Backlog> Reclaimer::MeasureBacklog() const {
+  const int64_t overdue_ns = env_.WallNanos() - (2 * kClockCheck).count();
+  uint64_t left = 0;
+  const MetaStore::Visitor count_queued = [&left](std::string_view, std::string_view) { ++left; };
+  const MetaStore::Visitor count_overdue = [&left, overdue_ns](std::string_view key, std::string_view) {
+    if (static_cast<int64_t>(keys::NumberBeforeLast(key)) < overdue_ns) ++left;
+  };
+  PICKET_TRY(store_.Scan(keys::kPurge, "", kMaxPartsPerStep, count_queued));
+  PICKET_TRY(store_.Scan(keys::kGrace, "", kMaxPartsPerStep, count_overdue));
+  return BackgroundTasks::Backlog{left, "files and directories", steps_, env_.Now(), "", left >= kMaxPartsPerStep};
 }
 
 Result<Reclaimer::Part> Reclaimer::Read(Entry entry, size_t limit) const {

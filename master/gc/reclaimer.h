@@ -26,6 +26,8 @@ class Reclaimer {
   Task<> Run(BackgroundTasks::Reporter reporter = {}, BackgroundTasks::Reporter trimmer_reporter = {});
   // One step; false when the queue is empty. Durable on return.
   Task<Result<bool>> Step();
+  // What is queued, or should be by now. It is behind when that is a whole step or more.
+  Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
   // Children, chunks and inodes of one step.
   static constexpr size_t kMaxPartsPerStep = 512;
@@ -62,6 +64,7 @@ class Reclaimer {
   std::string child_after_;
   Mono resumed_;            // when it began, or last waited for the master to take changes
   bool caught_up_ = false;  // the last step took all that there was
+  uint64_t steps_ = 0;      // that were committed
 };
 
 }  // namespace picket

@@ -10,10 +10,12 @@ namespace {
 
 constexpr Nanos kPauseAfterError = 10s;
 constexpr Nanos kQuietPause = 1s;
+constexpr Nanos kLongSweep = 1min;
 
 }  // namespace
 
 Task<> SnapshotSweeper::Run(BackgroundTasks::Reporter reporter) {
+  reporter_ = reporter;
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
       co_await env_.Sleep(kQuietPause);
@@ -39,12 +41,15 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
   if (!asked) co_return Fail(asked.error());
   if (!*asked && !retained_.recount_due()) co_return false;
   retained_.BeginRecount();
+  pass_began_ = env_.Now();
   std::string after;
   for (bool more = true; more;) {
     PICKET_CO_TRY(serving_.Check());
     auto stepped = co_await Step(&after);
     if (!stepped) co_return Fail(stepped.error());
     more = *stepped;
+    ++steps_;
+    reporter_.NoteProgress();
     PICKET_CO_TRY(displaced_.Step());
     co_await env_.Sleep(Nanos(0));
   }
@@ -57,6 +62,14 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return true;
+}
+
+Result<BackgroundTasks::Backlog> SnapshotSweeper::MeasureBacklog() const {
+  const auto asked = store_.Get(keys::Counter(keys::kSnapshotSweep));
+  if (!asked) return Fail(asked.error());
+  const bool due = asked->has_value() || retained_.recount_due();
+  const bool behind = due && env_.Now() - pass_began_ >= kLongSweep;
+  return BackgroundTasks::Backlog{due ? 1U : 0U, "passes", steps_, env_.Now(), "", behind};
 }
 
 Status SnapshotSweeper::ReviewFile(Batch* batch, InodeId file, const record::Row& image) {

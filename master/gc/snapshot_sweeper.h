@@ -37,6 +37,8 @@ class SnapshotSweeper {
   Task<> Run(BackgroundTasks::Reporter reporter = {});
   // Looks at every image, if a snapshot has been removed or a recount is due; false otherwise. Durable on return.
   Task<Result<bool>> Sweep();
+  // The pass that is due or under way. It is behind while one pass takes long.
+  Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
   static constexpr size_t kStep = 128;  // images looked at between two turns
 
@@ -58,6 +60,9 @@ class SnapshotSweeper {
   ChunkTable& chunks_;
   GoalChanges& goals_;
   Attention& attention_;
+  BackgroundTasks::Reporter reporter_;
+  Mono pass_began_;     // the latest one
+  uint64_t steps_ = 0;  // that have succeeded
 };
 
 }  // namespace picket

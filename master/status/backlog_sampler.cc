@@ -12,9 +12,12 @@ Task<> BacklogSampler::Run() {
   }
 }
 
-void BacklogSampler::Note(const char* task, BackgroundTasks::Backlog backlog) {
+void BacklogSampler::Note(const std::string& task, BackgroundTasks::Backlog backlog) {
   // A pause is reported by the check of its cause. Afterwards the task gets its full time again.
-  if (in_.serving.quiet() || in_.safe_mode.starting()) backlog.left = 0;
+  if (in_.serving.quiet() || in_.safe_mode.starting()) {
+    backlog.left = 0;
+    backlog.behind = false;
+  }
   tasks_.NoteBacklog(task, std::move(backlog));
 }
 
@@ -37,6 +40,11 @@ void BacklogSampler::Sample() {
   const auto expired = in_.sessions.Expired(SessionTable::Limit::kHard, SIZE_MAX);
   const uint64_t oldest = expired.empty() ? 0 : expired.front().inode.value;
   Note(kLeaseRecovery, {expired.size(), "files", oldest, now, "picket fsck --open /"});
+
+  for (const auto& [task, measure] : measures_) {
+    // If the metadata cannot be read, the task's own steps fail too.
+    if (auto backlog = measure()) Note(task, std::move(*backlog));
+  }
 
   if (!in_.census.last()) return;
   const ChunkCensus::Counts& census = *in_.census.last();

@@ -2,6 +2,11 @@
 // keeps the census recent, from which some of the figures come. Runs on the master's executor.
 #pragma once
 
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+
 #include "master/chunks/safe_mode.h"
 #include "master/coding/conversion_status.h"
 #include "master/files/session_table.h"
@@ -33,15 +38,20 @@ class BacklogSampler {
   };
   BacklogSampler(Env& env, const Sources& sources, BackgroundTasks& tasks) : env_(env), in_(sources), tasks_(tasks) {}
 
+  // For a task that measures its own backlog.
+  using Measure = std::function<Result<BackgroundTasks::Backlog>()>;
+  void Watch(const std::string& task, Measure measure) { measures_[task] = std::move(measure); }
+
   Task<> Run();
 
  private:
   void Sample();
-  void Note(const char* task, BackgroundTasks::Backlog backlog);
+  void Note(const std::string& task, BackgroundTasks::Backlog backlog);
 
   Env& env_;
   const Sources in_;
   BackgroundTasks& tasks_;
+  std::map<std::string, Measure> measures_;
 };
 
 }  // namespace picket

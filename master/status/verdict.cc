@@ -128,9 +128,14 @@ void JudgeBackgroundWork(const ClusterFacts& facts, CheckResults& results) {
   if (facts.not_active.empty() && facts.read_only.empty() && facts.history_lost.empty()) {
     for (const BackgroundTasks::Trouble& trouble : facts.task_troubles) {
       results.Report("background_tasks", trouble.text);
-      if (trouble.command.empty() || tasks.failures() > 1) continue;
-      tasks.set_remedy("Remove what the work waits for; it then goes on by itself.");
-      tasks.set_command(trouble.command);
+      if (tasks.failures() > 1) continue;
+      if (trouble.too_slow) {
+        tasks.set_remedy("Let it catch up: delete less for a while, or give the master a faster disk.");
+        tasks.set_command("picket cluster status");
+      } else if (!trouble.command.empty()) {
+        tasks.set_remedy("Remove what the work waits for; it then goes on by itself.");
+        tasks.set_command(trouble.command);
+      }
     }
   }
   for (const std::string& problem : facts.scrub_problems) results.Report("scrub", problem);

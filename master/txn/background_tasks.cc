@@ -21,6 +21,10 @@ void BackgroundTasks::Reporter::End(const Error* error) const {
   state_->error = error->ToString();
 }
 
+void BackgroundTasks::Reporter::NoteProgress() const {
+  if (state_ != nullptr && state_->step_began) Begin();
+}
+
 Task<> BackgroundTasks::Supervise(State* state, Task<> loop) {
   co_await std::move(loop);
   state->ended = true;
@@ -33,6 +37,7 @@ void BackgroundTasks::NoteBacklog(const std::string& name, Backlog backlog) {
       PICKET_MUTANT(backlog_stalls)) {
     task.progressed = backlog.counted;
   }
+  if (!before.behind) task.fell_behind = backlog.counted;
   task.backlog = std::move(backlog);
 }
 
@@ -40,6 +45,7 @@ std::vector<BackgroundTasks::Trouble> BackgroundTasks::Troubles() const {
   std::vector<Trouble> troubles;
   for (const auto& [name, task] : tasks_) {
     const Nanos stalled = task.backlog.counted - task.progressed;
+    const Nanos behind = task.backlog.counted - task.fell_behind;
     if (task.ended) {
       troubles.push_back({name + " has stopped", ""});
     } else if (!task.error.empty() && task.last_failure - task.first_failure >= kFailingFor) {
@@ -50,9 +56,11 @@ std::vector<BackgroundTasks::Trouble> BackgroundTasks::Troubles() const {
       troubles.push_back(
           {fmt::format("{} has not finished a step for {} min", name, (env_.Now() - *task.step_began) / 1min), ""});
     } else if (task.backlog.left > 0 && stalled >= kStalledFor) {
-      troubles.push_back({fmt::format("{} has made no progress for {} min; {} waiting: {}", name, stalled / 1min,
-                                      task.backlog.unit, task.backlog.left),
+      troubles.push_back({fmt::format("{} has made no progress for {} min; {} waiting: at least {}", name,
+                                      stalled / 1min, task.backlog.unit, task.backlog.left),
                           task.backlog.command});
+    } else if (task.backlog.behind && behind >= kBehindFor) {
+      troubles.push_back({fmt::format("{} has been behind for {} h", name, behind / 1h), "", true});
     }
   }
   return troubles;

@@ -1,6 +1,6 @@
 // Knows whether the master's background tasks work. A task is in trouble if its loop has ended, if its steps keep
-// failing, if one step does not end, or if its backlog does not shrink. Nothing but the cluster's status depends on it.
-// Runs on the master's executor.
+// failing, if one step does not end, if its backlog does not shrink, or if it does not catch up. Nothing but the
+// cluster's status depends on it. Runs on the master's executor.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@ class BackgroundTasks {
   static constexpr Nanos kFailingFor = 1min;
   static constexpr Nanos kLongestStep = 1h;
   static constexpr Nanos kStalledFor = 30min;
+  static constexpr Nanos kBehindFor = 6h;
 
   // How a loop reports its steps. It must not outlive its BackgroundTasks. A default one reports to nobody.
   class Reporter {
@@ -37,6 +38,8 @@ class BackgroundTasks {
     }
     // For a step that never suspends. `error` is null if it succeeded, or if nothing is left to do.
     void End(const Error* error) const;
+    // For a step that has many parts: one more is done, so the step does not hang.
+    void NoteProgress() const;
 
    private:
     friend class BackgroundTasks;
@@ -48,15 +51,17 @@ class BackgroundTasks {
   };
 
   struct Backlog {
-    uint64_t left = 0;
+    uint64_t left = 0;    // at least
     std::string unit;     // "chunks"
     uint64_t marker = 0;  // any value that changes when some of the work gets done
     Mono counted;         // when `left` was true
     std::string command;  // that shows why the work waits
+    bool behind = false;  // more waits than a task that keeps up would leave
   };
   struct Trouble {
     std::string text;
-    std::string command;  // empty: only the master's log says more
+    std::string command;    // empty: only the master's log says more
+    bool too_slow = false;  // the task works, but does not catch up
   };
 
   explicit BackgroundTasks(Env& env) : env_(env) {}
@@ -78,6 +83,7 @@ class BackgroundTasks {
     Mono last_failure;
     Backlog backlog;
     Mono progressed;
+    Mono fell_behind;
   };
   static Task<> Supervise(State* state, Task<> loop);
 
