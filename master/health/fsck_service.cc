@@ -120,6 +120,7 @@ struct FsckService::Page {
   proto::FsckCursor last;
   size_t bytes = 0;
   bool above_trash = false;
+  bool moved_out = false;  // the walk is in a snapshot, in what has been moved out of the tree
   uint64_t skipped = 0;  // directories that the caller may not list, in the answers before too
 };
 
@@ -172,6 +173,13 @@ Result<std::vector<ChunkRow>> FsckService::LookAtChunks(Page* page, proto::FsckF
       const auto wanted = chunks_.WantedReplication(row, file->replication());
       if (!wanted) return Fail(wanted.error());
       row.record.set_replication(*wanted);  // it may not have reached the chunk yet
+    }
+    if (page->moved_out) {
+      const auto present = chunks_.At(InodeId(file->inode()), row.record.index());
+      if (!present) return Fail(present.error());
+      if (!*present || (*present)->id != row.id) continue;  // LookAtKept finds it
+      proto::FsckTotals& totals = *page->response.mutable_totals();
+      totals.set_bytes(totals.bytes() + row.record.length());
     }
     PICKET_TRY(LookAtChunk(page, file, row, &coding, as_of != kNow));
   }
@@ -232,7 +240,7 @@ Task<Result<bool>> FsckService::LookAtFile(Page* page, proto::FsckFile file, uin
     page->servers = health_.Servers(std::move(page->servers.gone));
   }
   proto::FsckTotals& totals = *page->response.mutable_totals();
-  if (!page->OnlyCounts(file)) totals.set_bytes(totals.bytes() + file.length());
+  if (!page->OnlyCounts(file) && !page->moved_out) totals.set_bytes(totals.bytes() + file.length());
   page->Finish(std::move(file));
   co_return true;
 }
@@ -288,6 +296,107 @@ Task<Status> FsckService::LookAtKept(Page* page, Path top, proto::FsckCursor cur
   co_return Status();
 }
 
+bool FsckService::MayList(const Page& page, const Entry& directory) const {
+  return CheckListing(names_, page.request.caller(), directory) || PICKET_MUTANT(access_names);
+}
+
+Task<Result<bool>> FsckService::LookAtItem(Page* page, TreeWalk* walk, TreeWalk::Item item, bool is_top) {
+  const Entry& entry = item.entry;
+  if (page->moved_out && !is_top) {
+    const auto in_place = SnapshotFinder(env_, store_, names_).IsInPlace(entry);
+    if (!in_place) co_return Fail(in_place.error());
+    if (!*in_place) {  // its own name was removed too, so it has a turn of its own
+      if (entry.is_directory()) walk->Skip();
+      page->Done(item.path.ToString());
+      co_return true;
+    }
+  }
+  const bool only_counted = page->above_trash && Trash::Contains(item.path);
+  if (!entry.is_directory()) {
+    proto::FsckFile file = FileOf(item.path, entry);
+    if (!only_counted) JudgeSession(entry, page, &file);
+    co_return co_await LookAtFile(page, std::move(file), entry.as_of, 0);
+  }
+  proto::FsckTotals& totals = *page->response.mutable_totals();
+  if (only_counted && PICKET_MUTANT(fsck_counts_trash)) walk->Skip();
+  if (!only_counted && !page->moved_out) totals.set_directories(totals.directories() + 1);
+  if (!only_counted && !MayList(*page, entry)) ++page->skipped;
+  page->Done(item.path.ToString());
+  co_return true;
+}
+
+Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor, bool resume) {
+  TreeWalk walk(names_, [this, page](const Entry& directory) { return MayList(*page, directory); });
+  if (!resume) {
+    PICKET_CO_TRY(walk.Begin(top));
+  } else {
+    auto last = Path::Parse(cursor.file().path());
+    if (!last || !last->IsWithin(top.path)) {
+      co_return Fail(Code::kInvalidArgument, "the fsck cursor is for another path");
+    }
+    PICKET_CO_TRY(walk.BeginAfter(top, *last));
+    const auto resumed = names_.Resolve(nullptr, kRootInode, *last, Purpose::kRead);
+    if (!resumed) co_return Fail(resumed.error());
+    if (cursor.next_index() > 0 && resumed->target && resumed->id.value == cursor.file().inode() &&
+        IsVisible(names_, page->request.caller(), *last, top.path)) {
+      proto::FsckFile file = FileOf(*last, *resumed->target);
+      file.set_continued(true);
+      file.set_state(cursor.file().state());
+      file.set_reason(cursor.file().reason());
+      auto whole = co_await LookAtFile(page, std::move(file), resumed->target->as_of, cursor.next_index());
+      if (!whole || !*whole) co_return whole;
+    }
+  }
+  for (size_t looked = 1;; ++looked) {
+    auto item = walk.Next();
+    if (!item) co_return Fail(item.error());
+    if (!*item) break;
+    auto whole = co_await LookAtItem(page, &walk, std::move(**item), /*is_top=*/!resume && looked == 1);
+    if (!whole || !*whole) co_return whole;
+    if (page->IsFull(env_.Now())) co_return false;
+    if (looked % kStep == 0) {
+      co_await env_.Sleep(Nanos(0));
+      page->servers = health_.Servers(std::move(page->servers.gone));
+    }
+  }
+  page->last.Clear();
+  co_return true;
+}
+
+Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::FsckCursor cursor) {
+  const SnapshotFinder finder(env_, store_, names_);
+  const auto any = finder.AnyWithin(top);
+  if (!any) co_return Fail(any.error());
+  if (!*any) co_return true;
+  page->moved_out = true;
+  const auto last = Path::Parse(cursor.file().path());
+  std::string after = cursor.moved_after();
+  for (size_t looked = 1;; ++looked) {
+    const std::string before = after;
+    const auto moved = finder.NextMovedOut(&after, top);
+    if (!moved) co_return Fail(moved.error());
+    if (after.empty()) break;
+    if (*moved && IsVisible(names_, page->request.caller(), **moved, top)) {
+      auto root = names_.Resolve(nullptr, kRootInode, **moved, Purpose::kRead);
+      if (!root) co_return Fail(root.error());
+      const bool resume = looked == 1 && last && last->IsWithin(**moved);
+      auto whole = co_await LookAtTree(page, std::move(*root), cursor, resume);
+      if (whole && !*whole) page->last.set_moved_after(before);
+      if (!whole || !*whole) co_return whole;
+    }
+    // A tree may have taken most of a step, so others get a turn after each.
+    if (!*moved && looked % kStep != 0) continue;
+    if (page->IsFull(env_.Now())) {
+      page->last.set_moved_after(after);
+      co_return false;
+    }
+    co_await env_.Sleep(Nanos(0));
+    page->servers = health_.Servers(std::move(page->servers.gone));
+  }
+  page->moved_out = false;
+  co_return true;
+}
+
 Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, Mono deadline) {
   const auto at = CheckAccess(names_, request);
   if (!at) co_return Fail(at.error());
@@ -305,56 +414,17 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
     PICKET_CO_TRY(co_await LookAtKept(&page, *top, std::move(cursor)));
     co_return page.Take();
   }
-  const auto may_list = [this, &request](const Entry& directory) {
-    return CheckListing(names_, request.caller(), directory) || PICKET_MUTANT(access_names);
-  };
-  TreeWalk walk(names_, may_list);
-  if (request.cursor().empty()) {
-    PICKET_CO_TRY(walk.Begin(*at));
-  } else {
-    auto last = Path::Parse(cursor.file().path());
-    if (!last || !last->IsWithin(*top)) co_return Fail(Code::kInvalidArgument, "the fsck cursor is for another path");
-    PICKET_CO_TRY(walk.BeginAfter(*at, *last));
-    const auto resumed = names_.Resolve(nullptr, kRootInode, *last, Purpose::kRead);
-    if (!resumed) co_return Fail(resumed.error());
-    if (cursor.next_index() > 0 && resumed->target && resumed->id.value == cursor.file().inode() &&
-        IsVisible(names_, request.caller(), *last, *top)) {
-      proto::FsckFile file = FileOf(*last, *resumed->target);
-      file.set_continued(true);
-      file.set_state(cursor.file().state());
-      file.set_reason(cursor.file().reason());
-      auto whole = co_await LookAtFile(&page, std::move(file), resumed->target->as_of, cursor.next_index());
-      if (!whole) co_return Fail(whole.error());
-      if (!*whole) co_return page.Take();
-    }
+  if (cursor.moved_after().empty()) {
+    const auto whole = co_await LookAtTree(&page, *at, cursor, /*resume=*/!request.cursor().empty());
+    if (!whole) co_return Fail(whole.error());
+    // What is in a snapshot was just walked.
+    if (!*whole || top->IsInSnapshot()) co_return page.Take();
+    cursor.Clear();
+    cursor.set_moved_after(SnapshotFinder::BeforeMovedOut());
   }
-  for (size_t looked = 1;; ++looked) {
-    auto item = walk.Next();
-    if (!item) co_return Fail(item.error());
-    if (!*item) break;
-    const Entry& entry = (*item)->entry;
-    const bool only_counted = page.above_trash && Trash::Contains((*item)->path);
-    if (entry.is_directory()) {
-      if (only_counted && PICKET_MUTANT(fsck_counts_trash)) walk.Skip();
-      if (!only_counted) page.response.mutable_totals()->set_directories(page.response.totals().directories() + 1);
-      if (!only_counted && !may_list(entry)) ++page.skipped;
-      page.Done((*item)->path.ToString());
-    } else {
-      proto::FsckFile file = FileOf((*item)->path, entry);
-      if (!only_counted) JudgeSession(entry, &page, &file);
-      auto whole = co_await LookAtFile(&page, std::move(file), entry.as_of, 0);
-      if (!whole) co_return Fail(whole.error());
-      if (!*whole) co_return page.Take();
-    }
-    if (page.IsFull(env_.Now())) co_return page.Take();
-    if (looked % kStep == 0) {
-      co_await env_.Sleep(Nanos(0));
-      page.servers = health_.Servers(std::move(page.servers.gone));
-    }
-  }
-  page.last.Clear();
-  // What is in a snapshot was just walked.
-  if (!top->IsInSnapshot()) PICKET_CO_TRY(co_await LookAtKept(&page, *top, proto::FsckCursor()));
+  const auto all_moved = co_await LookAtMovedOut(&page, *top, std::move(cursor));
+  if (!all_moved) co_return Fail(all_moved.error());
+  if (*all_moved) PICKET_CO_TRY(co_await LookAtKept(&page, *top, proto::FsckCursor()));
   co_return page.Take();
 }
 

@@ -1,8 +1,9 @@
 // FSCK: how the files of a tree are, page by page; and the one repair that loses something (fsck.proto).
 //
 // 1. An answer is bounded in bytes and in time; what is left goes on behind its cursor. Between two steps others run.
-//    What is in the trash is looked at only when it is asked for. After a tree come the chunks that only snapshots of
-//    it show, by their paths there: what the files of now hold as well is looked at once.
+//    Files in the trash are named only when it is asked for. After a tree comes what only snapshots of it show, by the
+//    paths there: first what was moved out of it, then the chunks that have no file any more. What the tree's files
+//    hold as well is looked at once.
 // 2. What is said of a chunk is one look at the tables; what is said of a tree is no snapshot.
 // 3. A file is given up only while a chunk of it is LOST, judged in the batch that moves it to the trash: neither in
 //    safe mode, nor while a server is away that may have the chunk, unless an operator has named that server as gone,
@@ -62,6 +63,11 @@ class FsckService {
   struct Page;  // one answer in the making
   Task<Result<proto::FsckResponse>> Serve(proto::FsckRequest request, Mono deadline);
   Task<Result<proto::FsckResponse>> Look(proto::FsckRequest request, Mono deadline);
+  // These three return false if the answer is full before their end. Without `resume`, the cursor is ignored.
+  Task<Result<bool>> LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor, bool resume);
+  Task<Result<bool>> LookAtItem(Page* page, TreeWalk* walk, TreeWalk::Item item, bool is_top);
+  Task<Result<bool>> LookAtMovedOut(Page* page, Path top, proto::FsckCursor cursor);
+  bool MayList(const Page& page, const Entry& directory) const;
   // Goes on with the chunks of a file (in a snapshot: as_of) from `index` on; false: the answer is full before its end.
   Task<Result<bool>> LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index);
   Result<std::vector<ChunkRow>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of, uint64_t index) const;

@@ -74,6 +74,49 @@ Result<std::vector<SnapshotFinder::Kept>> SnapshotFinder::Next(std::string* afte
   return found;
 }
 
+std::string SnapshotFinder::BeforeMovedOut() { return std::string(keys::kImages).append(keys::kDentries); }
+
+Result<std::optional<Path>> SnapshotFinder::NextMovedOut(std::string* after, const Path& top) const {
+  const auto images = store_.Scan(BeforeMovedOut(), *after, 1);
+  if (!images) return Fail(images.error());
+  if (images->empty()) {
+    after->clear();
+    return std::optional<Path>();
+  }
+  const MetaRow& row = images->front();
+  const uint64_t from = keys::ImageOf(*after) == keys::ImageOf(row.key) ? keys::LastNumber(*after) : 0;
+  *after = row.key;
+  record::Row image;
+  record::Dentry name;
+  if (!image.ParseFromString(row.value) || !name.ParseFromString(image.value())) {
+    return Fail(Code::kCorrupt, "the image of a row does not parse");
+  }
+  if (image.remove()) return std::optional<Path>();
+  const InodeId id(name.inode());
+  if (const auto entry = names_.Get(id); !entry) {
+    if (entry.error().code != Code::kNotFound) return Fail(entry.error());
+    return std::optional<Path>();
+  }
+  const auto present = names_.PathOf(id);
+  if (!present) return Fail(present.error());
+  if (*present && (*present)->IsWithin(top)) return std::optional<Path>();
+  const auto& all = names_.snapshots().all();
+  for (auto it = all.lower_bound(keys::LastNumber(row.key)); it != all.begin();) {
+    const uint64_t as_of = (--it)->first;
+    if (as_of < from) break;
+    auto place = PlaceOf({ChunkId(), id, 0, as_of, as_of + 1}, top);
+    if (!place) return Fail(place.error());
+    if (*place) return std::optional<Path>(std::move((*place)->path));
+  }
+  return std::optional<Path>();
+}
+
+Result<bool> SnapshotFinder::IsInPlace(const Entry& then) const {
+  const auto now = names_.Lookup(Namespace::ParentId(then.inode), then.inode.name());
+  if (!now) return Fail(now.error());
+  return now->has_value() && (*now)->id == then.id;
+}
+
 Task<Result<std::string>> SnapshotFinder::Find(ChunkId chunk, Mono deadline) const {
   std::set<ChunkId> chunks;
   chunks.insert(chunk);

@@ -47,6 +47,15 @@ class SnapshotFinder {
   // Of its file, in the oldest such snapshot that shows it within `top`.
   Result<std::optional<Place>> PlaceOf(const Kept& kept, const Path& top) const;
 
+  // What was moved out of a tree, or is deleted but not purged yet, still has its chunks, so Next does not give them.
+  // Looks at the one removed name behind `after`, which moves on; it is BeforeMovedOut() at the beginning, and empty
+  // once that was all. If the file or directory exists outside `top`, returns its path in the newest snapshot that
+  // shows it within `top`.
+  Result<std::optional<Path>> NextMovedOut(std::string* after, const Path& top) const;
+  static std::string BeforeMovedOut();
+  // Whether an entry of a snapshot is still in the same directory, under the same name.
+  Result<bool> IsInPlace(const Entry& then) const;
+
   static constexpr size_t kStep = 256;  // images looked at between two turns
 
  private:

@@ -273,6 +273,43 @@ TEST_F(FsckTest, WhatOnlySnapshotsShowIsLookedAtToo) {
   EXPECT_EQ(Fsck("/d/.snapshot/s").files_size(), 1);
 }
 
+TEST_F(FsckTest, WhatWasMovedOutOfASnapshotIsLookedAtOnceOnPagesOfAnySize) {
+  const auto move = [this](const std::string& from, const std::string& to) {
+    proto::RenameRequest rename;
+    Identify(rename.mutable_mutation());
+    rename.set_from(from);
+    rename.set_to(to);
+    EXPECT_TRUE(Call<proto::RenameResponse>(proto::RENAME, rename));
+  };
+  proto::MkdirRequest mkdir;
+  Identify(mkdir.mutable_mutation());
+  mkdir.set_path("/d/sub");
+  ASSERT_TRUE(Call<proto::MkdirResponse>(proto::MKDIR, mkdir));
+  for (const char* path : {"/d/f", "/d/sub/a", "/d/sub/b", "/d/sub/c", "/d/sub/stays"}) WriteFile(path);
+  Snapshot("/d", "s");
+  move("/d/f", "/f");
+  move("/d/sub/stays", "/d/stays");
+  move("/d/sub", "/sub");
+  move("/sub/c", "/c");
+  EXPECT_EQ(Fsck("/").totals().chunks(Health::HEALTHY), 5U);
+  for (const uint32_t max_bytes : {0U, 1U}) {
+    proto::FsckRequest request;
+    request.set_path("/d");
+    request.set_all_files(true);
+    request.set_max_bytes(max_bytes);
+    std::vector<std::string> paths;
+    int pages = 0;
+    do {
+      const proto::FsckResponse page = Fsck(request).value();
+      for (const proto::FsckFile& listed : page.files()) paths.push_back(listed.path());
+      request.set_cursor(page.cursor());
+      ASSERT_LT(++pages, 20);
+    } while (!request.cursor().empty());
+    EXPECT_THAT(paths, testing::UnorderedElementsAre("/d/stays", "/d/.snapshot/s/f", "/d/.snapshot/s/sub/a",
+                                                     "/d/.snapshot/s/sub/b", "/d/.snapshot/s/sub/c"));
+  }
+}
+
 TEST_F(FsckTest, PagesOfWhatOnlySnapshotsShowAddUp) {
   constexpr uint64_t kChunks = 300;  // more than one look
   WriteChunks("/big", kChunks);
