@@ -307,6 +307,10 @@ Result<std::vector<ChunkRow>> Master::ChunkRecords() const {
   return parts_->chunks.Scan(ChunkId(), SIZE_MAX);
 }
 
+bool Master::OnlyDeletedFileHas(const ChunkRow& chunk) const {
+  return active() && parts_->health.OnlyDeletedFileHas(chunk);
+}
+
 uint16_t Master::port() const { return started_ ? parts_->server.port() : options_.listen.port; }
 const std::string& Master::cluster() const { return base_->secret.cluster; }
 

@@ -116,6 +116,8 @@ class Master {
   // The record of every chunk, in the order of IDs, for the simulator's checkers. It does not yield, so it is only for
   // small clusters. kUnavailable unless the master is active.
   Result<std::vector<ChunkRow>> ChunkRecords() const;
+  // HealthView::OnlyDeletedFileHas, for the same checkers. False unless the master is active.
+  bool OnlyDeletedFileHas(const ChunkRow& chunk) const;
   uint16_t port() const;
   const std::string& cluster() const;
 

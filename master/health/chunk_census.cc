@@ -133,6 +133,11 @@ Task<Status> ChunkCensus::Walk() {
         continue;
       }
       const ChunkFinding finding = health_.Judge(row, servers);
+      if (health_.IsWrittenOff(row, finding)) {
+        ++counts.garbage;
+        ++counts.written_off;
+        continue;
+      }
       ++counts.chunks[static_cast<size_t>(finding.state)];
       if (finding.Count(&Redundancy::readable) > finding.goal()) ++counts.above_goal;
       if (finding.in_one_rack) ++counts.in_one_rack;

@@ -60,6 +60,7 @@ class ChunkCensus {
     uint64_t due_conversions = 0;   // nothing but the converter holds them up
     uint64_t undeleted = 0;         // garbage chunks that live servers still have
     ChunkId first_undeleted;
+    uint64_t written_off = 0;                      // see HealthView::IsWrittenOff
     std::array<uint64_t, kHealthStates> chunks{};  // by proto::Health::State
     uint64_t above_goal = 0;
     uint64_t in_one_rack = 0;

@@ -78,7 +78,12 @@ Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono unt
         ++counts.garbage;
         continue;
       }
-      counts.Add(health_.Judge(row, servers));
+      const ChunkFinding finding = health_.Judge(row, servers);
+      if (health_.IsWrittenOff(row, finding)) {
+        ++counts.garbage;
+        continue;
+      }
+      counts.Add(finding);
       AddCodedChunk(row.record, row.record.replication(), counts.coding.mutable_coded());
     }
     if (rows->size() < kStep) break;

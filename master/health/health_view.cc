@@ -105,6 +105,13 @@ bool HealthView::AwaitsDeletion(ChunkId garbage) const {
   });
 }
 
+bool HealthView::OnlyDeletedFileHas(const ChunkRow& chunk) const {
+  const auto file = coding_.names.Get(InodeId(chunk.record.inode()));
+  if (!file || !Namespace::IsDetached(file->inode)) return false;
+  const auto references = coding_.chunks.References(chunk.id);
+  return references && *references <= 1 && coding_.names.snapshots().CheckOwn(chunk.id, chunk.record).has_value();
+}
+
 std::string HealthView::NameOf(ServerId id) const {
   if (const Server* server = servers_.Find(id)) {
     const Liveness liveness = servers_.LivenessOf(*server);

@@ -71,6 +71,12 @@ class HealthView {
   ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
   // Whether a live server still has a replica of this garbage chunk.
   bool AwaitsDeletion(ChunkId garbage) const;
+  // Whether its file is deleted and waits for the purge, and no copy or snapshot has the chunk. False if unknown.
+  bool OnlyDeletedFileHas(const ChunkRow& chunk) const;
+  // Such a chunk counts as garbage as soon as something is wrong with it: fsck cannot name it, and nobody needs to act.
+  bool IsWrittenOff(const ChunkRow& chunk, const ChunkFinding& finding) const {
+    return (finding.state >= proto::Health::UNDER_GOAL || finding.misplaced()) && OnlyDeletedFileHas(chunk);
+  }
   // Why it is so, in one line; "" when it is well.
   std::string Reason(const ChunkRow& chunk, const ChunkFinding& finding) const;
   // What repair does, or would do, for a sealed chunk, and what hinders it; "" when there is nothing to do.

@@ -14,19 +14,30 @@ namespace {
 
 constexpr Nanos kOldCensus = 1min;
 
+bool AllHaveTheirReplicas(const ChunkCensus::Counts& census) {
+  return census.chunks[proto::Health::HEALTHY] + census.chunks[proto::Health::BEING_WRITTEN] >= census.total;
+}
+
+// Of a count from the repair queue. Deleted files are repaired too, for their last readers, but are no cause for alarm.
+uint64_t WithoutDeletedFiles(const ClusterFacts& facts, uint64_t queued) {
+  if (!facts.census || !AllHaveTheirReplicas(*facts.census)) return queued;
+  return queued - std::min(queued, facts.census->written_off);
+}
+
 void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
   const auto report = [&results](checks::Id id, uint64_t count, std::string_view what) {
     results.Report(id, fmt::format("{} {}", CountOf(count, "chunk has", "chunks have"), what), count);
   };
   const bool any_coded = facts.census && facts.census->coding.coded().chunks() > 0;
   // The repair queue leaves out the chunks whose repair is delayed or blocked.
-  report("last_replica", std::max(facts.chunks_with_last_replica, facts.census ? facts.census->on_last_copy : 0),
+  const uint64_t queued_last = WithoutDeletedFiles(facts, facts.chunks_with_last_replica);
+  report("last_replica", std::max(queued_last, facts.census ? facts.census->on_last_copy : 0),
          any_coded ? "one replica left, or no spare fragment" : "one replica left");
-  if (facts.blocked_repairs > 0) {
+  if (const uint64_t unrepairable = WithoutDeletedFiles(facts, facts.blocked_repairs); unrepairable > 0) {
     results.Report("repair",
-                   fmt::format("{} cannot be {}", CountOf(facts.blocked_repairs, "chunk", "chunks"),
+                   fmt::format("{} cannot be {}", CountOf(unrepairable, "chunk", "chunks"),
                                any_coded ? "re-replicated or rebuilt" : "re-replicated"),
-                   facts.blocked_repairs);
+                   unrepairable);
     if (any_coded) {
       results["repair"].set_remedy(
           "Start or add chunkservers: each fragment of a coded chunk needs its own. Lowering the replication helps "
@@ -59,7 +70,7 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
   const uint64_t ahead = facts.census->ahead;
   results.Report("metadata_current", CountOf(ahead, "replica is", "replicas are") + " newer than the master's metadata",
                  ahead);
-  if (chunks[Health::HEALTHY] + chunks[Health::BEING_WRITTEN] < facts.census->total) return;
+  if (!AllHaveTheirReplicas(*facts.census)) return;
   results["replication"].set_summary(facts.census_age < kOldCensus
                                          ? "every chunk has its replicas"
                                          : "every chunk had its replicas " + RoughDuration(facts.census_age) + " ago");

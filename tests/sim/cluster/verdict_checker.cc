@@ -191,13 +191,15 @@ bool VerdictChecker::JudgeChunks(const proto::ClusterStatusResponse& status, con
     const PerLevel at_most = SurvivedLosses(record, possible, domains_);
     const PerLevel at_least = SurvivedLosses(record, certain, domains_);
     const bool misplaced = record.sealed() && IsBelow(at_most, PromisedLosses(record, domains_, in_service));
-    if (!warns && (misplaced || !IsComplete(record, possible))) {
+    // The verdict is about what files, snapshots and the trash need.
+    const auto is_needed = [&] { return !Cluster::RoleOf(cluster_.master())->OnlyDeletedFileHas(chunk); };
+    if (!warns && (misplaced || !IsComplete(record, possible)) && is_needed()) {
       Suspect(kFalseHealthy, "checks of " + ToString(chunk.id),
               "no check of the chunks fails, although " + DescribeHolders(chunk, possible));
     }
     for (size_t level = 0; level < kLevelNames.size(); ++level) {
       least[level] = std::min(least[level], at_least[level]);
-      if (claimed[level]->losses() <= at_most[level]) continue;
+      if (claimed[level]->losses() <= at_most[level] || !is_needed()) continue;
       Suspect(kFalseHealthy, fmt::format("{} of {}", kLevelNames[level], ToString(chunk.id)),
               fmt::format("the margin is {} {}, although {}", claimed[level]->losses(), kLevelNames[level],
                           DescribeHolders(chunk, possible)));
@@ -206,7 +208,7 @@ bool VerdictChecker::JudgeChunks(const proto::ClusterStatusResponse& status, con
                       IsBelow(at_least, PromisedLosses(record, domains_, watch_.all()));
   }
   JudgeMargin(status.margin(), least, chunks);
-  // Otherwise the master has counted a chunk that is gone by now.
+  // Otherwise the master has counted a chunk that is gone by now, or has left out one that is about to go.
   if (status.margin().chunks() != chunks) return true;
   settled_ = true;
   if (warns && !cause_for_alarm) {

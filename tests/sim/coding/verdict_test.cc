@@ -6,6 +6,7 @@
 #include "master/txn/background_tasks.h"
 #include "proto/cluster_status.pb.h"
 #include "proto/explain.pb.h"
+#include "proto/snapshot.pb.h"
 #include "tests/sim/coding/repair_scene.h"
 
 namespace picket::sim {
@@ -94,6 +95,48 @@ TEST_F(Verdicts, FsckOfTheRootAgreesAboutTheTrash) {
   Revive(holder);
   AwaitFailing("");
   EXPECT_EQ(FsckOfRoot().trash_chunks_unreadable(), 0U);
+}
+
+class VerdictsWithReadGrace : public Verdicts {
+ protected:
+  VerdictsWithReadGrace() : Verdicts(WithReadGrace()) {}
+  static Cluster::Shape WithReadGrace() {
+    Cluster::Shape shape = InRacks(3, 1);
+    shape.master.read_grace = 1h;
+    return shape;
+  }
+  void LoseTheOnlyReplica() {
+    Destroy(Holder(kFile));
+    EXPECT_TRUE(Eventually([&] { return Check("chunks_readable").failures() == 1; }));
+  }
+  void DeleteForGood() {
+    EXPECT_TRUE(Do(fs_->Remove(kFile, false, /*skip_trash=*/true)));
+    world_.RunFor(10s);
+  }
+};
+
+TEST_F(VerdictsWithReadGrace, ADeletedFileIsNoAlarmAnywhere) {
+  ClosedFile(100, 1, kFile);
+  LoseTheOnlyReplica();
+  DeleteForGood();
+  AwaitFailing("chunkservers", 1min);
+  EXPECT_EQ(Ask().margin().unreadable_chunks(), 0U);
+  EXPECT_EQ(Do(fs_->Report()).value().chunks_missing(), 0U);
+  EXPECT_EQ(FsckOfRoot().chunks(proto::Health::MISSING), 0U);
+}
+
+TEST_F(VerdictsWithReadGrace, ADeletedFileInASnapshotIsAnAlarmEverywhere) {
+  ClosedFile(100, 1, kFile);
+  proto::SnapshotRequest snapshot;
+  snapshot.set_action(proto::SnapshotRequest::CREATE);
+  snapshot.set_path(kDirectory);
+  snapshot.set_name("s");
+  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  LoseTheOnlyReplica();
+  DeleteForGood();
+  EXPECT_EQ(Check("chunks_readable").failures(), 1U);
+  EXPECT_EQ(Do(fs_->Report()).value().chunks_missing(), 1U);
+  EXPECT_EQ(FsckOfRoot().chunks(proto::Health::MISSING), 1U);
 }
 
 TEST_F(Verdicts, AConversionThatMakesNoProgressIsReported) {
