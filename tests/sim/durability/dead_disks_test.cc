@@ -90,7 +90,8 @@ class DeadDisks : public Scene {
 TEST_F(DeadDisks, AnOnlyDiskThatFailsIsRepairedElsewhereAndUsedAgain) {
   disk().faults.fail_reads = disk().faults.fail_writes = true;
   ExpectNoticed("has no working disk: /picket: it cannot be read");
-  EXPECT_THAT(Findings("chunkservers"), testing::HasSubstr("dead"));
+  EXPECT_THAT(Findings("disks"), testing::HasSubstr(ToString(cluster_.server_id(victim_))));
+  EXPECT_EQ(Findings("chunkservers"), "") << "it runs, so starting it is no remedy";
   ExpectRepairedElsewhere(30s);
   master().Restart();
   world_.RunFor(20s);
