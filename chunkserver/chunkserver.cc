@@ -114,7 +114,7 @@ struct Chunkserver::Parts {
         describer(gate, store, source),
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
-        scrubs(gate, scrubber),
+        scrubs(gate, scrubber, tasks),
         disks(e, gate, state, store, leases, changes, verifier, secret, {o.reserve_bytes, o.disk_patience, o.restart}),
         recoveries(e, gate, store, leases, channels, changes),
         master(e, o.master),
@@ -148,6 +148,8 @@ struct Chunkserver::Parts {
   void JoinCluster(const ChunkserverOptions& o, Endpoint advertise);
 
   Env& env;
+  // A disk that fails is reported much sooner, by its probe.
+  BackgroundTasks tasks{env, /*failing_for=*/10min};
   const ClusterSecret secret;
   SecurityView security;
   cs::Self self;
@@ -259,7 +261,7 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   standbys = std::make_unique<cs::StandbyReports>(env, self, secret, store, changes, options.advertise, options.rack);
   registrar = std::make_unique<cs::Registrar>(env, self, secret, state, store, master, verifier, std::move(options));
   heartbeat = std::make_unique<cs::Heartbeat>(env, self, state, store, leases, changes, *registrar, master, *standbys,
-                                              verifier, pace, server.stats());
+                                              verifier, pace, server.stats(), tasks);
   env.Spawn(heartbeat->Run());
 }
 
@@ -351,8 +353,9 @@ void Chunkserver::Stop() {
 
 Task<> Chunkserver::WatchQuarantine(Chunkserver* self) {
   Parts* p = self->parts_.get();
+  const BackgroundTasks::Reporter reporter = p->tasks.ReporterOf("the scan of the quarantine");
   while (!p->stopped) {
-    if (Status found = co_await p->store.quarantine().Look(); !found) {
+    if (Status found = co_await reporter.Step(p->store.quarantine().Look()); !found) {
       PICKET_LOG(self->env_, kWarning, "{}: the quarantine cannot be looked through: {}", self->options_.dir,
                  found.error().ToString());
     }

@@ -199,7 +199,9 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   spawn_reporting(BacklogSampler::kGarbageCollection, garbage, &GarbageCollector::Run);
   spawn_reporting("stale replica collection", stale, &StaleCollector::Run);
   tasks.Spawn(BacklogSampler::kRepair, repairer.Run());
-  tasks.Spawn("excess replica removal", excess.Run());
+  const std::string trimming = "excess replica removal";
+  tasks.Spawn(trimming, excess.Run());
+  backlogs.Watch(trimming, [this] { return excess.MeasureBacklog(); });
   spawn_reporting(BacklogSampler::kDecommissioning, departures, &Departures::Run);
   tasks.Spawn("the repair of open chunks", mover.Replenish(&serving));
   tasks.Spawn("balancing", balancer.Run());
@@ -217,7 +219,7 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   tasks.Spawn("the monitoring of the master's disk", room.Run());
   if (!backup_schedule.status().options.dir.empty()) tasks.Spawn("the backup schedule", backup_schedule.Run());
   env.Spawn(backlogs.Run());
-  env.Spawn(status.WatchScrubs());
+  env.Spawn(status.WatchServerTasks());
 }
 
 void Master::RegisterHandlers() {

@@ -22,7 +22,7 @@ class Heartbeat {
  public:
   Heartbeat(Env& env, const Self& self, ServerState& state, ReplicaStore& store, LeaseHolder& leases,
             ChangeLog& changes, Registrar& registrar, MasterChannel& master, StandbyReports& standbys,
-            TokenVerifier& verifier, WritePace& pace, const RpcStats& served)
+            TokenVerifier& verifier, WritePace& pace, const RpcStats& served, BackgroundTasks& tasks)
       : env_(env),
         self_(self),
         state_(state),
@@ -35,7 +35,7 @@ class Heartbeat {
         verifier_(verifier),
         pace_(pace),
         served_(served),
-        housekeeper_(env, self, state, store, verifier, registrar, [this] { BeatSoon(); }),
+        housekeeper_(env, self, state, store, verifier, registrar, tasks, [this] { BeatSoon(); }),
         stopping_(env) {
     pace_.OnSlow([this] { BeatSoon(); });
     verifier_.OnUnknownKey([this] { BeatSoon(); });

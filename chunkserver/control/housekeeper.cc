@@ -8,6 +8,13 @@
 #include "common/obs/log.h"
 
 namespace picket::cs {
+namespace {
+
+constexpr const char* kPurgeTask = "the purge of the quarantine";
+constexpr const char* kTombstoneTask = "the removal of tombstones";
+constexpr const char* kPutLogTask = "the compaction of small files";
+
+}  // namespace
 
 Task<proto::Space> Housekeeper::Space() {
   if (!measuring_since_) {
@@ -28,6 +35,20 @@ Task<> Housekeeper::Measure() {
   purges_measured_ = purges;
   measuring_since_.reset();
   measured_.NotifyAll();
+  NotePutLogs();
+}
+
+void Housekeeper::NotePutLogs() {
+  const Error* failure = nullptr;
+  for (const DiskPtr& disk : store_.disks()) {
+    if (failure == nullptr) failure = disk->puts->tidy_failure();
+  }
+  tasks_.ReporterOf(kPutLogTask).End(failure);
+}
+
+void Housekeeper::NotePurgesDue(size_t count) {
+  tasks_.NoteBacklog(kPurgeTask, {count, "replicas", replicas_purged_, env_.Now(), "", count >= kMaxExpired / 2});
+  if (count == 0) tasks_.ReporterOf(kPurgeTask).End(nullptr);
 }
 
 void Housekeeper::Offer(proto::HeartbeatRequest* beat) {
@@ -36,7 +57,9 @@ void Housekeeper::Offer(proto::HeartbeatRequest* beat) {
     offered->set_chunk(chunk.value);
     offered->set_version(store_.Find(chunk)->marks().version.value);
   }
-  if (purges_measured_ != purges_begun_) return;
+  if (store_.inventory().totals().tombstones == 0) tasks_.ReporterOf(kTombstoneTask).End(nullptr);
+  offered_quarantine_ = purges_measured_ == purges_begun_;
+  if (!offered_quarantine_) return;
   for (const Leaver& leaver : store_.quarantine().Offer(kMaxExpired)) {
     auto* offered = beat->add_expired_quarantine();
     offered->set_name(leaver.name);
@@ -61,6 +84,7 @@ void Housekeeper::Accept(const proto::HeartbeatRequest& beat, const proto::Heart
   for (const auto& offered : beat.expired_quarantine()) {
     if (purge.contains(offered.name())) names.push_back(offered.name());
   }
+  if (offered_quarantine_) NotePurgesDue(names.size());
   if (names.empty()) return;
   ++purges_begun_;
   env_.Spawn(Purge(std::move(names), epoch, sent + kConsentTime));
@@ -74,6 +98,8 @@ Task<> Housekeeper::Purge(std::vector<std::string> names, Epoch epoch, Mono unti
   };
   const Removals purged = co_await RemoveInBatches(&env_, names.size(), purge, agreed);
   ++purges_ended_;
+  replicas_purged_ += purged.done;
+  tasks_.ReporterOf(kPurgeTask).End(purged.status ? nullptr : &purged.status.error());
   if (purged.done > 0) {
     PICKET_LOG(env_, kInfo, "purged {} quarantined replicas that had expired or whose space is needed", purged.done);
   }
@@ -94,6 +120,7 @@ Task<> Housekeeper::ForgetTombstones() {
   while (!stopped_ && tombstones_.AnyDue()) {
     const Removals gone = co_await tombstones_.ForgetDue();
     forgetting_fails_ = gone.failed > gone.done;
+    tasks_.ReporterOf(kTombstoneTask).End(gone.status ? nullptr : &gone.status.error());
     if (!gone.status) PICKET_LOG(env_, kWarning, "{} tombstones stay: {}", gone.failed, gone.status.error().ToString());
   }
   forgetting_ = false;

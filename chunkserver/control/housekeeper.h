@@ -10,6 +10,7 @@
 
 #include "chunkserver/control/registrar.h"
 #include "chunkserver/store/tombstones.h"
+#include "common/obs/background_tasks.h"
 
 namespace picket::cs {
 
@@ -17,11 +18,12 @@ class Housekeeper {
  public:
   // `beat_soon` is called when more is likely to wait for the master's consent.
   Housekeeper(Env& env, const Self& self, ServerState& state, ReplicaStore& store, TokenVerifier& keys,
-              Registrar& registrar, std::function<void()> beat_soon)
+              Registrar& registrar, BackgroundTasks& tasks, std::function<void()> beat_soon)
       : env_(env),
         state_(state),
         store_(store),
         registrar_(registrar),
+        tasks_(tasks),
         tombstones_(env, self, state, store, keys),
         beat_soon_(std::move(beat_soon)),
         measured_(env) {}
@@ -44,6 +46,9 @@ class Housekeeper {
 
  private:
   Task<> Measure();
+  void NotePutLogs();
+  // The master has agreed to the purge of so many replicas.
+  void NotePurgesDue(size_t count);
   Task<> Purge(std::vector<std::string> names, Epoch epoch, Mono until);
   Task<Status> PurgeOne(std::string name);
   Task<> ForgetTombstones();
@@ -52,6 +57,7 @@ class Housekeeper {
   ServerState& state_;
   ReplicaStore& store_;
   Registrar& registrar_;
+  BackgroundTasks& tasks_;
   Tombstones tombstones_;
   const std::function<void()> beat_soon_;
   Signal measured_;
@@ -62,6 +68,8 @@ class Housekeeper {
   uint64_t purges_begun_ = 0;
   uint64_t purges_ended_ = 0;
   uint64_t purges_measured_ = 0;
+  uint64_t replicas_purged_ = 0;
+  bool offered_quarantine_ = false;  // in the last heartbeat
   bool forgetting_ = false;
   bool forgetting_fails_ = false;  // in the last attempt
   bool stopped_ = false;

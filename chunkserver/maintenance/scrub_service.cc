@@ -1,6 +1,7 @@
 #include "chunkserver/maintenance/scrub_service.h"
 
 #include "chunkserver/fence/blame.h"
+#include "common/base/utf8.h"
 
 namespace picket::cs {
 
@@ -11,6 +12,9 @@ Task<Result<proto::ScrubReplicasResponse>> ScrubService::Scrub(proto::ScrubRepli
   if (r.now()) scrubber_.Now();
   proto::ScrubReplicasResponse response;
   *response.mutable_status() = scrubber_.Describe();
+  for (const BackgroundTasks::Trouble& trouble : tasks_.Troubles()) {
+    response.add_task_troubles(WithValidUtf8(trouble.text));
+  }
   co_return response;
 }
 

@@ -1,21 +1,25 @@
-// SCRUB_REPLICAS: an operator's question, or wish, which the master hands on.
+// SCRUB_REPLICAS: an operator's question, or wish, which the master hands on. The master also asks regularly, to
+// learn whether the scrub and the other background tasks work.
 // Runs on the chunkserver's executor.
 #pragma once
 
 #include "chunkserver/fence/order_gate.h"
 #include "chunkserver/maintenance/scrubber.h"
+#include "common/obs/background_tasks.h"
 
 namespace picket::cs {
 
 class ScrubService {
  public:
-  ScrubService(OrderGate& gate, Scrubber& scrubber) : gate_(gate), scrubber_(scrubber) {}
+  ScrubService(OrderGate& gate, Scrubber& scrubber, const BackgroundTasks& tasks)
+      : gate_(gate), scrubber_(scrubber), tasks_(tasks) {}
 
   Task<Result<proto::ScrubReplicasResponse>> Scrub(proto::ScrubReplicasRequest request, Mono deadline);
 
  private:
   OrderGate& gate_;
   Scrubber& scrubber_;
+  const BackgroundTasks& tasks_;
 };
 
 }  // namespace picket::cs

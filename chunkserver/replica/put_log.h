@@ -78,6 +78,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
     uint64_t compacted = 0;  // bytes copied since the start
   };
   Totals totals() const;
+  // Why a segment could not be compacted or indexed at its last attempt; null if there is none.
+  const Error* tidy_failure() const { return segments_.contains(failed_segment_) && failure_ ? &*failure_ : nullptr; }
 
   static constexpr size_t kMaxGroup = 4 << 20;     // shares one sync
   static constexpr size_t kMaxChanges = 256;       // that share their syncs
@@ -176,6 +178,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   std::deque<SegmentPtr> cuts_;
   size_t stale_segments_ = 0;
   uint64_t compacted_ = 0;
+  uint64_t failed_segment_ = 0;
+  std::optional<Error> failure_;
   bool resumed_ = false;
   bool tidying_ = false;
   bool woken_ = false;

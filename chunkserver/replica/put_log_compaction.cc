@@ -70,7 +70,10 @@ Task<bool> PutLog::TidyOnce() {
     for (const SegmentPtr& segment : *list) {
       Task<Status> work = list == &due ? Compact(segment) : Finish(segment);
       const Status done = co_await std::move(work);
+      if (done && segment->number == failed_segment_) failure_.reset();
       if (done || closed_) continue;
+      failed_segment_ = segment->number;
+      failure_ = done.error();
       PICKET_LOG(env_, kWarning, "{} is not {} for now: {}", segment->path, list == &due ? "compacted" : "indexed",
                  done.error().message);
       segment->retry_at = env_.Now() + kRetryAfter;

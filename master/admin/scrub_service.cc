@@ -22,23 +22,23 @@ Task<proto::ServerScrub> ScrubService::Ask(ScrubService* self, proto::Hop hop, b
   *out.mutable_hop() = std::move(hop);
   if (answer) {
     *out.mutable_status() = std::move(*answer->mutable_status());
+    *out.mutable_task_troubles() = std::move(*answer->mutable_task_troubles());
   } else {
     out.set_error(answer.error().ToString());
   }
   co_return out;
 }
 
-Task<std::map<ServerId, std::string>> ScrubService::Problems() {
+Task<std::vector<proto::ServerScrub>> ScrubService::Problems() {
   std::vector<Task<proto::ServerScrub>> asks;
   for (const auto& [id, server] : servers_.all()) {
     if (servers_.LivenessOf(server) == Liveness::kLive) asks.push_back(Ask(this, servers_.HopOf(server), false));
   }
-  const std::vector<proto::ServerScrub> answers = co_await WhenAll(&env_, std::move(asks));
-  std::map<ServerId, std::string> problems;
-  for (const proto::ServerScrub& server : answers) {
-    if (!server.status().problem().empty()) problems[ServerId(server.hop().server())] = server.status().problem();
-  }
-  co_return problems;
+  std::vector<proto::ServerScrub> answers = co_await WhenAll(&env_, std::move(asks));
+  std::erase_if(answers, [](const proto::ServerScrub& server) {
+    return server.status().problem().empty() && server.task_troubles().empty();
+  });
+  co_return answers;
 }
 
 Status ScrubService::Annotate(proto::ScrubFinding* finding) const {

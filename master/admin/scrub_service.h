@@ -3,8 +3,6 @@
 // Runs on the master's executor.
 #pragma once
 
-#include <map>
-#include <string>
 #include <vector>
 
 #include "common/env/env.h"
@@ -26,8 +24,8 @@ class ScrubService {
   void Register(RpcServer* server);
   // kNotFound: the named server has not registered.
   Task<Result<proto::ScrubResponse>> Serve(proto::ScrubRequest request);
-  // ScrubStatus.problem of each live server that answers and has one.
-  Task<std::map<ServerId, std::string>> Problems();
+  // The answers of the live servers that have a problem with their scrub or another background task.
+  Task<std::vector<proto::ServerScrub>> Problems();
 
   static constexpr Nanos kTimeout = 5s;
   static constexpr size_t kMaxFindings = 5000;  // in one answer, shared by its servers

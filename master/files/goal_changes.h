@@ -12,12 +12,12 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
+#include "common/obs/background_tasks.h"
 #include "master/chunks/attention.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/session_table.h"
 #include "master/files/sharing_files.h"
 #include "master/namespace/namespace.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/obs/background_tasks.h"
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

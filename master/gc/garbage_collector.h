@@ -12,12 +12,12 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/obs/background_tasks.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/location_map.h"
 #include "master/gc/delete_orders.h"
 #include "master/servers/lease_table.h"
 #include "master/servers/server_table.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

@@ -5,12 +5,12 @@
 
 #include <vector>
 
+#include "common/obs/background_tasks.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
 #include "master/gc/trash_trimmer.h"
 #include "master/namespace/namespace.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

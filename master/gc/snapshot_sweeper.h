@@ -11,10 +11,10 @@
 #pragma once
 
 #include "common/env/env.h"
+#include "common/obs/background_tasks.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/goal_changes.h"
 #include "master/namespace/namespace.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

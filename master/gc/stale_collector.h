@@ -19,12 +19,12 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/obs/background_tasks.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/chunks/location_map.h"
 #include "master/files/session_table.h"
 #include "master/gc/delete_orders.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 #include "master/write/reserved_chunks.h"
 

@@ -8,9 +8,9 @@
 // Runs on the master's executor.
 #pragma once
 
+#include "common/obs/background_tasks.h"
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

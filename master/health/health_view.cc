@@ -106,6 +106,7 @@ bool HealthView::AwaitsDeletion(ChunkId garbage) const {
 }
 
 bool HealthView::OnlyDeletedFileHas(const ChunkRow& chunk) const {
+  if (PICKET_MUTANT(verdict_writes_off)) return true;
   const auto file = coding_.names.Get(InodeId(chunk.record.inode()));
   if (!file || !Namespace::IsDetached(file->inode)) return false;
   const auto references = coding_.chunks.References(chunk.id);

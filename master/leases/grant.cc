@@ -176,6 +176,8 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
                                    LeftOut(*work, participants, *record))};
   const std::shared_ptr<Round>& round = ender.round;
   round->prepared = work->ask.prepared;
+  // The new version makes the damaged replicas stale, so the chunk must be whole without them (I367).
+  round->verify = HasDamagedReplica(work->ask.writer.chunk, *record) && !PICKET_MUTANT(reopen_verifies);
   promises_.Ask(round, false);
   auto plan = co_await AwaitPlan(work, round);
   if (!plan) co_return Fail(plan.error());
@@ -391,12 +393,15 @@ Error Granter::WaitingFor(const Attempt& attempt, const std::vector<ServerId>& s
   return error;
 }
 
-Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
-  const auto damaged = [&](const Replica& replica) {
+bool Granter::HasDamagedReplica(ChunkId chunk, const record::Chunk& record) const {
+  return std::ranges::any_of(locations_.Of(chunk), [&](const Replica& replica) {
     return servers_.LivenessOf(replica.server) != Liveness::kDead &&
            IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale);
-  };
-  if (std::ranges::none_of(locations_.Of(chunk), damaged)) return {};
+  });
+}
+
+Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
+  if (!HasDamagedReplica(chunk, record)) return {};
   const std::string name = ToString(chunk);
   if (options_.beyond_salvage && options_.beyond_salvage(chunk)) {
     return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: some block is intact in no replica")

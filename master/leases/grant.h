@@ -107,6 +107,7 @@ class Granter {
   Task<Status> Stop(Attempt attempt, GrantPlan plan);
   Error WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
                    Nanos retry_after) const;
+  bool HasDamagedReplica(ChunkId chunk, const record::Chunk& record) const;
   // For a chunk without a valid replica. If it is sealed and has damaged ones: kWaitingFor while repair may still put
   // it together, and kCorrupt once that has failed.
   Status CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const;

@@ -91,6 +91,7 @@ Task<> Promises::AskSeat(Promises* self, std::shared_ptr<Round> round, size_t i)
     request.set_generation(round->attempt.writer.generation.value);
     // A seal that is not committed is provisional: the writer goes on (F11).
     request.set_reopen(true);
+    request.set_verify(round->verify);
     auto response = co_await self->orders_.Send<proto::AdvanceVersionResponse>(
         proto::ADVANCE_VERSION, id, incarnation, round->attempt.id, std::move(request), self->options_.order_timeout);
     if (round->over) co_return;

@@ -32,6 +32,7 @@ struct Round {
   Attempt attempt;
   Version from;
   bool over = false;  // nobody listens any more
+  bool verify = false;  // the members read all their bytes before they promise
   std::vector<Seat> seats;
   std::vector<ServerId> prepared;  // the first choice for new members
   Signal changed;

@@ -19,11 +19,11 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
+#include "common/obs/background_tasks.h"
 #include "master/chunks/location_map.h"
 #include "master/replication/open_mover.h"
 #include "master/replication/repair_view.h"
 #include "master/servers/server_duties.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

@@ -1,6 +1,7 @@
 #include "master/replication/excess_remover.h"
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 #include "common/base/mutation.h"
@@ -16,6 +17,12 @@ void ExcessRemover::Note(ChunkId chunk, bool whole_of_coded) {
 bool ExcessRemover::MayDelete() const {
   if (!serving_.Check() || store_.failed()) return false;
   return !options_.may_delete || options_.may_delete();
+}
+
+BackgroundTasks::Backlog ExcessRemover::MeasureBacklog() const {
+  const auto is_due = [this](const auto& entry) { return MayDelete() && entry.second <= env_.Now(); };
+  const auto left = static_cast<uint64_t>(std::ranges::count_if(due_ | std::views::take(kStep), is_due));
+  return {left, "chunks", looked_at_, env_.Now(), "picket admin repair status"};
 }
 
 Task<> ExcessRemover::Run() {
@@ -63,6 +70,7 @@ Task<bool> ExcessRemover::Remove(ChunkId chunk) {
     choice = MayDelete() ? Choose(chunk) : std::nullopt;
   }
   due_.erase(chunk);
+  ++looked_at_;
   if (!choice) co_return false;
   const Victim& victim = choice->victim;
   const bool again = victim.replica.leaving == Leaving::kUnanswered;

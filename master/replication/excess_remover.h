@@ -16,6 +16,7 @@
 #include <optional>
 
 #include "common/env/env.h"
+#include "common/obs/background_tasks.h"
 #include "master/chunks/location_map.h"
 #include "master/gc/delete_orders.h"
 #include "master/replication/repair_view.h"
@@ -47,6 +48,8 @@ class ExcessRemover {
   // Runs as long as the master may delete.
   Task<> Run();
 
+  // The chunks whose removal is due, among the first kStep.
+  BackgroundTasks::Backlog MeasureBacklog() const;
   uint64_t removed() const { return removed_; }
 
   static constexpr size_t kMaxNoted = 100'000;  // the pass finds the others again
@@ -75,6 +78,7 @@ class ExcessRemover {
   const Options options_;
   std::map<ChunkId, Mono> due_;  // when each has had too many for long enough
   uint64_t removed_ = 0;
+  uint64_t looked_at_ = 0;  // chunks that were due
 };
 
 }  // namespace picket

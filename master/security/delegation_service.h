@@ -3,10 +3,10 @@
 #pragma once
 
 #include "common/identity/cluster_secret.h"
+#include "common/obs/background_tasks.h"
 #include "common/rpc/server.h"
 #include "master/security/delegation_table.h"
 #include "master/security/principals.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/change.h"
 
 namespace picket {

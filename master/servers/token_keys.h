@@ -17,9 +17,9 @@
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
 #include "common/identity/token_signer.h"
+#include "common/obs/background_tasks.h"
 #include "master/servers/server_table.h"
 #include "master/store/meta_store.h"
-#include "master/txn/background_tasks.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
 

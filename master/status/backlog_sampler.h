@@ -7,13 +7,13 @@
 #include <string>
 #include <utility>
 
+#include "common/obs/background_tasks.h"
 #include "master/chunks/safe_mode.h"
 #include "master/coding/conversion_status.h"
 #include "master/files/session_table.h"
 #include "master/health/chunk_census.h"
 #include "master/replication/departures.h"
 #include "master/replication/repairer.h"
-#include "master/txn/background_tasks.h"
 
 namespace picket {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "common/obs/background_tasks.h"
 #include "master/health/chunk_census.h"
-#include "master/txn/background_tasks.h"
 #include "proto/events.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
@@ -55,6 +55,7 @@ struct ClusterFacts {
   bool repair_is_off = false;
   uint64_t waiting_recoveries = 0;  // files
   std::vector<BackgroundTasks::Trouble> task_troubles;
+  std::vector<std::string> server_task_troubles;  // of chunkservers
   std::vector<std::string> scrub_problems;
   std::vector<std::string> disk_problems;
   // The missed servers that count as dead because their last disk has failed, each with its finding.

@@ -57,10 +57,10 @@ Task<> StatusService::ProbePorts() {
   }
 }
 
-Task<> StatusService::WatchScrubs() {
+Task<> StatusService::WatchServerTasks() {
   for (;;) {
-    co_await env_.Sleep(kScrubPoll);
-    scrub_problems_ = co_await in_.scrub.Problems();
+    co_await env_.Sleep(kServerTaskPoll);
+    server_problems_ = co_await in_.scrub.Problems();
   }
 }
 
@@ -207,10 +207,12 @@ void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
     facts->scrub_problems.emplace_back(
         "the master's scrub of its metadata is overdue: raise metadata_scrub_bandwidth or metadata_scrub_period");
   }
-  for (const auto& [id, problem] : scrub_problems_) {
-    const Server* server = in_.servers.Find(id);
-    if (server == nullptr || in_.servers.DutyOf(id) == Duty::kLetGo) continue;
-    facts->scrub_problems.push_back(fmt::format("chunkserver {}: {}", server->endpoint.ToString(), problem));
+  for (const proto::ServerScrub& answer : server_problems_) {
+    const Server* server = in_.servers.Find(ServerId(answer.hop().server()));
+    if (server == nullptr || in_.servers.DutyOf(server->id) == Duty::kLetGo) continue;
+    const std::string prefix = fmt::format("chunkserver {}: ", server->endpoint.ToString());
+    if (!answer.status().problem().empty()) facts->scrub_problems.push_back(prefix + answer.status().problem());
+    for (const std::string& trouble : answer.task_troubles()) facts->server_task_troubles.push_back(prefix + trouble);
   }
 }
 

@@ -23,7 +23,7 @@ namespace picket {
 class StatusService {
  public:
   static constexpr Nanos kPatience = 500ms;  // for a new count of the chunks, and again for the standbys
-  static constexpr Nanos kScrubPoll = 1min;
+  static constexpr Nanos kServerTaskPoll = 1min;
 
   struct Settings {
     uint64_t etcd_quota;
@@ -64,8 +64,8 @@ class StatusService {
   Task<> Measure(MetricsPage* page);
   // Runs all the time, because a port that drops packets takes longer to detect than a request may wait.
   Task<> ProbePorts();
-  // Asks the chunkservers regularly whether their scrubs are on schedule.
-  Task<> WatchScrubs();
+  // Asks the chunkservers regularly whether their scrubs and other background tasks work.
+  Task<> WatchServerTasks();
 
  private:
   Task<Result<proto::ClusterStatusResponse>> Serve(bool with_gateways);
@@ -84,7 +84,7 @@ class StatusService {
   const Sources in_;
   StandbyProbe standbys_;
   PortProbe ports_;
-  std::map<ServerId, std::string> scrub_problems_;
+  std::vector<proto::ServerScrub> server_problems_;
 };
 
 }  // namespace picket

@@ -138,6 +138,11 @@ void JudgeBackgroundWork(const ClusterFacts& facts, CheckResults& results) {
       }
     }
   }
+  if (tasks.failures() == 0 && !facts.server_task_troubles.empty()) {
+    tasks.set_remedy("Remove the cause on that chunkserver, which then tries again by itself.");
+    tasks.set_command("journalctl -u 'picket-chunkserver*'");
+  }
+  for (const std::string& trouble : facts.server_task_troubles) results.Report("background_tasks", trouble);
   for (const std::string& problem : facts.scrub_problems) results.Report("scrub", problem);
 }
 

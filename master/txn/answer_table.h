@@ -13,9 +13,9 @@
 
 #include "common/base/error.h"
 #include "common/env/sync.h"
+#include "common/obs/background_tasks.h"
 #include "master/store/meta_store.h"
 #include "master/txn/attachment_fence.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/lock_fence.h"
 #include "proto/common.pb.h"
 #include "proto/rpc.pb.h"

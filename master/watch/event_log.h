@@ -8,8 +8,8 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
+#include "common/obs/background_tasks.h"
 #include "master/store/meta_store.h"
-#include "master/txn/background_tasks.h"
 #include "master/txn/serving.h"
 
 namespace picket {

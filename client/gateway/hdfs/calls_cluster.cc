@@ -26,6 +26,11 @@ Task<Status> ServerDefaultsCall(Actor& actor, const hadoop::Empty&, hadoop::Defa
   co_return Status();
 }
 
+// Java reads this as -1, which is what Hadoop's client returns for a figure that the NameNode does not give.
+uint64_t CountedOrUnknown(const proto::ClusterReportResponse& report, uint64_t count) {
+  return report.counting() ? UINT64_MAX : count;
+}
+
 Task<Status> FsStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers* response) {
   const auto report = co_await actor.fs.Report();
   if (!report) co_return Fail(report.error());
@@ -33,9 +38,9 @@ Task<Status> FsStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers*
   response->set_first(capacity.total);
   response->set_second(capacity.used);
   response->set_third(capacity.remaining);
-  response->set_fourth(report->chunks_under_goal());
+  response->set_fourth(CountedOrUnknown(*report, report->chunks_under_goal()));
   response->set_fifth(0);  // a chunk with only corrupt replicas counts as missing
-  response->set_sixth(report->chunks_missing());
+  response->set_sixth(CountedOrUnknown(*report, report->chunks_missing()));
   co_return Status();
 }
 
@@ -44,12 +49,12 @@ template <bool kReplicated>
 Task<Status> BlockStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers* response) {
   proto::ClusterReportResponse report;
   if (kReplicated) PICKET_CO_TRY(co_await AsStatus(actor.fs.Report(), &report));
-  response->set_first(report.chunks_under_goal());
+  response->set_first(CountedOrUnknown(report, report.chunks_under_goal()));
   response->set_second(0);  // corrupt: counted as under-replicated or missing
-  response->set_third(report.chunks_missing());
+  response->set_third(CountedOrUnknown(report, report.chunks_missing()));
   response->set_fourth(0);  // missing with a replication factor of 1: not counted separately
   response->set_fifth(0);   // from the future: quarantined
-  response->set_sixth(report.garbage_chunks());
+  response->set_sixth(CountedOrUnknown(report, report.garbage_chunks()));
   co_return Status();
 }
 

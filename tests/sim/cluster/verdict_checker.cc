@@ -109,6 +109,7 @@ void VerdictChecker::HealAll() {
 
 void VerdictChecker::AwaitAgreement() {
   settled_ = false;
+  may_have_deleted_files_ = false;
   const Nanos limit = watch_.detection_time() + 10min;
   if (world_.RunUntil([this] { return settled_ && suspicions_.empty(); }, limit) || world_.failed()) return;
   world_.Fail("stuck", fmt::format("the verdict cannot be judged: the servers {:#b} are well, and {:#b} are gone",
@@ -192,7 +193,9 @@ bool VerdictChecker::JudgeChunks(const proto::ClusterStatusResponse& status, con
     const PerLevel at_least = SurvivedLosses(record, certain, domains_);
     const bool misplaced = record.sealed() && IsBelow(at_most, PromisedLosses(record, domains_, in_service));
     // The verdict is about what files, snapshots and the trash need.
-    const auto is_needed = [&] { return !Cluster::RoleOf(cluster_.master())->OnlyDeletedFileHas(chunk); };
+    const auto is_needed = [&] {
+      return !may_have_deleted_files_ || !Cluster::RoleOf(cluster_.master())->OnlyDeletedFileHas(chunk);
+    };
     if (!warns && (misplaced || !IsComplete(record, possible)) && is_needed()) {
       Suspect(kFalseHealthy, "checks of " + ToString(chunk.id),
               "no check of the chunks fails, although " + DescribeHolders(chunk, possible));

@@ -71,6 +71,8 @@ class VerdictChecker {
   std::map<std::string, int> earlier_suspicions_;
   uint64_t looks_ = 0;
   bool settled_ = false;  // at the last look, the master had to know the state of every server and chunk
+  // While clients work, the master may exempt the chunks of deleted files. Afterwards it must have freed them.
+  bool may_have_deleted_files_ = true;
   bool stopped_ = false;
 };
 

@@ -200,6 +200,21 @@ TEST_F(SalvageReplicas, AnAppendWaitsForTheSalvage) {
   ExpectFile(kLength + 10, kFile);
 }
 
+TEST_F(SalvageReplicas, AnAppendDoesNotOutdateTheLastIntactBlock) {
+  HoldRepair();
+  DamageBlock(0, 1);
+  Scrub();
+  DamageBlock(1, 20);
+  DamageBlock(2, 20);
+  Reboot(master());  // which repairs nothing at first
+  ResumeRepair();
+  Append({}, kFile);
+  Write(kLength, 10);
+  const Status closed = Close();
+  ASSERT_TRUE(closed) << closed.error().ToString();
+  ExpectFile(kLength + 10, kFile);
+}
+
 TEST_F(SalvageReplicas, AnAppendFailsOnceTheSalvageHasFailed) {
   for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
   Scrub();

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "master/txn/background_tasks.h"
+#include "common/obs/background_tasks.h"
 #include "proto/cluster_status.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/snapshot.pb.h"

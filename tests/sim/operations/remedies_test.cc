@@ -68,6 +68,26 @@ TEST_F(Remedies, ForATableThatCannotBeRead) {
   EXPECT_EQ(watch_.AwaitHealth(), "");
 }
 
+TEST_F(Remedies, ForChunksThatCannotBeCounted) {
+  ClosedFile(1000);
+  Reboot(master());
+  ASSERT_EQ(watch_.AwaitHealth(), "");
+  master().disk().faults.fail_reads = true;
+  EXPECT_THAT(watch_.AwaitFailure("census"), HasSubstr("check the master's disk"));
+  master().disk().faults.fail_reads = false;
+  EXPECT_EQ(watch_.AwaitHealth(), "");
+}
+
+TEST_F(Remedies, ForAChunkserversTaskThatKeepsFailing) {
+  constexpr const char* kQuarantine = "/picket/quarantine";
+  ASSERT_TRUE(server(0).disk().RemoveDir(kQuarantine));
+  world_.RunFor(20min);
+  EXPECT_THAT(watch_.AwaitFailure("background_tasks"), HasSubstr("on that chunkserver"));
+  ASSERT_TRUE(server(0).disk().MakeDir(kQuarantine));
+  world_.RunFor(10min);
+  EXPECT_EQ(watch_.AwaitHealth(), "");
+}
+
 TEST_F(Remedies, ForAnAuditLogThatCannotBeWritten) {
   ASSERT_TRUE(master().disk().Unlink(kAuditFile));
   ASSERT_TRUE(master().disk().MakeDir(kAuditFile));

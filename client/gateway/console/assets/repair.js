@@ -27,6 +27,7 @@ function timeLeft(status, activity) {
   const queued = status.clones.length + waitingIn(status);
   const { chunks_under_goal: underGoal, chunks_missing: missing } = activity.cluster;
   if (queued === 0 && status.blocked_count > 0) return ["Blocked", "see the reasons below"];
+  if (queued === 0 && !activity.counted) return ["Unknown", "the chunks are being counted"];
   if (status.starts_in_ms > 0 && underGoal > 0) return ["Waiting", `repair begins in ${duration(status.starts_in_ms)}`];
   if (queued === 0) return underGoal > 0 ? ["Waiting", "a server may still come back"] : ["None", "nothing to repair"];
   // The queue is bounded, so the census may know of more.

@@ -1,7 +1,7 @@
 // How much work waits for the purge, the trash expiry and the snapshot sweep, and when that is trouble.
 #include <gmock/gmock.h>
 
-#include "master/txn/background_tasks.h"
+#include "common/obs/background_tasks.h"
 #include "proto/snapshot.pb.h"
 #include "tests/unit/master/metadata_half.h"
 

@@ -1,4 +1,4 @@
-#include "master/txn/background_tasks.h"
+#include "common/obs/background_tasks.h"
 
 #include <fmt/format.h>
 
@@ -48,7 +48,7 @@ std::vector<BackgroundTasks::Trouble> BackgroundTasks::Troubles() const {
     const Nanos behind = task.backlog.counted - task.fell_behind;
     if (task.ended) {
       troubles.push_back({name + " has stopped", ""});
-    } else if (!task.error.empty() && task.last_failure - task.first_failure >= kFailingFor) {
+    } else if (!task.error.empty() && task.last_failure - task.first_failure >= failing_for_) {
       troubles.push_back({fmt::format("{} has been failing for {} min: {}", name,
                                       (env_.Now() - task.first_failure) / 1min, task.error),
                           ""});

@@ -1,6 +1,6 @@
-// Knows whether the master's background tasks work. A task is in trouble if its loop has ended, if its steps keep
+// Knows whether a server's background tasks work. A task is in trouble if its loop has ended, if its steps keep
 // failing, if one step does not end, if its backlog does not shrink, or if it does not catch up. Nothing but the
-// cluster's status depends on it. Runs on the master's executor.
+// cluster's status depends on it. Runs on one executor.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,6 @@ class BackgroundTasks {
   struct State;
 
  public:
-  static constexpr Nanos kFailingFor = 1min;
   static constexpr Nanos kLongestStep = 1h;
   static constexpr Nanos kStalledFor = 30min;
   static constexpr Nanos kBehindFor = 6h;
@@ -60,14 +59,15 @@ class BackgroundTasks {
   };
   struct Trouble {
     std::string text;
-    std::string command;    // empty: only the master's log says more
+    std::string command;    // empty: only the server's log says more
     bool too_slow = false;  // the task works, but does not catch up
   };
 
-  explicit BackgroundTasks(Env& env) : env_(env) {}
+  // Steps must have failed for `failing_for` before that is trouble.
+  explicit BackgroundTasks(Env& env, Nanos failing_for = 1min) : env_(env), failing_for_(failing_for) {}
 
   Reporter ReporterOf(const std::string& name) { return {&env_, &tasks_[name]}; }
-  // Spawns a loop that is to run for as long as the master serves.
+  // Spawns a loop that is to run for as long as the server serves.
   void Spawn(const std::string& name, Task<> loop) { env_.Spawn(Supervise(&tasks_[name], std::move(loop))); }
   // To be called regularly.
   void NoteBacklog(const std::string& name, Backlog backlog);
@@ -88,6 +88,7 @@ class BackgroundTasks {
   static Task<> Supervise(State* state, Task<> loop);
 
   Env& env_;
+  const Nanos failing_for_;
   std::map<std::string, State> tasks_;
 };
 
