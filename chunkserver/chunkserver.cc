@@ -114,7 +114,7 @@ struct Chunkserver::Parts {
         describer(gate, store, source),
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
-        scrubs(gate, scrubber, tasks),
+        scrubs(gate, scrubber, reads, tasks),
         disks(e, gate, state, store, leases, changes, verifier, secret, {o.reserve_bytes, o.disk_patience, o.restart}),
         recoveries(e, gate, store, leases, channels, changes),
         master(e, o.master),

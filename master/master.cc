@@ -177,6 +177,11 @@ Status Master::Serve() {
   return {};
 }
 
+Status Master::Parts::CheckNotLost(InodeId file, uint64_t index) const {
+  const auto chunk = chunks.At(file, index);
+  return chunk && *chunk ? repairer.CheckNotLost((*chunk)->id) : Status();
+}
+
 void Master::Parts::StartBackgroundTasks(Env& env) {
   const auto spawn_reporting = [this](const std::string& name, auto& owner, auto loop) {
     tasks.Spawn(name, (owner.*loop)(tasks.ReporterOf(name)));

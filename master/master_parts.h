@@ -112,7 +112,7 @@ inline uint32_t Millis(Nanos duration) { return static_cast<uint32_t>(duration /
 
 inline Granter::Options GrantOptions(const MasterOptions& o, const Repairer* repairer) {
   Granter::Options out;
-  out.beyond_salvage = [repairer](ChunkId chunk) { return repairer->IsBeyondSalvage(chunk); };
+  out.check_not_lost = [repairer](ChunkId chunk) { return repairer->CheckNotLost(chunk); };
   out.min_write_replicas = o.min_write_replicas;
   return out;
 }
@@ -337,7 +337,8 @@ struct Master::Parts {
         reports(env, servers, locations),
         heartbeats(env, store, chunks, servers, leases, reports, serving, keys, view, safe_mode),
         attempts(env, store, chunks, sessions, orders, serving),
-        copier(env, store, chunks, servers, locations, view, orders, names, serving, o.min_write_replicas),
+        copier(env, store, chunks, servers, locations, view, orders, names, serving, o.min_write_replicas,
+               [this](ChunkId chunk) { return repairer.CheckNotLost(chunk); }),
         giver(env, sessions, servers, leases, orders, attempts, keys),
         reserved(env, sessions, chunks, servers, giver, o.min_write_replicas),
         granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o, &repairer)),
@@ -355,7 +356,7 @@ struct Master::Parts {
               StaleCollector::Options{o.stale_interval, o.stale_settle, o.orphan_grace}),
         repair_view(chunks, names, servers, view),
         clones(env, servers, orders, CloneOrders::Options{o.repair_max_clones, o.repair_bandwidth}),
-        excess(env, store, serving, repair_view, locations, deletes, ExcessOptions(o, &safe_mode)),
+        excess(env, store, serving, repair_view, locations, deletes, orders, servers, ExcessOptions(o, &safe_mode)),
         repairer(env, store, serving, repair_view, locations, servers, clones, excess, RepairOptions(o, &safe_mode)),
         mover(env, chunks, sessions, servers, standing, granter, orders),
         departures(env, store, serving, repair_view, locations, servers, sessions, duties, mover, DepartureOptions(o)),
@@ -373,8 +374,10 @@ struct Master::Parts {
                     sessions, chunks, shared_chunks, view),
         open_service(env, store, Changes(store, answers, serving), names, sessions, files, chunks,
                      OpenOptions(o, &env, &servers, &recoverer, &view, &keys, &copier)),
-        truncate(env, store, Changes(store, answers, serving), names, sessions, files,
-                 [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
+        truncate(
+            env, store, Changes(store, answers, serving), names, sessions, files,
+            [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); },
+            [this](InodeId file, uint64_t index) { return CheckNotLost(file, index); }),
         concat(env, Changes(store, answers, serving), names, sessions, files, purge, chunks, CopyOnWrite(&copier)),
         quotas(env, store, Changes(store, answers, serving), names, o.default_replication),
         acls(store, Changes(store, answers, serving), names, files),
@@ -405,7 +408,7 @@ struct Master::Parts {
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
         fragment_adopter(env, {store, serving, names, sessions, chunks, servers, locations, leases, view, orders},
                          fragment_builder),
-        mend(env, names, chunks, view, copier),
+        mend(env, names, chunks, view, copier, recoverer),
         copy_adopter(env, chunks, locations, view, copier),
         adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
               recoverer, registration, serving, fragment_adopter, copy_adopter),
@@ -462,6 +465,7 @@ struct Master::Parts {
                 clones, excess, census, server, conversions) {}
 
   void StartBackgroundTasks(Env& env);
+  Status CheckNotLost(InodeId file, uint64_t index) const;
   static uint64_t Millis64(Nanos duration) { return static_cast<uint64_t>(duration / 1ms); }
   // Of all masters, for clients; empty if this one does not know its own.
   std::string Addresses() const {

@@ -123,8 +123,8 @@ Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionReques
   // From here on no packet of the old version is accepted as primary, whatever becomes of the order.
   leases_.Drop(replica->chunk);
   // Of an open chunk it may become the source. What was sealed counts by its digest, and each reader verifies it.
-  if (r.verify()) replica->verified = false;
-  if (r.verify() || (before.state != ReplicaState::kSealed && !PICKET_MUTANT(advance_verifies))) {
+  if (r.verify()) PICKET_CO_TRY(co_await VerifyAgain(&env_, replica));
+  if (before.state != ReplicaState::kSealed && !PICKET_MUTANT(advance_verifies)) {
     PICKET_CO_TRY(co_await VerifyUnseen(replica));
   }
   // A recovery that died may have found it sealed, with readers who get the data file's bytes as they are.

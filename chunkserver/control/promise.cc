@@ -20,6 +20,14 @@ Task<Status> VerifyUnseen(ReplicaPtr replica) {
   co_return Status();
 }
 
+Task<Status> VerifyAgain(Env* env, ReplicaPtr replica) {
+  if (env->Now() - 1min < replica->reread_at) co_return Status();
+  replica->verified = false;
+  PICKET_CO_TRY(co_await VerifyUnseen(replica));
+  replica->reread_at = env->Now();
+  co_return Status();
+}
+
 Task<Result<proto::AdvanceVersionResponse>> Promise(ReplicaPtr replica, Self self, Version mark_before,
                                                     std::optional<uint64_t> limit) {
   auto file = replica->file;

@@ -18,6 +18,9 @@ Task<Result<proto::AdvanceVersionResponse>> Promise(ReplicaPtr replica, Self sel
 // kCorrupt: the replica is marked so. REQUIRES: the chunk's lock, and store.Use.
 Task<Status> VerifyUnseen(ReplicaPtr replica);
 
+// The same for all of its bytes, unless they were just read: an order that has timed out is sent again.
+Task<Status> VerifyAgain(Env* env, ReplicaPtr replica);
+
 // The boot that vouches for a replica's content after a mark was raised that fills nothing: none, when bytes
 // that were given up are still missing.
 inline Incarnation VouchedBy(const Marks& before, const Self& self) {

@@ -37,6 +37,10 @@ Task<Result<proto::BeginRecoveryResponse>> RecoveryService::Begin(proto::BeginRe
   tokens.from = Version(r.from());
   tokens.to = Version(r.to());
   tokens.generation = Generation(r.generation());
+  if (r.take_damaged() && replica && replica->file && replica->file->MayBeRevived()) {
+    if (Status revived = co_await Revive(replica, &r); !revived) co_return Refusal(revived.error());
+    locked.marks = replica->marks();
+  }
   auto step = FenceBeginRecovery(locked.marks, tokens);
   if (!step) co_return Refusal(step.error());
   if (Status ready = co_await store_.Use(replica); !ready) {
@@ -70,6 +74,7 @@ Task<Status> RecoveryService::Raise(ReplicaPtr replica, proto::BeginRecoveryRequ
   // From here on the writer is stopped at its primary, whatever becomes of the order.
   leases_.Drop(replica->chunk);
   const bool whole = IsWhole(before, gate_.self());
+  if (r.verify()) PICKET_CO_TRY(co_await VerifyAgain(&env_, replica));
   PICKET_CO_TRY(co_await VerifyUnseen(replica));
   Marking marking = MarkingOf(Version(r.to()), Generation(r.generation()), r.header());
   marking.raised_in = VouchedBy(before, gate_.self());
@@ -83,6 +88,30 @@ Task<Status> RecoveryService::Raise(ReplicaPtr replica, proto::BeginRecoveryRequ
   PICKET_LOG(env_, kInfo, "chunk {}: lease recovery began at version {}, generation {}; {} bytes{}",
              ToString(replica->chunk), marking.version.ToString(), marking.generation.ToString(), file->length(),
              before.state == ReplicaState::kSealed ? ", sealed" : "");
+  co_return Status();
+}
+
+Task<Status> RecoveryService::Revive(ReplicaPtr replica, const proto::BeginRecoveryRequest* r) {
+  Marks marks = replica->marks();
+  // A replica that an attempt has sealed, and that then failed as a source, would fail again.
+  const bool failed_before = marks.sealed_generation && marks.version > Version(r->from());
+  if (marks.version >= Version(r->to()) || failed_before) co_return Status();
+  marks.state = ReplicaState::kOpen;
+  BeginTokens tokens;
+  tokens.from = Version(r->from());
+  tokens.to = Version(r->to());
+  tokens.generation = Generation(r->generation());
+  PICKET_CO_TRY(FenceBeginRecovery(marks, tokens));
+  leases_.Drop(replica->chunk);
+  Marking marking = MarkingOf(tokens.to, tokens.generation, r->header());
+  marking.raised_in = Incarnation();  // nobody vouches that it has all that was acknowledged
+  PICKET_CO_TRY(co_await store_.Revive(replica, marking));
+  replica->verified = true;  // or the next attempt would mark it again
+  changes_.Changed(replica->chunk);
+  const uint64_t length = replica->file->length();
+  TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kMarkRaised, *replica, length, length);
+  PICKET_LOG(env_, kWarning, "chunk {}: the damaged replica takes part in a lease recovery, with {} bytes",
+             ToString(replica->chunk), length);
   co_return Status();
 }
 

@@ -31,6 +31,8 @@ class RecoveryService {
 
  private:
   Task<Status> Raise(ReplicaPtr replica, proto::BeginRecoveryRequest request);
+  // Raise for a replica that is marked corrupt. It leaves one alone that the fence is to refuse as corrupt.
+  Task<Status> Revive(ReplicaPtr replica, const proto::BeginRecoveryRequest* request);
   Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Mono deadline,
                         ProgressReport progress);
   Marking MarkingOf(Version version, Generation generation, const proto::OrderHeader& header) const;

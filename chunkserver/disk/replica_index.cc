@@ -74,6 +74,16 @@ Task<> ReplicaIndex::WriteLater(std::shared_ptr<ReplicaIndex> self) {
   self->writing_ = false;
 }
 
+void ReplicaIndex::Close() {
+  closed_ = true;
+  env_.Spawn(Release(shared_from_this()));
+}
+
+Task<> ReplicaIndex::Release(std::shared_ptr<ReplicaIndex> self) {
+  const auto ticket = co_await self->lock_.Lock();
+  self->file_.reset();
+}
+
 // One run of consecutive entries.
 Task<Status> ReplicaIndex::WriteAdded() {
   if (added_.empty() || failed_ || closed_) co_return Status();

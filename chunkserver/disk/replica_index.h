@@ -32,14 +32,15 @@ class ReplicaIndex : public std::enable_shared_from_this<ReplicaIndex> {
   // Durable on return, and needs no free space.
   Task<Status> Remove(uint32_t position);
 
-  // The directory is no longer served.
-  void Close() { closed_ = true; }
+  // The directory is no longer served. The file is closed soon, so that its disk can be unmounted.
+  void Close();
 
   static constexpr Nanos kWriteAfter = 2s;
 
  private:
   Task<Status> ReadEntries(User use);
   static Task<> WriteLater(std::shared_ptr<ReplicaIndex> self);
+  static Task<> Release(std::shared_ptr<ReplicaIndex> self);
   // REQUIRES: the lock, as does Drop.
   Task<Status> WriteAdded();
   Task<Status> Drop(Error cause);

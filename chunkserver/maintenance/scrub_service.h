@@ -4,6 +4,7 @@
 #pragma once
 
 #include "chunkserver/fence/order_gate.h"
+#include "chunkserver/data/read_service.h"
 #include "chunkserver/maintenance/scrubber.h"
 #include "common/obs/background_tasks.h"
 
@@ -11,14 +12,15 @@ namespace picket::cs {
 
 class ScrubService {
  public:
-  ScrubService(OrderGate& gate, Scrubber& scrubber, const BackgroundTasks& tasks)
-      : gate_(gate), scrubber_(scrubber), tasks_(tasks) {}
+  ScrubService(OrderGate& gate, Scrubber& scrubber, ReadService& reads, const BackgroundTasks& tasks)
+      : gate_(gate), scrubber_(scrubber), reads_(reads), tasks_(tasks) {}
 
   Task<Result<proto::ScrubReplicasResponse>> Scrub(proto::ScrubReplicasRequest request, Mono deadline);
 
  private:
   OrderGate& gate_;
   Scrubber& scrubber_;
+  ReadService& reads_;
   const BackgroundTasks& tasks_;
 };
 

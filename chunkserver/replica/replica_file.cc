@@ -474,8 +474,16 @@ Task<> ReplicaFile::MarkCorrupt(std::string why) {
   auto ticket = co_await slot_lock_.Lock();
   if (given_up_ || slot_.state == ReplicaState::kCorrupt) co_return;
   // Its other blocks are what an operator can save, and the slot makes their records void.
-  if (open_ && (pending() || tail_logged())) (void)co_await SyncContent(length_);
+  const uint64_t length = length_;
+  const bool grown = open_ && !packed_ && slot_.state == ReplicaState::kOpen && length > slot_.durable_length;
+  const uint32_t tail_crc = grown ? TailCrc() : 0;
+  Status synced;
+  if (grown || (open_ && (pending() || tail_logged()))) synced = co_await SyncContent(length);
   Slot next = slot_;
+  if (grown && synced) {
+    next.length = next.durable_length = length;
+    next.tail_crc = tail_crc;
+  }
   next.state = ReplicaState::kCorrupt;
   if (packed_) {
     const Status written = co_await WriteRecord(std::move(next));

@@ -18,6 +18,7 @@
 //               ├─ Raise(recovering) ─▶ recovering ──Finish──▶ sealed
 //               │  Overwrite, Raise, Cut, SyncUpTo keep the state
 //               └─ Entomb ─▶ tombstone;   MarkCorrupt, a failed sync ─▶ corrupt ──ClearCorrupt──▶ sealed
+//                                                                    └──Revive──▶ recovering
 //
 // REQUIRES, unless said otherwise: the caller holds the chunk's lock, and Load succeeded.
 // Runs on the chunkserver's executor.
@@ -198,6 +199,10 @@ class ReplicaFile {
   Task<Status> Patch(uint64_t offset, Buffer bytes);
   // Reads all of it. If the bytes have the digest of its seal, it is sealed again with its old marks, durably.
   Task<Status> ClearCorrupt();
+  // It is marked corrupt, but its slot and its CRC table may still say what was written to it.
+  bool MayBeRevived() const;
+  // Begins a lease recovery on it, durably: it has `marking` and its durable length. Its bytes are not read.
+  Task<Status> Revive(Marking marking);
 
   // The CRC of each block up to length().
   std::vector<uint32_t> BlockCrcs() const;

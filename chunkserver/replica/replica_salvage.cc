@@ -170,4 +170,31 @@ Task<Status> ReplicaFile::ClearCorrupt() {
   co_return Status();
 }
 
+bool ReplicaFile::MayBeRevived() const {
+  return slot_.state == ReplicaState::kCorrupt && !packed_ && !given_up_ && !pending() && !tail_logged();
+}
+
+Task<Status> ReplicaFile::Revive(Marking marking) {
+  const auto ticket = co_await slot_lock_.Lock();
+  if (!MayBeRevived()) co_return StaysCorrupt(slot_.chunk, "its disk has failed");
+  const auto meta = co_await OpenMeta();
+  if (!meta) co_return Fail(meta.error());
+  PICKET_CO_TRY(co_await CheckSlots(meta->get()));
+  Slot next = slot_;
+  next.version = marking.version;
+  next.generation = marking.generation;
+  next.state = marking.state;
+  next.raised_in = marking.raised_in;
+  next.epoch = marking.epoch;
+  next.revision = marking.revision;
+  next.sealed_generation = Generation();
+  next.length = next.durable_length;
+  ++next.lineage;
+  PICKET_CO_TRY(co_await WriteSlot(*meta, std::move(next), true));
+  open_.reset();
+  length_ = slot_.length;
+  loose_ = true;
+  co_return Status();
+}
+
 }  // namespace picket::cs

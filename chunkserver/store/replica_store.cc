@@ -125,6 +125,14 @@ Task<Status> ReplicaStore::ClearCorrupt(ReplicaPtr replica) {
   co_return Status();
 }
 
+Task<Status> ReplicaStore::Revive(ReplicaPtr replica, Marking marking) {
+  PICKET_CO_TRY(co_await Trust(replica));
+  PICKET_CO_TRY(co_await replica->file->Revive(marking));
+  replica->MarkRaised(/*readable=*/false);
+  Count(replica.get());
+  co_return Status();
+}
+
 // ---- creation and deletion -------------------------------------------------------------------------
 
 Task<Status> ReplicaStore::Create(ReplicaPtr replica, Slot slot, DiskPtr disk) {

@@ -67,6 +67,7 @@ class Replica {
   Version out_of_step;
   // Every byte was received, or compared with its checksum, in this boot.
   bool verified = false;
+  Mono reread_at = Mono::min();     // see VerifyAgain
   std::optional<Mono> answered_at;  // just before the first answer for this version left (F19)
   // What the writer is known to have been acknowledged (F16). Kept over versions: it never shrinks.
   uint64_t known_acked = 0;
@@ -171,6 +172,8 @@ class ReplicaStore {
   Task<Status> SealCopy(ReplicaPtr replica, Generation generation, bool sync);
   // ReplicaFile::ClearCorrupt, after which the replica serves again. REQUIRES: the lock, and a replica.
   Task<Status> ClearCorrupt(ReplicaPtr replica);
+  // ReplicaFile::Revive. REQUIRES: the same.
+  Task<Status> Revive(ReplicaPtr replica, Marking marking);
   // Leaves a durable tombstone and moves the bytes to quarantine; of one that was never finished they go for
   // good. REQUIRES: the lock.
   Task<Status> Delete(ReplicaPtr replica, Retirement retirement);

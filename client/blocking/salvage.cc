@@ -42,7 +42,10 @@ Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* rea
   for (uint64_t end = 0;;) {
     const auto piece = loop.Run<picket::Result<SalvagedPiece>>([reader](FileSystem&) { return reader->Next(); });
     if (!piece) return PublicFailure(piece.error());
-    if (piece->data.empty()) return lost;
+    if (piece->data.empty()) {
+      if (reader->end_is_unknown()) lost.push_back({.offset = end, .length = 0, .may_return = true});
+      return lost;
+    }
     end += piece->data.size();
     for (const uint64_t at : piece->lost) {
       AddLostRange({.offset = at, .length = std::min(kBlockSize, end - at), .may_return = !piece->final}, &lost);
@@ -51,11 +54,11 @@ Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* rea
   }
 }
 
-Result<bool> CallMendChunk(const Options& options, uint64_t chunk, uint64_t source) {
+Result<bool> CallMendChunk(const Options& options, uint64_t chunk, uint64_t source, bool recover = false) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
   const auto response = (*loop)->Run<picket::Result<proto::MendChunkResponse>>(
-      [chunk, source](FileSystem& files) { return files.admin().MendChunk(chunk, source); });
+      [=](FileSystem& files) { return files.admin().MendChunk(chunk, source, recover); });
   if (response) return response->needed();
   if (response.error().code != Code::kUnsupported) return PublicFailure(response.error());
   return PublicFailure(
@@ -78,6 +81,10 @@ Result<std::vector<LostRange>> SalvageFile(const Options& options, const FileSta
 }
 
 Result<bool> ChunkNeedsMending(const Options& options, uint64_t chunk) { return CallMendChunk(options, chunk, 0); }
+
+Result<bool> RecoverDamagedChunk(const Options& options, uint64_t chunk) {
+  return CallMendChunk(options, chunk, 0, /*recover=*/true);
+}
 
 Result<> MendChunk(const Options& options, uint64_t chunk, uint64_t source) {
   if (source == 0) return PublicFailure(picket::Error(Code::kInvalidArgument, "0 is not the ID of a chunk"));

@@ -140,10 +140,11 @@ Task<Result<proto::AdoptResponse>> ClusterAdmin::Adopt(proto::AdoptRequest reque
   return AllPages(fs_, std::move(request));
 }
 
-Task<Result<proto::MendChunkResponse>> ClusterAdmin::MendChunk(uint64_t chunk, uint64_t source) {
+Task<Result<proto::MendChunkResponse>> ClusterAdmin::MendChunk(uint64_t chunk, uint64_t source, bool recover) {
   proto::MendChunkRequest request;
   request.set_chunk(chunk);
   request.set_source(source);
+  request.set_recover(recover);
   return fs_->Ask<proto::MendChunkResponse>(proto::MEND_CHUNK, request);
 }
 

@@ -71,7 +71,7 @@ class ClusterAdmin {
   Task<Result<proto::SummaryResponse>> BoundedSummary(std::string path, uint64_t max_entries);
   Task<Result<proto::AdoptResponse>> Adopt(proto::AdoptRequest request);
   // `source` 0: only asks whether it is needed.
-  Task<Result<proto::MendChunkResponse>> MendChunk(uint64_t chunk, uint64_t source);
+  Task<Result<proto::MendChunkResponse>> MendChunk(uint64_t chunk, uint64_t source, bool recover = false);
   Task<Result<proto::FsckResponse>> Fsck(proto::FsckRequest request);
   // The files of a tree that are not healthy. `cursor`: that of the previous page, or "".
   Task<Result<proto::FsckResponse>> FsckPage(std::string path, std::string cursor);

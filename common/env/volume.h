@@ -1,6 +1,7 @@
 // A file system as a whole: what makes thousands of small files durable at once, in the place of a sync of each.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -32,6 +33,8 @@ class VolumeFs {
   // The file system that `dir` is on.
   virtual Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) = 0;
   virtual Task<Result<VolumeInfo>> InspectVolume(std::string dir) = 0;
+  // For how long the disk has been working on its oldest call for that directory. A wait in a queue does not count.
+  virtual std::chrono::nanoseconds OldestCall(const std::string& dir) const = 0;
   // How many descriptors this process may have open, sockets included.
   virtual uint64_t OpenFileLimit() const { return UINT64_MAX; }
 };
@@ -42,6 +45,10 @@ inline Task<Result<std::unique_ptr<Volume>>> OpenVolume(Fs* fs, std::string dir)
 
 inline Task<Result<VolumeInfo>> InspectVolume(Fs* fs, std::string dir) {
   return dynamic_cast<VolumeFs&>(*fs).InspectVolume(std::move(dir));
+}
+
+inline std::chrono::nanoseconds OldestCall(Fs* fs, const std::string& dir) {
+  return dynamic_cast<VolumeFs&>(*fs).OldestCall(dir);
 }
 
 inline uint64_t OpenFileLimit(Fs* fs) { return dynamic_cast<VolumeFs&>(*fs).OpenFileLimit(); }

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/base/mutation.h"
 #include "common/env/volume.h"
 #include "common/obs/log.h"
@@ -57,12 +59,12 @@ Task<> DirectoryProbe::State::Run(std::shared_ptr<State> self) {
   }
 }
 
-// Counts ticks, not the clock, so that a pause of the process is not blamed on the disk.
+// Counts ticks, not the clock, so that a pause of the process is not blamed on the disk. Neither is a long queue.
 Task<> DirectoryProbe::State::CountHang(std::shared_ptr<State> self, uint64_t round) {
   for (;;) {
     co_await self->env.Sleep(kTick);
     if (self->stopped || self->rounds_ended != round) co_return;
-    self->waited += kTick;
+    self->waited = std::min(self->waited + kTick, OldestCall(&self->env.fs(), self->options.dir));
     if (self->waited < kHangsAfter || PICKET_MUTANT(probe_notices_hang)) continue;
     self->report({Fault::kHangs, "it hangs: a call has not returned for " + FormatDuration(kHangsAfter), self->waited});
   }

@@ -24,7 +24,9 @@ struct Definition {
 // The most severe first.
 inline constexpr auto kAll = std::to_array<Definition>({
     {"active_master", kCritical, "PicketNoActiveMaster",
-     "Start the masters; a group also needs a majority of its etcd members.", "picket admin masters"},
+     "Start the masters; a group also needs a majority of its etcd members. If they have moved, give a new address "
+     "with --master.",
+     "picket admin masters"},
     {"metadata_writable", kCritical, "PicketMetadataReadOnly",
      "Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you "
      "stop the master, and then replace it.",

@@ -14,7 +14,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No master of {{ $labels.job }} is serving, or it cannot be scraped.
-          remedy: Start the masters; a group also needs a majority of its etcd members.
+          remedy: Start the masters; a group also needs a majority of its etcd members. If they have moved, give a new address with --master.
           action: Run `picket admin masters`.
 
       - alert: PicketMetadataReadOnly

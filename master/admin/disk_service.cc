@@ -20,7 +20,7 @@ Task<Result<proto::ManageDisksResponse>> DiskService::Send(ServerId server, prot
         Error(Code::kNotFound, "chunkserver " + ToString(server) + " has not registered with this master")
             .WithNextStep("list the chunkservers with 'picket admin report'"));
   }
-  if (row->space.disks() == proto::Space::DISKS_FAILED) {
+  if (row->has_no_working_disk()) {
     co_return Fail(
         Error(Code::kIoError, "chunkserver " + ToString(server) + " has no working disk: " + row->space.disk_faults())
             .WithNextStep("mount or repair the disk; for a new one, run 'sudo picket cluster replace-disk' "

@@ -41,8 +41,22 @@ Result<ChunkRow> MendService::SealedChunk(ChunkId id) const {
   return ChunkRow{id, std::move(**record)};
 }
 
+Result<proto::MendChunkResponse> MendService::BeginRecovery(ChunkId id) {
+  const auto record = chunks_.Get(id);
+  if (!record) return Fail(record.error());
+  if (!*record || (*record)->inode() == 0) return Fail(Code::kNotFound, "no file has chunk " + ToString(id));
+  proto::MendChunkResponse response;
+  response.set_needed(view_.HasOnlyDamagedMembers({id, **record}));
+  if (!response.needed()) return response;
+  PICKET_LOG(env_, kWarning, "chunk {} is recovered from its damaged replicas, by an operator's decision",
+             ToString(id));
+  recoverer_.AcceptLoss(InodeId((*record)->inode()), id, /*take_damaged=*/true);
+  return response;
+}
+
 Task<Result<proto::MendChunkResponse>> MendService::Serve(proto::MendChunkRequest request) {
   PICKET_CO_TRY(CheckAccess(names_, request));
+  if (request.recover()) co_return BeginRecovery(ChunkId(request.chunk()));
   const auto lost = SealedChunk(ChunkId(request.chunk()));
   if (!lost) co_return Fail(lost.error());
   proto::MendChunkResponse response;

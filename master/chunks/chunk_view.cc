@@ -121,6 +121,16 @@ proto::ChunkLocation ChunkView::Describe(const ChunkRow& chunk, bool all_replica
   return out;
 }
 
+bool ChunkView::HasOnlyDamagedMembers(const ChunkRow& chunk) const {
+  if (chunk.record.sealed() || chunk.record.integrity()) return false;
+  const Redundancy redundancy = RedundancyOf(chunk.id, chunk.record);
+  const auto is_damaged = [&](const record::Member& member) {
+    const auto replica = locations_.Find(chunk.id, ServerId(member.server()));
+    return replica && replica->state == proto::CORRUPT && servers_.LivenessOf(replica->server) != Liveness::kDead;
+  };
+  return redundancy.missing() && redundancy.unclean == 0 && std::ranges::any_of(chunk.record.members(), is_damaged);
+}
+
 proto::ChunkCopies ChunkView::CopiesOf(ChunkId chunk, const record::Chunk& record) const {
   proto::ChunkCopies out;
   out.set_chunk(chunk.value);

@@ -28,6 +28,8 @@ class ChunkView {
   // What servers have reported, and members that have not reported yet, as they were granted. `record` may be null.
   // Of a coded chunk: its whole replicas, and then those of its fragments.
   std::vector<JudgedReplica> Replicas(ChunkId chunk, const record::Chunk* record) const;
+  // It is open, no replica can be read or recovered, and a running member has one that is marked corrupt.
+  bool HasOnlyDamagedMembers(const ChunkRow& chunk) const;
   // What a salvage may read: the readable and the damaged copies on servers that are not dead. REQUIRES: it is sealed.
   proto::ChunkCopies CopiesOf(ChunkId chunk, const record::Chunk& record) const;
   // The chunk that a fragment belongs to, or any other chunk itself. Nothing if it has no record.

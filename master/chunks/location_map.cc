@@ -85,6 +85,12 @@ LocationMap::Entry* LocationMap::EntryOf(ChunkId chunk, ServerId server) {
 
 // ---- what is asked ---------------------------------------------------------------------------------
 
+bool LocationMap::AnyCorrupt(ChunkId chunk, Version at_least) const {
+  return std::ranges::any_of(Of(chunk), [at_least](const Replica& replica) {
+    return replica.state == proto::CORRUPT && replica.version >= at_least;
+  });
+}
+
 std::vector<Replica> LocationMap::Of(ChunkId chunk) const {
   const auto entries = replicas_.Of(chunk);
   std::vector<Replica> out;

@@ -55,6 +55,8 @@ class LocationMap {
  public:
   // Sorted by server.
   std::vector<Replica> Of(ChunkId chunk) const;
+  // A replica with that version or a later one is marked corrupt, and may have blocks that are intact nowhere else.
+  bool AnyCorrupt(ChunkId chunk, Version at_least) const;
   std::optional<Replica> Find(ChunkId chunk, ServerId server) const;
   // A TOMBSTONE is no replica: it removes.
   void Update(ChunkId chunk, const Replica& replica);

@@ -120,7 +120,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     page.add_reasons(
         fmt::format("no heartbeat for {} s: {}", silent_s,
                     liveness == Liveness::kSuspect ? "it gets no new replicas" : "its replicas are considered lost"));
-    if (server->space.disks() == proto::Space::DISKS_FAILED) {
+    if (server->has_no_working_disk()) {
       AddStep(&page, "sudo picket cluster replace-disk",
               "if its disk cannot be mounted or repaired, run this on its host with a new one");
     } else {
@@ -129,7 +129,15 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     }
     AddDecommissionStep(id, duty, &page);
   }
-  if (liveness == Liveness::kLive && duty == Duty::kInService && servers_.RoomOf(*server) == 0) {
+  if (liveness == Liveness::kLive && !server->space.disk_faults().empty()) {
+    if (server->space.disks() == proto::Space::DISKS_WORK) {
+      AddStep(&page, "picket disk ls " + ToString(id),
+              "shows the state of each disk; mount or repair the failed one, or replace it with 'picket disk add'");
+    } else {
+      AddStep(&page, "sudo picket cluster replace-disk",
+              "if its disk cannot be repaired, run this on its host with a new one in its place");
+    }
+  } else if (liveness == Liveness::kLive && duty == Duty::kInService && servers_.RoomOf(*server) == 0) {
     page.add_reasons("its disks are full or recently failed a write: it gets no new replicas, but still serves reads");
     AddStep(&page, "picket disk ls " + ToString(id), "shows the state of each disk");
     AddStep(&page, "picket balance", "moves replicas to servers with more free space");

@@ -90,7 +90,8 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFragment(ChunkId id,
 
 Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Resolved at, proto::Caller caller, Mono deadline) {
   Path path = at.path;
-  PICKET_CO_TRY(CheckChangeable(path));
+  const bool is_file = at.target && at.target->is_file();
+  if (!is_file) PICKET_CO_TRY(CheckChangeable(path));
   auto entry = TargetOf(std::move(at));
   if (!entry) co_return Fail(entry.error());
   if (entry->is_file()) co_return co_await ExplainFile(std::move(path), std::move(*entry), caller, deadline);
@@ -101,8 +102,9 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainPath(Resolved at, pr
   auto empty = names_.IsEmpty(entry->id);
   if (!empty) co_return Fail(empty.error());
   page.set_state(*empty ? "empty" : "not empty");
-  AddFact(&page, "owner",
-          fmt::format("{}:{}, mode {:04o}", entry->inode.owner(), entry->inode.group(), entry->inode.mode()));
+  const record::Inode& inode = entry->inode;
+  const std::string owner = inode.owner().empty() ? "none" : inode.owner() + ":" + inode.group();
+  AddFact(&page, "owner", fmt::format("{}, mode {:04o}", owner, inode.mode()));
   PICKET_CO_TRY(AddPolicy(*entry, caller, &page));
   if (!*empty)
     AddStep(&page, fmt::format("picket fsck {}", ShellWord(path.ToString())), "checks the health of its files");
@@ -137,8 +139,8 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
   page.set_kind("file");
   page.set_name(path.ToString());
   Health::State worst = Health::HEALTHY;
-  const auto session = sessions_.Find(entry.id);
-  if (session) {
+  const bool in_snapshot = entry.as_of != kNow;
+  if (const auto session = sessions_.Find(entry.id); session && !in_snapshot) {
     worst = Health::BEING_WRITTEN;
     AddSession(path, *session, &page);
   }
@@ -146,17 +148,18 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
   FileCoding file_coding;
   Margin margin{};
   for (;;) {
-    auto rows = chunks_.OfFile(entry.id, index, kStep);
+    auto rows = chunks_.OfFile(entry.id, index, kStep, entry.as_of);
     if (!rows) co_return Fail(rows.error());
     const ServersNow servers = health_.Servers();
     CodingView coding = health_.Coding();
     for (ChunkRow& row : *rows) {
       ++chunks;
-      PICKET_CO_TRY(file_coding.Add(coding, row));
-      const auto wanted = chunks_.WantedReplication(row, entry.inode.replication());
+      if (!in_snapshot) PICKET_CO_TRY(file_coding.Add(coding, row));
+      const auto wanted =
+          in_snapshot ? row.record.replication() : chunks_.WantedReplication(row, entry.inode.replication());
       if (!wanted) co_return Fail(wanted.error());
-      if (*wanted > entry.inode.replication() && !row.record.has_coding()) ++kept_higher;
-      if (entry.as_of == kNow && row.record.replication() != *wanted && !row.record.has_coding()) {
+      if (!in_snapshot && *wanted > entry.inode.replication() && !row.record.has_coding()) ++kept_higher;
+      if (row.record.replication() != *wanted && !row.record.has_coding()) {
         ++pending;
         if (chunks_.References(row.id).value_or(0) > 1) ++pending_shared;
         row.record.set_replication(*wanted);
@@ -195,6 +198,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entr
   if (chunks > 0 && worst <= Health::UNDER_GOAL) AddFact(&page, "margin", DescribeSurvival(margin));
   AddFact(&page, "generation", Generation(entry.inode.generation()).ToString());
   if (bad > kMaxReasons) page.add_reasons(fmt::format("and {} more chunks", bad - kMaxReasons));
+  if (in_snapshot) co_return page;
   PICKET_CO_TRY(AddPolicy(entry, caller, &page));
   file_coding.AddTo(path, &page);
   if (kept_higher > 0) {
@@ -284,13 +288,18 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
                 "previews adopting the replicas that are newer than the master's metadata");
       AddStep(page, fmt::format("picket fsck {}", path.empty() ? "/" : ShellWord(path)),
               "also searches the quarantine for a replica");
+      if (!path.empty() && view_.HasOnlyDamagedMembers(chunk)) {
+        AddStep(page, fmt::format("picket chunk mend {}", ShellWord(path)),
+                "closes the file with what its damaged replicas have, so that their intact blocks are combined");
+      }
       if (!path.empty() && finding.state == Health::LOST) {
         AddStep(page, fmt::format("picket chunk mend {} LOCAL_FILE", ShellWord(path)),
                 "restores the lost chunks from a good copy of the file");
         AddStep(page, fmt::format("picket get --salvage {} LOCAL_FILE", ShellWord(path)),
                 "saves what is left, with zeros for what is lost");
       }
-      if (!path.empty() && chunk.record.inode() != kKeptInode.value && finding.may_have.size() <= HealthView::kNamed &&
+      if (!path.empty() && chunk.record.inode() != kKeptInode.value && !path.contains("/.snapshot/") &&
+          finding.may_have.size() <= HealthView::kNamed &&
           !finding.awaits_adoption() && (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;
         for (const ServerId server : finding.may_have) gone += " --gone " + ToString(server);

@@ -35,6 +35,7 @@ std::string WhyWorth(const record::Chunk& record, const ReplicaStanding& replica
       if (record.fragment_of() != 0 && replica.state == proto::CORRUPT) {
         return "corrupt: at least one block does not match its checksum; it is kept until the fragment is rebuilt";
       }
+      if (replica.state == proto::CORRUPT) return WhyStale(record, replica) + "; it is kept until it is replaced";
       return WhyStale(record, replica) + "; it will be quarantined";
     case Worth::kLeaving:
       return "it is being deleted";

@@ -138,14 +138,18 @@ std::string HealthView::NamesOf(const std::vector<ServerId>& servers, size_t mos
 std::string HealthView::Leftovers(const ChunkRow& chunk) const {
   size_t counts[kWorths] = {};
   size_t away = 0;
+  size_t corrupt = 0;
   for (const Replica& replica : locations_.Of(chunk.id)) {
     if (servers_.LivenessOf(replica.server) == Liveness::kDead) {
       ++away;
+    } else if (replica.state == proto::CORRUPT) {
+      ++corrupt;
     } else {
       ++counts[static_cast<size_t>(view_.Judge(&chunk.record, replica))];
     }
   }
   std::vector<std::string> parts;
+  if (corrupt > 0) parts.push_back(fmt::format("{} corrupt", corrupt));
   for (size_t i = 0; i < kWorths; ++i) {
     if (counts[i] > 0) parts.push_back(fmt::format("{} {}", counts[i], WorthName(static_cast<Worth>(i))));
   }
@@ -276,6 +280,9 @@ std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& findin
       if (finding.may_be_unadopted) {
         return fmt::format("no readable replica; {}{}", kMayBeUnadopted,
                            finding.may_have.empty() ? "" : "; possibly on " + NamesOf(finding.may_have));
+      }
+      if (finding.may_have.empty() && view_.HasOnlyDamagedMembers(chunk)) {
+        return "it is open, and every replica has damaged blocks; 'picket chunk mend' closes the file and combines them";
       }
       return finding.may_have.empty()
                  ? fmt::format("no readable replica, and lease recovery has not determined its length; {}",

@@ -79,6 +79,7 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   const std::string chunk = ToString(work->ask.writer.chunk);
   PICKET_LOG(env_, kInfo, "chunk {}: a grant for {}, failed: {} ({})", chunk, ToString(work->ask.writer.holder),
              work->ask.failed.empty() ? "none" : Names(work->ask.failed), work->ask.reason);
+  if (work->ask.reopen) PICKET_CO_TRY(options_.check_not_lost(work->ask.writer.chunk));
   if (work->ask.reopen) co_await AwaitReports(work);
   if (work->ask.may_reopen && !PICKET_MUTANT(quota_reopen_waited)) PICKET_CO_TRY(work->ask.may_reopen());
   for (int i = 0; i < kMaxRounds; ++i) {
@@ -177,7 +178,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   const std::shared_ptr<Round>& round = ender.round;
   round->prepared = work->ask.prepared;
   // The new version makes the damaged replicas stale, so the chunk must be whole without them (I367).
-  round->verify = HasDamagedReplica(work->ask.writer.chunk, *record) && !PICKET_MUTANT(reopen_verifies);
+  round->verify = locations_.AnyCorrupt(work->ask.writer.chunk, round->from) && !PICKET_MUTANT(reopen_verifies);
   promises_.Ask(round, false);
   auto plan = co_await AwaitPlan(work, round);
   if (!plan) co_return Fail(plan.error());
@@ -393,20 +394,14 @@ Error Granter::WaitingFor(const Attempt& attempt, const std::vector<ServerId>& s
   return error;
 }
 
-bool Granter::HasDamagedReplica(ChunkId chunk, const record::Chunk& record) const {
-  return std::ranges::any_of(locations_.Of(chunk), [&](const Replica& replica) {
+Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
+  const auto damaged = [&](const Replica& replica) {
     return servers_.LivenessOf(replica.server) != Liveness::kDead &&
            IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale);
-  });
-}
-
-Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
-  if (!HasDamagedReplica(chunk, record)) return {};
+  };
+  if (std::ranges::none_of(locations_.Of(chunk), damaged)) return {};
+  PICKET_TRY(options_.check_not_lost(chunk));
   const std::string name = ToString(chunk);
-  if (options_.beyond_salvage && options_.beyond_salvage(chunk)) {
-    return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: some block is intact in no replica")
-                    .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));
-  }
   Error error(Code::kWaitingFor, "chunk " + name + ": its damaged replicas must be repaired first");
   error.retry_after_ms = 1000;
   return Fail(std::move(error).WithNextStep("see 'picket explain " + name + "'"));

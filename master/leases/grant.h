@@ -45,7 +45,7 @@ class Granter {
     Nanos patience = 15s;  // for members, while too few have answered
     Nanos linger = 5s;     // for the others, once enough have
     Promises::Options promises;
-    std::function<bool(ChunkId)> beyond_salvage;  // Repairer::IsBeyondSalvage
+    std::function<Status(ChunkId)> check_not_lost;  // Repairer::CheckNotLost
   };
   Granter(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
           LeaseTable& leases, Orders& orders, Attempts& attempts, LeaseGiver& giver, Options options);
@@ -107,7 +107,6 @@ class Granter {
   Task<Status> Stop(Attempt attempt, GrantPlan plan);
   Error WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
                    Nanos retry_after) const;
-  bool HasDamagedReplica(ChunkId chunk, const record::Chunk& record) const;
   // For a chunk without a valid replica. If it is sealed and has damaged ones: kWaitingFor while repair may still put
   // it together, and kCorrupt once that has failed.
   Status CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const;

@@ -296,9 +296,11 @@ Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
     std::shared_ptr<RecoveryRound> round;
     ~Ender() { round->over = round->over || !round->committed; }
   };
-  const Ender ender{rounds_.Open(*target.attempt, record, target.limit, job->slow)};
+  const bool accepted = LossIsAccepted(job->ask.inode, chunk);
+  const bool take_damaged = accepted && accepted_.at(job->ask.inode).at(chunk);
+  const Ender ender{rounds_.Open(*target.attempt, record, target.limit, job->slow, take_damaged)};
   const std::shared_ptr<RecoveryRound>& round = ender.round;
-  round->accept_loss = LossIsAccepted(job->ask.inode, chunk);
+  round->accept_loss = accepted;
   job->rounds.push_back(round);
   if (job->accepted) round->give_way = env_.Now();
   job->phase = "asking";
@@ -317,6 +319,7 @@ Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
       job->WantNewAttempt(env_.Now() + options_.retry);
       co_return finished;
     }
+    if (take_damaged) co_await rounds_.FindDamage(round);
   }
   job->phase = "committing";
   if (env_.Buggify("recovery_lingers")) co_await env_.Sleep(1s);
@@ -328,8 +331,8 @@ bool Recoverer::LossIsAccepted(InodeId inode, ChunkId chunk) const {
   return found != accepted_.end() && found->second.contains(chunk);
 }
 
-void Recoverer::AcceptLoss(InodeId inode, ChunkId chunk) {
-  accepted_[inode].insert(chunk);
+void Recoverer::AcceptLoss(InodeId inode, ChunkId chunk, bool take_damaged) {
+  accepted_[inode][chunk] = take_damaged;
   bool mine = false;
   Ask ask;
   ask.inode = inode;

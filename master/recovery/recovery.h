@@ -94,7 +94,8 @@ class Recoverer {
   // An operator's decision about one chunk that was stopped (INTEGRITY): its recovery, which begins or goes on,
   // ends at the most that is left, although it is not all that was acknowledged. Forgotten by a crash of the master: the
   // chunk is stopped again then.
-  void AcceptLoss(InodeId inode, ChunkId chunk);
+  // With `take_damaged`, replicas that are marked corrupt take part, and a salvage combines their blocks afterwards.
+  void AcceptLoss(InodeId inode, ChunkId chunk, bool take_damaged = false);
 
   // From the moment that it is asked for, which is before the session says so.
   bool Runs(InodeId inode) const { return jobs_.contains(inode); }
@@ -189,7 +190,7 @@ class Recoverer {
   const Options options_;
   RecoveryRounds rounds_;
   std::map<InodeId, std::shared_ptr<Job>> jobs_;
-  std::map<InodeId, std::set<ChunkId>> accepted_;  // losses, until the file is closed
+  std::map<InodeId, std::map<ChunkId, bool>> accepted_;  // losses, each with take_damaged, until the file is closed
 };
 
 }  // namespace picket

@@ -149,7 +149,7 @@ void Recoverer::NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan)
     replica.session = server->session;
     replica.version = round.attempt.to;
     replica.generation = round.attempt.writer.generation;
-    replica.state = proto::SEALED;
+    replica.state = seat.corrupt ? proto::CORRUPT : proto::SEALED;
     replica.length = plan.length;
     replica.digest = plan.digest;
     replica.instance = seat.instance;

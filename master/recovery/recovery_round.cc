@@ -8,6 +8,7 @@
 #include "common/obs/log.h"
 #include "master/chunks/replica_judge.h"
 #include "master/leases/promises.h"
+#include "master/servers/verify_order.h"
 
 namespace picket {
 namespace {
@@ -37,11 +38,13 @@ RecoveryRounds::RecoveryRounds(Env& env, ChunkTable& chunks, ServerTable& server
       options_(options) {}
 
 std::shared_ptr<RecoveryRound> RecoveryRounds::Open(const Attempt& attempt, const record::Chunk& record,
-                                                    std::optional<uint64_t> limit, const std::vector<ServerId>& slow) {
+                                                    std::optional<uint64_t> limit, const std::vector<ServerId>& slow,
+                                                    bool take_damaged) {
   auto round = std::make_shared<RecoveryRound>(env_);
   round->attempt = attempt;
   round->record = record;
   round->limit = limit;
+  round->take_damaged = take_damaged;
   // Of equal members the first one is the source.
   for (bool last : {false, true}) {
     for (const record::Member& member : record.members()) {
@@ -125,6 +128,10 @@ Task<bool> RecoveryRounds::Begin(std::shared_ptr<RecoveryRound> round, size_t i,
   request.set_to(round->attempt.to.value);
   request.set_generation(round->attempt.writer.generation.value);
   if (round->limit) request.set_limit(*round->limit);
+  request.set_take_damaged(round->take_damaged);
+  // The new version makes the damaged replicas stale, so the chunk must be whole without them (I367).
+  request.set_verify(!round->take_damaged && !PICKET_MUTANT(recovery_verifies) &&
+                     locations_.AnyCorrupt(round->attempt.writer.chunk, Version(round->record.current())));
   if (PICKET_MUTANT(recovery_members_only)) request.set_from(0);
   auto response = co_await orders_.Send<proto::BeginRecoveryResponse>(
       proto::BEGIN_RECOVERY, id, incarnation, round->attempt.id, std::move(request), options_.order_timeout);
@@ -273,6 +280,16 @@ Task<bool> RecoveryRounds::FinishSeat(std::shared_ptr<RecoveryRound> round, size
   round->changed.NotifyAll();
   co_await env_.Sleep(given_up ? kRefusedPause : kRetryPause);
   co_return true;
+}
+
+Task<> RecoveryRounds::FindDamage(std::shared_ptr<RecoveryRound> round) {
+  for (const size_t i : round->plan->set) {
+    if (!round->seats[i].finished) continue;
+    const SealedReplica replica{round->seats[i].answer.server, round->attempt.writer.chunk, round->attempt.to,
+                                round->plan->length};
+    const Status intact = co_await VerifyReplica(&orders_, &servers_, replica);
+    round->seats[i].corrupt = !intact && intact.error().code == Code::kCorrupt;
+  }
 }
 
 Task<Status> RecoveryRounds::Finish(std::shared_ptr<RecoveryRound> round, RecoveryPlan plan) {

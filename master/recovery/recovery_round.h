@@ -37,6 +37,7 @@ struct RecoverySeat {
   InstanceId instance;
   Version mark;                // before this attempt
   bool finished = false;
+  bool corrupt = false;        // found so after it had finished
   int refusals = 0;            // to finish
   bool given_up = false;       // not waited for any more; still asked
   Error error;                 // the last one it gave
@@ -49,6 +50,7 @@ struct RecoveryRound {
   record::Chunk record;            // as the fencing batch left it
   std::optional<uint64_t> limit;   // of a truncation
   bool accept_loss = false;        // by an operator's decision
+  bool take_damaged = false;       // likewise: replicas that are marked corrupt take part
   std::vector<RecoverySeat> seats;
   std::optional<RecoveryPlan> plan;  // being finished
   std::optional<Mono> committed;
@@ -75,13 +77,16 @@ class RecoveryRounds {
 
   // `slow`: did not finish as the source of an attempt before; not the source again where another can be.
   std::shared_ptr<RecoveryRound> Open(const Attempt& attempt, const record::Chunk& record,
-                                      std::optional<uint64_t> limit, const std::vector<ServerId>& slow);
+                                      std::optional<uint64_t> limit, const std::vector<ServerId>& slow,
+                                      bool take_damaged);
   // Asks, and waits as long as it takes, until there is something to do: kFinish, kDrop or kIntegrity. The
   // refusal of Attempts::Check; kUnavailable: it gives way.
   Task<Result<RecoveryPlan>> Gather(std::shared_ptr<RecoveryRound> round);
   // Orders the plan's participants to finish. On return the source has, and the others too unless they take
   // long. kUnavailable: the source has not, and the attempt is void.
   Task<Status> Finish(std::shared_ptr<RecoveryRound> round, RecoveryPlan plan);
+  // After Finish: has the replicas read, so that their damage is known when the chunk is sealed.
+  Task<> FindDamage(std::shared_ptr<RecoveryRound> round);
 
  private:
   static Task<> RunSeat(RecoveryRounds* self, std::shared_ptr<RecoveryRound> round, size_t i);

@@ -40,6 +40,8 @@ Task<> ExcessRemover::Run() {
       }
       more = it != due_.end();
       for (ChunkId chunk : due) {
+        while (verifying_.size() >= kMaxVerified) co_await verified_.Wait();
+        if (verifying_.contains(chunk)) continue;
         for (size_t removed = 0; removed < kMaxAtOnce; ++removed) {
           if (!co_await Remove(chunk)) break;
         }
@@ -60,17 +62,43 @@ std::optional<ExcessRemover::Choice> ExcessRemover::Choose(ChunkId chunk) const 
   const Replica replica = *locations_.Find(id, plan.victim);
   const auto victim = replica.leaving == Leaving::kOrdered ? std::nullopt : deletes_.Name(id, replica);
   if (!victim) return std::nullopt;
-  return Choice{*victim, (*record)->has_coding() && !plan.fragment};
+  Choice choice{*victim, (*record)->has_coding() && !plan.fragment};
+  const bool few_stay = !(*record)->has_coding() && (*record)->replication() < kUnverifiedFrom;
+  if (!few_stay || replica.leaving != Leaving::kNo || PICKET_MUTANT(excess_verifies)) return choice;
+  for (const ServerId server : view_.chunks().RedundancyOf(chunk, **record).in_service) {
+    if (server != plan.victim) choice.to_verify.push_back({server, chunk, replica.version, replica.length});
+  }
+  return choice;
 }
 
-Task<bool> ExcessRemover::Remove(ChunkId chunk) {
+Task<> ExcessRemover::VerifyAndRemove(SealedReplica survivor, std::set<ServerId> intact) {
+  const Status verified = co_await VerifyReplica(&orders_, &servers_, survivor);
+  intact.insert(survivor.server);
+  if (verified) {
+    (void)co_await Remove(survivor.chunk, std::move(intact));
+  } else {
+    PICKET_LOG(env_, kWarning, "chunk {} keeps its excess replica for now: {}", ToString(survivor.chunk),
+               verified.error().ToString());
+    due_.erase(survivor.chunk);
+  }
+  verifying_.erase(verifying_.find(survivor.chunk));
+  verified_.NotifyAll();
+}
+
+Task<bool> ExcessRemover::Remove(ChunkId chunk, std::set<ServerId> intact) {
   auto choice = Choose(chunk);
   if (choice) {
     if (!co_await deletes_.Room(choice->victim.replica.server)) co_return false;
     choice = MayDelete() ? Choose(chunk) : std::nullopt;
   }
-  due_.erase(chunk);
   ++looked_at_;
+  const auto is_intact = [&intact](const SealedReplica& replica) { return intact.contains(replica.server); };
+  if (choice && !choice->to_verify.empty() && std::ranges::none_of(choice->to_verify, is_intact)) {
+    verifying_.insert(chunk);
+    env_.Spawn(VerifyAndRemove(choice->to_verify.front(), std::move(intact)));
+    co_return false;
+  }
+  due_.erase(chunk);
   if (!choice) co_return false;
   const Victim& victim = choice->victim;
   const bool again = victim.replica.leaving == Leaving::kUnanswered;

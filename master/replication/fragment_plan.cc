@@ -148,6 +148,7 @@ class FragmentPlanner {
     const FragmentStanding::Targets targets = standing_.BestTargets(index);
     // The copy for a maintenance is temporary, and the original stays.
     const bool moves = !standing_.Of(index).confirmed.empty() && standing_.Of(index).maintained.empty();
+    if (targets.servers.empty() && !moves && PlanPatch(chunk_, &plan)) return plan;
     if (targets.servers.empty() || (moves && targets.crowding > standing_.PresentCrowding(index))) {
       plan.step = Step::kBlocked;
       plan.reason = WhyNoTarget(index, targets);

@@ -316,6 +316,7 @@ RepairPlan PlanRepair(const RepairCase& chunk) {
     return plan;
   }
   if (spread) return RepairPlan();  // nothing is in danger but a whole rack or host
+  if (PlanPatch(chunk, &plan)) return plan;
   plan.step = RepairPlan::Step::kBlocked;
   const std::string full = DescribeNoRoom(chunk.servers, chunk.record.length(), plan.priority);
   plan.reason = std::to_string(standing.in_service.size()) + " of " + std::to_string(chunk.record.replication()) +

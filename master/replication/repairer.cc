@@ -241,6 +241,15 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   }
 }
 
+Status Repairer::CheckNotLost(ChunkId chunk) const {
+  if (!IsBeyondSalvage(chunk)) return {};
+  const auto record = view_.Record(chunk);
+  if (!record || !*record || !view_.chunks().RedundancyOf(chunk, **record).missing()) return {};
+  const std::string name = ToString(chunk);
+  return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: one of its blocks is intact in no copy")
+                  .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));
+}
+
 RepairRules Repairer::RulesFor(ChunkId chunk) const {
   RepairRules rules = options_.rules;
   rules.failed_salvage = failed_salvages_.KeyToSkip(chunk, env_.Now());

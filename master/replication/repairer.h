@@ -61,6 +61,8 @@ class Repairer {
   const Counts& counts() const { return counts_; }
   // A salvage has read all copies of the chunk that are there now, and some block is intact in none of them.
   bool IsBeyondSalvage(ChunkId chunk) const { return failed_salvages_.Contains(chunk); }
+  // kCorrupt if that is why the chunk has no valid replica, so that a change to it would wait for ever.
+  Status CheckNotLost(ChunkId chunk) const;
   // "running", or what keeps it from it.
   std::string State() const;
   // What is left of the time that servers have to register, during which nothing is copied.

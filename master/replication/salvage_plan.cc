@@ -57,4 +57,25 @@ std::optional<ServerId> PickSalvageInputs(const RepairCase& chunk, RepairPlan* p
   return plan->inputs.front();
 }
 
+bool PlanPatch(const RepairCase& chunk, RepairPlan* plan) {
+  if (chunk.rules.failures >= kFailuresBeforeSalvage || PICKET_MUTANT(patch_without_room)) return false;
+  if (SalvageKey(chunk) == chunk.rules.failed_salvage) return false;
+  const Version version(plan->fragment ? chunk.record.coding().version() : chunk.record.current());
+  ServerId target;
+  for (const JudgedReplica& replica : chunk.replicas) {
+    if (!replica.damaged || replica.fragment != plan->fragment || replica.version != version) continue;
+    const auto server = chunk.servers.find(replica.server);
+    if (server == chunk.servers.end() || !server->second.is_there() || !server->second.in_service()) continue;
+    if (!target || target == chunk.rules.avoid) target = replica.server;
+  }
+  if (!target) return false;
+  const auto source = MayReceive(chunk, chunk.servers.at(target)) ? PickSalvageInputs(chunk, plan) : std::nullopt;
+  plan->step = source ? RepairPlan::Step::kClone : RepairPlan::Step::kWait;
+  plan->reason = source ? "" : "its servers are at their limit of concurrent copies";
+  plan->source = source.value_or(ServerId());
+  plan->target = target;
+  plan->in_place = true;
+  return true;
+}
+
 }  // namespace picket

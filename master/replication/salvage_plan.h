@@ -23,4 +23,8 @@ bool SourcesKeepFailing(const RepairCase& chunk);
 // Makes the plan a salvage, and returns its first input. Nothing if one of them is busy.
 std::optional<ServerId> PickSalvageInputs(const RepairCase& chunk, RepairPlan* plan);
 
+// For a copy that no server has room for: a salvage rewrites the bad blocks of a damaged copy, which takes no space.
+// Makes the plan that, or one that waits for a busy server. False if there is no such copy, or that keeps failing.
+bool PlanPatch(const RepairCase& chunk, RepairPlan* plan);
+
 }  // namespace picket

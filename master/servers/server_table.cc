@@ -30,6 +30,9 @@ std::string_view DutyName(Duty duty) {
 
 Server& ServerTable::Register(Server server) {
   server.session = ++last_session_;
+  const Server* const before = Find(server.id);
+  const bool again = before != nullptr && !before->reported && before->incarnation == server.incarnation;
+  server.unreported_since = again ? before->unreported_since : env_.Now();
   Server& row = servers_[server.id];
   row = std::move(server);
   Contact(&row);
@@ -60,7 +63,9 @@ Nanos ServerTable::SilenceOf(const Server& server) const {
   // So does one that has reported the failure of its last disk.
   const bool diskless = server.space.disks() == proto::Space::DISKS_FAILED && !PICKET_MUTANT(diskless_is_dead);
   if (server.session == 0 || diskless) return env_.Now() - server.heard + options_.dead_after;
-  return env_.Now() - std::max(server.heard, hears_since_);
+  // Registrations that lead to nothing are no sign of life.
+  const bool useless = server.has_no_working_disk() && !PICKET_MUTANT(unreported_is_silent);
+  return env_.Now() - std::max(useless ? server.unreported_since : server.heard, hears_since_);
 }
 
 Nanos ServerTable::CongestionOf(const Server& server) const {

@@ -59,10 +59,16 @@ struct Server {
   std::optional<uint64_t> security = {};  // the number of its SecurityState; nothing: a release without TLS
   bool takes_fragments = false;  // its release knows erasure coding
   bool forgotten = false;  // by an operator, until it registers again: it has no name, and is in no list
+  Mono unreported_since = {};  // unless `reported`: the first of the registrations that have brought no whole report
   // Ordered since its last heartbeat, and so not yet part of `space`.
   uint64_t bytes_to_copy = 0;
   uint64_t bytes_to_delete = 0;
   uint64_t earlier_bytes_to_copy = 0;  // ordered before that heartbeat, which may have left before the order arrived
+
+  // A server that cannot write cannot store a new master's epoch, and so may not report its replicas.
+  bool has_no_working_disk() const {
+    return space.disks() == proto::Space::DISKS_FAILED || (space.disks() == proto::Space::DISKS_UNWRITABLE && !reported);
+  }
 };
 
 class ServerTable {

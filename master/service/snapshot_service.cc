@@ -353,6 +353,11 @@ Result<proto::SnapshotResponse> SnapshotService::List(const proto::SnapshotReque
     if (!*directory) continue;
     const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
     if (!subject.IsWithin(at->path) || !IsVisible(names_, request.caller(), subject, at->path)) continue;
+    if (snapshot.only().empty()) {  // its name lies in the directory
+      const auto entry = names_.Get(InodeId(snapshot.directory()));
+      if (!entry) return Fail(entry.error());
+      if (!CheckListing(names_, request.caller(), *entry)) continue;
+    }
     found.emplace(subject.ToString(), DescribeSnapshot(**directory, snapshot));
   }
   if (found.empty()) PICKET_TRY(at->CheckExists());

@@ -53,6 +53,8 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
                     .WithNextStep("to make it longer, write beyond its end: picket write --offset"));
   }
   if (request.length() == inode.length()) return step;
+  const bool cuts_a_chunk = request.length() < inode.length() && request.length() % inode.chunk_size() != 0;
+  if (cuts_a_chunk && check_not_lost_) PICKET_TRY(check_not_lost_(step.entry.id, request.length() / inode.chunk_size()));
   PICKET_TRY(QuotaLimits(names_).CheckTruncation(step.entry, request.length()));
   ClearSetIdOnWrite(spec.user, &inode);
   sessions_.NoteEnd(step.entry.id, claim->reason + ", to truncate the file");

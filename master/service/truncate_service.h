@@ -25,15 +25,18 @@ namespace picket {
 class TruncateService {
  public:
   using Recover = std::function<Task<Result<Entry>>(Recoverer::Ask)>;
+  // Of the file's chunk at that index: see Repairer::CheckNotLost.
+  using CheckNotLost = std::function<Status(InodeId, uint64_t)>;
   TruncateService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
-                  OpenFiles& files, Recover recover)
+                  OpenFiles& files, Recover recover, CheckNotLost check_not_lost = {})
       : env_(env),
         store_(store),
         changes_(changes),
         names_(names),
         sessions_(sessions),
         files_(files),
-        recover_(std::move(recover)) {}
+        recover_(std::move(recover)),
+        check_not_lost_(std::move(check_not_lost)) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -61,6 +64,7 @@ class TruncateService {
   SessionTable& sessions_;
   OpenFiles& files_;
   const Recover recover_;
+  const CheckNotLost check_not_lost_;
 };
 
 }  // namespace picket

@@ -43,6 +43,9 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
           "Start or add chunkservers: each fragment of a coded chunk needs its own. Lowering the replication helps "
           "only files that are not coded.");
     }
+    if (facts.census && unrepairable <= facts.census->unreadable) {
+      results["repair"].set_remedy("These chunks have no source: follow the remedy of chunks_readable.");
+    }
   }
   if (!facts.census) return results["replication"].set_summary("unknown until the chunks are counted");
   using proto::Health;

@@ -64,10 +64,11 @@ struct ClusterFacts {
   size_t servers_for_a_write = 0;  // at the default replication
   size_t default_replication = 0;
   uint64_t default_chunk_size = 0;
-  size_t servers_with_room = 0;               // of those in service, for a chunk of that size
-  std::vector<std::string> full_servers;      // the others, each with its reason
-  std::vector<std::string> vanished_servers;  // not suspect yet, but their port and their heartbeats have both ceased
-  std::map<ServerId, ServerId> successors;    // of the servers that another has replaced at their address
+  size_t servers_with_room = 0;                 // of those in service, for a chunk of that size
+  std::vector<std::string> full_servers;        // the others, each with its reason
+  std::vector<std::string> vanished_servers;    // not suspect yet, but their port and their heartbeats have both ceased
+  std::vector<std::string> unreported_servers;  // live, but they have not reported their replicas for long
+  std::map<ServerId, ServerId> successors;      // of the servers that another has replaced at their address
 
   std::map<std::string, std::string> unreachable;  // the error, by the name of the Peer
   size_t untested_ports = 0;

@@ -38,11 +38,20 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
     }
     results.Report("chunkservers", finding);
     // 'picket admin report' lists only those that have registered with this master.
-    if (missed_count == 1 || hop.incarnation() == 0) results["chunkservers"].set_command("picket explain " + id);
+    const bool needs_action = !facts.successors.contains(ServerId(hop.server()));
+    if (missed_count == 1 || (needs_action && hop.incarnation() == 0))
+      results["chunkservers"].set_command("picket explain " + id);
   }
   results.Report("chunkservers", fmt::format("and {} more", unnamed), unnamed);
   for (const std::string& name : facts.vanished_servers) {
     results.Report("chunkservers", name + " does not answer, and has stopped sending heartbeats");
+  }
+  if (results["chunkservers"].failures() == 0 && !facts.unreported_servers.empty()) {
+    results["chunkservers"].set_remedy("Remove the cause that the server logs; it then reports by itself.");
+    results["chunkservers"].set_command("journalctl -u 'picket-chunkserver*'");
+  }
+  for (const std::string& name : facts.unreported_servers) {
+    results.Report("chunkservers", name + " has registered, but does not finish the report of its replicas");
   }
   if (replaced == 0 || replaced < results["chunkservers"].failures()) return;
   results["chunkservers"].set_remedy(

@@ -166,14 +166,18 @@ void StatusService::AddChunkservers(ClusterFacts* facts) const {
     AddNewestCertificate(in_.principals.Find(Role::kChunkserver, ToHex(id.value)), name, facts);
     const bool live = in_.servers.LivenessOf(server) == Liveness::kLive;
     // A server whose last disk has failed counts as dead.
-    const bool diskless =
-        !live && server.space.disks() == proto::Space::DISKS_FAILED && !facts->successors.contains(id);
+    const bool diskless = !live && server.has_no_working_disk() && !facts->successors.contains(id);
     const auto trouble = in_.disks.troubles().find(id);
     if (diskless && in_.servers.DutyOf(id) != Duty::kMaintenance) {
       facts->without_disk[id] = fmt::format("chunkserver {} at {} has no working disk: {}", ToString(id),
                                             server.endpoint.ToString(), server.space.disk_faults());
     } else if ((live || diskless) && trouble != in_.disks.troubles().end()) {
       facts->disk_problems.push_back(name + " " + trouble->second);
+    } else if (live && server.space.disks() != proto::Space::DISKS_WORK) {
+      facts->disk_problems.push_back(name + " has no working disk: " + server.space.disk_faults());
+    }
+    if (live && !server.reported && env_.Now() - server.unreported_since >= kLongestReport) {
+      facts->unreported_servers.push_back(name);
     }
     if (live) facts->peers.push_back({name, server.software, in_.activity.ClockOffsetMsOf(id)});
   }

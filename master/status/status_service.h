@@ -24,6 +24,7 @@ class StatusService {
  public:
   static constexpr Nanos kPatience = 500ms;  // for a new count of the chunks, and again for the standbys
   static constexpr Nanos kServerTaskPoll = 1min;
+  static constexpr Nanos kLongestReport = 10min;
 
   struct Settings {
     uint64_t etcd_quota;

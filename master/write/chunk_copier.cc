@@ -267,6 +267,7 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   auto original = Original(subject);
   if (!original) co_return Fail(original.error());
   if (!*original) co_return Status();
+  PICKET_CO_TRY(check_not_lost_(chunk));
   // No fewer than a writer needs: the snapshot is no worse off than the file.
   const size_t wanted = std::min(min_write_replicas_, std::max((*original)->replication(), 1U));
   std::string dead;

@@ -41,7 +41,7 @@ class ChunkCopier {
   // A copy fails with kQuotaExceeded if the file's quotas have no room for what snapshots then retain.
   ChunkCopier(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
               const ChunkView& view, Orders& orders, const Namespace& names, const Serving& serving,
-              uint32_t min_write_replicas)
+              uint32_t min_write_replicas, std::function<Status(ChunkId)> check_not_lost)
       : env_(env),
         store_(store),
         chunks_(chunks),
@@ -52,6 +52,7 @@ class ChunkCopier {
         snapshots_(names.snapshots()),
         serving_(serving),
         min_write_replicas_(min_write_replicas),
+        check_not_lost_(std::move(check_not_lost)),
         names_(names) {}
 
   // Copies those of the file's `chunks` that a snapshot shows or that copies share. A shared one gets a new ID.
@@ -169,6 +170,7 @@ class ChunkCopier {
   const Snapshots& snapshots_;
   const Serving& serving_;
   const uint32_t min_write_replicas_;
+  const std::function<Status(ChunkId)> check_not_lost_;  // Repairer::CheckNotLost
   const Namespace& names_;
   std::map<Subject, std::shared_ptr<Job>> jobs_;
   std::map<InodeId, Awaited> awaited_;        // bounded by the copies that can be made in kAwaitedFor

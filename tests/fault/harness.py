@@ -49,7 +49,7 @@ def eventually(condition, what, seconds=60):
             return value
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(min(0.05 + (time.monotonic() - begun) / 10, 0.2))  # most conditions start a process
+        time.sleep(min(0.05 + (time.monotonic() - begun) / 10, 0.4))  # most conditions start a process
 
 
 def freeze(pid):

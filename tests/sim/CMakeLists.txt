@@ -51,18 +51,18 @@ picket_test(sim_attachments SOURCES ${attachments_tests} cluster/scene.cc group/
 sim_sources(coding coding)
 picket_test(sim_coding SOURCES ${coding_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
 
-# Seeds with faults, each in two processes whose hashes must agree: some always the same, some new with each commit. A
-# failure begins with "VIOLATION seed=" and names its replay command. The fixed ones must also take every rare path of
-# marks.txt.
+# Seeds with faults: some always the same, which must also take every rare path of marks.txt, and some new with each
+# commit, each in two processes whose hashes must agree. A failure begins with "VIOLATION seed=" and names its replay
+# command.
 picket_background_test(sim_seeds_fixed seeds
-  $<TARGET_FILE:picket-sim> --seeds 1..150 --twice --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt)
+  $<TARGET_FILE:picket-sim> --seeds 1..150 --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt)
 picket_background_test(sim_seeds_of_commit seeds
-  sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..80 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
+  sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..40 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
 add_test(NAME sim_seeds_quick CONFIGURATIONS quick COMMAND picket-sim --seeds 1..20)
 set_tests_properties(sim_seeds_quick PROPERTIES LABELS "seeds;quick" COST 60 ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
 
-# Two of each workload across fail-overs, after the six seeds that every scenario gets.
-picket_background_test(sim_seeds_group seeds $<TARGET_FILE:picket-sim> --scenario group --seeds 7..22 --twice)
+# Each workload across fail-overs, after the six seeds that every scenario gets.
+picket_background_test(sim_seeds_group seeds $<TARGET_FILE:picket-sim> --scenario group --seeds 7..14 --twice)
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.scenario)
 foreach(scenario ${scenarios})

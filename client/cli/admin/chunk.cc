@@ -100,12 +100,27 @@ Result<std::vector<ChunkInfo>> Find(Client& client, const std::string& argument,
   return all;
 }
 
-void Mend(Context& context, Client& client, const std::string& argument, const std::string& local) {
+// Without `local`, it only closes a file whose open chunk is damaged, and returns false for any other.
+bool Mend(Context& context, Client& client, const std::string& argument, const std::string& local) {
+  const auto fail = [&](const client::Error& error) {
+    context.Fail(argument, error);
+    return true;
+  };
   const auto files = Expand(client, argument, /*no_glob=*/true);
-  if (!files) return context.Fail(argument, files.error());
+  if (!files) return fail(files.error());
   const std::string& path = files->front().path;
-  const auto outcomes = MendFile(context, client, files->front(), local);
-  if (!outcomes) return context.Fail(path, outcomes.error());
+  const auto closed = CloseIfDamaged(context, client, files->front());
+  if (!closed) return fail(closed.error());
+  if (*closed) {
+    context.Succeed();
+    context.Warn(path, fmt::format("closed at {} bytes, which is all that its damaged replicas have recorded",
+                                   (*closed)->length));
+  } else if (local.empty()) {
+    return false;
+  }
+  Result<std::vector<MendOutcome>> outcomes;
+  if (!local.empty()) outcomes = MendFile(context, client, files->front(), local);
+  if (!outcomes) return fail(outcomes.error());
   Json mended = Json::array();
   for (const auto& [chunk, result] : *outcomes) {
     if (!result) {
@@ -119,10 +134,11 @@ void Mend(Context& context, Client& client, const std::string& argument, const s
                       chunk.index, chunk.length);
   }
   if (context.options.json) {
-    context.out.PrintJson({{"path", path}, {"mended", std::move(mended)}});
-  } else if (outcomes->empty()) {
+    context.out.PrintJson({{"path", path}, {"closed", closed->has_value()}, {"mended", std::move(mended)}});
+  } else if (outcomes->empty() && !*closed) {
     context.out.Print("{}: no chunk is known to be lost\n", context.out.Name(path));
   }
+  return true;
 }
 
 }  // namespace
@@ -136,8 +152,12 @@ int RunChunk(Context& context, const std::vector<std::string>& args) {
   });
   if (auto code = arguments.Parse(args)) return *code;
   if (words.front() == "mend") {
-    if (words.size() < 3) return context.UsageError("mend: a path and a local file are required");
-    if (Client* client = context.Connect()) Mend(context, *client, words[1], words[2]);
+    if (words.size() < 2) return context.UsageError("mend: a path is required");
+    words.resize(3);
+    Client* client = context.Connect();
+    if (client != nullptr && !Mend(context, *client, words[1], words[2])) {
+      return context.UsageError("mend: a local file is required, unless the file's open chunk is damaged");
+    }
     return context.Finish();
   }
   if (words.size() > 2) return context.UsageError("show: only one path or id is expected");

@@ -105,7 +105,7 @@ std::string CheckHostNames(setup::SetupOptions& options) {
   if (!address.empty()) hosts.push_back(address);
   for (const std::string& host : hosts) {
     if (!pki::IsWellFormedAddress(host))
-      return fmt::format("\"{}\" is not a host name or IP address; ports go into --port", host);
+      return fmt::format("\"{}\" is not a host name or IP address; give it without a port", host);
   }
   return "";
 }

@@ -142,7 +142,7 @@ DevResult<> PlanNewSettings(Machine& machine, const ServerSetup& server, const s
   return {};
 }
 
-DevResult<> PlanReplacement(Context& context, Machine& machine, const std::string& source) {
+DevResult<> PlanReplacement(Context& context, Machine& machine, const std::string& source, bool* replaces) {
   SetupOptions& options = machine.options;
   options.roles = {"chunkserver"};
   const ServerSetup server(machine, "chunkserver");
@@ -177,8 +177,11 @@ DevResult<> PlanReplacement(Context& context, Machine& machine, const std::strin
   if (context.HasFailed()) return {};
 
   machine.cluster_id = present.cluster_id;
-  if (empty.empty() && wanted == configured) {
-    machine.plan.Warn(first, fmt::format("already holds chunkserver {}, which is only started", present.server));
+  *replaces = !empty.empty() || wanted != configured;
+  if (!*replaces) {
+    machine.plan.Warn(first, fmt::format("already holds chunkserver {}, which is only started; if this is the failed "
+                                         "disk, mount the new one in its place first",
+                                         present.server));
   } else {
     const auto invitation = ObtainInvitation(context, machine, source);
     if (!invitation) return std::unexpected(invitation.error());
@@ -201,7 +204,9 @@ DevResult<> PlanReplacement(Context& context, Machine& machine, const std::strin
 
 void ReplaceDisk(Context& context, SetupOptions options, const std::string& source) {
   Machine machine(context, std::move(options));
-  if (!SetUp(context, machine, [&] { return PlanReplacement(context, machine, source); })) return;
+  bool replaces = false;
+  if (!SetUp(context, machine, [&] { return PlanReplacement(context, machine, source, &replaces); })) return;
+  if (!replaces) return;
   context.out.Print(
       "The master copies the lost replicas again, and forgets the old chunkserver once no chunk is missing.\n"
       "To follow that, where you are logged in:\n  picket cluster status\n");

@@ -9,6 +9,15 @@
 #include "client/cli/shell/interrupt.h"
 
 namespace picket::cli {
+namespace {
+
+std::string DescribeLoss(const client::LostRange& range) {
+  if (range.length == 0) return fmt::format("what follows offset {} cannot be read, and is left out", range.offset);
+  return fmt::format("{} bytes at offset {} are {}, and were written as zeros", range.length, range.offset,
+                     range.may_return ? "lost, unless a server that is down has them" : "lost");
+}
+
+}  // namespace
 
 client::Result<uint64_t> SalvageReport::Copy(client::Client& client, const client::FileStatus& file,
                                              const std::function<client::Result<>(uint64_t, std::string_view)>& write) {
@@ -20,11 +29,12 @@ client::Result<uint64_t> SalvageReport::Copy(client::Client& client, const clien
   if (auto same = CheckUnchanged(client, file, length); !same) return std::unexpected(same.error());
   const std::lock_guard lock(mutex_);
   for (const client::LostRange& range : *lost) {
-    context_.Warn(file.path,
-                  fmt::format("{} bytes at offset {} are {}, and were written as zeros", range.length, range.offset,
-                              range.may_return ? "lost, unless a server that is down has them" : "lost"));
+    context_.Warn(file.path, DescribeLoss(range));
     ranges_.push_back(
         {{"path", file.path}, {"offset", range.offset}, {"length", range.length}, {"may_return", range.may_return}});
+  }
+  if (file.open && !lost->empty()) {
+    context_.Warn(file.path, "it is open; more may be readable after a superuser has run 'picket chunk mend' on it");
   }
   return length;
 }

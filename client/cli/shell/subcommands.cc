@@ -36,7 +36,7 @@ constexpr Subcommand kSubcommands[] = {
     {"snapshot", "rename", "PATH NAME NEW_NAME", "Rename a snapshot", "snapshot rename /data monday week1"},
     {"snapshot", "rm", "PATH NAME", "Delete a snapshot", "snapshot rm /data monday"},
     {"chunk", "show", "PATH|ID", "Show the replicas of a file's chunks, or of one chunk", "chunk show /data/a.csv"},
-    {"chunk", "mend", "PATH LOCAL_FILE", "Restore a file's lost chunks from a local copy, in its snapshots too",
+    {"chunk", "mend", "PATH [LOCAL_FILE]", "Restore a file's lost chunks from a local copy, in its snapshots too",
      "chunk mend /data/a.csv a.csv"},
     {"lease", "ls", "[OPTIONS]", "List the files that are open for writing or locked", "lease ls --path /logs",
      "--path"},

@@ -83,6 +83,24 @@ client::Result<> MendOneChunk(Context& context, client::Client& client, LocalSou
 
 }  // namespace
 
+client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
+                                                                 const client::FileStatus& file) {
+  if (!file.open) return std::nullopt;
+  const auto chunks = client.Chunks(file.path);
+  if (!chunks) return std::unexpected(chunks.error());
+  bool recovering = false;
+  for (const client::ChunkInfo& chunk : *chunks) {
+    if (chunk.sealed || LooksReadable(chunk)) continue;
+    const auto begun = client::RecoverDamagedChunk(context.ClientOptions(), chunk.id);
+    if (!begun) return std::unexpected(begun.error());
+    recovering = recovering || *begun;
+  }
+  if (!recovering) return std::nullopt;
+  const auto recovered = client.RecoverLease(file.path, /*wait=*/true);
+  if (!recovered) return std::unexpected(recovered.error());
+  return recovered->status;
+}
+
 client::Result<std::vector<MendOutcome>> MendFile(Context& context, client::Client& client,
                                                   const client::FileStatus& file, const std::string& local) {
   auto source = LocalSource::Open(local);

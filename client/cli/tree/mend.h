@@ -2,6 +2,7 @@
 // directory, from which the master has them copied if their length and digest are those that it has recorded.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,10 @@ struct MendOutcome {
   client::ChunkInfo chunk;
   client::Result<> result;
 };
+
+// Closes the file if one of its open chunks has only damaged replicas, and returns its status then.
+client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
+                                                                 const client::FileStatus& file);
 
 // One outcome for each chunk that was lost. kPermissionDenied if there is one, unless the user is a superuser.
 client::Result<std::vector<MendOutcome>> MendFile(Context& context, client::Client& client,

@@ -9,8 +9,11 @@ namespace picket {
 Task<Result<SalvagedPiece>> SalvagingReader::Next() {
   if (!length_) {
     const auto length = co_await file_->Length();
-    if (!length) co_return Fail(length.error());
-    length_ = *length;
+    end_is_unknown_ = !length;
+    if (!length && length.error().code != Code::kCorrupt && length.error().code != Code::kUnavailable) {
+      co_return Fail(length.error());
+    }
+    length_ = length.value_or(file_->status().length());
   }
   SalvagedPiece piece;
   const uint64_t size = std::min(OpenFile::kPieceSize, *length_ - position_);

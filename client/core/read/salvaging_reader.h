@@ -26,11 +26,14 @@ class SalvagingReader {
 
   // The next MiB of what was readable at the first call.
   Task<Result<SalvagedPiece>> Next();
+  // The file goes on in an open chunk whose length no server could tell.
+  bool end_is_unknown() const { return end_is_unknown_; }
 
  private:
   const std::unique_ptr<FileReader> file_;
   const std::shared_ptr<ChunkReader> chunks_;
   std::optional<uint64_t> length_;
+  bool end_is_unknown_ = false;
   uint64_t position_ = 0;
   std::optional<uint64_t> damaged_chunk_;  // its index; an ordinary read of each piece would wait in vain
 };

@@ -13,7 +13,7 @@ namespace picket::client {
 
 struct LostRange {
   uint64_t offset = 0;
-  uint64_t length = 0;
+  uint64_t length = 0;      // 0: the rest of an open file, whose length is not known; no zeros stand for it
   bool may_return = false;  // a server that is down may have these bytes
 };
 
@@ -32,5 +32,8 @@ Result<bool> ChunkNeedsMending(const Options& options, uint64_t chunk);
 // Superusers only. Gives such a chunk new replicas from chunk `source` of another file, which may be deleted
 // afterwards. That mends every file and snapshot that shares it. kConflict unless both have the same length and digest.
 Result<> MendChunk(const Options& options, uint64_t chunk, uint64_t source);
+// Superusers only. If the chunk is open and all its replicas are damaged, begins a lease recovery that takes them as
+// they are, and returns true. Client::RecoverLease waits for its end. The file may then lack its last bytes.
+Result<bool> RecoverDamagedChunk(const Options& options, uint64_t chunk);
 
 }  // namespace picket::client

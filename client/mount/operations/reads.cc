@@ -89,10 +89,12 @@ Task<Result<std::vector<Buffer>>> Reads::Stored(HandleRef handle, uint64_t begin
       while (!piece->bytes) co_await piece->arrived.Wait();
       if (!*piece->bytes) {
         handle->ahead.Clear();
-        co_return Fail(piece->bytes->error());
+        // The lost block may lie in a part of the piece that nobody has asked for.
+        if (piece->bytes->error().code != Code::kCorrupt) co_return Fail(piece->bytes->error());
+      } else {
+        pieces.push_back((*piece->bytes)->Slice(at - piece->offset, std::min(end, piece->end()) - at));
+        continue;
       }
-      pieces.push_back((*piece->bytes)->Slice(at - piece->offset, std::min(end, piece->end()) - at));
-      continue;
     }
     auto bytes = co_await ReadPiece(handle->user, handle->node.ref(), at, PieceEnd(at, end) - at, 0);
     if (!bytes) co_return Fail(std::move(bytes).error());

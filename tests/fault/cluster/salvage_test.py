@@ -3,8 +3,9 @@
 import glob
 import os
 import pathlib
+import subprocess
 
-from harness import EXIT_CONFLICT, EXIT_CORRUPT, EXIT_USAGE, KIB, MIB, ClusterTest, eventually, main
+from harness import EXIT_CONFLICT, EXIT_CORRUPT, EXIT_USAGE, KIB, MIB, ClusterTest, background, eventually, main
 
 BLOCK = 64 * KIB
 
@@ -47,6 +48,7 @@ class LostBlocks(ClusterTest):
         self.cluster.ok("put", local, "/mend/f")
         self.cluster.ok("snapshot", "create", "/mend", "monday")
         self.lose_block("/mend/f", MIB)
+        self.assertIn("(number 1) is", self.cluster.run("explain", "/mend/.snapshot/monday/f").out)
         self.cluster.run("chunk", "mend", "/mend/f", code=EXIT_USAGE)
         for size in (MIB + 5, 3 * MIB):
             wrong = pathlib.Path(self.scratch, "wrong")
@@ -58,6 +60,21 @@ class LostBlocks(ClusterTest):
         self.same_content(local, "/mend/.snapshot/monday/f")
         self.assertIn("no chunk is known to be lost", self.cluster.ok("chunk", "mend", "/mend/f", local).out)
         self.assertNotIn(".mend-", self.cluster.ok("ls", "/").out)
+
+    def test_mend_closes_a_file_whose_open_chunk_is_damaged(self) -> None:
+        local = pathlib.Path(self.make_file("open", MIB + 4 * BLOCK))
+        good = local.read_bytes()
+        with background(self.cluster.start("appendToFile", "--sync", "-", "/open", stdin=subprocess.PIPE)) as writer:
+            writer.stdin.write(good)
+            writer.stdin.flush()
+            eventually(lambda: self.cluster.run("cat", "/open").raw == good, "all bytes are readable")
+            self.lose_block("/open", MIB + BLOCK)
+            saved = self.cluster.run("get", "--salvage", "/open", "-", code=EXIT_CORRUPT)
+            self.assertTrue(saved.raw == good[:MIB])
+            self.assertIn("picket chunk mend", saved.err)
+            self.assertIn("picket chunk mend /open", self.cluster.run("explain", "/open").out)
+            self.assertIn(f"closed at {len(good)} bytes", self.cluster.ok("chunk", "mend", "/open", str(local)).err)
+        self.same_content(str(local), "/open")
 
     def test_sync_mends_the_snapshots_of_what_it_restores(self) -> None:
         source = pathlib.Path(self.scratch, "source")

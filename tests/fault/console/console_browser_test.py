@@ -196,7 +196,7 @@ class Failures(BrowserTest):
         self.cluster.kill("chunkserver-2")
         self.browser.wait_for("tr", victim, "dead")
         self.browser.click("#pages a", "Overview")
-        self.browser.wait_for(".verdict", "Degraded", f"Chunkserver {victim} is dead", "picket explain")
+        self.browser.wait_for(".verdict", "Degraded", f"at {victim} is dead", "picket explain")
         self.browser.click("#pages a", "Repair")
         self.browser.wait_for("tr", "/file", "2 of 3")
 

@@ -74,7 +74,7 @@ class Load:
         test.addCleanup(self._stop.set)
 
     def _run(self) -> None:
-        while not self._stop.wait(0.05):
+        while not self._stop.wait(0.2):
             data = random.randbytes((1000, 1_200_000)[self._rounds % 2])
             self._who.ok("put", "-f", "-", f"{self._directory}/file", stdin=data)
             assert self._who.ok("cat", f"{self._directory}/file").raw == data

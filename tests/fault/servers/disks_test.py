@@ -17,6 +17,11 @@ QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead
          "chunkserver_reserve": "0B", "master_lease": "2s"}
 
 
+def open_below(pid, directory):
+    names = [os.path.realpath(link) for link in glob.glob(f"/proc/{pid}/fd/*")]
+    return [name for name in names if name.startswith(f"{directory}/")]
+
+
 class Preloaded(Cluster):
     @property
     def rules_path(self):
@@ -83,6 +88,7 @@ class DisksTest(OfSeveralDisks):
         self.cluster.rules(f"persist {self.second}/* eio", f"read {self.second}/* eio")
         eventually(lambda: self.disks("ls", self.id)[self.second]["state"] == "failed", "it is noticed", 40)
         self.assertIn("error", self.disks("ls", self.id)[self.second]["reason"])
+        eventually(lambda: not open_below(pid, self.second), "no open file keeps the disk from being unmounted")
         self.same_content(local, "/f")
         # The chunks that were there are copied to the other disk of the same server: no other is left.
         eventually(lambda: there <= self.replicas(first) and self.at_goal("/f"), "every chunk is at its goal again", 90)

@@ -1,5 +1,6 @@
 """Frames and calls made by hand (docs/protocol/README.md, "Frames and RPCs"): as nobody sends them who means well."""
 
+import ctypes
 import socket
 import struct
 
@@ -7,18 +8,16 @@ PREFACE = b"PICKET\x01\x00"
 MAGIC = 0x46544B50
 SECONDS = 60  # within which whatever is sent is answered, or its connection closed
 
-_TABLE = []
-for _byte in range(256):
-    for _ in range(8):
-        _byte = _byte >> 1 ^ (0x82F63B78 if _byte & 1 else 0)
-    _TABLE.append(_byte)
+_crc32_iscsi = ctypes.CDLL("libisal.so.2").crc32_iscsi
+_crc32_iscsi.argtypes = (ctypes.c_char_p, ctypes.c_int, ctypes.c_uint)
+_crc32_iscsi.restype = ctypes.c_uint
 
 
 def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ _TABLE[(crc ^ byte) & 0xFF]
-    return crc ^ 0xFFFFFFFF
+    return _crc32_iscsi(bytes(data), len(data), 0xFFFFFFFF) ^ 0xFFFFFFFF
+
+
+assert crc32c(b"123456789") == 0xE3069283  # the standard check value
 
 
 def varint(n):

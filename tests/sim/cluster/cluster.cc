@@ -188,7 +188,7 @@ void Cluster::BootMaster(Node* node) {
   MasterOptions options = shape_.master;
   options.dir = kDir;
   options.listen = Endpoint(node->host(), kMasterPort);
-  options.cache_bytes = 1 << 20;
+  options.cache_bytes = std::min<size_t>(options.cache_bytes, 1 << 20);
   options.supergroup = kUser;  // and who asks without a name
   if (group_ && node->disk().Exists(fmt::format("{}/{}", kDir, kGroupFile))) {
     options.group = group_->Options(options.group);

@@ -25,8 +25,8 @@ constexpr auto kServerChecks = std::to_array<std::string_view>({"chunkservers", 
 // Their causes outlast a run's faults: no backup is taken, clocks stay wrong, and gateways end with their clients.
 constexpr auto kLastingChecks = std::to_array<std::string_view>({"first_backup", "clocks", "gateways"});
 
-const std::string kFalseHealthy = "false-healthy";
-const std::string kFalseAlarm = "false-alarm";
+constexpr char kFalseHealthy[] = "false-healthy";
+constexpr char kFalseAlarm[] = "false-alarm";
 
 bool AffectsVerdict(const proto::CheckResult& check) {
   return check.failures() > 0 && check.severity() != checks::kInfo;

@@ -226,6 +226,29 @@ TEST_F(SalvageReplicas, AnAppendFailsOnceTheSalvageHasFailed) {
   EXPECT_THAT(written.error().next_step, HasSubstr("chunk mend"));
 }
 
+TEST_F(SalvageReplicas, ALowerReplicationKeepsAnIntactReplica) {
+  // Whichever replica is to stay, one of these files has its only intact one elsewhere.
+  std::vector<std::string> paths;
+  for (size_t intact = 0; intact < 3; ++intact) {
+    const ChunkId chunk = PutFile(kLength, paths.emplace_back("/f" + std::to_string(intact)));
+    for (size_t i = 1; i < 3; ++i) Corrupt((intact + i) % 3, chunk, 70'000);
+    ASSERT_TRUE(Do(fs_->SetReplication(paths.back(), 1, {})));
+  }
+  world_.RunFor(10min);
+  for (const std::string& path : paths) {
+    ExpectFile(kLength, path);
+    EXPECT_EQ(OnDisks(ChunkId(Chunk(0, path).chunk())).size(), 1U) << path;
+  }
+}
+
+TEST_F(SalvageReplicas, ArePatchedOnFullDisks) {
+  for (size_t i = 0; i < 3; ++i) server(i).disk().foreign_bytes = world_.config().disk_capacity_bytes - (4 * kMiB);
+  world_.RunFor(10s);
+  Scatter();
+  Scrub();
+  ExpectRepaired();
+}
+
 TEST_F(SalvageReplicas, ATruncationFindsTheDamage) {
   Scatter();
   for (const size_t i : holders_) Reboot(server(i));  // then a recovery verifies what it is asked for
@@ -291,6 +314,15 @@ TEST_F(LostBlock, KeepsItsDamagedCopies) {
   EXPECT_FALSE(MayStop(holders_[0]));
 }
 
+TEST_F(LostBlock, RefusesChangesAtOnceAndLeavesTheFileClosed) {
+  EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, kMiB + 5, {}))), Code::kCorrupt);
+  EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
+  auto writer = Do(fs_->OpenForAppend(kFile, {}));
+  Status written = writer ? Do((*writer)->Write(PatternBuffer(1, kLength, 10))) : Fail(writer.error());
+  if (written) written = Do((*writer)->Flush());
+  EXPECT_EQ(CodeOf(written), Code::kCorrupt);
+}
+
 TEST_F(LostBlock, IsMendedWithItsSnapshots) {
   ASSERT_TRUE(Do(fs_->WriteFile("/other", PatternBuffer(2, 0, kLength), {.chunk_size = 4 * kMiB})));
   EXPECT_EQ(CodeOf(Do(fs_->admin().MendChunk(chunk_.value, Chunk(0, "/other").chunk()))), Code::kConflict);
@@ -300,6 +332,44 @@ TEST_F(LostBlock, IsMendedWithItsSnapshots) {
   EXPECT_FALSE(Do(fs_->admin().MendChunk(chunk_.value, 0)).value().needed());
   ExpectFile(kLength, kInSnapshot);
   ExpectRepaired();
+}
+
+// The file stays open, with bytes that were flushed but never synced.
+class DamagedOpenChunk : public SalvageScene {
+ protected:
+  DamagedOpenChunk() {
+    world_.RunFor(30s);
+    Create({.chunk_size = 4 * kMiB}, kFile);
+    WriteAndFlush(0, kLength);
+    chunk_ = ChunkId(Chunk(0, kFile).chunk());
+    holders_ = {0, 1, 2};
+  }
+  void CloseAndExpectAll() {
+    ASSERT_TRUE(Eventually([&] { return InState(proto::CORRUPT) == 3; }, 1min)) << Coded().DebugString();
+    ASSERT_TRUE(Do(fs_->admin().MendChunk(chunk_.value, 0, /*recover=*/true)).value().needed());
+    Recover(kFile);
+    ExpectRepaired();
+  }
+};
+
+TEST_F(DamagedOpenChunk, IsPutTogetherOnceAnOperatorHasClosedIt) {
+  EXPECT_FALSE(Do(fs_->admin().MendChunk(chunk_.value, 0, /*recover=*/true)).value().needed());
+  Scatter();
+  Scrub();
+  SalvagingReader reader(Do(fs_->Open(kFile)).value(), fs_->chunks());
+  EXPECT_TRUE(Do(reader.Next()).value().data.empty());
+  EXPECT_TRUE(reader.end_is_unknown());
+  for (const size_t i : holders_) Reboot(server(i), Node::Death::kPower);
+  CloseAndExpectAll();
+}
+
+TEST_F(DamagedOpenChunk, ARecoveryDoesNotOutdateTheLastIntactBlock) {
+  DamageBlock(0, 1);
+  Scrub();
+  DamageBlock(1, 20);
+  DamageBlock(2, 20);
+  ASSERT_TRUE(Do(fs_->RecoverLease(kFile, /*wait=*/false)));
+  CloseAndExpectAll();
 }
 
 class CorruptMark : public SalvageScene {

@@ -158,7 +158,7 @@ TEST_F(Verdicts, ALeaseRecoveryThatWaitsIsReported) {
   Destroy(holder);
   const auto recovered = Spawn(fs_->RecoverLease("/f", false));
   EXPECT_TRUE(Eventually([&] { return Check("open_chunks").failures() > 0; }));
-  Await(recovered);
+  EXPECT_TRUE(Await(recovered));
   Revive(holder);
   AwaitFailing("");
 }

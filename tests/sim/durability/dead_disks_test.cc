@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "proto/cluster_status.pb.h"
+#include "proto/disks.pb.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -131,6 +132,16 @@ TEST_F(DeadDisks, AnOnlyDiskThatCannotBeWrittenIsTheSourceOfItsOwnRepair) {
 }
 
 // Its free space is still answered, as a real file system does from memory.
+TEST_F(DeadDisks, AnOnlyDiskThatCannotBeWrittenIsStillReportedByTheNextMaster) {
+  disk().faults.fail_writes = true;
+  ExpectNoticed("cannot be written");
+  master().Restart();
+  ExpectNoticed("cannot be written");
+  world_.RunFor(3min);
+  EXPECT_THAT(Findings("disks"), testing::HasSubstr(ToString(cluster_.server_id(victim_))));
+  EXPECT_EQ(Findings("safe_mode") + Findings("replication"), "");
+}
+
 TEST_F(DeadDisks, AnOnlyDiskThatHangs) {
   disk().device = SimDisk::Device{.sync_time = 150s};
   ExpectNoticed("it hangs");

@@ -92,6 +92,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"critical space_left", [](ClusterFacts& f) { --f.servers_with_room; }},
       {"degraded space", [](ClusterFacts& f) { ++f.servers_in_service; }},
       {"degraded chunkservers", [](ClusterFacts& f) { f.vanished_servers = {"chunkserver a:1"}; }},
+      {"degraded chunkservers", [](ClusterFacts& f) { f.unreported_servers = {"chunkserver a:1"}; }},
       {"degraded open_chunks", [](ClusterFacts& f) { f.waiting_recoveries = 1; }},
       {"degraded placement", [](ClusterFacts& f) { f.census->misplaced = f.census->levels[1].misplaced = 1; }},
       {"degraded census", [](ClusterFacts& f) { f.census_problem = "counting"; }},

@@ -14,6 +14,23 @@ TEST_F(MountConsistency, CloseCommitsAlthoughAnotherDescriptorStaysOpen) {
   EXPECT_FALSE(Do(fs_->Stat("/m/f"))->open());
 }
 
+TEST_F(MountConsistency, ALostBlockFailsOnlyTheReadsThatAskForIt) {
+  constexpr uint64_t kLostBlock = 11;
+  const std::string bytes = Pattern(1, kMiB);
+  Put(a_, "f", bytes);
+  const ChunkId chunk(Chunk(0, "/m/f").chunk());
+  for (size_t i = 0; i < cluster_.servers().size(); ++i) {
+    cluster_.checker().OnDamage(cluster_.server_id(i));
+    server(i).disk().FlipBit(FileOf(chunk, "data"), kLostBlock * kBlockSize, 0);
+  }
+  cluster_.NoteScattered(chunk);
+  const File file = Open(b_, "f", {});
+  for (uint64_t at = 0; at < kLostBlock * kBlockSize; at += kBlockSize) {
+    ASSERT_TRUE(Must(b_, b_->Read(file, at, kBlockSize)) == bytes.substr(at, kBlockSize)) << at;
+  }
+  EXPECT_NE(Try(b_, b_->Read(file, kLostBlock * kBlockSize, kBlockSize)), "ok");
+}
+
 TEST_F(MountConsistency, OpenSeesWhatAnotherMountHasClosed) {
   Put(a_, "f", "first");
   EXPECT_EQ(Get(b_, "f"), "first");

@@ -25,6 +25,7 @@ class Remedies : public Scene {
     MasterOptions options;
     options.audit.path = kAuditFile;
     options.metadata_scrub_period = 5min;
+    options.cache_bytes = 0;  // so that a disk's errors show
     return options;
   }
   void SetUp() override {

@@ -155,6 +155,12 @@ Task<Result<SpaceInfo>> SimFs::Space(std::string dir) {
   co_return node_.disk().Space();
 }
 
+// The times of calls are not kept. On a device with a queue, no call takes longer than a sync, unless it hangs.
+Nanos SimFs::OldestCall(const std::string&) const {
+  const SimDisk& disk = node_.disk();
+  return disk.device && !disk.faults.hung ? disk.device->sync_time : Nanos::max();
+}
+
 Task<Result<VolumeInfo>> SimFs::InspectVolume(std::string dir) {
   auto space = co_await Space(std::move(dir));
   if (!space) co_return Fail(space.error());

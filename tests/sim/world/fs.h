@@ -35,6 +35,7 @@ class SimFs final : public Fs, public VolumeFs {
   Result<std::unique_ptr<FileLock>> Lock(std::string path) override;
   leveldb::Env* leveldb_env() override;
   Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) override;
+  std::chrono::nanoseconds OldestCall(const std::string& dir) const override;
 
   // For Env::Offload: how long the worker takes to begin; runs it; how long it took.
   Nanos OffloadDelay();

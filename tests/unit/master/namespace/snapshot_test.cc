@@ -169,6 +169,24 @@ TEST_F(SnapshotTest, OfAFileThatWasReplacedItsDirectorysOwnerDecides) {
   EXPECT_EQ(remove_as("ann"), Code::kOk);
 }
 
+TEST_F(SnapshotTest, IsListedOnlyForThoseWhoMayListItsDirectory) {
+  Mkdir("/d");
+  ASSERT_TRUE(Take("/d", "secret"));
+  const auto seen_by = [&](const std::string& user) {
+    auto request = RequestFor(proto::SnapshotRequest::LIST, "/");
+    request.mutable_caller()->set_user(user);
+    return Call<proto::SnapshotResponse>(proto::SNAPSHOT, request).value().snapshots_size();
+  };
+  EXPECT_EQ(seen_by("bob"), 1);
+  proto::SetAttributesRequest hide;
+  Identify(hide.mutable_mutation());
+  hide.set_path("/d");
+  hide.set_mode(0700);
+  ASSERT_TRUE(Call<proto::SetAttributesResponse>(proto::SET_ATTRIBUTES, hide));
+  EXPECT_EQ(seen_by("bob"), 0);
+  EXPECT_EQ(seen_by("ann"), 1);
+}
+
 TEST_F(SnapshotTest, NothingInItIsChanged) {
   Mkdir("/d");
   WriteFile("/d/f", 1);
