@@ -72,6 +72,7 @@ TEST_F(Remedies, ForATableThatCannotBeRead) {
 TEST_F(Remedies, ForChunksThatCannotBeCounted) {
   ClosedFile(1000);
   Reboot(master());
+  Reboot(master());  // the table that a start writes stays in memory until the next one
   ASSERT_EQ(watch_.AwaitHealth(), "");
   master().disk().faults.fail_reads = true;
   EXPECT_THAT(watch_.AwaitFailure("census"), HasSubstr("check the master's disk"));
