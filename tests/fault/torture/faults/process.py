@@ -175,6 +175,18 @@ class KillMount(_OfMounts, _Kill):
     name = "kill-mount"
     text = "SIGKILL of a mount, mounted again on the same directory"
 
+    def over(self, world):
+        """A mount does not start without a master."""
+        masters = world.cluster.masters
+        return world.free(masters) == masters and not world.foreign_master and bool(world.cluster.report(seconds=2))
+
+    def heal(self, world, targets):
+        """Waits for the mount, so that no fault takes the master away during its start."""
+        [node] = targets
+        since = world.log_size(node)
+        super().heal(world, targets)
+        world.eventually(lambda: not node.running or world.logged(node, "has mounted", since), 30)
+
 
 class PauseMount(_OfMounts, _Pause):
     name = "pause-mount"
