@@ -226,7 +226,8 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   const auto replicas = view_.chunks().Replicas(chunk, &record);
   const RepairRules rules = RulesFor(chunk);
   const RepairCase found{record, replicas, servers, rules};
-  if (failed_salvages_.Contains(chunk)) failed_salvages_.ForgetUnless(chunk, SalvageKey(found));
+  const bool was_lost = failed_salvages_.Contains(chunk);
+  if (was_lost) failed_salvages_.ForgetUnless(chunk, SalvageKey(found));
   RepairPlan plan = JudgeRepair(found);
   using Step = RepairPlan::Step;
   if (plan.step != Step::kRemove) excess_.Forget(chunk);
@@ -238,6 +239,8 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   queue_.Put(chunk, urgency, env_.Now());
   if (plan.step == Step::kBlocked && queue_.Contains(chunk)) {
     queue_.Block(chunk, std::move(plan.reason), env_.Now() + RetryBlockedAfter(replicas));
+  } else if (was_lost && !failed_salvages_.Contains(chunk)) {
+    queue_.Retry(chunk, env_.Now(), ServerId());  // it was mended, or a copy has returned
   }
 }
 

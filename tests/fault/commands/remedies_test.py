@@ -2,6 +2,7 @@
 reaches "healthy"."""
 
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -166,8 +167,10 @@ class Master(RemedyTest):
         # `dev up` would wait for a master that serves.
         with background(subprocess.Popen(command, stderr=subprocess.DEVNULL)):
             self.failing(history="adopt the restored ones")
-            self.awaiting(lambda: self.cluster.ok("admin", "adopt", "--dry-run").out.count("seen epoch") == 3,
-                          "every chunkserver has registered")
+            # A server that has not heard of the later revision registers as usual.
+            self.awaiting(lambda: all(re.search(r"HISTORY_LOST|\(epoch 2\)", self.cluster.log(f"chunkserver-{n}"))
+                                      for n in (1, 2, 3)), "every chunkserver has reached the master")
+            self.assertIn("seen epoch", self.cluster.ok("admin", "adopt", "--dry-run").out)
             self.cluster.ok("admin", "adopt")
         self.cluster.up()
         self.failing(metadata_current="discard")

@@ -73,6 +73,7 @@ TEST_P(SalvageFragments, ALostRowIsListedAndMended) {
 
   const auto mended = Do(fs_->admin().MendChunk(chunk_.value, PutFile(kBytes, "/same").value));
   ASSERT_TRUE(mended) << mended.error().ToString();
+  EXPECT_TRUE(Eventually([&] { return RepairStatus().blocked_count() == 0; }, 2s));
   ExpectFile(kBytes, kFile);
   ExpectRebuilt();
 }
