@@ -16,7 +16,7 @@ constexpr std::string_view kMayBeUnadopted =
     "--dry-run'";
 
 // Whether the return of the servers in `may_have` could make a chunk readable. Nothing is known about what an unheard
-// server has, so that always counts.
+// server has, so that always counts. So does a damaged fragment, whose intact blocks a salvage could use.
 bool MayBecomeReadable(const ChunkFinding& finding, const std::vector<JudgedReplica>& replicas,
                        const ServersNow& servers) {
   if (!servers.unheard.empty() && !finding.may_have.empty()) return true;
@@ -25,7 +25,7 @@ bool MayBecomeReadable(const ChunkFinding& finding, const std::vector<JudgedRepl
     return !replica.fragment && IsReadable(replica.worth) && expected(replica.server);
   };
   const auto within_reach = [&](const Redundancy& fragment) {
-    return fragment.readable > 0 || std::ranges::any_of(fragment.offline, expected);
+    return fragment.readable > 0 || !fragment.damaged.empty() || std::ranges::any_of(fragment.offline, expected);
   };
   return std::ranges::any_of(replicas, whole) ||
          std::cmp_greater_equal(std::ranges::count_if(finding.fragments, within_reach), finding.code.data);

@@ -247,7 +247,13 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
 Status Repairer::CheckNotLost(ChunkId chunk) const {
   if (!IsBeyondSalvage(chunk)) return {};
   const auto record = view_.Record(chunk);
-  if (!record || !*record || !view_.chunks().RedundancyOf(chunk, **record).missing()) return {};
+  if (!record || !*record) return {};
+  // The salvage has not read the servers that are away.
+  const Redundancy redundancy = view_.chunks().RedundancyOf(chunk, **record);
+  if (!redundancy.missing() || !redundancy.offline.empty()) return {};
+  for (const auto& [id, server] : view_.Servers()) {
+    if (!server.reported && server.duty != Duty::kLetGo) return {};
+  }
   const std::string name = ToString(chunk);
   return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: one of its blocks is intact in no copy")
                   .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));

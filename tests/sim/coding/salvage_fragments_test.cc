@@ -1,4 +1,6 @@
 // Reads and repair of coded chunks with more damaged fragments than their code can do without.
+#include <gmock/gmock.h>
+
 #include <vector>
 
 #include "client/core/read/salvaging_reader.h"
@@ -57,6 +59,21 @@ TEST_P(SalvageFragments, TheDamageIsFoundByTheRepair) {
   world_.RunFor(1min);
   Scrub();
   ExpectRebuilt();
+}
+
+TEST_P(SalvageFragments, NothingIsCalledLostWhileAbsentServersCouldCompleteIt) {
+  HoldRepair();
+  for (const uint32_t fragment : {0, 1, 2}) DamageRow(fragment, fragment);
+  Scrub();
+  for (const uint32_t fragment : {3, 4}) Destroy(holders_[fragment]);
+  world_.RunFor(2min);
+  ResumeRepair();
+  ASSERT_TRUE(Eventually([&] { return RepairStatus().clones_failed() > 0; }, 5min));
+  EXPECT_THAT(Do(fs_->admin().Explain(kFile))->state(), testing::StartsWith("missing"));
+  const auto cut = Spawn(fs_->Truncate(kFile, kBytes - 1, {}));
+  world_.RunFor(3s);
+  for (const uint32_t fragment : {3, 4}) Revive(holders_[fragment]);
+  EXPECT_NE(CodeOf(Await(cut)), Code::kCorrupt);
 }
 
 TEST_P(SalvageFragments, ALostRowIsListedAndMended) {
