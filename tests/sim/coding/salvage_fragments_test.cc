@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "client/core/read/salvaging_reader.h"
+#include "proto/explain.pb.h"
 #include "tests/sim/coding/salvage_scene.h"
 
 namespace picket::sim {
