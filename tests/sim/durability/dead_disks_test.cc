@@ -101,6 +101,14 @@ TEST_F(DeadDisks, AnOnlyDiskThatFailsIsRepairedElsewhereAndUsedAgain) {
   ExpectBack();
 }
 
+TEST_F(DeadDisks, AServerWhoseOnlyDiskFailsSoonAfterItsStartIsDeadAtOnce) {
+  Reboot(server(victim_));
+  world_.RunFor(2s);
+  disk().faults.fail_reads = disk().faults.fail_writes = true;
+  ExpectNoticed("has no working disk");
+  ExpectRepairedElsewhere(20s);
+}
+
 TEST_F(DeadDisks, AnOnlyDiskThatIsWipedOrUnmounted) {
   SetMounted(disk(), false);
   ExpectNoticed("unmounted or wiped");
