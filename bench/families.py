@@ -5,6 +5,7 @@ import dataclasses
 from collections.abc import Callable
 from typing import Any
 
+import archive
 import coding
 import cold_reads
 import comparisons
@@ -98,6 +99,7 @@ FAMILIES = (
            targets=("picket-gateway",)),
     Family("access", "stat with an ACL and with the audit log",
            lambda o: secure_hadoop.measure_native(o.dir, o.rounds, o.previous)),
+    Family("archive", "the lag and the cost of the metadata archive", lambda o: archive.measure(o.dir, o.rounds)),
     Family("trees", "put, get, cp and sync of small files", lambda o: trees.measure(o.dir, o.rounds, False, o.tree),
            missing=trees.missing),
     Family("trees_10x", "ten times the files", lambda o: trees.measure(o.dir, o.rounds, True)),

@@ -7,20 +7,17 @@ import pathlib
 import re
 import shutil
 import subprocess
-import urllib.request
 from typing import Any
 
 from cluster import Cluster
 from events import START_SECONDS_MAX, wait_until
+from lone_etcd import HTTP
 from programs import BUILD, PICKET
 
 MASTERS = 3
 CHUNKSERVERS = 3
 
 Json = dict[str, Any]
-
-# Ignores any proxy in the environment.
-_HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def missing() -> str:
@@ -89,7 +86,7 @@ class Group(Cluster):
     def metric(master: Json, name: str) -> float:
         """0 if the master does not answer, as while it restarts."""
         try:
-            with _HTTP.open(f"http://{master['http']}/metrics", timeout=10) as page:
+            with HTTP.open(f"http://{master['http']}/metrics", timeout=10) as page:
                 found = re.search(rf"^{name} (\S+)$", page.read().decode(), re.MULTILINE)
         except OSError:
             return 0
@@ -105,7 +102,7 @@ class Group(Cluster):
         If the journal has just been trimmed to nothing, those of the previous call."""
         request = {"key": base64.b64encode(b"/picket/").decode(), "range_end": base64.b64encode(b"/picket0").decode(),
                    "sort_target": "MOD", "sort_order": "DESCEND", "limit": count}
-        with _HTTP.open(f"http://{self.etcd()}/v3/kv/range", json.dumps(request).encode(), timeout=60) as response:
+        with HTTP.open(f"http://{self.etcd()}/v3/kv/range", json.dumps(request).encode(), timeout=60) as response:
             found = json.load(response)["kvs"]
         rows = [(base64.b64decode(row["key"]).decode(), len(base64.b64decode(row["value"]))) for row in found]
         self._pieces = [(key, size) for key, size in rows if "/log/" in key] or self._pieces

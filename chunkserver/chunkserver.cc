@@ -1,5 +1,6 @@
 #include "chunkserver/chunkserver.h"
 
+#include "chunkserver/archive/archive_service.h"
 #include "chunkserver/control/clone_service.h"
 #include "chunkserver/control/fragment_describer.h"
 #include "chunkserver/control/heartbeat.h"
@@ -32,6 +33,7 @@ cs::ReplicaStore::Options StoreOptions(Env& env, const ChunkserverOptions& o, co
   cs::ReplicaStore::Options out;
   // An idle replica has two descriptors. Together they get a quarter of the limit, the rest is for connections.
   out.max_loaded = std::clamp<uint64_t>(OpenFileLimit(&env.fs()) / 8, 2, out.max_loaded);
+  if (env.Buggify("few_open_replicas")) out.max_loaded = 2;
   out.dir = dirs.open.front().path();
   out.cluster = dirs.open.front().identity().cluster;
   out.reserve_bytes = o.reserve_bytes;
@@ -112,6 +114,7 @@ struct Chunkserver::Parts {
         orders(e, gate, state, store, leases, channels, changes, announcer, retirer, prefetcher),
         clones(e, gate, state, store, reader, changes, retirer, traffic, o.clone_bytes_per_second),
         describer(gate, store, source),
+        archive(e, gate, state, store, {o.reserve_bytes, o.quarantined_for}),
         quarantine(e, gate, state, store, changes),
         scrubber(e, store, changes, ScrubOptions(o)),
         scrubs(gate, scrubber, reads, tasks),
@@ -176,6 +179,7 @@ struct Chunkserver::Parts {
   cs::OrderService orders;
   cs::CloneService clones;
   cs::FragmentDescriber describer;
+  cs::ArchiveService archive;
   cs::QuarantineService quarantine;
   cs::Scrubber scrubber;
   cs::ScrubService scrubs;
@@ -233,6 +237,8 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::CLONE_REPLICA>(bind_front(&cs::CloneService::Clone, &clones));
   server.Handle<proto::BUILD_FRAGMENT>(bind_front(&cs::CloneService::Build, &clones));
   server.Handle<proto::DESCRIBE_FRAGMENTS>(bind_front(&cs::FragmentDescriber::Describe, &describer));
+  server.Handle<proto::WRITE_ARCHIVE>(bind_front(&cs::ArchiveService::Write, &archive));
+  server.Handle<proto::READ_ARCHIVE>(bind_front(&cs::ArchiveService::Read, &archive));
   server.Handle<proto::CANCEL_CLONE>(bind_front(&cs::CloneService::Cancel, &clones));
   server.Handle<proto::LIST_QUARANTINE>(bind_front(&cs::QuarantineService::List, &quarantine));
   server.Handle<proto::RESTORE_REPLICA>(bind_front(&cs::QuarantineService::Restore, &quarantine));

@@ -7,7 +7,8 @@ install(FILES config/master.toml config/chunkserver.toml config/gateway.toml con
         DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/config)
 # Not left to the installation, which may run as root.
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/systemd)
-foreach(unit picket-master.service picket-chunkserver@.service picket-gateway.service picket-etcd.service)
+foreach(unit picket-master.service picket-chunkserver@.service picket-gateway.service picket-etcd.service
+             picket-mirror@.service)
   # The units contain absolute paths, and `cmake --install --prefix` chooses the prefix after configuration.
   install(CODE "
     set(CMAKE_INSTALL_BINDIR \"${CMAKE_INSTALL_BINDIR}\")

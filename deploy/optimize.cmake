@@ -1,5 +1,5 @@
 # Optimisation by a profile. A request passes through much code once, with cold caches: laid out and inlined by how it
-# really runs, it takes less time (docs/performance/tuning.md).
+# really runs, it takes less time (bench/tuning.md).
 #
 # The first configuration of the preset "dist" runs bench/train, which leaves the profile in the build directory. A
 # function that the profile does not name, or whose branches have changed since, is compiled as without one.

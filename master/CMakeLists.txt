@@ -19,7 +19,7 @@ list(FILTER master_sources EXCLUDE REGEX "/main\\.cc$")
 list(REMOVE_ITEM master_sources ${etcd_sources})
 picket_library(picket_master
   SOURCES ${master_sources}
-  COLD_FOLDERS . admin coding gc group health machines recovery security status watch
+  COLD_FOLDERS . admin archive coding disaster gc group health machines recovery security status watch
   LINK picket_audit picket_etcd picket_env picket_rpc picket_rpc_metrics picket_proto picket_identity picket_security picket_peer_gate leveldb::leveldb fmt::fmt)
 
 picket_executable(picket-master COLD SOURCES main.cc LINK picket_master picket_daemon picket_allocator)

@@ -146,9 +146,11 @@ Task<Result<std::string>> InitEtcd(Env* env, MasterMachine machine, bool anew) {
   if (!dir && (anew || dir.error().code != Code::kConflict)) co_return Fail(dir.error());
   const auto state = co_await LoadSecurityState(&env->fs(), machine.dir + "/" + std::string(kSecurityDir));
   if (!state) co_return Fail(state.error());
-  if (state->mode() == proto::SecurityState::OFF) {
+  // After a restore, the CA's key is there before the state.
+  const bool has_key = co_await env->fs().Exists(fmt::format("{}/{}/{}", machine.dir, kSecurityDir, kAuthorityPem));
+  if (state->mode() == proto::SecurityState::OFF && !has_key) {
     co_return Fail(Error(Code::kInvalidArgument, machine.dir + " is not the directory of a master that uses TLS")
-                       .WithNextStep("see 'picket admin security enable'; after a restore, start the master once"));
+                       .WithNextStep("see 'picket admin security enable'; after a restore, put the CA's key in place"));
   }
   if (!anew && co_await env->fs().Exists(machine.dir + "/" + std::string(kGroupFile))) {
     co_return Fail(Error(Code::kAlreadyExists, machine.dir + " belongs to a group that already has an etcd")

@@ -13,6 +13,7 @@
 #include "common/obs/config.h"
 #include "common/obs/units.h"
 #include "common/security/monitor_gate.h"
+#include "master/restore_cluster_command.h"
 #include "master/etcd/etcd_addresses.h"
 #include "master/etcd/etcd_admin.h"
 #include "master/etcd/etcd_kv.h"
@@ -150,6 +151,11 @@ void Bind(Config* config, Settings* s) {
                "A directory for scheduled metadata backups, preferably on another disk. Empty: none are taken.");
   config->Duration("backup_interval", &o.backup.interval, 1s, 24h * 365, "The time between scheduled backups.");
   config->Integer("backup_keep", &o.backup.keep, 1, 1000, "The number of scheduled backups that are kept.");
+  o.archive_copies = 3;
+  config->Integer("archive_copies", &o.archive_copies, 0, 16,
+                  "The number of chunkservers that keep a copy of the metadata, for `picket cluster restore`. 0: none.");
+  config->Size("archive_log_size", &o.archive_log_size, 4096, uint64_t{1} << 40,
+               "Such a copy is written anew when its log is larger than this, and larger than the metadata.");
   o.audit.Bind(config, "A file that gets one JSON line for each request, allowed or refused. Empty: no audit log.");
   config->Integer("default_replication", &s->default_replication, 1, 16,
                   "The default replication factor of new files.");
@@ -573,6 +579,8 @@ int main(int argc, char** argv) {
                         [&](Env& env) { return RestoreAndCloseGroups(&env, restore, restore_etcd.ForTool()); },
                         [&] { return restore_etcd.Load(restore.dir); },
                         "--from ./backup --dir /var/lib/picket/master --secret cluster.secret"});
+  ClusterRestoreTool cluster_restore;
+  cluster_restore.AddTo(&spec);
   GroupTools group_tools;
   group_tools.AddTo(&spec);
   MoveTool move_tool;

@@ -14,6 +14,9 @@
 namespace picket {
 namespace {
 
+// It delays a heartbeat's response, and a stop.
+constexpr Nanos kArchivePatience = 1s;
+
 Task<> FlushThen(AuditLog* audit, std::function<void()> next) {
   co_await audit->Flush();
   next();
@@ -94,6 +97,9 @@ Task<Status> Master::StartMember(GroupFile group) {
   member.fetch_copy = [this](MasterList from, proto::MemberCopyRequest request) {
     return FetchMemberCopy(&env_, base_->secret, std::move(from), std::move(request), base_->dir.path());
   };
+  member.fetch_log = [this](MasterList from, proto::MemberCopyRequest request) {
+    return FetchKeptEntries(&env_, base_->secret, std::move(from), std::move(request));
+  };
   PICKET_CO_TRY(env_.net().Listen(options_.listen));
   PICKET_CO_TRY(co_await DataDir::Claim(&env_, &b.dir));
   b.member = std::make_unique<Member>(env_, b.store, b.secret, b.security, std::move(member));
@@ -126,6 +132,7 @@ Task<Status> Master::LoadTables() {
   PICKET_CO_TRY(p.attachments.Load());
   if (!p.attachments.all().empty()) p.purge.NoteMount();
   PICKET_CO_TRY(p.range_locks.Load());
+  PICKET_CO_TRY(co_await p.restore.Load());
   PICKET_CO_TRY(co_await p.keys.Open());
   PICKET_CO_TRY(p.known.Load());
   PICKET_CO_TRY(p.duties.Load());
@@ -137,7 +144,13 @@ Task<Status> Master::LoadTables() {
 
 Status Master::Serve() {
   Parts& p = *parts_;
-  p.answers.SetGate([&p](proto::Method method) { return p.safe_mode.MayChange(method); });
+  p.answers.SetGate([&p](proto::Method method) -> Status {
+    PICKET_TRY(p.restore.MayChange(method));
+    return p.safe_mode.MayChange(method);
+  });
+  const ArchiveBarrier archived = [&p] { return p.archiver.AwaitArchived(kArchivePatience); };
+  if (!PICKET_MUTANT(purge_after_archive)) p.heartbeats.SetArchiveBarrier(archived);
+  p.quarantine.SetArchiveBarrier(archived);
   RegisterHandlers();
   if (base_->member == nullptr) {  // a member of a group has a hook of its own
     p.chunk_service.SetLocationHook([&p](const ChunkRow& chunk, proto::ChunkLocation* location) -> Status {
@@ -179,7 +192,7 @@ Status Master::Serve() {
 
 Status Master::Parts::CheckNotLost(InodeId file, uint64_t index) const {
   const auto chunk = chunks.At(file, index);
-  return chunk && *chunk ? repairer.CheckNotLost((*chunk)->id) : Status();
+  return chunk && *chunk ? health.CheckNotLost((*chunk)->id) : Status();
 }
 
 void Master::Parts::StartBackgroundTasks(Env& env) {
@@ -190,7 +203,8 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   spawn_reporting("delegation token expiry", delegation, &DelegationService::PurgeLoop);
   spawn_reporting("retry cache expiry", answers, &AnswerTable::SweepLoop);
   const std::string purging = "the purge of deleted files";
-  tasks.Spawn(purging, reclaimer.Run(tasks.ReporterOf(purging), tasks.ReporterOf("trash trimming")));
+  tasks.Spawn(purging, reclaimer.Run(tasks.ReporterOf(purging), tasks.ReporterOf("trash trimming"),
+                                     tasks.ReporterOf("the counting for quotas")));
   backlogs.Watch(purging, [this] { return reclaimer.MeasureBacklog(); });
   machines.Start();
   const std::string expiring = "trash expiry";
@@ -223,6 +237,9 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   tasks.Spawn("the removal of replaced chunkservers", server_admin.ForgetReplaced());
   tasks.Spawn("the monitoring of the master's disk", room.Run());
   if (!backup_schedule.status().options.dir.empty()) tasks.Spawn("the backup schedule", backup_schedule.Run());
+  if (archiver.enabled()) tasks.Spawn("the metadata archive", archiver.Run());
+  spawn_reporting("the snapshot schedule", snapshot_scheduler, &SnapshotScheduler::Run);
+  env.Spawn(restore.Run());
   env.Spawn(backlogs.Run());
   env.Spawn(status.WatchServerTasks());
 }
@@ -258,6 +275,7 @@ void Master::RegisterHandlers() {
   p.balancer.Register(&p.server);
   p.quarantine.Register(&p.server);
   p.adopt.Register(&p.server);
+  p.restore.Register(&p.server);
   p.mend.Register(&p.server);
   p.safe_mode_service.Register(&p.server);
   p.fsck.Register(&p.server);
@@ -269,6 +287,7 @@ void Master::RegisterHandlers() {
   p.certificates.Register(&p.server);
   p.security_admin.Register(&p.server);
   p.delegation.Register(&p.server);
+  p.report.AddNote([&p] { return p.restore.Describe(); });
   p.report.AddNote([&p] { return p.disks.Describe(); });
   p.report.AddNote([&p] { return p.metadata_scrubber.Describe(); });
   p.registration.Register(&p.server);
@@ -283,6 +302,10 @@ void Master::Stop() {
 }
 
 Task<> Master::Leave() {
+  if (active() && parts_->archiver.enabled() && !PICKET_MUTANT(archive_drained)) {
+    if (base_->member == nullptr) Stop();  // a successor would archive what is committed from now on
+    (void)co_await parts_->archiver.AwaitArchived(kArchivePatience);
+  }
   if (base_ != nullptr && base_->member != nullptr) co_await base_->member->Leave();
   if (base_ == nullptr || !base_->audit.enabled()) co_return;
   Stop();  // no response may follow the last line
@@ -293,6 +316,7 @@ bool Master::active() const { return started_ && base_->store.CheckTenure(); }
 
 Task<> Master::Measure(MetricsPage* page) {
   if (started_) parts_->backup_schedule.Measure(page);
+  if (started_) parts_->archiver.Measure(page);
   if (base_ != nullptr) base_->audit.Measure(page);
   if (base_ != nullptr) base_->authority.Measure(page);
   if (base_ != nullptr && base_->member != nullptr) base_->member->Measure(page);

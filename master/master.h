@@ -77,6 +77,8 @@ struct MasterOptions {
 
   AuditOptions audit;
   BackupOptions backup;
+  int64_t archive_copies = 0;            // chunkservers that keep the metadata archive; picket-master sets 3
+  uint64_t archive_log_size = 64 << 20;  // a new base is written when the log exceeds both this and the base
 
   GroupOptions group;
   // Only for a member of a group, which needs both. Its term is over, or it must open its metadata anew: tear down the
@@ -104,7 +106,7 @@ class Master {
   Task<Status> Start();
   // Ends every connection; what is answered by then is durable.
   void Stop();
-  // Before Stop: the active master of a group hands over to a standby.
+  // Before Stop: the archive gets the last changes, and the active master of a group hands over to a standby.
   Task<> Leave();
   // Whether it serves clients now.
   bool active() const;

@@ -19,6 +19,7 @@
 #include "master/admin/safe_mode_service.h"
 #include "master/admin/scrub_service.h"
 #include "master/admin/server_admin.h"
+#include "master/archive/archiver.h"
 #include "master/attachments/attachment_reaper.h"
 #include "master/attachments/attachment_service.h"
 #include "master/attachments/lock_service.h"
@@ -32,6 +33,7 @@
 #include "master/coding/coding_service.h"
 #include "master/coding/conversion_pool.h"
 #include "master/coding/policy_walker.h"
+#include "master/disaster/restore_finisher.h"
 #include "master/files/file_limits.h"
 #include "master/files/goal_changes.h"
 #include "master/files/held_locks.h"
@@ -71,6 +73,7 @@
 #include "master/replication/open_mover.h"
 #include "master/replication/repair_view.h"
 #include "master/replication/repairer.h"
+#include "master/replication_options.h"
 #include "master/security/delegation_service.h"
 #include "master/security/security_admin.h"
 #include "master/servers/known_servers.h"
@@ -86,6 +89,7 @@
 #include "master/service/file_service.h"
 #include "master/service/open_service.h"
 #include "master/service/quota_service.h"
+#include "master/service/snapshot_scheduler.h"
 #include "master/service/snapshot_service.h"
 #include "master/service/stream_service.h"
 #include "master/service/token_service.h"
@@ -110,17 +114,19 @@ namespace picket {
 
 inline uint32_t Millis(Nanos duration) { return static_cast<uint32_t>(duration / 1ms); }
 
-inline Granter::Options GrantOptions(const MasterOptions& o, const Repairer* repairer) {
+inline Granter::Options GrantOptions(const MasterOptions& o, const HealthView* health) {
   Granter::Options out;
-  out.check_not_lost = [repairer](ChunkId chunk) { return repairer->CheckNotLost(chunk); };
+  out.check_not_lost = [health](ChunkId chunk) { return health->CheckNotLost(chunk); };
   out.min_write_replicas = o.min_write_replicas;
   return out;
 }
 
 inline MakeWritableFn CopyOnWrite(ChunkCopier* copier) { return std::bind_front(&ChunkCopier::MakeWritable, copier); }
 
-inline Recoverer::Options RecoveryOptions(const MasterOptions& o, ChunkCopier* copier, const SecurityAdmin* security) {
+inline Recoverer::Options RecoveryOptions(const MasterOptions& o, ChunkCopier* copier, const SecurityAdmin* security,
+                                          const RestoreFinisher* restore) {
   Recoverer::Options out;
+  out.paused = [restore] { return restore->adopting(); };
   out.barred = [security](const SessionTable::Session& session) { return security->ReasonToEnd(session); };
   out.make_writable = CopyOnWrite(copier);
   out.copy_progresses = [copier](InodeId file) { return copier->IsProgressing(file); };
@@ -172,60 +178,6 @@ inline OpenService::Options OpenOptions(const MasterOptions& o, Env* env, Server
   out.min_write_replicas = o.min_write_replicas;
   out.default_replication = o.default_replication;
   out.default_chunk_size = o.default_chunk_size;
-  return out;
-}
-
-inline RepairRules RulesOfRepair(const MasterOptions& o) {
-  RepairRules out;
-  out.min_write_replicas = o.min_write_replicas;
-  out.max_copies_per_server = o.repair_max_clones_per_server;
-  return out;
-}
-
-inline ExcessRemover::Options ExcessOptions(const MasterOptions& o, const SafeMode* safe_mode) {
-  ExcessRemover::Options out;
-  out.settle = o.excess_settle;
-  out.rules = RulesOfRepair(o);
-  out.may_delete = [safe_mode] { return safe_mode->MayDelete(); };
-  return out;
-}
-
-inline Repairer::Options RepairOptions(const MasterOptions& o, const SafeMode* safe_mode) {
-  Repairer::Options out;
-  out.first_after = o.dead_after + o.repair_grace;
-  out.rules = RulesOfRepair(o);
-  out.may_repair = [safe_mode] { return safe_mode->MayRepair(); };
-  return out;
-}
-
-inline ConversionPool::Options ConversionOptions(const MasterOptions& o, const Serving* serving,
-                                                 const SafeMode* safe_mode, const CloneOrders* clones) {
-  const auto pause_reason = [serving, safe_mode, clones]() -> std::string {
-    if (!safe_mode->MayRepair()) return "safe mode";
-    if (!serving->Check() || serving->quiet()) return "the master cannot change its metadata";
-    const auto repairs = [](const auto& clone) { return clone.second.facts.priority <= RepairPriority::kBelowGoal; };
-    return std::ranges::any_of(clones->under_way(), repairs) ? "repair comes first" : "";
-  };
-  return {o.coding_max_conversions, o.coding_max_conversions_per_server, pause_reason};
-}
-
-inline Departures::Options DepartureOptions(const MasterOptions& o) {
-  Departures::Options out;
-  out.rules = RulesOfRepair(o);
-  return out;
-}
-
-inline ServerAdmin::Options AdminOptions(const MasterOptions& o) {
-  ServerAdmin::Options out;
-  out.min_in_service = std::min(o.min_write_replicas, o.default_replication);
-  return out;
-}
-
-inline Balancer::Options BalanceOptions(const MasterOptions& o, const SafeMode* safe_mode) {
-  Balancer::Options out;
-  out.max_copies = std::max<size_t>(o.repair_max_clones / 2, 1);
-  out.rules = RulesOfRepair(o);
-  out.may_delete = [safe_mode] { return safe_mode->MayDelete(); };
   return out;
 }
 
@@ -281,6 +233,14 @@ struct Master::Base {
     return member ? member->GroupStatus() : proto::GroupStatusResponse();
   }
 
+  Result<ArchiveKey> CurrentArchiveKey() {
+    const std::string& signing = security.state().signing();
+    if (archive_key && archive_key->first == signing) return archive_key->second;
+    const pki::Authority* const ca = authority.Find(signing);
+    if (ca == nullptr && !signing.empty()) return Fail(Code::kUnavailable, "this master lacks the key of the CA");
+    return archive_key.emplace(signing, ArchiveKey::Derive(secret, ca)).second;
+  }
+
   AuditLog audit;
   DataDir dir;
   ClusterSecret secret;
@@ -288,7 +248,8 @@ struct Master::Base {
   MetadataScrubber metadata_scrubber;
   SecurityView security;  // the durable state
   CertificateAuthority authority;
-  std::unique_ptr<Member> member;  // null for a single master
+  std::optional<std::pair<std::string, ArchiveKey>> archive_key;  // with the ID of its CA
+  std::unique_ptr<Member> member;                                 // null for a single master
 };
 
 // In the order of construction: what is used stands before its users.
@@ -338,19 +299,19 @@ struct Master::Parts {
         heartbeats(env, store, chunks, servers, leases, reports, serving, keys, view, safe_mode),
         attempts(env, store, chunks, sessions, orders, serving),
         copier(env, store, chunks, servers, locations, view, orders, names, serving, o.min_write_replicas,
-               [this](ChunkId chunk) { return repairer.CheckNotLost(chunk); }),
+               [this](ChunkId chunk) { return health.CheckNotLost(chunk); }),
         giver(env, sessions, servers, leases, orders, attempts, keys),
         reserved(env, sessions, chunks, servers, giver, o.min_write_replicas),
-        granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o, &repairer)),
+        granter(env, store, chunks, servers, locations, leases, orders, attempts, giver, GrantOptions(o, &health)),
         standing(env, chunks, leases, giver, attempts),
         add_chunk(env, store, Changes(store, answers, serving), names, sessions, chunks, servers, locations, orders,
                   giver, granter, standing, serving, known, AddChunkOptions(o, &purge, &suspender)),
         commit_seal(env, Changes(store, answers, serving), names, sessions, files, chunks, attempts, reserved, servers,
                     locations, leases),
         recoverer(env, store, names, sessions, files, chunks, servers, locations, leases, orders, attempts, view,
-                  serving, RecoveryOptions(o, &copier, &security_admin)),
+                  serving, RecoveryOptions(o, &copier, &security_admin, &restore)),
         deletes(env, store, servers, locations, orders, safe_mode),
-        garbage(env, store, chunks, servers, locations, leases, deletes, serving,
+        garbage(env, store, chunks, servers, locations, view, leases, deletes, serving,
                 GarbageCollector::Options{o.gc_interval, o.gc_settle, o.dead_after}),
         stale(env, store, chunks, sessions, view, locations, reserved, deletes, serving,
               StaleCollector::Options{o.stale_interval, o.stale_settle, o.orphan_grace}),
@@ -386,6 +347,8 @@ struct Master::Parts {
         snapshots(
             env, store, Changes(store, answers, serving), names, sessions,
             [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }, &suspender),
+        snapshot_scheduler(env, store, serving, Changes(store, answers, serving), names, snapshots,
+                           [this] { return restore.adopting(); }),
         sweeper(env, store, serving, names, chunks, goals, locations.attention()),
         chunk_service(env, store, Changes(store, answers, serving), names, sessions, chunks, view, add_chunk, granter,
                       standing, commit_seal, &copier, &keys),
@@ -406,35 +369,44 @@ struct Master::Parts {
                  FileLayout{o.default_replication, o.default_chunk_size}),
         repair_service(env, store, repair_view, servers, repairer, clones, excess, census, conversions),
         quarantine(Changes(store, answers, serving), store, names, chunks, view, servers, locations, orders, safe_mode),
-        fragment_adopter(env, {store, serving, names, sessions, chunks, servers, locations, leases, view, orders},
+        chunk_adopter(env, {store, names, sessions, chunks, locations, leases, view}),
+        fragment_adopter(env,
+                         {store, serving, sessions, chunks, servers, locations, leases, view, orders, chunk_adopter},
                          fragment_builder),
         mend(env, names, chunks, view, copier, recoverer),
-        copy_adopter(env, chunks, locations, view, copier),
-        adopt(env, Changes(store, answers, serving), store, names, chunks, servers, locations, leases, deletes,
-              recoverer, registration, serving, fragment_adopter, copy_adopter),
+        copy_adopter(env, chunks, locations, view, copier, chunk_adopter),
+        recordless(env, {chunks, locations, servers, orders, chunk_adopter, fragment_adopter}),
+        lost_and_found({store, names, chunk_adopter, fragment_adopter, o.default_replication}),
+        search(env, servers, orders),
+        leftovers(env, {store, serving, names, chunks, view, chunk_adopter, copy_adopter, recordless, lost_and_found,
+                        search, quarantine}),
+        adopt(env, Changes(store, answers, serving), store, names, chunks, locations, deletes, recoverer, registration,
+              serving, fragment_adopter, copy_adopter, chunk_adopter, leftovers),
         safe_mode_service(env, Changes(store, answers, serving), store, names, chunks, locations, servers, known,
                           safe_mode),
-        unadopted(env, store, chunks, locations, servers, view),
+        unadopted(env, store, serving, chunks, locations, servers, view),
         health(view, servers, locations, known, repair_view, repairer, clones, unadopted,
                {env, store, names, sessions, chunks, servers,
                 [this](ChunkId chunk) { return conversion_pool.WhyDelayed(chunk); }}),
-        search(env, servers, orders),
         fsck(env, Changes(store, answers, serving), store, names, sessions, chunks, trash, recoverer, view, health,
              search, safe_mode),
         explain(env, store, names, sessions, chunks, servers, locations, leases, known, recoverer, view, health,
                 safe_mode),
-        scrub(env, names, chunks, servers, orders),
+        scrub(env, names, chunks, servers, orders, [this](ServerId id) { archiver.Renew(id); }),
         disks(env, names, view, servers, orders),
         backups(env, store, names, secret),
         backup_schedule(env, backups, serving, secret, o.backup, o.disk_reserve),
+        archiver({env, store, servers, orders, backups, registration.history(), secret,
+                  [&base] { return base.CurrentArchiveKey(); }, o.archive_log_size},
+                 serving, static_cast<size_t>(o.archive_copies)),
         server(env),
         peers(env, security, server, ServerKind::kMaster),
         callers(env, security, principals, secret, server),
-        census(env, chunks, health),
+        census(env, store, chunks, health),
+        restore(env, {store, serving, secret, advertised, names, sessions, attachments, servers, known, adopt, census}),
         server_admin(env, Changes(store, answers, serving), store, servers, known, duties, departures, repair_view,
                      repairer, census, AdminOptions(o)),
-        report(env, store, names, sessions, chunks, view, servers, locations, serving, safe_mode, census, health,
-               secret.cluster),
+        report(env, store, names, sessions, servers, serving, safe_mode, census, secret.cluster),
         fencing_events(env, store, names, servers, fencing_log, advertised),
         activity(env, {store, names, sessions, servers, known, repairer, server, census, report}, fencing_log,
                  o.heartbeat),
@@ -460,7 +432,9 @@ struct Master::Parts {
                      StatusSettings(o),
                      [&base] { return base.GroupStatus(); },
                      [&base] { return base.member ? base.member->ReadMembership() : proto::GroupMembership(); },
-                     [this] { return BackupFacts(backup_schedule.status(), backups); }}),
+                     [this] { return BackupFacts(backup_schedule.status(), backups); },
+                     [this] { return archiver.Describe(); },
+                     [this] { return snapshot_scheduler.failing(); }}),
         metrics(env, store, room, metadata_scrubber, names, sessions, leases, servers, safe_mode, serving, repairer,
                 clones, excess, census, server, conversions) {}
 
@@ -554,6 +528,7 @@ struct Master::Parts {
   XattrService xattrs;
   ChunkSuspender suspender;
   SnapshotService snapshots;
+  SnapshotScheduler snapshot_scheduler;
   SnapshotSweeper sweeper;
   ChunkService chunk_service;
   TokenService tokens;
@@ -568,24 +543,30 @@ struct Master::Parts {
   GatewayList gateways;
   RepairService repair_service;
   QuarantineService quarantine;
+  ChunkAdopter chunk_adopter;
   FragmentAdopter fragment_adopter;
   MendService mend;
   CopyAdopter copy_adopter;
+  RecordlessSurvey recordless;
+  LostAndFound lost_and_found;
+  QuarantineSearch search;
+  LeftoverAdopter leftovers;
   AdoptService adopt;
   SafeModeService safe_mode_service;
   UnadoptedReplicas unadopted;
   HealthView health;
-  QuarantineSearch search;
   FsckService fsck;
   ExplainService explain;
   ScrubService scrub;
   DiskService disks;
   BackupService backups;
   BackupSchedule backup_schedule;
+  Archiver archiver;
   RpcServer server;
   PeerGate peers;
   CallerGate callers;
   ChunkCensus census;
+  RestoreFinisher restore;
   ServerAdmin server_admin;
   ClusterReport report;
   FencingEventService fencing_events;

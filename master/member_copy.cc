@@ -3,6 +3,7 @@
 #include "common/identity/server_proof.h"
 #include "common/rpc/master_channel.h"
 #include "common/rpc/retry.h"
+#include "master/group/catch_up_log.h"
 #include "master/master.h"
 #include "master/restore.h"
 #include "proto/metadata_backup.pb.h"
@@ -76,6 +77,21 @@ Task<Status> FetchMemberCopy(Env* env, ClusterSecret secret, MasterList from, pr
   PICKET_CO_TRY(co_await fs.SyncDir(master_dir));
   PICKET_CO_TRY(co_await fs.SyncDir(paths.dir));
   co_return co_await WriteFileAtomic(&fs, paths.manifest, piece->manifest());
+}
+
+Task<Result<std::vector<std::string>>> FetchKeptEntries(Env* env, ClusterSecret secret, MasterList from,
+                                                        proto::MemberCopyRequest request) {
+  MasterChannel master(*env, from);
+  request.set_log(true);
+  request.set_offset(1);
+  const auto page = co_await FetchPiece(env, &secret, &master, request.SerializeAsString());
+  if (!page) co_return Fail(page.error());
+  proto::LogEntries log;
+  if (!ConstantTimeEqual(page->log_mac(), LogEntriesMac(secret, request.group(), page->piece())) ||
+      !log.ParseFromString(page->piece())) {
+    co_return Fail(Code::kIntegrity, "the log entries from " + master.endpoint().ToString() + " are not of this group");
+  }
+  co_return std::vector<std::string>(log.entries().begin(), log.entries().end());
 }
 
 Task<Status> InstallMemberCopy(Env* env, ClusterSecret secret, std::string master_dir) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
@@ -13,6 +14,9 @@ namespace picket {
 // Durable on return. `request` names the group and the member's position.
 Task<Status> FetchMemberCopy(Env* env, ClusterSecret secret, MasterList from, proto::MemberCopyRequest request,
                              std::string master_dir);
+// Some of the log entries after the member's position, if the active master has kept them since a copy.
+Task<Result<std::vector<std::string>>> FetchKeptEntries(Env* env, ClusterSecret secret, MasterList from,
+                                                        proto::MemberCopyRequest request);
 // Replaces the database by a complete copy, if there is one, and removes the copy. Can be repeated after a crash.
 // REQUIRES: the database is not open.
 Task<Status> InstallMemberCopy(Env* env, ClusterSecret secret, std::string master_dir);

@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <set>
 
-#include "common/identity/server_proof.h"
 #include "common/obs/log.h"
-#include "common/rpc/client.h"
 #include "common/security/machine_join.h"
 #include "master/group/etcd_files.h"
 #include "master/group/member.h"
 #include "master/security/principals.h"
+#include "master/servers/announce.h"
 #include "master/stopped_master.h"
 #include "master/store/keys.h"
 
@@ -130,18 +129,11 @@ Result<std::vector<Endpoint>> RecordedChunkservers(const StoppedMaster& m, const
 
 // Returns a line for the operator if it fails.
 Task<std::string> AnnounceTo(StoppedMaster* m, Endpoint server, Endpoint master) {
-  proto::AnnounceMasterRequest request;
-  request.set_address(master.ToString());
-  std::string body = request.SerializeAsString();
-  Payload proof(Buffer::Copy(ServerProof(m->secret, proto::ANNOUNCE_MASTER, body)));
-  Channel channel(m->env, server);
-  const auto reply = co_await channel.Call(proto::ANNOUNCE_MASTER, std::move(body), std::move(proof), kMoveCallTimeout);
+  const Status reply = co_await AnnounceMaster(&m->env, &m->secret, server, master);
   if (reply) co_return "";
   co_return fmt::format("\nchunkserver {} was not told: {}", server.ToString(), reply.error().message);
 }
 
-// Only this command announces a master. One that did so by itself, such as a backup restored for a test, would draw the
-// chunkservers away whenever their own master restarts.
 Task<Result<std::string>> AnnounceMove(StoppedMaster* m, MasterMove move) {
   const auto servers = RecordedChunkservers(*m, move.from.host);
   if (!servers) co_return Fail(servers.error());

@@ -1,4 +1,4 @@
-// `picket-master move`: gives a stopped master another address (docs/protocol/membership.md). Both steps return what to
+// `picket-master move`: gives a stopped master another address (docs/protocol/group.md). Both steps return what to
 // tell the operator, and can be repeated after a crash. Neither changes the master's configuration file.
 #pragma once
 

@@ -11,11 +11,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 
 #include "common/base/error.h"
 #include "common/env/env.h"
 #include "master/store/backup_format.h"
+#include "proto/security.pb.h"
 
 namespace picket {
 
@@ -28,6 +30,9 @@ struct RestoreOptions {
 // for a new directory. `last_step` runs when the metadata are durable, and the directory is finished only if it
 // succeeds.
 Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::function<Task<Status>()> last_step = {});
+
+// The files beside the metadata, by name. `made_ns`: the time of those metadata.
+std::map<std::string, std::string> FilesOfRestoredMaster(const ClusterSecret& secret, int64_t made_ns);
 
 // Its two steps: checking a file of rows against the manifest, and writing them into a new database in `meta`.
 Task<Status> VerifyBackupRows(Env* env, std::string path, BackupManifest manifest);

@@ -12,8 +12,8 @@ double Micros(Nanos time) { return std::chrono::duration<double, std::micro>(tim
 
 }  // namespace
 
-Clients::Clients(Env& env, Shape shape, Endpoint master, std::string user)
-    : env_(env), shape_(shape), master_(env, std::move(master)), user_(std::move(user)) {
+Clients::Clients(Env& env, Shape shape, const MasterList& masters, std::string user)
+    : env_(env), shape_(shape), master_(env, masters), user_(std::move(user)) {
   sessions_.set_holder(kClient);
 }
 
@@ -28,16 +28,46 @@ Request Clients::Signed() {
   return request;
 }
 
-Task<> Clients::Look(Clients* self) {
-  for (;;) {
-    const uint64_t file = self->env_.Random() % self->shape_.files();
+Task<> Clients::Look(Clients* self, uint64_t among_files, Nanos every) {
+  while (!self->stopped_) {
+    const uint64_t file = self->env_.Random() % among_files;
     auto request = self->Signed<proto::StatRequest>();
     request.set_path(Shape::Directory(file) + "/" + Shape::File(file));
     const Mono begun = self->env_.Now();
     auto seen = co_await self->master_.Call<proto::StatResponse>(proto::STAT, request, kTimeout);
     const Nanos took = self->env_.Now() - begun;
     if (seen) self->stats_us_.push_back(Micros(took));
-    co_await self->env_.Sleep(std::max<Nanos>(kStatEvery - took, 0ns));
+    co_await self->env_.Sleep(std::max<Nanos>((seen ? every : kStatEvery) - took, 0ns));
+  }
+}
+
+Task<> Clients::MakeDirectory(Clients* self, uint64_t number) {
+  proto::MkdirRequest request;
+  request.mutable_caller()->set_user(self->user_);
+  request.mutable_mutation()->set_client(kClient + 1 + number / Shape::kFilesPerDirectory);
+  request.mutable_mutation()->set_sequence(1 + number % Shape::kFilesPerDirectory);
+  request.set_path("/bench/new/" + std::to_string(number));
+  request.set_parents(true);
+  request.set_owner(self->user_);
+  request.set_mode(0755);
+  if (co_await self->master_.Call<proto::MkdirResponse>(proto::MKDIR, request, kTimeout)) ++self->changes_;
+}
+
+Task<> Clients::Change(Clients* self, uint64_t per_second) {
+  const Mono begun = self->env_.Now();
+  for (uint64_t sent = 0; !self->stopped_; co_await self->env_.Sleep(kStatEvery)) {
+    const auto due = static_cast<uint64_t>((self->env_.Now() - begun) / 1ms) * per_second / 1000;
+    for (; sent < due && sent < self->changes_ + per_second; ++sent) self->env_.Spawn(MakeDirectory(self, sent));
+  }
+}
+
+Task<Status> Clients::AwaitActive(Mono deadline) {
+  proto::SafeModeRequest request;
+  request.set_action(proto::SafeModeRequest::GET);
+  for (;; co_await env_.Sleep(kStatEvery)) {
+    auto state = co_await master_.Call<proto::SafeModeResponse>(proto::SAFE_MODE, request, kTimeout);
+    if (state) co_return Status();
+    if (env_.Now() > deadline) co_return Fail(state.error());
   }
 }
 

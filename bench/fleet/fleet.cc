@@ -15,11 +15,11 @@ constexpr Incarnation kBoot{1};
 
 }  // namespace
 
-Fleet::Fleet(Env& env, Shape shape, ClusterSecret secret, Endpoint master)
-    : env_(env), shape_(shape), secret_(std::move(secret)), master_(std::move(master)), orders_(env), servers_(shape.servers) {
+Fleet::Fleet(Env& env, Shape shape, ClusterSecret secret, MasterList masters)
+    : env_(env), shape_(shape), secret_(std::move(secret)), orders_(env), servers_(shape.servers) {
   for (uint64_t i = 0; i < servers_.size(); ++i) {
     servers_[i].index = i;
-    servers_[i].master = std::make_unique<Channel>(env, master_);
+    servers_[i].master = std::make_unique<MasterChannel>(env, masters);
   }
 }
 
@@ -29,6 +29,43 @@ Status Fleet::Start(uint64_t absent) {
   PICKET_TRY(orders_.Start(Endpoint("127.0.0.1", 0)));
   for (Server& server : servers_) env_.Spawn(Live(this, &server));
   return {};
+}
+
+void Fleet::ReportTo(const Endpoint& standby) {
+  for (const Server& server : servers_) env_.Spawn(KeepStandbyInformed(this, server.index, standby));
+}
+
+void Fleet::ExpectTakeover() {
+  for (Server& server : servers_) server.reported = false;
+  reported_ = replicas_ = 0;
+}
+
+// Ends when the standby refuses, as it does once it has taken over.
+Task<> Fleet::KeepStandbyInformed(Fleet* self, uint64_t index, Endpoint standby) {
+  Channel channel(self->env_, std::move(standby));
+  const Shape& shape = self->shape_;
+  bool listed = false;
+  proto::StandbyReportRequest report;
+  for (uint64_t sequence = 0, number = shape.Next(index, 0);; ++sequence) {
+    report.Clear();
+    report.mutable_hop()->set_server(IdOf(index).value);
+    report.mutable_hop()->set_host("127.0.0.1");
+    report.mutable_hop()->set_port(self->orders_.port());
+    report.mutable_hop()->set_incarnation(kBoot.value);
+    report.set_session(1);
+    report.set_sequence(sequence);
+    for (; number <= shape.last() && report.replicas_size() < int{kPageReplicas}; number = shape.Next(index, number)) {
+      self->Describe(number, report.add_replicas());
+    }
+    report.set_last_page(!listed && number > shape.last());
+    std::string message = report.SerializeAsString();
+    Payload proof(Buffer::Copy(ServerProof(self->secret_, proto::STANDBY_REPORT, message)));
+    const auto taken = co_await channel.Call(proto::STANDBY_REPORT, std::move(message), std::move(proof), kCallTimeout);
+    if (!taken) co_return;
+    if (number <= shape.last()) continue;
+    if (!std::exchange(listed, true)) ++self->reported_to_standby_;
+    co_await self->env_.Sleep(1s);
+  }
 }
 
 void Fleet::ServeOrders() {
@@ -45,7 +82,7 @@ void Fleet::ServeOrders() {
 }
 
 template <class Response, class Request>
-Task<Result<Response>> Fleet::Tell(Server* server, proto::Method method, Request request) {
+Task<Result<Response>> Fleet::Tell(Server* server, proto::Method method, const Request& request) {
   std::string message = request.SerializeAsString();
   Payload proof(Buffer::Copy(ServerProof(secret_, method, message)));
   auto reply = co_await server->master->Call(method, std::move(message), std::move(proof), kCallTimeout);
@@ -124,8 +161,9 @@ Task<Status> Fleet::Register(Server* server) {
 
 Task<Status> Fleet::Report(Server* server) {
   uint64_t number = shape_.Next(server->index, 0);
+  proto::ChunkReportRequest report;  // its memory serves every page
   for (uint64_t page = 0; number <= shape_.last() || page == 0; ++page) {
-    proto::ChunkReportRequest report;
+    report.Clear();
     report.set_server(IdOf(server->index).value);
     report.set_session(server->session);
     report.set_page(page);
@@ -165,7 +203,7 @@ Task<Status> Fleet::Beat(Server* server) {
     if (number <= shape_.last()) Describe(number, beat.add_changed());
   }
   const Mono sent = env_.Now();
-  auto answer = co_await Tell<proto::HeartbeatResponse>(server, proto::HEARTBEAT, std::move(beat));
+  auto answer = co_await Tell<proto::HeartbeatResponse>(server, proto::HEARTBEAT, beat);
   if (!answer) co_return Fail(answer.error());
   const Nanos took = env_.Now() - sent;
   beats_.answered_us.push_back(std::chrono::duration<double, std::micro>(took).count());

@@ -9,18 +9,25 @@
 #include "bench/fleet/metadata.h"
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
-#include "common/rpc/client.h"
+#include "common/rpc/master_channel.h"
 #include "common/rpc/server.h"
 #include "proto/chunkserver_master.pb.h"
+#include "proto/group.pb.h"
 
 namespace picket::bench {
 
 class Fleet {
  public:
-  Fleet(Env& env, Shape shape, ClusterSecret secret, Endpoint master);
+  Fleet(Env& env, Shape shape, ClusterSecret secret, MasterList masters);
 
   // Listens for orders, and lets every server live but the last `absent` ones.
   Status Start(uint64_t absent = 0);
+
+  // Sends a standby every server's full report, and then a sign of life each second.
+  void ReportTo(const Endpoint& standby);
+  uint64_t reported_to_standby() const { return reported_to_standby_; }
+  // Every server counts as not reported again.
+  void ExpectTakeover();
 
   // Since the start, or since ResetBeats.
   struct Beats {
@@ -43,7 +50,7 @@ class Fleet {
  private:
   struct Server {
     uint64_t index = 0;
-    std::unique_ptr<Channel> master;
+    std::unique_ptr<MasterChannel> master;
     uint64_t session = 0;
     uint64_t beat = 0;
     Nanos period{};
@@ -55,8 +62,9 @@ class Fleet {
   Task<Status> Register(Server* server);
   Task<Status> Report(Server* server);
   Task<Status> Beat(Server* server);
+  static Task<> KeepStandbyInformed(Fleet* self, uint64_t index, Endpoint standby);
   template <class Response, class Request>
-  Task<Result<Response>> Tell(Server* server, proto::Method method, Request request);
+  Task<Result<Response>> Tell(Server* server, proto::Method method, const Request& request);
   void Describe(uint64_t number, proto::ReplicaReport* out) const;
   proto::Space SpaceOf() const;
   void ServeOrders();
@@ -64,12 +72,12 @@ class Fleet {
   Env& env_;
   const Shape shape_;
   const ClusterSecret secret_;
-  const Endpoint master_;
   RpcServer orders_;
   std::vector<Server> servers_;
   Beats beats_;
   uint64_t registered_ = 0;
   uint64_t reported_ = 0;
+  uint64_t reported_to_standby_ = 0;
   uint64_t replicas_ = 0;
   uint64_t instances_ = 0;
   std::string complaint_;

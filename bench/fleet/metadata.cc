@@ -4,6 +4,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "master/chunks/chunk_table.h"
+#include "master/database/meta_database.h"
 #include "master/master.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
@@ -13,8 +14,15 @@
 namespace picket::bench {
 namespace {
 
-constexpr uint64_t kFilesPerSync = 200;
+constexpr size_t kWriteBytes = 1 << 20;
 constexpr size_t kCacheBytes = 32 << 20;
+
+// Above those of the directories.
+InodeId InodeOf(uint64_t file) { return InodeId((uint64_t{1} << 32) + (1 << 24) + file); }
+
+uint64_t ChunksOf(uint64_t file, const Shape& shape) {
+  return std::min(shape.chunks_per_file, shape.chunks - file * shape.chunks_per_file);
+}
 
 void AddCoding(Batch* batch, const Shape& shape, uint64_t number, record::Chunk* chunk) {
   record::Chunk fragment = *chunk;
@@ -71,10 +79,14 @@ Task<Status> MetadataMaker::Make(std::string dir, Shape shape) {
   tables_ = std::make_unique<Tables>(env_, dir);
   PICKET_CO_TRY(co_await tables_->store.Open());
   PICKET_CO_TRY(co_await tables_->names.Open());
-  for (uint64_t file = 0; file < shape.files(); ++file) {
-    PICKET_CO_TRY(AddFile(file, shape));
-    if (file % kFilesPerSync == 0) PICKET_CO_TRY(co_await tables_->store.ReadBarrier());
+  PICKET_CO_TRY(co_await MakeDirectories(shape));
+  const uint64_t inodes = tables_->names.inode_count() + shape.files();
+  for (const std::string_view table : {keys::kShares, keys::kChunks, keys::kDentries, keys::kFileChunks, keys::kInodes}) {
+    if (table != keys::kShares || shape.coded) PICKET_CO_TRY(co_await WriteTable(table, shape));
   }
+  Batch counter;
+  counter.Put(keys::Counter("inodes"), keys::EncodeU64(inodes));
+  if (auto staged = tables_->store.Stage(std::move(counter)); !staged) co_return Fail(staged.error());
   // A start checks the newest entries of the log: as a rule they are of small changes, not of whole files.
   for (size_t change = 0; change < MetaLog::kRevisionsKept; ++change) {
     auto root = tables_->names.Get(kRootInode);
@@ -87,28 +99,53 @@ Task<Status> MetadataMaker::Make(std::string dir, Shape shape) {
   co_return co_await tables_->store.ReadBarrier();
 }
 
-Status MetadataMaker::AddFile(uint64_t number, Shape shape) {
-  auto& [store, names, chunks] = *tables_;
-  Batch batch;
-  if (number % Shape::kFilesPerDirectory == 0) {
-    auto at = names.Resolve(nullptr, Shape::Directory(number), Purpose::kLive);
-    if (!at) return Fail(at.error());
-    auto made = names.MakeDirectory(&batch, &*at, true, {"bench", "bench", 0755});
-    if (!made) return Fail(made.error());
-    directory_ = made->id;
+Task<Status> MetadataMaker::MakeDirectories(Shape shape) {
+  for (uint64_t file = 0; file < shape.files(); file += Shape::kFilesPerDirectory) {
+    auto at = tables_->names.Resolve(nullptr, Shape::Directory(file), Purpose::kLive);
+    if (!at) co_return Fail(at.error());
+    Batch batch;
+    auto made = tables_->names.MakeDirectory(&batch, &*at, true, {"bench", "bench", 0755});
+    if (!made) co_return Fail(made.error());
+    directories_.push_back(made->id);
+    if (auto staged = tables_->store.Stage(std::move(batch)); !staged) co_return Fail(staged.error());
   }
-  const uint64_t count = std::min(Shape::kChunksPerFile, shape.chunks - number * Shape::kChunksPerFile);
-  Entry file = names.NewInode(&batch, kFileInode, {"bench", "bench", 0644});
+  co_return co_await tables_->store.ReadBarrier();
+}
+
+// Straight into the database, in the order of the keys and without a log, so that LevelDB has nothing to compact.
+Task<Status> MetadataMaker::WriteTable(std::string_view table, Shape shape) {
+  const auto add = table == keys::kDentries || table == keys::kInodes ? &MetadataMaker::AddName : &MetadataMaker::AddChunks;
+  MetaDatabase::Write write;
+  for (uint64_t file = 0; file < shape.files(); ++file) {
+    Batch batch;
+    (this->*add)(file, shape, &batch);
+    for (const Batch::Row& row : batch.rows()) {
+      if (row.key.starts_with(table)) write.Put(row.key, *row.value);
+    }
+    if (write.size() < kWriteBytes && file + 1 < shape.files()) continue;
+    PICKET_CO_TRY(tables_->store.database()->Commit(write, /*sync=*/false));
+    write.Clear();
+    co_await env_.Sleep(0ns);
+  }
+  co_return Status();
+}
+
+void MetadataMaker::AddName(uint64_t number, const Shape& shape, Batch* batch) {
+  const uint64_t count = ChunksOf(number, shape);
+  Entry file = tables_->names.NewInode(batch, kFileInode, {"bench", "bench", 0644}, InodeOf(number));
   file.inode.set_replication(static_cast<uint32_t>(shape.replication));
   file.inode.set_chunk_size(Shape::kChunkSize);
   file.inode.set_chunk_count(count);
   file.inode.set_length(count * Shape::kChunkSize);
   file.inode.set_stored_bytes(count * Shape::kChunkSize);
   file.inode.set_generation(Shape::kGeneration.value);
-  names.Link(&batch, directory_, Shape::File(number), &file);
-  for (uint64_t index = 0; index < count; ++index) {
+  tables_->names.Link(batch, directories_[number / Shape::kFilesPerDirectory], Shape::File(number), &file);
+}
+
+void MetadataMaker::AddChunks(uint64_t number, const Shape& shape, Batch* batch) {
+  for (uint64_t index = 0; index < ChunksOf(number, shape); ++index) {
     record::Chunk chunk;
-    chunk.set_inode(file.id.value);
+    chunk.set_inode(InodeOf(number).value);
     chunk.set_index(index);
     chunk.set_minted(Shape::kVersion.value);
     chunk.set_current(Shape::kVersion.value);
@@ -118,12 +155,10 @@ Status MetadataMaker::AddFile(uint64_t number, Shape shape) {
     chunk.set_digest(Shape::Digest());
     chunk.set_chunk_size(Shape::kChunkSize);
     chunk.set_replication(static_cast<uint32_t>(shape.replication));
-    const uint64_t chunk_number = number * Shape::kChunksPerFile + index + 1;
-    if (shape.coded) AddCoding(&batch, shape, chunk_number, &chunk);
-    chunks.Put(&batch, Shape::Chunk(chunk_number), chunk);
+    const uint64_t chunk_number = number * shape.chunks_per_file + index + 1;
+    if (shape.coded) AddCoding(batch, shape, chunk_number, &chunk);
+    tables_->chunks.Put(batch, Shape::Chunk(chunk_number), chunk);
   }
-  auto staged = store.Stage(std::move(batch));
-  return staged ? Status() : Fail(staged.error());
 }
 
 }  // namespace picket::bench

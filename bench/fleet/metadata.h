@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "master/store/meta_store.h"
 
 namespace picket::bench {
 
@@ -18,9 +20,9 @@ struct Shape {
   uint64_t servers = 0;
   uint64_t replication = 3;
   bool coded = false;  // every chunk, with kCode
+  uint64_t chunks_per_file = 100;
 
   static constexpr ErasureCode kCode{.data = 6, .parity = 3};
-  static constexpr uint64_t kChunksPerFile = 100;
   static constexpr uint64_t kFilesPerDirectory = 1000;
   static constexpr uint64_t kChunkSize = 64 << 20;
   // Every chunk is all zeros.
@@ -33,7 +35,7 @@ struct Shape {
 
   static std::string Directory(uint64_t number) { return "/bench/d" + std::to_string(number / kFilesPerDirectory); }
   static std::string File(uint64_t number) { return "f" + std::to_string(number); }
-  uint64_t files() const { return (chunks + kChunksPerFile - 1) / kChunksPerFile; }
+  uint64_t files() const { return (chunks + chunks_per_file - 1) / chunks_per_file; }
   uint64_t Fragment(uint64_t chunk, uint32_t index) const { return chunks + (chunk - 1) * kCode.fragments() + index + 1; }
   uint64_t last() const { return coded ? Fragment(chunks, kCode.fragments() - 1) : chunks; }
   uint64_t LengthOf(uint64_t number) const {
@@ -68,11 +70,14 @@ class MetadataMaker {
 
  private:
   struct Tables;
-  Status AddFile(uint64_t number, Shape shape);
+  Task<Status> MakeDirectories(Shape shape);
+  Task<Status> WriteTable(std::string_view table, Shape shape);
+  void AddName(uint64_t number, const Shape& shape, Batch* batch);
+  void AddChunks(uint64_t number, const Shape& shape, Batch* batch);
 
   Env& env_;
   std::unique_ptr<Tables> tables_;
-  InodeId directory_;
+  std::vector<InodeId> directories_;
 };
 
 }  // namespace picket::bench

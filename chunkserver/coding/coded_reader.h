@@ -1,4 +1,4 @@
-// What clients ask about a coded chunk (docs/protocol/coded-reads.md). Any server answers for the whole chunk, with
+// What clients ask about a coded chunk (docs/protocol/erasure-coding.md). Any server answers for the whole chunk, with
 // the chunk's original checksums: from its own fragment by sendfile, or with bytes that it has fetched or decoded.
 // No chunk lock is held while another server or the master is awaited. Runs on the chunkserver's executor.
 #pragma once

@@ -23,6 +23,15 @@ void KeepKnownSources(const proto::LocateFragmentsResponse& known, proto::Locate
 
 }  // namespace
 
+Task<Result<RpcReply>> AskForLocations(MasterChannel* master, ServerId self, const ClusterSecret* secret,
+                                       proto::LocateFragmentsRequest request) {
+  constexpr Nanos kTimeout = 5s;
+  request.set_server(self.value);
+  std::string body = request.SerializeAsString();
+  Payload proof(Buffer::Copy(ServerProof(*secret, proto::LOCATE_FRAGMENTS, body)));
+  co_return co_await master->Call(proto::LOCATE_FRAGMENTS, std::move(body), std::move(proof), kTimeout);
+}
+
 FragmentLocations::FragmentLocations(ReplicaReader& reader, CodedChunk of, proto::LocateFragmentsResponse from_master)
     : answer(std::move(from_master)),
       decoder(reader, std::move(of), {answer.fragments().begin(), answer.fragments().end()}) {}
@@ -44,12 +53,9 @@ void FragmentLocator::AskIfOlder(const EntryPtr& entry, Nanos age) {
 
 Task<> FragmentLocator::Ask(EntryPtr entry) {
   proto::LocateFragmentsRequest request;
-  request.set_server(self_.server.value);
   request.set_chunk(entry->chunk.value);
   request.set_version(entry->version.value);
-  std::string body = request.SerializeAsString();
-  Payload proof(Buffer::Copy(ServerProof(secret_, proto::LOCATE_FRAGMENTS, body)));
-  const auto reply = co_await master_.Call(proto::LOCATE_FRAGMENTS, std::move(body), std::move(proof), kLookupTimeout);
+  const auto reply = co_await AskForLocations(&master_, self_.server, &secret_, std::move(request));
   --lookups_;
   entry->asking = false;
   entry->error.reset();

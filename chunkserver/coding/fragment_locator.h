@@ -19,6 +19,10 @@
 
 namespace picket::cs {
 
+// Sends LOCATE_FRAGMENTS in the name of this server.
+Task<Result<RpcReply>> AskForLocations(MasterChannel* master, ServerId self, const ClusterSecret* secret,
+                                       proto::LocateFragmentsRequest request);
+
 struct FragmentLocations {
   FragmentLocations(ReplicaReader& reader, CodedChunk of, proto::LocateFragmentsResponse from_master);
   const CodedChunk& of() const { return decoder.of(); }
@@ -34,7 +38,6 @@ class FragmentLocator {
   static constexpr size_t kMaxLookups = 32;
   static constexpr Nanos kAskEvery = 1s;
   static constexpr Nanos kFreshFor = 30s;  // then a use of the answer asks again, without waiting
-  static constexpr Nanos kLookupTimeout = 5s;
   static constexpr Nanos kShortWait = 300ms;
   static constexpr Nanos kOldMasterFor = 1min;
 

@@ -236,7 +236,7 @@ Task<Status> CloneService::BeginLocked(CopyPtr copy, ReplicaPtr replica) {
   copy->response.set_incarnation(gate_.self().incarnation.value);
   if (*step == CloneStep::kAlreadyThere) {
     PICKET_CO_TRY(co_await KeepSealed(replica));
-    *copy->response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
+    *copy->response.mutable_replica() = ReplicaStore::Report(*replica, gate_.self().incarnation);
     co_return Status();
   }
   // The master chose this server by the chunk's length. Even an empty chunk needs a disk that is not full.
@@ -369,7 +369,7 @@ void CloneService::Sealed(Copy* copy, Replica* replica) {
   changes_.Changed(copy->chunk());
   const Marks marks = replica->marks();
   TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaSealed, *replica, marks.length, marks.digest);
-  *copy->response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
+  *copy->response.mutable_replica() = ReplicaStore::Report(*replica, gate_.self().incarnation);
 }
 
 Task<> CloneService::Discard(CopyPtr copy) {

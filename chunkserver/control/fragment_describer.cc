@@ -23,8 +23,19 @@ Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto
   proto::DescribeFragmentsResponse response;
   for (const uint64_t id : request.chunks()) {
     const ReplicaPtr replica = store_.Find(ChunkId(id));
-    if (!replica || !replica->file || replica->file->slot().inode != kFragmentInode) continue;
+    if (!replica || !replica->file) continue;
     const Marks marks = replica->marks();
+    if (replica->file->slot().inode != kFragmentInode) {
+      if (!request.whole()) continue;
+      proto::DescribeFragmentsResponse::Whole* whole = response.add_whole();
+      whole->set_id(id);
+      whole->set_inode(replica->file->slot().inode.value);
+      whole->set_chunk_size(replica->file->slot().chunk_size);
+      if (request.prefix() == 0) continue;
+      const auto digest = co_await PrefixDigest(marks.chunk, marks.version, request.prefix());
+      if (digest) whole->set_prefix_digest(*digest);
+      continue;
+    }
     if (marks.state != ReplicaState::kSealed && marks.state != ReplicaState::kCorrupt) continue;
     const auto header = co_await ReadHeader(marks.chunk, marks.version);
     // The master may discard a damaged fragment, so a failure that can pass must not look like damage.
@@ -38,6 +49,20 @@ Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto
     progress();
   }
   co_return response;
+}
+
+Task<Result<uint32_t>> FragmentDescriber::PrefixDigest(ChunkId id, Version version, uint64_t length) {
+  const auto locked = co_await source_.Open(id, version);
+  if (!locked) co_return Fail(locked.error());
+  const auto file = locked->replica->file;
+  if (file->length() < length) co_return Fail(Code::kInvalidArgument, "the replica is shorter");
+  std::vector<uint32_t> crcs;
+  crcs.reserve((length / kBlockSize) + 1);
+  for (uint64_t block = 0; block < length / kBlockSize; ++block) crcs.push_back(file->BlockCrc(block));
+  const auto rest = co_await source_.Read(locked->replica, crcs.size() * kBlockSize, length % kBlockSize);
+  if (!rest) co_return Fail(rest.error());
+  crcs.insert(crcs.end(), rest->crcs.begin(), rest->crcs.end());
+  co_return DigestOfCrcs(crcs);
 }
 
 Task<Result<FragmentHeader>> FragmentDescriber::ReadHeader(ChunkId id, Version version) {

@@ -1,4 +1,5 @@
-// DESCRIBE_FRAGMENTS: reads the headers of fragments, so that a restored master can adopt their coding.
+// DESCRIBE_FRAGMENTS: reads the headers of fragments, and says where other replicas belong, so that a restored master
+// can adopt them.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -22,6 +23,7 @@ class FragmentDescriber {
 
  private:
   Task<Result<FragmentHeader>> ReadHeader(ChunkId id, Version version);
+  Task<Result<uint32_t>> PrefixDigest(ChunkId id, Version version, uint64_t length);
   std::unexpected<Error> Refusal(Error error) const;
 
   OrderGate& gate_;

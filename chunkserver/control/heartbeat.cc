@@ -147,7 +147,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   for (ChunkId chunk : changes.changed) {
     ReplicaPtr replica = store_.Find(chunk);
     if (!replica || replica->marks().state == ReplicaState::kNone) continue;
-    *beat.add_changed() = store_.Report(*replica, self_.incarnation);
+    *beat.add_changed() = ReplicaStore::Report(*replica, self_.incarnation);
   }
   for (ChunkId chunk : changes.removed) beat.add_removed(chunk.value);
   housekeeper_.Offer(&beat);

@@ -226,7 +226,7 @@ Task<Result<proto::DescribeReplicaResponse>> OrderService::Describe(proto::Descr
     co_return Refusal(Error(Code::kNotFound, "chunk " + ToHex(r.chunk()) + ": no replica here"));
   }
   proto::DescribeReplicaResponse response;
-  *response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
+  *response.mutable_replica() = ReplicaStore::Report(*replica, gate_.self().incarnation);
   response.set_durable_length(replica->file->logged_length());
   response.set_known_acked(replica->known_acked);
   response.set_lease_left_ms(static_cast<uint32_t>(leases_.Left(replica->chunk) / 1ms));

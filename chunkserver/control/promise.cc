@@ -21,7 +21,7 @@ Task<Status> VerifyUnseen(ReplicaPtr replica) {
 }
 
 Task<Status> VerifyAgain(Env* env, ReplicaPtr replica) {
-  if (env->Now() - 1min < replica->reread_at) co_return Status();
+  if (env->Now() - Replica::kRereadAfter < replica->reread_at) co_return Status();
   replica->verified = false;
   PICKET_CO_TRY(co_await VerifyUnseen(replica));
   replica->reread_at = env->Now();

@@ -93,17 +93,23 @@ Task<Status> Registrar::ReportAll(uint64_t session) {
     report.set_server(self_.server.value);
     report.set_session(session);
     report.set_page(page);
-    const auto replicas = store_.List(after, most);
-    for (const ReplicaPtr& replica : replicas) {
-      if (replica->busy() && !PICKET_MUTANT(report_settled)) {
-        FifoLock::Ticket ticket = replica->lock().Enqueue();
+    ChunkId next = after;
+    for (const ListedReplica& listed : store_.List(&next, most)) {
+      if (!listed.busy || PICKET_MUTANT(report_settled)) {
+        *report.add_replicas() = ReplicaStore::Report(listed.slot, listed.length, self_.incarnation);
+        continue;
+      }
+      const ReplicaPtr busy = store_.Find(listed.slot.chunk);
+      if (!busy) continue;
+      if (busy->busy()) {
+        FifoLock::Ticket ticket = busy->lock().Enqueue();
         co_await ticket.Wait();
       }
-      const ReplicaState state = replica->marks().state;
+      const ReplicaState state = busy->marks().state;
       if (state == ReplicaState::kNone || state == ReplicaState::kTombstone) continue;
-      *report.add_replicas() = store_.Report(*replica, self_.incarnation);
+      *report.add_replicas() = ReplicaStore::Report(*busy, self_.incarnation);
     }
-    const bool last = replicas.size() < most;
+    const bool last = !next;
     report.set_last(last);
     if (Status taken = co_await Deliver(std::move(report)); !taken) {
       if (taken.error().code != Code::kWaitingFor) co_return taken;
@@ -113,7 +119,7 @@ Task<Status> Registrar::ReportAll(uint64_t session) {
       continue;
     }
     if (last) co_return Status();
-    after = replicas.back()->chunk;
+    after = next;
     ++page;
   }
 }

@@ -39,7 +39,7 @@ Task<> StandbyReports::Run(std::shared_ptr<Standby> standby) {
 
 void StandbyReports::Add(const ReplicaPtr& replica, proto::StandbyReportRequest* report) const {
   if (!replica || replica->marks().state == ReplicaState::kNone) return;
-  *report->add_replicas() = store_.Report(*replica, self_.incarnation);
+  *report->add_replicas() = ReplicaStore::Report(*replica, self_.incarnation);
 }
 
 Task<bool> StandbyReports::Report(Standby* standby, ChangeLog* changes) {
@@ -63,11 +63,11 @@ Task<bool> StandbyReports::Report(Standby* standby, ChangeLog* changes) {
       more = !changes->empty();
     } else {
       const size_t most = sequence == 0 ? kFirstStandbyPage : kStandbyPage;
-      const auto replicas = store_.List(after, most);
-      for (const ReplicaPtr& replica : replicas) Add(replica, &report);
-      listed = replicas.size() < most;
+      for (const ListedReplica& replica : store_.List(&after, most)) {
+        *report.add_replicas() = ReplicaStore::Report(replica.slot, replica.length, self_.incarnation);
+      }
+      listed = !after;
       report.set_last_page(listed);
-      if (!listed) after = replicas.back()->chunk;
     }
     std::string message = report.SerializeAsString();
     Payload proof(Buffer::Copy(ServerProof(secret_, proto::STANDBY_REPORT, message)));

@@ -295,7 +295,10 @@ Task<Status> ServerState::RaiseEpoch(Epoch epoch, uint64_t timeline) {
 }
 
 void ServerState::SeeRevision(const Epoch& epoch, uint64_t revision) {
-  if (epoch == numbers_.mark.epoch) numbers_.mark.revision = std::max(numbers_.mark.revision, revision);
+  if (epoch != numbers_.mark.epoch) return;
+  numbers_.mark.revision = std::max(numbers_.mark.revision, revision);
+  if (env_.Now() - settling_.at < kSettleTime) return;
+  settled_ = std::exchange(settling_, {numbers_.mark.timeline, revision, env_.Now()});
 }
 
 Task<Status> ServerState::Write(ServerNumbers next) {

@@ -96,6 +96,10 @@ class ServerState {
   Task<Status> RaiseEpoch(Epoch epoch, uint64_t timeline = 0);
   // Remembers the highest revision seen with the marked epoch. Not durable by itself.
   void SeeRevision(const Epoch& epoch, uint64_t revision);
+  // A revision of the marked timeline that was seen at least kSettleTime before the last one, since this boot. A
+  // metadata archive that lacks it was behind.
+  uint64_t SettledRevision() const { return settled_.timeline == numbers_.mark.timeline ? settled_.revision : 0; }
+  static constexpr Nanos kSettleTime = 2500ms;
   // Orders of the marked epoch that left before that revision are refused from now on, until the next boot, which
   // refuses all of them anyway.
   void RefuseOrdersBefore(const Epoch& epoch, uint64_t revision) {
@@ -126,6 +130,13 @@ class ServerState {
   uint64_t last_instance_ = 0;
   Epoch oldest_epoch_;
   uint64_t oldest_order_ = 0;
+  struct SeenRevision {
+    uint64_t timeline = 0;
+    uint64_t revision = 0;
+    Mono at{};
+  };
+  SeenRevision settling_;
+  SeenRevision settled_;
   bool failed_ = false;
   bool boot_unconfirmed_ = false;  // it was guessed, and no master has accepted it yet
   std::function<void()> boot_changed_ = [] {};

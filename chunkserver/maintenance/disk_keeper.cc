@@ -182,33 +182,42 @@ Task<> DiskKeeper::Restart() {
   options_.restart();
 }
 
+Task<bool> DiskKeeper::Lose(ChunkId chunk, DiskPtr disk) {
+  const ReplicaPtr replica = store_.Find(chunk);
+  if (!replica) co_return false;
+  FifoLock::Ticket ticket = replica->lock().Enqueue();
+  co_await ticket.Wait();
+  if (!replica->file || replica->disk != disk) co_return false;
+  const bool counted = replica->marks().state != ReplicaState::kTombstone;
+  leases_.Drop(replica->chunk);
+  Retirement retirement;
+  retirement.boot = gate_.self().incarnation;
+  retirement.epoch = gate_.epoch();
+  retirement.key = keys_.newest_key();
+  if (!PICKET_MUTANT(disk_tombstones)) {
+    co_await store_.Lose(replica, retirement);
+  } else {
+    replica->file.reset();
+  }
+  if (!counted) co_return false;
+  changes_.Removed(replica->chunk);
+  if (replica->file) {
+    TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaDeleted, *replica, 0);
+  }
+  co_return true;
+}
+
 Task<> DiskKeeper::TakeOut(DiskPtr disk) {
-  const std::vector<ReplicaPtr> left = store_.Leave(disk);
+  store_.Leave(disk);
   if (Status noted = co_await state_.DirectoryGoes(StateOf(disk->dir)); !noted) {
     PICKET_LOG(env_, kWarning, "{}: that it is gone is not noted: {}", disk->dir, noted.error().message);
   }
   size_t lost = 0;
-  for (const ReplicaPtr& replica : left) {
-    FifoLock::Ticket ticket = replica->lock().Enqueue();
-    co_await ticket.Wait();
-    if (!replica->file || replica->disk != disk) continue;
-    const bool counted = replica->marks().state != ReplicaState::kTombstone;
-    leases_.Drop(replica->chunk);
-    Retirement retirement;
-    retirement.boot = gate_.self().incarnation;
-    retirement.epoch = gate_.epoch();
-    retirement.key = keys_.newest_key();
-    if (!PICKET_MUTANT(disk_tombstones)) {
-      co_await store_.Lose(replica, retirement);
-    } else {
-      replica->file.reset();
-    }
-    if (!counted) continue;
-    ++lost;
-    changes_.Removed(replica->chunk);
-    if (replica->file) {
-      TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaDeleted, *replica, 0);
-    }
+  for (ChunkId after;; co_await env_.Sleep(Nanos(0))) {
+    std::vector<ListedReplica> page = store_.Scan(&after, kPage);
+    std::erase_if(page, [&disk](const ListedReplica& replica) { return replica.disk != disk.get(); });
+    for (const ListedReplica& replica : page) lost += co_await Lose(replica.slot.chunk, disk) ? 1 : 0;
+    if (!after) break;
   }
   PICKET_LOG(env_, kWarning, "{}: {} replicas are not served any more; nothing in it was removed", disk->dir, lost);
   if (const auto row = rows_.find(disk->dir); row != rows_.end()) {
@@ -305,15 +314,13 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
   }
   if (brief) co_return response;
   for (ChunkId after;;) {
-    const auto page = store_.List(after, kPage);
-    for (const ReplicaPtr& replica : page) {
-      const auto report = reports.find(replica->disk->dir);
+    for (const ListedReplica& replica : store_.List(&after, kPage)) {
+      const auto report = reports.find(replica.disk->dir);
       if (report == reports.end()) continue;
       report->second->set_replica_count(report->second->replica_count() + 1);
-      report->second->set_replica_bytes(report->second->replica_bytes() + replica->file->length());
+      report->second->set_replica_bytes(report->second->replica_bytes() + replica.length);
     }
-    if (page.size() < kPage) break;
-    after = page.back()->chunk;
+    if (!after) break;
     co_await env_.Sleep(Nanos(0));
   }
   for (proto::DiskReport& report : *response.mutable_disks()) {
@@ -337,12 +344,11 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
 
 proto::ManageDisksResponse DiskKeeper::Content(const std::string& path, ChunkId after) const {
   proto::ManageDisksResponse response;
-  const auto page = store_.List(after, kPage);
-  for (const ReplicaPtr& replica : page) {
-    if (replica->disk && replica->disk->dir == path) response.add_chunks(replica->chunk.value);
+  for (const ListedReplica& replica : store_.List(&after, kPage)) {
+    if (replica.disk->dir == path) response.add_chunks(replica.slot.chunk.value);
   }
-  response.set_more(page.size() == kPage);
-  if (response.more()) response.set_next(page.back()->chunk.value);
+  response.set_more(static_cast<bool>(after));
+  response.set_next(after.value);
   return response;
 }
 

@@ -83,6 +83,8 @@ class DiskKeeper {
   Task<> Restart();
   // Loses every replica on it, and lets the directory go.
   Task<> TakeOut(DiskPtr disk);
+  // Returns whether a replica of the chunk was on that disk.
+  Task<bool> Lose(ChunkId chunk, DiskPtr disk);
   Task<Status> Add(std::string path, IfEmpty if_empty);
   Task<Status> Remove(std::string path);
   // The list of directories, in each of them and in `also`.

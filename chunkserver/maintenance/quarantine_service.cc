@@ -85,7 +85,7 @@ Task<Result<proto::RestoreReplicaResponse>> QuarantineService::Restore(proto::Re
   if (!restored) co_return Refusal(std::move(restored).error());
   changes_.Changed(chunk);
   proto::RestoreReplicaResponse response;
-  *response.mutable_replica() = store_.Report(*replica, gate_.self().incarnation);
+  *response.mutable_replica() = ReplicaStore::Report(*replica, gate_.self().incarnation);
   TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaCreated, *replica, 0);
   PICKET_LOG(env_, kInfo, "chunk {}: restored from quarantine ({}) at version {}, {} bytes, {}", ToString(chunk), name,
              replica->marks().version.ToString(), replica->file->length(), StateName(replica->marks().state));

@@ -62,17 +62,15 @@ Task<> Scrubber::Look() {
   uint64_t left = 0, replicas = 0;
   ChunkId after;
   while (!stopped_) {
-    const auto page = store_.List(after, kPage);
-    for (const ReplicaPtr& replica : page) {
+    for (const ListedReplica& replica : store_.List(&after, kPage)) {
       ++replicas;
-      if (replica->marks().state == ReplicaState::kCorrupt) {
-        Found(replica->chunk, "not by scrubbing: by a reader, an order or a start");
-      } else if (!log_.under_way() || replica->chunk.value > log_.now().after()) {
-        left += replica->file->length();
+      if (replica.slot.state == ReplicaState::kCorrupt) {
+        Found(replica.slot.chunk, "not by scrubbing: by a reader, an order or a start");
+      } else if (!log_.under_way() || replica.slot.chunk.value > log_.now().after()) {
+        left += replica.length;
       }
     }
-    if (page.size() < kPage) break;
-    after = page.back()->chunk;
+    if (!after) break;
     co_await env_.Sleep(Nanos(0));
   }
   left_ = left - std::min(left, log_.now().offset());
@@ -116,8 +114,14 @@ Task<> Scrubber::Step() {
   last_step_ = env_.Now();
   last_bytes_ = 0;
   record::Scrub& now = log_.now();
-  const auto next = store_.List(ChunkId(now.after()), 1);
   dirty_ = true;
+  ChunkId after(now.after());
+  std::vector<ListedReplica> next;
+  for (size_t looked = 1; (next = store_.List(&after, 1)).empty() && after; ++looked) {
+    if (looked < kPage) continue;
+    now.set_after(after.value);  // a long run of tombstones
+    co_return co_await env_.Sleep(Nanos(0));
+  }
   if (next.empty()) {
     PICKET_LOG(env_, kInfo, "scrubbed {} replicas, {} bytes; {} are corrupt and not healed yet", now.replicas(),
                now.bytes(), log_.Open().size());
@@ -125,7 +129,7 @@ Task<> Scrubber::Step() {
     co_await Save();
     co_return;
   }
-  const ChunkId chunk = next.front()->chunk;
+  const ChunkId chunk = next.front().slot.chunk;
   if (now.chunk() != chunk.value) {
     now.set_chunk(chunk.value);
     now.set_offset(0);

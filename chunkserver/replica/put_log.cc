@@ -18,7 +18,7 @@ Task<Result<PackedPtr>> PutLog::Add(Slot slot, Buffer data, uint32_t crc, bool s
   entry->record.size = static_cast<uint32_t>(data.size());
   entry->record.crc = crc;
   entry->data = std::move(data);
-  entry->packed = std::make_shared<Packed>();
+  entry->packed = NewPacked();
   entry->sync = sync;
   waiting_.push_back(entry);
   auto turn = co_await turns_.Lock();
@@ -85,13 +85,12 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   for (const EntryPtr& entry : group) {
     Packed& packed = *entry->packed;
     if (packed.segment != nullptr) packed.segment->needed -= packed.needed();
-    packed.record = PutRecord();
+    packed.SetRecord(PutRecord());
     packed.segment = segment.get();
     packed.at = static_cast<uint32_t>(segment->end);
     packed.head = kPutHeadSize;
     Set(&packed, std::move(entry->record));
-    if (const auto place = packed.place.lock())
-      *place = {segment->writing, segment->end + packed.head, segment->readers};
+    if (DataPlace* const place = packed.place) *place = {segment->writing, segment->end + packed.head, segment->readers};
     segment->records.push_back(entry->packed);
     segment->end += PutExtent(kPutHeadSize, entry->data.size());
   }
@@ -160,6 +159,7 @@ Task<Status> PutLog::Begin(bool from_spare) {
 }
 
 void PutLog::Roll() {
+  if (current_) current_->records.shrink_to_fit();
   current_.reset();
   Wake();
 }
@@ -218,9 +218,14 @@ Task<Status> PutLog::End(SegmentPtr segment) {
 // ---- reading ---------------------------------------------------------------------------------------
 
 Slot PutLog::SlotOf(const Packed& packed) const {
-  Slot slot = packed.record.slot;
+  Slot slot = packed.record().slot;
   slot.cluster = cluster_;
   return slot;
+}
+
+Slot PutLog::IndexedSlotOf(const PackedPtr& packed) const {
+  const auto refuted = refuted_.find(packed);
+  return refuted == refuted_.end() || PICKET_MUTANT(refuted_is_reported) ? SlotOf(*packed) : refuted->second;
 }
 
 Task<Result<std::shared_ptr<File>>> PutLog::OpenFile(SegmentPtr segment) {
@@ -244,12 +249,10 @@ Task<Result<std::shared_ptr<DataPlace>>> PutLog::Open(PackedPtr packed) {
     auto file = co_await OpenFile(segment);
     if (packed->segment != segment.get()) continue;  // compaction has moved it meanwhile
     if (!file) co_return Fail(file.error());
-    if (auto known = packed->place.lock()) co_return known;
-    auto place = std::make_shared<DataPlace>(DataPlace{*file, uint64_t{packed->at} + packed->head, segment->readers});
-    packed->place = place;
-    co_return place;
+    if (packed->place != nullptr) co_return packed->place->shared_from_this();
+    co_return std::make_shared<OpenPlace>(packed, DataPlace{*file, uint64_t{packed->at} + packed->head, segment->readers});
   }
-  co_return Fail(Code::kNotFound, "chunk " + ToString(packed->record.slot.chunk) + " is no longer in " + dir_);
+  co_return Fail(Code::kNotFound, "chunk " + ToString(packed->record().slot.chunk) + " is no longer in " + dir_);
 }
 
 Task<Result<Buffer>> PutLog::Read(PackedPtr packed) {
@@ -257,11 +260,11 @@ Task<Result<Buffer>> PutLog::Read(PackedPtr packed) {
   if (!place) co_return Fail(place.error());
   const DataPlace from = **place;
   const auto reading = from.readers.lock();
-  Buffer data = env_.Allocate(packed->record.size);
+  Buffer data = env_.Allocate(packed->record().size);
   auto n = co_await from.file->ReadAt(from.at, data);
   if (!n) co_return Fail(n.error());
   if (*n < data.size()) {
-    co_return Fail(Code::kCorrupt, "chunk " + ToString(packed->record.slot.chunk) + ": its segment is cut short");
+    co_return Fail(Code::kCorrupt, "chunk " + ToString(packed->record().slot.chunk) + ": its segment is cut short");
   }
   co_return data;
 }
@@ -282,24 +285,24 @@ Task<Status> PutLog::Confirm(PackedPtr packed) {
 }
 
 void PutLog::Believe(Packed* packed, std::string_view head) {
-  packed->confirmed = true;
   auto own = DecodePut(head, packed->segment->number, packed->at);
-  if (own && own->slot.chunk == packed->record.slot.chunk && own->slot.cluster == cluster_) {
+  if (own && own->slot.chunk == packed->record().slot.chunk && own->slot.cluster == cluster_) {
     own->SetDurable();
+    if (own->slot != SlotOf(*packed)) refuted_.try_emplace(packed, SlotOf(*packed));
+    packed->confirmed = true;
     Set(packed, *std::move(own));
     return;
   }
   PICKET_LOG(env_, kError, "chunk {}: its record at {} in {} is damaged; check the disk",
-             ToString(packed->record.slot.chunk), packed->at, packed->segment->path);
+             ToString(packed->record().slot.chunk), packed->at, packed->segment->path);
   GiveUp(packed);
 }
 
 // ---- changes in place ------------------------------------------------------------------------------
 
 void PutLog::Set(Packed* packed, PutRecord record) {
-  std::string().swap(record.slot.cluster);
   const uint64_t before = packed->needed();
-  packed->record = std::move(record);
+  packed->SetRecord(record);
   if (packed->segment == nullptr) return;
   packed->segment->needed = packed->segment->needed - before + packed->needed();
   if (packed->needed() >= before) return;
@@ -313,9 +316,9 @@ Task<> PutLog::Release(PackedPtr packed, uint16_t flags, std::optional<Slot> slo
   if (changed) co_return;
   auto turn = co_await turns_.Lock();
   if (packed->segment == nullptr) co_return;
-  PICKET_LOG(env_, kWarning, "chunk {}: its old record stays in {} for now: {}", ToString(packed->record.slot.chunk),
+  PICKET_LOG(env_, kWarning, "chunk {}: its old record stays in {} for now: {}", ToString(packed->record().slot.chunk),
              packed->segment->path, changed.error().message);
-  PutRecord next = packed->record;
+  PutRecord next = packed->record();
   if (slot) next.slot = *std::move(slot);
   next.flags |= flags;
   Set(packed.get(), std::move(next));
@@ -325,8 +328,13 @@ Task<> PutLog::Release(PackedPtr packed, uint16_t flags, std::optional<Slot> slo
 }
 
 void PutLog::GiveUp(Packed* packed) {
+  PutRecord record = packed->record();
+  if (record.slot.state == ReplicaState::kSealed) {
+    if (!packed->confirmed) refuted_.try_emplace(packed, SlotOf(*packed));
+    record.slot.state = ReplicaState::kCorrupt;
+    packed->SetRecord(record);
+  }
   packed->confirmed = true;
-  if (packed->record.slot.state == ReplicaState::kSealed) packed->record.slot.state = ReplicaState::kCorrupt;
   if (packed->segment != nullptr) packed->segment->draining = true;
   Wake();
 }

@@ -49,6 +49,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Result<PackedPtr>> Add(Slot slot, Buffer data, uint32_t crc, bool sync);
 
   Slot SlotOf(const Packed& packed) const;
+  // The same, but what the index said if the record has turned out to differ.
+  Slot IndexedSlotOf(const PackedPtr& packed) const;
   // Reads the record's own head, unless that is known. A damaged head makes a live replica corrupt.
   Task<Status> Confirm(PackedPtr packed);
   Task<Result<std::shared_ptr<DataPlace>>> Open(PackedPtr packed);
@@ -82,6 +84,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   const Error* tidy_failure() const { return segments_.contains(failed_segment_) && failure_ ? &*failure_ : nullptr; }
 
   static constexpr size_t kMaxGroup = 4 << 20;     // shares one sync
+  static constexpr size_t kRecordsPerTurn = 4096;  // before other tasks run
   static constexpr size_t kMaxChanges = 256;       // that share their syncs
   static constexpr size_t kMaxTransfer = 1 << 20;  // in one read or write
   static constexpr uint64_t kFillAhead = 1 << 20;  // zeros: a sync of bytes within the file has no new length to write
@@ -176,6 +179,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   std::map<uint64_t, SegmentPtr> segments_;
   SegmentPtr current_;
   std::deque<SegmentPtr> cuts_;
+  std::map<PackedPtr, Slot> refuted_;  // only damage adds to it
   size_t stale_segments_ = 0;
   uint64_t compacted_ = 0;
   uint64_t failed_segment_ = 0;

@@ -11,7 +11,7 @@ namespace picket::cs {
 Task<Status> PutLog::Change(PackedPtr packed, uint16_t flags, std::optional<Slot> slot) {
   if (Status confirmed = co_await Confirm(packed); !confirmed) {
     // A record that has only its data left can be purged unread.
-    if (packed->record.has_marks() || IsResourceShortage(confirmed.error())) co_return confirmed;
+    if (packed->record().has_marks() || IsResourceShortage(confirmed.error())) co_return confirmed;
     GiveUp(packed.get());
   }
   const auto own = std::make_shared<HeadChange>(std::move(packed), flags, std::move(slot), std::nullopt);
@@ -48,7 +48,7 @@ Task<Status> PutLog::Rewrite(ChangeGroup group) {
   std::vector<PutRecord> records;
   for (const auto& change : group) {
     if (change->packed->head != kPutHeadSize) co_return Fail(Code::kUnavailable, segment->path + " is being converted");
-    PutRecord& next = records.emplace_back(change->packed->record);
+    PutRecord& next = records.emplace_back(change->packed->record());
     next.slot = change->slot ? *change->slot : SlotOf(*change->packed);
     next.flags |= change->flags;
   }
@@ -73,8 +73,10 @@ Task<Status> PutLog::Rewrite(ChangeGroup group) {
     if (done) {
       Set(&packed, std::move(records[i]));
       changed.push_back(group[i]);
-    } else if (packed.record.quarantined() && !records[i].quarantined() && done.error().code != Code::kNoSpace) {
-      packed.record.flags |= PutRecord::kWasCorrupt;
+    } else if (packed.record().quarantined() && !records[i].quarantined() && done.error().code != Code::kNoSpace) {
+      PutRecord damaged = packed.record();
+      damaged.flags |= PutRecord::kWasCorrupt;
+      packed.SetRecord(damaged);
     }
   }
   if (changed.size() < group.size()) {

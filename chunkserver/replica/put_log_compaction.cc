@@ -124,7 +124,7 @@ Task<Status> PutLog::CompactStep(SegmentPtr segment) {
   const uint64_t step = env_.Buggify("compact_singly") ? 1 : limits_.step_bytes;
   for (bool readable = true; left > 0 && (bytes < step || !readable);) {
     const PackedPtr packed = segment->records[--left];
-    if (!packed->record.needed()) continue;
+    if (!packed->record().needed()) continue;
     auto copy = co_await CopyOf(packed, file->get(), &readable);
     if (!copy) co_return Fail(copy.error());
     bytes += PutExtent(kPutHeadSize, (*copy)->data.size());
@@ -158,18 +158,18 @@ Task<Status> PutLog::CompactStep(SegmentPtr segment) {
 // The data keeps its checksum, so that damage stays detectable. An error that may pass costs no sealed replica: the
 // step fails until the record can be read, or the scrubber has given it up.
 Task<Result<PutLog::EntryPtr>> PutLog::CopyOf(PackedPtr packed, File* file, bool* readable) {
-  const Buffer bytes = Buffer::Zeros(size_t{packed->head} + packed->record.size);
+  const Buffer bytes = Buffer::Zeros(size_t{packed->head} + packed->record().size);
   auto n = co_await file->ReadAt(packed->at, bytes);
   *readable = n.has_value();
   if (!n) {
-    const PutRecord& record = packed->record;
+    const PutRecord record = packed->record();
     const bool given_up = !record.has_data() || record.slot.state == ReplicaState::kCorrupt ||
                           (record.flags & PutRecord::kWasCorrupt) != 0;
     if (IsResourceShortage(n.error()) || !packed->confirmed || !given_up) co_return Fail(n.error());
   }
   if (!packed->confirmed) Believe(packed.get(), bytes.view());
   auto copy = std::make_shared<Entry>();
-  copy->record = packed->record;
+  copy->record = packed->record();
   copy->record.slot = SlotOf(*packed);
   if (copy->record.has_data()) {
     copy->data = bytes.Slice(packed->head, bytes.size() - packed->head);

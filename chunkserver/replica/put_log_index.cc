@@ -14,7 +14,7 @@ namespace {
 constexpr uint32_t kNoEntry = UINT32_MAX;
 
 IndexEntry EntryOf(const Packed& packed) {
-  const PutRecord& record = packed.record;
+  const PutRecord record = packed.record();
   return {.slot = record.slot,
           .at = packed.at,
           .size = record.size,
@@ -56,25 +56,26 @@ Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
     if (!entry || entry->at < end) co_return Fail(Code::kCorrupt, "it is incomplete or damaged");
     rest.remove_prefix(kIndexEntrySize);
     count = entry->count;
-    const auto packed = records.emplace_back(std::make_shared<Packed>());
+    const auto packed = records.emplace_back(NewPacked());
     packed->segment = segment.get();
     packed->at = entry->at;
     packed->entry = position;
     packed->confirmed = entry->outdated;
-    packed->record = {.slot = std::move(entry->slot), .size = entry->size, .crc = entry->crc, .flags = entry->flags};
+    PutRecord record{.slot = std::move(entry->slot), .size = entry->size, .crc = entry->crc, .flags = entry->flags};
     if (entry->outdated) {
       auto own = co_await SettleHead(file, segment->number, packed->at);
       if (!own) co_return Fail(own.error());
-      packed->record = *std::move(own);
-      packed->record.slot.cluster.clear();
+      record = *std::move(own);
     }
-    if (!packed->record.valid()) co_return Fail(Code::kCorrupt, "it is damaged");
-    packed->record.SetDurable();
-    end = packed->at + PutExtent(kPutHeadSize, packed->record.size);
+    if (!record.valid()) co_return Fail(Code::kCorrupt, "it is damaged");
+    record.SetDurable();
+    packed->SetRecord(record);
+    end = packed->at + PutExtent(kPutHeadSize, record.size);
     needed += packed->needed();
   }
   if (size < end) co_return Fail(Code::kCorrupt, "the segment is shorter than its index says");
   segment->entries = static_cast<uint32_t>(records.size());
+  records.shrink_to_fit();
   segment->records = std::move(records);
   segment->end = std::max(end, (size - 1) / kPutAlign * kPutAlign);
   segment->needed = needed;
@@ -85,12 +86,16 @@ Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
 Task<Status> PutLog::WriteIndex(SegmentPtr segment) {
   PICKET_CO_TRY(co_await RemoveIndex(segment));
   segment->entries = 0;
-  for (const PackedPtr& packed : segment->records) {
-    packed->entry = packed->record.needed() ? segment->entries++ : kNoEntry;
+  for (size_t i = 0; i < segment->records.size(); ++i) {
+    if (i % kRecordsPerTurn == kRecordsPerTurn - 1) co_await env_.Sleep(Nanos(0));
+    const PackedPtr& packed = segment->records[i];
+    packed->entry = packed->record().needed() ? segment->entries++ : kNoEntry;
   }
   const uint32_t seed = IndexSeed(cluster_, segment->number);
   std::string entries;
-  for (const PackedPtr& packed : segment->records) {
+  for (size_t i = 0; i < segment->records.size(); ++i) {
+    if (i % kRecordsPerTurn == kRecordsPerTurn - 1) co_await env_.Sleep(Nanos(0));
+    const PackedPtr& packed = segment->records[i];
     if (packed->entry != kNoEntry) entries += EncodeIndexEntry(EntryOf(*packed), seed, packed->entry);
   }
   segment->index = Segment::Index::kUnusable;

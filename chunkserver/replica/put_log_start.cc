@@ -54,8 +54,9 @@ Task<Result<std::vector<PackedPtr>>> PutLog::Load() {
   std::vector<PackedPtr> needed;
   for (const auto& [number, segment] : segments_) {
     for (const PackedPtr& packed : segment->records) {
-      if (packed->record.needed()) needed.push_back(packed);
+      if (packed->record().needed()) needed.push_back(packed);
     }
+    if (segment->records.size() >= kRecordsPerTurn) co_await env_.Sleep(Nanos(0));
   }
   co_return needed;
 }
@@ -111,6 +112,7 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
     PICKET_LOG(env_, kError, "{} cannot be synced ({}): its last replicas are missing here; check the disk",
                segment->path, settled.error().message);
   }
+  segment->records.reserve(scan.found.size());
   segment->end = scan.end;
   segment->durable = scan.damaged_end ? scan.durable : scan.end;
   for (PutScan::Found& found : scan.found) {
@@ -120,7 +122,7 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
       segment->kept = true;
       continue;
     }
-    const auto packed = segment->records.emplace_back(std::make_shared<Packed>());
+    const auto packed = segment->records.emplace_back(NewPacked());
     packed->segment = segment.get();
     packed->at = static_cast<uint32_t>(found.at);
     packed->head = static_cast<uint16_t>(found.data_at - found.at);

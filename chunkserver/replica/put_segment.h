@@ -1,12 +1,15 @@
 // What the put log (put_log.h) keeps in memory of its files and of the records in them.
 #pragma once
 
+#include <boost/smart_ptr/intrusive_ptr.hpp>
+#include <boost/smart_ptr/intrusive_ref_counter.hpp>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "chunkserver/disk/compact_numbers.h"
 #include "chunkserver/replica/put_record.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
@@ -22,21 +25,43 @@ struct DataPlace {
   std::weak_ptr<const void> readers;  // the file is not truncated while somebody has locked this
 };
 
-// One record. It keeps its identity when compaction moves it.
-struct Packed {
-  PutRecord record;               // its slot lacks the cluster ID
-  PutSegment* segment = nullptr;  // null once compaction has dropped it
-  std::weak_ptr<DataPlace> place;
+struct OpenPlace;
+
+// One record. It keeps its identity when compaction moves it. A server may have tens of millions.
+class Packed : public boost::intrusive_ref_counter<Packed, boost::thread_unsafe_counter> {
+ public:
+  // Its slot lacks the cluster ID.
+  PutRecord record() const;
+  void SetRecord(const PutRecord& record);
+  // The bytes that a copy of it would take.
+  uint64_t needed() const;
+
   uint32_t at = 0;
-  uint32_t entry = 0;  // its position in the segment's index
+  PutSegment* segment = nullptr;  // null once compaction has dropped it
+  OpenPlace* place = nullptr;     // while somebody has it open
+  uint32_t entry = 0;             // its position in the segment's index
   uint16_t head = kPutHeadSize;
   bool confirmed = true;  // false: `record` comes from the index, and the record itself has not been read
   bool whole = true;      // false: a start has read its data, which does not match the checksum
 
-  // The bytes that a copy of it would take.
-  uint64_t needed() const { return record.needed() ? PutExtent(kPutHeadSize, record.has_data() ? record.size : 0) : 0; }
+ private:
+  InlineNumbers record_;
 };
-using PackedPtr = std::shared_ptr<Packed>;
+static_assert(sizeof(Packed) == 112);
+using PackedPtr = boost::intrusive_ptr<Packed>;
+inline PackedPtr NewPacked() { return {new Packed}; }
+
+// The DataPlace that the readers of one record share.
+struct OpenPlace : DataPlace, std::enable_shared_from_this<OpenPlace> {
+  OpenPlace(PackedPtr of, DataPlace where) : DataPlace(std::move(where)), packed(std::move(of)) {
+    packed->place = this;
+  }
+  ~OpenPlace() { packed->place = nullptr; }
+  OpenPlace(const OpenPlace&) = delete;
+  OpenPlace& operator=(const OpenPlace&) = delete;
+
+  const PackedPtr packed;
+};
 
 struct PutSegment : std::enable_shared_from_this<PutSegment> {
   enum class Index : uint8_t { kNone, kValid, kUnusable };  // kUnusable: the file may exist, and must be removed

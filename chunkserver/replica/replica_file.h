@@ -25,6 +25,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -126,13 +127,26 @@ class ReplicaFile {
   bool Indexable() const;
   // Adds it if it is. A slot that this process has not written must have been `settled` by a sync of the file system.
   void AddTo(const std::shared_ptr<ReplicaIndex>& index, bool settled = false);
-  // For a replica fresh from the constructor: its slot comes from this entry.
-  void SetIndexed(std::shared_ptr<ReplicaIndex> index, uint32_t position);
   // Durable on return. Every change of the slot begins with it.
   Task<Status> Unindex();
   // The slot comes from an index, and has not been compared with the replica's own.
   bool unconfirmed() const { return unconfirmed_ && !given_up_; }
   void Confirmed() { unconfirmed_ = false; }
+
+  // What it holds besides its slot and its record while nothing is open (replica_resting.cc).
+  struct Resting {
+    uint16_t flags = 0;
+    uint32_t index_position = 0;
+    uint64_t length = 0;
+  };
+  static constexpr unsigned kRestingFlags = 10;  // bits
+  // Those of a replica that has just come from an index, or else from reading its record.
+  static uint16_t FlagsAtStart(bool own_files, bool confirmed);
+  static bool IsUnconfirmed(uint16_t flags);
+  // Nothing if it is in use, or neither sealed nor a tombstone.
+  std::optional<Resting> Rest() const;
+  // For a replica fresh from the constructor, and from SetLogged if it is a record: it is as it was at Rest.
+  void Resume(const Resting& resting, const std::shared_ptr<ReplicaIndex>& index);
 
   // Appends at length(). REQUIRES: `crcs` are the verified CRCs of the parts of `bytes` in each block.
   // On return the bytes survive a crash of the process. `writeback`: begin to write back early.
@@ -248,6 +262,9 @@ class ReplicaFile {
     size_t count = 0;
     bool recalled = false;  // see FileSlice::recalled
   };
+
+  // In the order of their bits in Resting::flags.
+  static std::span<bool ReplicaFile::* const> RestingMembers();
 
   std::string DataPath() const { return names_->dir() + "/" + DataName(slot_.chunk); }
   std::string MetaPath() const { return names_->dir() + "/" + MetaName(slot_.chunk); }

@@ -16,12 +16,6 @@ void ReplicaFile::AddTo(const std::shared_ptr<ReplicaIndex>& index, bool settled
   index_ = index;
 }
 
-void ReplicaFile::SetIndexed(std::shared_ptr<ReplicaIndex> index, uint32_t position) {
-  index_ = std::move(index);
-  index_position_ = position;
-  unconfirmed_ = true;
-}
-
 Task<Status> ReplicaFile::Unindex() {
   auto ticket = co_await slot_lock_.Lock();
   co_return co_await UnindexLocked();

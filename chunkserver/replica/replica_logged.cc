@@ -21,7 +21,7 @@ Task<Status> ReplicaFile::OpenLogged() {
   if (open_ || !packed_) co_return Status();
   open_ = std::make_shared<Handles>();
   open_->packed = std::move(*place);
-  open_->table = {packed_->record.crc};  // before it grows it gets files, and their handles
+  open_->table = {packed_->record().crc};  // before it grows it gets files, and their handles
   co_return Status();
 }
 
@@ -32,7 +32,7 @@ Task<Status> ReplicaFile::WriteRecord(Slot next) {
   // Its meta file may one day begin with this slot, as any other does with its first (first_slot.h).
   next.sequence = slot_.sequence + 2;
   next.durable_length = next.length;
-  next.tail_crc = next.length % kBlockSize == 0 ? 0 : packed_->record.crc;
+  next.tail_crc = next.length % kBlockSize == 0 ? 0 : packed_->record().crc;
   const bool was_corrupt = next.state == ReplicaState::kTombstone && slot_.state == ReplicaState::kCorrupt;
   PICKET_CO_TRY(co_await log_->Change(packed_, was_corrupt ? PutRecord::kWasCorrupt : 0, next));
   slot_ = std::move(next);
@@ -87,7 +87,7 @@ Task<Status> ReplicaFile::OwnLocked() {
   PICKET_CO_TRY(co_await RemoveStrays());
   auto own = std::make_shared<Handles>();
   own->table.resize(BlocksIn(slot_.chunk_size));
-  own->table.front() = packed_->record.crc;
+  own->table.front() = packed_->record().crc;
   if (slot_.state != ReplicaState::kTombstone) {
     auto data = co_await log_->Read(packed_);
     if (!data) co_return Fail(data.error());

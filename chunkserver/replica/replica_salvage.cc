@@ -61,7 +61,7 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::StoredCrcs(bool* failed) {
   std::vector<uint32_t> crcs(BlocksIn(slot_.length));
   if (crcs.empty()) co_return crcs;
   if (packed_) {
-    crcs.front() = packed_->record.crc;
+    crcs.front() = packed_->record().crc;
     co_return crcs;
   }
   const Buffer bytes = Buffer::Zeros(crcs.size() * sizeof(uint32_t));

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <unordered_map>
 
 #include "chunkserver/disk/replica_format.h"
+#include "common/base/sorted_blocks.h"
 
 namespace picket::cs {
 
@@ -23,6 +23,7 @@ class Inventory {
     ReplicaState state = ReplicaState::kNone;
   };
 
+  static Share ShareOf(const Slot& slot, uint64_t length);
   // The chunk is now as `slot` says, with `length` bytes; null: nothing is left of it.
   void Update(Share* share, const Slot* slot, uint64_t length);
 
@@ -32,15 +33,17 @@ class Inventory {
 
  private:
   struct OfFile {
+    InodeId inode;
     Generation newest;
     uint64_t chunks = 0;
+    friend InodeId KeyOf(const OfFile& file) { return file.inode; }
   };
   uint64_t& CountOf(ReplicaState state) {
     return state == ReplicaState::kTombstone ? totals_.tombstones : totals_.replicas;
   }
 
   Totals totals_;
-  std::unordered_map<InodeId, OfFile> files_;
+  SortedBlocks<OfFile> files_;
 };
 
 }  // namespace picket::cs

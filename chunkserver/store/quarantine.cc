@@ -50,7 +50,7 @@ Task<Status> Quarantine::MoveData(Slot slot) {
   if (!moved && moved.error().code == Code::kNotFound) co_return Status();
   if (!moved) co_return moved;
   if (!kept) co_return co_await DirSync::Run(replica_names_);
-  Note(NameOf(slot), slot.deleted_ns, slot.length + kMetaBytes);
+  Note({slot.chunk, slot.instance}, slot.deleted_ns, slot.length + kMetaBytes);
   PICKET_CO_TRY(co_await DirSync::Run(names_));
   PICKET_CO_TRY(co_await DirSync::Run(replica_names_));
   // Of a sealed one that was done when it was sealed.
@@ -59,15 +59,24 @@ Task<Status> Quarantine::MoveData(Slot slot) {
 }
 
 void Quarantine::AddPacked(const PackedPtr& packed) {
-  if (!packed->record.quarantined()) return;
-  const std::string name = NameOf(packed->record.slot);
-  packed_[name] = packed;
-  Note(name, packed->record.slot.deleted_ns, packed->record.size);
+  const PutRecord record = packed->record();
+  if (!record.quarantined()) return;
+  entries_.Add({{record.slot.chunk, record.slot.instance}, record.slot.deleted_ns, record.size, packed});
+}
+
+QuarantineId Quarantine::IdOf(std::string_view name) {
+  QuarantineId id;
+  return ParseName(name, &id.chunk) && FromHex(name.substr(17), &id.instance.value) ? id : QuarantineId();
+}
+
+PackedPtr Quarantine::PackedOf(std::string_view name) const {
+  const QuarantineEntries::Entry* const entry = entries_.Find(IdOf(name));
+  return entry != nullptr ? entry->packed : nullptr;
 }
 
 Slot Quarantine::SlotOf(const Packed& packed) const {
   Slot slot = puts_->SlotOf(packed);
-  slot.state = (packed.record.flags & PutRecord::kWasCorrupt) != 0 ? ReplicaState::kCorrupt : ReplicaState::kSealed;
+  slot.state = (packed.record().flags & PutRecord::kWasCorrupt) != 0 ? ReplicaState::kCorrupt : ReplicaState::kSealed;
   return slot;
 }
 
@@ -112,8 +121,8 @@ Task<Result<std::set<std::string>>> Quarantine::FileNames(QuarantineQuery query)
 Task<Result<Quarantined>> Quarantine::Read(std::string name) {
   Quarantined entry;
   ParseName(name, &entry.chunk);
-  if (const auto found = packed_.find(name); found != packed_.end()) {
-    co_return Quarantined{std::move(name), entry.chunk, SlotOf(*found->second), found->second->record.size};
+  if (const PackedPtr packed = PackedOf(name)) {
+    co_return Quarantined{std::move(name), entry.chunk, SlotOf(*packed), packed->record().size};
   }
   auto head = co_await ReadHead(&env_.fs(), dir_ + "/" + name + ".meta", 2 * kSlotSize);
   if (!head && IsResourceShortage(head.error())) co_return Fail(head.error());
@@ -132,12 +141,18 @@ Task<Result<std::set<std::string>>> Quarantine::Names(QuarantineQuery query) {
   auto names = co_await FileNames(query);
   if (!names) co_return names;
   size_t left = query.limit;
-  const auto add_packed = [&](const std::string& prefix) {
-    auto it = packed_.upper_bound(std::max(prefix, query.after));
-    for (; left > 0 && it != packed_.end() && it->first.starts_with(prefix); ++it, --left) names->insert(it->first);
+  const auto add_packed = [&](ChunkId first, ChunkId last) {
+    entries_.by_id().From(std::max(QuarantineId{first, {}}, IdOf(query.after)), [&](const auto& entry) {
+      if (left == 0 || entry.id.chunk > last) return false;
+      if (std::string name = NameOf(entry.id); name > query.after) {
+        if (entry.packed) names->insert(name);
+        if (names->contains(name)) --left;
+      }
+      return true;
+    });
   };
-  if (query.chunks.empty()) add_packed("");
-  for (const ChunkId chunk : query.chunks) add_packed(ToString(chunk));
+  if (query.chunks.empty()) add_packed(ChunkId(), ChunkId(UINT64_MAX));
+  for (const ChunkId chunk : query.chunks) add_packed(chunk, chunk);
   while (names->size() > query.limit) names->erase(std::prev(names->end()));
   co_return names;
 }
@@ -146,14 +161,13 @@ Task<Result<uint64_t>> Quarantine::Count() {
   auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
   const auto with_files = std::ranges::count_if(*files, [](const auto& f) { return f.ends_with(".meta"); });
-  co_return packed_.size() + static_cast<uint64_t>(with_files);
+  co_return entries_.packed_count() + static_cast<uint64_t>(with_files);
 }
 
 Task<Result<Quarantine::Meta>> Quarantine::ReadMeta(std::string name) {
-  if (const auto found = packed_.find(name); found != packed_.end()) {
-    const PackedPtr packed = found->second;
+  if (const PackedPtr packed = PackedOf(name)) {
     PICKET_CO_TRY(co_await puts_->Confirm(packed));
-    if (packed->record.quarantined()) co_return Meta{SlotOf(*packed), "", packed};
+    if (packed->record().quarantined()) co_return Meta{SlotOf(*packed), "", packed};
   }
   auto content = co_await ReadFile(&env_.fs(), dir_ + "/" + name + ".meta");
   if (!content) co_return Fail(content.error());
@@ -174,17 +188,12 @@ Task<Status> Quarantine::TakeData(std::string name, ChunkId chunk) {
 }
 
 Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
-  PackedPtr packed;
-  if (const auto found = packed_.find(name); found != packed_.end()) packed = found->second;
+  const PackedPtr packed = PackedOf(name);
   std::optional<uint64_t> size;
-  if (packed) size = packed->record.size;
+  if (packed) size = packed->record().size;
   if (packed) PICKET_CO_TRY(co_await puts_->Change(packed, PutRecord::kPurged));
-  packed_.erase(name);
-  if (const auto noted = since_ns_.extract(name)) {
-    const uint64_t with_meta = bytes_.extract({noted.mapped(), name}).mapped();
-    total_bytes_ -= with_meta;
-    if (!size) size = with_meta - kMetaBytes;
-  }
+  if (const auto* const noted = entries_.Find(IdOf(name)); noted != nullptr && !size) size = noted->bytes - kMetaBytes;
+  entries_.Erase(IdOf(name));
   if (!size) size = (co_await SizeOf(dir_ + "/" + name + ".data")).value_or(0);
   // Before format 5 a packed one may have had files too.
   bool any = false;
@@ -199,27 +208,25 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   co_return *size;
 }
 
-void Quarantine::Note(std::string name, int64_t since_ns, uint64_t bytes) {
-  if (const auto noted = since_ns_.extract(name)) total_bytes_ -= bytes_.extract({noted.mapped(), name}).mapped();
-  total_bytes_ += bytes;
-  since_ns_[name] = since_ns;
-  bytes_[{since_ns, std::move(name)}] = bytes;
+void Quarantine::Note(QuarantineId id, int64_t since_ns, uint64_t bytes) {
+  const QuarantineEntries::Entry* const known = entries_.Find(id);
+  entries_.Add({id, since_ns, bytes, known != nullptr ? known->packed : nullptr});
 }
 
 Task<Status> Quarantine::Look() {
   auto names = co_await FileNames({});
   if (!names) co_return Fail(names.error());
   for (const std::string& name : *names) {
-    if (since_ns_.contains(name)) continue;
+    if (entries_.Find(IdOf(name)) != nullptr) continue;
     const auto entry = co_await Read(name);
     if (!entry) co_return Fail(entry.error());
     if (!entry->slot && !co_await Has(name)) continue;  // purged since it was listed
-    if (since_ns_.contains(name)) continue;
+    if (entries_.Find(IdOf(name)) != nullptr) continue;
     if (!entry->slot || entry->bytes < entry->slot->length) {
       PICKET_LOG(env_, kWarning, "{}/{} cannot be restored: its {} file is missing, damaged or unreadable", dir_, name,
                  entry->slot ? "data" : "meta");
     }
-    Note(name, entry->slot ? entry->slot->deleted_ns : env_.WallNanos(), entry->bytes + kMetaBytes);
+    Note(IdOf(name), entry->slot ? entry->slot->deleted_ns : env_.WallNanos(), entry->bytes + kMetaBytes);
   }
   co_return Status();
 }
@@ -227,22 +234,23 @@ Task<Status> Quarantine::Look() {
 std::vector<Leaver> Quarantine::Offer(uint64_t lacking_bytes, size_t limit) {
   std::vector<Leaver> out;
   uint64_t freed = 0;
-  for (auto it = bytes_.upper_bound(offered_); it != bytes_.end(); ++it) {
-    const auto& [since_ns, name] = it->first;
-    const bool early = since_ns > env_.WallNanos() - kept_for_.count();
-    if (early && lacking_bytes == 0) break;
-    if (out.size() == limit || (early && freed >= lacking_bytes)) return out;
-    out.push_back({name, ChunkId(), early});
-    ParseName(name, &out.back().chunk);
-    freed += it->second;
-    offered_ = it->first;
-  }
-  offered_ = Age();
+  bool more = false;
+  entries_.by_age().Above(offered_, [&](const QuarantineEntries::Age& age) {
+    const bool early = age.since_ns > env_.WallNanos() - kept_for_.count();
+    if (early && lacking_bytes == 0) return false;
+    more = out.size() == limit || (early && freed >= lacking_bytes);
+    if (more) return false;
+    out.push_back({NameOf(age.id), age.id.chunk, early});
+    freed += entries_.Find(age.id)->bytes;
+    offered_ = age;
+    return true;
+  });
+  if (!more) offered_ = {};
   return out;
 }
 
 Task<bool> Quarantine::Has(std::string name) {
-  if (since_ns_.contains(name)) co_return true;
+  if (entries_.Find(IdOf(name)) != nullptr) co_return true;
   if (co_await env_.fs().Exists(dir_ + "/" + name + ".meta")) co_return true;
   co_return co_await env_.fs().Exists(dir_ + "/" + name + ".data");
 }

@@ -9,7 +9,6 @@
 // chunk's lock.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,6 +17,7 @@
 #include "chunkserver/disk/dir_sync.h"
 #include "chunkserver/replica/put_log.h"
 #include "chunkserver/replica/replica_file.h"
+#include "chunkserver/store/quarantine_entries.h"
 
 namespace picket::cs {
 
@@ -89,7 +89,7 @@ class Quarantine {
   // At most `limit`, from where the last offer ended: what the master keeps holds up nothing behind it.
   std::vector<Leaver> Offer(uint64_t lacking_bytes, size_t limit);
   // Of all entries that this process knows.
-  uint64_t total_bytes() const { return total_bytes_; }
+  uint64_t total_bytes() const { return entries_.total_bytes(); }
   // Either of its files is there, or was when it was last seen.
   Task<bool> Has(std::string name);
 
@@ -97,7 +97,11 @@ class Quarantine {
   static bool ParseName(std::string_view name, ChunkId* chunk);
 
  private:
-  static std::string NameOf(const Slot& slot) { return ToString(slot.chunk) + "." + ToHex(slot.instance.value); }
+  static std::string NameOf(QuarantineId id) { return ToString(id.chunk) + "." + ToHex(id.instance.value); }
+  static std::string NameOf(const Slot& slot) { return NameOf(QuarantineId{slot.chunk, slot.instance}); }
+  // Zeros if it is no name of an entry.
+  static QuarantineId IdOf(std::string_view name);
+  PackedPtr PackedOf(std::string_view name) const;
   std::string Stem(const Slot& slot) const { return dir_ + "/" + NameOf(slot); }
   // An unsealed replica may have the whole chunk reserved; what was never written is freed. Only space is at stake.
   Task<> GiveBackReserved(std::string path);
@@ -106,7 +110,7 @@ class Quarantine {
   Task<Result<std::set<std::string>>> FileNames(QuarantineQuery query);
   // As it was before the deletion, with its time and reason.
   Slot SlotOf(const Packed& packed) const;
-  void Note(std::string name, int64_t since_ns, uint64_t bytes);
+  void Note(QuarantineId id, int64_t since_ns, uint64_t bytes);
 
   Env& env_;
   const std::string replicas_dir_;
@@ -115,12 +119,8 @@ class Quarantine {
   const std::string dir_;
   const std::shared_ptr<DirSync> names_;
   const Nanos kept_for_;
-  using Age = std::pair<int64_t, std::string>;  // wall time of the deletion, and the name
-  std::map<Age, uint64_t> bytes_;               // of each entry, both files
-  uint64_t total_bytes_ = 0;                    // their sum
-  std::map<std::string, int64_t> since_ns_;     // the same entries
-  std::map<std::string, PackedPtr> packed_;     // those of them that are in the put log
-  Age offered_;                                 // the last one
+  QuarantineEntries entries_;
+  QuarantineEntries::Age offered_;  // the last one
 };
 
 }  // namespace picket::cs

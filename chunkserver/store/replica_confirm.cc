@@ -14,17 +14,15 @@ Task<Status> ReplicaStore::UseIndex(ReadingPtr reading) {
   const DiskPtr disk = reading->disk;
   std::vector<Found>& all = reading->found;
   size_t last = 0;
-  const ReplicaIndex::User use = [&](Slot slot, uint32_t position) {
+  const ReplicaIndex::User use = [&](const Slot& slot, uint32_t position) {
     // Entries mostly follow each other in the order of their chunks.
     if (++last >= all.size() || all[last].chunk != slot.chunk) {
       last = static_cast<size_t>(std::ranges::lower_bound(all, slot.chunk, {}, &Found::chunk) - all.begin());
     }
     if (last == all.size() || all[last].chunk != slot.chunk) return false;
     Found& found = all[last];
-    if (!found.data || !found.meta || found.redo || found.file || slot.state != ReplicaState::kSealed) return false;
-    slot.cluster = options_.cluster;
-    found.file = std::make_shared<ReplicaFile>(env_, disk->names, std::move(slot));
-    found.file->SetIndexed(disk->index, position);
+    if (!found.data || !found.meta || found.redo || found.resting || slot.state != ReplicaState::kSealed) return false;
+    found.resting = ReplicaDirectory::Indexed(slot, position);
     return true;
   };
   co_return co_await disk->index->Load(use);
@@ -37,8 +35,8 @@ Task<Status> ReplicaStore::Confirm(ReplicaPtr replica) {
   if (const PackedPtr packed = file->packed()) {
     PICKET_CO_TRY(co_await disk->puts->Confirm(packed));
     file->Confirmed();
-    if (packed->record.has_marks() && disk->puts->SlotOf(*packed) == file->slot()) co_return Status();
-    replica->file = packed->record.has_marks() ? FileOf(disk, packed) : nullptr;
+    if (packed->record().has_marks() && disk->puts->SlotOf(*packed) == file->slot()) co_return Status();
+    replica->file = packed->record().has_marks() ? FileOf(disk, packed) : nullptr;
     disk->quarantine.AddPacked(packed);
     if (replica->file) replica->Forget();
   } else {
@@ -56,10 +54,15 @@ Task<Status> ReplicaStore::Confirm(ReplicaPtr replica) {
     auto reading = std::make_shared<Reading>(Reading{.disk = disk, .state = state_, .serving = true});
     Found found{.chunk = replica->chunk, .data = true, .meta = true};
     found.redo = co_await env_.fs().Exists(disk->replicas + "/" + ReplicaFile::RedoName(replica->chunk));
-    auto slot = co_await JudgeFiles(reading, found, slots);
+    auto slot = co_await JudgeFiles(reading, found.Names(), slots);
     // Not before now: a full report that finds no file leaves the replica out, instead of waiting for its lock.
     replica->file.reset();
-    if (slot) co_await Place(reading, found, *std::move(slot));
+    if (slot) co_await Place(reading, std::move(found), *std::move(slot));
+    // The index lists only seals that were whole, and the master ignores a report that a replica is open again.
+    const bool unsealed = replica->marks().state == ReplicaState::kOpen &&
+                          replica->marks().version == file->slot().version &&
+                          replica->marks().instance == file->slot().instance;
+    if (unsealed && !PICKET_MUTANT(lost_seal_is_damage)) co_await replica->file->MarkCorrupt("it has lost its seal");
   }
   Count(replica.get());
   const Marks before = file->marks();
@@ -81,27 +84,27 @@ Task<Status> ReplicaStore::Trust(ReplicaPtr replica) {
 }
 
 Task<> ReplicaStore::CheckIndexes(const bool* stopped) {
-  co_await IndexFound();
+  for (const DiskPtr& disk : std::vector(disks_)) co_await IndexFound(disk);
   for (int attempt = 1; !*stopped; ++attempt) {
     bool failed = false;
     size_t read = 0;
-    for (auto it = replicas_.begin(); it != replicas_.end() && !*stopped;) {
-      const ReplicaPtr replica = it->second;
-      if (!replica->unconfirmed()) {
-        ++it;
-        continue;
-      }
-      {
-        const LockedReplica locked = co_await Locked(replica->chunk);
-        const Status confirmed = co_await Confirm(replica);
-        if (!confirmed && attempt >= kConfirmAttempts && !IsResourceShortage(confirmed.error())) {
-          GiveUpUnreadable(*replica, confirmed.error());
+    ChunkId after;
+    do {
+      for (const ListedReplica& listed : Scan(&after, kConfirmedAtOnce)) {
+        if (!listed.unconfirmed || *stopped) continue;
+        {
+          const LockedReplica locked = co_await Locked(listed.slot.chunk);
+          if (!locked.replica) continue;
+          const Status confirmed = co_await Confirm(locked.replica);
+          if (!confirmed && attempt >= kConfirmAttempts && !IsResourceShortage(confirmed.error())) {
+            GiveUpUnreadable(*locked.replica, confirmed.error());
+          }
+          failed = failed || locked.replica->unconfirmed();
         }
-        failed = failed || replica->unconfirmed();
+        if (++read % kConfirmedAtOnce == 0) co_await env_.Sleep(kConfirmPause);
       }
-      if (++read % kConfirmedAtOnce == 0) co_await env_.Sleep(kConfirmPause);
-      it = replicas_.upper_bound(replica->chunk);
-    }
+      if (after) co_await env_.Sleep(Nanos(0));
+    } while (after && !*stopped);
     if (!failed) co_return;
     co_await env_.Sleep(kConfirmAgain);
   }
@@ -119,28 +122,32 @@ void ReplicaStore::GiveUpUnreadable(const Replica& replica, const Error& cause) 
 }
 
 // A slot that a start has read may be only in the page cache. One sync of the file system settles all of them.
-Task<> ReplicaStore::IndexFound() {
-  for (const DiskPtr& disk : std::vector(disks_)) {
+Task<> ReplicaStore::IndexFound(DiskPtr disk) {
+  size_t added = 0;
+  ChunkId after;
+  do {
     std::vector<std::pair<ReplicaPtr, const ReplicaFile*>> found;
-    for (const auto& [chunk, replica] : replicas_) {
-      if (replica->disk == disk && replica->file && replica->file->Indexable()) {
-        found.emplace_back(replica, replica->file.get());
+    do {
+      for (const ListedReplica& listed : Scan(&after, kPlacedAtOnce)) {
+        const ReplicaPtr replica =
+            listed.may_lack_index && listed.disk == disk.get() ? Find(listed.slot.chunk) : nullptr;
+        if (replica && replica->file->Indexable()) found.emplace_back(replica, replica->file.get());
       }
-    }
-    if (found.size() < kWorthIndexing) continue;
+      if (after) co_await env_.Sleep(Nanos(0));
+    } while (after && found.size() < kPlacedAtOnce);
+    if (found.empty() || added + found.size() < kWorthIndexing) break;
     auto volume = co_await OpenVolume(&env_.fs(), disk->dir);
-    if (!volume) continue;
+    if (!volume) break;
     Status synced;
     if (!PICKET_MUTANT(index_settled)) synced = co_await (*volume)->Sync();
-    if (!synced) continue;
-    for (size_t i = 0; i < found.size(); ++i) {
-      const auto& [replica, file] = found[i];
+    if (!synced) break;
+    for (const auto& [replica, file] : found) {
       if (replica->file.get() == file && replica->disk == disk && !replica->busy())
         replica->file->AddTo(disk->index, true);
-      if (i % kPlacedAtOnce == kPlacedAtOnce - 1) co_await env_.Sleep(Nanos(0));
     }
-    PICKET_LOG(env_, kInfo, "{}: {} replicas are added to its index", disk->dir, found.size());
-  }
+    added += found.size();
+  } while (after);
+  if (added > 0) PICKET_LOG(env_, kInfo, "{}: {} replicas are added to its index", disk->dir, added);
 }
 
 }  // namespace picket::cs

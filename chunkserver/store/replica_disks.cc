@@ -68,17 +68,17 @@ Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
 Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
   while (reading->next < reading->found.size() && reading->shortage) {
     Found found = std::move(reading->found[reading->next++]);
-    const ReplicaPtr replica = found.file && !reading->serving ? self->Add(found.chunk) : nullptr;
-    if (!replica || replica->file) {
-      co_await self->LoadOne(reading, std::move(found));
+    if (found.resting && !reading->serving && !self->replicas_.Contains(found.chunk)) {
+      // Nothing to read or to compare, as for nearly all replicas of a large server.
+      const ListedReplica replica = self->replicas_.AddResting(*std::move(found.resting), reading->disk);
+      reading->state->SeeRevision(replica.slot.epoch, replica.slot.revision);
+      Inventory::Share share;
+      self->inventory_.Update(&share, &replica.slot, replica.length);
+      if (reading->next % kPlacedAtOnce == 0) co_await self->env_.Sleep(Nanos(0));
       continue;
     }
-    // Nothing to read or to compare, as for nearly all replicas of a large server.
-    reading->state->SeeRevision(found.file->slot().epoch, found.file->slot().revision);
-    replica->file = std::move(found.file);
-    replica->disk = reading->disk;
-    replica->Forget();
-    self->Count(replica.get());
+    if (found.resting) found.file = self->replicas_.FileOf(*std::exchange(found.resting, std::nullopt), *reading->disk);
+    co_await self->LoadOne(reading, std::move(found));
   }
   co_return true;
 }
@@ -111,22 +111,23 @@ Task<> ReplicaStore::LoadOne(ReadingPtr reading, Found found) {
   if (found.file) {
     slot = found.file->slot();
   } else {
-    slot = co_await JudgeFiles(reading, found, slots);
+    slot = co_await JudgeFiles(reading, found.Names(), slots);
   }
   if (!slot) co_return;
   reading->state->SeeRevision(slot->epoch, slot->revision);
 
+  const bool contended = reading->serving || replicas_.Contains(found.chunk);
+  const ReplicaPtr replica = FindOrAdd(found.chunk);
   FifoLock::Ticket ticket;
-  if (reading->serving || Find(found.chunk)) {
-    ticket = Add(found.chunk)->lock().Enqueue();
+  if (contended) {
+    ticket = replica->lock().Enqueue();
     co_await ticket.Wait();
   }
-  co_await Place(reading, found, std::move(*slot));
-  const ReplicaPtr replica = Find(found.chunk);
+  co_await Place(reading, std::move(found), std::move(*slot));
   // CheckIndexes has passed.
   if (reading->serving) (void)co_await Confirm(replica);
   Count(replica.get());
-  if (reading->serving && replica->file && replica->disk == disk) reading->came.push_back(found.chunk);
+  if (reading->serving && replica->file && replica->disk == disk) reading->came.push_back(replica->chunk);
 }
 
 Task<std::optional<Slot>> ReplicaStore::JudgeFiles(ReadingPtr reading, Found found, Buffer head) {
@@ -187,7 +188,7 @@ Task<std::optional<Slot>> ReplicaStore::JudgeFiles(ReadingPtr reading, Found fou
 Task<> ReplicaStore::Place(ReadingPtr reading, Found found, Slot slot) {
   const Incarnation boot = reading->state->incarnation();
   const DiskPtr disk = reading->disk;
-  ReplicaPtr replica = Add(found.chunk);
+  ReplicaPtr replica = FindOrAdd(found.chunk);
   if (replica->file) {
     const Slot& other = replica->file->slot();
     const bool served = reading->serving && other.state != ReplicaState::kTombstone;
@@ -322,17 +323,12 @@ Task<Result<std::vector<ChunkId>>> ReplicaStore::AddDisk(std::string dir, Server
   co_return std::move(reading->came);
 }
 
-std::vector<ReplicaPtr> ReplicaStore::Leave(const DiskPtr& disk) {
+void ReplicaStore::Leave(const DiskPtr& disk) {
   disk->gone = true;
   disk->puts->Close();
   disk->index->Close();
   closed_logs_[disk->dir] = disk->puts;
   std::erase(disks_, disk);
-  std::vector<ReplicaPtr> left;
-  for (const auto& [chunk, replica] : replicas_) {
-    if (replica->file && replica->disk == disk) left.push_back(replica);
-  }
-  return left;
 }
 
 Task<> ReplicaStore::Lose(ReplicaPtr replica, Retirement retirement) {

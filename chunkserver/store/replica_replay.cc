@@ -18,8 +18,11 @@ namespace {
 bool Newer(const Slot& a, const Slot& b) { return std::tie(a.instance, a.sequence) > std::tie(b.instance, b.sequence); }
 
 bool RanksAbove(const PackedPtr& a, const PackedPtr& b) {
-  return std::tie(a->record.slot.instance, a->record.slot.sequence, a->whole) >
-         std::tie(b->record.slot.instance, b->record.slot.sequence, b->whole);
+  const auto rank = [](const Packed& packed) {
+    const Slot slot = packed.record().slot;
+    return std::tuple(slot.instance, slot.sequence, packed.whole);
+  };
+  return rank(*a) > rank(*b);
 }
 
 }  // namespace
@@ -30,7 +33,7 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
   if (!loaded) co_return Fail(loaded.error());
   std::vector<std::pair<ChunkId, size_t>> order;
   order.reserve(loaded->size());
-  for (size_t i = 0; i < loaded->size(); ++i) order.emplace_back((*loaded)[i]->record.slot.chunk, i);
+  for (size_t i = 0; i < loaded->size(); ++i) order.emplace_back((*loaded)[i]->record().slot.chunk, i);
   std::ranges::sort(order);
 
   std::vector<Found> all;
@@ -43,18 +46,19 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
     for (records.clear(); next != order.end() && next->first == chunk; ++next) {
       records.push_back(std::move((*loaded)[next->second]));
     }
-    while (files != reading->found.end() && files->chunk < chunk) all.push_back(*files++);
+    while (files != reading->found.end() && files->chunk < chunk) all.push_back(std::move(*files++));
     const bool has_files = files != reading->found.end() && files->chunk == chunk;
-    Found found = has_files ? *files++ : Found{.chunk = chunk};
-    PackedPtr winner = records.front()->record.has_marks() ? records.front() : nullptr;
+    Found found = has_files ? std::move(*files++) : Found{.chunk = chunk};
+    PackedPtr winner = records.front()->record().has_marks() ? records.front() : nullptr;
     if (records.size() > 1 || (has_files && winner)) winner = co_await Resolve(reading, &found, &records);
     PICKET_CO_TRY(reading->shortage);
     for (const PackedPtr& packed : records) disk->quarantine.AddPacked(packed);
     if (winner) {
-      found = {.chunk = chunk, .file = FileOf(disk, winner)};
-      ++served;
+      found = {.chunk = chunk, .resting = ReplicaDirectory::Logged(winner)};
+      if (++served % kPlacedAtOnce == 0) co_await env_.Sleep(Nanos(0));
     }
-    if (winner && !winner->whole && winner->record.slot.state == ReplicaState::kSealed) {
+    if (winner && !winner->whole && winner->record().slot.state == ReplicaState::kSealed) {
+      found = {.chunk = chunk, .file = FileOf(disk, winner)};
       const std::string why = "its bytes in " + winner->segment->path + " do not match their checksum";
       if (winner->segment->kept) {
         (void)found.file->GiveUp("reading", Error(Code::kIoError, why));  // the next start may be able to read them
@@ -64,7 +68,7 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
     }
     if (winner || has_files) all.push_back(std::move(found));
   }
-  all.insert(all.end(), files, reading->found.end());
+  std::move(files, reading->found.end(), std::back_inserter(all));
   reading->found = std::move(all);
   if (reading->removed_strays) {
     const Status synced = co_await DirSync::Run(disk->names);
@@ -95,17 +99,17 @@ Task<PackedPtr> ReplicaStore::Resolve(ReadingPtr reading, Found* found, std::vec
   PackedPtr winner;
   for (size_t i = 0; i < records->size(); ++i) {
     const PackedPtr packed = (*records)[i];
-    if (i > 0 && (*records)[i - 1]->record.slot.instance == packed->record.slot.instance) {
+    if (i > 0 && (*records)[i - 1]->record().slot.instance == packed->record().slot.instance) {
       env_.Reached("compaction_interrupted");
       if (!PICKET_MUTANT(put_duplicate)) co_await disk->puts->Release(packed, PutRecord::kDiscarded);
-    } else if (packed->record.has_marks() && winner) {
+    } else if (packed->record().has_marks() && winner) {
       co_await Displace(disk, packed);
-    } else if (packed->record.has_marks()) {
+    } else if (packed->record().has_marks()) {
       winner = packed;
     }
   }
   if (!winner || !(found->meta || found->data || found->redo)) co_return winner;
-  const bool wins = co_await WinsOverFiles(reading, *found, winner);
+  const bool wins = co_await WinsOverFiles(reading, found->Names(), winner);
   co_return wins ? winner : nullptr;
 }
 

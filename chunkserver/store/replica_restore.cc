@@ -77,7 +77,7 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
 Task<Status> ReplicaStore::RestorePacked(ReplicaPtr replica, DiskPtr disk, Quarantine::Meta meta, InstanceId instance) {
   auto data = co_await disk->puts->Read(meta.packed);
   if (!data) co_return Fail(data.error());
-  const uint32_t crc = meta.packed->record.crc;
+  const uint32_t crc = meta.packed->record().crc;
   if (Crc32c(data->view()) != crc) {
     co_return Fail(Error(Code::kCorrupt,
                          "chunk " + ToString(replica->chunk) + ": its bytes in quarantine do not match their checksum")

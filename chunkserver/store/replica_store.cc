@@ -32,7 +32,8 @@ ReplicaStore::ReplicaStore(Env& env, Options options)
     : env_(env),
       options_(std::move(options)),
       disks_{std::make_shared<Disk>(env, options_.dir, options_.cluster, options_.quarantined_for, options_.puts)},
-      quarantine_(env, disks_, inventory_, options_.reserve_bytes, options_.capacity_bytes) {}
+      quarantine_(env, disks_, inventory_, options_.reserve_bytes, options_.capacity_bytes),
+      replicas_(env, options_.cluster, [this](Replica* replica) { Count(replica); }) {}
 
 Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
   for (const std::string& name : {ReplicasDir(dir), PutsDir(dir), QuarantineDir(dir), AsideDir(dir)}) {
@@ -42,11 +43,6 @@ Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
 }
 
 // ---- lookup ----------------------------------------------------------------------------------------
-
-ReplicaPtr ReplicaStore::Find(ChunkId chunk) const {
-  auto it = replicas_.find(chunk);
-  return it == replicas_.end() ? nullptr : it->second;
-}
 
 Task<LockedReplica> ReplicaStore::Locked(ChunkId chunk) {
   LockedReplica locked;
@@ -60,20 +56,12 @@ Task<LockedReplica> ReplicaStore::Locked(ChunkId chunk) {
   co_return std::move(locked);
 }
 
-ReplicaPtr ReplicaStore::Add(ChunkId chunk) {
-  auto& place = replicas_.try_emplace(replicas_.end(), chunk)->second;  // new chunks mostly have the highest IDs
-  if (!place) place = std::make_shared<Replica>(env_, chunk);
-  return place;
-}
-
-ReplicaPtr ReplicaStore::FindOrAdd(ChunkId chunk) { return Add(chunk); }
-
 void ReplicaStore::ForgetEmpty(const ReplicaPtr& replica) {
   Count(replica.get());
   // Somebody who waits for the lock keeps the place: there is one lock for a chunk.
   if (replica->file || replica->lock().waiting() > 1) return;
   if (replica->place_) loaded_.erase(*std::exchange(replica->place_, std::nullopt));
-  replicas_.erase(replica->chunk);
+  replicas_.Erase(replica->chunk);
 }
 
 void ReplicaStore::Touch(Replica* replica) {
@@ -215,37 +203,21 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   co_return Status();
 }
 
-std::vector<ReplicaPtr> ReplicaStore::Tombstones(ChunkId* after, size_t limit) const {
-  std::vector<ReplicaPtr> out;
-  if (inventory_.totals().tombstones == 0) return out;
-  auto it = replicas_.upper_bound(*after);
-  for (size_t i = 0; i < limit && it != replicas_.end(); ++i, ++it) {
-    *after = it->first;
-    if (it->second->marks().state == ReplicaState::kTombstone) out.push_back(it->second);
-  }
-  if (it == replicas_.end()) *after = ChunkId();
-  return out;
-}
-
 // ---- reports ---------------------------------------------------------------------------------------
 
-std::vector<ReplicaPtr> ReplicaStore::List(ChunkId after, size_t limit) const {
-  std::vector<ReplicaPtr> out;
-  for (auto it = replicas_.upper_bound(after); it != replicas_.end() && out.size() < limit; ++it) {
-    const auto& file = it->second->file;
-    if (file && file->slot().state != ReplicaState::kTombstone) out.push_back(it->second);
-  }
+std::vector<ListedReplica> ReplicaStore::List(ChunkId* after, size_t limit) const {
+  std::vector<ListedReplica> out = Scan(after, limit);
+  std::erase_if(out, [](const ListedReplica& replica) { return replica.slot.state == ReplicaState::kTombstone; });
   return out;
 }
 
-proto::ReplicaReport ReplicaStore::Report(const Replica& replica, Incarnation own) const {
-  const Slot& slot = replica.file->slot();
+proto::ReplicaReport ReplicaStore::Report(const Slot& slot, uint64_t length, Incarnation own) {
   proto::ReplicaReport r;
   r.set_chunk(slot.chunk.value);
   r.set_version(slot.version.value);
   r.set_generation(slot.generation.value);
   r.set_state(static_cast<proto::ReplicaState>(slot.state));
-  r.set_length(replica.file->length());
+  r.set_length(length);
   r.set_digest(slot.state == ReplicaState::kSealed ? slot.digest : 0);
   r.set_instance(slot.instance.value);
   r.set_sealed_generation(slot.sealed_generation.value);

@@ -26,78 +26,11 @@
 #include "chunkserver/replica/replica_file.h"
 #include "chunkserver/store/inventory.h"
 #include "chunkserver/store/quarantines.h"
+#include "chunkserver/store/replica_directory.h"
 #include "chunkserver/store/whole_replica.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket::cs {
-
-// How a packet comes to the other members: each passes it on to the next, or the primary sends it to all.
-enum class Route : uint8_t { kChain, kStar };
-
-// One chunk's place on this server: its lock, its files, and what this boot knows about its version.
-// Everything but `chunk` and `lock()` is read and changed with the lock held.
-class Replica {
- public:
-  Replica(Env& env, ChunkId id) : chunk(id), lock_(env) {}
-
-  const ChunkId chunk;
-  // The chunk's critical section, FIFO: packets are judged and applied in the order of arrival.
-  FifoLock& lock() { return lock_; }
-  // Somebody is in the critical section, or waits for it.
-  bool busy() const { return lock_.waiting() > 0; }
-  // Its marks come from an index. The store reads its own before it uses or changes the replica.
-  bool unconfirmed() const { return file && file->unconfirmed(); }
-  Marks marks() const {
-    if (file) return file->marks();
-    Marks none;
-    none.chunk = chunk;
-    return none;
-  }
-
-  // Null: there is no replica, not even a tombstone. Shared: a sync may outlast the lock.
-  std::shared_ptr<ReplicaFile> file;
-  // Where it is.
-  DiskPtr disk;
-
-  // Of the marked version, in this boot; forgotten when the mark is raised.
-  uint64_t last_serial = 0;
-  std::weak_ptr<const Route> route;  // held by the packets that are under way from here
-  // The version under which it could not apply a packet: other members may have it, so nothing takes that one's place,
-  // and no seal makes it seem complete.
-  Version out_of_step;
-  // Every byte was received, or compared with its checksum, in this boot.
-  bool verified = false;
-  Mono reread_at = Mono::min();     // see VerifyAgain
-  std::optional<Mono> answered_at;  // just before the first answer for this version left (F19)
-  // What the writer is known to have been acknowledged (F16). Kept over versions: it never shrinks.
-  uint64_t known_acked = 0;
-  // The version under which the content was last committed, as far as is known here: from it up to the mark
-  // readers are served. None: it is not known what was acknowledged, until somebody acts under the mark.
-  std::optional<Version> readable_from;
-
-  // The slot bears new marks, by an order. `readable`: what is known to be acknowledged is all here still.
-  void MarkRaised(bool readable) {
-    last_serial = 0;
-    answered_at.reset();
-    known_acked = std::min(known_acked, file->length());
-    if (!readable) Forget();
-  }
-  // Somebody acts under the mark: the master has committed it.
-  void Committed() { readable_from = file->slot().version; }
-  // A restart, or an order that made it whole: of unsealed bytes nothing is known to be acknowledged.
-  void Forget() {
-    readable_from.reset();
-    if (file->slot().state == ReplicaState::kSealed) readable_from = file->slot().version;
-  }
-
- private:
-  friend class ReplicaStore;
-  FifoLock lock_;
-  std::optional<std::list<Replica*>::iterator> place_;  // among the loaded
-  Inventory::Share share_;
-};
-
-using ReplicaPtr = std::shared_ptr<Replica>;
 
 // An event of the protocol at this replica, with the marks of its slot.
 void TraceReplica(Env* env, ServerId server, ProtocolEvent::Kind kind, const Replica& replica, uint64_t length,
@@ -145,8 +78,8 @@ class ReplicaStore {
   // Another directory, read as the first. `serving`: the others are in use already. Then no replica that is served
   // makes way, and nobody vouches for an unsealed one that comes: it was away. Returns what came then.
   Task<Result<std::vector<ChunkId>>> AddDisk(std::string dir, ServerState* state, bool serving);
-  // Nothing new goes to the disk from here on. Returns what is left on it, tombstones too, to be lost one by one.
-  std::vector<ReplicaPtr> Leave(const DiskPtr& disk);
+  // Nothing new goes to the disk from here on. What is left on it, tombstones too, must be lost one by one.
+  void Leave(const DiskPtr& disk);
   // A tombstone in memory is left, which refuses late orders. REQUIRES: the lock; its disk has been left.
   Task<> Lose(ReplicaPtr replica, Retirement retirement);
   // The disk where a new replica may go, one with the space of a whole chunk beyond the reserve. kNoSpace,
@@ -154,11 +87,11 @@ class ReplicaStore {
   Task<Result<DiskPtr>> RoomFor(uint64_t chunk_size);
 
   // Null when nothing is known of the chunk; a tombstone is a Replica.
-  ReplicaPtr Find(ChunkId chunk) const;
+  ReplicaPtr Find(ChunkId chunk) const { return replicas_.Find(chunk); }
   // The same with its lock held. The place in the queue is drawn when the task begins.
   Task<LockedReplica> Locked(ChunkId chunk);
   // For a creation: a place that may be empty. ForgetEmpty must follow.
-  ReplicaPtr FindOrAdd(ChunkId chunk);
+  ReplicaPtr FindOrAdd(ChunkId chunk) { return replicas_.FindOrAdd(chunk); }
   void ForgetEmpty(const ReplicaPtr& replica);
 
   // Opens the replica's files for use under its lock. NOT_FOUND without a replica.
@@ -188,12 +121,17 @@ class ReplicaStore {
   // Removes an entry for good, under its chunk's lock. Returns its bytes; kNotFound.
   Task<Result<uint64_t>> Purge(std::string name);
 
-  // The tombstones among the next `limit` chunks after `after`, in the order of ids; `after` moves on, and
-  // begins anew at the end.
-  std::vector<ReplicaPtr> Tombstones(ChunkId* after, size_t limit) const;
-  // In the order of chunk ids, without tombstones, beginning after `after`; at most `limit`.
-  std::vector<ReplicaPtr> List(ChunkId after, size_t limit) const;
-  proto::ReplicaReport Report(const Replica& replica, Incarnation own) const;
+  // The replicas and tombstones among the next `limit` chunks after `*after`, in the order of ids. `*after` moves on,
+  // and is 0 again at the end.
+  std::vector<ListedReplica> Scan(ChunkId* after, size_t limit) const { return replicas_.Scan(after, limit); }
+  // The same without the tombstones.
+  std::vector<ListedReplica> List(ChunkId* after, size_t limit) const;
+  static proto::ReplicaReport Report(const Slot& slot, uint64_t length, Incarnation own);
+  static proto::ReplicaReport Report(const Replica& replica, Incarnation own) {
+    return Report(replica.file->slot(), replica.file->length(), own);
+  }
+  // The chunks that have a Replica object now.
+  size_t awake() const { return replicas_.awake(); }
 
   // As it is now; of the cost of the loaded replicas.
   const Inventory& inventory() const;
@@ -206,7 +144,11 @@ class ReplicaStore {
     bool data = false;
     bool meta = false;
     bool redo = false;
-    std::shared_ptr<ReplicaFile> file;  // from the put log or the index; null: its meta file has to be read
+    // From the put log or the index, in either form. Neither: its meta file has to be read.
+    std::optional<ReplicaDirectory::Entry> resting;
+    std::shared_ptr<ReplicaFile> file;
+
+    Found Names() const { return {chunk, data, meta, redo}; }
   };
   // A directory that is being read.
   struct Reading {
@@ -231,7 +173,7 @@ class ReplicaStore {
   Task<> Displace(DiskPtr disk, PackedPtr packed);
   std::shared_ptr<ReplicaFile> FileOf(const DiskPtr& disk, PackedPtr packed, bool durable = true);
   Task<Status> UseIndex(ReadingPtr reading);
-  Task<> IndexFound();
+  Task<> IndexFound(DiskPtr disk);
   void GiveUpUnreadable(const Replica& replica, const Error& cause);
   // Replaces marks from an index with the replica's own. REQUIRES: the lock.
   Task<Status> Confirm(ReplicaPtr replica);
@@ -256,12 +198,11 @@ class ReplicaStore {
   Task<Status> PutInLog(ReplicaPtr replica, WholeReplica whole, DiskPtr disk);
   void Touch(Replica* replica);
   void Count(Replica* replica) const;
-  ReplicaPtr Add(ChunkId chunk);
 
   static constexpr size_t kScanWorkers = 16;
   static constexpr size_t kMaxPassedOver = 8;  // replicas that cannot be closed, in one search for those that can
   static constexpr Nanos kSpaceKnownFor = 100ms;
-  static constexpr size_t kPlacedAtOnce = 16384;  // replicas, before other tasks get a turn
+  static constexpr size_t kPlacedAtOnce = 8192;  // replicas, before other tasks get a turn
   static constexpr size_t kConfirmedAtOnce = 50;
   static constexpr Nanos kConfirmPause = 100ms;
   static constexpr Nanos kConfirmAgain = 1min;  // slots that could not be read
@@ -271,7 +212,7 @@ class ReplicaStore {
   const Options options_;
   std::vector<DiskPtr> disks_;
   Quarantines quarantine_;
-  std::map<ChunkId, ReplicaPtr> replicas_;
+  mutable ReplicaDirectory replicas_;
   std::list<Replica*> loaded_;  // least recently used first
   mutable Inventory inventory_;
   ServerState* state_ = nullptr;  // from Open on

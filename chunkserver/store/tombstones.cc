@@ -25,12 +25,12 @@ std::set<ChunkId> Tombstones::Offer(size_t limit) {
   std::set<ChunkId> out;
   const TombstoneGate gate = Gate();
   if (agreed_.size() >= store_.inventory().totals().tombstones) return out;
-  for (const ReplicaPtr& replica : store_.Tombstones(&after_, kMaxLookedAt)) {
+  for (const ListedReplica& replica : store_.Scan(&after_, kMaxLookedAt)) {
     if (out.size() == limit) {
       after_ = *out.rbegin();
       break;
     }
-    if (MayBeOffered(replica->file->slot(), gate) && !agreed_.contains(replica->chunk)) out.insert(replica->chunk);
+    if (MayBeOffered(replica.slot, gate) && !agreed_.contains(replica.slot.chunk)) out.insert(replica.slot.chunk);
   }
   return out;
 }

@@ -273,8 +273,10 @@ class BlockingClient final : public NameCalls {
     return Public(answer->chunk(), answer->path());
   }
 
-  Result<ClusterInfo> Report() override {
-    auto answer = Run<proto::ClusterReportResponse>([](FileSystem& files) { return files.Report(); });
+  Result<ClusterInfo> Report() override { return ReportBy(&FileSystem::Report); }
+  Result<ClusterInfo> ReportServers() override { return ReportBy(&FileSystem::ReportServers); }
+  Result<ClusterInfo> ReportBy(decltype(&FileSystem::Report) ask) {
+    auto answer = Run<proto::ClusterReportResponse>([ask](FileSystem& files) { return (files.*ask)(); });
     if (!answer) return PublicFailure(answer.error());
     return Public(*answer, master_);
   }

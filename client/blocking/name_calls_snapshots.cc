@@ -3,6 +3,7 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/name_calls.h"
+#include "client/blocking/snapshot_change.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/snapshot_calls.h"
 
@@ -70,10 +71,7 @@ Result<SnapshotDiffPage> NameCalls::SnapshotDiff(std::string_view path, std::str
   if (!answer) return std::unexpected(answer.error());
   SnapshotDiffPage page;
   page.cursor = answer->cursor();
-  for (const proto::SnapshotChange& change : answer->changes()) {
-    page.changes.push_back(
-        {static_cast<SnapshotChange::Kind>(change.kind()), change.path(), change.target(), change.directory()});
-  }
+  for (const proto::SnapshotChange& change : answer->changes()) page.changes.push_back(PublicChange(change));
   return page;
 }
 

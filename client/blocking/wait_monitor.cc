@@ -114,7 +114,10 @@ std::string WaitMonitor::PeerName(const Endpoint& peer) const {
 }
 
 std::string WaitMonitor::Subject() const {
-  if (failure_ && failure_->error.detail == ErrorDetail::kInProgress) return "a chunk to be copied or decoded";
+  if (failure_ && failure_->error.detail == ErrorDetail::kInProgress) {
+    const bool counts = failure_->call.method == proto::QUOTA || failure_->call.method == proto::RENAME;
+    return counts ? "a large tree to be counted" : "a chunk to be copied or decoded";
+  }
   if (const Call* call = SlowestCall()) {
     if (call->method == kConnect) return "a connection to " + PeerName(call->peer);
     return fmt::format("{}{} to answer {}", PeerName(call->peer),

@@ -148,6 +148,10 @@ Task<Result<proto::MendChunkResponse>> ClusterAdmin::MendChunk(uint64_t chunk, u
   return fs_->Ask<proto::MendChunkResponse>(proto::MEND_CHUNK, request);
 }
 
+Task<Result<proto::RestoreReport>> ClusterAdmin::RestoreStatus() {
+  return fs_->Ask<proto::RestoreReport>(proto::RESTORE_STATUS, proto::RestoreStatusRequest());
+}
+
 Task<Result<proto::FsckResponse>> ClusterAdmin::Fsck(proto::FsckRequest request) {
   if (!request.has_give_up()) return fs_->Ask<proto::FsckResponse>(proto::FSCK, request);
   request.mutable_give_up()->set_user(fs_->call().user);

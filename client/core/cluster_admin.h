@@ -5,6 +5,7 @@
 
 #include "common/base/error.h"
 #include "common/env/task.h"
+#include "proto/archive.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/quarantine.pb.h"
 #include "proto/repair.pb.h"
@@ -72,6 +73,7 @@ class ClusterAdmin {
   Task<Result<proto::AdoptResponse>> Adopt(proto::AdoptRequest request);
   // `source` 0: only asks whether it is needed.
   Task<Result<proto::MendChunkResponse>> MendChunk(uint64_t chunk, uint64_t source, bool recover = false);
+  Task<Result<proto::RestoreReport>> RestoreStatus();
   Task<Result<proto::FsckResponse>> Fsck(proto::FsckRequest request);
   // The files of a tree that are not healthy. `cursor`: that of the previous page, or "".
   Task<Result<proto::FsckResponse>> FsckPage(std::string path, std::string cursor);

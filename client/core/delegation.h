@@ -1,4 +1,4 @@
-// Requests about delegation tokens, and a gateway's checks of its clients (docs/protocol/tokens.md).
+// Requests about delegation tokens, and a gateway's checks of its clients (docs/protocol/security.md).
 //
 // A bad token is kPermissionDenied with ErrorDetail::kInvalidToken; an unreachable master never is. A master before
 // release 0.3.0 is kUnsupported.

@@ -286,6 +286,8 @@ class FileSystem {
                                                  const proto::FileStatus* same_file = nullptr);
   Task<Result<proto::DescribeChunkResponse>> DescribeChunk(ChunkId chunk);
   Task<Result<proto::ClusterReportResponse>> Report();
+  // The same without the counts of chunks, which can take the master a second.
+  Task<Result<proto::ClusterReportResponse>> ReportServers();
   Task<Result<proto::GatewaysResponse>> Gateways(bool defaults_only = false);
 
  private:

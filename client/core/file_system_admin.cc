@@ -76,6 +76,12 @@ Task<Result<proto::ClusterReportResponse>> FileSystem::Report() {
   return Ask<proto::ClusterReportResponse>(proto::CLUSTER_REPORT, proto::ClusterReportRequest());
 }
 
+Task<Result<proto::ClusterReportResponse>> FileSystem::ReportServers() {
+  proto::ClusterReportRequest request;
+  request.set_without_chunks(true);
+  return Ask<proto::ClusterReportResponse>(proto::CLUSTER_REPORT, request);
+}
+
 Task<Result<proto::GatewaysResponse>> FileSystem::Gateways(bool defaults_only) {
   proto::GatewaysRequest request;
   request.set_defaults_only(defaults_only);

@@ -58,6 +58,13 @@ Answer Diff(FileSystem& files, std::string path, std::string from, std::string t
   return files.Snapshot(std::move(request));
 }
 
+Answer ExactDiff(FileSystem& files, std::string path, std::string from, std::string to, std::string cursor) {
+  SnapshotRequest request = RequestOf(SnapshotRequest::DIFF, std::move(path), std::move(from), std::move(to));
+  request.set_cursor(std::move(cursor));
+  request.set_exact(true);
+  return files.Snapshot(std::move(request));
+}
+
 Answer List(FileSystem& files, std::string path) {
   return AllPages(files, RequestOf(SnapshotRequest::LIST, std::move(path)));
 }

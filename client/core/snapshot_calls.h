@@ -17,6 +17,8 @@ Answer Rename(FileSystem& files, std::string path, std::string name, std::string
 Answer Mark(FileSystem& files, std::string path, bool snapshottable);
 // One page.
 Answer Diff(FileSystem& files, std::string path, std::string from, std::string to, std::string cursor);
+// A new time or another hard link is a modification too.
+Answer ExactDiff(FileSystem& files, std::string path, std::string from, std::string to, std::string cursor);
 // These return all pages as one.
 Answer List(FileSystem& files, std::string path);
 Answer ListOwn(FileSystem& files, std::string directory);

@@ -98,10 +98,11 @@ void MeasureEnvironment(const PosixEnv& env, std::string_view program, MetricsPa
   const bool master = program == "picket-master";
   page->Gauge("picket_build_info", "Always 1.", 1, {{"version", PICKET_VERSION}, {"program", std::string(program)}});
   page->Histogram("picket_file_sync_seconds", "Syncs of files, the wait for a free thread included.", env.syncs());
-  timespec cpu{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);  // this runs on the loop
+  using Seconds = std::chrono::duration<double>;
   page->Counter("picket_loop_cpu_seconds_total", "CPU time of the main event loop's thread.",
-                static_cast<double>(cpu.tv_sec) + static_cast<double>(cpu.tv_nsec) / 1e9);
+                Seconds(posix::TurnMeter::ThreadCpu()).count());  // this runs on the loop
+  page->Gauge("picket_loop_longest_turn_seconds", "CPU time of that loop's longest turn in the last 5 to 10 minutes.",
+              Seconds(env.longest_turn()).count());
   page->Counter("picket_io_jobs_total", "Steps that the main event loop gave to I/O threads.",
                 static_cast<double>(env.io_jobs()));
   if (master) {

@@ -96,6 +96,8 @@ class Env {
   // Runs `fn` where blocking is allowed (production: a worker thread; the simulator: inline, then the
   // simulated I/O time passes) and resumes when it is done. Only for LevelDB; files have File.
   virtual Task<> Offload(Fn fn) = 0;
+  // The same for a read from LevelDB, which waits neither for Offload nor for a few other reads.
+  virtual Task<> OffloadRead(Fn fn) { return Offload(std::move(fn)); }
   // Runs `fn`, a pure function of memory that it owns, and resumes when it is done. Production: on an I/O thread. The
   // simulator: inline, and then a seeded time passes. `fn` may outlive the caller, and be destroyed on any thread.
   // Computed (compute.h) is the usual way to call it.

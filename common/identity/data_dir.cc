@@ -10,7 +10,6 @@
 namespace picket {
 namespace {
 
-constexpr char kIdentityFile[] = "picket.toml";
 // The identity while init writes the other files. One rename removes it and makes the directory usable, so no server
 // has ever run in a directory that has it.
 constexpr char kPendingIdentityFile[] = "picket.toml.init";

@@ -23,6 +23,8 @@ constexpr uint32_t DataDirFormat(std::string_view role) {
   return role == "master" ? kMasterFormat : kChunkserverFormat;
 }
 
+inline constexpr char kIdentityFile[] = "picket.toml";
+
 struct DirIdentity {
   uint32_t format = 0;
   std::string role;     // "master", "chunkserver"

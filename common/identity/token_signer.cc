@@ -1,19 +1,14 @@
 #include "common/identity/token_signer.h"
 
-#include <openssl/evp.h>
-
 #include <initializer_list>
-#include <memory>
 
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/mutation.h"
+#include "common/identity/aead.h"
 
 namespace picket {
 namespace {
-
-constexpr size_t kSealNonceBytes = 12;
-constexpr size_t kSealTagBytes = 16;
 
 // Each field with its length before it; the label, which comes first, keeps the kinds apart.
 std::string Labelled(std::string_view label, std::initializer_list<std::string_view> fields) {
@@ -56,11 +51,6 @@ std::string Subkey(const ClusterSecret& secret, std::string_view label) {
   return HmacSha256(secret.key, Labelled(label, {secret.cluster}));
 }
 
-using Cipher = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
-
-const unsigned char* Bytes(std::string_view s) { return reinterpret_cast<const unsigned char*>(s.data()); }
-unsigned char* Bytes(std::string& s) { return reinterpret_cast<unsigned char*>(s.data()); }
-
 std::string SealAad(uint64_t id) { return Labelled("picket token key", {Numbers({id})}); }
 std::string SealKey(const ClusterSecret& secret) { return Subkey(secret, "picket sealing of token keys"); }
 
@@ -97,46 +87,17 @@ Status VerifyToken(const std::string& cluster, const TokenKeyRing& ring, const T
 
 std::string SealTokenKey(const ClusterSecret& secret, uint64_t id, std::string_view key, Env& env) {
   PICKET_CHECK(key.size() == kTokenKeyBytes);
-  const std::string sealing_key = SealKey(secret);
-  const std::string aad = SealAad(id);
-  std::string out = env.RandomBytes(kSealNonceBytes);
-  std::string body(key.size(), '\0');
-  std::string tag(kSealTagBytes, '\0');
-  const Cipher cipher(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
-  int n = 0;
-  const bool done =
-      cipher && EVP_EncryptInit_ex(cipher.get(), EVP_aes_256_gcm(), nullptr, Bytes(sealing_key), Bytes(out)) == 1 &&
-      EVP_EncryptUpdate(cipher.get(), nullptr, &n, Bytes(aad), static_cast<int>(aad.size())) == 1 &&
-      EVP_EncryptUpdate(cipher.get(), Bytes(body), &n, Bytes(key), static_cast<int>(key.size())) == 1 &&
-      EVP_EncryptFinal_ex(cipher.get(), Bytes(body) + n, &n) == 1 &&
-      EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_GET_TAG, kSealTagBytes, tag.data()) == 1;
-  PICKET_CHECK(done);
-  return out + body + tag;
+  return AeadSeal(env, SealKey(secret), SealAad(id), key);
 }
 
 Result<std::string> OpenTokenKey(const ClusterSecret& secret, uint64_t id, std::string_view sealed) {
-  std::string key(kTokenKeyBytes, '\0');
-  bool opened = sealed.size() == kSealNonceBytes + kTokenKeyBytes + kSealTagBytes;
-  if (opened) {
-    const std::string sealing_key = SealKey(secret);
-    const std::string aad = SealAad(id);
-    const std::string_view body = sealed.substr(kSealNonceBytes, kTokenKeyBytes);
-    std::string tag(sealed.substr(kSealNonceBytes + kTokenKeyBytes));
-    const Cipher cipher(EVP_CIPHER_CTX_new(), &EVP_CIPHER_CTX_free);
-    int n = 0;
-    opened = cipher &&
-             EVP_DecryptInit_ex(cipher.get(), EVP_aes_256_gcm(), nullptr, Bytes(sealing_key), Bytes(sealed)) == 1 &&
-             EVP_DecryptUpdate(cipher.get(), nullptr, &n, Bytes(aad), static_cast<int>(aad.size())) == 1 &&
-             EVP_DecryptUpdate(cipher.get(), Bytes(key), &n, Bytes(body), static_cast<int>(body.size())) == 1 &&
-             EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_SET_TAG, kSealTagBytes, tag.data()) == 1 &&
-             EVP_DecryptFinal_ex(cipher.get(), Bytes(key) + n, &n) == 1;
-  }
-  if (!opened) {
+  const std::optional<std::string> key = AeadOpen(SealKey(secret), SealAad(id), sealed);
+  if (!key || key->size() != kTokenKeyBytes) {
     return Fail(Error(Code::kCorrupt, "token key " + ToHex(id) + " does not open with the secret of cluster " +
                                           secret.cluster)
                     .WithNextStep("put back the secret this cluster was made with"));
   }
-  return key;
+  return *key;
 }
 
 Result<TokenKeyRing> OpenKeyRing(const ClusterSecret& secret, const proto::KeyRing& ring) {

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "common/base/printable.h"
+#include "common/base/utc_time.h"
 #include "common/obs/config.h"
 #include "common/obs/log.h"
 #include "common/obs/metrics.h"
@@ -118,11 +119,7 @@ void AuditLog::AuthenticationFailed(const AuthenticationFailure& failure) {
 void AuditLog::Queue(const AuditFields& fields) {
   const int64_t now_ms = std::max<int64_t>(env_.WallNanos() / 1'000'000, 0);
   if (std::exchange(prefix_ms_, now_ms) != now_ms) {
-    const std::chrono::sys_time<std::chrono::milliseconds> now{std::chrono::milliseconds(now_ms)};
-    const std::chrono::year_month_day date{std::chrono::floor<std::chrono::days>(now)};
-    prefix_ = fmt::format(R"({{"time":"{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z")", static_cast<int>(date.year()),
-                          static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                          now_ms / 3'600'000 % 24, now_ms / 60'000 % 60, now_ms / 1000 % 60, now_ms % 1000);
+    prefix_ = fmt::format(R"({{"time":"{}.{:03}Z")", FormatUtc(now_ms * 1'000'000, "%FT%T"), now_ms % 1000);
   }
   queue_.append(prefix_).append(fields.json()).append("}\n");
   ++lines_;

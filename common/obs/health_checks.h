@@ -24,8 +24,8 @@ struct Definition {
 // The most severe first.
 inline constexpr auto kAll = std::to_array<Definition>({
     {"active_master", kCritical, "PicketNoActiveMaster",
-     "Start the masters; a group also needs a majority of its etcd members. If they have moved, give a new address "
-     "with --master.",
+     "Start the masters; a group also needs a majority of its etcd members. If they have moved, or the cluster was "
+     "restored elsewhere, give the new address with --master or in client.toml, and leave the old masters stopped.",
      "picket admin masters"},
     {"metadata_writable", kCritical, "PicketMetadataReadOnly",
      "Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you "
@@ -98,12 +98,17 @@ inline constexpr auto kAll = std::to_array<Definition>({
      "Remove the cause that the active master logs; if there is none, restart it.", "journalctl -u picket-master"},
     {"scrub", kWarning, "PicketScrubBehind", "Change the setting that is named, and restart that server.",
      "picket scrub status"},
+    {"archive", kWarning, "PicketArchiveBehind",
+     "Start the chunkservers that are down, and free space on the full ones. Until then, back up the metadata.",
+     "picket admin backup ./picket-backup"},
     {"first_backup", kWarning, "PicketNoBackup",
      "Back up the metadata to another machine, and set backup_dir for scheduled backups.",
      "picket admin backup ./picket-backup"},
 
     {"backup", kInfo, "PicketBackupOld", "Back up the metadata, or let the master do so on a schedule.",
      "picket admin backup ./picket-backup"},
+    {"snapshot_schedules", kInfo, "PicketSnapshotScheduleFailing",
+     "Remove the cause that the list of schedules shows, such as too many snapshots.", "picket snapshot schedule"},
     {"versions", kInfo, "PicketMixedVersions", "Finish the upgrade.", "picket cluster status"},
     {"ca", kInfo, "PicketCaExpiring", "Replace the CA.", "picket admin security rotate-ca"},
     {"space_headroom", kInfo, "PicketSpaceLow", "Add a server or a disk, or delete files.", "picket df -h"},

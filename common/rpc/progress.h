@@ -1,5 +1,5 @@
 // Reports that a slow transfer is still moving, so that whoever waits for it extends their deadline
-// (docs/protocol/flow-control.md). Runs on one executor.
+// (docs/protocol/timing.md). Runs on one executor.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Hadoop's tokens: delegation identifiers, passwords, URL strings and token files (docs/protocol/tokens.md). Pure.
+// Hadoop's tokens: delegation identifiers, passwords, URL strings and token files (docs/protocol/security.md). Pure.
 // The parsers fail with InvalidToken, and never quote their input.
 #pragma once
 

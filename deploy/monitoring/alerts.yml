@@ -14,7 +14,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No master of {{ $labels.job }} is serving, or it cannot be scraped.
-          remedy: Start the masters; a group also needs a majority of its etcd members. If they have moved, give a new address with --master.
+          remedy: Start the masters; a group also needs a majority of its etcd members. If they have moved, or the cluster was restored elsewhere, give the new address with --master or in client.toml, and leave the old masters stopped.
           action: Run `picket admin masters`.
 
       - alert: PicketMetadataReadOnly
@@ -327,6 +327,15 @@ groups:
           remedy: Change the setting that is named, and restart that server.
           action: Run `picket scrub status`.
 
+      - alert: PicketArchiveBehind
+        expr: max by (job) (picket_check_failures{check="archive"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The metadata archive of {{ $labels.job }} has too few copies that are up to date.
+          remedy: Start the chunkservers that are down, and free space on the full ones. Until then, back up the metadata.
+          action: Run `picket admin backup ./picket-backup`.
+
       - alert: PicketNoBackup
         expr: max by (job) (picket_check_failures{check="first_backup"}) > 0
         for: 15m
@@ -344,6 +353,15 @@ groups:
           summary: The metadata of {{ $labels.job }} have no recent backup.
           remedy: Back up the metadata, or let the master do so on a schedule.
           action: Run `picket admin backup ./picket-backup`.
+
+      - alert: PicketSnapshotScheduleFailing
+        expr: max by (job) (picket_check_failures{check="snapshot_schedules"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $value }} snapshot schedules of {{ $labels.job }} are failing.'
+          remedy: Remove the cause that the list of schedules shows, such as too many snapshots.
+          action: Run `picket snapshot schedule`.
 
       - alert: PicketMixedVersions
         expr: max by (job) (picket_check_failures{check="versions"}) > 0

@@ -5,33 +5,21 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/erasure/code.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/chunks/coded_chunk.h"
-#include "master/txn/history.h"
 
 namespace picket {
-namespace {
-
-bool IsLargeEnoughToCode(uint64_t length) { return FragmentLayout::Applies(kErasureCodes.front(), length); }
-
-}  // namespace
 
 bool CopyAdopter::IsMissing(const ChunkRow& chunk) const {
   const record::Chunk& record = chunk.record;
-  return record.inode() != 0 && record.sealed() && !IsFragment(record) && IsLargeEnoughToCode(record.length()) &&
+  return record.inode() != 0 && record.sealed() && !IsFragment(record) &&
          !view_.RedundancyOf(chunk.id, record).CanBeRead(&Redundancy::confirmed);
 }
 
 Task<Status> CopyAdopter::Prepare(std::vector<ChunkId> ids, bool first_page) {
   if (first_page) scanned_ = false;
-  const auto may_be_copy = [this](ChunkId id) {
-    return std::ranges::any_of(locations_.Of(id), [](const Replica& replica) {
-      return IsFragmentVersion(replica.version) || IsLargeEnoughToCode(replica.length);
-    });
-  };
-  if (scanned_ || std::ranges::none_of(ids, may_be_copy)) co_return Status();
+  if (scanned_ || ids.empty()) co_return Status();
   std::multimap<Content, ChunkId> missing;
   for (ChunkId after;;) {
     const auto rows = chunks_.Scan(after, kStep);
@@ -96,9 +84,9 @@ Result<std::optional<CopyAdopter::Match>> CopyAdopter::Find(ChunkId id, const Re
 }
 
 Task<Result<std::string>> CopyAdopter::Restore(Match match, std::set<uint64_t> named, bool dry_run) {
-  if (match.missing.size() > 1) {
+  const size_t count = match.missing.size();
+  if (count > 1) {
     const ChunkId first = match.missing.front().id;
-    const size_t count = match.missing.size();
     std::erase_if(match.missing, [&named](const ChunkRow& chunk) { return !named.contains(chunk.id.value); });
     if (match.missing.empty()) {
       co_return Fail(Code::kConflict,
@@ -107,8 +95,7 @@ Task<Result<std::string>> CopyAdopter::Restore(Match match, std::set<uint64_t> n
                                  count, ToString(first)));
     }
   }
-  std::string action = fmt::format("restore the missing chunk {} from this copy, which can then be discarded",
-                                   ToString(match.missing.front().id));
+  std::string action = fmt::format("restore the missing chunk {} from this copy", ToString(match.missing.front().id));
   if (dry_run) co_return action;
   for (const ChunkRow& chunk : match.missing) {
     PICKET_CO_TRY(co_await copier_.Recreate(chunk, match.copy));
@@ -116,6 +103,7 @@ Task<Result<std::string>> CopyAdopter::Restore(Match match, std::set<uint64_t> n
     PICKET_LOG(env_, kInfo, "chunk {}: an operator restored it from its copy {}", ToString(chunk.id),
                ToString(match.copy.id));
   }
+  if (match.missing.size() == count) PICKET_CO_TRY(adopter_.Release(match.copy.id, match.copy.record));
   co_return action;
 }
 

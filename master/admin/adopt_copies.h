@@ -1,12 +1,12 @@
-// The part of ADOPT that concerns decoded chunks. Decoding gives a file a chunk with a new ID, and the old chunk is
-// then deleted. A backup from before that names only the old one.
+// The part of ADOPT that concerns copies. Decoding gives a file a chunk with a new ID, and the old chunk is then
+// deleted. A write gives a snapshot such a copy. A backup from before that names only the old chunk.
 //
 // 1. A chunk without a record is taken for a copy of a missing chunk if generation, length and digest are equal. The
 //    digest alone has too few bits for the chunks of a whole cluster.
 // 2. The missing chunk gets replicas from that copy, under its own ID, so no metadata changes. Repair rebuilds its
 //    fragments if it is coded.
 // 3. If several missing chunks match, only those that the operator names are restored.
-// 4. The copy is not discarded while a chunk that matches is missing (I380).
+// 4. The copy is not discarded while a chunk that matches is missing (I380). Afterwards it is garbage.
 // Runs on the master's executor.
 #pragma once
 
@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "master/admin/adopt_chunks.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/chunks/location_map.h"
@@ -35,10 +36,10 @@ class CopyAdopter {
   };
 
   CopyAdopter(Env& env, const ChunkTable& chunks, const LocationMap& locations, const ChunkView& view,
-              ChunkCopier& copier)
-      : env_(env), chunks_(chunks), locations_(locations), view_(view), copier_(copier) {}
+              ChunkCopier& copier, ChunkAdopter& adopter)
+      : env_(env), chunks_(chunks), locations_(locations), view_(view), copier_(copier), adopter_(adopter) {}
 
-  // Before Find. Scans all chunk records if one of `ids` may be a copy, unless it is not the `first_page` and an
+  // Before Find. Scans all chunk records if there are `ids`, unless it is not the `first_page` and an
   // earlier page did so.
   Task<Status> Prepare(std::vector<ChunkId> ids, bool first_page);
   // For a replica that is ahead. `header`: null unless it is a fragment.
@@ -61,6 +62,7 @@ class CopyAdopter {
   const LocationMap& locations_;
   const ChunkView& view_;
   ChunkCopier& copier_;
+  ChunkAdopter& adopter_;
   std::multimap<Content, ChunkId> missing_;  // as of the last scan; smaller than the locations that they lack
   bool scanned_ = false;                     // since the last first page
 };

@@ -176,15 +176,13 @@ Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, record::Chunk verifie
   const record::Chunk before = stored->value_or(record::Chunk());
   const auto references = t_.chunks.References(chunk->id);
   if (!references) co_return Fail(references.error());
-  const bool changed = !before.sealed() || before.current() != chunk->record.current();
   const InodeId inode(before.inode());
-  Batch batch;
-  if (changed && inode != kKeptInode) {
-    auto file = t_.names.Get(inode);
-    if (!file) co_return Fail(file.error());
-    NoteSealedLength(&file->inode, before, chunk->record.length());
-    t_.names.PutInode(&batch, &*file);
+  if (!before.sealed() || before.current() != chunk->record.current()) {
+    record::Chunk whole = chunk->record;
+    whole.clear_coding();
+    PICKET_CO_TRY(t_.adopter.Place(chunk->id, whole));
   }
+  Batch batch;
   if (const auto session = t_.sessions.Find(inode); session && session->HasOpen(chunk->id)) {
     t_.sessions.RemoveOpenChunk(&batch, inode, chunk->id);
   }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "master/admin/adopt_chunks.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/coding/fragment_builder.h"
@@ -32,7 +33,6 @@ class FragmentAdopter {
   struct Tables {
     MetaStore& store;
     const Serving& serving;
-    const Namespace& names;
     SessionTable& sessions;
     const ChunkTable& chunks;
     const ServerTable& servers;
@@ -40,6 +40,7 @@ class FragmentAdopter {
     LeaseTable& leases;
     const ChunkView& view;
     Orders& orders;
+    ChunkAdopter& adopter;
   };
   // By fragment. An error: it may be a fragment, but its header could not be read; kCorrupt if it is damaged.
   using Headers = std::map<ChunkId, Result<proto::CodedChunk>>;

@@ -20,7 +20,7 @@ Adoption No(std::string why) {
 
 Adoption PlanAdoption(const record::Chunk* record, const std::vector<Replica>& ahead, uint32_t epoch) {
   PICKET_CHECK(!ahead.empty());
-  if (record == nullptr) return No("the master has no record of the chunk; it can be discarded");
+  if (record == nullptr) return No("the master has no record of the chunk; unless it completes a file, it goes to /lost+found");
   if (record->inode() == 0) return No("the chunk's file was deleted; it can be discarded");
   if (record->has_coding() || record->fragment_of() != 0) return No("coded data never changes; it can be discarded");
   if (record->integrity()) return No("the chunk is frozen: its replicas do not match the acknowledged writes");
@@ -40,7 +40,11 @@ Adoption PlanAdoption(const record::Chunk* record, const std::vector<Replica>& a
   out.record = *record;
   out.record.set_current(newest.value);
   out.record.set_minted(std::max(record->minted(), newest.value));
-  if (!record->sealed()) {
+  const bool all_sealed = std::ranges::all_of(top, [](const Replica* one) { return one->state == proto::SEALED; });
+  const Replica& longest = **std::ranges::max_element(top, {}, &Replica::length);
+  out.record.set_length(std::min(record->length(), longest.length));
+  if (!record->sealed() || !all_sealed) {
+    out.record.set_sealed(false);
     out.record.clear_members();
     for (const Replica* replica : top) out.record.add_members()->set_server(replica->server.value);
     out.possible = true;
@@ -48,12 +52,8 @@ Adoption PlanAdoption(const record::Chunk* record, const std::vector<Replica>& a
   }
   const Replica& first = *top.front();
   for (const Replica* replica : top) {
-    if (replica->state != proto::SEALED) return No("the newest replica is open, but the master has the file as closed");
     const bool equal = replica->length == first.length && replica->digest == first.digest;
     if (!equal && !PICKET_MUTANT(adopt_agree)) return No("the newest replicas differ; discard all but one");
-  }
-  if (first.length < record->length()) {
-    return No("it is shorter than the " + std::to_string(record->length()) + " bytes that the master has recorded");
   }
   out.record.set_length(first.length);
   out.record.set_digest(first.digest);
@@ -78,7 +78,7 @@ Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const prot
   const auto refuse = [&of](const std::string& why) {
     return Fail(Code::kConflict, "it is a fragment of chunk " + ToString(ChunkId(of.chunk())) + ", " + why);
   };
-  if (record == nullptr) return refuse("of which the master has no record; it can be discarded");
+  if (record == nullptr) return refuse("of which the master has no record; it goes to /lost+found");
   if (record->inode() == 0) return refuse("whose file was deleted; it can be discarded");
   if (record->has_coding() || record->fragment_of() != 0) return refuse("which has other fragments");
   if (std::max(Version(of.version()), Version(of.coding().version())).epoch() >= epoch) {
@@ -89,10 +89,6 @@ Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const prot
     return refuse("which has changed since");
   const bool same_version = record->sealed() && record->current() == of.version();
   const bool differs = same_version && (record->length() != of.length() || record->digest() != of.digest());
-  if (!same_version && of.length() < record->length()) {
-    return refuse("which was truncated after the backup and cannot be restored; delete its file with 'picket rm "
-                  "-skipTrash', and the snapshots that contain it, and then run 'picket admin discard'");
-  }
   if (differs || of.chunk_size() != record->chunk_size()) {
     return refuse("but its length or digest contradicts the master's record");
   }

@@ -3,9 +3,9 @@
 //
 // 1. Only the newest of them are taken over: those at the highest version. The others stay ahead, until they
 //    are discarded.
-// 2. Of a chunk that is sealed here they must be sealed, agree in length and digest, and be no shorter than
-//    what was sealed here: that is a floor (I31).
-// 3. Of an open one they become its members, unclean: lease recovery finds the content, from the longest
+// 2. If they are sealed, and the chunk is sealed here, they must agree in length and digest. They may be shorter than
+//    what was sealed here: only a truncation does that.
+// 3. Otherwise the chunk is open, and they become its members, unclean: lease recovery finds the content, from the longest
 //    verified one (F4), once each has answered or is dead.
 // 4. The record vouches for their version from then on. The next number that is minted is above it, because
 //    the epoch is.

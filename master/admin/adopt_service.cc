@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "common/base/check.h"
 #include "common/base/mutation.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
-#include "master/leases/attempt.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 #include "master/store/keys.h"
@@ -16,14 +14,6 @@
 
 namespace picket {
 namespace {
-
-// The file as `batch` leaves it. The store does not see a batch before it is staged.
-Result<Entry> FileAfterBatch(const Namespace& names, const Batch& batch, InodeId id) {
-  auto file = names.Get(id);
-  const auto row = std::ranges::find(batch.rows().rbegin(), batch.rows().rend(), keys::Inode(id), &Batch::Row::key);
-  if (file && row != batch.rows().rend()) PICKET_CHECK(file->inode.ParseFromString(row->value.value_or("")));
-  return file;
-}
 
 const Result<proto::CodedChunk>* HeaderIn(const FragmentAdopter::Headers& headers, ChunkId id) {
   const auto found = headers.find(id);
@@ -44,16 +34,6 @@ void AdoptService::Register(RpcServer* server) {
   });
 }
 
-std::vector<Replica> AdoptService::AheadOf(ChunkId chunk, const record::Chunk* record) const {
-  std::vector<Replica> out;
-  for (const Replica& replica : locations_.Of(chunk)) {
-    const Server* server = servers_.Find(replica.server);
-    const ReplicaFacts facts = FactsOf(replica, server == nullptr ? Incarnation() : server->incarnation);
-    if (JudgeReplica(record, store_.activations(), facts) == Worth::kAhead) out.push_back(replica);
-  }
-  return out;
-}
-
 Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest request,
                                                            proto::AdoptResponse* response) {
   const std::set<uint64_t> only(request.chunks().begin(), request.chunks().end());
@@ -67,7 +47,7 @@ Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest r
       if (!record) co_return Fail(record.error());
       // One without a record may turn out to belong to a chunk that is asked for (KeepRequested).
       if (!only.empty() && !only.contains(chunk.value) && *record) continue;
-      if (!AheadOf(chunk, *record ? &**record : nullptr).empty()) out.push_back(chunk);
+      if (!adopter_.AheadOf(chunk, *record ? &**record : nullptr).empty()) out.push_back(chunk);
       if (out.size() < limit) continue;
       response->set_next(chunk.value);
       co_return out;
@@ -76,28 +56,6 @@ Task<Result<std::vector<ChunkId>>> AdoptService::FindAhead(proto::AdoptRequest r
     after = step.back();
     co_await env_.Sleep(Nanos(0));
   }
-}
-
-Result<std::vector<proto::AdoptResponse::Item>> AdoptService::Describe(ChunkId chunk, const record::Chunk* record,
-                                                                       const std::vector<Replica>& ahead) const {
-  std::string path;
-  if (record != nullptr && record->inode() != 0) {
-    auto found = names_.PathOf(InodeId(record->inode()));
-    if (!found) return Fail(found.error());
-    if (*found) path = (*found)->ToString();
-  }
-  std::vector<proto::AdoptResponse::Item> items;
-  for (const Replica& replica : ahead) {
-    proto::AdoptResponse::Item& item = items.emplace_back();
-    item.set_chunk(chunk.value);
-    item.set_path(path);
-    item.set_server(replica.server.value);
-    item.set_version(replica.version.value);
-    item.set_minted(record == nullptr ? 0 : record->minted());
-    item.set_length(replica.length);
-    item.set_state(replica.state);
-  }
-  return items;
 }
 
 uint32_t AdoptService::EpochAboveMarks() const {
@@ -136,7 +94,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
     if (!record) co_return Fail(record.error());
     const record::Chunk* known = *record ? &**record : nullptr;
     if (!request.chunks().empty() && std::ranges::count(request.chunks(), chunk.value) == 0) continue;
-    auto items = Describe(chunk, known, AheadOf(chunk, known));
+    auto items = adopter_.Describe(chunk, known, adopter_.AheadOf(chunk, known));
     if (!items) co_return Fail(items.error());
     for (auto& item : *items) {
       item.set_action("deferred until the master has been restarted");
@@ -154,49 +112,6 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
   }
   response.set_revision(store_.durable_revision());
   co_return response;
-}
-
-Status AdoptService::AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptResponse* response) {
-  auto found = chunks_.Get(chunk);
-  if (!found) return Fail(found.error());
-  const record::Chunk* record = *found ? &**found : nullptr;
-  const std::vector<Replica> ahead = AheadOf(chunk, record);
-  if (ahead.empty()) return {};
-  auto items = Describe(chunk, record, ahead);
-  if (!items) return Fail(items.error());
-  const Adoption plan = PlanAdoption(record, ahead, store_.epoch().number);
-  bool shown = false;
-  if (plan.possible && record->sealed()) {
-    auto found_shown = names_.snapshots().ShowsNow(keys::FileChunk(InodeId(record->inode()), record->index()));
-    if (!found_shown) return Fail(found_shown.error());
-    shown = *found_shown || record->inode() == kKeptInode.value;
-  }
-  for (size_t i = 0; i < ahead.size(); ++i) {
-    std::string action = plan.why;
-    if (plan.Takes(ahead[i])) {
-      action = (plan.record.sealed() ? "adopt at " : "adopt for lease recovery at ") + plan.version.ToString();
-      if (shown) action += "; this also changes the snapshots that contain the chunk";
-    } else if (plan.possible) {
-      action = "not adopted: older than the newest; it can be discarded";
-    }
-    (*items)[i].set_action(std::move(action));
-    *response->add_replicas() = std::move((*items)[i]);
-  }
-  if (!plan.possible || batch == nullptr) return {};
-  if (plan.record.sealed() && record->inode() != kKeptInode.value) {
-    auto file = FileAfterBatch(names_, *batch, InodeId(record->inode()));
-    if (!file) return Fail(file.error());
-    NoteSealedLength(&file->inode, *record, plan.record.length());
-    names_.PutInode(batch, &*file);
-  }
-  chunks_.Put(batch, chunk, plan.record);
-  leases_.Void(chunk);
-  TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, plan.record);
-  PICKET_LOG(env_, kWarning,
-             "chunk {}: by an operator's decision version {} of another history is taken over, "
-             "minted here were {}",
-             ToString(chunk), plan.version.ToString(), Version(record->minted()).ToString());
-  return {};
 }
 
 Status AdoptService::KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
@@ -248,7 +163,7 @@ Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const Fragmen
       const ChunkId owner_id = *match ? (*match)->missing.front().id : ChunkId(of != nullptr ? of->chunk() : id.value);
       const auto owner = chunks_.Get(owner_id);
       if (!owner) co_return Fail(owner.error());
-      auto items = Describe(id, *owner ? &**owner : nullptr, locations_.Of(id));
+      auto items = adopter_.Describe(id, *owner ? &**owner : nullptr, locations_.Of(id));
       if (!items) co_return Fail(items.error());
       for (auto& item : *items) {
         if (header != nullptr && !*header) item.set_action("not adopted: " + header->error().message);
@@ -286,8 +201,8 @@ Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::Coded
   auto found = chunks_.Get(chunk);
   if (!found) co_return Fail(found.error());
   const record::Chunk* record = *found ? &**found : nullptr;
-  const std::vector<Replica> ahead = AheadOf(chunk, record);
-  auto items = Describe(chunk, record, ahead);
+  const std::vector<Replica> ahead = adopter_.AheadOf(chunk, record);
+  auto items = adopter_.Describe(chunk, record, ahead);
   if (!items) co_return Fail(items.error());
   for (size_t i = 0; i < ahead.size(); ++i) {
     auto victim = deletes_.Name(chunk, ahead[i]);
@@ -311,7 +226,7 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
   if (!record) return Fail(record.error());
   if (!*record || !(*record)->integrity()) return {};
   const std::vector<Replica> replicas = locations_.Of(chunk);
-  auto items = Describe(chunk, &**record, replicas);
+  auto items = adopter_.Describe(chunk, &**record, replicas);
   if (!items) return Fail(items.error());
   uint64_t most = 0;
   for (const Replica& replica : replicas) most = std::max(most, replica.length);
@@ -327,6 +242,57 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
              ToString(chunk), most);
   recoverer_.AcceptLoss(InodeId((*record)->inode()), chunk);
   return {};
+}
+
+Task<Result<proto::AdoptResponse>> AdoptService::Page(proto::AdoptRequest request, ProgressReport progress,
+                                                      proto::RestoreReport* report) {
+  proto::AdoptResponse response;
+  auto chunks = co_await FindAhead(request, &response);
+  if (!chunks) co_return Fail(chunks.error());
+  const auto headers = co_await fragments_.ReadHeaders(*chunks);
+  if (!headers) co_return Fail(headers.error());
+  PICKET_CO_TRY(co_await copies_.Prepare(*chunks, request.after() == 0));
+  PICKET_CO_TRY(KeepRequested(request, *headers, &*chunks));
+  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(request, &*headers, &*chunks, &response, progress));
+  PICKET_CO_TRY(serving_.Check());
+  response.set_epoch(store_.epoch().number);
+  const Mono until = env_.Now() + kPageTime;
+  for (ChunkId chunk : *chunks) {
+    if (request.discard()) {
+      PICKET_CO_TRY(serving_.Check());
+      PICKET_CO_TRY(co_await DiscardChunk(chunk, HeaderIn(*headers, chunk), request.dry_run(), &response));
+      if (request.has_after() && env_.Now() >= until) {
+        response.set_next(chunk.value);
+        break;
+      }
+    } else {
+      const auto adopted = adopter_.Adopt(chunk, request.dry_run(), &response);
+      if (!adopted) co_return Fail(adopted.error());
+      if (*adopted) report->set_adopted_chunks(report->adopted_chunks() + 1);
+    }
+  }
+  for (uint64_t chunk : request.chunks()) {
+    if (request.discard() || request.after() != 0) break;
+    PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), request.dry_run(), &response));
+  }
+  if (!request.discard() && request.chunks().empty() && response.next() == 0) {
+    const auto work = std::make_shared<bool>();
+    env_.Spawn(KeepCallerWaiting(&env_, work, progress));
+    PICKET_CO_TRY(co_await leftovers_.Run(request.dry_run(), &response, report));
+  }
+  co_return response;
+}
+
+Task<Status> AdoptService::AdoptAll(proto::RestoreReport* report) {
+  proto::AdoptRequest request;
+  request.set_after(0);
+  do {
+    const auto page = co_await Page(request, {}, report);
+    if (!page) co_return Fail(page.error());
+    PICKET_CO_TRY(co_await store_.ReadBarrier());
+    request.set_after(page->next());
+  } while (request.after() != 0);
+  co_return Status();
 }
 
 Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest request, ProgressReport progress) {
@@ -349,42 +315,17 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
     if (admitted->answer) co_return std::move(*admitted->answer);
     guard = std::move(admitted->guard);
   }
-  proto::AdoptResponse response;
-  auto chunks = co_await FindAhead(request, &response);
-  if (!chunks) co_return Fail(chunks.error());
-  const auto headers = co_await fragments_.ReadHeaders(*chunks);
-  if (!headers) co_return Fail(headers.error());
-  PICKET_CO_TRY(co_await copies_.Prepare(*chunks, request.after() == 0));
-  PICKET_CO_TRY(KeepRequested(request, *headers, &*chunks));
-  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(request, &*headers, &*chunks, &response, progress));
-  PICKET_CO_TRY(serving_.Check());
-  response.set_epoch(store_.epoch().number);
-  // Adoptions are planned and staged without a wait in between: what is read is what is changed.
-  Batch batch;
-  const Mono until = env_.Now() + kPageTime;
-  for (ChunkId chunk : *chunks) {
-    if (request.discard()) {
-      PICKET_CO_TRY(serving_.Check());
-      PICKET_CO_TRY(co_await DiscardChunk(chunk, HeaderIn(*headers, chunk), request.dry_run(), &response));
-      if (request.has_after() && env_.Now() >= until) {
-        response.set_next(chunk.value);
-        break;
-      }
-    } else {
-      PICKET_CO_TRY(AdoptChunk(chunk, request.dry_run() ? nullptr : &batch, &response));
-    }
-  }
-  for (uint64_t chunk : request.chunks()) {
-    if (request.discard() || request.after() != 0) break;
-    PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), request.dry_run(), &response));
-  }
+  proto::RestoreReport ignored;
+  auto page = co_await Page(request, std::move(progress), &ignored);
+  if (!page) co_return page;
+  proto::AdoptResponse response = std::move(*page);
   if (request.dry_run()) {
     HidePaths(names_, request.caller(), response.mutable_replicas());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;
   }
-  auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::ADOPT, std::move(response));
+  auto answer = co_await changes_.Commit(Batch(), request.mutation(), proto::ADOPT, std::move(response));
   co_return answer;
 }
 

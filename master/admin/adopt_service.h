@@ -1,5 +1,5 @@
 // ADOPT: an operator decides what becomes of another history that chunkservers have seen (design §7, F12, D14).
-// Never automatic.
+// `restore-cluster` is such a decision too.
 //
 // 1. A master that stopped with HISTORY_LOST is told to serve all the same: durably, its next activation gets
 //    an epoch above every mark that servers have shown to this process. It serves when it is started again; the
@@ -11,6 +11,7 @@
 // 3. dry_run says the same and does nothing.
 // 4. Fragments are adopted together, as the coding of their chunk (adopt_fragments.h). A decoded copy restores the
 //    chunk that it was made from (adopt_copies.h).
+// 5. The last page also deals with chunks that are missing or have no record (adopt_leftovers.h).
 // Runs on the master's executor.
 #pragma once
 
@@ -21,7 +22,7 @@
 #include "common/rpc/server.h"
 #include "master/admin/adopt_copies.h"
 #include "master/admin/adopt_fragments.h"
-#include "master/admin/adopt_plan.h"
+#include "master/admin/adopt_leftovers.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/location_map.h"
 #include "master/gc/delete_orders.h"
@@ -39,28 +40,30 @@ namespace picket {
 
 class AdoptService {
  public:
-  AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ServerTable& servers,
-               LocationMap& locations, LeaseTable& leases, DeleteOrders& deletes, Recoverer& recoverer,
+  AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks,
+               LocationMap& locations, DeleteOrders& deletes, Recoverer& recoverer,
                const Registration& registration, const Serving& serving, FragmentAdopter& fragments,
-               CopyAdopter& copies)
+               CopyAdopter& copies, ChunkAdopter& adopter, LeftoverAdopter& leftovers)
       : env_(env),
         changes_(changes),
         store_(store),
         names_(names),
         chunks_(chunks),
-        servers_(servers),
         locations_(locations),
-        leases_(leases),
         deletes_(deletes),
         recoverer_(recoverer),
         registration_(registration),
         serving_(serving),
         fragments_(fragments),
-        copies_(copies) {}
+        copies_(copies),
+        adopter_(adopter),
+        leftovers_(leftovers) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
   Task<Result<proto::AdoptResponse>> Serve(proto::AdoptRequest request, ProgressReport progress);
+  // All pages, for a restore. Adds its counts to the report.
+  Task<Status> AdoptAll(proto::RestoreReport* report);
 
   static constexpr size_t kStep = 256;               // chunks looked at between two turns
   static constexpr size_t kMaxChunksPerCall = 5000;  // with replicas ahead, for a client that sends no cursor
@@ -71,15 +74,11 @@ class AdoptService {
  private:
   // One page of the chunks that have replicas ahead, of those asked for. Sets the response's cursor.
   Task<Result<std::vector<ChunkId>>> FindAhead(proto::AdoptRequest request, proto::AdoptResponse* response);
-  std::vector<Replica> AheadOf(ChunkId chunk, const record::Chunk* record) const;
-  // One line of the answer for each replica ahead of the chunk, without the action.
-  Result<std::vector<proto::AdoptResponse::Item>> Describe(ChunkId chunk, const record::Chunk* record,
-                                                           const std::vector<Replica>& ahead) const;
 
   Task<Result<proto::AdoptResponse>> AdoptHistory(proto::AdoptRequest request);
   uint32_t EpochAboveMarks() const;
-  // Plans for the chunk, into the answer and, unless it is null, the batch.
-  Status AdoptChunk(ChunkId chunk, Batch* batch, proto::AdoptResponse* response);
+  // Of a master that serves. What it changes is staged.
+  Task<Result<proto::AdoptResponse>> Page(proto::AdoptRequest request, ProgressReport progress, proto::RestoreReport* report);
   // A fragment or a decoded copy is also asked for by the ID of its chunk.
   Status KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
                        std::vector<ChunkId>* chunks) const;
@@ -99,15 +98,15 @@ class AdoptService {
   MetaStore& store_;
   Namespace& names_;
   ChunkTable& chunks_;
-  ServerTable& servers_;
   LocationMap& locations_;
-  LeaseTable& leases_;
   DeleteOrders& deletes_;
   Recoverer& recoverer_;
   const Registration& registration_;
   const Serving& serving_;
   FragmentAdopter& fragments_;
   CopyAdopter& copies_;
+  ChunkAdopter& adopter_;
+  LeftoverAdopter& leftovers_;
 };
 
 }  // namespace picket

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "common/base/mutation.h"
+#include "common/base/utc_time.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 #include "common/security/credentials.h"
@@ -17,14 +18,6 @@ namespace {
 constexpr Nanos kLongestBackupWait = 1min;      // between looks at the directory, and until the first retry
 constexpr uint64_t kBackupSyncBytes = 8 << 20;  // one large sync would delay the commits on the same disk
 constexpr std::string_view kBackupTimePattern = "00000000T000000Z";
-
-std::string BackupTime(int64_t wall_ns) {
-  const int64_t seconds = wall_ns / 1'000'000'000;
-  const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(seconds / 86'400))};
-  return fmt::format("{:04}{:02}{:02}T{:02}{:02}{:02}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), seconds / 3600 % 24,
-                     seconds / 60 % 60, seconds % 60);
-}
 
 bool IsBackupTime(std::string_view text) {
   return std::ranges::equal(text, kBackupTimePattern, {}, [](char c) { return c >= '0' && c <= '9' ? '0' : c; });
@@ -108,7 +101,8 @@ Task<Status> BackupSchedule::TakeIfDue() {
   // Backups of outdated metadata must not replace better ones.
   PICKET_CO_TRY(serving_.Check());
   const int64_t now_ns = env_.WallNanos();
-  const std::string backup = fmt::format("{}/{}-{}", status_.options.dir, secret_.cluster, BackupTime(now_ns));
+  const std::string backup =
+      fmt::format("{}/{}-{}", status_.options.dir, secret_.cluster, FormatUtc(now_ns, "%Y%m%dT%H%M%SZ"));
   if (co_await fs.Exists(backup)) co_return Status();  // the next second has another name
   status_.running = true;
   const uint64_t id = env_.Random();
@@ -175,7 +169,7 @@ Task<Status> BackupSchedule::Write(std::string backup, uint64_t id) {
   std::string manifest;
   for (uint64_t synced = 0; manifest.empty();) {
     PICKET_CO_TRY(co_await CheckRoom());
-    const auto next = co_await source_.NextPiece(request, /*scheduled=*/true);
+    const auto next = co_await source_.NextPiece(request, BackupService::Reader::kSchedule);
     if (!next && next.error().next_step.empty()) {
       co_return Fail(Error(next.error()).WithNextStep("check the disk that holds the master's metadata"));
     }

@@ -23,6 +23,7 @@ struct BackupService::Backup {
   MetaDatabase::Cursor rows;  // destroyed before it
   FifoLock turn;
   Mono asked{};
+  bool for_archive = false;
   bool begun = false;
   bool ended = false;
   BackupManifest manifest;
@@ -65,6 +66,10 @@ void BackupService::Register(RpcServer* server) {
   server->Handle<proto::METADATA_BACKUP>([this](auto request, Mono) { return Serve(std::move(request)); });
 }
 
+size_t BackupService::CountWithoutArchive() const {
+  return std::ranges::count_if(backups_, [](const auto& entry) { return !entry.second->for_archive; });
+}
+
 void BackupService::ForgetIdle() {
   std::erase_if(backups_, [this](const auto& entry) { return env_.Now() - entry.second->asked >= kIdle; });
 }
@@ -72,14 +77,14 @@ void BackupService::ForgetIdle() {
 void BackupService::ForgetOldestComplete() {
   auto oldest = backups_.end();
   for (auto it = backups_.begin(); it != backups_.end(); ++it) {
-    if (it->second->last.manifest().empty()) continue;
+    if (it->second->last.manifest().empty() || it->second->for_archive) continue;
     if (oldest == backups_.end() || it->second->asked < oldest->second->asked) oldest = it;
   }
   if (oldest != backups_.end()) backups_.erase(oldest);
 }
 
 Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::MetadataBackupRequest& request,
-                                                                   bool scheduled) {
+                                                                   Reader reader) {
   ForgetIdle();
   if (const auto found = backups_.find(request.backup()); found != backups_.end()) return found->second;
   if (request.offset() != 0) {
@@ -87,15 +92,16 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
         Error(Code::kNotFound, "the backup was interrupted: the master restarted, or the client was idle for too long")
             .WithNextStep("run the backup again"));
   }
-  if (backups_.size() >= kMaxBackups) ForgetOldestComplete();
-  if (backups_.size() >= kMaxBackups && !scheduled) {
+  if (CountWithoutArchive() >= kMaxBackups && reader != Reader::kArchive) ForgetOldestComplete();
+  if (CountWithoutArchive() >= kMaxBackups && reader == Reader::kClient) {
     return Fail(Code::kUnavailable,
-                fmt::format("{} other metadata backups are in progress; try again later", backups_.size()));
+                fmt::format("{} other metadata backups are in progress; try again later", CountWithoutArchive()));
   }
   PICKET_TRY(store_.CheckReadable());
   // It would hold the database, which is opened again as soon as there is room.
   if (store_.out_of_room()) return Fail(Code::kUnavailable, store_.CheckWritable().error().message + "; back up later");
   auto backup = std::make_shared<Backup>(env_, store_.database());
+  backup->for_archive = reader == Reader::kArchive;
   backup->manifest.cluster = secret_.cluster;
   backup->manifest.backup = request.backup();
   backup->manifest.epoch = store_.epoch();
@@ -126,9 +132,9 @@ Task<> BackupService::LoadLastBackup(std::string file) {
 }
 
 Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request,
-                                                                     bool scheduled) {
+                                                                     Reader reader) {
   if (request.offset() == 0) PICKET_CO_TRY(co_await store_.AwaitApplied(5s));
-  auto found = Find(request, scheduled);
+  auto found = Find(request, reader);
   if (!found) co_return Fail(found.error());
   const std::shared_ptr<Backup> backup = std::move(*found);
   backup->asked = env_.Now();
@@ -161,8 +167,10 @@ Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::Meta
     backup->manifest.bytes = backup->pages.bytes();
     backup->manifest.crc = backup->pages.crc();
     next.set_manifest(FormatManifest(backup->manifest, secret_));
-    PICKET_LOG(env_, kInfo, "a backup of the metadata as of revision {} is taken: {} rows, {} bytes",
-               backup->manifest.revision, backup->manifest.rows, backup->manifest.bytes);
+    if (!backup->for_archive) {
+      PICKET_LOG(env_, kInfo, "a backup of the metadata as of revision {} is taken: {} rows, {} bytes",
+                 backup->manifest.revision, backup->manifest.rows, backup->manifest.bytes);
+    }
   }
   backup->last_offset = request.offset();
   backup->last = std::move(next);

@@ -30,16 +30,17 @@ class BackupService {
   // Before server->Start.
   void Register(RpcServer* server);
   Task<Result<proto::MetadataBackupResponse>> Serve(proto::MetadataBackupRequest request);
-  // Serve without the check of the caller. The `scheduled` backup, of which there is one at a time, is exempt from
-  // kMaxBackups, so that slow or abandoned copies cannot block it.
-  Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request, bool scheduled = false);
+  // Only clients are limited by kMaxBackups, so that their slow or abandoned copies cannot block the master's own.
+  enum class Reader { kClient, kSchedule, kArchive };
+  // Serve without the check of the caller.
+  Task<Result<proto::MetadataBackupResponse>> NextPiece(proto::MetadataBackupRequest request, Reader reader = Reader::kClient);
   // Reads last_served_ns from that file, and keeps it there from now on. A missing or damaged file means never.
   Task<> LoadLastBackup(std::string file);
   // When a client last received the end of a backup from this master; 0: never.
   int64_t last_served_ns() const { return last_served_ns_; }
   // Releases the tables that the backup holds.
   void Forget(uint64_t backup) { backups_.erase(backup); }
-  size_t under_way() const { return backups_.size(); }
+  size_t under_way() const { return CountWithoutArchive(); }
 
   static constexpr size_t kPiece = 256 << 10;     // bytes read at a time, about: …
   static constexpr size_t kMaxPiece = 1 << 20;    // … a row may be larger
@@ -50,7 +51,8 @@ class BackupService {
 
  private:
   struct Backup;
-  Result<std::shared_ptr<Backup>> Find(const proto::MetadataBackupRequest& request, bool scheduled);
+  Result<std::shared_ptr<Backup>> Find(const proto::MetadataBackupRequest& request, Reader reader);
+  size_t CountWithoutArchive() const;
   void ForgetIdle();
   void ForgetOldestComplete();
 

@@ -147,20 +147,26 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Act(proto::Quarantine
   co_return response;
 }
 
+Task<Status> QuarantineService::BringBack(ServerId server, ChunkId chunk, std::string name) {
+  const Server* row = servers_.Find(server);
+  const uint64_t session = row == nullptr ? 0 : row->session;
+  proto::RestoreReplicaRequest order;
+  order.set_name(std::move(name));
+  auto restored = co_await orders_.Send<proto::RestoreReplicaResponse>(
+      proto::RESTORE_REPLICA, server, row == nullptr ? Incarnation() : row->incarnation, orders_.NewAttempt(),
+      std::move(order), kOrderTimeout);
+  if (!restored) co_return Fail(restored.error());
+  if (servers_.FindSession(server, session) != nullptr) {
+    locations_.Update(chunk, FromReport(server, session, restored->replica()));
+    locations_.attention().Add(chunk);
+  }
+  co_return Status();
+}
+
 Task<> QuarantineService::Restore(ServerId server, std::vector<proto::QuarantineEntry*> entries) {
   for (proto::QuarantineEntry* entry : entries) {
-    const Server* row = servers_.Find(server);
-    const uint64_t session = row == nullptr ? 0 : row->session;
-    proto::RestoreReplicaRequest order;
-    order.set_name(entry->name());
-    auto restored = co_await orders_.Send<proto::RestoreReplicaResponse>(
-        proto::RESTORE_REPLICA, server, row == nullptr ? Incarnation() : row->incarnation, orders_.NewAttempt(),
-        std::move(order), kOrderTimeout);
-    if (!restored) {
-      entry->set_refused(restored.error().ToString());
-    } else if (servers_.FindSession(server, session) != nullptr) {
-      locations_.Update(ChunkId(entry->chunk()), FromReport(server, session, restored->replica()));
-    }
+    const Status restored = co_await BringBack(server, ChunkId(entry->chunk()), entry->name());
+    if (!restored) entry->set_refused(restored.error().ToString());
   }
 }
 
@@ -189,6 +195,11 @@ Task<Status> QuarantineService::Purge(ServerId server, std::vector<proto::Quaran
     }
   }
   if (order.names_size() == 0) co_return Status();
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  if (!force && archived_ && !co_await archived_()) {
+    co_return Fail(Error(Code::kUnavailable, "the metadata archive is behind, and a restore from it may need these replicas")
+                       .WithNextStep("see 'picket cluster status'; --force purges them anyway"));
+  }
   auto boot = BootOf(server);
   if (!boot) co_return Fail(boot.error());
   auto purged = co_await orders_.Send<proto::PurgeQuarantineResponse>(

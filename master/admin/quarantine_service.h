@@ -14,6 +14,7 @@
 #include "common/rpc/server.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
+#include "master/chunks/consent.h"
 #include "master/chunks/location_map.h"
 #include "master/chunks/safe_mode.h"
 #include "master/namespace/namespace.h"
@@ -41,6 +42,9 @@ class QuarantineService {
 
   // Before server->Start.
   void Register(RpcServer* server);
+  void SetArchiveBarrier(ArchiveBarrier barrier) { archived_ = std::move(barrier); }
+  // Has the server take that entry out of its quarantine.
+  Task<Status> BringBack(ServerId server, ChunkId chunk, std::string name);
   // kNotFound: no such server has registered; what the server answers. An entry that the action did not touch
   // says why; one that is gone already counts as purged.
   Task<Result<proto::QuarantineResponse>> Serve(proto::QuarantineRequest request);
@@ -70,6 +74,7 @@ class QuarantineService {
   LocationMap& locations_;
   Orders& orders_;
   const SafeMode& safe_mode_;
+  ArchiveBarrier archived_;
 };
 
 }  // namespace picket

@@ -63,6 +63,7 @@ Task<Result<proto::ScrubResponse>> ScrubService::Serve(proto::ScrubRequest reque
     hop.set_port(server.endpoint.port);
     hop.set_incarnation(server.incarnation.value);
     asks.push_back(Ask(this, std::move(hop), request.now()));
+    if (request.now()) started_(id);
   }
   if (asks.empty() && request.server() != 0) {
     co_return Fail(

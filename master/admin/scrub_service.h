@@ -17,8 +17,10 @@ namespace picket {
 
 class ScrubService {
  public:
-  ScrubService(Env& env, Namespace& names, ChunkTable& chunks, ServerTable& servers, Orders& orders)
-      : env_(env), names_(names), chunks_(chunks), servers_(servers), orders_(orders) {}
+  // `started` is called for each server whose scrub an operator starts.
+  ScrubService(Env& env, Namespace& names, ChunkTable& chunks, ServerTable& servers, Orders& orders,
+               std::function<void(ServerId)> started)
+      : env_(env), names_(names), chunks_(chunks), servers_(servers), orders_(orders), started_(std::move(started)) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -39,6 +41,7 @@ class ScrubService {
   ChunkTable& chunks_;
   ServerTable& servers_;
   Orders& orders_;
+  const std::function<void(ServerId)> started_;
 };
 
 }  // namespace picket

@@ -1,5 +1,5 @@
 // Attachments: the leases under which mounts hold write sessions, range locks and kept files
-// (docs/protocol/attachments.md).
+// (docs/protocol/mount.md).
 //
 // 1. An attachment is live, then ended, then removed, and never goes back (I336). Its row says which.
 // 2. IDs are epoch << 32 | n, like generations, so none is used twice.

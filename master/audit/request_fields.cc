@@ -22,7 +22,7 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     "recursive", "skip_trash", "overwrite", "lock", "create", "force", "dry_run", "discard", "now", "give_up", "as_of",
     // New values.
     "mode", "owner", "group", "acl", "xattr", "length", "replication", "max_names", "max_bytes", "clear_names",
-    "clear_bytes", "trash_retention_ms", "from_directory", "policy",
+    "clear_bytes", "trash_retention_ms", "from_directory", "policy", "schedule",
     // Security.
     "principal", "change", "serial", "renewer", "lifetime_ms", "all_users", "clear_payloads", "host", "roles", "count",
     "keep_tokens", "preview_import",

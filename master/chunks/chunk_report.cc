@@ -1,5 +1,7 @@
 #include "master/chunks/chunk_report.h"
 
+#include <algorithm>
+
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -34,7 +36,8 @@ Status ChunkReports::Begin(ServerId server) {
   }
   if (reporting_.size() >= kMostAtOnce || env_.Buggify("report_waits")) {
     Error error(Code::kWaitingFor, "the reports of other chunkservers come first");
-    error.retry_after_ms = 8000;  // with chance added, less than makes a server suspect
+    // With chance added, the longest is less than makes a server suspect.
+    error.retry_after_ms = static_cast<uint32_t>(std::clamp<size_t>(8 * servers_.all().size(), 1000, 8000));
     return Fail(std::move(error).WithNextStep("report again"));
   }
   reporting_.insert(server);

@@ -125,17 +125,16 @@ Result<std::vector<ChunkRow>> ChunkTable::OfFile(InodeId inode, uint64_t first_i
 }
 
 Result<std::vector<ChunkRow>> ChunkTable::Scan(ChunkId after, size_t limit) const {
-  auto rows = store_.Scan(keys::kChunks, keys::Chunk(after), limit);
-  if (!rows) return Fail(rows.error());
+  constexpr size_t kUsualLimit = 256;
   std::vector<ChunkRow> chunks;
-  chunks.reserve(rows->size());
-  for (const MetaRow& row : *rows) {
-    ChunkRow chunk{ChunkId(keys::LastNumber(row.key)), {}};
-    if (!chunk.record.ParseFromString(row.value)) {
-      return Fail(Code::kCorrupt, "the record of chunk " + ToString(chunk.id) + " does not parse");
-    }
-    chunks.push_back(std::move(chunk));
-  }
+  chunks.reserve(std::min(limit, kUsualLimit));
+  ChunkId damaged;
+  PICKET_TRY(store_.Scan(keys::kChunks, keys::Chunk(after), limit, [&](std::string_view key, std::string_view value) {
+    ChunkRow& chunk = chunks.emplace_back();
+    chunk.id = ChunkId(keys::LastNumber(key));
+    if (!chunk.record.ParseFromArray(value.data(), static_cast<int>(value.size()))) damaged = chunk.id;
+  }));
+  if (damaged) return Fail(Code::kCorrupt, "the record of chunk " + ToString(damaged) + " does not parse");
   return chunks;
 }
 

@@ -17,6 +17,7 @@ Task<Result<proto::HeartbeatResponse>> HeartbeatService::Serve(proto::HeartbeatR
   if (response && (response->forget_size() > 0 || response->purge_quarantine_size() > 0)) {
     // What is agreed to for good rests on rows that a crash may still take back.
     PICKET_CO_TRY(co_await store_.ReadBarrier());
+    if (archived_ && response->purge_quarantine_size() > 0 && !co_await archived_()) response->clear_purge_quarantine();
     PICKET_CO_TRY(serving_.Check());
     response->set_revision(store_.durable_revision());
   }

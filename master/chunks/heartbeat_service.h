@@ -9,6 +9,7 @@
 #include "master/chunks/chunk_report.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
+#include "master/chunks/consent.h"
 #include "master/chunks/safe_mode.h"
 #include "master/servers/lease_table.h"
 #include "master/servers/server_table.h"
@@ -39,6 +40,8 @@ class HeartbeatService {
   // `observer` gets the `activity` of each heartbeat that is not late.
   using ActivityObserver = std::function<void(const Server&, const std::string& activity)>;
   void OnActivity(ActivityObserver observer) { on_activity_ = std::move(observer); }
+  // Archiver::AwaitArchived.
+  void SetArchiveBarrier(ArchiveBarrier barrier) { archived_ = std::move(barrier); }
   // kNotFound: not the session of a registered server; it registers again.
   Result<proto::HeartbeatResponse> Beat(const proto::HeartbeatRequest& request);
 
@@ -60,6 +63,7 @@ class HeartbeatService {
   const ChunkView& view_;
   const SafeMode& safe_mode_;
   ActivityObserver on_activity_;
+  ArchiveBarrier archived_;
 };
 
 }  // namespace picket

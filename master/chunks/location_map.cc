@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/check.h"
 #include "common/base/mutation.h"
 
 namespace picket {
@@ -27,29 +28,34 @@ ReplicaFacts FactsOf(const Replica& replica, Incarnation incarnation) {
 // ---- entries ---------------------------------------------------------------------------------------
 
 uint32_t LocationMap::SourceOf(ServerId server, uint64_t session) {
-  const auto [known, is_new] = source_of_.try_emplace({server, session}, static_cast<uint32_t>(sources_.size()));
-  if (!is_new) return known->second;
-  if (free_sources_.empty()) {
-    sources_.push_back(Source{server, session});
-  } else {
+  const Source wanted{server, session};
+  if (recent_source_ < sources_.size() && sources_[recent_source_].entries > 0 &&
+      sources_[recent_source_].key() == wanted.key()) {
+    return recent_source_;
+  }
+  const auto [known, is_new] = source_of_.try_emplace(wanted.key(), static_cast<uint32_t>(sources_.size()));
+  if (is_new && free_sources_.empty()) {
+    sources_.push_back(wanted);
+  } else if (is_new) {
     known->second = free_sources_.back();
     free_sources_.pop_back();
-    sources_[known->second] = Source{server, session};
+    sources_[known->second] = wanted;
   }
-  return known->second;
+  return recent_source_ = known->second;
 }
 
 void LocationMap::Release(uint32_t source) {
   Source& from = sources_[source];
+  --entry_count_;
+  if (from.hint) --hint_count_;
   if (--from.entries > 0) return;
-  source_of_.erase({from.server, from.session});
+  source_of_.erase(from.key());
   free_sources_.push_back(source);
 }
 
-LocationMap::Entry LocationMap::Packed(ChunkId chunk, const Replica& replica) {
-  static_assert(sizeof(Entry) == 48);
+// Counts it for its source.
+LocationMap::Entry LocationMap::Packed(const Replica& replica) {
   Entry entry;
-  entry.chunk = chunk;
   entry.version = replica.version;
   entry.generation = replica.generation;
   entry.instance = replica.instance;
@@ -59,6 +65,8 @@ LocationMap::Entry LocationMap::Packed(ChunkId chunk, const Replica& replica) {
   entry.state = static_cast<uint8_t>(proto::ReplicaState_IsValid(replica.state) ? replica.state
                                                                                 : proto::REPLICA_STATE_UNKNOWN);
   entry.leaving = replica.leaving;
+  ++sources_[entry.source].entries;
+  ++entry_count_;
   return entry;
 }
 
@@ -76,11 +84,20 @@ Replica LocationMap::Unpacked(const Entry& entry) const {
   return replica;
 }
 
-LocationMap::Entry* LocationMap::EntryOf(ChunkId chunk, ServerId server) {
-  for (Entry& entry : replicas_.Of(chunk)) {
-    if (sources_[entry.source].server == server) return &entry;
-  }
-  return nullptr;
+std::optional<LocationMap::Entry> LocationMap::EntryOf(ChunkId chunk, ServerId server) const {
+  std::optional<Entry> found;
+  table_.ForEach(chunk, [&](const Entry& entry) {
+    if (sources_[entry.source].server == server) found = entry;
+  });
+  return found;
+}
+
+void LocationMap::Erase(ChunkId chunk, uint32_t source) {
+  const auto chunks = chunks_of_.find(sources_[source].server);
+  chunks->second.Erase(chunk);
+  if (chunks->second.empty()) chunks_of_.erase(chunks);
+  table_.Erase(chunk, source);
+  Release(source);
 }
 
 // ---- what is asked ---------------------------------------------------------------------------------
@@ -91,42 +108,29 @@ bool LocationMap::AnyCorrupt(ChunkId chunk, Version at_least) const {
   });
 }
 
-std::vector<Replica> LocationMap::Of(ChunkId chunk) const {
-  const auto entries = replicas_.Of(chunk);
+std::vector<Replica> LocationMap::Collect(ChunkId chunk, bool hints) const {
+  constexpr size_t kUsualReplicas = 3;
   std::vector<Replica> out;
-  out.reserve(entries.size());
-  for (const Entry& entry : entries) out.push_back(Unpacked(entry));
+  table_.ForEach(chunk, [&](const Entry& entry) {
+    if (sources_[entry.source].hint != hints && !PICKET_MUTANT(hints_are_hidden)) return;
+    out.reserve(kUsualReplicas);
+    out.push_back(Unpacked(entry));
+  });
   std::ranges::sort(out, {}, &Replica::server);
   return out;
 }
 
-std::optional<Replica> LocationMap::Find(ChunkId chunk, ServerId server) const {
-  for (const Entry& entry : replicas_.Of(chunk)) {
-    if (sources_[entry.source].server == server) return Unpacked(entry);
-  }
-  return std::nullopt;
-}
+std::vector<Replica> LocationMap::Of(ChunkId chunk) const { return Collect(chunk, /*hints=*/false); }
 
-std::vector<ChunkId> LocationMap::Next(ChunkId after, size_t limit) const {
-  std::vector<ChunkId> out;
-  replicas_.Above(after, [&](const Entry& entry) {
-    if (!out.empty() && out.back() == entry.chunk) return true;
-    if (out.size() == limit) return false;
-    out.push_back(entry.chunk);
-    return true;
-  });
-  return out;
+std::optional<Replica> LocationMap::Find(ChunkId chunk, ServerId server) const {
+  const std::optional<Entry> entry = EntryOf(chunk, server);
+  if (!entry || sources_[entry->source].hint) return std::nullopt;
+  return Unpacked(*entry);
 }
 
 std::vector<ChunkId> LocationMap::NextOf(ServerId server, ChunkId after, size_t limit) const {
-  std::vector<ChunkId> out;
   const auto of = chunks_of_.find(server);
-  if (of == chunks_of_.end() || limit == 0) return out;
-  of->second.Above(after, [&](ChunkId chunk) {
-    out.push_back(chunk);
-    return out.size() < limit;
-  });
-  return out;
+  return of == chunks_of_.end() ? std::vector<ChunkId>() : of->second.Next(after, limit);
 }
 
 // ---- what is said ----------------------------------------------------------------------------------
@@ -137,69 +141,99 @@ void LocationMap::Update(ChunkId chunk, const Replica& replica) {
     if (deleted->second == replica.instance && !PICKET_MUTANT(deleted_stays_gone)) return;
     deleted_.erase(deleted);
   }
-  Entry* const known = EntryOf(chunk, replica.server);
-  if (known == nullptr) {
-    const Entry entry = Packed(chunk, replica);
-    ++sources_[entry.source].entries;
-    replicas_.Insert(entry);
+  const std::optional<Entry> known = EntryOf(chunk, replica.server);
+  if (!known) {
+    table_.Add(chunk, Packed(replica));
     chunks_of_[replica.server].Insert(chunk);
+    ++changes_;
     return;
   }
-  const Replica before = Unpacked(*known);
-  if (before.session == replica.session && before.instance == replica.instance) {
-    const bool unseals =
-        before.state == proto::SEALED && (replica.state == proto::OPEN || replica.state == proto::CREATING);
-    if (replica.version < before.version || (replica.version == before.version && unseals)) return;
+  if (!sources_[known->source].hint) {
+    const Replica before = Unpacked(*known);
+    if (before.session == replica.session && before.instance == replica.instance) {
+      const bool unseals =
+          before.state == proto::SEALED && (replica.state == proto::OPEN || replica.state == proto::CREATING);
+      if (replica.version < before.version || (replica.version == before.version && unseals)) return;
+    }
+    const bool was_sealed = before.state == proto::SEALED;
+    if (was_sealed && (replica.state != proto::SEALED || replica.version != before.version)) attention_.Add(chunk);
   }
-  const bool was_sealed = before.state == proto::SEALED;
-  if (was_sealed && (replica.state != proto::SEALED || replica.version != before.version)) attention_.Add(chunk);
-  const bool ordered = before.leaving == Leaving::kOrdered && before.instance == replica.instance;
-  const uint32_t source = known->source;
-  *known = Packed(chunk, replica);
-  known->leaving = ordered ? Leaving::kOrdered : Leaving::kNo;
-  ++sources_[known->source].entries;
-  Release(source);
+  const bool ordered = known->leaving == Leaving::kOrdered && known->instance == replica.instance;
+  Entry entry = Packed(replica);
+  entry.leaving = ordered ? Leaving::kOrdered : Leaving::kNo;
+  if (entry != *known) ++changes_;
+  table_.Replace(chunk, known->source, entry);
+  Release(known->source);
 }
 
 void LocationMap::Remove(ChunkId chunk, ServerId server) {
   deleted_.erase({server, chunk});
-  const Entry* const gone = EntryOf(chunk, server);
-  if (gone == nullptr) return;
-  if (gone->state == proto::SEALED && gone->leaving == Leaving::kNo) attention_.Add(chunk);
-  const uint32_t source = gone->source;
-  replicas_.Erase(chunk, *gone);
-  Release(source);
-  SortedBlocks<ChunkId>& chunks = chunks_of_[server];
-  chunks.Erase(chunk, chunks.Of(chunk).front());
+  const std::optional<Entry> gone = EntryOf(chunk, server);
+  if (!gone) return;
+  const bool counted = !sources_[gone->source].hint && gone->state == proto::SEALED && gone->leaving == Leaving::kNo;
+  if (counted) attention_.Add(chunk);
+  Erase(chunk, gone->source);
+  ++changes_;
 }
 
 void LocationMap::Remove(ChunkId chunk, ServerId server, InstanceId instance) {
-  const Entry* const replica = EntryOf(chunk, server);
-  if (replica == nullptr || replica->instance != instance) return;
+  const std::optional<Replica> replica = Find(chunk, server);
+  if (!replica || replica->instance != instance) return;
   Remove(chunk, server);
   deleted_[{server, chunk}] = instance;
 }
 
 void LocationMap::SetLeaving(ChunkId chunk, ServerId server, InstanceId instance, Leaving leaving) {
-  Entry* const replica = EntryOf(chunk, server);
-  if (replica != nullptr && replica->instance == instance) replica->leaving = leaving;
+  std::optional<Entry> entry = EntryOf(chunk, server);
+  if (!entry || entry->instance != instance || sources_[entry->source].hint) return;
+  entry->leaving = leaving;
+  table_.Replace(chunk, entry->source, *entry);
+  ++changes_;
 }
 
 bool LocationMap::EndReport(ServerId server, uint64_t session, ChunkId* after, size_t limit) {
   if (!*after) deleted_.erase(deleted_.lower_bound({server, ChunkId()}), deleted_.upper_bound({server, ChunkId(UINT64_MAX)}));
+  const auto present = Source{server, session}.key();
   // As a rule a new session has named all that the ones before it had: then no entry of theirs is left.
   const auto earlier = [&] {
-    auto of = source_of_.lower_bound({server, 0});
-    if (of != source_of_.end() && of->first == std::pair(server, session)) ++of;
-    return of != source_of_.end() && of->first.first == server;
+    auto of = source_of_.lower_bound(Source{server}.key());
+    if (of != source_of_.end() && of->first == present) ++of;
+    return of != source_of_.end() && sources_[of->second].server == server;
   };
   if (!earlier()) return true;
   const std::vector<ChunkId> chunks = NextOf(server, *after, limit);
   for (ChunkId chunk : chunks) {
-    if (Find(chunk, server)->session != session) Remove(chunk, server);
+    if (sources_[EntryOf(chunk, server)->source].key() != present) Remove(chunk, server);
   }
   if (!chunks.empty()) *after = chunks.back();
   return chunks.size() < limit || !earlier();
+}
+
+// ---- hints -----------------------------------------------------------------------------------------
+
+void LocationMap::AdoptHints(LocationMap standby) {
+  PICKET_CHECK(entry_count_ == 0);
+  table_ = std::move(standby.table_);
+  chunks_of_ = std::move(standby.chunks_of_);
+  sources_ = std::move(standby.sources_);
+  free_sources_ = std::move(standby.free_sources_);
+  entry_count_ = hint_count_ = standby.entry_count_;
+  for (const auto& [key, source] : standby.source_of_) {
+    sources_[source].hint = true;
+    source_of_[sources_[source].key()] = source;
+  }
+}
+
+void LocationMap::DropHints(size_t limit) {
+  const auto source = std::ranges::find_if(sources_, [](const Source& s) { return s.hint && s.entries > 0; });
+  if (source == sources_.end()) return;
+  const ServerId server = source->server;
+  const std::vector<ChunkId> chunks =
+      NextOf(server, dropped_up_to_.first == server ? dropped_up_to_.second : ChunkId(), limit);
+  for (const ChunkId chunk : chunks) {
+    if (const uint32_t from = EntryOf(chunk, server)->source; sources_[from].hint) Erase(chunk, from);
+  }
+  dropped_up_to_ = {server, chunks.size() < limit ? ChunkId() : chunks.back()};
 }
 
 }  // namespace picket

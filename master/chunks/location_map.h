@@ -10,31 +10,27 @@
 // 5. From the moment a delete order may have left, its victim counts as gone, until the order was refused or
 //    a later report shows the replica (F13).
 // 6. An instance whose deletion was answered does not come back by a report that was on its way then.
-// 7. A replica takes 48 bytes, and 8 more in the index of its server's chunks: there may be tens of millions.
+// 7. Hints are what servers reported to this master while it was a standby. Only HintsOf shows them (I157). Each is
+//    replaced in place by its server's report, so a takeover needs no second map.
 // Runs on the master's executor.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "common/base/ids.h"
 #include "master/chunks/attention.h"
+#include "master/chunks/chunk_set.h"
 #include "master/chunks/replica_judge.h"
-#include "master/chunks/sorted_blocks.h"
+#include "master/chunks/replica_table.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket {
-
-// Whether an order to delete a replica may have left.
-enum class Leaving : uint8_t {
-  kNo,
-  kOrdered,     // the order is under way: no report says what becomes of it
-  kUnanswered,  // it failed, and may have been done
-};
 
 struct Replica {
   ServerId server;
@@ -65,15 +61,26 @@ class LocationMap {
   void Remove(ChunkId chunk, ServerId server, InstanceId instance);
   // An order to delete exactly that instance leaves, or has ended in that way. No entry of it: nothing.
   void SetLeaving(ChunkId chunk, ServerId server, InstanceId instance, Leaving leaving);
-  // The chunks above `after` of which there is a replica, in the order of ids, at most `limit`.
-  std::vector<ChunkId> Next(ChunkId after, size_t limit) const;
-  // Those above `after` of which that server has a replica, in the order of ids, at most `limit`.
+  // The chunks above `after` of which there is a replica or a hint, in the order of ids, at most `limit`.
+  std::vector<ChunkId> Next(ChunkId after, size_t limit) const { return table_.Next(after, limit); }
+  // Of those, the ones whose replicas differ, or are more than three.
+  std::vector<ChunkId> NextIrregular(ChunkId after, size_t limit) const { return table_.NextIrregular(after, limit); }
+  // Those above `after` of which that server has a replica or a hint, in the order of ids, at most `limit`.
   std::vector<ChunkId> NextOf(ServerId server, ChunkId after, size_t limit) const;
   // The report of `session` is complete: entries of the server's earlier ones go. Looks at no more than `limit` chunks
   // above `*after`, which moves on. True: that was all.
   bool EndReport(ServerId server, uint64_t session, ChunkId* after, size_t limit);
 
-  size_t replica_count() const { return replicas_.size(); }
+  // Takes over the entries of a standby's map as hints. REQUIRES: this one is empty.
+  void AdoptHints(LocationMap standby);
+  std::vector<Replica> HintsOf(ChunkId chunk) const { return Collect(chunk, /*hints=*/true); }
+  // Drops the hints among the next `limit` chunks of a server that has some.
+  void DropHints(size_t limit);
+
+  size_t replica_count() const { return entry_count_ - hint_count_; }
+  size_t hint_count() const { return hint_count_; }
+  // Rises whenever a replica comes, goes or changes.
+  uint64_t changes() const { return changes_; }
   Attention& attention() { return attention_; }
 
  private:
@@ -82,34 +89,32 @@ class LocationMap {
     ServerId server;
     uint64_t session = 0;
     size_t entries = 0;
+    bool hint = false;
+    auto key() const { return std::tuple(server, hint, session); }
   };
-  // A Replica, small.
-  struct Entry {
-    ChunkId chunk;
-    Version version;
-    Generation generation;
-    InstanceId instance;
-    uint32_t source = 0;  // in sources_
-    uint32_t length = 0;  // none is longer than kMaxLength, which no record has
-    uint32_t digest = 0;
-    uint8_t state = 0;
-    Leaving leaving = Leaving::kNo;
-    friend ChunkId KeyOf(const Entry& entry) { return entry.chunk; }
-  };
-  static constexpr uint32_t kMaxLength = UINT32_MAX;
+  using Entry = ReplicaTable::Entry;
+  static constexpr uint32_t kMaxLength = UINT32_MAX;  // which no record has
 
   Replica Unpacked(const Entry& entry) const;
-  Entry Packed(ChunkId chunk, const Replica& replica);
+  Entry Packed(const Replica& replica);
   uint32_t SourceOf(ServerId server, uint64_t session);
-  Entry* EntryOf(ChunkId chunk, ServerId server);
+  // A hint too.
+  std::optional<Entry> EntryOf(ChunkId chunk, ServerId server) const;
+  std::vector<Replica> Collect(ChunkId chunk, bool hints) const;
+  void Erase(ChunkId chunk, uint32_t source);
   // Those that have no entry any more are used again.
   void Release(uint32_t source);
 
-  SortedBlocks<Entry> replicas_;
-  std::unordered_map<ServerId, SortedBlocks<ChunkId>> chunks_of_;
+  ReplicaTable table_;
+  std::unordered_map<ServerId, ChunkSet> chunks_of_;
   std::vector<Source> sources_;
   std::vector<uint32_t> free_sources_;
-  std::map<std::pair<ServerId, uint64_t>, uint32_t> source_of_;
+  std::map<std::tuple<ServerId, bool, uint64_t>, uint32_t> source_of_;  // by Source::key
+  uint32_t recent_source_ = 0;
+  size_t entry_count_ = 0;
+  size_t hint_count_ = 0;
+  uint64_t changes_ = 0;
+  std::pair<ServerId, ChunkId> dropped_up_to_;  // by DropHints
   // Deleted, and not yet told by their servers: as many as one heartbeat tells.
   std::map<std::pair<ServerId, ChunkId>, InstanceId> deleted_;
   Attention attention_;

@@ -1,6 +1,5 @@
 #include "master/chunks/replica_judge.h"
 
-#include "common/base/erasure/code.h"
 #include "common/base/mutation.h"
 #include "master/txn/history.h"
 
@@ -12,10 +11,6 @@ bool HasSealedContent(const record::Chunk& record, const ReplicaFacts& replica) 
   if (replica.length != record.length()) return false;
   // An open replica reports no digest.
   return replica.state != proto::SEALED || replica.digest == record.digest() || PICKET_MUTANT(sealed_digest);
-}
-
-bool MayBeCodedOrDecoded(const ReplicaFacts& replica) {
-  return IsFragmentVersion(replica.version) || FragmentLayout::Applies(kErasureCodes.front(), replica.length);
 }
 
 Worth JudgeOfSealed(const record::Chunk& record, const ReplicaFacts& replica) {
@@ -51,9 +46,7 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
   const bool vouched = record != nullptr && replica.version.value == record->current();
   if (replica.version && !vouched && !IsOfHistory(history, replica.version.epoch())) return Worth::kAhead;
   if (record == nullptr && replica.version.epoch() < AdoptedEpoch(history)) return Worth::kAhead;
-  if (record == nullptr && MayBeCodedOrDecoded(replica) && IsFromBeforeRestore(history, replica.version)) {
-    return Worth::kAhead;
-  }
+  if (record == nullptr && IsFromBeforeRestore(history, replica.version)) return Worth::kAhead;
   return JudgeReplica(record, history.back().epoch(), replica);
 }
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cmath>
+#include <unordered_map>
+#include <utility>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -133,17 +135,29 @@ void SafeMode::ForceExit(Batch* batch) {
 
 // ---- counting --------------------------------------------------------------------------------------
 
-Task<Result<SafeModeCount>> SafeMode::Count() const {
+Task<Result<SafeModeCount>> SafeMode::Count() {
   SafeModeCount count;
   ChunkId after;
-  for (;;) {
+  std::unordered_map<ServerId, ServerAvailability> known;
+  Mono known_since = env_.Now();
+  const std::function<ServerAvailability(ServerId)> availability = [&](ServerId id) {
+    const auto [entry, is_new] = known.try_emplace(id);
+    if (is_new) entry->second = view_.AvailabilityOf(id);
+    return entry->second;
+  };
+  for (bool awaited = false, begun_again = false;;) {
+    const Mono begun = env_.Now();
+    if (begun - known_since >= kInterval) {
+      known.clear();
+      known_since = begun;
+    }
     auto rows = chunks_.Scan(after, kStep);
     if (!rows) co_return Fail(rows.error());
     for (const ChunkRow& row : *rows) {
       const bool must_exist = row.record.inode() != 0 && (row.record.sealed() || PICKET_MUTANT(count_unsealed));
       if (!must_exist || (IsFragment(row.record) && !PICKET_MUTANT(safe_mode_fragments))) continue;
       ++count.chunks;
-      const Redundancy redundancy = view_.RedundancyOf(row.id, row.record);
+      const Redundancy redundancy = JudgeRedundancy(row.record, view_.Replicas(row.id, &row.record), availability);
       // Only repair can make damaged copies whole, and it waits for the end of safe mode.
       const bool reported = redundancy.CanBeRead(&Redundancy::readable_in_session) ||
                             (redundancy.MayBeSalvaged() && !PICKET_MUTANT(safe_mode_salvage));
@@ -153,12 +167,26 @@ Task<Result<SafeModeCount>> SafeMode::Count() const {
     }
     if (rows->size() < kStep) co_return count;
     after = rows->back().id;
-    co_await env_.Sleep(Nanos(0));
+    const bool awaited_before = std::exchange(awaited, AwaitsReports());
+    // Only once, or a server that keeps registering would prevent every count.
+    if (awaited_before && !awaited && !std::exchange(begun_again, true)) {
+      count = SafeModeCount();
+      after = ChunkId();
+    }
+    co_await env_.Sleep(awaited ? kIdlePauses * (env_.Now() - begun) : Nanos(0));
   }
 }
 
 bool SafeMode::EveryServerReported() const {
   return std::ranges::all_of(servers_.all(), [](const auto& entry) { return entry.second.reported; });
+}
+
+bool SafeMode::HasHeardAllAfterRestore() const {
+  const std::vector<record::Activation>& history = store_.activations();
+  if (history.size() < 2 || history.back().timeline() == history[history.size() - 2].timeline()) return false;
+  const auto registered = [this](const auto& known) { return servers_.Find(known.first) != nullptr; };
+  return serving_.Check() && !servers_.all().empty() && std::ranges::all_of(known_.all(), registered) &&
+         EveryServerReported() && !PICKET_MUTANT(restore_ends_safe_mode);
 }
 
 bool SafeMode::AwaitsReports() {
@@ -181,6 +209,7 @@ void SafeMode::Judge(const SafeModeCount& count) {
     known_.StopExpectingAbsent();
     return EndStart("all replicas of all chunks are reported");
   }
+  if (HasHeardAllAfterRestore()) return EndStart("every chunkserver has reported since the restore");
   if (count.reported < EnoughChunks(count.chunks, options_.threshold) && !PICKET_MUTANT(start_threshold)) {
     if (enough_since_) env_.Reached("safe_mode_lost_ground");
     enough_since_.reset();

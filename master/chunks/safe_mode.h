@@ -20,6 +20,8 @@
 //    that deletes, seals and open files during the start cannot leave a wrong total (HDFS-2815, 3921, 5428, 5504).
 // 6. It does not end while live servers are reporting, or wait for their turn: what they have would be copied for nothing.
 //    Reports that get no further for kReportPatience are not waited for, so that one sick server cannot hold it for ever.
+// 7. At the first start after a restore it ends when every known server has reported. Older metadata name chunks that
+//    were deleted since, and waiting brings none of them back.
 //
 // MANUAL, by an operator: besides, nothing is changed: every mutation is refused (SAFE_MODE), but for the ends of
 // what runs: a session may be renewed, its last chunk sealed and its file closed; recoveries that run come to their
@@ -116,8 +118,10 @@ class SafeMode {
   static constexpr Nanos kReportPatience = 1min;
 
  private:
-  Task<Result<SafeModeCount>> Count() const;
+  // While servers are reporting it leaves them most of the time, and it begins again when they have finished.
+  Task<Result<SafeModeCount>> Count();
   bool EveryServerReported() const;
+  bool HasHeardAllAfterRestore() const;
   // Looks at the reports (6); true: some are waited for.
   bool AwaitsReports();
   // What the count means now.

@@ -90,15 +90,25 @@ Task<Result<bool>> ConversionPool::Step(Place place) {
   co_return step == CodingPlan::Step::kRecode;
 }
 
-Result<std::vector<ServerId>> ConversionPool::PlaceWithout(const Conversion::Subject& subject,
-                                                           std::vector<ServerId> exclude) const {
+Result<std::vector<ServerId>> ConversionPool::PlaceOn(const Conversion::Subject& subject,
+                                                      const std::vector<PlacementCandidate>& candidates,
+                                                      std::vector<ServerId> exclude) const {
   return PlaceFragments({.rules = FragmentRules::From(subject.applied.policy),
                          .chunk_length = subject.chunk.record.length(),
                          .replicas = view_.RedundancyOf(subject.chunk.id, subject.chunk.record).confirmed,
                          .exclude = std::move(exclude),
                          .tie = env_.Random(),
-                         .layout = servers_.Layout()},
-                        servers_.Candidates());
+                         .layout = servers_.Layout(),
+                         .frees_replicas = subject.plan.step == CodingPlan::Step::kConvert},
+                        candidates);
+}
+
+std::vector<PlacementCandidate> ConversionPool::CandidatesAfterWork() const {
+  std::vector<PlacementCandidate> candidates = servers_.Candidates();
+  for (PlacementCandidate& candidate : candidates) {
+    candidate.free_bytes -= std::min(candidate.free_bytes, servers_.Find(candidate.server)->incoming_bytes());
+  }
+  return candidates;
 }
 
 Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Subject& subject) {
@@ -119,14 +129,17 @@ Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Su
   for (const auto& [server, until] : avoided_until_) avoided.push_back(server);
   if (subject.plan.step != CodingPlan::Step::kDecode) {
     // Also before recoding, which must not leave the chunk replicated.
-    auto targets = PlaceWithout(subject, avoided);
-    if (!targets && !avoided.empty()) targets = PlaceWithout(subject, avoided = {});
-    if (!targets) lack_ = targets.error().message;
-    if (!targets || (subject.plan.step == CodingPlan::Step::kConvert && busy.empty())) return targets;
+    const std::vector<PlacementCandidate> candidates = servers_.Candidates();
+    auto targets = PlaceOn(subject, candidates, avoided);
+    if (!targets && !avoided.empty()) targets = PlaceOn(subject, candidates, avoided = {});
+    if (!targets) {
+      lack_ = targets.error().message;
+      return targets;
+    }
   }
   if (subject.plan.step == CodingPlan::Step::kConvert) {
     busy.insert(busy.end(), avoided.begin(), avoided.end());
-    return PlaceWithout(subject, std::move(busy)).value_or(std::vector<ServerId>());
+    return PlaceOn(subject, CandidatesAfterWork(), std::move(busy)).value_or(std::vector<ServerId>());
   }
   std::vector<ServerId> sources = redundancy.confirmed;
   for (const Redundancy& fragment : redundancy.fragments) {

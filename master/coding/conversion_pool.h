@@ -74,7 +74,11 @@ class ConversionPool {
   Task<Result<bool>> Step(Place place);
   // The servers that the step occupies; for a conversion, the target of each index. Empty while they are busy.
   Result<std::vector<ServerId>> ChooseServers(const Conversion::Subject& subject);
-  Result<std::vector<ServerId>> PlaceWithout(const Conversion::Subject& subject, std::vector<ServerId> exclude) const;
+  Result<std::vector<ServerId>> PlaceOn(const Conversion::Subject& subject,
+                                        const std::vector<PlacementCandidate>& candidates,
+                                        std::vector<ServerId> exclude) const;
+  // The servers, without the space that their last heartbeats may not have counted as used yet.
+  std::vector<PlacementCandidate> CandidatesAfterWork() const;
   void NoteOutcome(const Conversion::Subject& subject, const Status& outcome);
   void NoteFailure(ChunkId chunk, const Error& error);
   void SetActiveState() { status_.state = running_.empty() ? "idle" : "running"; }

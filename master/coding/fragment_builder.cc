@@ -34,6 +34,7 @@ Task<Status> FragmentBuilder::Build(ChunkRow* chunk, std::map<uint32_t, ServerId
     proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, chunk->id, chunk->record, preferred);
     SetFragmentOutput(&request, chunk->record, index);
     servers_.NoteCreation(target);
+    servers_.NoteCopy(target, FragmentRecord(chunk->id, chunk->record, index).length());
     round->commands.push_back({.server = target, .request = std::move(request)});
   }
   PICKET_CO_TRY(co_await Run(round, std::move(wanted)));

@@ -41,7 +41,7 @@ Task<> PolicyWalker::Run() {
     settled_at.reset();
     Tally tally;
     const Status passed = co_await Pass(&tally);
-    pause = std::max<Nanos>(interval_, kPausePerRow * static_cast<int64_t>(tally.examined));
+    pause = std::max(interval_, std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined)));
     if (!passed) {
       PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", passed.error().ToString());
       continue;

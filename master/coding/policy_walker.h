@@ -43,6 +43,7 @@ class PolicyWalker {
   static constexpr size_t kStep = 256;  // entries and chunks between two yields
   static constexpr Nanos kYield = 5ms;
   static constexpr Nanos kPausePerRow = 1ms;
+  static constexpr Nanos kLongestPause = 1h;
   static constexpr size_t kMaxChanged = 1024;  // further directories are left to the next pass
 
  private:

@@ -15,6 +15,7 @@
 #include "master/database/acknowledged_file.h"
 #include "master/database/deferred_env.h"
 #include "master/database/leveldb_support.h"
+#include "master/database/range_compactor.h"
 #include "master/database/recovery_files.h"
 #include "master/database/table_sums.h"
 
@@ -23,6 +24,9 @@ namespace {
 
 // One commit stays far below the memtable, so that a write never waits for a compaction it started.
 constexpr size_t kWriteBufferBytes = 16 << 20;
+// To open a table, LevelDB reads its index and its filter. Together these keep 128 GiB of tables open.
+constexpr size_t kTableBytes = 32 << 20;
+constexpr int kOpenTables = 4096;
 
 leveldb::Slice AsSlice(std::string_view s) { return {s.data(), s.size()}; }
 std::string_view AsView(const leveldb::Slice& s) { return {s.data(), s.size()}; }
@@ -101,7 +105,8 @@ struct MetaDatabase::Impl {
   std::string log_end;
   std::unique_ptr<leveldb::Cache> cache;
   std::unique_ptr<const leveldb::FilterPolicy> filter;
-  std::unique_ptr<leveldb::DB> db;  // destroyed first
+  std::unique_ptr<leveldb::DB> db;  // destroyed before those above
+  std::optional<RangeCompactor> compactor;
 };
 
 MetaDatabase::MetaDatabase(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -139,9 +144,12 @@ Result<std::shared_ptr<MetaDatabase>> MetaDatabase::Prepare(Env* env, const Opti
   impl->filter.reset(leveldb::NewBloomFilterPolicy(10));
   leveldb::Options o;
   o.env = &impl->sums;
+  o.comparator = CountingComparator();
   o.create_if_missing = true;
   o.paranoid_checks = false;  // ReadRecoveryFiles and TableSums check all that it would, and more
   o.write_buffer_size = kWriteBufferBytes;
+  o.max_file_size = kTableBytes;
+  o.max_open_files = kOpenTables;
   o.block_cache = impl->cache.get();
   o.filter_policy = impl->filter.get();
   leveldb::DB* db = nullptr;
@@ -152,6 +160,7 @@ Result<std::shared_ptr<MetaDatabase>> MetaDatabase::Prepare(Env* env, const Opti
     return Fail(std::move(error));
   }
   impl->db.reset(db);
+  impl->compactor.emplace(disk, db);
   PICKET_TRY(impl->acknowledged_file.Reset(impl->acknowledged.value_or(0)));
   std::shared_ptr<MetaDatabase> database(new MetaDatabase(std::move(impl)));
   PICKET_TRY(CheckTablesAtOpen(&database->impl_->sums, database->Tables(), options.verify_bytes));
@@ -204,6 +213,12 @@ MetaDatabase::Cursor MetaDatabase::Read(bool once) const {
   leveldb::ReadOptions options;
   options.fill_cache = !once;
   return Cursor(impl_->db->NewIterator(options));
+}
+
+uint64_t MetaDatabase::Comparisons() { return ComparisonsOfThisThread(); }
+
+void MetaDatabase::CompactSoon(std::string begin, std::string end) {
+  if (persisted()) impl_->compactor->Request(std::move(begin), std::move(end));
 }
 
 // ---- writes ----------------------------------------------------------------------------------------

@@ -75,6 +75,10 @@ class MetaDatabase {
   };
   // once: of all rows, and not for the cache.
   Cursor Read(bool once = false) const;
+  // Of keys, by this thread so far: a measure of the work that its reads have taken.
+  static uint64_t Comparisons();
+  // Has the removed rows between these keys dropped, in the background (range_compactor.h). Does not block.
+  void CompactSoon(std::string begin, std::string end);
 
   // Rows that are written together or not at all.
   class Write {

@@ -568,18 +568,18 @@ void SessionTable::RenewAll() {
   }
 }
 
-std::vector<SessionTable::Session> SessionTable::Expired(Limit which, size_t limit) const {
+SessionTable::Overdue SessionTable::Expired(Limit which) const {
   const Mono now = env_.Now();
-  std::vector<Session> expired;
+  Overdue overdue;
+  Mono oldest = now;
   for (const auto& [inode, session] : sessions_) {
     const Nanos allowed = which == Limit::kSoft ? session.soft_limit : session.hard_limit;
-    if (now - session.renewed() >= allowed) expired.push_back(session);
+    if (now - session.renewed() < allowed) continue;
+    if (++overdue.count > 1 && std::pair(session.renewed(), inode) > std::pair(oldest, overdue.oldest)) continue;
+    oldest = session.renewed();
+    overdue.oldest = inode;
   }
-  std::ranges::sort(expired, [](const Session& a, const Session& b) {
-    return std::pair(a.renewed(), a.inode) < std::pair(b.renewed(), b.inode);
-  });
-  if (expired.size() > limit) expired.resize(limit);
-  return expired;
+  return overdue;
 }
 
 }  // namespace picket

@@ -216,9 +216,13 @@ class SessionTable {
   // False: this holder does not have that session any more.
   bool Renew(InodeId inode, Generation generation, ClientId holder);
 
-  // Sessions that no holder has renewed for their soft / hard limit, oldest first, at most `limit`.
+  // Sessions that no holder has renewed for their soft / hard limit.
   enum class Limit { kSoft, kHard };
-  std::vector<Session> Expired(Limit which, size_t limit) const;
+  struct Overdue {
+    size_t count = 0;
+    InodeId oldest;
+  };
+  Overdue Expired(Limit which) const;
   bool PastSoftLimit(const Session& session) const { return env_.Now() - session.renewed() >= session.soft_limit; }
   // Has the recovery scan end a session that is past its soft limit, unless it is renewed first. True if it is about to end.
   bool RequestEviction(InodeId inode);

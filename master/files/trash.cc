@@ -122,6 +122,7 @@ void Trash::Restored(Batch* batch, Entry* entry) const {
 Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kExpiryPeriod);
+    expired_until_.clear();
     for (;;) {
       if (store_.failed() || !serving_.Check()) co_return;
       if (serving_.quiet()) break;
@@ -133,14 +134,16 @@ Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
 }
 
 Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vector<Entry>* expired, Batch* batch,
-                             size_t* count) const {
-  auto rows = store_.Scan(index, "", kMaxExpiredAtOnce - *count);
+                             size_t* count) {
+  std::string& after = expired_until_[index.front()];
+  auto rows = store_.Scan(index, after, kMaxExpiredAtOnce - *count);
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {
     if (static_cast<int64_t>(keys::NumberBeforeLast(row.key)) > until_ns) break;
     auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
     ++*count;
+    after = row.key;
     if (entry && entry->inode.trashed() && RowOf(*entry) == row.key) {
       // Quotas walks such a tree when the batch is staged.
       const bool walked = entry->is_directory() && entry->inode.charged() != 0;
@@ -162,7 +165,10 @@ Task<Result<size_t>> Trash::ExpireSome() {
   PICKET_CO_TRY(CollectExpired(keys::kOwnTrash, now_ns, &expired, &batch, &count));
   const int64_t retention_ns = static_cast<int64_t>(options_.retention_ms) * 1'000'000;
   PICKET_CO_TRY(CollectExpired(keys::kTrash, now_ns - retention_ns, &expired, &batch, &count));
-  if (count == 0) co_return size_t{0};
+  if (count == 0) {
+    expired_until_.clear();
+    co_return size_t{0};
+  }
   for (const Entry& entry : expired) PICKET_CO_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, entry));
   for (Entry& entry : expired) {
     purge_.AddForGood(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");

@@ -6,6 +6,7 @@
 // under /.Trash may be looked at, moved out, or deleted for good.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,7 +54,7 @@ class Trash {
   int64_t ExpiresAt(const record::Inode& inode) const;
   // Trashed roots of an index whose time, its first number, is at most `until`: at most kMaxExpiredAtOnce.
   Status CollectExpired(std::string_view index, int64_t until_ns, std::vector<Entry>* expired, Batch* batch,
-                        size_t* count) const;
+                        size_t* count);
   Result<Entry> DirectoryIn(Batch* batch, Entry* parent, std::string_view name, const Namespace::Ownership& as);
   Env& env_;
   MetaStore& store_;
@@ -61,6 +62,8 @@ class Trash {
   Namespace& names_;
   PurgeQueue& purge_;
   Options options_;
+  // By index, the last key of this pass. A scan from the beginning would step over all rows that it has removed.
+  std::map<char, std::string> expired_until_;
   uint64_t expired_ = 0;  // index rows, since the start
 };
 

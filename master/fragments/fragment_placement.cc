@@ -40,6 +40,12 @@ class FragmentPlacer {
       chosen_.push_back(*site);
       servers[index] = site->server;
     }
+    if (request_.frees_replicas && !LeavesRoomForNext(servers) && !PICKET_MUTANT(coding_leaves_room)) {
+      return Fail(Error(Code::kUnavailable, fmt::format("converting some chunks to {} would use up the free space of "
+                                                        "chunkservers that all other conversions need",
+                                                        code_.Name()))
+                      .WithNextStep("delete files, lower a replication factor, or add a chunkserver"));
+    }
     return servers;
   }
 
@@ -51,6 +57,15 @@ class FragmentPlacer {
   bool IsFit(const PlacementCandidate& candidate) const {
     return candidate.live && candidate.takes_fragments && candidate.free_bytes >= fragment_bytes_ &&
            std::ranges::count(request_.exclude, candidate.server) == 0;
+  }
+
+  bool LeavesRoomForNext(const std::vector<ServerId>& targets) const {
+    const auto has_room_afterwards = [&](const PlacementCandidate& candidate) {
+      const uint64_t needed = fragment_bytes_ * (std::ranges::count(targets, candidate.server) > 0 ? 2 : 1);
+      const uint64_t freed = HasReplica(candidate) ? request_.chunk_length : 0;
+      return candidate.live && candidate.takes_fragments && candidate.free_bytes + freed >= needed;
+    };
+    return static_cast<size_t>(std::ranges::count_if(candidates_, has_room_afterwards)) >= code_.fragments();
   }
 
   bool KeepsRules(const PlacementCandidate& candidate) const {

@@ -5,6 +5,8 @@
 // 3. At most m go to one rack, unless `ignore_racks` is set. A cluster in one rack is exempt.
 //    Hosts and racks that are down count for both exemptions, so an outage delays a conversion and never crowds it.
 // 4. Within these rules, racks, hosts and disks are chosen as for replicas (placement.h).
+// 5. A conversion leaves enough servers with room for the next one. Otherwise a chunk could take the last free space
+//    of a server on which it frees none, and no other chunk could be converted.
 #pragma once
 
 #include <compare>
@@ -60,6 +62,7 @@ struct FragmentPlacementRequest {
   std::vector<ServerId> exclude = {};  // never these
   uint64_t tie = 0;                    // random: spreads the choice among equals
   ClusterLayout layout = {};           // ServerTable::Layout()
+  bool frees_replicas = false;         // a conversion: `replicas` are deleted afterwards, and rule 5 applies
 };
 
 // The server for each index. kUnavailable, with what the cluster lacks, if the rules cannot be kept.

@@ -2,6 +2,8 @@
 //
 // 1. The record goes when no server is known to have a replica, and every live server has reported and
 //    was heard from since the chunk was seen as garbage for long enough that a late create shows.
+//    It does not wait for a server that repair has given up, unless that is in maintenance. If the server returns,
+//    it reports all its replicas again, and those of forgotten chunks are orphans.
 //    The fragments of a coded chunk become garbage only then (ChunkTable::Forget).
 // 2. In safe mode nothing is ordered, and no record goes.
 // 3. Replicas of other chunks, and of none, are the stale collector's.
@@ -14,6 +16,7 @@
 #include "common/env/env.h"
 #include "common/obs/background_tasks.h"
 #include "master/chunks/chunk_table.h"
+#include "master/chunks/chunk_view.h"
 #include "master/chunks/location_map.h"
 #include "master/gc/delete_orders.h"
 #include "master/servers/lease_table.h"
@@ -33,13 +36,15 @@ class GarbageCollector {
     Nanos dead_after = 60s;
   };
   GarbageCollector(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
-                   LeaseTable& leases, DeleteOrders& deletes, const Serving& serving, Options options)
+                   const ChunkView& view, LeaseTable& leases, DeleteOrders& deletes, const Serving& serving,
+                   Options options)
       : env_(env),
         activated_(env.Now()),
         store_(store),
         chunks_(chunks),
         servers_(servers),
         locations_(locations),
+        view_(view),
         leases_(leases),
         deletes_(deletes),
         serving_(serving),
@@ -55,6 +60,7 @@ class GarbageCollector {
  private:
   // What is due of one chunk; true when its record may go.
   bool Look(const ChunkRow& garbage, std::vector<Victim>* due);
+  bool IsGivenUp(ServerId server, const record::Chunk& garbage) const;
   bool EveryoneHeardSince(Mono when) const;
   Task<Status> Forget(std::vector<ChunkId> gone);
 
@@ -64,11 +70,13 @@ class GarbageCollector {
   ChunkTable& chunks_;
   ServerTable& servers_;
   LocationMap& locations_;
+  const ChunkView& view_;
   LeaseTable& leases_;
   DeleteOrders& deletes_;
   const Serving& serving_;
   const Options options_;
   std::map<ChunkId, Mono> first_seen_;  // of the garbage there is
+  size_t fruitless_ = 0;                // the records of the last pass, if it could do nothing about any
 };
 
 }  // namespace picket

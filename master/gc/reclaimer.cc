@@ -13,6 +13,8 @@ constexpr Nanos kClockCheck = 1min;  // the wall clock may jump
 // Deletions that follow each other are taken apart together: a look at the queue passes all that was deleted from it
 // lately, since LevelDB keeps that for a while, and each step is a sync.
 constexpr Nanos kGatherFor = 200ms;
+// The last look into a directory passes over all its removed names that LevelDB still has.
+constexpr size_t kNamesPerCompaction = 50'000;
 
 // In small pages, because the row of a file with many names is expensive to read.
 Status ReadChildren(const Namespace& names, InodeId directory, std::string after, size_t limit,
@@ -26,7 +28,10 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
     for (Entry& child : *page) {
       if (*cost == limit) break;
       const auto other_names = static_cast<size_t>(child.inode.other_names_size());
-      *cost = std::min(limit, *cost + 1 + other_names / Reclaimer::kNamesPerPart);
+      // Quotas walks a tree that leaves the trash.
+      const bool walked = child.is_directory() && child.inode.released() && child.inode.charged() != 0;
+      *cost = std::min(limit,
+                       *cost + (walked ? Reclaimer::kMaxPartsPerStep / 2 : 1) + other_names / Reclaimer::kNamesPerPart);
       children->push_back(std::move(child));
     }
     if (page->size() < size) break;
@@ -37,8 +42,10 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
 
 }  // namespace
 
-Task<> Reclaimer::Run(BackgroundTasks::Reporter reporter, BackgroundTasks::Reporter trimmer_reporter) {
+Task<> Reclaimer::Run(BackgroundTasks::Reporter reporter, BackgroundTasks::Reporter trimmer_reporter,
+                      BackgroundTasks::Reporter keeper_reporter) {
   env_.Spawn(trimmer_.Run(trimmer_reporter));
+  env_.Spawn(accounts_.Run(keeper_reporter));
   resumed_ = env_.Now();
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
@@ -125,8 +132,13 @@ Task<Result<bool>> Reclaimer::Step() {
     left -= part->cost + (part->last ? 1 : 0);
     if (part->last) queue_after_ = row.key;
     if (!part->children.empty()) {
-      directory_ = part->entry.id;
+      if (std::exchange(directory_, part->entry.id) != part->entry.id) removed_names_ = 0;
       child_after_ = part->children.back().inode.name();
+      removed_names_ += part->children.size();
+      if (removed_names_ >= kNamesPerCompaction) {
+        store_.CompactSoon(keys::Dentry(directory_, ""), keys::Dentry(directory_, child_after_));
+        removed_names_ = 0;
+      }
     }
     parts.push_back(std::move(*part));
   }

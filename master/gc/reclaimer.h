@@ -9,6 +9,7 @@
 #include "master/chunks/chunk_table.h"
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
+#include "master/gc/account_keeper.h"
 #include "master/gc/trash_trimmer.h"
 #include "master/namespace/namespace.h"
 #include "master/txn/serving.h"
@@ -19,11 +20,20 @@ class Reclaimer {
  public:
   Reclaimer(Env& env, MetaStore& store, const Serving& serving, Namespace& names, SessionTable& sessions,
             PurgeQueue& purge, ChunkTable& chunks)
-      : env_(env), store_(store), serving_(serving), names_(names), sessions_(sessions), purge_(purge), chunks_(chunks),
-        trimmer_(env, store, serving, names, purge) {}
+      : env_(env),
+        store_(store),
+        serving_(serving),
+        names_(names),
+        sessions_(sessions),
+        purge_(purge),
+        chunks_(chunks),
+        trimmer_(env, store, serving, names, purge),
+        accounts_(env, store, serving, names) {}
 
-  // Runs as long as the master may delete and its store is well, and so does the TrashTrimmer that it starts.
-  Task<> Run(BackgroundTasks::Reporter reporter = {}, BackgroundTasks::Reporter trimmer_reporter = {});
+  // Runs as long as the master may delete and its store is well, and so do the TrashTrimmer and the AccountKeeper
+  // that it starts.
+  Task<> Run(BackgroundTasks::Reporter reporter = {}, BackgroundTasks::Reporter trimmer_reporter = {},
+             BackgroundTasks::Reporter keeper_reporter = {});
   // One step; false when the queue is empty. Durable on return.
   Task<Result<bool>> Step();
   // What is queued, or should be by now. It is behind when that is a whole step or more.
@@ -56,12 +66,14 @@ class Reclaimer {
   PurgeQueue& purge_;
   ChunkTable& chunks_;
   TrashTrimmer trimmer_;
+  AccountKeeper accounts_;
   // Where the last step ended. A look from the beginning passes every row that was removed lately; one is taken before
   // anything is called empty, so these are hints only.
   std::string queue_after_;
   std::string grace_after_;
   InodeId directory_;
   std::string child_after_;
+  size_t removed_names_ = 0;  // of directory_, since it was last compacted
   Mono resumed_;            // when it began, or last waited for the master to take changes
   bool caught_up_ = false;  // the last step took all that there was
   uint64_t steps_ = 0;      // that were committed

@@ -20,20 +20,38 @@ Task<> StaleCollector::Run(BackgroundTasks::Reporter reporter) {
 }
 
 Task<Status> StaleCollector::Pass() {
-  for (size_t looked = 0; looked < kMaxPerPass && deletes_.Allowed(); looked += kStep) {
+  std::set<ChunkId> ordered;
+  PICKET_CO_TRY(co_await Walk([this](ChunkId after) { return NextSuspects(after); }, &suspects_after_, &ordered));
+  PICKET_CO_TRY(co_await Walk([this](ChunkId after) { return locations_.NextIrregular(after, kStep); },
+                              &irregular_after_, &ordered));
+  co_return co_await Walk([this](ChunkId after) { return locations_.Next(after, kStep); }, &after_, &ordered);
+}
+
+std::vector<ChunkId> StaleCollector::NextSuspects(ChunkId after) const {
+  std::vector<ChunkId> chunks;
+  for (auto it = suspects_.upper_bound({after, ServerId(UINT64_MAX)}); it != suspects_.end() && chunks.size() < kStep; ++it) {
+    if (chunks.empty() || chunks.back() != it->first.first) chunks.push_back(it->first.first);
+  }
+  return chunks;
+}
+
+Task<Status> StaleCollector::Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after,
+                                  std::set<ChunkId>* ordered) {
+  Nanos fruitless{};
+  for (size_t looked = 0; looked < kMaxPerPass && fruitless < kFruitlessTime && deletes_.Allowed(); looked += kStep) {
     PICKET_CO_TRY(serving_.Check());
-    const std::vector<ChunkId> chunks = locations_.Next(after_, kStep);
+    const Mono begun = env_.Now();
+    const std::vector<ChunkId> chunks = next(*after);
     const bool last = chunks.size() < kStep;
+    const size_t known = suspects_.size();
     std::vector<Victim> due;
-    Suspects now;
-    for (ChunkId chunk : chunks) PICKET_CO_TRY(Look(chunk, &now, &due));
-    // What has become of the suspects in this range is in `now`.
-    const auto from = suspects_.lower_bound({ChunkId(after_.value + 1), ServerId()});
-    const auto to = last ? suspects_.end() : suspects_.lower_bound({ChunkId(chunks.back().value + 1), ServerId()});
-    suspects_.erase(from, to);
-    suspects_.merge(now);
-    after_ = last ? ChunkId() : chunks.back();
+    for (ChunkId chunk : chunks) {
+      if (!ordered->contains(chunk)) PICKET_CO_TRY(Look(chunk, &due));
+    }
+    if (due.empty() && suspects_.size() == known) fruitless += env_.Now() - begun;
+    *after = last ? ChunkId() : chunks.back();
     for (const Victim& victim : due) {
+      ordered->insert(victim.chunk);
       if (!co_await deletes_.Room(victim.replica.server)) continue;
       PICKET_CO_TRY(serving_.Check());
       auto record = chunks_.Get(victim.chunk);
@@ -53,11 +71,12 @@ Worth StaleCollector::Judge(const record::Chunk* record, Replica replica) const 
   return view_.Judge(record, replica);
 }
 
-Status StaleCollector::Look(ChunkId chunk, Suspects* suspects, std::vector<Victim>* due) {
+Status StaleCollector::Look(ChunkId chunk, std::vector<Victim>* due) {
   auto found = chunks_.Get(chunk);
   if (!found) return Fail(found.error());
   const record::Chunk* record = *found ? &**found : nullptr;
   std::optional<Replica> victim;
+  Suspects now;
   for (const Replica& replica : locations_.Of(chunk)) {
     const Worth worth = Judge(record, replica);
     if (worth != Worth::kStale && worth != Worth::kOrphan && worth != Worth::kAhead) continue;
@@ -84,8 +103,10 @@ Status StaleCollector::Look(ChunkId chunk, Suspects* suspects, std::vector<Victi
     // The one whose order may be under way comes before all others.
     const bool ordered = replica.leaving != Leaving::kNo;
     if (may_go && env_.Now() - suspect.since >= grace && (!victim || ordered)) victim = replica;
-    suspects->emplace(key, suspect);
+    now.emplace(key, suspect);
   }
+  suspects_.erase(suspects_.lower_bound({chunk, ServerId()}), suspects_.upper_bound({chunk, ServerId(UINT64_MAX)}));
+  suspects_.merge(now);
   if (!victim) return {};
   if (auto named = deletes_.Name(chunk, *victim)) due->push_back(*named);
   return {};

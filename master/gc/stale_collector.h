@@ -14,7 +14,9 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -53,11 +55,13 @@ class StaleCollector {
 
   // Runs as long as the master may delete.
   Task<> Run(BackgroundTasks::Reporter reporter = {});
-  // Goes on from where the pass before ended; at most kMaxPerPass chunks.
+  // Looks at the known suspects, then at chunks whose replicas differ, then at all. Each of these walks goes on from
+  // where it ended before, for at most kMaxPerPass chunks, or until steps that found nothing have taken kFruitlessTime.
   Task<Status> Pass();
 
   static constexpr size_t kStep = 256;             // chunks looked at between two turns
   static constexpr size_t kMaxPerPass = 100'000;
+  static constexpr Nanos kFruitlessTime = 25ms;
 
  private:
   struct Suspect {
@@ -70,8 +74,11 @@ class StaleCollector {
 
   // What it would be worth if no order were under way.
   Worth Judge(const record::Chunk* record, Replica replica) const;
+  // `next` returns up to kStep chunks above the given one. `ordered`: the chunks that this pass has dealt with.
+  Task<Status> Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after, std::set<ChunkId>* ordered);
+  std::vector<ChunkId> NextSuspects(ChunkId after) const;
   // Notes the suspects of one chunk and adds the victim that is due.
-  Status Look(ChunkId chunk, Suspects* suspects, std::vector<Victim>* due);
+  Status Look(ChunkId chunk, std::vector<Victim>* due);
   // Whether it may go, but for how long it has been suspect.
   bool MayGo(ChunkId chunk, const record::Chunk* record, const Replica& replica) const;
   bool EnoughWithout(ChunkId chunk, const record::Chunk& record) const;
@@ -86,7 +93,10 @@ class StaleCollector {
   DeleteOrders& deletes_;
   const Serving& serving_;
   const Options options_;
-  ChunkId after_;      // where the next pass goes on
+  // Where the walks go on.
+  ChunkId suspects_after_;
+  ChunkId irregular_after_;
+  ChunkId after_;
   Suspects suspects_;  // of what is reported, the part that counts for nothing
 };
 

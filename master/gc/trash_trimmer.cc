@@ -5,7 +5,6 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/namespace/events.h"
-#include "master/namespace/quota/accounts.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -71,28 +70,24 @@ Task<Status> TrashTrimmer::ReleaseAll(std::string_view index) {
 
 Task<Status> TrashTrimmer::Release(InodeId tree) {
   co_await env_.Sleep(Nanos(0));
-  for (bool counted = false;; counted = true) {
-    auto entry = names_.Get(tree);
-    if (!entry) co_return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
-    if (!entry->inode.trashed() || entry->inode.released()) co_return Status();
-    PICKET_CO_TRY(CheckMayChange());
-    const bool counts = entry->inode.charged() != 0 || quotas_.all().contains(kRootInode);
-    if (!counted && counts && entry->is_directory()) {
-      const auto content = quotas_.Below(tree, Quotas::kCountedAtOnce);
-      if (!content) co_return Fail(content.error());
-      if (!*content) {
-        // If no more accounts are allowed, the release counts the rest in one go.
-        const Status accounted = co_await CountFromBelow(env_, store_, names_, tree, Mono::max());
-        if (!accounted && accounted.error().code != Code::kInvalidArgument) co_return accounted;
-        continue;
-      }
+  auto entry = names_.Get(tree);
+  if (!entry) co_return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  if (!entry->inode.trashed() || entry->inode.released()) co_return Status();
+  PICKET_CO_TRY(CheckMayChange());
+  const bool counts = entry->inode.charged() != 0 || quotas_.all().contains(kRootInode);
+  if (counts && entry->is_directory() && !quotas_.all().contains(tree)) {
+    const auto content = quotas_.BelowOrAsk(tree);
+    if (!content) co_return Fail(content.error());
+    if (!*content) {
+      quotas_.NoteUnreleased(tree);  // for a later pass
+      co_return Status();
     }
-    Batch batch;
-    entry->inode.set_released(true);
-    names_.PutUnchanged(&batch, *entry);
-    PICKET_CO_TRY(store_.Stage(std::move(batch)));
-    co_return Status();
   }
+  Batch batch;
+  entry->inode.set_released(true);
+  names_.PutUnchanged(&batch, *entry);
+  PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  co_return Status();
 }
 
 Result<bool> TrashTrimmer::IsOverfull(InodeId quota) const {

@@ -7,10 +7,15 @@
 #include "master/chunks/coded_location.h"
 
 namespace picket {
+namespace {
+
+constexpr size_t kPrunedAtOnce = 20'000;  // locations
+
+}  // namespace
 
 Status HotLocations::Take(const proto::StandbyReportRequest& report) {
   const ServerId server(report.hop().server());
-  if (!locations_ || (reporters_.size() >= ServerTable::kMaxServers && !reporters_.contains(server))) {
+  if (term_ != nullptr || (reporters_.size() >= ServerTable::kMaxServers && !reporters_.contains(server))) {
     return Fail(Code::kUnavailable, "this master takes no reports from further chunkservers");
   }
   Reporter& reporter = reporters_[server];
@@ -23,13 +28,19 @@ Status HotLocations::Take(const proto::StandbyReportRequest& report) {
   reporter.rack = report.rack();
   reporter.heard = env_.Now();
   for (const proto::ReplicaReport& replica : report.replicas()) {
-    locations_->Update(ChunkId(replica.chunk()), FromReport(server, report.session(), replica));
+    standby_.Update(ChunkId(replica.chunk()), FromReport(server, report.session(), replica));
   }
-  for (const uint64_t chunk : report.removed()) locations_->Remove(ChunkId(chunk), server);
-  constexpr size_t kStep = 4096;
-  for (ChunkId after; report.last_page() && !locations_->EndReport(server, report.session(), &after, kStep);) {
+  for (const uint64_t chunk : report.removed()) standby_.Remove(ChunkId(chunk), server);
+  if (report.last_page()) reporter.pruned_up_to = ChunkId();
+  if (reporter.pruned_up_to && standby_.EndReport(server, report.session(), &*reporter.pruned_up_to, kPrunedAtOnce)) {
+    reporter.pruned_up_to.reset();
   }
   return {};
+}
+
+void HotLocations::BeginTerm(const TermTables& term) {
+  term.locations.AdoptHints(std::exchange(standby_, LocationMap()));
+  term_ = &term.locations;
 }
 
 bool HotLocations::ReportsAreDue(const TermTables& term) const {
@@ -43,17 +54,16 @@ bool HotLocations::ReportsAreDue(const TermTables& term) const {
 void HotLocations::AddReplicas(const TermTables& term, ChunkId id, const record::Chunk& record,
                                proto::ChunkLocation* location) const {
   const uint64_t fragment = IsFragment(record) && id.value != location->chunk() ? id.value : 0;
-  for (const Replica& replica : locations_->Of(id)) {
+  for (const Replica& replica : term.locations.HintsOf(id)) {
     const Reporter& reporter = reporters_.at(replica.server);
     const Server* server = term.servers.Find(replica.server);
-    const bool superseded = (server != nullptr && server->reported) || term.locations.Find(id, replica.server);
     const bool listed = std::ranges::any_of(location->replicas(), [&](const proto::ReplicaLocation& other) {
       return other.hop().server() == replica.server.value && other.fragment() == fragment;
     });
     const Incarnation incarnation(reporter.hop.incarnation());
     const Worth worth = JudgeReplica(&record, term.store.activations(), FactsOf(replica, incarnation));
     const bool outdated = env_.Now() - reporter.heard > max_age_ && server == nullptr;
-    if (superseded || listed || outdated || !IsReadable(worth) || PICKET_MUTANT(hot_readers)) continue;
+    if (listed || outdated || !IsReadable(worth) || PICKET_MUTANT(hot_readers)) continue;
     proto::ReplicaLocation* const added = location->add_replicas();
     *added->mutable_hop() = reporter.hop;
     added->set_rack(reporter.rack);
@@ -67,7 +77,7 @@ void HotLocations::AddReplicas(const TermTables& term, ChunkId id, const record:
 }
 
 Status HotLocations::Complete(const TermTables& term, const ChunkRow& chunk, proto::ChunkLocation* location) const {
-  if (!locations_) return {};
+  if (obsolete_) return {};
   for (const proto::Coding::Fragment& fragment : chunk.record.coding().fragments()) {
     if (PICKET_MUTANT(hot_fragments)) break;
     const ChunkId id(fragment.id());
@@ -87,9 +97,10 @@ Status HotLocations::Complete(const TermTables& term, const ChunkRow& chunk, pro
 }
 
 void HotLocations::DropIfObsolete(const TermTables& term) {
-  if (!locations_ || ReportsAreDue(term)) return;
-  locations_.reset();
+  if (!obsolete_ && ReportsAreDue(term)) return;
+  obsolete_ = true;
   reporters_.clear();
+  term.locations.DropHints(kPrunedAtOnce);
 }
 
 }  // namespace picket

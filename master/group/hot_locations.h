@@ -1,12 +1,12 @@
 // What chunkservers report to a standby, so that readers need not wait for full reports after a fail-over.
 //
-// These locations are kept apart from the term's LocationMap, and only GET_FILE and LOCATE_FRAGMENTS see them. They
+// At a takeover they become hints in the term's LocationMap, and only GET_FILE and LOCATE_FRAGMENTS see them. They
 // therefore never count towards a delete, a repair or the end of safe mode (I157). A reader that follows an outdated
 // one is refused by the chunkserver's fence and tries the next.
 #pragma once
 
 #include <map>
-#include <memory>
+#include <optional>
 
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/location_map.h"
@@ -23,19 +23,21 @@ class HotLocations {
 
   // kOutOfOrder: the server must begin with a full report.
   Status Take(const proto::StandbyReportRequest& report);
-  size_t replica_count() const { return locations_ ? locations_->replica_count() : 0; }
+  size_t replica_count() const { return term_ != nullptr ? term_->hint_count() : standby_.replica_count(); }
 
   // What the term itself has learned.
   struct TermTables {
     const MetaStore& store;
     const ServerTable& servers;
     const KnownServers& known;
-    const LocationMap& locations;
+    LocationMap& locations;
   };
+  // Moves the locations into the term's map, which must be empty.
+  void BeginTerm(const TermTables& term);
   // Adds the replicas of servers that have not yet reported in this term. kWaitingFor if the chunk then cannot be
   // read, and reports are still due.
   Status Complete(const TermTables& term, const ChunkRow& chunk, proto::ChunkLocation* location) const;
-  // Frees everything once no report is due.
+  // Once no report is due, each call frees a part of what is left.
   void DropIfObsolete(const TermTables& term);
 
  private:
@@ -45,6 +47,7 @@ class HotLocations {
     uint64_t session = 0;
     uint64_t next_sequence = 0;
     Mono heard;
+    std::optional<ChunkId> pruned_up_to;  // while entries of its earlier sessions are being removed
   };
   bool ReportsAreDue(const TermTables& term) const;
   // Of the chunk that `location` describes, or of one of its fragments.
@@ -54,7 +57,9 @@ class HotLocations {
   Env& env_;
   const Nanos max_age_;
   std::map<ServerId, Reporter> reporters_;
-  std::unique_ptr<LocationMap> locations_ = std::make_unique<LocationMap>();
+  LocationMap standby_;
+  const LocationMap* term_ = nullptr;
+  bool obsolete_ = false;
 };
 
 }  // namespace picket

@@ -50,6 +50,7 @@ Member::Member(Env& env, MetaStore& store, const ClusterSecret& secret, Security
       etcd_(env, options_.group, journal_, roster_, EtcdFiles(options_.dir)),
       election_(env, options_.group, roster_, options_.id),
       hot_(env, options_.report_age),
+      catch_up_(env, store, options_.dir),
       wake_(env),
       standby_server_(env),
       standby_gate_(env, security, standby_server_, ServerKind::kMaster) {}
@@ -200,6 +201,10 @@ Task<bool> Member::Mend(Error error) {
   (void)co_await follower_.Look();
   const auto active = ParseEndpoint(follower_.view().value_or(JournalView()).seat.address());
   if (active && active->ToString() != options_.address) {
+    if (request.has_position()) {
+      const Result<bool> followed = co_await FollowKeptEntries(*active, request);
+      if (!followed || *followed) co_return followed.has_value();
+    }
     const Status copied = co_await options_.fetch_copy(*active, request);
     if (copied) {
       env_.Reached("member_copied");
@@ -210,6 +215,25 @@ Task<bool> Member::Mend(Error error) {
     PICKET_LOG(env_, kDebug, "the metadata were not copied: {}", copied.error().ToString());
   }
   (void)co_await wake_.WaitFor(kMendPause);
+  co_return true;
+}
+
+// Returns whether it has applied any. After an error the store must be opened anew.
+Task<Result<bool>> Member::FollowKeptEntries(Endpoint active, proto::MemberCopyRequest request) {
+  const uint64_t start = store_.applied().revision;
+  // It goes on to the head that it has last seen. By then the journal may have the next entry again.
+  while (!leaving_ && store_.applied().revision < JournalRevision()) {
+    request.mutable_position()->set_revision(store_.applied().revision);
+    auto entries = co_await options_.fetch_log(active, request);
+    if (!entries || entries->empty()) break;
+    const Status followed = co_await store_.Follow(std::move(*entries));
+    if (!followed && followed.error().code == Code::kHistoryLost) break;  // the request for a copy will judge that
+    PICKET_CO_TRY(followed);
+  }
+  if (store_.applied().revision == start) co_return false;
+  env_.Reached("member_followed_kept_entries");
+  PICKET_LOG(env_, kInfo, "revisions {} to {} have come from the master at {}", start + 1, store_.applied().revision,
+             active.ToString());
   co_return true;
 }
 
@@ -401,6 +425,7 @@ void Member::Supervise() {
 
 void Member::Attach(const Active& active) {
   active_.emplace(active);
+  hot_.BeginTerm(active.tables);
   active.serving.SetStandbys(roster_.OtherAddresses());
   const auto complete = [this, tables = active.tables](const ChunkRow& chunk, proto::ChunkLocation* location) {
     return hot_.Complete(tables, chunk, location);
@@ -413,6 +438,7 @@ void Member::Attach(const Active& active) {
     // Clients whose mutations wait for etcd ask again, and learn why.
     if (!has) active.server.CloseConnections();
   });
+  term_->OnAppended([this](const JournalEntry& entry) { catch_up_.Add(entry); });
   term_->SetHasSuccessor([this] { return roster_.BestStandby().has_value(); });
   active.server.SetReplyGuard(term_.get());
   Register(&active.server);

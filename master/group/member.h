@@ -17,6 +17,7 @@
 #include "master/admin/backup_service.h"
 #include "master/files/session_table.h"
 #include "master/fragments/fragment_locator.h"
+#include "master/group/catch_up_log.h"
 #include "master/group/election.h"
 #include "master/group/etcd_monitor.h"
 #include "master/group/hot_locations.h"
@@ -44,6 +45,8 @@ class Member {
     std::function<Task<Status>()> begin_term = {};
     // Stores a copy of the active master's metadata, which the next start installs.
     std::function<Task<Status>(MasterList, proto::MemberCopyRequest)> fetch_copy = {};
+    // Returns some of the entries that the active master has kept since a copy (CatchUpLog).
+    std::function<Task<Result<std::vector<std::string>>>(MasterList, proto::MemberCopyRequest)> fetch_log = {};
     CertificateAuthority* authority = nullptr;
   };
   // What the member needs of its term.
@@ -93,6 +96,7 @@ class Member {
   Task<> Run();
   Task<bool> FollowUntilElected();
   Task<bool> Mend(Error error);
+  Task<Result<bool>> FollowKeptEntries(Endpoint active, proto::MemberCopyRequest request);
   Task<bool> Stand(JournalView view);
   Task<> Lead();
   Task<> Publish();
@@ -122,6 +126,7 @@ class Member {
   EtcdMonitor etcd_;
   Election election_;
   HotLocations hot_;
+  CatchUpLog catch_up_;
   std::unique_ptr<Term> term_;  // from the attempt to take over on
   std::unique_ptr<JournalTrimmer> trimmer_;
   bool elected_ = false;

@@ -161,6 +161,14 @@ Task<Result<proto::MetadataBackupResponse>> Member::Copy(BackupService* backups,
                                                     Printable(Abbreviated(request.group()))));
   }
   const proto::EpochMark& at = request.position();
+  if (request.log()) {  // the member applies only what continues its own log
+    const auto entries = co_await catch_up_.After(at.revision());
+    if (!entries) co_return Fail(entries.error());
+    proto::MetadataBackupResponse page;
+    page.set_piece(entries->SerializeAsString());
+    page.set_log_mac(LogEntriesMac(secret_, options_.id, page.piece()));
+    co_return page;
+  }
   const SeenMark seen{Epoch{at.epoch().number(), at.epoch().nonce()}, at.revision()};
   // The copy would overwrite the only trace of what the journal has lost (I156).
   if (!JudgeHistory(store_.activations(), store_.durable_revision(), seen) && !PICKET_MUTANT(copy_checks_history)) {
@@ -171,6 +179,7 @@ Task<Result<proto::MetadataBackupResponse>> Member::Copy(BackupService* backups,
             .WithNextStep("etcd was restored: stop all masters, and decide on which one to run "
                           "'picket-master group create --anew true'"));
   }
+  catch_up_.NoteCopying(request.offset());
   proto::MetadataBackupRequest piece;
   piece.set_backup(request.backup());
   piece.set_offset(request.offset());
@@ -194,6 +203,8 @@ void Member::Measure(MetricsPage* page) const {
   if (trimmer_ == nullptr) return;
   page->Gauge("picket_group_unapplied_bytes", "Bytes that are in the journal and not yet in the local database.",
               static_cast<double>(store_.unapplied_bytes()));
+  page->Gauge("picket_group_catch_up_bytes", "Bytes of changes that are kept for members that copy the metadata.",
+              static_cast<double>(catch_up_.bytes()));
   page->Gauge("picket_group_etcd_used_bytes", "Bytes in use in etcd's database.",
               static_cast<double>(trimmer_->used_bytes()));
   page->Histogram("picket_group_append_seconds", "Latency of appends to the journal.", term_->appends());

@@ -129,6 +129,7 @@ Task<Status> Term::Append(const JournalEntry* entry) {
   appends_.Add(env_.Now() - begun);
   // After an outage the entry's waiters would go on without tenure, and be refused.
   if (!ended_ && !HasTenure()) (void)co_await Write(head_, std::nullopt);
+  if (on_appended_) on_appended_(*entry);
   co_return Status();
 }
 

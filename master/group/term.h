@@ -43,6 +43,8 @@ class Term final : public Journal, public ReplyGuard {
 
   // Called with false when the tenure lapses, and with true just before it is restored.
   void OnTenure(std::function<void(bool)> callback) { on_tenure_ = std::move(callback); }
+  // Called with each entry, just before Append returns it as durable.
+  void OnAppended(std::function<void(const JournalEntry&)> callback) { on_appended_ = std::move(callback); }
   // Tells whether a standby is ready to take over.
   void SetHasSuccessor(std::function<bool()> has_successor) { has_successor_ = std::move(has_successor); }
   void SetRoom(Status room) { room_ = std::move(room); }
@@ -98,6 +100,7 @@ class Term final : public Journal, public ReplyGuard {
   Status room_;
   std::vector<Fn> held_;  // responses that wait for the next write
   std::function<void(bool)> on_tenure_;
+  std::function<void(const JournalEntry&)> on_appended_;
   std::function<bool()> has_successor_;
   uint64_t appended_bytes_ = 0;
   uint64_t lapses_ = 0;

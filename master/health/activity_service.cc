@@ -178,7 +178,7 @@ Task<Result<proto::ActivityResponse>> ActivityService::Serve(proto::ActivityRequ
       out.set_coded(file.coded);
     }
   }
-  const size_t stalled = in_.sessions.Expired(SessionTable::Limit::kSoft, SIZE_MAX).size();
+  const size_t stalled = in_.sessions.Expired(SessionTable::Limit::kSoft).count;
   response.set_stalled_writers(static_cast<uint32_t>(stalled));
   response.set_user(request.caller().user());
   response.set_superuser(IsSuperuser(in_.names.superusers(), request.caller()));

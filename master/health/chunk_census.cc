@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/container_hash/hash.hpp>
 #include <set>
 
 #include "common/obs/log.h"
@@ -27,6 +28,12 @@ void KeepMostEndangered(std::vector<ChunkCensus::Endangered>* files) {
 size_t CountDeadServers(const ServersNow& servers) {
   return static_cast<size_t>(
       std::ranges::count_if(servers.all, [](const auto& server) { return server.second.liveness == Liveness::kDead; }));
+}
+
+bool IsAnyReporting(const ServersNow& servers) {
+  return std::ranges::any_of(servers.all, [](const auto& server) {
+    return server.second.liveness == Liveness::kLive && !server.second.reported;
+  });
 }
 
 void CountMargin(const ChunkFinding& chunk, ChunkCensus::Counts* counts) {
@@ -59,8 +66,22 @@ Status CountConversion(const ChunkRow& row, const ChunkFinding& finding, CodingV
 
 }  // namespace
 
+size_t ChunkCensus::Fingerprint() const {
+  size_t hash = 0;
+  boost::hash_combine(hash, store_.revision());
+  boost::hash_combine(hash, health_.replica_changes());
+  for (const auto& [id, server] : health_.Servers().all) {
+    boost::hash_combine(hash, std::tuple(id.value, server.liveness, server.duty, server.is_there(), server.missed));
+  }
+  return hash;
+}
+
 void ChunkCensus::BeginIfRested() {
   if (running_ || env_.Now() < next_) return;
+  const size_t fingerprint = Fingerprint();
+  const bool unchanged = last_ && failure_.empty() && fingerprint == fingerprint_;
+  if (unchanged && env_.Now() < last_->ended + kUnchangedRests * took_) return;
+  fingerprint_ = fingerprint;
   running_ = true;
   begun_ = env_.Now();
   env_.Spawn(Run(this));
@@ -96,8 +117,19 @@ Task<std::optional<ChunkCensus::Counts>> ChunkCensus::AskFresh(Nanos patience) {
   co_return last_;
 }
 
+Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::AskCurrent(Nanos patience) {
+  // A walk in the background rests for most of its time.
+  const Nanos work = (running_ ? std::max(took_, env_.Now() - begun_) : took_) / (kRests + 1);
+  if (work < patience) {
+    auto counted = co_await CountNow(env_.Now() + patience);
+    if (!counted || *counted) co_return counted;
+  }
+  co_return co_await Ask(last_ || running_ ? 0ns : patience);
+}
+
 Task<> ChunkCensus::Run(ChunkCensus* self) {
-  const Status walked = co_await self->Walk();
+  auto walked = co_await self->Walk(std::nullopt);
+  if (walked) self->last_ = std::move(*walked);
   self->failure_ = walked ? "" : walked.error().ToString();
   if (!walked) PICKET_LOG(self->env_, kWarning, "{}", self->Problem());
   self->took_ = self->env_.Now() - self->begun_;
@@ -106,17 +138,29 @@ Task<> ChunkCensus::Run(ChunkCensus* self) {
   self->ended_.NotifyAll();
 }
 
-Task<Status> ChunkCensus::Walk() {
+Task<bool> ChunkCensus::Pause(Mono step_begun, std::optional<Mono> until) {
+  if (until && env_.Now() >= *until) co_return false;
+  co_await env_.Sleep(until ? 0ns : kRests * (env_.Now() - step_begun));
+  co_return true;
+}
+
+ChunkCensus::Counts ChunkCensus::NewCounts() const {
+  Counts counts;
+  counts.dead_servers = CountDeadServers(health_.Servers());
+  counts.ahead = health_.unadopted().count();
+  return counts;
+}
+
+Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::Walk(std::optional<Mono> until) {
   for (;;) {
     const Mono begun = env_.Now();
     const auto surveyed = health_.unadopted().Advance();
     if (!surveyed) co_return Fail(surveyed.error());
     if (*surveyed) break;
-    co_await env_.Sleep(kRests * (env_.Now() - begun));
+    if (!co_await Pause(begun, until)) co_return std::optional<Counts>();
   }
-  Counts counts;
-  counts.dead_servers = CountDeadServers(health_.Servers());
-  counts.ahead = health_.unadopted().count();
+  Counts counts = NewCounts();
+  bool may_begin_again = !until && !last_;  // once, or a server that keeps registering would prevent the count
   for (ChunkId after;;) {
     const Mono begun = env_.Now();
     auto rows = chunks_.Scan(after, kStep);
@@ -158,11 +202,18 @@ Task<Status> ChunkCensus::Walk() {
     KeepMostEndangered(&counts.endangered);
     if (rows->size() < kStep) break;
     after = rows->back().id;
-    co_await env_.Sleep(kRests * (env_.Now() - begun));
+    if (!co_await Pause(begun, until)) co_return std::optional<Counts>();
+    if (may_begin_again && IsAnyReporting(servers)) {
+      may_begin_again = false;
+      // The first count would call their chunks missing, and stand for minutes.
+      while (IsAnyReporting(health_.Servers())) co_await env_.Sleep(kReportPause);
+      begun_ = env_.Now();
+      counts = NewCounts();
+      after = ChunkId();
+    }
   }
   counts.ended = env_.Now();
-  last_ = counts;
-  co_return Status();
+  co_return std::optional(std::move(counts));
 }
 
 }  // namespace picket

@@ -1,6 +1,6 @@
 // How many chunks are how, for the figures: a walk over all records in bounded steps, begun when somebody asks and the
-// last count is old. It takes a fifth of the executor's time at most, and rests for as long again as four times it
-// took. Runs on the master's executor.
+// last count is old. It takes a fifth of the executor's time at most, and then rests four times as long as it took,
+// or much longer if nothing has changed. Runs on the master's executor.
 #pragma once
 
 #include <algorithm>
@@ -23,7 +23,7 @@ struct ChunkTotals {
   uint64_t misplaced = 0;  // see ChunkFinding
   uint64_t garbage = 0;
   uint64_t ahead = 0;  // replicas that this history did not make (D14)
-  proto::CodingProgress coding;  // only the census counts more than `coded`
+  proto::CodingProgress coding;
 
   void Add(const ChunkFinding& chunk) {
     ++total;
@@ -73,14 +73,18 @@ class ChunkCensus {
     Mono ended;
   };
 
-  ChunkCensus(Env& env, const ChunkTable& chunks, const HealthView& health)
-      : env_(env), chunks_(chunks), health_(health), ended_(env) {}
+  ChunkCensus(Env& env, const MetaStore& store, const ChunkTable& chunks, const HealthView& health)
+      : env_(env), store_(store), chunks_(chunks), health_(health), ended_(env) {}
 
   // The last whole count; the very first one is waited for, as long as `patience`. Nothing: it takes longer, or the
   // disk fails.
   Task<std::optional<Counts>> Ask(Nanos patience);
   // The same, but it also waits for a later count, until that has run for `patience`.
   Task<std::optional<Counts>> AskFresh(Nanos patience);
+  // A count of its own, at full speed, which does not replace the last one. Nothing: it has not ended by `until`.
+  Task<Result<std::optional<Counts>>> CountNow(Mono until) { return Walk(until); }
+  // A count of its own if one can be expected within `patience`, and otherwise Ask.
+  Task<Result<std::optional<Counts>>> AskCurrent(Nanos patience);
   // Begins a count if nobody has asked for a long time, so that the last one is never very old. To be called regularly.
   void KeepRecent();
   const std::optional<Counts>& last() const { return last_; }
@@ -92,20 +96,30 @@ class ChunkCensus {
   static constexpr size_t kMaxEndangered = 50;
   static constexpr size_t kStep = 256;  // chunks looked at between two turns
   static constexpr Nanos kFresh = 5s;   // a count is given out that long, at least
+  static constexpr Nanos kReportPause = 200ms;
   static constexpr int kRests = 4;      // times as long as a step, or a walk, took
+  static constexpr int kUnchangedRests = 25;  // the same, while nothing changes
 
  private:
   static Task<> Run(ChunkCensus* self);
-  Task<Status> Walk();
+  // Without a deadline it rests between its steps.
+  Task<Result<std::optional<Counts>>> Walk(std::optional<Mono> until);
+  // Between two steps of a walk. False: its time is up.
+  Task<bool> Pause(Mono step_begun, std::optional<Mono> until);
+  Counts NewCounts() const;
   void BeginIfRested();
+  // Differs whenever the metadata, a replica or the state of a server has changed.
+  size_t Fingerprint() const;
   Nanos IdlePause() const { return std::max(kRecent, kIdleRests * took_); }
 
   Env& env_;
+  const MetaStore& store_;
   const ChunkTable& chunks_;
   const HealthView& health_;
   std::optional<Counts> last_;
   Mono next_;            // no walk begins before
   Mono begun_;           // the latest walk
+  size_t fingerprint_ = 0;  // at that time
   Nanos took_{};         // the last walk that ended
   std::string failure_;  // of that walk
   bool running_ = false;

@@ -1,6 +1,5 @@
 #include "master/health/cluster_report.h"
 
-#include "master/coding/coding_totals.h"
 #include "master/servers/named_server.h"
 #include "proto/repair.pb.h"
 namespace picket {
@@ -25,26 +24,7 @@ proto::ServerReport ReportOf(const Server& server, Liveness liveness, Duty duty,
 }
 
 void ClusterReport::Register(RpcServer* server) {
-  server->Handle<proto::CLUSTER_REPORT>([this](auto, Mono) { return Make(); });
-}
-
-Task<Result<std::optional<uint64_t>>> ClusterReport::CountAhead(Mono until) {
-  uint64_t ahead = 0;
-  ChunkId after;
-  for (;;) {
-    const std::vector<ChunkId> step = locations_.Next(after, kStep);
-    for (ChunkId chunk : step) {
-      auto record = chunks_.Get(chunk);
-      if (!record) co_return Fail(record.error());
-      for (const Replica& replica : locations_.Of(chunk)) {
-        if (view_.Judge(*record ? &**record : nullptr, replica) == Worth::kAhead) ++ahead;
-      }
-    }
-    if (step.size() < kStep) co_return std::optional(ahead);
-    if (env_.Now() >= until) co_return std::optional<uint64_t>();
-    after = step.back();
-    co_await env_.Sleep(Nanos(0));
-  }
+  server->Handle<proto::CLUSTER_REPORT>([this](auto request, Mono) { return Make(!request.without_chunks()); });
 }
 
 std::string ClusterReport::State(const std::optional<Counts>& counts) const {
@@ -63,39 +43,6 @@ std::string ClusterReport::State(const std::optional<Counts>& counts) const {
     if (!text.empty()) state += "; " + text;
   }
   return state;
-}
-
-Task<Result<std::optional<ClusterReport::Counts>>> ClusterReport::Count(Mono until) {
-  Counts counts;
-  ChunkId after;
-  for (;;) {
-    auto rows = chunks_.Scan(after, kStep);
-    if (!rows) co_return Fail(rows.error());
-    const ServersNow servers = health_.Servers();
-    for (const ChunkRow& row : *rows) {
-      if (IsFragment(row.record)) continue;
-      if (row.record.inode() == 0) {
-        ++counts.garbage;
-        continue;
-      }
-      const ChunkFinding finding = health_.Judge(row, servers);
-      if (health_.IsWrittenOff(row, finding)) {
-        ++counts.garbage;
-        continue;
-      }
-      counts.Add(finding);
-      AddCodedChunk(row.record, row.record.replication(), counts.coding.mutable_coded());
-    }
-    if (rows->size() < kStep) break;
-    if (env_.Now() >= until) co_return std::optional<Counts>();
-    after = rows->back().id;
-    co_await env_.Sleep(Nanos(0));
-  }
-  auto ahead = co_await CountAhead(until);
-  if (!ahead) co_return Fail(ahead.error());
-  if (!*ahead) co_return std::optional<Counts>();
-  counts.ahead = **ahead;
-  co_return std::optional(counts);
 }
 
 proto::ClusterReportResponse ClusterReport::Summarize(const std::optional<Counts>& counts) const {
@@ -122,11 +69,13 @@ proto::ClusterReportResponse ClusterReport::Summarize(const std::optional<Counts
   return report;
 }
 
-Task<Result<proto::ClusterReportResponse>> ClusterReport::Make() {
-  auto counted = co_await Count(env_.Now() + kPatience);
-  if (!counted) co_return Fail(counted.error());
-  std::optional<Counts> counts = *counted;
-  if (!counts) counts = co_await census_.Ask(kPatience);
+Task<Result<proto::ClusterReportResponse>> ClusterReport::Make(bool count_chunks) {
+  std::optional<Counts> counts;
+  if (count_chunks) {
+    const auto counted = co_await census_.AskCurrent(kPatience);
+    if (!counted) co_return Fail(counted.error());
+    counts = *counted;
+  }
   proto::ClusterReportResponse report = Summarize(counts);
   for (const auto& [id, server] : servers_.all()) {
     if (IsGone(servers_, server)) continue;

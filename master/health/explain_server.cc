@@ -52,6 +52,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     const std::vector<ChunkId> step = locations_.NextOf(id, after, kStep);
     for (const ChunkId chunk : step) {
       const std::optional<Replica> mine = locations_.Find(chunk, id);
+      if (!mine) continue;
       auto record = chunks_.Get(chunk);
       if (!record) co_return Fail(record.error());
       ++replicas;

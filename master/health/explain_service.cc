@@ -298,7 +298,8 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
         AddStep(page, fmt::format("picket get --salvage {} LOCAL_FILE", ShellWord(path)),
                 "saves what is left, with zeros for what is lost");
       }
-      if (!path.empty() && chunk.record.inode() != kKeptInode.value && !path.contains("/.snapshot/") &&
+      if (const auto parsed = Path::Parse(path);
+          parsed && !parsed->IsInSnapshot() && chunk.record.inode() != kKeptInode.value &&
           finding.may_have.size() <= HealthView::kNamed &&
           !finding.awaits_adoption() && (finding.state == Health::LOST || !finding.may_have.empty())) {
         std::string gone;

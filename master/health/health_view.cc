@@ -99,6 +99,20 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
   return finding;
 }
 
+Status HealthView::CheckNotLost(ChunkId chunk) const {
+  if (!repairer_.IsBeyondSalvage(chunk)) return {};
+  const auto record = repair_.Record(chunk);
+  if (!record || !*record) return {};
+  std::set<ServerId> decommissioned;
+  for (const auto& [id, duty] : servers_.duties()) {
+    if (duty == Duty::kLetGo) decommissioned.insert(id);
+  }
+  if (Judge({chunk, **record}, Servers(std::move(decommissioned))).state != proto::Health::LOST) return {};
+  const std::string name = ToString(chunk);
+  return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: one of its blocks is intact in no copy")
+                  .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));
+}
+
 bool HealthView::AwaitsDeletion(ChunkId garbage) const {
   return std::ranges::any_of(locations_.Of(garbage), [this](const Replica& replica) {
     return servers_.LivenessOf(replica.server) == Liveness::kLive;

@@ -67,8 +67,11 @@ class HealthView {
   // Refresh them before Judge.
   UnadoptedReplicas& unadopted() const { return unadopted_; }
   ServersNow Servers(std::set<ServerId> gone = {}) const;
+  uint64_t replica_changes() const { return locations_.changes(); }
   CodingView Coding() const { return CodingView(coding_); }
   ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
+  // kCorrupt if the chunk is lost because a salvage has failed, so that a change to it would wait for ever.
+  Status CheckNotLost(ChunkId chunk) const;
   // Whether a live server still has a replica of this garbage chunk.
   bool AwaitsDeletion(ChunkId garbage) const;
   // Whether its file is deleted and waits for the purge, and no copy or snapshot has the chunk. False if unknown.

@@ -32,7 +32,7 @@ Task<> QuarantineSearch::Ask(QuarantineSearch* self, std::shared_ptr<Search> sea
       const auto page = co_await ReadQuarantinePage(&self->orders_, server, incarnation, request, kTimeout);
       if (!page) break;
       for (const proto::QuarantinedReplica& replica : page->replicas()) {
-        search->entries.push_back({ChunkId(replica.chunk()), server, replica.name()});
+        search->entries.push_back({ChunkId(replica.chunk()), server, replica.name(), Version(replica.version())});
       }
       if (page->next().empty()) {
         ++search->answered;

@@ -22,6 +22,7 @@ class QuarantineSearch {
     ChunkId chunk;
     ServerId server;
     std::string name;  // in its quarantine
+    Version version;
   };
   struct Found {
     std::vector<Entry> entries;

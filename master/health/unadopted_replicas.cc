@@ -38,7 +38,8 @@ Status UnadoptedReplicas::Add(ChunkId chunk, Survey* survey) const {
 }
 
 Result<bool> UnadoptedReplicas::Advance() {
-  if (!WasRestored()) return true;
+  // An old copy of the master's directory has them too.
+  if (!WasRestored() && serving_.Check()) return true;
   const Mono begun = env_.Now();
   if (!running_) {
     if (last_ && begun < next_ && HasSeenAllReports(*last_)) return true;

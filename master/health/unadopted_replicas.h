@@ -5,7 +5,7 @@
 //    large enough to be coded.
 // 2. They are found by a walk over all locations, which advances while somebody asks. Its result holds until a server
 //    completes a report that the walk has not seen. Without a result, any chunk may be among them.
-// 3. A master whose metadata was never restored or adopted has none, and makes no walk.
+// 3. A master whose metadata was never restored or adopted, and that has not lost history, has none, and makes no walk.
 // Runs on the master's executor.
 #pragma once
 
@@ -20,14 +20,21 @@
 #include "master/chunks/location_map.h"
 #include "master/servers/server_table.h"
 #include "master/store/meta_store.h"
+#include "master/txn/serving.h"
 
 namespace picket {
 
 class UnadoptedReplicas {
  public:
-  UnadoptedReplicas(Env& env, MetaStore& store, const ChunkTable& chunks, const LocationMap& locations,
-                    const ServerTable& servers, const ChunkView& view)
-      : env_(env), store_(store), chunks_(chunks), locations_(locations), servers_(servers), view_(view) {}
+  UnadoptedReplicas(Env& env, MetaStore& store, const Serving& serving, const ChunkTable& chunks,
+                    const LocationMap& locations, const ServerTable& servers, const ChunkView& view)
+      : env_(env),
+        store_(store),
+        serving_(serving),
+        chunks_(chunks),
+        locations_(locations),
+        servers_(servers),
+        view_(view) {}
 
   // Takes one step of the walk if one is due. True: the result is up to date.
   Result<bool> Advance();
@@ -57,6 +64,7 @@ class UnadoptedReplicas {
 
   Env& env_;
   MetaStore& store_;
+  const Serving& serving_;
   const ChunkTable& chunks_;
   const LocationMap& locations_;
   const ServerTable& servers_;

@@ -45,7 +45,7 @@ class Granter {
     Nanos patience = 15s;  // for members, while too few have answered
     Nanos linger = 5s;     // for the others, once enough have
     Promises::Options promises;
-    std::function<Status(ChunkId)> check_not_lost;  // Repairer::CheckNotLost
+    std::function<Status(ChunkId)> check_not_lost;  // HealthView::CheckNotLost
   };
   Granter(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
           LeaseTable& leases, Orders& orders, Attempts& attempts, LeaseGiver& giver, Options options);

@@ -189,6 +189,7 @@ Task<Result<RpcReply>> MachineService::Join(RpcRequest raw) {
   if (master) response.set_waiting_for(WithValidUtf8(group_->WaitingFor(request.master())));
   if (member_ != nullptr) {
     for (const Endpoint& at : member_->etcd().options().etcd) response.add_etcd(at.ToString());
+    response.set_group(member_->GroupStatus().group());
     response.set_etcd_managed(member_->etcd().options().etcd_managed);
     if (response.etcd_managed()) response.set_etcd_version(OldestEtcdVersion(member_->etcd().members()));
   }

@@ -1,4 +1,4 @@
-// MACHINE_ADMIN and JOIN_CLUSTER (docs/protocol/membership.md).
+// MACHINE_ADMIN and JOIN_CLUSTER (docs/protocol/group.md).
 #pragma once
 
 #include <optional>

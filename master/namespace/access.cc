@@ -390,7 +390,9 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& 
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::SnapshotRequest& request) {
   const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
-    if (request.action() == proto::SnapshotRequest::LIST) return judge.MayRead(entry);
+    if (request.action() == proto::SnapshotRequest::LIST || request.action() == proto::SnapshotRequest::LIST_SCHEDULES) {
+      return judge.MayRead(entry);
+    }
     return CheckSnapshotOwner(names, request.caller(), entry);
   };
   return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);

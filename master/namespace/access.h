@@ -54,6 +54,7 @@ class MkdirManyRequest;
 class NewFileGroupRequest;
 class QuarantineRequest;
 class QuotaRequest;
+class RestoreStatusRequest;
 class SafeModeRequest;
 class ScrubRequest;
 class ServerAdminRequest;
@@ -110,6 +111,7 @@ Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request
 Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& request);
 Status CheckAccess(const Namespace& names, const proto::AdoptRequest& request);
 Status CheckAccess(const Namespace& names, const proto::MendChunkRequest& request);
+Status CheckAccess(const Namespace& names, const proto::RestoreStatusRequest& request);
 Status CheckAccess(const Namespace& names, const proto::DisksRequest& request);
 Status CheckAccess(const Namespace& names, const proto::ServerAdminRequest& request);
 Status CheckAccess(const Namespace& names, const proto::BalanceRequest& request);

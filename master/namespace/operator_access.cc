@@ -10,6 +10,7 @@
 #include "proto/group.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/quarantine.pb.h"
+#include "proto/archive.pb.h"
 #include "proto/repair.pb.h"
 #include "proto/scrub.pb.h"
 
@@ -47,6 +48,10 @@ Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& reque
 
 Status CheckAccess(const Namespace& names, const proto::MendChunkRequest& request) {
   return Superuser(names, request.caller(), "mend a chunk");
+}
+
+Status CheckAccess(const Namespace& names, const proto::RestoreStatusRequest& request) {
+  return Superuser(names, request.caller(), "read the report of a restore");
 }
 
 Status CheckAccess(const Namespace& names, const proto::AdoptRequest& request) {

@@ -9,12 +9,14 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/namespace/namespace.h"
+#include "master/namespace/quota/tree_count.h"
 #include "master/store/keys.h"
 
 namespace picket {
 namespace {
 
 constexpr size_t kListStep = 1000;
+constexpr uint32_t kCountRetryMs = 50;
 
 void SetTally(const Quotas::Tally& tally, record::Quota* quota) {
   quota->set_names(tally.use.names);
@@ -30,8 +32,13 @@ Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
 }
 
 Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
-    : env_(env), store_(store), names_(names), adjustments_(store, names), displaced_(store, names, *this),
-      trash_due_(env) {
+    : env_(env),
+      store_(store),
+      names_(names),
+      adjustments_(store, names),
+      displaced_(store, names, *this),
+      trash_due_(env),
+      account_wanted_(env) {
   store_.AddHook(BatchHook::kQuotas, [this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
     if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
@@ -48,8 +55,9 @@ Status Quotas::Load() {
   Invalidate();
   admitted_.clear();
   unreleased_.clear();
+  for (TreeCount* count : counts_) count->Restart();
   std::map<InodeId, record::Quota> quotas;
-  auto rows = store_.Scan(keys::kQuotas, "", 2 * kMaxQuotas);
+  auto rows = store_.Scan(keys::kQuotas, "", SIZE_MAX);
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {
     if (!quotas[InodeId(keys::LastNumber(row.key))].ParseFromString(row.value)) {
@@ -62,18 +70,24 @@ Status Quotas::Load() {
 
 // ---- what counts to what ---------------------------------------------------------------------------
 
-Result<std::pair<uint64_t, bool>> Quotas::Next(InodeId id, const Changed* changed) const {
-  const auto of = [](const record::Inode& inode) { return std::pair(NextOf(inode), inode.released()); };
+Result<std::optional<record::Inode>> Quotas::RowOf(InodeId id, const Changed* changed) const {
   if (changed != nullptr && changed->contains(id)) {
     const Change& change = changed->at(id);
-    if (change.after && (change.counted || !change.before)) return of(*change.after);
-    if (change.before) return of(*change.before);
+    if (change.after && (change.counted || !change.before)) return change.after;
+    if (change.before) return change.before;
   }
-  auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
-  if (!inode) return Fail(inode.error());
-  if (*inode) return of(**inode);
+  return store_.GetAs<record::Inode>(keys::Inode(id));
+}
+
+uint64_t Quotas::AboveGone(InodeId id) const {
   const auto gone = quotas_.find(id);
-  return std::pair<uint64_t, bool>(gone == quotas_.end() ? 0 : gone->second.above(), false);
+  return gone == quotas_.end() ? 0 : gone->second.above();
+}
+
+Result<std::pair<uint64_t, bool>> Quotas::Next(InodeId id, const Changed* changed) const {
+  const auto inode = RowOf(id, changed);
+  if (!inode) return Fail(inode.error());
+  return *inode ? std::pair(NextOf(**inode), (*inode)->released()) : std::pair(AboveGone(id), false);
 }
 
 Result<uint64_t> Quotas::Up(InodeId id, const Changed* changed) const {
@@ -136,17 +150,17 @@ Result<std::optional<Quotas::Tally>> Quotas::Below(InodeId directory, size_t lim
     waiting.pop_back();
     std::string after;
     for (bool more = true; more;) {
-      auto page = names_.List(at, after, kListStep);
+      const size_t step = std::min(kListStep - 1, limit - looked) + 1;
+      auto page = names_.List(at, after, step);
       if (!page) return Fail(page.error());
-      more = page->size() == kListStep;
+      more = page->size() == step;
       for (const Entry& entry : *page) {
         if (++looked > limit) return std::optional<Tally>();
         if (UpOf(entry.inode) != at.value) continue;  // in the trash: it counts elsewhere
         if (entry.name_index != 0 && !PICKET_MUTANT(quota_first_name)) continue;
         if (visit) PICKET_TRY(visit(entry));
         if (const auto own = quotas_.find(entry.id); own != quotas_.end()) {
-          sum.use += TallyOf(own->second).use;
-          sum.trash += TallyOf(own->second).trash;
+          sum += TallyOf(own->second);
           continue;
         }
         sum.use += ChargeOf(entry.inode);
@@ -158,6 +172,24 @@ Result<std::optional<Quotas::Tally>> Quotas::Below(InodeId directory, size_t lim
   return std::optional<Tally>(sum);
 }
 
+Result<std::optional<Quotas::Tally>> Quotas::BelowOrAsk(InodeId directory,
+                                                        const std::function<Status(const Entry&)>& visit) const {
+  if (wanted_accounts_.contains(directory)) return std::nullopt;
+  auto below = Below(directory, kCountedAtOnce, visit);
+  if (below && !*below) {
+    wanted_accounts_.insert(directory);
+    account_wanted_.NotifyAll();
+  }
+  return below;
+}
+
+Error Quotas::BeingCounted(const record::Inode& directory) {
+  Error error(Code::kWaitingFor, fmt::format("the names below the directory {} are being counted for a quota",
+                                             Quoted(directory.name().empty() ? "/" : directory.name())));
+  error.retry_after_ms = kCountRetryMs;
+  return std::move(error).WithDetail(ErrorDetail::kInProgress).WithNextStep("try again; the count goes on meanwhile");
+}
+
 // ---- the use ---------------------------------------------------------------------------------------
 
 void Quotas::Account(Batch* batch) {
@@ -165,7 +197,7 @@ void Quotas::Account(Batch* batch) {
     if (admitted_.empty()) break;
     if (!row.value && row.key.starts_with(keys::kSessions)) admitted_.erase(InodeId(keys::LastNumber(row.key)));
   }
-  if (quotas_.empty() || PICKET_MUTANT(quota_account)) return;
+  if ((quotas_.empty() && counts_.empty()) || PICKET_MUTANT(quota_account)) return;
   adjustments_.NoteBatch(*batch);
   for (const Batch::Row& row : batch->rows()) {
     if (!row.value && row.key.starts_with(keys::kSnapshots)) displaced_.Reread();
@@ -175,6 +207,7 @@ void Quotas::Account(Batch* batch) {
   if (auto counted = Count(batch, &changed); !counted) {
     PICKET_LOG(env_, kError, "the use of quotas is wrong from now on, a change could not be counted: {}",
                counted.error().ToString());
+    for (TreeCount* count : counts_) count->Restart();
   }
 }
 
@@ -306,7 +339,11 @@ Status Quotas::CountChange(InodeId id, Changed* changed, std::map<InodeId, Tally
   if (!left) return Fail(left.error());
   const auto entered = chain_above(change.after);
   if (!entered) return Fail(entered.error());
-  PICKET_TRY(NoteDisplaced(id, change, changed));
+  if (!quotas_.empty()) PICKET_TRY(NoteDisplaced(id, change, changed));
+  for (TreeCount* count : counts_) {
+    PICKET_TRY(
+        count->NoteChange(id, change.before, change.after, [&](InodeId other) { return RowOf(other, changed); }));
+  }
   // What is in a directory comes along. No batch that moves one between quotas changes its entries.
   const bool moves = change.before && change.after && change.before->type() == kDirectoryInode && *left != *entered;
   const Result<Tally> content = moves ? ContentOf(id, *change.before) : Tally();
@@ -372,6 +409,7 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Ta
     Invalidate();
     below.use += ChargeOf(inode);
     SetTally(below, &quota);
+    for (TreeCount* count : counts_) count->NoteAccount(directory);
     trash_due_.NotifyAll();
   }
   quota.clear_max_names();
@@ -379,6 +417,12 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Ta
   if (max_names) quota.set_max_names(*max_names);
   if (max_bytes) quota.set_max_bytes(*max_bytes);
   batch->Put(keys::Quota(directory), quota);
+}
+
+void Quotas::RemoveAccount(Batch* batch, InodeId directory) {
+  quotas_.erase(directory);
+  Invalidate();
+  batch->Remove(keys::Quota(directory));
 }
 
 Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
@@ -424,15 +468,9 @@ Result<Quotas::Tree> Quotas::TreeOf(const Entry& top) const {
   const auto own = quotas_.find(top.id);
   tree.use += own != quotas_.end() ? Use{own->second.names(), own->second.bytes()} : ChargeOf(inode);
   if (own != quotas_.end() || top.is_file()) return tree;
-  auto below = Below(top.id, kCountedAtOnce, visit);
+  auto below = BelowOrAsk(top.id, visit);
   if (!below) return Fail(below.error());
-  if (!*below) {
-    return Fail(
-        Error(Code::kInvalidArgument, fmt::format("the directory {} goes from one quota to another and has more "
-                                                  "than {} names, too many to be counted meanwhile",
-                                                  Quoted(inode.name()), kCountedAtOnce))
-            .WithNextStep("have it counted first ('picket quota set' without a limit), then move it"));
-  }
+  if (!*below) return Fail(BeingCounted(inode));
   tree.use += (*below)->use;
   return tree;
 }

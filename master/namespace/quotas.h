@@ -9,8 +9,8 @@
 //    So whatever writes an inode row, now or later, is counted.
 // 4. The usage that is enforced and reported (UsageOf) is that sum, plus what snapshots retain or show elsewhere,
 //    less pending overwrites. quota_limits.h checks changes against it.
-// A quota without limits is an account: what is left when the limits go, and what a tree too large to be counted in one
-// go is counted by. Runs on the master's executor.
+// A quota without limits is an account: what is left when the limits go, and what lets a large tree move in one step
+// (account_keeper.h). Runs on the master's executor.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,7 @@
 namespace picket {
 
 class Namespace;
+class TreeCount;
 struct Entry;
 
 class Quotas {
@@ -53,6 +54,11 @@ class Quotas {
   struct Tally {
     Use use = {};
     Use trash = {};
+    Tally& operator+=(const Tally& more) {
+      use += more.use;
+      trash += more.trash;
+      return *this;
+    }
     bool operator==(const Tally&) const = default;
   };
   static Tally TallyOf(const record::Quota& quota) {
@@ -92,6 +98,7 @@ class Quotas {
 
   // Trashed trees that still count as use, because they are too large to be counted at once.
   const std::set<InodeId>& unreleased() const { return unreleased_; }
+  void NoteUnreleased(InodeId tree) { unreleased_.insert(tree); }
   // The quotas with trash that have grown since the last call.
   std::set<InodeId> TakeGrown() { return std::exchange(grown_, {}); }
   // Signalled when one of these two gets an entry, and for a new quota.
@@ -126,7 +133,7 @@ class Quotas {
     uint64_t open_bytes = 0;
     ChargeTable::Rows displaced;  // its share of DisplacedUsage, except below directories with a quota
   };
-  // kInvalidArgument when that is too much to be counted in one go.
+  // kWaitingFor while a large tree is being given an account.
   Result<Tree> TreeOf(const Entry& top) const;
 
   // Everything below a directory, itself not counted; nothing: more than `limit` rows had to be looked at. What has a
@@ -137,10 +144,24 @@ class Quotas {
   void Set(Batch* batch, InodeId directory, const record::Inode& inode, Tally below, std::optional<uint64_t> max_names,
            std::optional<uint64_t> max_bytes);
 
-  static constexpr size_t kMaxQuotas = 100'000;       // accounts included
-  static constexpr size_t kCountedAtOnce = 100'000;   // rows, while everything else waits
+  // REQUIRES: it has no limits, and nothing but its entries counts to it.
+  void RemoveAccount(Batch* batch, InodeId directory);
+  static bool HasLimits(const record::Quota& quota) { return quota.has_max_names() || quota.has_max_bytes(); }
+
+  // Below with kCountedAtOnce. For a larger tree it returns nothing, and asks for an account.
+  Result<std::optional<Tally>> BelowOrAsk(InodeId directory,
+                                          const std::function<Status(const Entry&)>& visit = {}) const;
+  // The refusal for that case. Clients wait for as long as they get it.
+  static Error BeingCounted(const record::Inode& directory);
+  // The directories that wait for one. The keeper erases them.
+  std::set<InodeId>& wanted_accounts() { return wanted_accounts_; }
+  Signal& account_wanted() { return account_wanted_; }
+
+  static constexpr size_t kMaxQuotas = 100'000;    // with limits
+  static constexpr size_t kCountedAtOnce = 2'000;  // rows, while everything else waits
 
  private:
+  friend class TreeCount;
   struct Change {
     std::optional<record::Inode> before;
     std::optional<record::Inode> after;
@@ -161,7 +182,11 @@ class Quotas {
   // What moves along with a directory.
   Result<Tally> ContentOf(InodeId id, const record::Inode& directory);
   Status NoteGrowth(InodeId id, const Change& change, const Chain& left, const Chain& entered);
-  // NextOf the inode, and whether it is released. `changed`: as far as the batch has been counted.
+  // `changed`: as far as the batch has been counted.
+  Result<std::optional<record::Inode>> RowOf(InodeId id, const Changed* changed) const;
+  // Where what is charged to a removed directory counts on.
+  uint64_t AboveGone(InodeId id) const;
+  // NextOf the inode, and whether it is released.
   Result<std::pair<uint64_t, bool>> Next(InodeId id, const Changed* changed) const;
   Result<Chain> ChainFrom(uint64_t id, bool released, const Changed* changed) const;
   // The next inode up that `id` counts to as use; 0: none.
@@ -189,6 +214,9 @@ class Quotas {
   std::set<InodeId> unreleased_;
   std::set<InodeId> grown_;
   Signal trash_due_;
+  mutable std::set<InodeId> wanted_accounts_;
+  mutable Signal account_wanted_;
+  std::vector<TreeCount*> counts_;  // that are under way
 };
 
 }  // namespace picket

@@ -62,7 +62,13 @@ class DiffWalk {
         earlier_(reversed_ ? to : from),
         later_(reversed_ ? from : to) {}
 
-  Result<proto::SnapshotResponse> Page();
+  // With `changed`, it compares only those names.
+  Result<proto::SnapshotResponse> Page(const ChangedNames* changed);
+  // The revisions of the two states, if ChangedNames can guide the walk. That needs a directory that is in both.
+  std::optional<std::pair<uint64_t, uint64_t>> GuidedStates() const {
+    if (earlier_.id != later_.id || !earlier_.is_directory() || earlier_.as_of == later_.as_of) return std::nullopt;
+    return std::pair(earlier_.as_of, later_.as_of);
+  }
 
  private:
   // A directory in one state.
@@ -83,6 +89,8 @@ class DiffWalk {
   std::string CursorPrefix() const { return fmt::format("{}:{}:", earlier_.as_of, later_.as_of); }
   Status Resume(std::string_view cursor);
   Status Step();
+  Status StepToChange(const ChangedNames& changed);
+  Status CompareName(const std::string& name, const std::optional<Entry>& earlier, const std::optional<Entry>& later);
   Status ReadAhead(Side* side, const std::string& after);
   Status Compare(const Entry& earlier, const Entry& later, const std::string& path);
   Status Enter(const Entry& earlier, const Entry& later, const std::string& path, bool reported);
@@ -106,12 +114,16 @@ class DiffWalk {
   size_t bytes_ = 0;
 };
 
-Result<proto::SnapshotResponse> DiffWalk::Page() {
+Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed) {
   PICKET_TRY(request_.cursor().empty() ? Compare(earlier_, later_, "") : Resume(request_.cursor()));
-  if (earlier_.as_of == later_.as_of) return proto::SnapshotResponse();
+  page_.set_exact(request_.exact());
+  if (earlier_.as_of == later_.as_of) {
+    page_.clear_changes();
+    return std::move(page_);
+  }
   reads_ = 0;
   while (!levels_.empty()) {
-    PICKET_TRY(Step());
+    PICKET_TRY(changed != nullptr ? StepToChange(*changed) : Step());
     const bool enough = request_.limit() != 0 && std::cmp_greater_equal(page_.changes_size(), request_.limit());
     if (enough || reads_ >= kDiffReadsPerPage || bytes_ >= kSnapshotPageBytes) break;
   }
@@ -183,9 +195,33 @@ Status DiffWalk::Step() {
     return entry;
   };
   const auto earlier = take(&level.earlier);
-  const auto later = take(&level.later);
-  level.after = *name;
-  const std::string path = Below(level.path, *name);
+  return CompareName(*name, earlier, take(&level.later));
+}
+
+Status DiffWalk::StepToChange(const ChangedNames& changed) {
+  const Level& level = levels_.back();
+  const std::optional<std::string> name = changed.Next(level.earlier.directory.id, level.after);
+  if (!name) {
+    levels_.pop_back();
+    return {};
+  }
+  auto earlier = names_.Lookup(level.earlier.directory, *name);
+  if (!earlier) return Fail(earlier.error());
+  auto later = names_.Lookup(level.later.directory, *name);
+  if (!later) return Fail(later.error());
+  reads_ += 2;
+  for (std::optional<Entry>* entry : {&*earlier, &*later}) {
+    if (*entry && IsTrashEntry(**entry)) entry->reset();
+  }
+  return CompareName(*name, *earlier, *later);
+}
+
+Status DiffWalk::CompareName(const std::string& name, const std::optional<Entry>& earlier,
+                             const std::optional<Entry>& later) {
+  Level& level = levels_.back();
+  level.after = name;
+  if (!earlier && !later) return {};
+  const std::string path = Below(level.path, name);
   if (earlier && later && earlier->id == later->id) return Compare(*earlier, *later, path);
   if (!std::exchange(level.reported, true)) Report(SnapshotChange::MODIFIED, level.earlier.directory, level.path);
   if (later) PICKET_TRY(Arrived(*later, path));
@@ -266,6 +302,8 @@ Result<bool> DiffWalk::IsModified(const Entry& earlier, const Entry& later) {
   const record::Inode& a = earlier.inode;
   const record::Inode& b = later.inode;
   const bool touched = a.mod_revision() != b.mod_revision();
+  if (request_.exact() && (touched || a.mtime_ns() != b.mtime_ns() || a.other_names_size() != b.other_names_size()))
+    return true;
   if (!touched && later.as_of != kNow) return false;
   if (a.length() != b.length() || a.mode() != b.mode() || a.owner() != b.owner() || a.group() != b.group() ||
       a.replication() != b.replication() || a.acl().SerializeAsString() != b.acl().SerializeAsString()) {
@@ -306,15 +344,32 @@ Error NoSuchSnapshot(const Path& path, std::string_view name) {
       .WithNextStep(fmt::format("see which there are: picket snapshot ls {}", ShellWord(path.ToString())));
 }
 
-Result<proto::SnapshotResponse> DiffSnapshots(MetaStore& store, const Namespace& names,
-                                              const proto::SnapshotRequest& request) {
+namespace {
+
+Result<DiffWalk> BeginDiff(MetaStore& store, const Namespace& names, const proto::SnapshotRequest& request) {
   const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kLive);
   if (!at) return Fail(at.error());
   const auto from = StateIn(names, request.caller(), at->path, request.name());
   if (!from) return Fail(from.error());
   const auto to = StateIn(names, request.caller(), at->path, request.to());
   if (!to) return Fail(to.error());
-  return DiffWalk(store, names, request, *from, *to).Page();
+  return DiffWalk(store, names, request, *from, *to);
+}
+
+}  // namespace
+
+Task<Result<proto::SnapshotResponse>> DiffSnapshots(MetaStore* store, const Namespace* names, ChangeFinder* finder,
+                                                    proto::SnapshotRequest request) {
+  const auto before = BeginDiff(*store, *names, request);
+  if (!before) co_return Fail(before.error());
+  const auto states = before->GuidedStates();
+  Result<std::shared_ptr<const ChangedNames>> changed;
+  if (states) changed = co_await finder->Find(states->first, states->second, request.cursor().empty());
+  if (!changed) co_return Fail(changed.error());
+  // Snapshots may have been removed or renamed meanwhile.
+  auto walk = BeginDiff(*store, *names, request);
+  if (!walk) co_return Fail(walk.error());
+  co_return walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr);
 }
 
 }  // namespace picket

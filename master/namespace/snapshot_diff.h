@@ -3,10 +3,12 @@
 // 1. The walk follows the earlier state, so directories have their earlier names in every path but a rename's target.
 // 2. A created or deleted directory is one change. What left a deleted directory counts as created where it is now.
 // 3. The caller must be allowed to list every directory whose entries are compared or named, in that state (I257).
-// 4. The work for a page is bounded, and the master keeps nothing between pages.
+// 4. The work for a page is bounded, and its cursor is all that the next one needs. Only names that may have changed
+//    are compared (changed_names.h).
 // Runs on the master's executor.
 #pragma once
 
+#include "master/namespace/changed_names.h"
 #include "master/namespace/namespace.h"
 #include "proto/snapshot.pb.h"
 
@@ -20,7 +22,7 @@ Error NoSuchSnapshot(const Path& path, std::string_view name);
 
 // One page of a DIFF. The snapshots are of the request's path, or of a directory above it. kConflict: the cursor is of
 // other snapshots.
-Result<proto::SnapshotResponse> DiffSnapshots(MetaStore& store, const Namespace& names,
-                                              const proto::SnapshotRequest& request);
+Task<Result<proto::SnapshotResponse>> DiffSnapshots(MetaStore* store, const Namespace* names, ChangeFinder* finder,
+                                                    proto::SnapshotRequest request);
 
 }  // namespace picket

@@ -93,6 +93,7 @@ void Snapshots::HideChunk(Batch* batch, InodeId file, uint64_t index) const {
 void Snapshots::Rename(Batch* batch, uint64_t as_of, std::string name) {
   record::Snapshot& snapshot = snapshots_.at(as_of);
   snapshot.set_name(std::move(name));
+  snapshot.clear_scheduled();  // so a user can keep it
   batch->Put(keys::Snapshot(as_of), snapshot);
 }
 

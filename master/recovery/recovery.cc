@@ -133,6 +133,7 @@ Error Recoverer::Waiting(const Job& job) const {
 
 Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
   Nanos pause = self->options_.retry;
+  while (self->options_.paused && self->options_.paused()) co_await self->env_.Sleep(100ms);
   for (;;) {
     auto outcome = co_await self->Attend(job);
     if (outcome || IsFinal(outcome.error().code)) {

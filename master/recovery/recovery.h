@@ -59,6 +59,7 @@ class Recoverer {
     std::function<bool(InodeId)> copy_progresses;  // of make_writable, for that file
     // A reason to recover a session whose holders may no longer use it; else empty.
     std::function<std::string(const SessionTable::Session&)> barred;
+    std::function<bool()> paused;  // no attempt begins while it is true
   };
   Recoverer(Env& env, MetaStore& store, Namespace& names, SessionTable& sessions, OpenFiles& files, ChunkTable& chunks,
             ServerTable& servers, LocationMap& locations, LeaseTable& leases, Orders& orders, Attempts& attempts,

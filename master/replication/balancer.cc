@@ -106,7 +106,7 @@ Balancer::Look Balancer::LookNow() const {
 }
 
 Result<bool> Balancer::BeginMove(ChunkId id, ServerId source, const Look& look) {
-  if (moves_.contains(id)) return false;
+  if (moves_.contains(id) || !locations_.Find(id, source)) return false;
   auto found = view_.chunks().OwnerOf(id);
   if (!found) return Fail(found.error());
   if (!*found || clones_.Find((*found)->id) != nullptr) return false;

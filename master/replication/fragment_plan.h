@@ -1,5 +1,5 @@
 // What a coded chunk needs so that all its fragments are there and well placed. Pure. The functions of repair_plan.h
-// call these for a coded chunk, and the same standards of evidence apply (docs/protocol/fragment-repair.md).
+// call these for a coded chunk, and the same standards of evidence apply (docs/protocol/erasure-coding.md).
 //
 // 1. A chunk takes one step at a time, so that each choice of a server knows where all other fragments are.
 // 2. A fragment that still has a source is copied. A lost or corrupt one is rebuilt, from a whole replica if one is

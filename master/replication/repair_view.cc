@@ -17,7 +17,7 @@ RepairServers RepairView::Servers() const {
     s.recent_creations = server.recent_creations;
     s.takes_fragments = server.takes_fragments;
     s.headroom_bytes = HeadroomOf(s);
-    s.incoming_bytes = server.bytes_to_copy + server.earlier_bytes_to_copy;
+    s.incoming_bytes = server.incoming_bytes();
     s.outgoing_bytes = server.bytes_to_delete;
   }
   for (const auto& [id, duty] : servers_.duties()) {

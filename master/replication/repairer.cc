@@ -178,7 +178,7 @@ void Repairer::BeginFastPass() {
 Task<Status> Repairer::PassOn() {
   if (!fast_pass_ && (!passed_once_ || queue_.TakeOverflow())) BeginFastPass();
   if (env_.Now() < next_pass_) co_return Status();
-  const size_t limit = fast_pass_ ? kMaxWalkPerTick : kMaxPassPerTick;
+  const size_t limit = fast_pass_ ? kMaxWalkPerTick : queue_.size() > 0 ? kMaxPassPerTick : kIdlePassPerTick;
   for (size_t looked = 0; looked < limit; looked += kStep) {
     auto rows = view_.Records(pass_after_, kStep);
     if (!rows) co_return Fail(rows.error());
@@ -242,21 +242,6 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   } else if (was_lost && !failed_salvages_.Contains(chunk)) {
     queue_.Retry(chunk, env_.Now(), ServerId());  // it was mended, or a copy has returned
   }
-}
-
-Status Repairer::CheckNotLost(ChunkId chunk) const {
-  if (!IsBeyondSalvage(chunk)) return {};
-  const auto record = view_.Record(chunk);
-  if (!record || !*record) return {};
-  // The salvage has not read the servers that are away.
-  const Redundancy redundancy = view_.chunks().RedundancyOf(chunk, **record);
-  if (!redundancy.missing() || !redundancy.offline.empty()) return {};
-  for (const auto& [id, server] : view_.Servers()) {
-    if (!server.reported && server.duty != Duty::kLetGo) return {};
-  }
-  const std::string name = ToString(chunk);
-  return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: one of its blocks is intact in no copy")
-                  .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));
 }
 
 RepairRules Repairer::RulesFor(ChunkId chunk) const {

@@ -61,8 +61,6 @@ class Repairer {
   const Counts& counts() const { return counts_; }
   // A salvage has read all copies of the chunk that are there now, and some block is intact in none of them.
   bool IsBeyondSalvage(ChunkId chunk) const { return failed_salvages_.Contains(chunk); }
-  // kCorrupt if that is why the chunk has no valid replica, so that a change to it would wait for ever.
-  Status CheckNotLost(ChunkId chunk) const;
   // "running", or what keeps it from it.
   std::string State() const;
   // What is left of the time that servers have to register, during which nothing is copied.
@@ -70,6 +68,7 @@ class Repairer {
 
   static constexpr size_t kStep = 256;  // chunks looked at between two turns of the executor
   static constexpr size_t kMaxPassPerTick = 4096;
+  static constexpr size_t kIdlePassPerTick = 1024;  // while nothing is queued
   static constexpr size_t kMaxWalkPerTick = 65'536;
   static constexpr size_t kMaxTriedPerTick = 256;
   static constexpr Nanos kLookBehindEvery = 20ms;  // at most, at as many more of the queue

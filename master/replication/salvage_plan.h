@@ -1,5 +1,5 @@
 // When repair puts a replica or a fragment together from the intact blocks of all copies, damaged ones included
-// (docs/protocol/lifecycle.md). Pure.
+// (docs/protocol/replication.md). Pure.
 #pragma once
 
 #include <cstdint>

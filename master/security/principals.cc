@@ -12,10 +12,9 @@ namespace {
 constexpr size_t kPrincipalsPage = 1000;
 constexpr size_t kMaxPlaintextUses = 1000;
 
-std::string PrincipalRows() { return std::string(keys::kSecurity) + 'p'; }
-
 }  // namespace
 
+std::string Principals::PrincipalRows() { return std::string(keys::kSecurity) + 'p'; }
 std::string Principals::StateKey() { return std::string(keys::kSecurity) + 's'; }
 std::string Principals::InvitationKey(std::string_view hash) {
   return std::string(keys::kSecurity) + 'i' + std::string(hash);

@@ -24,6 +24,8 @@ class Principals {
   explicit Principals(MetaStore& store) : store_(store) {}
 
   static std::string StateKey();
+  // The prefix of the rows of users, hosts and servers.
+  static std::string PrincipalRows();
   static std::string InvitationKey(std::string_view hash);
 
   // Reads the rows. They are all kept in memory.

@@ -35,21 +35,23 @@ Server& ServerTable::Register(Server server) {
   server.unreported_since = again ? before->unreported_since : env_.Now();
   Server& row = servers_[server.id];
   row = std::move(server);
+  by_id_[row.id] = &row;
   Contact(&row);
   changed_.NotifyAll();
   return row;
 }
 
 Server* ServerTable::Find(ServerId id) {
-  const auto it = servers_.find(id);
-  return it == servers_.end() ? nullptr : &it->second;
+  const auto it = by_id_.find(id);
+  return it == by_id_.end() ? nullptr : it->second;
 }
 
 const Server* ServerTable::Find(ServerId id) const { return const_cast<ServerTable*>(this)->Find(id); }
 
 Server* ServerTable::FindSession(ServerId id, uint64_t session) {
   Server* server = Find(id);
-  return server != nullptr && server->session == session && !server->forgotten ? server : nullptr;
+  return server != nullptr && server->session == session && !server->forgotten && !server->must_report ? server
+                                                                                                       : nullptr;
 }
 
 void ServerTable::Contact(Server* server) {
@@ -61,10 +63,10 @@ void ServerTable::Contact(Server* server) {
 Nanos ServerTable::SilenceOf(const Server& server) const {
   // Revoking a server's certificate ends its session, and it counts as dead from then on.
   // So does one that has reported the failure of its last disk.
-  const bool diskless = server.space.disks() == proto::Space::DISKS_FAILED && !PICKET_MUTANT(diskless_is_dead);
+  const bool diskless = server.has_lost_all_disks() && !PICKET_MUTANT(diskless_is_dead);
   if (server.session == 0 || diskless) return env_.Now() - server.heard + options_.dead_after;
   // Registrations that lead to nothing are no sign of life.
-  const bool useless = server.has_no_working_disk() && !PICKET_MUTANT(unreported_is_silent);
+  const bool useless = server.cannot_report() && !PICKET_MUTANT(unreported_is_silent);
   return env_.Now() - std::max(useless ? server.unreported_since : server.heard, hears_since_);
 }
 
@@ -182,7 +184,11 @@ void ServerTable::NoteSlow(ServerId id) {
 uint64_t ServerTable::RoomOf(const Server& server) const {
   const bool lately = server.refused && env_.Now() - *server.refused < options_.dead_after;
   const bool refuses = lately && !PICKET_MUTANT(refusal_noted);
-  return refuses ? 0 : server.space.free_bytes();
+  return refuses ? 0 : server.space.free_bytes() - std::min(server.space.free_bytes(), server.archive_reserve);
+}
+
+void ServerTable::SetArchiveReserve(ServerId id, uint64_t bytes) {
+  if (Server* server = Find(id)) server->archive_reserve = bytes;
 }
 
 void ServerTable::NoteCreation(ServerId id) {

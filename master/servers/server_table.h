@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <unordered_map>
 #include <vector>
 
 #include "common/base/error.h"
@@ -58,6 +59,7 @@ struct Server {
   uint64_t key_ring = 0;  // the number of the ring that its last heartbeat named (token_keys.h)
   std::optional<uint64_t> security = {};  // the number of its SecurityState; nothing: a release without TLS
   bool takes_fragments = false;  // its release knows erasure coding
+  bool must_report = false;      // the master has dropped some of its replicas, so it has to register again
   bool forgotten = false;  // by an operator, until it registers again: it has no name, and is in no list
   Mono unreported_since = {};  // unless `reported`: the first of the registrations that have brought no whole report
   // Ordered since its last heartbeat, and so not yet part of `space`.
@@ -65,10 +67,13 @@ struct Server {
   uint64_t bytes_to_delete = 0;
   uint64_t earlier_bytes_to_copy = 0;  // ordered before that heartbeat, which may have left before the order arrived
 
+  uint64_t archive_reserve = 0;
+
+  uint64_t incoming_bytes() const { return bytes_to_copy + earlier_bytes_to_copy; }
+  bool has_lost_all_disks() const { return space.disks() == proto::Space::DISKS_FAILED; }
   // A server that cannot write cannot store a new master's epoch, and so may not report its replicas.
-  bool has_no_working_disk() const {
-    return space.disks() == proto::Space::DISKS_FAILED || (space.disks() == proto::Space::DISKS_UNWRITABLE && !reported);
-  }
+  bool cannot_report() const { return space.disks() == proto::Space::DISKS_UNWRITABLE && !reported; }
+  bool has_no_working_disk() const { return has_lost_all_disks() || cannot_report(); }
 };
 
 class ServerTable {
@@ -157,6 +162,8 @@ class ServerTable {
   // It was much slower than its peers: for kSlowTime it counts as heavily loaded.
   void NoteSlow(ServerId id);
   bool IsSlow(const Server& server) const { return server.slow && env_.Now() - *server.slow < kSlowTime; }
+  // Replicas leave that much of the server's free space to the metadata archive.
+  void SetArchiveReserve(ServerId id, uint64_t bytes);
   // For new replicas, in bytes.
   uint64_t RoomOf(const Server& server) const;
 
@@ -176,6 +183,7 @@ class ServerTable {
   Mono last_contact_;  // with whomever
   Mono hears_since_;
   std::map<ServerId, Server> servers_;
+  std::unordered_map<ServerId, Server*> by_id_;  // the same; every replica that is judged needs its server
   std::map<ServerId, Duty> duties_;
   std::map<ServerId, Site> recorded_sites_;
   WriteLoad writes_;

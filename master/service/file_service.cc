@@ -200,11 +200,25 @@ template <proto::Method method, class Request>
 void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService::*read)(const Request&)) {
   server->HandleOrdered<method>([this, read](RpcRequest rpc, Responder responder) {
     Request& request = rpc.As<typename proto::Messages<method>::Request>();
-    auto answer = (this->*read)(request);
-    unanswered_.Add(store_.revision(), [answer = std::move(answer),
-                                        responder = std::move(responder)](const Status& durable) mutable {
-      responder.Reply(ToReply(durable ? std::move(answer) : Fail(durable.error())));
-    });
+    if constexpr (method == proto::STAT || method == proto::ACCESS) {
+      if (store_.ReadsAreSlow()) return env_.Spawn(ReadLater(std::move(request), std::move(responder), read));
+    }
+    AnswerRead((this->*read)(request), std::move(responder));
+  });
+}
+
+template <class Request>
+Task<> FileService::ReadLater(Request request, Responder responder,
+                              Result<std::string> (FileService::*read)(const Request&)) {
+  Result<std::string> answer;
+  co_await store_.ReadWithoutWaiting([&] { answer = (this->*read)(request); });
+  AnswerRead(std::move(answer), std::move(responder));
+}
+
+void FileService::AnswerRead(Result<std::string> answer, Responder responder) {
+  unanswered_.Add(store_.revision(), [answer = std::move(answer),
+                                      responder = std::move(responder)](const Status& durable) mutable {
+    responder.Reply(ToReply(durable ? std::move(answer) : Fail(durable.error())));
   });
 }
 

@@ -66,6 +66,9 @@ class FileService {
   void HandleChange(RpcServer* server, Change<Request, Response> change);
   template <proto::Method method, class Request>
   void HandleRead(RpcServer* server, Result<std::string> (FileService::*read)(const Request&));
+  template <class Request>
+  Task<> ReadLater(Request request, Responder responder, Result<std::string> (FileService::*read)(const Request&));
+  void AnswerRead(Result<std::string> answer, Responder responder);
   // A recursive delete by a user who is no superuser: after a check of the whole tree.
   Task<> DeleteTree(proto::DeleteRequest request, Responder responder);
   // Makes the change unless `allowed` refuses it, and answers when it is durable.

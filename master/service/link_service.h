@@ -1,4 +1,4 @@
-// MAKE_NODE, LINK, STAT_FILE_SYSTEM (links.proto) and RELEASE_KEPT (attachments.proto). See docs/protocol/links.md.
+// MAKE_NODE, LINK, STAT_FILE_SYSTEM (links.proto) and RELEASE_KEPT (attachments.proto). See docs/protocol/namespace.md.
 // Runs on the master's executor.
 #pragma once
 

@@ -9,13 +9,19 @@
 
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
-#include "master/namespace/quota/accounts.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {
 
 constexpr Nanos kSettlePoll = 100ms;
+constexpr Nanos kCountPoll = 20ms;
+
+bool HasMostQuotas(const Quotas& quotas) {
+  const auto limited = [](const auto& quota) { return Quotas::HasLimits(quota.second); };
+  return quotas.all().size() >= Quotas::kMaxQuotas &&
+         static_cast<size_t>(std::ranges::count_if(quotas.all(), limited)) >= Quotas::kMaxQuotas;
+}
 
 // How long a report waits for the usage to settle.
 Mono SettleBy(Mono now, Mono deadline) { return now + std::min<Nanos>(2s, (deadline - now) / 2); }
@@ -79,7 +85,7 @@ Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& reque
   PICKET_TRY(at->CheckExists());
   std::map<std::string, InodeId> found;
   for (const auto& [id, quota] : names_.quotas().all()) {
-    if (!quota.has_max_names() && !quota.has_max_bytes()) continue;
+    if (!Quotas::HasLimits(quota)) continue;
     auto directory = names_.PathOf(id);
     if (!directory) return Fail(directory.error());
     if (!*directory || !((*directory)->IsWithin(at->path) || at->path.IsWithin(**directory))) continue;
@@ -113,7 +119,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
   auto admitted = co_await changes_.Admit<proto::QuotaResponse>(request.mutation(), proto::QUOTA);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) co_return std::move(*admitted->answer);
-  for (;;) {
+  for (const Mono counted_by = SettleBy(env_.Now(), deadline);;) {
     // From here to Stage without a co_await: what is counted is what is there.
     const Status fenced = changes_.CheckFences(request.caller());
     Result<Entry> directory = fenced ? Directory(request) : Fail(fenced.error());
@@ -121,8 +127,10 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
     Quotas& quotas = names_.quotas();
     const auto present = directory ? quotas.all().find(directory->id) : quotas.all().end();
     const bool made = present != quotas.all().end();
-    if (directory && !made) below = quotas.Below(directory->id, Quotas::kCountedAtOnce);
-    if (directory && !made && quotas.all().size() >= Quotas::kMaxQuotas) {
+    if (directory && !made) below = quotas.BelowOrAsk(directory->id);
+    const bool adds =
+        (request.has_max_names() || request.has_max_bytes()) && !(made && Quotas::HasLimits(present->second));
+    if (directory && adds && HasMostQuotas(quotas)) {
       directory = Fail(Code::kInvalidArgument, fmt::format("there are {} quotas already, the limit", Quotas::kMaxQuotas));
     }
     if (!directory || !below) {
@@ -130,7 +138,8 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
       co_return Fail(std::move(refusal));
     }
     if (!*below) {
-      PICKET_CO_TRY(co_await CountFromBelow(env_, store_, names_, directory->id, deadline));
+      if (env_.Now() >= counted_by) co_return Fail(Quotas::BeingCounted(directory->inode));
+      co_await env_.Sleep(kCountPoll);
       continue;
     }
     std::optional<uint64_t> max_names;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/utc_time.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
 #include "master/namespace/events.h"
@@ -24,13 +25,7 @@ constexpr size_t kSessionsPage = 256;
 
 // "s20260131-235959.123", in UTC.
 std::string NameFrom(int64_t wall_ns) {
-  const std::chrono::milliseconds since(wall_ns / 1'000'000);
-  const auto day = std::chrono::floor<std::chrono::days>(since);
-  const std::chrono::year_month_day date{std::chrono::sys_days(day)};
-  const std::chrono::hh_mm_ss time(since - day);
-  return fmt::format("s{:04}{:02}{:02}-{:02}{:02}{:02}.{:03}", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), time.hours().count(),
-                     time.minutes().count(), time.seconds().count(), time.subseconds().count());
+  return fmt::format("s{}.{:03}", FormatUtc(wall_ns, "%Y%m%d-%H%M%S"), wall_ns / 1'000'000 % 1000);
 }
 
 // Of what a snapshot is: the directory it is in, or, of a directory, itself.
@@ -123,8 +118,14 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Run(proto::SnapshotReques
              action == Request::DISALLOW) {
     response = co_await changes_.Run<Request, proto::SnapshotResponse>(
         std::move(request), proto::SNAPSHOT, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+  } else if (schedules_ && (action == Request::SCHEDULE || action == Request::LIST_SCHEDULES)) {
+    response = co_await schedules_(std::move(request));
   } else {
-    response = Read(request);
+    if (action == Request::DIFF) {
+      response = co_await DiffSnapshots(&store_, &names_, &changed_names_, std::move(request));
+    } else {
+      response = Read(request);
+    }
     if (response) response->set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
   }
@@ -144,17 +145,37 @@ Result<record::Snapshot> SnapshotService::Wanted(const proto::SnapshotRequest& r
   wanted.set_name(request.name().empty() ? NameFrom(wanted.made_at_ns()) : request.name());
   wanted.set_directory(subject->directory.id.value);
   wanted.set_only(subject->only);
+  wanted.set_creator(IsSuperuser(names_.superusers(), request.caller()) ? "" : request.caller().user());
+  PICKET_TRY(CheckRoom(wanted, request.path()));
+  return wanted;
+}
+
+Result<record::Snapshot> SnapshotService::WantedBySchedule(InodeId directory) const {
+  const auto entry = names_.Get(directory);
+  if (!entry) return Fail(entry.error());
+  const auto path = names_.PathOf(directory);
+  if (!path) return Fail(path.error());
+  if (!*path) return Fail(Code::kNotFound, "the directory was deleted");
+  PICKET_TRY(CheckOutsideTrash(**path));
+  record::Snapshot wanted;
+  wanted.set_made_at_ns(env_.WallNanos());
+  wanted.set_name("auto-" + NameFrom(wanted.made_at_ns()).substr(1));
+  wanted.set_directory(directory.value);
+  wanted.set_creator(entry->inode.owner() == names_.superusers().user ? "" : entry->inode.owner());
+  wanted.set_scheduled(true);
+  PICKET_TRY(CheckRoom(wanted, (*path)->ToString()));
+  return wanted;
+}
+
+Status SnapshotService::CheckRoom(const record::Snapshot& wanted, std::string_view path) const {
   const Snapshots& snapshots = names_.snapshots();
-  PICKET_TRY(CheckNameIsFree(snapshots, wanted, request.path()));
+  PICKET_TRY(CheckNameIsFree(snapshots, wanted, path));
   if (snapshots.all().size() >= Snapshots::kMaxSnapshots) {
     return Fail(Error(Code::kInvalidArgument,
                       fmt::format("there are {} snapshots already, the limit", Snapshots::kMaxSnapshots))
                     .WithNextStep("remove some (picket snapshot ls, picket snapshot rm)"));
   }
-  const bool superuser = IsSuperuser(names_.superusers(), request.caller());
-  wanted.set_creator(superuser ? "" : request.caller().user());
-  if (!superuser) PICKET_TRY(CheckUserShare(names_, wanted.creator()));
-  return wanted;
+  return wanted.creator().empty() ? Status() : CheckUserShare(names_, wanted.creator());
 }
 
 bool SnapshotService::MustRecover(const SessionTable::Session& session) const {
@@ -238,11 +259,40 @@ Result<proto::SnapshotResponse> SnapshotService::Add(record::Snapshot wanted, co
   return response;
 }
 
+// Otherwise frequent snapshots would starve a writer: each one makes it wait for another copy of its chunk.
+bool SnapshotService::YieldsToWriter(const Writers& writers, const Taking& taking) const {
+  return writers.resuming && !taking.hold && env_.Now() - taking.begun < (taking.until - taking.begun) / 4;
+}
+
+bool SnapshotService::MayTakeNow(const Writers& writers, const Taking& taking) const {
+  return writers.to_recover.empty() && writers.to_suspend.empty() && !YieldsToWriter(writers, taking);
+}
+
+Task<Status> SnapshotService::SettleWriters(record::Snapshot wanted, Writers writers, Taking* taking) {
+  if (YieldsToWriter(writers, *taking)) {
+    co_await env_.Sleep(100ms);
+    co_return Status();
+  }
+  // Recoveries first: one that cannot finish would hold up all other writers for nothing.
+  const bool suspends = writers.to_recover.empty();
+  const std::vector<InodeId>& files = suspends ? writers.to_suspend : writers.to_recover;
+  if (suspends && !taking->hold) {
+    if (taking->until - env_.Now() < std::min<Nanos>(kHeldAtMost, (taking->until - taking->begun) / 2)) {
+      taking->ran_out_of_time = true;
+      co_return Fail(Error(Code::kWaitingFor, "lease recoveries have used up the time for taking the snapshot")
+                         .WithNextStep("try again"));
+    }
+    taking->hold = names_.snapshots().Hold(wanted);
+    taking->until = std::min(taking->until, env_.Now() + kHeldAtMost);
+  }
+  Status all;
+  const auto settle = [&](size_t i) { return Settle(files[i], wanted.name(), taking->caller, taking->until, &all); };
+  co_await InLanes(&env_, kSettledAtOnce, files.size(), settle);
+  co_return all;
+}
+
 Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotRequest request, Mono deadline) {
-  const Mono begun = env_.Now();
-  Mono until = AnswerBy(env_.Now(), deadline);
-  std::shared_ptr<void> hold;
-  for (;;) {
+  for (Taking taking{request.caller(), env_.Now(), AnswerBy(env_.Now(), deadline)};;) {
     auto admitted = co_await changes_.Admit<proto::SnapshotResponse>(request, proto::SNAPSHOT);
     if (!admitted) co_return Fail(admitted.error());
     if (admitted->answer) co_return std::move(*admitted->answer);
@@ -250,33 +300,47 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
     auto wanted = Wanted(request);
     const Result<Writers> writers = wanted ? WritersIn(*wanted) : Fail(wanted.error());
     if (!writers) co_return Fail(co_await changes_.Refuse(request.mutation(), writers.error()));
-    // Otherwise frequent snapshots would starve a writer: each one makes it wait for another copy of its chunk.
-    if (writers->resuming && !hold && env_.Now() - begun < (until - begun) / 4) {
-      co_await env_.Sleep(100ms);
-      continue;
-    }
-    // Recoveries first: one that cannot finish would hold up all other writers for nothing.
-    const bool suspends = writers->to_recover.empty();
-    const std::vector<InodeId>& files = suspends ? writers->to_suspend : writers->to_recover;
-    if (files.empty()) {
+    if (MayTakeNow(*writers, taking)) {
       Batch batch;
       auto added = Add(std::move(*wanted), *writers, &batch);
       if (!added) co_return Fail(co_await changes_.Refuse(request.mutation(), added.error()));
       co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::SNAPSHOT, std::move(*added));
     }
-    if (suspends && !hold) {
-      if (until - env_.Now() < std::min<Nanos>(kHeldAtMost, (until - begun) / 2)) {
-        co_return Fail(Error(Code::kWaitingFor, "lease recoveries have used up the time for taking the snapshot")
-                           .WithNextStep("try again"));
-      }
-      hold = names_.snapshots().Hold(*wanted);
-      until = std::min(until, env_.Now() + kHeldAtMost);
-    }
-    Status all;
-    const auto settle = [&](size_t i) { return Settle(files[i], wanted->name(), request.caller(), until, &all); };
-    co_await InLanes(&env_, kSettledAtOnce, files.size(), settle);
-    if (!all) co_return Fail(co_await changes_.Refuse(request.mutation(), all.error()));
+    const Status settled = co_await SettleWriters(std::move(*wanted), *writers, &taking);
+    if (taking.ran_out_of_time) co_return Fail(settled.error());
+    if (!settled) co_return Fail(co_await changes_.Refuse(request.mutation(), settled.error()));
   }
+}
+
+Task<Status> SnapshotService::TakeScheduled(InodeId directory) {
+  constexpr Nanos kPatience = 30s;
+  proto::Caller anybody;  // whoever may list the schedule sees its failure
+  anybody.set_user("/");
+  for (Taking taking{anybody, env_.Now(), env_.Now() + kPatience};;) {
+    PICKET_CO_TRY(store_.CheckWritable());
+    auto wanted = WantedBySchedule(directory);
+    const Result<Writers> writers = wanted ? WritersIn(*wanted) : Fail(wanted.error());
+    if (!writers) co_return Fail(writers.error());
+    if (MayTakeNow(*writers, taking)) {
+      Batch batch;
+      PICKET_CO_TRY(Add(std::move(*wanted), *writers, &batch));
+      PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+      co_return Status();
+    }
+    PICKET_CO_TRY(co_await SettleWriters(std::move(*wanted), *writers, &taking));
+  }
+}
+
+Task<Status> SnapshotService::RemoveScheduled(std::vector<uint64_t> revisions) {
+  PICKET_CO_TRY(store_.CheckWritable());
+  Batch batch;
+  Snapshots& snapshots = names_.snapshots();
+  for (const uint64_t as_of : revisions) {
+    PICKET_CO_TRY(NoteSnapshotEvent(names_, &batch, EventKind::kDelete, snapshots.all().at(as_of)));
+  }
+  for (const uint64_t as_of : revisions) snapshots.Remove(&batch, as_of);
+  PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+  co_return Status();
 }
 
 // ---- the others ------------------------------------------------------------------------------------
@@ -334,7 +398,6 @@ Result<proto::SnapshotResponse> SnapshotService::Change(const proto::SnapshotReq
 Result<proto::SnapshotResponse> SnapshotService::Read(const proto::SnapshotRequest& request) const {
   switch (request.action()) {
     case proto::SnapshotRequest::LIST: return List(request);
-    case proto::SnapshotRequest::DIFF: return DiffSnapshots(store_, names_, request);
     case proto::SnapshotRequest::LIST_OWN: return ListOwnSnapshots(names_, request);
     case proto::SnapshotRequest::LIST_DIRECTORIES: return ListSnapshottable(names_, request);
     default:

@@ -16,6 +16,7 @@
 #include "common/env/env.h"
 #include "common/rpc/server.h"
 #include "master/files/session_table.h"
+#include "master/namespace/changed_names.h"
 #include "master/namespace/namespace.h"
 #include "master/recovery/recovery.h"
 #include "master/txn/change.h"
@@ -36,7 +37,8 @@ class SnapshotService {
         names_(names),
         sessions_(sessions),
         recover_(std::move(recover)),
-        suspender_(suspender) {}
+        suspender_(suspender),
+        changed_names_(env, store, names) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -44,6 +46,12 @@ class SnapshotService {
   // kWaitingFor at the deadline: a file below it cannot be closed yet; the same request waits on.
   // kNotEnoughReplicas: an open chunk was not sealed within kHeldAtMost.
   Task<Result<proto::SnapshotResponse>> Run(proto::SnapshotRequest request, Mono deadline);
+
+  // For snapshot_scheduler.h.
+  using ScheduleHandler = std::function<Task<Result<proto::SnapshotResponse>>(proto::SnapshotRequest)>;
+  void ServeSchedulesWith(ScheduleHandler handler) { schedules_ = std::move(handler); }
+  Task<Status> TakeScheduled(InodeId directory);
+  Task<Status> RemoveScheduled(std::vector<uint64_t> revisions);
 
   static constexpr size_t kSettledAtOnce = 64;  // files
   static constexpr Nanos kHeldAtMost = 10s;
@@ -56,7 +64,21 @@ class SnapshotService {
     std::vector<std::pair<InodeId, uint64_t>> empty_chunks;  // by index; these need nothing more
     bool resuming = false;  // one has not got over the previous snapshot yet
   };
+  // The rounds of taking one snapshot.
+  struct Taking {
+    proto::Caller caller;
+    Mono begun;
+    Mono until;
+    std::shared_ptr<void> hold = {};
+    bool ran_out_of_time = false;
+  };
   Task<Result<proto::SnapshotResponse>> Create(proto::SnapshotRequest request, Mono deadline);
+  bool MayTakeNow(const Writers& writers, const Taking& taking) const;
+  // Lets a writer resume, or recovers or suspends the files.
+  Task<Status> SettleWriters(record::Snapshot wanted, Writers writers, Taking* taking);
+  bool YieldsToWriter(const Writers& writers, const Taking& taking) const;
+  Status CheckRoom(const record::Snapshot& wanted, std::string_view path) const;
+  Result<record::Snapshot> WantedBySchedule(InodeId directory) const;
   // What is to be taken, checked.
   Result<record::Snapshot> Wanted(const proto::SnapshotRequest& request) const;
   bool MustRecover(const SessionTable::Session& session) const;
@@ -77,6 +99,8 @@ class SnapshotService {
   SessionTable& sessions_;
   const Recover recover_;
   ChunkSuspender* const suspender_;
+  ChangeFinder changed_names_;
+  ScheduleHandler schedules_;
 };
 
 }  // namespace picket

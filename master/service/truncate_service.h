@@ -25,7 +25,7 @@ namespace picket {
 class TruncateService {
  public:
   using Recover = std::function<Task<Result<Entry>>(Recoverer::Ask)>;
-  // Of the file's chunk at that index: see Repairer::CheckNotLost.
+  // Of the file's chunk at that index: see HealthView::CheckNotLost.
   using CheckNotLost = std::function<Status(InodeId, uint64_t)>;
   TruncateService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                   OpenFiles& files, Recover recover, CheckNotLost check_not_lost = {})

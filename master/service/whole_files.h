@@ -6,7 +6,7 @@
 // 2. A commit ends the reservation, also one that is refused: its writer goes another way, and a copy of the request that
 //    comes late must not make the file a second time.
 //
-// COPY_FILE makes a file in the same way, whose chunks are those of another file (docs/protocol/copies.md).
+// COPY_FILE makes a file in the same way, whose chunks are those of another file (docs/protocol/writes.md).
 // FILE_BATCH carries many of these three requests (whole_files_batch.cc).
 // Runs on the master's executor.
 #pragma once

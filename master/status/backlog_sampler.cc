@@ -37,9 +37,8 @@ void BacklogSampler::Sample() {
   }
   Note(kDecommissioning, std::move(leaving));
 
-  const auto expired = in_.sessions.Expired(SessionTable::Limit::kHard, SIZE_MAX);
-  const uint64_t oldest = expired.empty() ? 0 : expired.front().inode.value;
-  Note(kLeaseRecovery, {expired.size(), "files", oldest, now, "picket fsck --open /"});
+  const auto expired = in_.sessions.Expired(SessionTable::Limit::kHard);
+  Note(kLeaseRecovery, {expired.count, "files", expired.oldest.value, now, "picket fsck --open /"});
 
   for (const auto& [task, measure] : measures_) {
     // If the metadata cannot be read, the task's own steps fail too.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/obs/background_tasks.h"
+#include "master/archive/archive_status.h"
 #include "master/health/chunk_census.h"
 #include "proto/events.pb.h"
 #include "proto/gateways.pb.h"
@@ -45,6 +46,8 @@ struct ClusterFacts {
   std::string audit_log;
   std::optional<uint64_t> metadata_free_bytes;
   Backups backups;
+  ArchiveStatus archive;
+  size_t failing_schedules = 0;
 
   std::optional<ChunkCensus::Counts> census;
   Nanos census_age{};

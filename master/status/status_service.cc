@@ -133,6 +133,8 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   // It is 0 until it has been measured.
   if (in_.room.free_bytes() > 0 || in_.room.full()) facts->metadata_free_bytes = in_.room.free_bytes();
   facts->backups = in_.backups();
+  facts->archive = in_.archive();
+  facts->failing_schedules = in_.failing_schedules();
 }
 
 void StatusService::AddGroup(ClusterFacts* facts) const {

@@ -57,6 +57,8 @@ class StatusService {
     std::function<proto::GroupStatusResponse()> group;           // returns an empty one for a single master
     std::function<Result<proto::GroupMembership>()> membership;  // likewise
     std::function<ClusterFacts::Backups()> backups;
+    std::function<ArchiveStatus()> archive;
+    std::function<size_t()> failing_schedules;
   };
   StatusService(Env& env, Sources sources) : env_(env), in_(std::move(sources)), standbys_(env), ports_(env) {}
 

@@ -104,8 +104,14 @@ void JudgeBackups(const ClusterFacts& facts, CheckResults& results) {
     // Another master may know of a newer one, and a schedule needs time after a start.
     age = has_standby || backups.period > 0ns ? std::min(age, since_last) : since_last;
   }
+  results.Report(
+      "snapshot_schedules",
+      fmt::format("{} failed to take a snapshot", CountOf(facts.failing_schedules, "schedule has", "schedules have")),
+      facts.failing_schedules);
+  results.Report("archive", facts.archive.problem);
+  if (facts.archive.problem.empty()) results["archive"].set_summary(facts.archive.summary);
   if (backups.last_ns == 0 && !has_standby && !PICKET_MUTANT(verdict_first_backup)) {
-    results.Report("first_backup", "the only master knows of no backup: if its disk is lost, so is every file");
+    results.Report("first_backup", "the only master knows of no backup of its metadata");
   } else {
     results["backup"].set_summary(last);
   }

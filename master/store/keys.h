@@ -43,6 +43,7 @@ inline constexpr std::string_view kAttachments = "A";  // attachment → Attachm
 inline constexpr std::string_view kCodingPolicies = "C";  // directory that has a coding policy → empty
 inline constexpr std::string_view kKeptFiles = "K";    // attachment, inode → empty
 inline constexpr std::string_view kRangeLocks = "L";   // inode, attachment → RangeLocks
+inline constexpr std::string_view kSchedules = "S";    // directory → SnapshotSchedule
 inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty
 inline constexpr std::string_view kGateways = "W";     // RPC address → KnownGateway (gateways.proto)
 inline constexpr std::string_view kQuotaTrash = "T";   // quota, trashed_at_ns, inode → empty
@@ -52,6 +53,8 @@ inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";
 // In the same: the timelines begun by the newest adoption and by the newest restore (timeline.h).
 inline constexpr std::string_view kAdoptedTimeline = "adopted_timeline";
 inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
+// In the same: the RestoreReport (archive.proto) of the newest `restore-cluster`.
+inline constexpr std::string_view kRestore = "restore";
 // In the same: an operator has entered safe mode, and not left it.
 inline constexpr std::string_view kManualSafeMode = "safe_mode";
 // In the same: 1 once a chunk has been coded.
@@ -112,6 +115,7 @@ inline std::string OwnTrash(int64_t expires_ns, InodeId id) {
   return internal::Key(kOwnTrash, static_cast<uint64_t>(expires_ns), id.value);
 }
 
+inline std::string Schedule(InodeId directory) { return internal::Key(kSchedules, directory.value); }
 inline std::string Snapshot(uint64_t revision) { return internal::Key(kSnapshots, revision); }
 // The images of a row: a prefix. Names have no NUL, and the keys of the other tables in here are of one length.
 inline std::string Images(std::string_view key) { return std::string(kImages).append(key).append(1, '\0'); }

@@ -122,9 +122,10 @@ void MetaLog::Record(const CommitGroup& group, std::span<const JournalEntry> ent
   for (const JournalEntry& entry : entries) Keep(entry.bytes, entry.end, write);
 }
 
-void MetaLog::Append(const CommitGroup& group, uint32_t epoch, MetaDatabase::Write* write) {
-  const JournalEntry entry = Encode(group, epoch, position());
+JournalEntry MetaLog::Append(const CommitGroup& group, uint32_t epoch, MetaDatabase::Write* write) {
+  JournalEntry entry = Encode(group, epoch, position());
   Record(group, {&entry, 1}, write);
+  return entry;
 }
 
 Status MetaLog::Follow(std::span<const std::string> entries, MetaDatabase::Write* write) {
@@ -132,8 +133,7 @@ Status MetaLog::Follow(std::span<const std::string> entries, MetaDatabase::Write
   LogPosition at = position();
   record::LogEntry entry;
   for (const std::string& bytes : entries) {
-    const bool follows = entry.ParseFromString(bytes) && entry.revision() - entry.earlier_batches() == at.revision + 1 &&
-                         entry.previous_crc() == at.crc;
+    const bool follows = entry.ParseFromString(bytes) && Follows(entry, at);
     if (!follows && !PICKET_MUTANT(follow_chain)) {
       return Fail(Code::kHistoryLost,
                   fmt::format("the journal's entry after revision {} continues another history than this master's", at.revision));

@@ -12,6 +12,7 @@
 #include "master/database/meta_database.h"
 #include "master/store/commit_group.h"
 #include "master/store/journal.h"
+#include "proto/records.pb.h"
 
 namespace picket {
 
@@ -28,8 +29,11 @@ class MetaLog {
   uint64_t revision() const { return entries_.empty() ? 0 : entries_.back(); }
   // Adds the group's rows and their entry to `write`, and removes the entries that fall out. If that write fails, this
   // object is of no use any more. REQUIRES: the group follows revision().
-  void Append(const CommitGroup& group, uint32_t epoch, MetaDatabase::Write* write);
+  JournalEntry Append(const CommitGroup& group, uint32_t epoch, MetaDatabase::Write* write);
 
+  static bool Follows(const record::LogEntry& entry, LogPosition position) {
+    return entry.revision() - entry.earlier_batches() == position.revision + 1 && entry.previous_crc() == position.crc;
+  }
   LogPosition position() const { return {revision(), crc_}; }
   // The two halves of Append, between which a group of masters has its journal.
   static JournalEntry Encode(const CommitGroup& group, uint32_t epoch, LogPosition after);

@@ -9,14 +9,15 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "common/base/rows_read.h"
 #include "common/env/one_shot.h"
 #include "common/obs/log.h"
 #include "master/store/keys.h"
 #include "master/store/meta_log.h"
 #include "master/store/meta_store_impl.h"
-#include "master/store/timeline.h"
 #include "master/store/numbered_rows.h"
 #include "master/store/row_cache.h"
+#include "master/store/timeline.h"
 #include "master/store/young_keys.h"
 
 namespace picket {
@@ -30,6 +31,9 @@ constexpr size_t kUsualRows = 12;  // of a batch: moving them when there are mor
 constexpr size_t kAdmittedTogether = 32;
 // The same for rows that are read one by one. The others are kept in passing, as an operation reads a row several times.
 constexpr size_t kAdmittedOneIn = 7;
+// A scan that compares more keys than this has stepped over thousands of removed rows.
+constexpr uint64_t kSlowScanComparisons = 20'000;
+constexpr uint64_t kComparisonsPerRow = 64;
 constexpr std::string_view kAnswersMark{"\0\0\0\0\0\0\0\0", 8};  // ends the key of a client's mark: sequence 0
 
 // The rows of groups that are not durable yet, in the order of their keys; of equal keys the newest.
@@ -254,6 +258,7 @@ void MetaStore::AdoptAt(Batch* batch, uint32_t epoch) {
 void MetaStore::AddHook(BatchHook position, std::function<void(Batch*)> hook) {
   impl_->hooks.emplace(position, std::move(hook));
 }
+void MetaStore::OnDurable(std::function<void(JournalEntry)> observer) { impl_->on_durable = std::move(observer); }
 void MetaStore::OnFailure(Fn fn) { impl_->on_failure.push_back(std::move(fn)); }
 
 Status MetaStore::CheckReadable() const {
@@ -277,8 +282,9 @@ std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) c
 Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
+  ++rows_read;
   if (const auto known = m.InMemory(key)) return *known;
-  const auto row = m.database->Get(key);
+  const auto row = m.ReadRow(key);
   if (!row) return Fail(row.error());
   if (IsReadSeldom(key)) return RowCache::Value(m.read_seldom = *row);
   const bool admitted = !m.rows.full() || ++m.misses % kAdmittedOneIn == 0;
@@ -294,6 +300,7 @@ Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
 Status MetaStore::GetEach(std::string_view table, std::span<const uint64_t> numbers, const RowVisitor& visit) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
+  rows_read += numbers.size();
   NumberedKey key(table);
   std::vector<RowCache::Value> values(numbers.size());
   std::vector<WantedRow> wanted;
@@ -322,9 +329,11 @@ Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::strin
 Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit) {
   PICKET_TRY(CheckReadable());
   const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
+  const uint64_t compared = MetaDatabase::Comparisons();
+  uint64_t steps = 0;
   MetaDatabase::Cursor disk = impl_->database->Read();
   disk.Seek(from);
-  for (StagedCursor staged(impl_->pending, from); limit > 0;) {
+  for (StagedCursor staged(impl_->pending, from); limit > 0; ++steps) {
     const auto on_disk = disk.valid() ? std::optional(disk.key()) : std::nullopt;
     const auto* const row = staged.row();
     if (row != nullptr && row->first.starts_with(prefix) && (!on_disk || row->first <= *on_disk)) {
@@ -340,7 +349,15 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
       break;
     }
   }
+  rows_read += steps + 1;
+  if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow) {
+    CompactSoon(from, disk.valid() ? std::string(disk.key()) : "\xff");
+  }
   return disk.status();
+}
+
+void MetaStore::CompactSoon(std::string begin, std::string end) {
+  if (CheckReadable() && CheckWritable()) impl_->database->CompactSoon(std::move(begin), std::move(end));
 }
 
 Status MetaStore::CheckWritable() const {
@@ -468,12 +485,13 @@ Task<> MetaStore::Impl::CommitLoop() {
   while (!pending.empty()) {
     pending.front().closed = true;
     writing->write.Clear();
-    log.Append(pending.front(), epoch.number, &writing->write);
+    JournalEntry entry = log.Append(pending.front(), epoch.number, &writing->write);
     if (Status written = co_await Write(writing, pending.front().last_revision); !written) {
       writing.reset();
       Failed(std::move(written).error());
       break;
     }
+    if (on_durable) on_durable(std::move(entry));
     Committed();
   }
   committing = false;

@@ -143,6 +143,8 @@ class MetaStore {
   // Runs `fn` when a commit fails, after what was staged is dropped, and when the store goes on after that: for tables
   // that keep something of their rows in memory and must read it anew. `fn` must stay callable as long as the store.
   void OnFailure(Fn fn);
+  // `observer` gets each entry of the log when it has become durable. It replaces an earlier one.
+  void OnDurable(std::function<void(JournalEntry)> observer);
   void AddHook(BatchHook position, std::function<void(Batch*)> hook);
 
   // Reads see staged batches. kCorrupt / kIoError when the disk does.
@@ -168,6 +170,13 @@ class MetaStore {
   // The same without copies. `visit` must not stage anything.
   using Visitor = std::function<void(std::string_view key, std::string_view value)>;
   Status Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit);
+  // Whether rows that are not in memory have lately had to come from the disk itself.
+  bool ReadsAreSlow() const;
+  // Calls `read` until it has run without a wait for the disk. A View or Get that would wait fails instead; another
+  // thread loads that row, and `read` is called again. So `read` must change nothing, and only its last run counts.
+  Task<> ReadWithoutWaiting(std::function<void()> read);
+  // For a range in which many rows were removed. A scan that was slow because of such rows calls it itself.
+  void CompactSoon(std::string begin, std::string end);
 
   // kCorrupt when damaged, kUnavailable while it is opened again.
   Status CheckReadable() const;

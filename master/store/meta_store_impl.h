@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 
 #include "common/env/one_shot.h"
 #include "common/env/sync.h"
@@ -26,6 +27,12 @@ struct MetaStore::Impl {
     Status recorded;  // in the file of acknowledged revisions
   };
 
+  // Of one ReadWithoutWaiting.
+  struct Probe {
+    std::set<std::string, std::less<>> loaded;
+    std::optional<std::string> missed;
+  };
+
   Impl(Env& e, Options o) : env(e), options(std::move(o)), rows(options.cache_bytes / kRowsShare) {}
 
   Task<Status> OpenDatabase(ExpectedMetadata expected, uint64_t verify_bytes);
@@ -34,6 +41,9 @@ struct MetaStore::Impl {
   Status WatchYoungKeys();
   // Nothing: only the database can tell.
   std::optional<RowCache::Value> InMemory(std::string_view key) const;
+  // Reads a row from the database (meta_store_misses.cc).
+  Result<std::optional<std::string>> ReadRow(std::string_view key);
+  void NoteReadTime(Nanos took);
   // What is in memory follows a row that is staged.
   void Note(std::string_view key, const std::optional<std::string>& value);
   Result<record::Activation> NextActivation(Batch* batch);
@@ -64,12 +74,15 @@ struct MetaStore::Impl {
   std::optional<Error> full;     // what is to be begun is refused with it
   std::optional<Error> damage;   // everything is
   std::vector<Fn> on_failure;
+  std::function<void(JournalEntry)> on_durable;
   std::multimap<BatchHook, std::function<void(Batch*)>> hooks;
   bool committing = false;
   std::deque<CommitGroup> pending;                        // bounded by the callers, each of which waits for its batch
   RowCache rows;                                          // as the newest staged batch leaves them
   RowCache passing{options.cache_bytes / kPassingShare};  // until they change
   size_t misses = 0;
+  Nanos read_time{};                       // a moving average, of rows that were not in memory
+  Probe* probe = nullptr;                  // while its `read` runs
   std::optional<std::string> read_seldom;  // the last such row
   std::string read_together;               // its memory serves every GetEach
   YoungKeys young{options.cache_bytes / kYoungKeysShare};

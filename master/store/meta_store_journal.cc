@@ -101,6 +101,7 @@ void MetaStore::Impl::Journalled(JournalEntry entry) {
     pending.erase(newest);
   }
   unapplied_bytes += entry.bytes.size();
+  if (on_durable) on_durable(entry);
   unapplied.push_back(std::move(entry));
   WakeDurable();
   if (unapplied_bytes > kMaxUnappliedBytes) {

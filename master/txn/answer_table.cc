@@ -14,6 +14,8 @@ namespace picket {
 namespace {
 
 constexpr Nanos kSweepPeriod = 1h;
+constexpr size_t kSweptPerStep = 1024;     // rows
+constexpr size_t kRowsPerSweptClient = 4;  // what its scans cost
 // More forgotten sequences than this are looked up instead of removed one by one.
 constexpr uint64_t kMaxBlindRemovals = 64;
 
@@ -211,26 +213,35 @@ Task<> AnswerTable::SweepLoop(BackgroundTasks::Reporter reporter) {
 
 Task<Status> AnswerTable::Sweep() {
   const int64_t oldest = env_.WallNanos() - kKeepNanos;
-  std::string after;
-  for (;;) {
-    auto next = store_.Scan(keys::kAnswers, after, 1);
-    if (!next) co_return Fail(next.error());
-    if (next->empty()) co_return Status();
+  for (std::string after;;) {
+    Batch batch;
+    const auto ended = SweepStep(oldest, &after, &batch);
+    if (!ended) co_return Fail(ended.error());
+    if (!batch.empty()) PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+    if (*ended) co_return Status();
+    co_await env_.Sleep(0ns);
+  }
+}
+
+Result<bool> AnswerTable::SweepStep(int64_t oldest, std::string* after, Batch* batch) {
+  for (size_t work = 0; work < kSweptPerStep;) {
+    auto next = store_.Scan(keys::kAnswers, *after, 1);
+    if (!next) return Fail(next.error());
+    if (next->empty()) return true;
     const uint64_t client = keys::NumberBeforeLast(next->front().key);
-    after = keys::Answer(client, ~uint64_t{0});
+    *after = keys::Answer(client, ~uint64_t{0});
     auto rows = store_.Scan(keys::Answers(client), "", kMaxAnswersPerClient + 1);
-    if (!rows) co_return Fail(rows.error());
+    if (!rows) return Fail(rows.error());
+    work += kRowsPerSweptClient + rows->size();
     const bool idle = std::ranges::all_of(*rows, [&](const MetaRow& row) {
       record::Answer answer;
       return keys::LastNumber(row.key) == 0 || !answer.ParseFromString(row.value) || answer.wall_ns() < oldest;
     });
     if (!idle) continue;
-    Batch batch;
-    for (const MetaRow& row : *rows) batch.Remove(row.key);
+    for (const MetaRow& row : *rows) batch->Remove(row.key);
     if (const auto known = clients_.find(client); known != clients_.end()) known->second.kept.reset();
-    auto committed = co_await store_.Commit(std::move(batch));
-    if (!committed) co_return Fail(committed.error());
   }
+  return false;
 }
 
 }  // namespace picket

@@ -113,6 +113,8 @@ class AnswerTable {
   Result<uint64_t> Mark(uint64_t client);
   Result<std::optional<record::Answer>> Remembered(const proto::MutationId& mutation, Client* client);
   void ForgetOldest(Batch* batch, const proto::MutationId& mutation);
+  // Adds the rows of some idle clients after that key to the batch. True at the end of the table.
+  Result<bool> SweepStep(int64_t oldest, std::string* after, Batch* batch);
   void Leave(uint64_t client, uint64_t sequence);
   Env& env_;
   MetaStore& store_;

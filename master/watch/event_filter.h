@@ -1,4 +1,4 @@
-// Decides which events one watcher gets: those at its path that its user may see now (docs/protocol/watch.md).
+// Decides which events one watcher gets: those at its path that its user may see now (docs/protocol/namespace.md).
 // It remembers its verdicts, so it must not be kept across a co_await. Runs on the master's executor.
 #pragma once
 

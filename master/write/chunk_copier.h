@@ -170,7 +170,7 @@ class ChunkCopier {
   const Snapshots& snapshots_;
   const Serving& serving_;
   const uint32_t min_write_replicas_;
-  const std::function<Status(ChunkId)> check_not_lost_;  // Repairer::CheckNotLost
+  const std::function<Status(ChunkId)> check_not_lost_;  // HealthView::CheckNotLost
   const Namespace& names_;
   std::map<Subject, std::shared_ptr<Job>> jobs_;
   std::map<InodeId, Awaited> awaited_;        // bounded by the copies that can be made in kAwaitedFor

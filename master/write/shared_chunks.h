@@ -1,4 +1,4 @@
-// Counts the references to chunks that copies share (docs/protocol/copies.md).
+// Counts the references to chunks that copies share (docs/protocol/writes.md).
 //
 // 1. A chunk is shared from its first copy until it becomes garbage, and never changes in that time
 //    (ChunkTable::CheckOwn). It has the same index in each of its files.

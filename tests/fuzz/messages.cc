@@ -16,6 +16,7 @@
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
+#include "proto/archive.pb.h"
 #include "proto/fragments.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/gateways.pb.h"
@@ -183,6 +184,7 @@ const std::vector<const FileDescriptor*>& Files() {
       record::LogEntry::descriptor()->file(),
       record::MetadataScrub::descriptor()->file(),
       record::Scrub::descriptor()->file(),
+      proto::ArchiveFrame::descriptor()->file(),
       proto::Error::descriptor()->file(),
       proto::RpcHeader::descriptor()->file(),
       proto::StatRequest::descriptor()->file(),

@@ -20,7 +20,7 @@ set_tests_properties(lint docs_check PROPERTIES LABELS "lint;quick" COST 60)
 
 # These look at the sources, so one build is enough for them. Both commands use build/release.
 if(CMAKE_BINARY_DIR STREQUAL "${CMAKE_SOURCE_DIR}/build/release")
-  # It begins first and yields to the other tests. Its longest job has one thread and must not be the last to end, so
+  # It begins first and yields to the other tests. Each of its jobs has one thread and must not be the last to end, so
   # it needs about a third of a core throughout.
   add_test(NAME lint_new_code COMMAND nice -n 5 ${CMAKE_CURRENT_SOURCE_DIR}/new-code)
   set_tests_properties(lint_new_code PROPERTIES LABELS lint COST 20000 TIMEOUT ${batch_seconds})

@@ -57,6 +57,8 @@ _EXEMPT = {
     ("common/obs/toml.cc", "exception"),
     ("master/database/deferred_env.cc", "thread"),
     ("master/database/deferred_env.h", "thread"),
+    ("master/database/range_compactor.cc", "thread"),
+    ("master/database/range_compactor.h", "thread"),
     ("master/database/table_sums.cc", "thread"),
     ("master/database/table_sums.h", "thread"),
 }

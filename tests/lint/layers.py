@@ -20,6 +20,7 @@ _PLACES = [
     ("common/pch/", "pch"),
     ("proto/", "proto"),
     ("master/main.cc", "master_main"),
+    ("master/restore_cluster_command.h", "master_main"),
     ("master/", "master"),
     ("chunkserver/main.cc", "chunkserver_main"),
     ("chunkserver/", "chunkserver"),
@@ -53,7 +54,7 @@ _ALLOWED = {
     "master": _ROLE | {"master"},
     "chunkserver": _ROLE | {"chunkserver"},
     "client_core": _ROLE | {"client_core"},
-    "master_main": _ROLE | {"master", "daemon", "posix"},
+    "master_main": _ROLE | {"master", "master_main", "daemon", "posix"},
     "chunkserver_main": _ROLE | {"chunkserver", "daemon", "posix"},
     "gateway": _ROLE | {"client_core", "gateway"},
     "gateway_main": _ROLE | {"client_core", "gateway", "daemon", "posix"},
@@ -82,23 +83,26 @@ _WORLD_HEADERS = re.compile(
     re.X,
 )
 # LevelDB calls it from threads of its own.
-_WORLD_HEADERS_ALLOWED = {"master/database/deferred_env.h", "master/database/table_sums.h"}
+_WORLD_HEADERS_ALLOWED = {"master/database/deferred_env.h", "master/database/range_compactor.h",
+                          "master/database/table_sums.h"}
 
 _LEVELDB_ALLOWED = re.compile(
     r"^(?:master/database/meta_database\.cc"
-    r"|master/database/(?:acknowledged_file|deferred_env|leveldb_support|recovery_files|table_sums)\.(?:h|cc)"
+    r"|master/database/(?:acknowledged_file|deferred_env|leveldb_support|range_compactor|recovery_files|table_sums)"
+    r"\.(?:h|cc)"
     r"|common/env/posix/.*|tests/.*|bench/.*)$")
 
 # The folders of each component, lowest first. A file may include its own folder and those before it; the files at the
 # component's root may include all of them.
 FOLDERS = {
     "master/": ("database store txn events namespace servers chunks fragments files leases write recovery gc "
-                "replication coding attachments service health watch security gate admin status audit etcd group machines").split(),
-    "chunkserver/": "disk fence replica store coding data control maintenance".split(),
+                "replication coding attachments service health watch security gate admin archive disaster status audit etcd "
+                "group machines").split(),
+    "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth hdfs web console".split(),
-    "client/cli/": "output shell copy tree sync transfer fs locks security admin hdfs dev mount cluster demo".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding".split(),
+    "client/cli/": "output shell copy tree sync transfer fs locks security admin hdfs dev mirror mount cluster demo".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding disaster ageing".split(),
 }
 
 

@@ -1,4 +1,4 @@
-// The life of a replica after it was written: deletes and copies (docs/protocol/lifecycle.md, "Collecting invalid replicas").
+// The life of a replica after it was written: deletes and copies (docs/protocol/replication.md, "Collecting invalid replicas").
 #include <algorithm>
 #include <bit>
 

@@ -17,6 +17,7 @@
 #include <sstream>
 
 #include "tests/model/chunk_model.h"
+#include "tests/model/features/archive_model.h"
 #include "tests/model/features/attachment_model.h"
 #include "tests/model/features/coding_model.h"
 #include "tests/model/features/group_model.h"
@@ -59,6 +60,7 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
     return RunSmall<RefusalModel, RefusalConfiguration>(kRefusalRules, assignments, kRefusalBounds);
   if (model == "watch") return RunSmall<WatchModel, WatchRules>(kWatchRules, assignments);
   if (model == "restore") return RunSmall<RestoreModel, RestoreRules>(kRestoreRules, assignments, kRestoreBounds);
+  if (model == "archive") return RunSmall<ArchiveModel, ArchiveRules>(kArchiveRules, assignments);
   if (model == "packing") return RunSmall<PackingModel, PackingRules>(kPackingRules, assignments, kPackingBounds);
   if (model == "suspension") return RunSmall<SuspensionModel, SuspensionRules>(kSuspensionRules, assignments);
   if (model == "attachments") return RunSmall<AttachmentModel, AttachmentRules>(kAttachmentRules, assignments);
@@ -124,6 +126,7 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("refusals", std::span(kRefusalRules));
   add("watch", std::span(kWatchRules));
   add("restore", std::span(kRestoreRules));
+  add("archive", std::span(kArchiveRules));
   add("packing", std::span(kPackingRules));
   add("suspension", std::span(kSuspensionRules));
   add("attachments", std::span(kAttachmentRules));
@@ -203,7 +206,7 @@ int main(int argc, char** argv) {
   CLI::App* run = app.add_subcommand("run", "one configuration");
   run->add_option("MODEL", model,
                   "chunk, puts, packing, sharing, suspension, records, sessions, streams, "
-                  "attachments, locks, coding, group, restore, refusals or watch")
+                  "attachments, locks, coding, group, restore, archive, refusals or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");

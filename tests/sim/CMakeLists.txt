@@ -27,6 +27,11 @@ target_compile_definitions(picket_sim_cluster_cold PRIVATE "PICKET_SCENARIOS=\"$
 picket_executable(picket-sim COLD SOURCES runner/picket_sim.cc LINK picket_sim_cluster CLI11::CLI11 picket_mutation_switch)
 picket_test(sim_cluster SOURCES ${cluster_tests} LINK picket_sim_cluster)
 
+# A simulated day takes a minute, so only tests/release runs it.
+picket_executable(sim_ageing COLD SOURCES ageing/ageing_test.cc cluster/scene.cc
+  LINK picket_sim_cluster GTest::gtest_main picket_mutation_switch)
+set_target_properties(sim_ageing PROPERTIES EXCLUDE_FROM_ALL ON)
+
 # Mounts, driven by a model of the kernel.
 sim_sources(mount mount)
 picket_test(sim_mount SOURCES ${mount_tests} cluster/scene.cc LINK picket_sim_cluster)
@@ -50,6 +55,9 @@ picket_test(sim_attachments SOURCES ${attachments_tests} cluster/scene.cc group/
 # Erasure coding.
 sim_sources(coding coding)
 picket_test(sim_coding SOURCES ${coding_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
+
+sim_sources(disaster disaster)
+picket_test(sim_disaster SOURCES ${disaster_tests} LINK picket_sim_cluster)
 
 # Seeds with faults: some always the same, which must also take every rare path of marks.txt, and some new with each
 # commit, each in two processes whose hashes must agree. A failure begins with "VIOLATION seed=" and names its replay

@@ -3,19 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/identity/server_proof.h"
+#include "chunkserver/coding/fragment_locator.h"
 
 namespace picket::cs {
 
 Task<Result<proto::ChunkCopies>> SalvageReader::AskMaster(uint64_t chunk, uint64_t version) {
   proto::LocateFragmentsRequest request;
-  request.set_server(self_.server.value);
   request.set_chunk(chunk);
   request.set_version(version);
   request.set_for_salvage(true);
-  std::string body = request.SerializeAsString();
-  Payload proof(Buffer::Copy(ServerProof(secret_, proto::LOCATE_FRAGMENTS, body)));
-  const auto reply = co_await master_.Call(proto::LOCATE_FRAGMENTS, std::move(body), std::move(proof), kMasterTimeout);
+  const auto reply = co_await AskForLocations(&master_, self_.server, &secret_, std::move(request));
   if (!reply) co_return Fail(reply.error());
   proto::LocateFragmentsResponse response;
   if (!response.ParseFromString(reply->body) || response.copies().chunk() != chunk) {

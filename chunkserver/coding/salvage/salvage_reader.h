@@ -20,7 +20,6 @@ class SalvageReader {
  public:
   static constexpr size_t kMaxChunks = 32;  // whose CRC tables are kept
   static constexpr Nanos kKeptFor = 1min;
-  static constexpr Nanos kMasterTimeout = 5s;
 
   SalvageReader(Env& env, const Self& self, const ClusterSecret& secret, MasterChannel& master, ReplicaReader& reader)
       : env_(env), self_(self), secret_(secret), master_(master), reader_(reader), turn_(env), kept_(kMaxChunks) {}

@@ -1,5 +1,5 @@
 // Puts a sealed chunk together block by block, from replicas and fragments that may all be damaged
-// (docs/protocol/lifecycle.md). Clients' reads and repair both use it.
+// (docs/protocol/replication.md). Clients' reads and repair both use it.
 //
 // 1. Nothing that a copy sends is trusted. A block counts when it has the CRC that the chunk's table has for it, and
 //    the table counts when it has the digest of the master's record.

@@ -13,6 +13,7 @@
 #include "client/blocking/settings.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "common/base/printable.h"
+#include "common/env/posix/process/config_file.h"
 #include "picket/security.h"
 
 namespace picket::client {
@@ -132,15 +133,29 @@ picket::Result<Identity> Store(LoopThread* loop, Destination* to, const Credenti
   return IdentityOf(credentials, to->directory);
 }
 
-// Returns a warning, or "".
-std::string MakeDefault(const std::string& masters) {
+std::string DefaultConfiguration(const std::string& masters) { return "master = \"" + masters + "\"\n"; }
+
+// Whether a login wrote the file, and for some of these masters.
+bool IsDefaultFor(const std::string& file, const std::string& masters) {
+  const std::string text = ReadConfigFile(file).value_or("");
+  const size_t begin = text.find('"') + 1;
+  const std::string named = text.substr(begin, text.rfind('"') - begin);
+  return !masters.empty() && text == DefaultConfiguration(named) &&
+         MergeMasters(masters, named) == MergeMasters(masters, "");
+}
+
+// `earlier`: the masters in the credentials that the login has replaced. Returns a warning, or "".
+std::string MakeDefault(const std::string& masters, const std::string& earlier) {
   const std::string file = std::filesystem::path(CredentialStore()).replace_filename("client.toml");
-  if (std::error_code error; masters.empty() || std::filesystem::exists(file, error)) return "";
-  std::ofstream stream(file);
-  stream << "master = \"" << masters << "\"\n";
+  std::error_code error;
+  const bool exists = std::filesystem::exists(file, error);
+  if (masters.empty() || (exists && !IsDefaultFor(file, earlier))) return "";
+  const std::string written = file + ".new";
+  std::ofstream stream(written);
+  stream << DefaultConfiguration(exists ? MergeMasters(masters, earlier) : masters);
   stream.close();
-  if (stream) return "";
-  unlink(file.c_str());
+  if (stream && rename(written.c_str(), file.c_str()) == 0) return "";
+  unlink(written.c_str());
   return file + " cannot be written; name the master with --master or PICKET_MASTER";
 }
 
@@ -187,10 +202,13 @@ picket::Result<Identity> ObtainCredentials(const LoginOptions& options) {
   }
   const std::string reachable = MergeMasters(named.empty() ? credentials->masters : named, "");
   credentials->masters = MergeMasters(named, credentials->masters);
+  const auto replaced = loop->Run<picket::Result<Credentials>>(
+      [&](FileSystem& files) { return LoadCredentials(&files.env().fs(), to.directory); });
   auto identity = Store(loop, &to, *credentials);
   if (!identity) return identity;
   identity->master = reachable;
-  if (to.in_store && options.make_default) identity->warning = MakeDefault(reachable);
+  if (to.in_store && options.make_default)
+    identity->warning = MakeDefault(reachable, replaced ? replaced->masters : "");
   return identity;
 }
 

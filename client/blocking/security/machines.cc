@@ -153,7 +153,8 @@ Result<JoinOffer> CheckMachineInvitation(const JoiningMachine& machine) {
                   .etcd = {answer->etcd().begin(), answer->etcd().end()},
                   .etcd_managed = answer->etcd_managed(),
                   .waiting_for = answer->waiting_for(),
-                  .etcd_version = answer->etcd_version()};
+                  .etcd_version = answer->etcd_version(),
+                  .group_id = answer->group()};
   for (const int role : answer->roles()) offer.roles.emplace_back(MachineRoleName(role));
   return offer;
 }

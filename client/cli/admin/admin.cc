@@ -77,6 +77,11 @@ void Decide(Context& context, client::Client& client, bool discard, bool dry_run
   context.Succeed();
   if (context.options.json) {
     Json facts = FactsOf(*report);
+    // What concerns a whole chunk or file has no server.
+    facts["steps"] = Json::array();
+    for (Json& item : std::exchange(facts["replicas"], Json::array())) {
+      facts[item["server"] == "0000000000000000" ? "steps" : "replicas"].push_back(std::move(item));
+    }
     facts["dry_run"] = dry_run;
     context.out.PrintJson(facts);
     return;

@@ -5,7 +5,7 @@
 namespace picket::cli {
 
 client::Result<std::string> FindServerId(client::Client& client, const std::string& name) {
-  const auto cluster = client.Report();
+  const auto cluster = client.ReportServers();
   if (!cluster) return std::unexpected(cluster.error());
   const client::ServerInfo* found = nullptr;
   for (const client::ServerInfo& server : cluster->servers) {

@@ -8,6 +8,7 @@
 
 #include "client/cli/cluster/commands.h"
 #include "client/cli/cluster/status.h"
+#include "client/cli/dev/restore_report.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/invitation_input.h"
 #include "client/cli/shell/arguments.h"
@@ -110,6 +111,21 @@ std::string CheckHostNames(setup::SetupOptions& options) {
   return "";
 }
 
+std::string CompleteRestore(setup::SetupOptions& options) {
+  RestoreSource& source = options.restore;
+  source.ca = options.ca;
+  if (source.secret.empty()) return "give --secret with the copy of cluster.secret, and with TLS also --ca";
+  if ((source.chunkservers + source.backup).empty())
+    return "give a chunkserver with --chunkserver, or a backup with --from";
+  if (source.backup_only && source.backup.empty()) return "--backup-only needs --from";
+  if (source.ca.empty() && !options.etcd.empty())
+    return "--etcd needs --ca: a cluster without TLS gets a single master";
+  for (std::string* path : {&source.secret, &source.ca, &source.backup}) {
+    if (std::error_code ignored; !path->empty()) *path = std::filesystem::absolute(*path, ignored);
+  }
+  return "";
+}
+
 std::string CheckOperands(const std::string& verb, size_t count) {
   if (verb == "invite") return count > 0 ? "" : fmt::format("give one or more of {}", fmt::join(kMachineRoles, ", "));
   if (verb == "withdraw") return count == 1 ? "" : "give one ID, as in: picket cluster invitations";
@@ -146,8 +162,15 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
       .Texts("--name", options.names, "HOST", "A further name by which clients reach the gateway")
       .Texts("--set", settings, "ROLE.KEY=VALUE", "A setting for a new configuration file")
       .Texts("--port", ports, "NAME=N", "Use another port, as in master=7500 or etcd-peer=7503")
-      .Text("--superuser", options.superuser, "NAME", "The first superuser's name (admin)")
-      .Text("--ca", options.ca, "FILE", "The certificate and key of your own CA")
+      .Text("--superuser", options.superuser, "NAME",
+            "The first superuser's name (admin); for a restore, a user who is to become one")
+      .Text("--ca", options.ca, "FILE",
+            "The CA's certificate and key: your own for a new cluster, or the copy of authority.pem")
+      .Text("--secret", options.restore.secret, "FILE", "The copy of cluster.secret")
+      .Text("--chunkserver", options.restore.chunkservers, "ADDRESSES", "Any running chunkserver of the cluster")
+      .Text("--from", options.restore.backup, "DIR", "A backup, which is used if no archive is newer")
+      .Flag("--backup-only", options.restore.backup_only, "Use the backup even if the archive is newer")
+      .Flag("--accept-loss", options.restore.accept_loss, "Go on although newer metadata have existed than can be read")
       .Text("--etcd", options.etcd, "ADDRESSES", "Use your own etcd")
       .Text("--etcd-ca", options.etcd_ca, "FILE", "The CA certificate of your own etcd")
       .Text("--etcd-identity", options.etcd_identity, "FILE", "The key and client certificate for your own etcd")
@@ -162,11 +185,14 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
   const std::string verb = words.front();
   words.erase(words.begin());
   if (verb == "invite") roles = words;
-  if (verb == "create") {
+  if (verb == "create" || verb == "restore") {
     if (!context.options.master.empty()) return context.UsageError("--master: give this machine's --address instead");
     roles = {"master"};
     if (!options.disks.empty()) roles.emplace_back("chunkserver");
     if (gateway) roles.emplace_back("gateway");
+  }
+  if (verb == "restore") {
+    if (const std::string mistake = CompleteRestore(options); !mistake.empty()) return context.UsageError(mistake);
   }
   for (const std::string& mistake :
        {CheckOperands(verb, words.size()), ParseRoles(roles, options), ParsePorts(ports, options),
@@ -184,6 +210,8 @@ int RunCluster(Context& context, const std::vector<std::string>& args) {
   }
 
   if (verb == "status") return RunClusterStatus(context);
+  if (verb == "restore-report") return RunRestoreReport(context);
+  if (verb == "restore") setup::RestoreCluster(context, options);
   if (verb == "create") setup::CreateCluster(context, options);
   if (verb == "join") setup::JoinCluster(context, options, words.empty() ? "-" : words.front());
   if (verb == "replace-disk") setup::ReplaceDisk(context, options, words.empty() ? "-" : words.front());

@@ -10,6 +10,7 @@
 namespace picket::cli::setup {
 
 void CreateCluster(Context& context, SetupOptions options);
+void RestoreCluster(Context& context, SetupOptions options);
 // `source` is the invitation's file, or "-".
 void JoinCluster(Context& context, SetupOptions options, const std::string& source);
 void ReplaceDisk(Context& context, SetupOptions options, const std::string& source);

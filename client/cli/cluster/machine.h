@@ -14,7 +14,8 @@
 namespace picket::cli::setup {
 
 struct Machine {
-  Machine(Context& context, SetupOptions given) : options(std::move(given)), plan(context) {}
+  Machine(Context& context, SetupOptions given)
+      : options(std::move(given)), plan(context), json(context.options.json) {}
   Endpoint At(const std::string& port_name) const { return {options.address, options.ports.at(port_name)}; }
   std::string token_file() const { return host.StatePath("join-token"); }
   // For the configuration of a chunkserver or a gateway. The group does not list a master that is still joining, and
@@ -25,10 +26,12 @@ struct Machine {
 
   SetupOptions options;
   SetupPlan plan;
+  const bool json;
   Host host;
   std::string ip;          // of options.address
   std::string cluster_id;  // empty until a new cluster has been created
   std::string masters;
+  std::string restore_report;  // JSON if `json`, except in a dry run
   // Returns the ordinary invitation for this machine's chunkserver or gateway.
   std::function<DevResult<std::string>(const std::string& role)> redeem;
 };

@@ -7,12 +7,14 @@
 
 #include "client/cli/cluster/disks.h"
 #include "client/cli/cluster/network.h"
+#include "client/cli/cluster/restore_steps.h"
 #include "client/cli/cluster/roles.h"
 #include "client/cli/dev/etcd.h"
 #include "client/cli/output/text.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
+#include "common/identity/restore_report_text.h"
 #include "common/security/credentials.h"
 
 namespace picket::cli::setup {
@@ -29,6 +31,8 @@ std::string CopiedSoFar(const std::string& directory) {
 }
 
 // Each step keeps a copy.
+constexpr char kDefaultSuperuser[] = "admin";
+
 class MasterSetup {
  public:
   explicit MasterSetup(Machine& machine) : machine_(machine), server_(machine, "master") {
@@ -49,9 +53,37 @@ class MasterSetup {
     CheckEtcd();
     if (is_new) {
       PlanInit();
-    } else if (!PathExists(fmt::format("{}/{}/{}", dir_, kSecurityDir, kSecurityStateFile))) {
-      plan.Refuse(kExitConflict, dir_, "holds a cluster without TLS; run picket admin security enable first");
+    } else if (!PathExists(fmt::format("{}/{}", dir_, kSecurityDir))) {
+      plan.Refuse(kExitConflict, dir_,
+                  "holds a cluster without TLS; run picket admin security enable first, or after a restore put the "
+                  "CA's key at security/authority.pem");
     }
+    PlanGroupOfOne();
+    if (is_new || PathExists(first_credentials())) PlanLogin();
+    return server_;
+  }
+
+  void PlanRestored() {
+    const SetupOptions& options = machine_.options;
+    machine_.cluster_id = OwnerOf(dir_).cluster_id;
+    CheckDataDirectory(machine_, dir_, "master");
+    PlanRestoreOfMetadata(machine_, server_, etcd_);
+    if (options.restore.ca.empty()) {
+      server_.PlanStart();
+    } else {
+      server_.Set("etcd", options.etcd, ServerSetup::Mismatch::kRefuse);
+      CheckEtcd();
+      machine_.plan.Add(options.superuser.empty() ? "Issue credentials to a superuser of the cluster"
+                                                  : fmt::format("Make {} a superuser", options.superuser),
+                        [*this] { return IssueRestoredCredentials(); });
+      PlanGroupOfOne();
+      PlanLogin();
+    }
+    PlanEndOfRestore(machine_, server_);
+  }
+
+  void PlanGroupOfOne() {
+    SetupPlan& plan = machine_.plan;
     const bool is_member = FileText(dir_ + "/group").contains("member");
     if (manages_etcd() && !is_member) {
       plan.Add("Issue etcd's certificates", [*this] { return ConfigureMember({"group", "init-etcd"}, ""); });
@@ -63,13 +95,12 @@ class MasterSetup {
           [*this] { return CreateGroup(); });
     }
     PlanMasterStart();
-    if (is_new || PathExists(first_credentials())) PlanLogin();
-    return server_;
   }
 
   bool PlanJoin(const client::JoiningMachine& joining, const std::optional<client::JoinOffer>& offer) {
     if (offer && !offer->etcd_managed) server_.Set("etcd", fmt::format("{}", fmt::join(offer->etcd, ",")));
     CheckDataDirectory(machine_, dir_, "master");
+    if (offer) CheckNotOfOtherGroup(offer->group_id);
     CheckEtcd();
     const bool joined = server_.is_configured() && !OwnerOf(dir_).role.empty() &&
                         (!manages_etcd() || PathExists(etcd_.environment_file));
@@ -105,6 +136,15 @@ class MasterSetup {
   // Not the default of `init`, where the operator of a master that was set up by hand may keep credentials.
   std::string first_credentials() const { return dir_ + "/first-login"; }
   std::string etcd_data() const { return etcd_.Variable("ETCD_DATA_DIR"); }
+
+  // As that of a master from before a restore, which must not be started again.
+  void CheckNotOfOtherGroup(const std::string& group) const {
+    if (OwnerOf(dir_).cluster_id != machine_.cluster_id || FileText(dir_ + "/group").contains(group)) return;
+    machine_.plan.Refuse(kExitConflict, dir_,
+                         fmt::format("holds a master that is not in group {}, as one from before a restore; stop "
+                                     "picket-master and picket-etcd, and move this directory and {} away",
+                                     group, machine_.host.StatePath("etcd")));
+  }
 
   // The group drops an etcd member that has never started. A voter with its data is only started, because joining again
   // needs a quorum, which may depend on that voter.
@@ -173,11 +213,32 @@ class MasterSetup {
     }
   }
 
+  // Nobody becomes a superuser unless the operator has named them.
+  DevResult<> IssueRestoredCredentials() const {
+    std::vector<std::string> args = {"credentials", "--address", machine_.masters, "--out", first_credentials()};
+    std::string user = machine_.options.superuser;
+    if (!user.empty()) {
+      args.emplace_back("--make-superuser");
+    } else {
+      const auto names =
+          RunAs(machine_.host.server, {"cat", fmt::format("{}/{}/{}", dir_, kSecurityDir, kRestoredSuperusersFile)});
+      if (!names) return std::unexpected(names.error());
+      const bool has_default = fmt::format("\n{}\n", *names).contains(fmt::format("\n{}\n", kDefaultSuperuser));
+      user = has_default ? kDefaultSuperuser : names->substr(0, names->find('\n'));
+      if (user.empty()) return DevFail(kExitUsage, "", "the cluster has no superuser; name one with --superuser");
+    }
+    args.insert(args.end(), {"--user", user});
+    PICKET_SETUP_TRY(RunAs(machine_.host.server, {"rm", "-rf", first_credentials()}));
+    return RunTool(std::move(args));
+  }
+
   void PlanInit() const {
     const SetupOptions& options = machine_.options;
     server_.RefuseIfConfigured(dir_);
-    std::vector<std::string> args = {"init",      "--secure",       "--superuser",   options.superuser,
-                                     "--address", machine_.masters, "--credentials", first_credentials()};
+    std::vector<std::string> args = {"init",          "--secure",
+                                     "--superuser",   options.superuser.empty() ? kDefaultSuperuser : options.superuser,
+                                     "--address",     machine_.masters,
+                                     "--credentials", first_credentials()};
     // The servers' user need not be able to read the operator's file.
     const auto ca = options.ca.empty() ? std::string() : ReadConfigFile(options.ca);
     if (!ca) return machine_.plan.Refuse(kExitUsage, "--ca", ca.error().message);
@@ -319,6 +380,8 @@ Service EtcdService(const Host& host, const std::string& master_dir) {
 }
 
 ServerSetup PlanFirstMaster(Machine& machine) { return MasterSetup(machine).PlanFirst(); }
+
+void PlanRestoredMaster(Machine& machine) { MasterSetup(machine).PlanRestored(); }
 
 bool PlanJoiningMaster(Machine& machine, const client::JoiningMachine& joining,
                        const std::optional<client::JoinOffer>& offer) {

@@ -1,10 +1,12 @@
-// What the operator asks of `picket cluster create` and `picket cluster join`.
+// What the operator asks of `picket cluster create`, `join` and `restore`.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
+
+#include "client/cli/dev/restore_source.h"
 
 namespace picket::cli::setup {
 
@@ -15,7 +17,7 @@ struct SetupOptions {
   std::vector<std::string> disks;
   std::string rack;
   std::vector<std::string> names;  // further names of a gateway
-  std::string superuser = "admin";
+  std::string superuser;           // empty: not given
   std::string ca;
   std::string etcd;
   std::string etcd_ca;
@@ -25,6 +27,7 @@ struct SetupOptions {
                                            {"etcd-peer", 7403}, {"master-http", 9400},  {"chunkserver-http", 9401},
                                            {"gateway", 8020},   {"gateway-data", 9866}, {"gateway-http", 9870}};
   std::map<std::string, std::map<std::string, std::string>> settings;  // by role and key, as typed
+  RestoreSource restore;
   uint32_t timeout_ms = 180'000;
   bool dry_run = false;
 };

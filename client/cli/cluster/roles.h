@@ -12,6 +12,8 @@ namespace picket::cli::setup {
 
 // A new cluster's master, or an existing single one, as a group with one member. The user is logged in.
 ServerSetup PlanFirstMaster(Machine& machine);
+// The same for a cluster that has lost all masters. Without TLS it becomes a single master.
+void PlanRestoredMaster(Machine& machine);
 // These return whether they need the invitation. `offer` is unset if that is no longer valid.
 bool PlanJoiningMaster(Machine& machine, const client::JoiningMachine& joining,
                        const std::optional<client::JoinOffer>& offer);

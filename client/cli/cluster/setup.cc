@@ -1,4 +1,4 @@
-// picket cluster create and picket cluster join.
+// picket cluster create, join and restore.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -56,10 +56,10 @@ DevResult<> TakeAddressBeside(Machine& machine, const DevResult<std::string>& ad
   return taken;
 }
 
-DevResult<> PlanCreation(Machine& machine) {
+// What precedes the first master of a new or a restored cluster.
+DevResult<> PlanFirstMachine(Machine& machine, const LocalServers& local) {
   SetupOptions& options = machine.options;
   const Host& host = machine.host;
-  const LocalServers local = FindLocalServers(host);
   if (options.address.empty()) options.address = local.address;
   PICKET_SETUP_TRY(CheckOptionsFitRoles(options));
   PICKET_SETUP_TRY(TakeAddressBeside(machine, options.address.empty() ? OnlyAddress() : options.address, local));
@@ -71,6 +71,14 @@ DevResult<> PlanCreation(Machine& machine) {
                         UtcTime(WallClock().count(), "shows %F, before this program was built; set it with NTP"));
   }
   PlanStateDirectory(machine);
+  return {};
+}
+
+DevResult<> PlanCreation(Machine& machine) {
+  const SetupOptions& options = machine.options;
+  const Host& host = machine.host;
+  const LocalServers local = FindLocalServers(host);
+  PICKET_SETUP_TRY(PlanFirstMachine(machine, local));
   const ServerSetup master = PlanFirstMaster(machine);
   if (!local.cluster_id.empty() && local.cluster_id != machine.cluster_id) {
     return DevFail(kExitConflict, "",
@@ -191,6 +199,23 @@ void CreateCluster(Context& context, SetupOptions options) {
       "  picket{1} cluster invite master --count 2\n"
       "  picket{1} cluster invite chunkserver --count 3\n",
       machine.host.user.name, is_default ? "" : " --master " + ShellQuoted(machine.masters));
+}
+
+void RestoreCluster(Context& context, SetupOptions options) {
+  Machine machine(context, std::move(options));
+  const auto plan = [&machine]() -> DevResult<> {
+    PICKET_SETUP_TRY(PlanFirstMachine(machine, FindLocalServers(machine.host)));
+    PlanRestoredMaster(machine);
+    return {};
+  };
+  if (!SetUp(context, machine, plan)) return;
+  context.out.Print(
+      "The chunkservers have been told this address. Give it to gateways, and set it as `master` in each client.toml: "
+      "{}\n",
+      machine.masters);
+  if (machine.options.restore.ca.empty()) return;
+  context.out.Print("Next, as {}, invite further masters:\n  picket --master {} cluster invite master --count 2\n",
+                    machine.host.user.name, ShellQuoted(machine.masters));
 }
 
 void JoinCluster(Context& context, SetupOptions options, const std::string& source) {

@@ -65,9 +65,14 @@ bool SetUp(Context& context, Machine& machine, const std::function<DevResult<>()
                    {"roles", options.roles},
                    {"dry_run", options.dry_run}};
     report.update(machine.plan.report());
+    if (!machine.restore_report.empty()) {
+      const Json facts = Json::parse(machine.restore_report, nullptr, /*allow_exceptions=*/false);
+      report["restore"] = facts.is_discarded() ? Json{{"text", machine.restore_report}} : facts;
+    }
     context.out.PrintJson(report);
     return false;
   }
+  context.out.Write(machine.restore_report);
   if (!done || options.dry_run) return false;
   context.out.Print("{} is in cluster {} as {}.\n", options.address, machine.cluster_id,
                     fmt::join(options.roles, ", "));

@@ -1,6 +1,7 @@
 #include "client/cli/copy/directory_steps.h"
 
 #include <map>
+#include <mutex>
 #include <ranges>
 #include <tuple>
 #include <utility>
@@ -12,7 +13,7 @@ namespace {
 
 constexpr uint32_t kOwnerRights = 0700;
 
-// Runs on the thread of the walk.
+// Runs on the thread of the walk, except that several threads may call Finish while the walk waits.
 class TargetDirectories {
  public:
   TargetDirectories(Context& context, DirectoryAccess access, std::shared_ptr<Preserver> preserver)
@@ -71,7 +72,10 @@ class TargetDirectories {
     if (!path) return {};
     const auto target = access_.open(*path);
     if (!target) return std::unexpected(target.error());
-    if (rules_.preserved.mode) added_rights_.erase(item.target);
+    if (rules_.preserved.mode) {
+      const std::lock_guard lock(finishing_);
+      added_rights_.erase(item.target);
+    }
     return preserver_->Apply(**target, *path, item.attributes());
   }
 
@@ -101,6 +105,7 @@ class TargetDirectories {
   const std::shared_ptr<Preserver> preserver_;
   const CopyRules& rules_;
   std::map<std::string, uint32_t> added_rights_;  // which the owner has only during the copy
+  std::mutex finishing_;
   std::optional<Deferral> deferral_;
 };
 

@@ -37,6 +37,10 @@ client::Result<> FinishItem(const Step& preserve, const Step& remove_source, con
   return removed;
 }
 
+ptrdiff_t DepthOfTarget(const PlannedItem& item) {
+  return std::ranges::count(std::string_view(item.target.data(), item.target.find_last_not_of('/') + 1), '/');
+}
+
 // One large file, or a batch of small ones.
 struct Job {
   struct File {
@@ -51,13 +55,14 @@ struct Job {
 };
 
 // For steps that wait for the master: what is in flight together shares a commit.
-void InParallel(const std::vector<Job::File*>& files, const std::function<void(Job::File*)>& step) {
+void InParallel(const std::vector<Job::File*>& files, const std::function<void(Job::File*)>& step,
+                size_t max_helpers = kMaxHelpers) {
   std::atomic<size_t> next = 0;
   const auto work = [&] {
     for (size_t i = next++; i < files.size(); i = next++) step(files[i]);
   };
   std::vector<std::jthread> others;
-  while (others.size() < std::min(files.size() / kFilesPerHelper, kMaxHelpers)) others.emplace_back(work);
+  while (others.size() < std::min(files.size() / kFilesPerHelper, max_helpers)) others.emplace_back(work);
   work();
 }
 
@@ -90,17 +95,32 @@ class Copier {
       context_.Warn("", "the rest of the source was not tried");
     }
     if (steps_.files_done) steps_.files_done();
-    for (const PlannedItem& directory : made_ | std::views::reverse) {
-      if (Interrupted()) break;
-      const auto finished = FinishItem(steps_.finish_directory, steps_.remove_source, directory);
-      if (!finished) context_.Fail(directory.target, finished.error());
-    }
+    while (!made_.empty() && !Interrupted()) FinishDeepestDirectories();
     if (steps_.end) steps_.end();
     return std::move(copied_);
   }
 
  private:
   bool stopped() const { return hopeless_ || Interrupted(); }
+
+  // A directory is finished after those below it, and together with others of its depth.
+  void FinishDeepestDirectories() {
+    std::deque<PlannedItem>& level = made_.rbegin()->second;
+    std::deque<Job::File> taken;
+    std::vector<Job::File*> all;
+    for (; !level.empty() && all.size() < kWindowItems; level.pop_back()) {
+      all.push_back(&taken.emplace_back(std::move(level.back())));
+    }
+    if (level.empty()) made_.erase(std::prev(made_.end()));
+    const auto finish = [this](Job::File* directory) {
+      if (Interrupted()) return;
+      directory->finished = FinishItem(steps_.finish_directory, steps_.remove_source, directory->item);
+    };
+    InParallel(all, finish, kDefaultWorkers * kMaxHelpers);
+    for (const Job::File& directory : taken) {
+      if (!directory.finished) context_.Fail(directory.item.target, directory.finished.error());
+    }
+  }
 
   bool Add(PlannedItem&& item) {
     window_.push_back(std::move(item));
@@ -131,8 +151,7 @@ class Copier {
     for (const PlannedItem& item : window_) {
       if (item.directory && item.present && steps_.enter_directory && !stopped()) steps_.enter_directory(item);
       if (!item.directory || item.present) continue;
-      const std::string_view path(item.target.data(), item.target.find_last_not_of('/') + 1);
-      by_depth[std::ranges::count(path, '/')].push_back(&item);
+      by_depth[DepthOfTarget(item)].push_back(&item);
     }
     for (auto& [depth, directories] : by_depth) {
       if (stopped()) return;
@@ -160,7 +179,10 @@ class Copier {
     for (PlannedItem& item : window_) {
       if (item.directory) {
         if (made_all) context_.Succeed();
-        if (made_all && (steps_.finish_directory || steps_.remove_source)) made_.push_back(std::move(item));
+        if (made_all && (steps_.finish_directory || steps_.remove_source)) {
+          std::deque<PlannedItem>& level = made_[DepthOfTarget(item)];
+          level.push_back(std::move(item));
+        }
         continue;
       }
       if (item.is_link_or_special()) {
@@ -340,9 +362,10 @@ class Copier {
 
   std::vector<PlannedItem> window_;
   std::vector<std::string> missing_;         // directories that could not be made
-  std::vector<PlannedItem> made_;            // directories that are to be finished
   std::deque<Job::File> links_;              // and special files
   std::map<std::string, bool> first_names_;  // that were not up to date: whether they were copied
+  // Directories that are to be finished, by depth.
+  std::map<ptrdiff_t, std::deque<PlannedItem>> made_;
   uint64_t total_files_ = 0;
   uint64_t total_bytes_ = 0;
   uint64_t not_tried_ = 0;

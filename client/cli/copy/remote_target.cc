@@ -95,11 +95,21 @@ client::Result<> MakeRemoteLink(client::Client& client, const client::CreateOpti
   return made ? client::Result<>() : std::unexpected(made.error());
 }
 
-client::Result<> CopyRemoteXattrs(client::Client& client, const PlannedItem& item) {
-  const auto xattrs = client.Xattrs(item.source);
+client::Result<> CopyRemoteXattrs(client::Client& client, const CopyRules& rules, const PlannedItem& item,
+                                  const std::string& target) {
+  if (rules.mirror && IsSpecial(item.special)) return {};
+  const auto xattrs = (rules.source != nullptr ? *rules.source : client).Xattrs(item.source);
   if (!xattrs) return std::unexpected(xattrs.error());
+  if (rules.mirror && item.existing) {
+    const auto present = client.Xattrs(target);
+    if (!present) return std::unexpected(present.error());
+    for (const client::Xattr& xattr : *present) {
+      if (std::ranges::count(*xattrs, xattr.name, &client::Xattr::name) > 0) continue;
+      if (auto removed = client.RemoveXattr(target, xattr.name); !removed) return removed;
+    }
+  }
   for (const client::Xattr& xattr : *xattrs) {
-    if (auto set = client.SetXattr(item.target, xattr); !set) return set;
+    if (auto set = client.SetXattr(target, xattr); !set) return set;
   }
   return {};
 }
@@ -128,8 +138,10 @@ PlanSteps RemoteTargetSteps(Context& context, client::Client& client, const Copy
   }
   if (!rules.preserved.xattrs) return steps;
   for (auto* step : {&steps.finish_file, &steps.finish_directory}) {
-    *step = [&client, rest = *step](const PlannedItem& item) {
-      const auto copied = CopyRemoteXattrs(client, item);
+    *step = [&client, rules, rest = *step](const PlannedItem& item) {
+      // Directories are finished after they have taken the place of what they replace.
+      const auto path = item.directory && rules.final_path ? rules.final_path(item.target) : item.target;
+      const auto copied = path ? CopyRemoteXattrs(client, rules, item, *path) : client::Result<>();
       const auto finished = rest ? rest(item) : client::Result<>();
       return copied ? finished : copied;
     };

@@ -14,7 +14,7 @@ namespace {
 std::string DescribeLoss(const client::LostRange& range) {
   if (range.length == 0) return fmt::format("what follows offset {} cannot be read, and is left out", range.offset);
   return fmt::format("{} bytes at offset {} are {}, and were written as zeros", range.length, range.offset,
-                     range.may_return ? "lost, unless a server that is down has them" : "lost");
+                     range.may_return ? "unreadable now, but may not be lost" : "lost");
 }
 
 }  // namespace

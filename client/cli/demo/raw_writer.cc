@@ -18,8 +18,6 @@ uint64_t NewClientId() {
 
 }  // namespace
 
-Endpoint EndpointOf(const proto::Hop& hop) { return {hop.host(), static_cast<uint16_t>(hop.port())}; }
-
 RawWriter::RawWriter(Stage& stage, std::string path) : stage_(stage), path_(std::move(path)), id_(NewClientId()) {}
 
 proto::MutationId RawWriter::Mutation(uint64_t sequence) const {

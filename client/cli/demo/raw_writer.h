@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "client/cli/demo/stage.h"
+#include "common/rpc/hop.h"
 #include "proto/client_master.pb.h"
 #include "proto/data.pb.h"
 
@@ -51,7 +52,5 @@ class RawWriter {
   uint64_t generation_ = 0;
   proto::WriteGrant grant_;
 };
-
-Endpoint EndpointOf(const proto::Hop& hop);
 
 }  // namespace picket::cli::demo

@@ -102,6 +102,7 @@ DevResult<> Cluster::StartAll(State* state, std::chrono::milliseconds wait_at_mo
     if (state->is_group() && (member.role == "master" || member.is_etcd())) continue;
     if (auto started = StartIfStopped(*state, member); !started) return started;
   }
+  if (state->secure) KeepCaCopy(*state);
   if (auto logged_in = LogIn(*state); !logged_in) return logged_in;
   return AwaitRegistered(*state, wait_at_most);
 }

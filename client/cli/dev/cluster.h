@@ -17,11 +17,13 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/dev/restore_source.h"
 #include "client/cli/dev/process.h"
 #include "client/cli/dev/result.h"
 #include "client/cli/dev/state.h"
 #include "client/cli/shell/layout.h"
 #include "picket/client.h"
+#include "picket/protection.h"
 
 namespace picket::cli::dev {
 
@@ -54,6 +56,8 @@ class Cluster {
       : layout_(std::move(layout)), say_(std::move(say)), life_(life) {}
 
   DevResult<> Up(const UpOptions& options);
+  // Replaces the masters, whose directories are kept below lost-TIME, and starts everything. No master may run.
+  DevResult<client::RestoreReport> Restore(const RestoreSource& source);
   // Stops what runs; false: something did not stop in time and was killed.
   DevResult<bool> Down();
   DevResult<std::vector<MemberStatus>> Status() const;
@@ -104,6 +108,14 @@ class Cluster {
   // Gives a chunkserver its directory, or a gateway its credentials, unless it has them. A master must be starting.
   DevResult<> Enrol(const State& state, const Member& member);
   DevResult<> MakeEtcdCredentials() const;
+
+  // cluster_restore.cc
+  // A restore needs the CA's key after the master's directory is gone.
+  std::string CaCopy() const;
+  void KeepCaCopy(const State& state) const;
+  DevResult<> RestoreFirstMaster(const State& state, RestoreSource source, const std::string& directory,
+                                 std::chrono::milliseconds wait_at_most);
+  DevResult<> ReplaceMasters(const RestoreSource& source, std::chrono::milliseconds wait_at_most);
 
   const Layout layout_;
   const std::function<void(std::string_view)> say_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "client/cli/dev/restore_report.h"
 #include "client/cli/dev/cluster.h"
 #include "client/cli/dev/etcd.h"
 #include "client/cli/output/table.h"
@@ -194,6 +195,7 @@ int Down(Context& context, Cluster& cluster) {
 
 int RunDev(Context& context, const std::vector<std::string>& args) {
   DevOptions options;
+  RestoreSource restore;
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments
@@ -206,6 +208,9 @@ int RunDev(Context& context, const std::vector<std::string>& args) {
       .Flag("--secure", options.secure, "For a new cluster: require TLS and certificates, and log you in as its superuser")
       .Texts("--set", options.settings, "ROLE.KEY=VALUE",
              "A persistent setting for master, chunkserver, gateway or etcd; may be repeated")
+      .Text("--from", restore.backup, "DIR", "A backup, which is used if no archive is newer")
+      .Flag("--backup-only", restore.backup_only, "Use the backup even if the archive is newer")
+      .Flag("--accept-loss", restore.accept_loss, "Go on although newer metadata have existed than can be read")
       .Words(words, 1);
   if (auto code = arguments.Parse(args)) return *code;
   unsetenv("PICKET_CREDENTIALS");  // they may be of another cluster
@@ -225,6 +230,12 @@ int RunDev(Context& context, const std::vector<std::string>& args) {
   cluster.OnWait([&notice](std::string what) { notice.Set(std::move(what)); });
   const std::string& verb = words[0];
   if (verb == "up") return Up(context, cluster, options);
+  if (verb == "restore") {
+    const auto report = cluster.Restore(restore);
+    if (!report) return Fail(context, report.error());
+    PrintRestoreReport(context, *report);
+    return context.Finish();
+  }
   if (verb == "status") return PrintStatus(context, cluster);
   if (verb == "down") return Down(context, cluster);
   const auto wiped = cluster.Wipe();

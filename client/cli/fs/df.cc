@@ -27,7 +27,7 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
     }
   }
   if (!any_exists) return context.Finish();
-  const auto cluster = client->Report();
+  const auto cluster = client->ReportServers();
   if (!cluster) {
     context.Fail("", cluster.error());
     return context.Finish();

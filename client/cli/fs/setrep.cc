@@ -97,7 +97,7 @@ class Setter {
   }
 
   void WarnOfFewServers() {
-    const auto report = client_.Report();
+    const auto report = client_.ReportServers();
     if (!report || set_.empty()) return;
     const auto live = std::ranges::count_if(report->servers, [](const auto& server) { return server.state == "live"; });
     if (live >= replication_) return;

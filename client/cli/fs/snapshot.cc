@@ -1,6 +1,7 @@
 // Takes, lists, compares, renames and removes snapshots. They are read by their paths below ".snapshot".
 #include <array>
 
+#include "client/cli/fs/snapshot_schedule.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -97,12 +98,15 @@ int Diff(Context& context, Client& client, const std::string& path, const std::s
 int RunSnapshot(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> words;
   Arguments arguments(context);
+  ScheduleOptions schedule;
+  schedule.AddTo(arguments);
   arguments.Words(words, 4);
   arguments.Kinds([](size_t index, const auto&) { return index == 1 ? WordKind::kRemotePath : WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
-  if (verb != "ls" && words.size() < 2) return context.UsageError(verb + ": a path is missing");
-  if (verb == "ls" && words.size() > 2) return context.UsageError("ls: one path at a time");
+  const bool takes_no_name = verb == "ls" || verb == "schedule";
+  if ((!takes_no_name || schedule.changes()) && words.size() < 2) return context.UsageError(verb + ": a path is missing");
+  if (takes_no_name && words.size() > 2) return context.UsageError(verb + ": one path at a time");
   const bool two_names = verb == "diff" || verb == "rename";
   if (!two_names && words.size() > 3) return context.UsageError(verb + ": one name at a time");
   if ((verb == "rm" || two_names) && words.size() < 3) {
@@ -114,6 +118,7 @@ int RunSnapshot(Context& context, const std::vector<std::string>& args) {
   const std::string path = ResolvePath(words.size() > 1 ? words[1] : "/", client->user());
   const std::string name = words.size() > 2 ? words[2] : "";
   if (verb == "ls") return List(context, *client, path);
+  if (verb == "schedule") return schedule.Run(context, path);
   if (verb == "create") return Create(context, *client, path, name);
   if (verb == "diff") return Diff(context, *client, path, name, words.size() > 3 ? words[3] : "");
   return Changed(context, path,

@@ -16,7 +16,7 @@ int RunFind(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments.Flag("-L,-H", follow_links, "As in hdfs; no effect, since symbolic links are never followed")
       .Positionals("paths", paths, 0, Arguments::kAnyNumber,
-                   "Trees (without one, /user/<user>), then any of: -name PATTERN, -iname PATTERN, -print, -print0");
+                   "Trees (or /user/<user>), then: -name PATTERN, -iname PATTERN, -type f|d|l, -print, -print0");
   if (auto code = arguments.Parse(rest)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
@@ -24,13 +24,13 @@ int RunFind(Context& context, const std::vector<std::string>& args) {
 
   if (context.options.json) {
     ForEachNamed(context, *client, paths, true, [&](const client::FileStatus& entry) -> client::Result<Json> {
-      return expression->Evaluate(BaseName(entry.path)).empty() ? Json() : FactsOf(entry);
+      return expression->Evaluate(entry).empty() ? Json() : FactsOf(entry);
     });
     return context.Finish();
   }
   for (const std::string& argument : paths) {
     ForEachNamed(context, *client, {argument}, true, [&](const client::FileStatus& entry) -> client::Result<Json> {
-      for (const char terminator : expression->Evaluate(BaseName(entry.path))) {
+      for (const char terminator : expression->Evaluate(entry)) {
         context.out.Print("{}{}", context.out.Name(InStyleOf(argument, entry.path, client->user())), terminator);
       }
       return Json();

@@ -10,6 +10,7 @@
 
 #include "client/cli/shell/argument_checks.h"
 #include "client/cli/shell/glob.h"
+#include "client/cli/shell/remote_path.h"
 
 namespace picket::cli {
 namespace {
@@ -30,6 +31,26 @@ std::string LowerCase(const std::string& text) {
   }
   uselocale(previous);
   return lower;
+}
+
+// As in POSIX find.
+char TypeLetter(const client::FileStatus& entry) {
+  switch (entry.special.kind) {
+    case client::SpecialKind::kNone:
+      return entry.type == client::FileType::kDirectory ? 'd' : 'f';
+    case client::SpecialKind::kSymlink:
+      return 'l';
+    case client::SpecialKind::kFifo:
+      return 'p';
+    case client::SpecialKind::kSocket:
+      return 's';
+    case client::SpecialKind::kCharacterDevice:
+      return 'c';
+    case client::SpecialKind::kBlockDevice:
+      return 'b';
+    default:
+      return '?';
+  }
 }
 
 bool IsOptionOfFind(std::string_view word) {
@@ -61,13 +82,18 @@ std::expected<FindExpression, std::string> FindExpression::Take(std::vector<std:
       const bool ignore_case = *word++ == "-iname";
       const std::string pattern = fmt::format("{}{}", kNameStart, ignore_case ? LowerCase(*word) : *word);
       primaries.push_back({.prints = {}, .patterns = ExpandBraces(pattern), .ignore_case = ignore_case});
+    } else if (*word == "-type") {
+      if (next == args.end() || next->size() != 1 || !std::string_view("fdlpscb").contains(*next)) {
+        return std::unexpected("-type needs one of f, d, l, p, s, c and b");
+      }
+      primaries.push_back({.prints = {}, .patterns = {}, .type = (++word)->front()});
     } else if (*word == "-a" || *word == "-and") {
       if (primaries.empty() || next == args.end()) {
         return std::unexpected(fmt::format("{} belongs between two expressions", *word));
       }
     } else if (word->starts_with('-') || *word == "!" || *word == "(") {
       return std::unexpected(
-          fmt::format("{} is not supported: as in hdfs, the expressions are -name, -iname, -print, -print0 and -a; "
+          fmt::format("{} is not supported: the expressions are -name, -iname, -type, -print, -print0 and -a; "
                       "for other tests filter the output of picket find --json",
                       *word));
     } else if (!primaries.empty()) {
@@ -83,12 +109,16 @@ std::expected<FindExpression, std::string> FindExpression::Take(std::vector<std:
   return expression;
 }
 
-std::string FindExpression::Evaluate(std::string_view name) const {
+std::string FindExpression::Evaluate(const client::FileStatus& entry) const {
   std::string terminators;
-  const std::string marked = fmt::format("{}{}", kNameStart, name);
+  const std::string marked = fmt::format("{}{}", kNameStart, BaseName(entry.path));
   for (const Primary& primary : primaries_) {
     if (primary.prints) {
       terminators += *primary.prints;
+      continue;
+    }
+    if (primary.type) {
+      if (*primary.type != TypeLetter(entry)) break;
       continue;
     }
     const std::string subject = primary.ignore_case ? LowerCase(marked) : marked;

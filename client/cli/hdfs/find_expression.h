@@ -1,4 +1,4 @@
-// The expression of `hdfs dfs -find`: -name, -iname, -print and -print0, joined by an implied or explicit -a.
+// The expression of `hdfs dfs -find` (-name, -iname, -print, -print0, an implied or explicit -a), and -type.
 #pragma once
 
 #include <expected>
@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "picket/client.h"
+
 namespace picket::cli {
 
 class FindExpression {
@@ -14,14 +16,15 @@ class FindExpression {
   // Moves the expression out of `args`, which keeps the paths and the options. An error is a message for the user.
   static std::expected<FindExpression, std::string> Take(std::vector<std::string>& args);
 
-  // One byte for each time that a path with this last name is to be printed: the byte that ends the path.
-  std::string Evaluate(std::string_view name) const;
+  // One byte for each time that the entry's path is to be printed: the byte that ends the path.
+  std::string Evaluate(const client::FileStatus& entry) const;
 
  private:
   struct Primary {
     std::optional<char> prints;         // an action; otherwise a test of the name
     std::vector<std::string> patterns;  // one of them must match
     bool ignore_case = false;
+    std::optional<char> type = {};  // a test of the type instead
   };
 
   std::vector<Primary> primaries_;

@@ -86,6 +86,7 @@ int RunSetrep(Context& context, const std::vector<std::string>& args);
 int RunSnapshot(Context& context, const std::vector<std::string>& args);
 int RunStat(Context& context, const std::vector<std::string>& args);
 int RunSync(Context& context, const std::vector<std::string>& args);
+int RunMirror(Context& context, const std::vector<std::string>& args);
 int RunTail(Context& context, const std::vector<std::string>& args);
 int RunTest(Context& context, const std::vector<std::string>& args);
 int RunText(Context& context, const std::vector<std::string>& args);

@@ -35,6 +35,8 @@ constexpr Subcommand kSubcommands[] = {
      "snapshot diff /data monday tuesday"},
     {"snapshot", "rename", "PATH NAME NEW_NAME", "Rename a snapshot", "snapshot rename /data monday week1"},
     {"snapshot", "rm", "PATH NAME", "Delete a snapshot", "snapshot rm /data monday"},
+    {"snapshot", "schedule", "[OPTIONS] [DIRECTORY]", "Have the master take snapshots regularly, or list the schedules",
+     "snapshot schedule /data --every 1h --keep 24", "--every --keep --off"},
     {"chunk", "show", "PATH|ID", "Show the replicas of a file's chunks, or of one chunk", "chunk show /data/a.csv"},
     {"chunk", "mend", "PATH [LOCAL_FILE]", "Restore a file's lost chunks from a local copy, in its snapshots too",
      "chunk mend /data/a.csv a.csv"},
@@ -148,6 +150,12 @@ constexpr Subcommand kSubcommands[] = {
      "cluster replace-disk", "--disk --root --timeout --dry-run"},
     {"cluster", "change-address", "[OPTIONS]", "Move this machine's servers to its new address",
      "cluster change-address --address 10.0.0.7", "--address --root --timeout --dry-run"},
+    {"cluster", "restore", "[OPTIONS]",
+     "Bring back a cluster that has lost all masters, with this machine as its master",
+     "cluster restore --chunkserver 10.0.0.11 --secret cluster.secret --ca authority.pem",
+     "--chunkserver --secret --ca --from --backup-only --accept-loss --address --superuser --set --port --etcd "
+     "--etcd-ca --etcd-identity --root --timeout --dry-run"},
+    {"cluster", "restore-report", "", "Print the report of the last restore", "cluster restore-report"},
     {"cluster", "invitations", "", "List the valid invitations for machines", "cluster invitations"},
     {"cluster", "withdraw", "ID", "End an invitation for machines", "cluster withdraw 3f9c2a71d04b8e65"},
     {"cluster", "remove", "[OPTIONS] ADDRESS", "Remove a master, dead or alive, with its etcd member",
@@ -180,6 +188,8 @@ constexpr Subcommand kSubcommands[] = {
      "dev up --chunkservers 4 --gateways 1", "--chunkservers --gateways --masters --etcd-members --secure --set"},
     {"dev", "status", "[OPTIONS]", "List its processes, addresses and logs", "dev status"},
     {"dev", "down", "[OPTIONS]", "Stop the local cluster and keep its data", "dev down"},
+    {"dev", "restore", "[OPTIONS]", "Replace its masters from the metadata archive on its chunkservers", "dev restore",
+     "--from --backup-only --accept-loss"},
     {"dev", "wipe", "[OPTIONS]", "Delete a stopped local cluster with all its data", "dev wipe"},
 };
 

@@ -146,6 +146,24 @@ client::Result<> CheckOwnGateway(client::Client& client, const Uri& uri) {
                    "chooses another cluster"});
 }
 
+namespace {
+
+// A cluster restored from a backup has the id of the original, but never its epoch nonce.
+bool AreOfOneCluster(const client::ClusterInfo& one, const client::ClusterInfo& other) {
+  return one.cluster_id == other.cluster_id && one.epoch_nonce == other.epoch_nonce;
+}
+
+}  // namespace
+
+client::Result<bool> AreSameCluster(client::Client& one, client::Client& other) {
+  if (one.master() == other.master()) return true;
+  const auto ours = one.ReportServers();
+  if (!ours) return std::unexpected(ours.error());
+  const auto theirs = other.ReportServers();
+  if (!theirs) return std::unexpected(theirs.error());
+  return AreOfOneCluster(*ours, *theirs);
+}
+
 client::Result<> CheckSameMaster(client::Client& client, const std::string& authority, client::Options options) {
   if (authority == client.master()) return {};
   const auto refusal = [&](std::string_view why) {
@@ -159,12 +177,11 @@ client::Result<> CheckSameMaster(client::Client& client, const std::string& auth
   options.master = authority;
   const auto named = client::Client::Connect(options);
   if (!named) return refusal(named.error().message);
-  const auto theirs = (*named)->Report();
+  const auto theirs = (*named)->ReportServers();
   if (!theirs) return refusal(theirs.error().message);
-  const auto ours = client.Report();
+  const auto ours = client.ReportServers();
   if (!ours) return std::unexpected(ours.error());
-  // A cluster restored from a backup has the id of the original, but never its epoch nonce.
-  if (ours->cluster_id == theirs->cluster_id && ours->epoch_nonce == theirs->epoch_nonce) return {};
+  if (AreOfOneCluster(*ours, *theirs)) return {};
   return refusal(fmt::format("another master answers there, of cluster {}", theirs->cluster_id));
 }
 

@@ -33,6 +33,8 @@ std::optional<std::string> LocalPathOfUri(std::string_view text);
 // a nameservice of $HADOOP_CONF_DIR/hdfs-site.xml that has such an address. Nothing is sent to that address.
 client::Result<> CheckOwnGateway(client::Client& client, const Uri& uri);
 
+client::Result<bool> AreSameCluster(client::Client& one, client::Client& other);
+
 // Succeeds if `authority` is the master that `client` is connected to. A different spelling of the address is checked
 // by connecting to it with `options`.
 client::Result<> CheckSameMaster(client::Client& client, const std::string& authority, client::Options options);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -39,6 +40,12 @@ class DifferenceWalker {
     return crowded;
   }
 
+  bool HasUnseenNames() const {
+    return std::ranges::any_of(first_names_ | std::views::values, [](const FirstName& first) {
+      return std::max(first.source_names, first.target_names) < first.link_count;
+    });
+  }
+
   bool Visit(TreeEntry& source, std::string target, const std::string& name, const TreeEntry* existing) {
     PlannedItem& item = source.item;
     if (source.error) return sink_.Fail(item.source, *source.error);
@@ -63,7 +70,7 @@ class DifferenceWalker {
     if (item.present) there = options_.list_target(target);
     if (!there) return sink_.Fail(target, there.error());
     const size_t depth = untouched_.size();
-    if (options_.archive && item.present && HaveSameAttributes(item, existing->item)) {
+    if (options_.archive && !options_.all_directories && item.present && HaveSameAttributes(item, existing->item)) {
       untouched_.push_back(std::move(item));
     } else if (!Give(std::move(item))) {
       return false;
@@ -81,6 +88,7 @@ class DifferenceWalker {
     bool unchanged = false;
     uint64_t target_names = 1;  // with those that are going to be linked
     uint64_t source_names = 1;
+    uint64_t link_count = 1;  // of the source
   };
 
   bool reports() const { return sink_.context != nullptr; }
@@ -112,6 +120,7 @@ class DifferenceWalker {
     if (linked) {
       first_names_[source.file] = may_stay ? FirstName{item.target, existing->file, unchanged, existing->link_count}
                                            : FirstName{item.target, std::nullopt};
+      first_names_[source.file].link_count = source.link_count;
     }
     if (unchanged) return true;
     item.first_name = linked;
@@ -244,7 +253,9 @@ Walk DifferenceWalk(TreeEntry source, std::string target, std::optional<TreeEntr
       walk(surveyor);
       return surveyor.Crowded();
     });
-    return walk(walker);
+    const bool walked = walk(walker);
+    if (sink.context != nullptr && options.names_unseen && walker.HasUnseenNames()) options.names_unseen();
+    return walked;
   };
 }
 

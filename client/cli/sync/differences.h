@@ -31,6 +31,7 @@ struct DifferenceOptions {
   // entries.
   bool archive = false;
   bool remove = false;              // --delete
+  bool all_directories = false;     // also those whose mode, owner, group and time are equal
   uint64_t max_names = UINT64_MAX;  // of a file in the destination
 
   // The rest is not used by a walk that only counts.
@@ -40,6 +41,8 @@ struct DifferenceOptions {
   // to which that source is copied.
   std::function<void(const ObsoleteTree&)> obsolete = {};
   std::function<std::string(const ObsoleteTree&)> replaced = {};
+  // Called after the walk if a file has names that the walk has not seen, and that its copy lacks.
+  std::function<void()> names_unseen = {};
 };
 
 // `existing` is what is at `target`, if anything. Files that may be the same, and directories that exist, are given as

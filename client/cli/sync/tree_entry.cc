@@ -65,4 +65,17 @@ client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client,
   return entries;
 }
 
+client::Result<std::vector<TreeEntry>> StatRemoteEntries(client::Client& client, const std::string& directory,
+                                                         const std::vector<std::string>& names, bool is_source) {
+  std::vector<std::string> paths;
+  paths.reserve(names.size());
+  for (const std::string& name : names) paths.push_back(JoinPath(directory, name));
+  std::vector<TreeEntry> entries;
+  for (const auto& status : client.StatMany(paths)) {
+    if (!status && status.error().kind != client::ErrorKind::kNotFound) return std::unexpected(status.error());
+    if (status) entries.push_back(RemoteEntry(client, *status, is_source));
+  }
+  return entries;
+}
+
 }  // namespace picket::cli

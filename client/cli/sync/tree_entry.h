@@ -35,5 +35,8 @@ TreeEntry RemoteEntry(client::Client& client, const client::FileStatus& status, 
 // Without the trash.
 client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory,
                                                          bool is_source);
+// Those of the names that the directory has.
+client::Result<std::vector<TreeEntry>> StatRemoteEntries(client::Client& client, const std::string& directory,
+                                                         const std::vector<std::string>& names, bool is_source);
 
 }  // namespace picket::cli

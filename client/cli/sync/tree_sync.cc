@@ -26,19 +26,14 @@
 namespace picket::cli {
 namespace {
 
-std::string SyncWriterId() {
-  std::array<char, 128> host{};
-  gethostname(host.data(), host.size() - 1);
-  return "sync@" + Printable(host.data()).substr(0, host.size());
-}
-
 class TreeSync {
  public:
-  TreeSync(Context& context, client::Client& client, const SyncOptions& options)
-      : context_(context), client_(client), options_(options), removals_(context) {}
+  TreeSync(Context& context, const ClusterPair& clusters, const SyncOptions& options)
+      : context_(context), clusters_(clusters), options_(options), removals_(context) {}
 
   void Run(const std::string& source_argument, const std::string& target_argument) {
-    TreeEntry source = Look(options_.local_source, PathOf(options_.local_source, source_argument), /*is_source=*/true);
+    TreeEntry source =
+        Look(options_.local_source, PathOf(options_.local_source, source_argument, from_), /*is_source=*/true);
     for (int links = 0; source_argument.ends_with('/') && IsStoredLink(source); ++links) {
       const std::string& target = source.item.special.target;
       if (links == kMaxFollowedLinks || target.starts_with('/')) {
@@ -46,9 +41,10 @@ class TreeSync {
             source.item.source, kExitFailure,
             "is a symbolic link whose target is absolute or leads back to it; name the directory itself");
       }
-      source = Look(false, PathOf(false, JoinPath(ParentPath(source.item.source), target)), /*is_source=*/true);
+      source = Look(false, PathOf(false, JoinPath(ParentPath(source.item.source), target), from_), /*is_source=*/true);
     }
     if (source.error) return context_.Fail(source.item.source, *source.error);
+    source_root_ = source.item.source;
     whole_store_ = !options_.local_source && source.item.source == "/";
     std::optional<TreeEntry> existing = FindRoot(source, target_argument);
     if (Overlaps(source.item.source)) {
@@ -67,7 +63,7 @@ class TreeSync {
     }
   }
 
-  SyncOutcome outcome() const { return {.deletions_skipped = finder_.skipped() > 0}; }
+  SyncOutcome outcome() const { return {.deletions_skipped = finder_.skipped() > 0, .names_unseen = names_unseen_}; }
 
  private:
   static constexpr int kMaxFollowedLinks = 40;       // as in Linux
@@ -79,7 +75,7 @@ class TreeSync {
 
   // Sets root_, and returns what is there.
   std::optional<TreeEntry> FindRoot(const TreeEntry& source, const std::string& argument) {
-    root_ = PathOf(download_, argument);
+    root_ = PathOf(download_, argument, client_);
     const auto itself = [this] {
       return download_ ? LocalEntry(root_, /*follow_symlink=*/false, options_.preserve) : Look(false, root_, false);
     };
@@ -99,7 +95,7 @@ class TreeSync {
 
   // A snapshot does not change, so it may be copied to its own directory.
   bool Overlaps(const std::string& source) const {
-    if (options_.local_source || download_) return false;
+    if (options_.local_source || download_ || clusters_.apart()) return false;
     return IsWithin(root_, source) || (IsWithin(source, root_) && !source.contains("/.snapshot/"));
   }
 
@@ -123,8 +119,8 @@ class TreeSync {
     context_.out.PrintJson(changes);
   }
 
-  std::string PathOf(bool local, std::string argument) const {
-    if (!local) return ResolvePath(argument, client_.user());
+  static std::string PathOf(bool local, std::string argument, client::Client& client) {
+    if (!local) return ResolvePath(argument, client.user());
     while (argument.size() > 1 && argument.ends_with('/')) argument.pop_back();
     return argument;
   }
@@ -132,8 +128,9 @@ class TreeSync {
   // A root that is a symbolic link is followed, since the user has named it.
   TreeEntry Look(bool local, const std::string& path, bool is_source) const {
     if (local) return LocalEntry(path, /*follow_symlink=*/true, options_.preserve, is_source);
-    const auto status = client_.Stat(path);
-    return status ? RemoteEntry(client_, *status, is_source) : TreeEntry{.item = {path, ""}, .error = status.error()};
+    client::Client& client = is_source ? from_ : client_;
+    const auto status = client.Stat(path);
+    return status ? RemoteEntry(client, *status, is_source) : TreeEntry{.item = {path, ""}, .error = status.error()};
   }
 
   // Local files have no trash, so what is written to an obsolete tree during the copy must keep it from being deleted.
@@ -141,9 +138,17 @@ class TreeSync {
     return !download_ || options_.dry_run ? entry.identity : LocalTreeFingerprint(entry.item.source);
   }
 
+  client::Result<std::vector<TreeEntry>> ListInStore(const std::string& path, bool is_source) const {
+    client::Client& client = is_source ? from_ : client_;
+    const std::string& top = is_source ? source_root_ : root_;
+    const std::string_view below = std::string_view(path).substr(std::min(JoinPath(top, "").size(), path.size()));
+    const auto names = options_.only != nullptr ? options_.only->NamesIn(below) : std::nullopt;
+    return names ? StatRemoteEntries(client, path, *names, is_source) : ListRemoteEntries(client, path, is_source);
+  }
+
   ListTree Lister(bool local, bool is_source) const {
     return [this, local, is_source](const std::string& path) {
-      if (!local) return ListRemoteEntries(client_, path, is_source);
+      if (!local) return ListInStore(path, is_source);
       auto entries = ListLocalEntries(path, options_.preserve, is_source);
       // The store's trash is left out of the source, which is no reason to delete a local copy of it.
       if (entries && whole_store_ && path == root_) {
@@ -170,6 +175,7 @@ class TreeSync {
                                   .symlinks = options_.links || !options_.local_source,
                                   .archive = options_.archive,
                                   .remove = options_.remove,
+                                  .all_directories = options_.exact,
                                   .max_names = download_ ? UINT64_MAX : kMaxStoredNames,
                                   .statistics = &statistics_,
                                   .finder = &finder_};
@@ -184,6 +190,7 @@ class TreeSync {
       removals_.Add(entry.item.source, entry.identity);
       return entry.item.source;
     };
+    differences.names_unseen = [this] { names_unseen_ = true; };
     return differences;
   }
 
@@ -194,7 +201,7 @@ class TreeSync {
       if (!options_.dry_run) std::ignore = MendFile(context_, client_, remote, file.source);
     };
     if (options_.local_source) return HasSameContent(client_, file.source, remote, &live_servers_, mend);
-    return HasSameChunks(client_, file.source, remote, live_servers_);
+    return HasSameChunks(from_, client_, file.source, remote, live_servers_);
   }
 
   // A file of the same content gets the time of its source, so that the next run need not read it.
@@ -243,16 +250,19 @@ class TreeSync {
   }
 
   PlanSteps CopySteps() {
-    const CopyRules rules{.preserved = options_.preserve ? kPreserveAll : Preserved{.time = true},
+    Preserved preserved = options_.preserve ? kPreserveAll : Preserved{.time = true};
+    if (options_.exact) preserved.xattrs = preserved.acl = true;
+    const CopyRules rules{.preserved = preserved,
                           .mirror = true,
                           .final_path = [this](const std::string& path) { return removals_.FinalPath(path); },
                           .sparse = options_.archive,
-                          .writer_id = options_.archive ? SyncWriterId() : ""};
+                          .writer_id = options_.archive ? SyncWriterId() : "",
+                          .source = &from_};
     if (download_) return GetSteps(context_, client_, {.replace = true, .rules = rules}, options_.threads);
     const client::CreateOptions create{
         .overwrite = true, .replication = context_.options.replication, .chunk_size = context_.options.chunk_size};
     return options_.local_source ? PutSteps(context_, client_, {create, rules})
-                                 : CpSteps(context_, client_, {create, rules});
+                                 : CpSteps(context_, client_, {create, rules, !clusters_.apart()});
   }
 
   PlanSteps Steps() {
@@ -323,11 +333,15 @@ class TreeSync {
   }
 
   Context& context_;
-  client::Client& client_;
+  const ClusterPair& clusters_;
+  client::Client& client_ = *clusters_.target.client;
+  client::Client& from_ = *clusters_.source.client;  // the same, unless the source is in another cluster
   const SyncOptions& options_;
   const bool download_ = options_.local_target;
+  std::string source_root_;
   std::string root_;          // of the destination
   bool whole_store_ = false;  // is the source
+  bool names_unseen_ = false;
   DeferredRemovals removals_;
   std::vector<std::string> created_;
   std::vector<std::string> deleted_;
@@ -335,14 +349,20 @@ class TreeSync {
   SyncStatistics statistics_;
   std::map<std::string, TypeCounts> obsolete_counts_;
   RateLimit rate_limit_{options_.bytes_per_second};
-  LiveServers live_servers_{client_, context_.ClientOptions()};
+  LiveServers live_servers_{client_, clusters_.target.options};
 };
 
 }  // namespace
 
-SyncOutcome SyncTrees(Context& context, client::Client& client, const SyncOptions& options, const std::string& source,
-                      const std::string& target) {
-  TreeSync sync(context, client, options);
+std::string SyncWriterId() {
+  std::array<char, 128> host{};
+  gethostname(host.data(), host.size() - 1);
+  return "sync@" + Printable(host.data()).substr(0, host.size());
+}
+
+SyncOutcome SyncTrees(Context& context, const ClusterPair& clusters, const SyncOptions& options,
+                      const std::string& source, const std::string& target) {
+  TreeSync sync(context, clusters, options);
   sync.Run(source, target);
   return sync.outcome();
 }

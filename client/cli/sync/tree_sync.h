@@ -5,8 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "client/cli/shell/context.h"
+#include "client/cli/shell/cluster_pair.h"
 #include "client/cli/sync/filter.h"
+#include "client/cli/sync/path_set.h"
 
 namespace picket::cli {
 
@@ -24,14 +25,21 @@ struct SyncOptions {
   uint64_t bytes_per_second = 0;  // 0: no limit
   std::optional<uint64_t> max_delete;
   Filter filter;
+  // For a mirror, within the store.
+  bool exact = false;  // also ACLs and extended attributes, of every entry that is visited
+  const PathSet* only = nullptr;
 };
 
 struct SyncOutcome {
   bool deletions_skipped = false;  // because of `max_delete`
+  bool names_unseen = false;       // a file's copy lacks hard links, which are outside the tree or outside `only`
 };
 
+// A later run on this machine takes its files and locks over at once.
+std::string SyncWriterId();
+
 // The paths are as the user wrote them. Prints the result, and reports failures to the context.
-SyncOutcome SyncTrees(Context& context, client::Client& client, const SyncOptions& options, const std::string& source,
-                      const std::string& target);
+SyncOutcome SyncTrees(Context& context, const ClusterPair& clusters, const SyncOptions& options,
+                      const std::string& source, const std::string& target);
 
 }  // namespace picket::cli

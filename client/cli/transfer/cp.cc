@@ -7,6 +7,7 @@
 #include "client/cli/copy/quota_check.h"
 #include "client/cli/copy/remote_tree.h"
 #include "client/cli/shell/arguments.h"
+#include "client/cli/shell/cluster_pair.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/uri.h"
@@ -45,7 +46,7 @@ bool CopiesOverItself(Client& client, const std::string& source, const std::stri
 }
 
 void AddSources(Context& context, Client& client, const std::string& argument, const Destination& destination,
-                std::vector<RemoteRoot>* roots) {
+                bool same_cluster, std::vector<RemoteRoot>* roots) {
   const auto found = Expand(client, argument, context.options.no_glob);
   if (!found) return context.Fail(argument, found.error());
   if (found->size() > 1 && !destination.is_directory) {
@@ -53,7 +54,7 @@ void AddSources(Context& context, Client& client, const std::string& argument, c
   }
   for (const FileStatus& source : *found) {
     const std::string target = destination.For(BaseName(source.path));
-    if (IsWithin(target, source.path) || CopiesOverItself(client, source.path, target)) {
+    if (same_cluster && (IsWithin(target, source.path) || CopiesOverItself(client, source.path, target))) {
       context.Fail(source.path, kExitUsage, fmt::format("cannot be copied onto or into itself ({})", target));
     } else {
       roots->push_back({source, target});
@@ -112,6 +113,8 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
       .Rewrite(RespellPreserve)
       .Number("-t,--threads", options.threads, 1, 64,
               "Copy up to N large files, or batches of small ones, at once (default: 4)");
+  PairCredentials credentials;
+  credentials.AddTo(arguments);
   AddRecursive(arguments);
   AddHdfsDirect(arguments);
   AddHdfsQueueSize(arguments);
@@ -126,8 +129,10 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
     return context.UsageError(fmt::format("\"{}\" has letters other than t, o, p, a and x", options.attributes));
   }
   if (std::ranges::any_of(paths, IsFileUri)) return CopyLocal(context, options, paths);
-  Client* client = context.ConnectForWriting();
-  if (client == nullptr) return context.Finish();
+  const auto clusters = ConnectPair(context, credentials, /*for_writing=*/true);
+  if (!clusters) return context.Finish();
+  Client* client = clusters->target.client;
+  Client& from = *clusters->source.client;
   const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1);
   if (!destination) {
     context.Fail(paths.back(), destination.error());
@@ -136,8 +141,8 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
   paths.pop_back();
 
   std::vector<RemoteRoot> roots;
-  for (const std::string& argument : paths) AddSources(context, *client, argument, *destination, &roots);
-  const Walk walk = [&, sources = RemoteWalk(*client, std::move(roots))](const Sink& sink) {
+  for (const std::string& argument : paths) AddSources(context, from, argument, *destination, !clusters->apart(), &roots);
+  const Walk walk = [&, sources = RemoteWalk(from, std::move(roots))](const Sink& sink) {
     return sources({sink.context, [&](PlannedItem&& item) {
                       if (context.options.replication != 0) item.replication = context.options.replication;
                       return sink.add(std::move(item));
@@ -150,8 +155,8 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
   }
   const PlanSteps steps = CpSteps(context, *client,
                                   {.create = {.overwrite = options.replace(), .conditions = options.conditions},
-                                   .rules = {options.preserved()},
-                                   .reflink = !options.no_reflink});
+                                   .rules = {.preserved = options.preserved(), .source = &from},
+                                   .reflink = !options.no_reflink && !clusters->apart()});
   PrintCopied(context, RunPlan(context, walk, steps, options.threads));
   return context.Finish();
 }

@@ -9,7 +9,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/uri.h"
 #include "client/cli/shell/write_options.h"
-#include "client/cli/sync/rate_limit.h"
+#include "client/cli/sync/rate_option.h"
 #include "client/cli/sync/tree_sync.h"
 
 namespace picket::cli {
@@ -42,7 +42,7 @@ bool IsLocalRoot(const std::string& path) {
 int RunSync(Context& context, const std::vector<std::string>& args) {
   SyncOptions options;
   std::vector<std::string> paths;
-  std::string rate = "0";
+  RateOption rate;
   Arguments arguments(context);
   arguments
       .Flag("-a,--archive", options.archive, "Keep the tree as it is: -p, links, hard links, special files and holes")
@@ -52,8 +52,9 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
           "Neither copy nor delete what matches, as in rsync; the first rule that matches decides")
       .Each(
           "--include", [&options](const std::string& pattern) { options.filter.Add(true, pattern); }, "PATTERN",
-          "Do not let a later --exclude apply to what matches")
-      .Text("--bwlimit", rate, "RATE", "Transfer at most RATE per second: KiB, or with a unit such as 1.5M")
+          "Do not let a later --exclude apply to what matches");
+  rate.AddTo(arguments);
+  arguments
       .Number("--max-delete", options.max_delete, "Delete at most N files and directories; more gives exit code 25")
       .Flag("--stats", options.statistics, "Print how many files and bytes there are, and were copied and deleted")
       .Flag("-c,--checksum", options.checksum, "Compare checksums also where size and time are equal")
@@ -64,6 +65,8 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
               "Copy up to N large files, or batches of small ones, at once (default: 4)")
       .Positionals("paths", paths, 2, 2,
                    "Source and destination; mark the local one with ./ or file:, or the other one with picket:");
+  PairCredentials credentials;
+  credentials.AddTo(arguments);
   AddRecursive(arguments);
   // Parse replaces a file: URI by its path, so the first answer is kept.
   std::optional<size_t> local;
@@ -79,13 +82,9 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
   if (!local && !within_store) {
     return context.UsageError(
         "one path must be local and one in the store; write the local one as ./DIR or file:///DIR, or the other one as "
-        "picket:///DIR; with -a, two picket: paths copy within the store");
+        "picket:///DIR; with -a, two picket: paths copy within the store, or between two clusters");
   }
-  const auto bytes_per_second = ParseRate(rate);
-  if (!bytes_per_second) {
-    return context.UsageError(fmt::format("\"{}\" is not a rate such as 500 (KiB) or 1.5M, from 1K up", rate));
-  }
-  options.bytes_per_second = *bytes_per_second;
+  if (auto code = rate.Take(context, &options.bytes_per_second)) return *code;
   options.preserve = options.preserve || options.archive;
   options.local_source = local == 0U;
   options.local_target = local == 1U;
@@ -93,8 +92,8 @@ int RunSync(Context& context, const std::vector<std::string>& args) {
     return context.UsageError(fmt::format(
         "{} is the root directory of this machine, where --delete is refused; name a directory below it", paths[1]));
   }
-  client::Client* client = !options.local_target && !options.dry_run ? context.ConnectForWriting() : context.Connect();
-  const bool limited = client != nullptr && SyncTrees(context, *client, options, paths[0], paths[1]).deletions_skipped;
+  const auto clusters = ConnectPair(context, credentials, !options.local_target && !options.dry_run);
+  const bool limited = clusters && SyncTrees(context, *clusters, options, paths[0], paths[1]).deletions_skipped;
   const int code = context.Finish();
   // As in rsync, a failure takes precedence.
   return limited && code == kExitPartial && !context.HasFailed() ? kExitDeletionLimit : code;

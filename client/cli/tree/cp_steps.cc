@@ -17,6 +17,16 @@ using client::Client;
 using client::FileStatus;
 using client::Result;
 
+Client& SourceClient(const StoreCopyOptions& options, Client& target) {
+  return options.rules.source != nullptr ? *options.rules.source : target;
+}
+
+// A failure is reported under the destination's name.
+client::Error OfSource(const std::string& source, client::Error error) {
+  if (!error.message.contains(source)) error.message = "cannot read " + source + ": " + error.message;
+  return error;
+}
+
 // Replication factor and chunk size are 0 where those of the source apply.
 Result<std::vector<client::CreateOptions>> OptionsOfCopies(const Context& context, Client& client,
                                                            const StoreCopyOptions& options, const Items& files) {
@@ -72,14 +82,14 @@ BatchResults CopyBatch(Context& context, Client& client, const StoreCopyOptions&
     rest_creates.push_back((*creates)[i]);
   }
   if (rest.empty()) return results;
-  auto contents = ReadUnchanged(client, rest);
+  auto contents = ReadUnchanged(SourceClient(options, client), rest);
   UploadBatch batch(rest.size());
   for (size_t i = 0; i < rest.size(); ++i) {
     if (!contents[i]) continue;
     if (Result<client::FileContent>& content = *contents[i]; content) {
       batch.Add(i, {rest[i]->target, std::move(content->bytes), WithLayoutOf(content->status, rest_creates[i])});
     } else {
-      batch.Fail(i, content.error());
+      batch.Fail(i, OfSource(rest[i]->source, content.error()));
     }
   }
   BatchResults written = std::move(batch).Write(context, client, progress);
@@ -89,16 +99,20 @@ BatchResults CopyBatch(Context& context, Client& client, const StoreCopyOptions&
   return results;
 }
 
-Result<FileStatus> CopySparse(Context& context, Client& client, Progress& progress, client::Reader& reader,
-                              const std::string& path, const client::CreateOptions& create) {
+Result<FileStatus> CopySparse(Context& context, Client& from, Client& client, Progress& progress,
+                              client::Reader& reader, const std::string& path, const client::CreateOptions& create) {
   const FileStatus& status = reader.status();
-  auto ranges = StoredRanges(client, status);
+  auto ranges = StoredRanges(from, status);
   if (!ranges) return std::unexpected(ranges.error());
-  const SparseSource source{
-      .length = status.length,
-      .data = std::move(*ranges),
-      .read = [&reader](uint64_t offset, void* into, size_t size) { return reader.ReadAt(offset, into, size); },
-      .check_unchanged = [&] { return CheckUnchanged(client, status, status.length); }};
+  const SparseSource source{.length = status.length,
+                            .data = std::move(*ranges),
+                            .read =
+                                [&reader](uint64_t offset, void* into, size_t size) {
+                                  auto n = reader.ReadAt(offset, into, size);
+                                  if (!n) n.error() = OfSource(reader.status().path, n.error());
+                                  return n;
+                                },
+                            .check_unchanged = [&] { return CheckUnchanged(from, status, status.length); }};
   return WriteSparse(context, client, progress, source, path, create);
 }
 
@@ -111,19 +125,20 @@ Result<FileStatus> CopyFile(Context& context, Client& client, const StoreCopyOpt
     if (*made) progress.AddDone((*made)->length);
     if (*made) return **made;
   }
-  auto reader = client.Open(file.source);
-  if (!reader) return std::unexpected(reader.error());
+  Client& from = SourceClient(options, client);
+  auto reader = from.Open(file.source);
+  if (!reader) return std::unexpected(OfSource(file.source, reader.error()));
   const FileStatus& status = (*reader)->status();
   const client::CreateOptions create = WithLayoutOf(status, wanted);
-  if (file.sparse && !status.open) return CopySparse(context, client, progress, **reader, path, create);
+  if (file.sparse && !status.open) return CopySparse(context, from, client, progress, **reader, path, create);
   WarnIfOpen(context, status);
   uint64_t copied = 0;
   const auto read = [&](void* into, size_t size) -> Result<size_t> {
     auto n = (*reader)->Read(into, size);
     copied += n.value_or(0);
-    if (!n) return std::unexpected(CauseOfFailedRead(client, status, n.error()));
+    if (!n) return std::unexpected(OfSource(file.source, CauseOfFailedRead(from, status, n.error())));
     if (*n > 0) return n;
-    if (auto same = CheckUnchanged(client, status, copied); !same) return std::unexpected(same.error());
+    if (auto same = CheckUnchanged(from, status, copied); !same) return std::unexpected(same.error());
     return 0;
   };
   const ByteSource source{.read = read};

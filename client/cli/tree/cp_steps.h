@@ -10,7 +10,7 @@ namespace picket::cli {
 struct StoreCopyOptions {
   client::CreateOptions create;
   CopyRules rules = {};
-  bool reflink = true;  // a copy shares the chunks of its source where it can
+  bool reflink = true;  // a copy shares the chunks of its source where it can. REQUIRES: one cluster
 };
 
 PlanSteps CpSteps(Context& context, client::Client& client, const StoreCopyOptions& options);

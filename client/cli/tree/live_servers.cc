@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds kAskNextReplicaAfter{250};
 }  // namespace
 
 client::Result<> LiveServers::Connect() {
-  const auto cluster = client_.Report();
+  const auto cluster = client_.ReportServers();
   if (!cluster) return std::unexpected(cluster.error());
   for (const client::ServerInfo& server : cluster->servers) {
     states_[server.id] = server.state == "live" ? State::kNotAsked : State::kDown;
@@ -29,7 +29,7 @@ client::Result<> LiveServers::Connect() {
 void LiveServers::Ask(const std::string& server) {
   const bool answered = probe_->Disks(server).has_value();
   // The silence may have been the master's.
-  const auto cluster = answered ? client::Result<client::ClusterInfo>() : client_.Report();
+  const auto cluster = answered ? client::Result<client::ClusterInfo>() : client_.ReportServers();
   const std::lock_guard lock(mutex_);
   states_[server] = answered ? State::kAnswered : State::kDown;
   if (!cluster) errors_.emplace(server, cluster.error());

@@ -98,15 +98,15 @@ client::Result<bool> HasSameContent(client::Client& client, const std::string& l
   return same;
 }
 
-client::Result<bool> HasSameChunks(client::Client& client, const std::string& source, const client::FileStatus& copy,
-                                   LiveServers& live_servers) {
-  const auto original = client.Stat(source);
+client::Result<bool> HasSameChunks(client::Client& from, client::Client& client, const std::string& source,
+                                   const client::FileStatus& copy, LiveServers& live_servers) {
+  const auto original = from.Stat(source);
   if (!original) return DifferentIfMissing(original.error());
   if (original->open || copy.open || original->length != copy.length) return false;
   if (original->chunk_size != copy.chunk_size && copy.length > std::min(original->chunk_size, copy.chunk_size)) {
     return false;
   }
-  const auto wanted = client.Chunks(source);
+  const auto wanted = from.Chunks(source);
   if (!wanted) return DifferentIfMissing(wanted.error());
   const auto chunks = client.Chunks(copy.path);
   if (!chunks) return DifferentIfMissing(chunks.error());

@@ -15,7 +15,7 @@ namespace picket::cli {
 client::Result<bool> HasSameContent(client::Client& client, const std::string& local, const client::FileStatus& remote,
                                     LiveServers* live_servers, const std::function<void()>& on_lost = {});
 // The same for two files in the store. False if their chunks differ in size.
-client::Result<bool> HasSameChunks(client::Client& client, const std::string& source, const client::FileStatus& copy,
-                                   LiveServers& live_servers);
+client::Result<bool> HasSameChunks(client::Client& from, client::Client& client, const std::string& source,
+                                   const client::FileStatus& copy, LiveServers& live_servers);
 
 }  // namespace picket::cli

@@ -1,4 +1,4 @@
-// ChunkReader: ranges that no single replica can give (docs/protocol/lifecycle.md). A chunkserver does the combining.
+// ChunkReader: ranges that no single replica can give (docs/protocol/replication.md). A chunkserver does the combining.
 #include <fmt/format.h>
 
 #include <algorithm>

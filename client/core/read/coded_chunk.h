@@ -1,4 +1,4 @@
-// What differs when the chunk that a client reads is erasure-coded (docs/protocol/coded-reads.md). Every holder of a
+// What differs when the chunk that a client reads is erasure-coded (docs/protocol/erasure-coding.md). Every holder of a
 // fragment answers for the whole chunk, but only one stores a given piece; the others fetch or decode it. Pure.
 #pragma once
 

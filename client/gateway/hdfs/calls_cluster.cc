@@ -96,7 +96,7 @@ Task<Status> DatanodeReportCall(Actor& actor, const hadoop::Number& request, had
   enum Type : uint8_t { kAll = 1, kLive = 2, kDead = 3, kDecommissioning = 4, kInMaintenance = 6 };
   constexpr std::array<std::string_view, 5> kAdminStates = {"in service", "decommissioning", "decommissioned", "",
                                                             "maintenance"};
-  const auto report = co_await actor.fs.Report();
+  const auto report = co_await actor.fs.ReportServers();
   if (!report) co_return Fail(report.error());
   const uint64_t type = request.value();
   for (const proto::ServerReport& server : report->servers()) {

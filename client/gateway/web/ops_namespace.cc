@@ -175,7 +175,7 @@ Task<Status> ServerDefaultsOp(WebCall& call) {
 }
 
 Task<Status> FsStatusOp(WebCall& call) {
-  const auto report = co_await call.actor.fs.Report();
+  const auto report = co_await call.actor.fs.ReportServers();
   if (!report) co_return Fail(report.error());
   const Capacity capacity = CapacityOf(*report);
   co_return call.Json(fmt::format(R"({{"FsStatus":{{"capacity":{},"remaining":{},"used":{}}}}})", capacity.total,

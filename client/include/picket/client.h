@@ -458,7 +458,7 @@ class Client {
   virtual std::vector<Result<FileContent>> ReadFiles(const std::vector<std::string>& paths, uint64_t max_bytes_each);
   // Copies files without moving data, in the same manner: each copy shares the chunks of its source until one of them is
   // changed, and is durable on return. nullopt: nothing was done, and the file is to be read and written. That is so
-  // unless the source is a closed, synced and fully replicated file without holes (docs/protocol/copies.md).
+  // unless the source is a closed, synced and fully replicated file without holes (docs/protocol/writes.md).
   virtual std::vector<Result<std::optional<FileStatus>>> ReflinkFiles(const std::vector<Reflink>& copies);
 
   // Like access(2): kPermissionDenied unless this user has all of `rights` to the path. 0 asks only whether it exists.
@@ -509,6 +509,9 @@ class Client {
   // the client's thread and connections and may outlive it; its own views are under up to 16 locks at once.
   // kUnsupported: the master is too old to fence.
   virtual Result<std::unique_ptr<Client>> UnderLock(std::string_view sequencer);
+
+  // Report, but the master need not count the chunks, which can take it a second.
+  virtual Result<ClusterInfo> ReportServers() { return Report(); }
 };
 
 // The library's version, such as "0.2.0".

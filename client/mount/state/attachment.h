@@ -1,4 +1,4 @@
-// The mount's lease at the master (docs/protocol/attachments.md), and the clients that call under it.
+// The mount's lease at the master (docs/protocol/mount.md), and the clients that call under it.
 //
 // An attachment that has ended is replaced by the next call that needs one. `on_loss` runs before that, so nothing that
 // was held under the old attachment is ever used under the new one.

@@ -23,6 +23,8 @@ std::string SystemRandom(size_t size) {
   return bytes;
 }
 
+constexpr size_t kDatabaseReaders = 8;
+
 }  // namespace
 
 PosixEnv::PosixEnv(PosixOptions options)
@@ -31,6 +33,7 @@ PosixEnv::PosixEnv(PosixOptions options)
       buffers_(posix::BufferPool::Make(options_.kept_buffer_bytes_max)),
       disk_threads_(*this, loop_, options_.file_threads, options_.disk_patience),
       database_worker_(*this, loop_, "picket-db", 1),
+      database_readers_(*this, loop_, "picket-db-read", kDatabaseReaders),
       io_threads_(*this, loop_, options_.io_threads, options_.offload),
       fs_(disk_threads_),
       net_(*this, loop_, io_threads_, options_.congestion_control, options_.tls),
@@ -39,8 +42,8 @@ PosixEnv::PosixEnv(PosixOptions options)
 PosixEnv::~PosixEnv() { TearDown(); }
 
 void PosixEnv::Run() {
-  while (loop_.RunOnce(Nanos::max())) {
-  }
+  turns_.Begin(Now());
+  while (loop_.RunOnce(Nanos::max())) turns_.EndTurn(Now());
   TearDown();
 }
 
@@ -49,6 +52,7 @@ void PosixEnv::TearDown() {
   // First the threads: what they run may use the frames that are destroyed next.
   disk_threads_.Stop();
   database_worker_.Stop();
+  database_readers_.Stop();
   net_.tls().Stop();
   io_threads_.Stop();
   loop_.Kill([this] {
@@ -71,6 +75,13 @@ Task<> PosixEnv::Offload(Fn fn) {
   const Mono begun = Now();
   co_await database_worker_.Run<Unit>(std::move(work));
   database_work_.Add(Now() - begun);
+}
+
+Task<> PosixEnv::OffloadRead(Fn fn) {
+  co_await database_readers_.Run<Unit>([fn = std::move(fn)]() mutable {
+    fn();
+    return Unit();
+  });
 }
 
 Task<> PosixEnv::Compute(Fn fn) {

@@ -21,6 +21,7 @@
 #include "common/env/posix/loop.h"
 #include "common/env/posix/net/tcp_net.h"
 #include "common/env/posix/process/log_sink.h"
+#include "common/env/posix/turn_meter.h"
 #include "common/env/posix/worker_pool.h"
 
 namespace picket {
@@ -66,6 +67,7 @@ class PosixEnv final : public Env {
   TimerId At(Mono when, Fn fn) override { return loop_.At(when, std::move(fn)); }
   void Cancel(TimerId id) noexcept override { loop_.Cancel(id); }
   Task<> Offload(Fn fn) override;
+  Task<> OffloadRead(Fn fn) override;
   Task<> Compute(Fn fn) override;
   bool WorthAThread(size_t bytes) override { return io_threads_.Takes(bytes); }
   size_t io_threads() const override { return io_threads_.threads(); }
@@ -86,6 +88,8 @@ class PosixEnv final : public Env {
   const Durations& syncs() const { return fs_.syncs(); }
   // What LevelDB was asked to do on its thread: writes, which sync, above all.
   const Durations& database_work() const { return database_work_; }
+  // Measured only by Run.
+  Nanos longest_turn() const { return turns_.longest(); }
   // Steps that were given to the I/O threads.
   uint64_t io_jobs() const { return io_threads_.jobs_started(); }
 
@@ -103,11 +107,13 @@ class PosixEnv final : public Env {
   posix::Loop loop_;
   posix::DiskThreads disk_threads_;
   posix::WorkerPool database_worker_;
+  posix::WorkerPool database_readers_;
   posix::IoThreads io_threads_;
   posix::PosixFs fs_;
   posix::TcpNet net_;
   Rng rng_;
   Durations database_work_;
+  posix::TurnMeter turns_;
   uint64_t events_[32] = {};  // by ProtocolEvent::Kind
 };
 

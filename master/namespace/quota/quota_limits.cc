@@ -36,7 +36,7 @@ Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(const std::vector<
   std::vector<Limit> limits;
   for (const InodeId directory : quotas) {
     const record::Quota& quota = quotas_.all().at(directory);
-    if (!quota.has_max_names() && !quota.has_max_bytes()) continue;
+    if (!Quotas::HasLimits(quota)) continue;
     const auto usage = quotas_.UsageOf(directory);
     if (!usage) return Fail(usage.error());
     const QuotaUse max{quota.has_max_names() ? quota.max_names() : UINT64_MAX,

@@ -141,6 +141,17 @@ class Master(RemedyTest):
         directory.unlink()
         self.healthy()
 
+    def test_an_archive_that_cannot_be_written(self) -> None:
+        self.healthy()
+        archive = pathlib.Path(self.cluster.data_dir("chunkserver-1"), "archive")
+        eventually(lambda: list(archive.glob("*.base")), "the server has the archive")
+        shutil.rmtree(archive)
+        archive.write_text("not a directory")
+        self.cluster.ok("mkdir", "/d")
+        self.assertIn("2 of 3 copies", self.failing(archive="free space")["archive"]["findings"][0])
+        archive.unlink()
+        self.healthy()
+
     def test_safe_mode(self) -> None:
         self.cluster.ok("admin", "safemode", "enter")
         self.failing(safe_mode="leave safe mode")

@@ -76,6 +76,8 @@ class Typed(ClusterTest):
         path, second = self.put("f"), self.put("g")
         before = self.cluster.ok("ls", "--json", self.top).json
         for args in self.commands_with(f"picket://{address}{path}", second):
+            if args[0] == "cp":  # it copies between clusters
+                continue
             refused = self.cluster.run(*args, code=EXIT_USAGE, cwd=self.scratch)
             self.one_line(refused, self.master, f"--master {address}")
         self.cluster.run("rm", f"{{picket://{address}{path},x}}", code=EXIT_USAGE)

@@ -1,6 +1,6 @@
 """Times the console's pages with 1,000 simulated chunkservers and a directory of a million entries.
 
-Not part of the default suite. With the environment of docs/testing/integration.md:
+Not part of the default suite. With the environment of tests/fault/README.md:
 
   python3 tests/fault/console/measure_scale.py build/release/bench/picket-fleet [DIRECTORY FOR SCREENSHOTS]
 """

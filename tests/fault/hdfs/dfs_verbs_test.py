@@ -113,6 +113,8 @@ class Verbs(DfsTest):
             return self.dfs("-find", "@", *expression).out.replace(self.top, "")
         self.assertEqual(found(), "\n/.h.txt\n/a.txt\n/d\n/d/É.TXT\n/e.csv\n")
         self.assertEqual(found("-name", "*.txt"), "/.h.txt\n/a.txt\n")
+        self.assertEqual(found("-type", "d"), "\n/d\n")
+        self.assertEqual(found("-type", "f", "-name", "[d-e]*"), "/e.csv\n")
         self.assertEqual(found("-iname", "é.{txt,csv}", "-a", "-print0"), "/d/É.TXT\0")
         self.assertEqual(found("-name", "[a-e]*", "-print0", "-name", "*v", "-print"), "/a.txt\0/d\0/e.csv\0/e.csv\n")
         entries = self.dfs("-find", "@", "-name", "d", "--json").json["entries"]
@@ -120,7 +122,7 @@ class Verbs(DfsTest):
         self.dfs("-mkdir", "-p", "found/below")
         self.assertEqual(self.dfs("-find", "./found", "../..@/e.csv").out,
                          f"found\nfound/below\n../..{self.top}/e.csv\n")
-        for bad in (["-name"], ["-type", "f"], ["-name", "a", "b"], ["-a"], ["-name", "{a,b}" * 40]):
+        for bad in (["-name"], ["-type", "x"], ["-size", "1"], ["-name", "a", "b"], ["-a"], ["-name", "{a,b}" * 40]):
             self.one_line(self.dfs("-find", "@", *bad, code=EXIT_USAGE))
 
     def test_move_from_local(self) -> None:

@@ -176,7 +176,7 @@ FAILING = [
     (HADOOP_FAILURE, EXIT_CORRUPT, "-text $T/z/cut.gz"),
     (HADOOP_FAILURE, EXIT_PARTIAL, "-cat $T/missing $T/a.txt"),
     (HADOOP_FAILURE, EXIT_USAGE, "-moveToLocal $T/a.txt $L/got"),
-    (HADOOP_FAILURE, EXIT_USAGE, "-find $T -type f"),
+    (HADOOP_FAILURE, EXIT_USAGE, "-find $T -size 1"),
     *((HADOOP_USAGE, EXIT_USAGE, line) for line in (
         "-nonsense", "-ls -Z", "-test -e -d $T", "-head $T/a.txt $T/lines", "-touch -t yesterday $T/a.txt")),
 ]

@@ -28,13 +28,13 @@ class Installed(unittest.TestCase):
         prefix = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         output("cmake", "--install", BUILD / "deploy", "--prefix", prefix)
         (prefix / "bin").mkdir()
-        for program in SERVERS.values():
+        for program in (PICKET, *SERVERS.values()):
             (prefix / "bin" / os.path.basename(program)).symlink_to(program)
         units = sorted((prefix / "lib/systemd/system").iterdir())
         etcd = units.pop(units.index(prefix / "lib/systemd/system/picket-etcd.service"))
-        self.assertEqual(len(units), len(SERVERS))
+        self.assertEqual(len(units), len(SERVERS) + 1)  # and the mirror
         for unit in units:
-            self.assertIn(f"\nExecStart={prefix}/bin/picket-", unit.read_text())
+            self.assertIn(f"\nExecStart={prefix}/bin/picket", unit.read_text())
         if shutil.which("etcd", path="/usr/local/bin:/usr/bin"):
             units.append(etcd)
         done = subprocess.run(["systemd-analyze", "verify", "--man=no", *units], capture_output=True, text=True)

@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from typing import Any, Optional
 
 import harness
-from harness import Cluster, ClusterTest, background, freeze
+from harness import Cluster, ClusterTest, background, eventually, freeze
 from own_mounts import LIBC, device_of, prepare_fuse
 
 MOUNT_PROGRAM = os.environ["PICKET_MOUNT_PROGRAM"]
@@ -71,9 +71,10 @@ class Mount:
         return self.adopt()
 
     def adopt(self) -> "Mount":
-        """Finds the process by its control socket."""
+        """Finds the process by its control socket, which opens a moment after the mount appears."""
         with socket.socket(socket.AF_UNIX) as control:
-            control.connect(f"\0picket-mount/{device_of(self.path)}")
+            name = f"\0picket-mount/{device_of(self.path)}"
+            eventually(lambda: control.connect_ex(name) == 0, "the mount's control socket listens")
             self.pid = struct.unpack("3i", control.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[0]
         self._pidfds.append(os.pidfd_open(self.pid))
         return self

@@ -8,6 +8,7 @@ import sys
 import tempfile
 import unittest
 
+from group.group_case import require_etcd
 from harness import MASTER_PROGRAM, main
 
 
@@ -25,6 +26,12 @@ class Scale(unittest.TestCase):
         self.assertEqual(phases["open_files"]["opened"]["count"], 1000)
         self.assertEqual([name for name, phase in phases.items() if phase.get("beats_failed")], [])
 
+    def test_a_successor_gets_every_report_again(self):
+        phases = self.measure("failover", "--servers=10", "--chunks=20k", "--chunks-per-file=1", "--open-files=10",
+                              "--quiet=0", "--cold=1")
+        self.assertEqual(phases["new_term"]["replicas"], 60_000)
+        self.assertGreater(phases["cold"]["cold_stat"]["count"], 0)
+
     def test_the_first_scan_finds_every_chunk_of_a_server_that_never_came(self):
         scan = self.measure("repair", "--servers=10", "--chunks=20k")["scan"]
         self.assertGreater(scan["lost"], 4096)
@@ -35,4 +42,5 @@ class Scale(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    require_etcd()
     main()

@@ -540,6 +540,13 @@ class Snapshots(CheckerTest):
         self.assertEqual([violation["invariant"] for violation in self.made.check()["violations"]],
                          ["snapshot-changed", "snapshot-content", "snapshot-ended-writer"])
 
+    def test_a_restore_ends_only_the_writers_of_its_time(self):
+        self.made.events = [{"t": 20, "kind": "fault", "fault": "destroy-masters", "id": 1},
+                            {"t": 22, "kind": "heal", "fault": "destroy-masters", "id": 1}]
+        self.made.add(1, "write_on", "/before", "failed", "STALE_GENERATION", t0=23, t1=24, lease_until=30)
+        self.made.add(1, "write_on", "/after", "failed", "STALE_GENERATION", t0=25, t1=26, lease_until=40)
+        self.assertEqual([violation["path"] for violation in self.made.check()["violations"]], ["/after"])
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=1)

@@ -21,6 +21,7 @@ SCENARIOS = {
               lambda fault: fault.__module__.endswith((".disk", ".rot", ".scatter"))),
     "slow": ("links and disks are slow, and nothing fails", lambda fault: "slow" in fault.name.split("-")),
     "metadata": ("older metadata, foreign and emptied directories", lambda fault: fault.__module__.endswith(".metadata")),
+    "disaster": ("all masters are destroyed, and the cluster is restored", lambda fault: fault.name == "destroy-masters"),
     "clocks": ("wall clocks that jump", lambda fault: fault.__module__.endswith(".clock")),
 }
 

@@ -19,7 +19,7 @@ STALL_SECONDS = 1.0  # so long without one operation that succeeded is a stall
 # What a fault is about, by words of its name; the first that fits. Each has a colour and a shape in the legend.
 CATEGORIES = [
     ("operator", ("drain", "maintenance", "replace", "restart", "rolling", "exchange", "failover")),
-    ("data", ("rot", "swap", "empt", "foreign", "older", "metadata", "corrupt", "other_cluster")),
+    ("data", ("rot", "swap", "empt", "foreign", "older", "metadata", "corrupt", "other_cluster", "destroy")),
     ("kill", ("kill", "crash", "power")),
     ("pause", ("pause", "stop", "freeze")),
     ("clock", ("clock", "drift", "time")),

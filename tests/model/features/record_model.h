@@ -1,7 +1,7 @@
 // Record append: one record of one client, two chunks (the second one takes appends when the first is full), two
 // replicas of each, and a window of what was appended. Checked: the record is in the file at most once; an offset
 // that was answered holds it, whatever is reconciled later; a retry whose entry was evicted is not taken for new.
-// docs/protocol/records.md; F15.
+// docs/protocol/writes.md; F15.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Who holds a file, and what its generation fences: two clients that open, renew, write, close and come back late;
 // exclusive and shared sessions; expiry, recoveries, and a master that starts anew. A client acts on what it was told
-// last, however old that is. docs/protocol/sessions.md; design §3, D11, D20.
+// last, however old that is. docs/protocol/fencing.md; design §3, D11, D20.
 //
 // Checked:
 //   S1  of one exclusive session only its holder's writes are applied

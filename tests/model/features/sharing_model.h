@@ -1,4 +1,4 @@
-// Up to three files of one chunk each, which COPY_FILE lets share it (docs/protocol/copies.md). They are copied,
+// Up to three files of one chunk each, which COPY_FILE lets share it (docs/protocol/writes.md). They are copied,
 // reopened, written, closed and deleted. The master restarts and the chunkservers lose power at any step, any number of
 // times. All replicas of a chunk count as one.
 //

@@ -1,4 +1,4 @@
-// Watches a cluster's protocol events and fails the run when one breaks an invariant (docs/invariants.md). What a
+// Watches a cluster's protocol events and fails the run when one breaks an invariant (tests/invariants). What a
 // single step may do, tests/model/allowed_steps.h says: the same functions judge every step of the model, so code
 // and model are held to one protocol. What takes more than the marks of one chunk to tell is judged here alone.
 //

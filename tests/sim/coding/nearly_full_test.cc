@@ -47,6 +47,31 @@ TEST_F(SmallDisks, RepairLeavesRoomToConvertAndGoesOnAfterwards) {
   ExpectFile(2 * kMiB, Numbered(kFile, 0));
 }
 
+TEST_F(SmallDisks, TheLastRoomOfAServerGoesToAChunkThatFreesSpaceThere) {
+  constexpr int kFiles = 12;
+  Destroy(3);
+  world_.RunFor(1min);
+  for (int i = 0; i < kFiles; ++i) {
+    ASSERT_TRUE(Do(
+        fs_->WriteFile(Numbered(kFile, i), PatternBuffer(1, 0, 2 * kMiB), {.replication = 2, .chunk_size = 4 * kMiB})));
+  }
+  // The policy takes the files in the order of their names, and the first has nothing on this server.
+  const proto::ChunkLocation first = Chunk(0, Numbered(kFile, 0));
+  size_t tight = 0;
+  while (Counted(first, tight)) ++tight;
+  std::vector<std::string> freeing;
+  for (int i = 0; i < kFiles; ++i) {
+    if (Counted(Chunk(0, Numbered(kFile, i)), tight)) freeing.push_back(Numbered(kFile, i));
+  }
+  ASSERT_GE(freeing.size(), 2U);
+  server(tight).disk().foreign_bytes = FreeBytes(tight) - (3 * kMiB / 2);
+  world_.RunFor(1min);
+
+  SetPolicy(kRs21);
+  for (const std::string& path : freeing) ASSERT_TRUE(AwaitHealthy(path)) << path;
+  EXPECT_TRUE(AwaitHealthy(Numbered(kFile, 0)));
+}
+
 class ThreeSmallDisks : public SmallDisks {
  protected:
   ThreeSmallDisks() : SmallDisks(Servers(3)) {}

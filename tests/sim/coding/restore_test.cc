@@ -157,17 +157,14 @@ TEST_F(RestoredCoding, ALostFileIsGivenUpOnceTheOtherFragmentsAreDiscarded) {
   EXPECT_TRUE(GiveUp(chunk));
 }
 
-TEST_F(RestoredCoding, TheAdviceForATruncatedChunkLeadsOut) {
+TEST_F(RestoredCoding, AChunkThatWasTruncatedIsAdopted) {
   PutFile(3 * kMiB);
   BackUp();
   ASSERT_TRUE(Do(fs_->Truncate(kFile, kSize, {})));
   Convert();
   RestoreAndAdoptHistory();
-  EndSafeMode();
-  EXPECT_THAT(Adopt(), HasSubstr("truncated after the backup"));
-  EXPECT_THAT(Adopt(/*discard=*/true), HasSubstr("cannot be adopted either, so delete the file"));
-  Delete(kFile);
-  EXPECT_TRUE(Eventually([&] { return Adopt(/*discard=*/true) == "quarantine\nquarantine\nquarantine\n"; }));
+  EXPECT_THAT(Adopt(), HasSubstr("adopt as a fragment"));
+  ExpectFile(kSize, kFile);
 }
 
 // After a restart, a chunkserver has forgotten the revisions that it saw, and accepts the older metadata.
@@ -186,7 +183,7 @@ TEST_F(RestoredCoding, FragmentsAreNoOrphansEvenIfNobodyNoticesTheRestore) {
   ExpectFile(kSize, kFile);
 }
 
-TEST(RestoredHistory, AReplicaThatMayBeADecodedChunkIsNoOrphan) {
+TEST(RestoredHistory, AReplicaFromBeforeTheRestoreIsNoOrphan) {
   std::vector<record::Activation> history(2);
   history[0].set_epoch(1);
   history[1].set_epoch(2);
@@ -199,7 +196,7 @@ TEST(RestoredHistory, AReplicaThatMayBeADecodedChunkIsNoOrphan) {
   EXPECT_EQ(worth(1, 2 << 20), Worth::kOrphan);
   history[1].set_timeline(7);
   EXPECT_EQ(worth(1, 2 << 20), Worth::kAhead);
-  EXPECT_EQ(worth(1, 1 << 20), Worth::kOrphan);
+  EXPECT_EQ(worth(1, 1 << 20), Worth::kAhead);
   EXPECT_EQ(worth(2, 2 << 20), Worth::kOrphan);
 }
 
@@ -258,8 +255,8 @@ TEST_F(RestoredCoding, AChunkThatWasConvertedBackIsRestoredFromItsCopy) {
   EXPECT_THAT(Adopt(/*discard=*/true), HasSubstr("no other copy"));
   ASSERT_NO_FATAL_FAILURE(ExpectToAwaitAdoption(chunk));
   EXPECT_THAT(Adopt(), HasSubstr("restore the missing chunk " + ToString(chunk)));
-  EXPECT_EQ(Adopt(/*discard=*/true), "quarantine\nquarantine\nquarantine\n");
   EXPECT_TRUE(AwaitHealthy());
+  EXPECT_TRUE(AwaitReplicas(3));
   ExpectFile(kSize, kFile);
 }
 
@@ -274,8 +271,7 @@ TEST_F(RestoredCoding, CopiesThatMatchSeveralChunksNeedTheOperatorsChoice) {
   ASSERT_TRUE(Eventually([&] { return Marks("chunk_decoded_for_policy") == 2 && Replicas() == 6; }));
   Restore();
   RestoreAndAdoptHistory();
-  EXPECT_THAT(Adopt(), HasSubstr("matches 2 missing chunks"));
-  EXPECT_EQ(Marks("decoded_copy_adopted"), 0U);
+  EXPECT_THAT(Adopt(false, /*dry_run=*/true), HasSubstr("matches 2 missing chunks"));
   EXPECT_THAT(Adopt(false, false, first), HasSubstr("restore the missing chunk"));
   EXPECT_THAT(Adopt(), HasSubstr("restore the missing chunk"));
   const auto bytes = Do(fs_->ReadFile(kFile, zeros.size()));
@@ -307,7 +303,7 @@ TEST_F(RestoredCoding, FragmentsOfAnUnknownChunkCanBeDiscarded) {
   Convert();
   RestoreAndAdoptHistory();
   EndSafeMode();
-  EXPECT_THAT(Adopt(), HasSubstr("no record"));
+  EXPECT_THAT(Adopt(false, /*dry_run=*/true), HasSubstr("no record"));
   EXPECT_EQ(Adopt(/*discard=*/true), "quarantine\nquarantine\nquarantine\n");
   EXPECT_EQ(Replicas(), 0U);
 }

@@ -68,6 +68,19 @@ TEST_F(Deletions, GiveAnOrphanItsTime) {
   EXPECT_TRUE(OrderedWithin(2min));
 }
 
+// The server keeps its session, so only the master can tell that it has to report again.
+TEST_F(Deletions, DoNotWaitForAServerThatIsGivenUpAndReachItWhenItReturns) {
+  const ChunkId chunk = ClosedFile(1000);
+  world_.RunFor(10s);  // or its next heartbeat would tell of the replica
+  server(0).Pause();
+  world_.RunFor(1min);
+  Remove();
+  world_.RunFor(3min);
+  ASSERT_EQ(CodeOf(Do(fs_->DescribeChunk(chunk))), Code::kNotFound);
+  server(0).Resume();
+  EXPECT_TRUE(OrderedWithin(7min));
+}
+
 TEST_F(Deletions, AreNotUndoneByABeatThatLeftBefore) {
   const ChunkId chunk = ClosedFile(1000);
   const proto::ReplicaReport before = Replica(0, chunk).replica();

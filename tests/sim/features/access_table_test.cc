@@ -188,6 +188,7 @@ const AccessRow kAccessRows[] = {
     {proto::ADOPT, "Adopt", "dry_run: true", kAnybody},
     {proto::ADOPT, "Adopt", "", kSuperuserOnly},
     {proto::MEND_CHUNK, "MendChunk", "chunk: $C", kSuperuserOnly},
+    {proto::RESTORE_STATUS, "RestoreStatus", "", kSuperuserOnly},
     {proto::SERVER_ADMIN, "ServerAdmin", "action: SHOW", kAnybody},
     {proto::SERVER_ADMIN, "ServerAdmin", "action: DECOMMISSION server: '$A'", kSuperuserOnly},
     {proto::BALANCE, "Balance", "action: PLAN threshold: 0.1", kAnybody},

@@ -1,5 +1,5 @@
 // The traces by which a model checker once broke the protocol's wording, each as a scene with the real roles:
-// one message lost, late or twice at the worst moment. The name of a test is that of its finding; docs/invariants.md
+// one message lost, late or twice at the worst moment. The name of a test is that of its finding; tests/invariants
 // says which rule answers it. Those of recoveries are in recovery_findings_test.cc.
 #include <gmock/gmock.h>
 

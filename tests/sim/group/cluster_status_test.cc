@@ -98,6 +98,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"degraded census", [](ClusterFacts& f) { f.census_problem = "counting"; }},
       {"degraded background_tasks", [](ClusterFacts& f) { f.task_troubles = {{"stopped", ""}}; }},
       {"degraded scrub", [](ClusterFacts& f) { f.scrub_problems = {"off"}; }},
+      {"degraded archive", [](ClusterFacts& f) { f.archive.problem = "behind"; }},
       {"degraded first_backup backup",
        [](ClusterFacts& f) {
          f.group.Clear();
@@ -105,6 +106,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
        }},
       {"healthy backup", [](ClusterFacts& f) { --f.backups.last_ns; }},
       {"healthy backup", [](ClusterFacts& f) { f.backups.last_ns = 0; }},
+      {"healthy snapshot_schedules", [](ClusterFacts& f) { f.failing_schedules = 1; }},
       {"healthy versions", [](ClusterFacts& f) { f.peers[0].software = "0.9"; }},
       {"healthy ca", [](ClusterFacts& f) { --*f.ca_expires_ns; }},
       {"healthy space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(14); }},

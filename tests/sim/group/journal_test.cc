@@ -1,4 +1,5 @@
 // The journal is one chain with one writer, and every member's database is a prefix of it (I150 to I153, I155).
+#include "master/group/catch_up_log.h"
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {
@@ -119,6 +120,7 @@ class GroupTrimming : public GroupScene {
   GroupTrimming() : GroupScene(EagerTrimming()) {}
   // m1 is behind the trimmed journal, and stopped.
   void LeaveBehind() {
+    world_.RunFor(CatchUpLog::kGrace + 10s);  // since the members joined
     Stop(1);
     world_.RunFor(5s);
     MakeDirectories(10);
@@ -165,6 +167,32 @@ TEST_F(GroupTrimming, AStandbyThatWasLeftBehindFetchesACopyAndTakesOver) {
   ExpectEqualMembers();
 }
 
+TEST_F(GroupTrimming, OneCopyIsEnoughThoughTheJournalIsTrimmedPastIt) {
+  LeaveBehind();
+  Start(1);
+  ASSERT_TRUE(world_.RunUntil([&] { return Marks("member_copied") == 1; }, 1min));
+  Stop(1);  // as long as a large copy takes to install
+  world_.RunFor(5s);
+  for (int i = 0; i < 1500; ++i) ASSERT_EQ(MakeDirectory(fmt::format("/{:0>200}", i)), Code::kOk);  // several blocks
+  world_.RunFor(5s);
+  Start(1);
+  Settle();
+  EXPECT_EQ(Marks("member_copied"), 1U);
+  EXPECT_GT(Marks("member_followed_kept_entries"), 0U);
+
+  // The entries are not kept for ever.
+  Stop(1);
+  world_.RunFor(CatchUpLog::kGrace + 5s);
+  for (const char* path : {"/later", "/latest"}) {
+    EXPECT_EQ(MakeDirectory(fmt::format("{:x<200}", path)), Code::kOk);
+    world_.RunFor(70s);
+  }
+  Start(1);
+  Settle();
+  EXPECT_EQ(Marks("member_copied"), 2U);
+  ExpectEqualMembers();
+}
+
 TEST_F(GroupTrimming, AStandbyThatWasLeftBehindNeverTakesOverWithoutACopy) {
   LeaveBehind();
   const uint32_t before = epoch();
@@ -182,7 +210,8 @@ TEST_F(GroupTrimming, ACopySurvivesAPowerCutAtEveryStep) {
   LeaveBehind();
   // Fetching and installing happen in two lives of the process, and a restart clears the disk's countdown.
   bool cut = true;
-  for (uint64_t step = 1; cut && !HasFailure(); ++step) {
+  uint64_t step = 1;
+  for (; cut && !HasFailure(); ++step) {
     cut = false;
     for (int life = 0; life < 2 && !cut; ++life) {
       Start(1);
@@ -195,7 +224,9 @@ TEST_F(GroupTrimming, ACopySurvivesAPowerCutAtEveryStep) {
   }
   Start(1);
   Settle();
-  EXPECT_GE(Marks("member_copied"), 1u);
+  // A cut can come between the end of the copy and its mark. Nothing but a copy can have made the members equal.
+  EXPECT_GT(step, 10u);
+  EXPECT_EQ(Marks("member_followed_kept_entries"), 0u);
   ExpectEqualMembers();
 }
 

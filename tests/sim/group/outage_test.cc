@@ -1,4 +1,5 @@
 // etcd has no quorum or no room, or a master's disk is full or hangs.
+#include "master/group/catch_up_log.h"
 #include "master/group/journal_client.h"
 #include "tests/sim/group/group_scene.h"
 
@@ -92,6 +93,7 @@ class GroupSmallQuota : public GroupOutage {
 };
 
 TEST_F(GroupSmallQuota, AStoppedStandbyDoesNotFillEtcd) {
+  world_.RunFor(CatchUpLog::kGrace + 10s);  // since the members joined
   Stop(1);
   for (int i = 0; i < 600; ++i) {
     ASSERT_EQ(MakeDirectory(fmt::format("/{:0>200}", i)), Code::kOk) << i;

@@ -1,5 +1,5 @@
 // A cluster with default settings on links of finite bandwidth, and clients on machines of their own.
-// docs/testing/simulator.md lists the environment variables that vary a run.
+// tests/sim/README.md lists the environment variables that vary a run.
 #pragma once
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// picket-sim: runs, replays and shrinks simulated clusters. docs/testing/simulator.md explains the work with it.
+// picket-sim: runs, replays and shrinks simulated clusters. tests/sim/README.md explains the work with it.
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 #include <malloc.h>

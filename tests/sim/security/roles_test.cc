@@ -32,7 +32,7 @@ std::string_view ExpectedAtMaster(proto::Method method) {
       {proto::ENABLE_SECURITY, "u"},  {proto::MACHINE_ADMIN, "u"},        {proto::JOIN_CLUSTER, "uhocm"},
       {proto::MANAGE_DISKS, "uh"},    {proto::PREFETCH_REPLICA, ""}};
   if (method == proto::CHECK_CREDENTIAL) return "h";
-  if (method == proto::ANNOUNCE_MASTER) return "";
+  if (method == proto::ANNOUNCE_MASTER || method == proto::WRITE_ARCHIVE || method == proto::READ_ARCHIVE) return "";
   if (method == proto::LOCATE_FRAGMENTS) return "c";
   if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "";
   if (special.contains(method)) return special.at(method);
@@ -45,6 +45,7 @@ std::string_view ExpectedAtChunkserver(proto::Method method) {
   if (method == proto::CHECK_SEQUENCER) return "uh";
   if (method == proto::PREFETCH_REPLICA || method == proto::ANNOUNCE_MASTER) return "m";
   if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "m";
+  if (method == proto::WRITE_ARCHIVE || method == proto::READ_ARCHIVE) return "m";
   if (method == proto::READ_REPLICA) return "c";
   if (method == proto::PUT_CHUNKS) return "uhc";
   if (method == proto::SEAL) return "uhcm";

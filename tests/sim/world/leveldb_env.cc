@@ -139,7 +139,13 @@ void SimLevelDbEnv::Schedule(void (*function)(void*), void* arg) {
   });
 }
 
-void SimLevelDbEnv::StartThread(void (*)(void*), void*) { PICKET_CHECK(!"LevelDB starts no threads"); }
+// Only the master's RangeCompactor asks for one. It would wait for LevelDB's background work, so it runs only when its
+// database is closed, and then ends at once.
+void SimLevelDbEnv::StartThread(void (*function)(void*), void* arg) { threads_.emplace_back(function, arg); }
+
+SimLevelDbEnv::~SimLevelDbEnv() {
+  for (const auto& [function, arg] : threads_) function(arg);
+}
 
 leveldb::Status SimLevelDbEnv::NewSequentialFile(const std::string& path, leveldb::SequentialFile** out) {
   Spend(node_.disk().AccessTime(0));

@@ -23,6 +23,7 @@ class Node;
 class SimLevelDbEnv final : public leveldb::Env {
  public:
   explicit SimLevelDbEnv(Node& node) : node_(node) {}
+  ~SimLevelDbEnv() override;
 
   // Runs `fn` and the background work it caused; the simulated time that took.
   Nanos RunOffloaded(Fn fn);
@@ -62,6 +63,7 @@ class SimLevelDbEnv final : public leveldb::Env {
 
   Node& node_;
   std::deque<std::pair<void (*)(void*), void*>> queue_;
+  std::deque<std::pair<void (*)(void*), void*>> threads_;
   std::set<std::string> locks_;
   bool draining_ = false;
   bool offloaded_ = false;

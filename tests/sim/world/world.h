@@ -85,6 +85,8 @@ class World {
 
   // Fails the run. `invariant` is a short stable name: shrinking keeps only runs that fail the same way.
   void Fail(std::string invariant, std::string detail);
+  // For a test of an operation that is a known exception to I462.
+  void AllowRowsPerStep(uint64_t rows) { max_rows_per_step_ = rows; }
   bool failed() const { return violation_.has_value(); }
   const std::optional<Violation>& violation() const { return violation_; }
 
@@ -178,6 +180,7 @@ class World {
   std::map<std::string, uint64_t> marks_;
   std::deque<std::string> log_;
   std::optional<Violation> violation_;
+  uint64_t max_rows_per_step_ = 25'000;  // about 50 ms on a real machine, in which a master renews no lease
 };
 
 std::string_view KindName(ProtocolEvent::Kind kind);

@@ -13,6 +13,8 @@ import os
 
 # While a master runs with metadata of an older day it answers from them, until the first server tells it (F12).
 OLD_TRUTH = {"older-metadata"}
+# A restore ends every write session and lock.
+RESTORES = {"destroy-masters"}
 MOST_TOLD = 400  # characters of a result, in a violation
 WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers")
 
@@ -71,9 +73,14 @@ class Operation:
 class History:
     """All operations of a run, by their begin."""
 
-    def __init__(self, operations):
+    def __init__(self, operations, restores=()):
+        """restores: the begin and the end of each."""
+        self._restores = restores
         self.operations = sorted(operations, key=lambda o: (o.begin, o.key))
         self.by_key = {o.key: o for o in self.operations}
+
+    def restored_between(self, begin, end):
+        return any(first <= end and last >= begin for first, last in self._restores)
 
     def of(self, *names, workload=None):
         return [o for o in self.operations if o.name in names and (workload is None or o.workload == workload)]
@@ -122,10 +129,10 @@ def events(run_dir):
     return [{**event, "t": start + event["t"]} for event in found]
 
 
-def _windows_of_old_truth(run_dir):
+def _windows_of(run_dir, faults):
     begun, windows = {}, []
     for event in events(run_dir):
-        if event.get("fault") not in OLD_TRUTH:
+        if event.get("fault") not in faults:
             continue
         if event["kind"] == "fault":
             begun[event["id"]] = event["t"]
@@ -148,11 +155,11 @@ def read_folder(folder):
 def load(run_dir, folder="history"):
     """What was told while the truth was an old one says nothing: its outcome is unknown."""
     operations = read_folder(os.path.join(run_dir, folder))
-    for begin, end in _windows_of_old_truth(run_dir):
+    for begin, end in _windows_of(run_dir, OLD_TRUTH):
         for operation in operations.values():
             if operation.begin <= end and operation.answered >= begin:
                 operation.outcome, operation.code, operation.result = "unknown", "", {}
-    return History(operations.values())
+    return History(operations.values(), _windows_of(run_dir, RESTORES))
 
 
 class Violations:

@@ -29,6 +29,10 @@ def trees(history):
         # A read that failed for other reasons than the tree's says nothing.
         if operation.name in READS and not operation.ok and not operation.failed:
             continue
+        # A restore abandons an unfinished overwrite, which must then have no effect.
+        abandoned = operation.name == "replace" and operation.code == "NOT_FOUND"
+        if abandoned and history.restored_between(operation.begin, operation.answered):
+            continue
         if operation.name == "list" and operation.result.get("more"):
             continue
         found[f"{head}/trees/{rest.split('/')[0]}"].append(operation)

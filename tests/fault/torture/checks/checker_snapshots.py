@@ -5,6 +5,7 @@ import string
 from .checker_history import History, Operation, Violations
 
 ENDED = {"STALE_GENERATION", "STALE_VERSION", "NOT_LEASE_HOLDER", "CONFLICT"}
+LEASE_S = 15  # kSnapshotSoftLimitMs of the worker
 
 
 def check(history: History, violations: Violations) -> None:
@@ -19,5 +20,6 @@ def check(history: History, violations: Violations) -> None:
         elif read.result != {"stream": steps, "random": steps[-1], "records": steps}:
             violations.add("snapshot-content", read.path, f"'{steps}' was flushed, but it has {read.result}", read)
     for write in history.of("write_on"):
-        if write.code in ENDED and write.answered < write.args["lease_until"]:
+        if write.code in ENDED and write.answered < write.args["lease_until"] and not history.restored_between(
+                write.args["lease_until"] - LEASE_S, write.answered):
             violations.add("snapshot-ended-writer", write.path, f"{write}", write)

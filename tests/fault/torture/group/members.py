@@ -90,10 +90,11 @@ class Group:
         first.start()
         authority = []
         if cluster.options.secure:
+            authority = ["--ca", f"{cluster.data(first)}/security/authority.pem"]
+        if cluster.options.secure and self._monitor is None:
             cluster.enrol("monitor", "--role=monitor")
             monitor = cluster.credentials("monitor")
             self._monitor = tls_context(f"{monitor}/ca.pem", f"{monitor}/identity.pem")
-            authority = ["--ca", f"{cluster.data(first)}/security/authority.pem"]
         while self.active() is None:
             if time.monotonic() > deadline or not first.running:
                 return f"{first.name} did not become active: {' / '.join(first.last_words())}"

@@ -1,5 +1,6 @@
 // Compaction of the put log, and its indexes: a crash or an error at every step, full disks, and damage.
 #include "chunkserver/disk/index_entry.h"
+#include "tests/unit/chunkserver/all_replicas.h"
 #include "tests/unit/chunkserver/failing_syncs.h"
 #include "tests/unit/chunkserver/put_rig.h"
 
@@ -261,6 +262,20 @@ TEST_F(Compaction, DamageIsMovedAsItIsAndCostsOnlyItsReplica) {
   Check(&rig_, fates_, true);
 }
 
+TEST_F(Compaction, DamageThatItFindsInARestingReplicaIsReported) {
+  FillSegment();
+  const std::string segment = Segments(&rig_).front();
+  ASSERT_TRUE(disk().FlipBit(segment, RecordOf(8).at + 150, 0));
+  rig_.Restart(Node::Death::kProcess);
+  std::vector<ChunkId> reported;
+  rig_.store->OnCorrected([&reported](const Replica& replica) { reported.push_back(replica.chunk); });
+  Do(Erase(&rig_, &fates_, 1, 4));
+  rig_.world.RunFor(kCompacted);
+  ASSERT_FALSE(disk().Exists(segment));
+  EXPECT_EQ(rig_.Run(rig_.store->Locked(Chunk(8))).value().marks.state, ReplicaState::kCorrupt);
+  EXPECT_EQ(reported, std::vector{Chunk(8)});
+}
+
 TEST_F(Compaction, TheSegmentsOfManyStartsAreMerged) {
   rig_.options.puts = {};
   for (uint64_t n = 1; n <= 2 * PutLog::kMaxSmall; ++n) {
@@ -299,7 +314,7 @@ TEST_F(Compaction, AFailedChangeOfARecordDoesNotOutrankTheFilesThatReplacedIt) {
   disk().faults.fail_syncs = false;
   // The replica gets its files, but the record cannot be released.
   rig_.node.Spawn([](ReplicaFile* of) -> Task<> { EXPECT_TRUE(co_await of->Own()); }(file));
-  while (record->record.has_marks()) {
+  while (record->record().has_marks()) {
     disk().faults.fail_writes = !file->packed();
     rig_.world.Step();
   }
@@ -470,12 +485,20 @@ TEST_F(FileIndex, ADamagedMetaFileIsFoundAndReportedAfterTheStart) {
   EXPECT_EQ(FilesIn(&rig_, "aside").size(), 2u);
 }
 
+TEST_F(FileIndex, AReplicaThatHasLostItsSealIsCorrupt) {
+  const uint64_t newest = rig_.store->Find(Chunk(2))->file->slot().sequence % 2;
+  const std::string stem = "d/replicas/" + ToString(Chunk(2));
+  ASSERT_TRUE(disk().Write(*disk().Find(stem + ".meta"), newest * kSlotSize + 20, Buffer::Copy("a torn write").span()));
+  ASSERT_TRUE(disk().FlipBit(stem + ".data", 10, 0));
+  EXPECT_EQ(rig_.Run(rig_.store->Locked(Chunk(2))).value().marks.state, ReplicaState::kCorrupt);
+}
+
 TEST_F(FileIndex, AReplicaStaysListedWhileItsSlotIsReadAgain) {
   const uint64_t older = (rig_.store->Find(Chunk(2))->file->slot().sequence + 1) % 2;
   ASSERT_TRUE(disk().FlipBit("d/replicas/" + ReplicaFile::MetaName(Chunk(2)), older * kSlotSize + 3000, 0));
   const bool stopped = false;
   rig_.node.Spawn(rig_.store->CheckIndexes(&stopped));
-  EXPECT_FALSE(rig_.world.RunUntil([&] { return rig_.store->List(ChunkId(), 10).size() < 3; }, 1s));
+  EXPECT_FALSE(rig_.world.RunUntil([&] { return AllReplicas(*rig_.store).size() < 3; }, 1s));
   EXPECT_FALSE(rig_.store->Find(Chunk(2))->unconfirmed());
 }
 

@@ -1,6 +1,7 @@
 // Small replicas that come whole, through the log that they share: crashes at every step, rot, full and failing disks.
 #include "chunkserver/replica/put_log.h"
 
+#include "tests/unit/chunkserver/all_replicas.h"
 #include "tests/unit/chunkserver/failing_syncs.h"
 #include "tests/unit/chunkserver/put_rig.h"
 
@@ -381,7 +382,7 @@ TEST_F(PutLogTest, ADiskBringsItsLogAlong) {
   ASSERT_TRUE(*rig_.Run(rig_.store->AddDisk("d2", rig_.state.get(), false)));
   ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 40)));
   for (int times = 0; times < 2; ++times) {
-    const auto left = rig_.store->Leave(rig_.store->disks().back());
+    const auto left = LeaveLastDisk(rig_.store.get());
     EXPECT_GT(left.size(), 0u);
     EXPECT_LT(left.size(), 39u);
     for (const ReplicaPtr& replica : left) ASSERT_TRUE(rig_.Run(Lose(&rig_, replica)));
@@ -399,7 +400,7 @@ TEST_F(PutLogTest, WhatAnotherDiskHasAnewLeavesTheLogOfOneThatComesBack) {
   ASSERT_TRUE(*rig_.Run(MakeDir(&rig_.node, "d2")));
   ASSERT_TRUE(*rig_.Run(rig_.store->AddDisk("d2", rig_.state.get(), false)));
   ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 40)));
-  const auto left = rig_.store->Leave(rig_.store->disks().back());
+  const auto left = LeaveLastDisk(rig_.store.get());
   ASSERT_GT(left.size(), 0u);
   for (const ReplicaPtr& replica : left) ASSERT_TRUE(rig_.Run(Lose(&rig_, replica)));
   Slot anew = rig_.NewSlot();

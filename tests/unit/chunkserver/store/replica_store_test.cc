@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "tests/sim/world/node.h"
+#include "tests/unit/chunkserver/all_replicas.h"
 #include "tests/unit/chunkserver/bytes.h"
 
 namespace picket::cs {
@@ -130,7 +131,7 @@ TEST_F(ReplicaStoreTest, WhatIsNotAReplicaIsSetAsideAndNeverRemoved) {
   Write("00000000000000AB.meta", good);  // not how we spell it
 
   Boot();
-  EXPECT_EQ(store_->List(ChunkId(), 100).size(), 1u);
+  EXPECT_EQ(AllReplicas(*store_).size(), 1u);
   EXPECT_EQ(FilesIn("d/replicas").size(), 2u);
   EXPECT_EQ(FilesIn("d/aside").size(), 9u);
   for (const std::string& name : FilesIn("d/aside")) EXPECT_TRUE(name.ends_with(".2")) << name;
@@ -158,13 +159,14 @@ TEST_F(ReplicaStoreTest, ThousandReplicasAreReadWithoutTheirBytes) {
   EXPECT_EQ(store_->inventory().totals().bytes, 300u * 7);
   ChunkId after;
   size_t seen = 0;
-  for (auto page = store_->List(after, 70); !page.empty(); page = store_->List(after, 70)) {
-    for (const auto& r : page) {
-      EXPECT_GT(r->chunk, after);
-      after = r->chunk;
+  ChunkId last;
+  do {
+    for (const ListedReplica& r : store_->List(&after, 70)) {
+      EXPECT_GT(r.slot.chunk, last);
+      last = r.slot.chunk;
       ++seen;
     }
-  }
+  } while (after);
   EXPECT_EQ(seen, 300u);
   // The highest revision that an order wrote is part of the mark (F12).
   ASSERT_TRUE(*Run(state_->RaiseEpoch(Epoch{3, 33})));
@@ -176,7 +178,7 @@ TEST_F(ReplicaStoreTest, DeletionLeavesATombstoneAndTheBytesInQuarantine) {
   ReplicaPtr replica = Create(1, "precious");
   ASSERT_TRUE(*Run(store_->Delete(replica, {})));
   EXPECT_EQ(replica->marks().state, ReplicaState::kTombstone);
-  EXPECT_TRUE(store_->List(ChunkId(), 10).empty());
+  EXPECT_TRUE(AllReplicas(*store_).empty());
   EXPECT_EQ(FilesIn("d/quarantine").size(), 2u);
   EXPECT_EQ(node_.disk().Contents("d/quarantine/0000000000000001.000000000000000a.data"), "precious");
   Boot(Node::Death::kPower);
@@ -338,13 +340,13 @@ TEST_F(ReplicaStoreTest, TheInventoryIsWhatAWalkWouldFind) {
     if (step % 7 != 0) continue;
     const Inventory& inventory = store_->inventory();
     uint64_t bytes = 0, tombstones = 0;
-    for (const ReplicaPtr& r : store_->List(ChunkId(), 100)) bytes += r->file->length();
+    for (const ReplicaPtr& r : AllReplicas(*store_)) bytes += r->file->length();
     for (uint64_t c = 1; c <= 8; ++c) {
       const Marks marks = store_->Find(ChunkId(c)) ? store_->Find(ChunkId(c))->marks() : Marks();
       tombstones += marks.state == ReplicaState::kTombstone;
       ASSERT_EQ(inventory.NewestGeneration(InodeId(c)), marks.generation) << step;
     }
-    ASSERT_EQ(inventory.totals().replicas, store_->List(ChunkId(), 100).size()) << step;
+    ASSERT_EQ(inventory.totals().replicas, AllReplicas(*store_).size()) << step;
     ASSERT_EQ(inventory.totals().bytes, bytes) << step;
     ASSERT_EQ(inventory.totals().tombstones, tombstones) << step;
   }
@@ -358,7 +360,7 @@ TEST_F(ReplicaStoreTest, OnlyIdleCleanReplicasAreClosed) {
   Boot(Node::Death::kProcess, 3);
   for (uint64_t c = 1; c <= 10; ++c) ASSERT_TRUE(*Run(store_->Use(store_->Find(ChunkId(c)))));
   size_t loaded = 0;
-  for (const auto& r : store_->List(ChunkId(), 100)) loaded += r->file->loaded() ? 1 : 0;
+  for (const auto& r : AllReplicas(*store_)) loaded += r->file->loaded() ? 1 : 0;
   EXPECT_EQ(loaded, 3u);
   // Bytes that are not synced keep their replica open; so does a lock that is held.
   for (uint64_t c = 11; c <= 15; ++c) Create(c, "dirty");

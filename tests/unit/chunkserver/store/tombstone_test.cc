@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/sim/world/node.h"
+#include "tests/unit/chunkserver/all_replicas.h"
 
 namespace picket::cs {
 namespace {
@@ -204,7 +205,7 @@ TEST_F(TombstoneTest, LeavesNothingBehindAmongTheLoaded) {
   ASSERT_FALSE(store_->Find(ChunkId(1)));
   for (uint64_t chunk = 2; chunk <= 6; ++chunk) NewReplica(chunk);
   size_t loaded = 0;
-  for (const ReplicaPtr& replica : store_->List(ChunkId(), 10)) loaded += replica->file->loaded();
+  for (const ReplicaPtr& replica : AllReplicas(*store_)) loaded += replica->file->loaded();
   EXPECT_EQ(loaded, 2u);
 }
 

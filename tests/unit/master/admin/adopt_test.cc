@@ -137,36 +137,6 @@ TEST_F(AdoptTest, SealedReplicasThatAgreeAreTakenOver) {
   EXPECT_EQ(none->replicas_size(), 0);
 }
 
-// A chunk that is in its file and in a snapshot, or in a snapshot alone.
-TEST_F(AdoptTest, WhatSnapshotsShowIsSaidToChange) {
-  SealIt();
-  proto::SnapshotRequest take;
-  Identify(take.mutable_mutation());
-  take.set_action(proto::SnapshotRequest::CREATE);
-  take.set_path("/");
-  take.set_name("s");
-  auto taken = Call<proto::SnapshotResponse>(proto::SNAPSHOT, take);
-  ASSERT_TRUE(taken) << taken.error().ToString();
-  LoseHistory("new and longer bytes", proto::SEALED);
-  ServeAgain();
-  const auto expect_said = [&](bool dry_run) {
-    auto adopted = Adopt(dry_run);
-    ASSERT_TRUE(adopted) << adopted.error().ToString();
-    ASSERT_EQ(adopted->replicas_size(), 3);
-    EXPECT_THAT(adopted->replicas(0).action(), StartsWith("adopt at 7.5; this also changes the snapshots"));
-  };
-  expect_said(true);
-  proto::DeleteRequest remove;
-  Identify(remove.mutable_mutation());
-  remove.set_path("/f");
-  remove.set_skip_trash(true);
-  ASSERT_TRUE(Call<proto::DeleteResponse>(proto::DELETE, remove));
-  world.RunFor(5s);
-  expect_said(true);
-  expect_said(false);
-  EXPECT_EQ(Counted(), 3u);
-}
-
 TEST_F(AdoptTest, AnOpenFileIsLeftToLeaseRecovery) {
   LoseHistory("written by the other", proto::OPEN);
   ServeAgain();
@@ -206,6 +176,7 @@ TEST_F(AdoptTest, AReplicaWithoutARecordFromBeforeIsNoOrphan) {
   const uint64_t unknown = Version(1, 900).value;
   disk(0).replicas[unknown] = replica(0, chunk);
   disk(0).replicas[unknown].version = Version(1, 901).value;
+  disk(0).replicas[unknown].bytes = "no copy of another chunk";
   LoseHistory("new and longer bytes", proto::SEALED);
   ServeAgain();
   auto dry = Adopt(true);
@@ -220,7 +191,10 @@ TEST_F(AdoptTest, DiscardedReplicasGoToQuarantineByExactVersion) {
   SealIt();
   LoseHistory("new and longer bytes", proto::SEALED);
   ServeAgain();
-  // The chunk is missing as long as nobody has decided: the start is not over, and nothing is deleted.
+  proto::SafeModeRequest enter;
+  Identify(enter.mutable_mutation());
+  enter.set_action(proto::SafeModeRequest::ENTER);
+  ASSERT_TRUE(Call<proto::SafeModeResponse>(proto::SAFE_MODE, enter));
   auto early = Adopt(false, true);
   ASSERT_FALSE(early);
   EXPECT_EQ(early.error().code, Code::kSafeMode);
@@ -275,12 +249,13 @@ TEST(AdoptPlan, OnlyTheNewestAndOnlyWhatAgrees) {
   EXPECT_EQ(taken.record.minted(), Version(3, 2).value);
   EXPECT_EQ(taken.record.length(), 20u);
   EXPECT_THAT(PlanAdoption(&record, {a, Sealed(2, Version(3, 2), 20, 8)}, 4).why, HasSubstr("differ"));
-  EXPECT_THAT(PlanAdoption(&record, {Sealed(1, Version(3, 2), 9, 7)}, 4).why, HasSubstr("shorter"));
+  EXPECT_EQ(PlanAdoption(&record, {Sealed(1, Version(3, 2), 9, 7)}, 4).record.length(), 9u);
   EXPECT_THAT(PlanAdoption(&record, {a}, 3).why, HasSubstr("epoch"));
   EXPECT_THAT(PlanAdoption(nullptr, {a}, 4).why, HasSubstr("no record"));
   Replica open = Sealed(4, Version(3, 3), 25, 0);
   open.state = proto::OPEN;
-  EXPECT_THAT(PlanAdoption(&record, {a, open}, 4).why, HasSubstr("has the file as closed"));
+  const Adoption reopened = PlanAdoption(&record, {a, open}, 4);
+  EXPECT_TRUE(reopened.possible && !reopened.record.sealed());
   record::Chunk garbage = record;
   garbage.set_inode(0);
   EXPECT_FALSE(PlanAdoption(&garbage, {a}, 4).possible);

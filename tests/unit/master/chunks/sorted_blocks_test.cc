@@ -1,5 +1,5 @@
 // The collection behind the location map, against the standard one.
-#include "master/chunks/sorted_blocks.h"
+#include "common/base/sorted_blocks.h"
 
 #include <gtest/gtest.h>
 
@@ -74,11 +74,11 @@ TEST(SortedBlocks, TakesWhatComesInOrderFromSeveralSides) {
 }
 
 TEST(SortedBlocks, StopsWhereItIsTold) {
-  SortedBlocks<ChunkId> blocks;
-  for (uint64_t chunk = 1; chunk <= 1000; ++chunk) blocks.Insert(ChunkId(chunk));
+  Blocks blocks;
+  for (uint64_t chunk = 1; chunk <= 1000; ++chunk) blocks.Insert({ChunkId(chunk)});
   uint64_t last = 0;
-  blocks.Above(ChunkId(300), [&](ChunkId chunk) {
-    last = chunk.value;
+  blocks.Above(ChunkId(300), [&](const Item& item) {
+    last = item.chunk.value;
     return last < 700;
   });
   EXPECT_EQ(last, 700u);

@@ -263,19 +263,19 @@ TEST_F(OpenFilesTest, RenewAndExpiry) {
   EXPECT_EQ(renew(kClient + 1)->lost_inodes_size(), 2);
   world.RunFor(59s);
   using Limit = SessionTable::Limit;
-  EXPECT_TRUE(half().sessions.Expired(Limit::kSoft, 10).empty());
+  EXPECT_EQ(half().sessions.Expired(Limit::kSoft).count, 0u);
   EXPECT_EQ(renew(kClient)->lost_inodes_size(), 0);
   world.RunFor(59s);
-  EXPECT_TRUE(half().sessions.Expired(Limit::kSoft, 10).empty());
+  EXPECT_EQ(half().sessions.Expired(Limit::kSoft).count, 0u);
   world.RunFor(2s);
-  EXPECT_EQ(half().sessions.Expired(Limit::kSoft, 10).size(), 2u);
-  EXPECT_EQ(half().sessions.Expired(Limit::kSoft, 1).size(), 1u);
-  EXPECT_TRUE(half().sessions.Expired(Limit::kHard, 10).empty());
+  EXPECT_EQ(half().sessions.Expired(Limit::kSoft).count, 2u);
+  EXPECT_EQ(half().sessions.Expired(Limit::kSoft).oldest, InodeId(a->status().inode()));
+  EXPECT_EQ(half().sessions.Expired(Limit::kHard).count, 0u);
   world.RunFor(1200s);
-  EXPECT_EQ(half().sessions.Expired(Limit::kHard, 10).size(), 2u);
+  EXPECT_EQ(half().sessions.Expired(Limit::kHard).count, 2u);
   // HDFS-2812: a master that comes back counts every lease as just renewed.
   Restart();
-  EXPECT_TRUE(half().sessions.Expired(Limit::kSoft, 10).empty());
+  EXPECT_EQ(half().sessions.Expired(Limit::kSoft).count, 0u);
   EXPECT_EQ(half().sessions.open_count(), 2u);
   EXPECT_EQ(half().sessions.Find(InodeId(a->status().inode()))->holder(), ClientId(kClient));
   ASSERT_TRUE(Close(*a));

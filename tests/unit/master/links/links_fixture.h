@@ -1,4 +1,4 @@
-// Requests in text format, as different users and mounts, for the tests of docs/protocol/links.md.
+// Requests in text format, as different users and mounts, for the tests of docs/protocol/namespace.md.
 #pragma once
 
 #include <fmt/format.h>

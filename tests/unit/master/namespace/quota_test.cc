@@ -47,12 +47,12 @@ class QuotaTest : public MetadataTest {
     Mkdir("/big");
     Entry top = *m.names.Resolve(*Path::Parse("/big"));
     size_t made = 1;
-    for (int d = 0; made <= Quotas::kCountedAtOnce; ++d) {
+    for (int d = 0; made <= 10 * Quotas::kCountedAtOnce; ++d) {
       Batch batch;
       Entry directory = m.names.NewInode(&batch, kDirectoryInode, {"ann", "staff", 0755});
       m.names.Link(&batch, top.id, "d" + std::to_string(d), &directory);
       ++made;
-      for (int f = 0; f < 20'000; ++f, ++made) {
+      for (int f = 0; f < 4'000; ++f, ++made) {
         Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
         m.names.Link(&batch, directory.id, "f" + std::to_string(f), &file);
       }
@@ -277,8 +277,19 @@ TEST_F(QuotaTest, ALargeTreeInTheTrashIsReleasedInTheBackground) {
   const size_t made = MakeBig();
   ASSERT_TRUE(Delete("/big", true));
   ASSERT_TRUE(world.RunUntil([this] { return half().names.quotas().unreleased().empty(); }, 1min));
-  EXPECT_GT(half().names.quotas().all().size(), 1u) << "it was counted by accounts";
   EXPECT_EQ(Use("/").in_trash().names(), made);
+  world.RunFor(3 * AccountKeeper::kKeptFor);
+  EXPECT_EQ(half().names.quotas().all().size(), 2u) << "the tree has an account, which stays in the trash";
+}
+
+TEST_F(QuotaTest, AnAccountGoesWhenNothingIsChargedToIt) {
+  MakeBig();
+  ASSERT_TRUE(Limit("/big", 1'000'000, std::nullopt));
+  EXPECT_EQ(half().names.quotas().all().size(), 1u);
+  ASSERT_TRUE(Limit("/big", std::nullopt, std::nullopt));
+  world.RunFor(3 * AccountKeeper::kKeptFor);
+  EXPECT_TRUE(half().names.quotas().all().empty());
+  CheckMetadata(half());
 }
 
 TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {
@@ -294,6 +305,7 @@ TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {
   }
   ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(files))));
   ASSERT_TRUE(Limit("/q", kFiles + 3, std::nullopt));
+  ASSERT_TRUE(Limit("/q/d", std::nullopt, std::nullopt));  // the account that its move would wait for
   proto::SnapshotRequest snapshot;
   snapshot.set_action(proto::SnapshotRequest::CREATE);
   Identify(snapshot.mutable_mutation());

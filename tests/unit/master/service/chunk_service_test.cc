@@ -417,17 +417,15 @@ TEST_F(ChunkTest, NothingIsDeletedOnTheWordOfWhatIsNotDurable) {
   EXPECT_EQ(ReplicasOf(grant.token().chunk()), 0u);
 }
 
-TEST_F(ChunkTest, GarbageOfADeadServerWaitsForIt) {
+TEST_F(ChunkTest, GarbageOfADeadServerWaitsUntilItIsGivenUp) {
   const proto::WriteGrant grant = WriteFile("/f", "hello");
   const uint64_t chunk = grant.token().chunk();
   server_node(0).Crash(sim::Node::Death::kProcess);
   Delete("/f");
-  world.RunFor(3min);
-  EXPECT_EQ(ReplicasOf(chunk), 1u);
+  world.RunFor(85s);
   EXPECT_EQ(Report().garbage_chunks(), 1u);
-  StartServer(0);
-  world.RunFor(60s);
-  EXPECT_EQ(ReplicasOf(chunk), 0u);
+  world.RunFor(1min);
+  EXPECT_EQ(ReplicasOf(chunk), 1u);
   EXPECT_EQ(Report().garbage_chunks(), 0u);
 }
 

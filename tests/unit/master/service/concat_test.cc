@@ -164,6 +164,7 @@ TEST_F(ConcatTest, ARetryMovesNothingTwiceAlsoAfterARestart) {
 }
 
 TEST_F(ConcatTest, OneBatchIsBounded) {
+  world.AllowRowsPerStep(7 * Concat::kMaxChunks);
   Make("/all", {});
   Make("/a", {});
   {

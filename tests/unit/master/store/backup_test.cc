@@ -305,7 +305,7 @@ TEST_F(BackupTest, AbandonedCopiesDoNotBlockTheScheduledBackup) {
     const auto piece = *sim::RunTask(w.world, w.node, w.process().backups.NextPiece(request));
     ASSERT_EQ(piece.has_value(), id <= BackupService::kMaxBackups);
   }
-  EXPECT_TRUE(*sim::RunTask(w.world, w.node, w.process().backups.NextPiece(request, /*scheduled=*/true)));
+  EXPECT_TRUE(*sim::RunTask(w.world, w.node, w.process().backups.NextPiece(request, BackupService::Reader::kSchedule)));
 }
 
 TEST_F(BackupTest, OneThatNobodyGoesOnWithIsForgotten) {

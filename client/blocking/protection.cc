@@ -1,0 +1,112 @@
+// Implements picket/protection.h.
+#include "picket/protection.h"
+
+#include <utility>
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/security/connect.h"
+#include "client/blocking/snapshot_change.h"
+#include "client/blocking/text_checks.h"
+#include "client/core/snapshot_calls.h"
+#include "common/identity/restore_report_text.h"
+
+namespace picket::client {
+namespace {
+
+using SnapshotAnswer = picket::Result<proto::SnapshotResponse>;
+
+picket::Error MasterTooOldFor(const std::string& feature) {
+  return picket::Error(Code::kUnsupported, "this master is too old for " + feature).WithNextStep("upgrade the master");
+}
+
+Result<proto::SnapshotResponse> CallScheduler(const Options& options, proto::SnapshotRequest request) {
+  if (const auto valid = CheckText("path", request.path()); !valid) return PublicFailure(valid.error());
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  auto response = (*loop)->Run<SnapshotAnswer>([&request](FileSystem& files) { return files.Snapshot(request); });
+  if (response) return std::move(*response);
+  return PublicFailure(response.error().code == Code::kUnsupported ? MasterTooOldFor("snapshot schedules")
+                                                                   : response.error());
+}
+
+}  // namespace
+
+Result<> SetSnapshotSchedule(const Options& options, std::string_view directory,
+                             const std::optional<SnapshotSchedule>& schedule) {
+  proto::SnapshotRequest request;
+  request.set_action(proto::SnapshotRequest::SCHEDULE);
+  request.set_path(std::string(directory));
+  if (schedule) {
+    request.mutable_schedule()->set_every_ms(schedule->every_ms);
+    request.mutable_schedule()->set_keep(schedule->keep);
+  }
+  const auto response = CallScheduler(options, std::move(request));
+  if (!response) return std::unexpected(response.error());
+  return {};
+}
+
+Result<std::vector<SnapshotSchedule>> ListSnapshotSchedules(const Options& options, std::string_view path) {
+  proto::SnapshotRequest request;
+  request.set_action(proto::SnapshotRequest::LIST_SCHEDULES);
+  request.set_path(std::string(path));
+  const auto response = CallScheduler(options, std::move(request));
+  if (!response) return std::unexpected(response.error());
+  std::vector<SnapshotSchedule> schedules;
+  for (const proto::SnapshotSchedule& one : response->schedules()) {
+    schedules.push_back({one.every_ms(), one.keep(), one.path(), one.snapshots(), one.newest_ns(), one.failure()});
+  }
+  return schedules;
+}
+
+Result<std::vector<SnapshotChange>> ExactSnapshotDiff(const Options& options, std::string_view path,
+                                                      std::string_view from, std::string_view to, bool only_first) {
+  for (const picket::Status& valid :
+       {CheckText("path", path), CheckText("snapshot name", from), CheckText("snapshot name", to)}) {
+    if (!valid) return PublicFailure(valid.error());
+  }
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  std::vector<SnapshotChange> changes;
+  std::string cursor;
+  do {
+    const auto page = (*loop)->Run<SnapshotAnswer>([&](FileSystem& files) {
+      return snapshots::ExactDiff(files, std::string(path), std::string(from), std::string(to), cursor);
+    });
+    if (!page) return PublicFailure(page.error());
+    if (!page->exact()) return PublicFailure(MasterTooOldFor("a mirror"));
+    for (const proto::SnapshotChange& change : page->changes()) changes.push_back(PublicChange(change));
+    cursor = page->cursor();
+  } while (!cursor.empty() && (!only_first || changes.empty()));
+  return changes;
+}
+
+Result<RestoreReport> GetRestoreReport(const Options& options) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  const auto report = (*loop)->Run<picket::Result<proto::RestoreReport>>(
+      [](FileSystem& files) { return files.admin().RestoreStatus(); });
+  if (!report) return PublicFailure(report.error());
+  if (report->phase() == proto::RestoreReport::NONE) {
+    return PublicFailure(
+        picket::Error(Code::kNotFound, "this cluster has not been restored with 'picket cluster restore'"));
+  }
+  return RestoreReport{.finished = report->phase() == proto::RestoreReport::FINISHED,
+                       .waiting_for = report->waiting_for(),
+                       .source = report->source(),
+                       .revision = report->revision(),
+                       .revision_ns = report->revision_ns(),
+                       .lost_changes = report->seen_revision() - std::min(report->seen_revision(), report->revision()),
+                       .ended_sessions = report->ended_sessions(),
+                       .adopted_chunks = report->adopted_chunks(),
+                       .unquarantined_chunks = report->unquarantined_chunks(),
+                       .found_files = report->found_files(),
+                       .missing_chunks = report->missing_chunks(),
+                       .unadopted_replicas = report->unadopted_replicas(),
+                       .damaged_files = {report->damaged_files().begin(), report->damaged_files().end()},
+                       .reverted_files = {report->reverted_files().begin(), report->reverted_files().end()},
+                       .absent_servers = {report->absent_servers().begin(), report->absent_servers().end()},
+                       .warnings = {report->warnings().begin(), report->warnings().end()},
+                       .text = DescribeRestore(*report)};
+}
+
+}  // namespace picket::client

@@ -1,0 +1,11 @@
+// How many metadata rows the masters of this process have read, on their one executor. The simulator fails a step that
+// reads too many (I462).
+#pragma once
+
+#include <cstdint>
+
+namespace picket {
+
+inline uint64_t rows_read = 0;
+
+}  // namespace picket

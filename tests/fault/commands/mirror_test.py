@@ -1,0 +1,181 @@
+"""picket mirror, cp and sync between two secure clusters."""
+
+import os
+import pathlib
+import re
+import signal
+import subprocess
+from typing import Any
+
+from harness import (EXIT_CONFLICT, EXIT_USAGE, MIB, Cluster, ClusterTest, Result, background, eventually, freeze,
+                     main)
+from tree_state import hard_links, stored_nodes, write_sparse
+
+EXIT_PERMISSION = 4
+
+
+class Secure(Cluster):
+    def up(self) -> Any:
+        return self.ok("dev", "up", "--secure", f"--chunkservers={self.chunkservers}", *self.settings)
+
+
+class TwoClusters(ClusterTest):
+    chunkservers = 1
+    cluster_class = Secure
+    settings: dict[str, Any] = {"master_default_replication": "1", "master_min_write_replicas": "1",
+                                "master_soft_limit": "3s", "master_default_chunk_size": MIB}
+    remote: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.remote = cls._make("remote", cls.addClassCleanup)
+
+    def setUp(self) -> None:
+        self.top = "/" + self.id().rpartition(".")[2][:30]
+        status = self.remote.status()
+        self.uri = f"picket://{status['master']}{self.top}"
+        self.credentials = status["credentials"]
+        self.there = [self.top, self.uri, f"--target-credentials={self.credentials}"]
+        self.back = [self.uri, self.top, f"--source-credentials={self.credentials}"]
+        self.cluster.ok("mkdir", "-p", f"{self.top}/d/e")
+        self.put("d/f", b"first")
+
+    def put(self, name: str, content: bytes) -> None:
+        self.cluster.ok("put", "-f", "-", f"{self.top}/{name}", stdin=content)
+
+    def mirror(self, *options: str, code: int = 0) -> Result:
+        return self.cluster.run("mirror", *self.there, *options, code=code)
+
+    @staticmethod
+    def state(cluster: Cluster, top: str) -> Any:
+        nodes = stored_nodes(cluster.ok("ls", "-R", top, "--json").json["entries"], top)
+        files = [f"{top}/{name}" for name, node in sorted(nodes.items()) if node.kind == "file"]
+        own = [cluster.ok(*command, "-R", top).out.replace(top, "") for command in (["getfacl"], ["getfattr", "-d"])]
+        return nodes, hard_links(nodes), hash(cluster.ok("cat", *files).raw), own
+
+    def assert_mirrored(self, *options: str) -> str:
+        """Runs a round, and returns the path of its snapshot."""
+        content: str = self.mirror("--json", *options).json["content"]
+        self.assertEqual(self.state(self.remote, content), self.state(self.cluster, content))
+        self.assertEqual(self.state(self.remote, self.top), self.state(self.cluster, self.top))
+        return content
+
+    def test_cp_and_sync_need_the_other_clusters_credentials(self) -> None:
+        self.cluster.run("cp", "-r", self.top, self.uri, code=EXIT_PERMISSION)
+        self.cluster.ok("cp", "-r", *self.there)
+        self.assertEqual(self.remote.ok("cat", f"{self.top}/d/f").out, "first")
+        self.put("d/f", b"other")
+        self.remote.ok("touch", f"{self.top}/obsolete")
+        self.cluster.ok("sync", "-a", "--delete", f"picket:{self.top}", *self.there[1:])
+        self.assertEqual(self.state(self.remote, self.top), self.state(self.cluster, self.top))
+
+    def test_every_kind_of_change_arrives(self) -> None:
+        top, local = self.top, pathlib.Path(self.scratch, "tree")
+        local.mkdir()
+        write_sparse(local / "sparse", 40 * MIB, {20 * MIB: b"middle"})
+        self.cluster.ok("sync", "-a", str(local), f"picket:{top}/local")
+        self.put("big", os.urandom(3 * MIB))
+        first = self.assert_mirrored()
+        sparse, = self.remote.ok("stat", f"{top}/local/sparse", "--json").json["entries"]
+        self.assertLess(sparse["stored_bytes"], 2 * MIB)
+        self.assertFalse(self.mirror("--json").json["changed"])
+        inode = self.remote.ok("stat", f"{top}/big", "--json").json["entries"][0]["inode"]
+        for changes in (["ln @/d/f @/hard", "ln -s d/f @/soft", "chown ann:staff @/d/e"],
+                        ["setfacl -m user:bob:rw- @/d/f", "setfattr -n user.a -v 1 @/d"],
+                        ["mv @/big @/d/e/big", "mv @/d @/moved", "touch @/local/sparse"],
+                        ["mv @/moved/e @/e", "mv @/moved @/e/moved", "setfacl -b @/hard"],
+                        ["truncate 2 @/hard", "rm -r @/local", "touch @/local", "setfattr -x user.a @/e/moved"]):
+            with self.subTest(changes):
+                for change in changes:
+                    self.cluster.ok(*change.replace("@", top).split())
+                self.assert_mirrored()
+        self.assertEqual(self.remote.ok("stat", f"{top}/e/big", "--json").json["entries"][0]["inode"], inode)
+        snapshots = [cluster.ok("ls", "-C", f"{top}/.snapshot").out.split() for cluster in (self.cluster, self.remote)]
+        self.assertEqual(list(map(len, snapshots)), [1, 2])
+        self.assertNotIn(first, snapshots[1])
+
+    def test_a_changed_destination_is_refused_or_failed_back(self) -> None:
+        self.assert_mirrored()
+        self.remote.ok("put", "-", f"{self.top}/theirs", stdin=b"theirs")
+        self.one_line(self.mirror(code=EXIT_CONFLICT), "--overwrite")
+        self.cluster.ok("mirror", *self.back)
+        self.assertEqual(self.cluster.ok("cat", f"{self.top}/theirs").out, "theirs")
+        self.remote.ok("rm", f"{self.top}/d/f")
+        self.assert_mirrored("--overwrite")
+        self.assertEqual(self.remote.ok("ls", "-C", f"{self.top}/.snapshot/overwritten-*/d").out.count("\n"), 1)
+        self.cluster.run("mirror", self.top, f"{self.top}/d", code=EXIT_USAGE)
+
+    def test_a_paused_round_leaves_the_snapshot_and_its_successor_alone(self) -> None:
+        first = self.assert_mirrored()
+        before = self.state(self.remote, first)
+        for name in ("a", "b", "c"):
+            self.put(name, os.urandom(3 * MIB // 2))
+        with background(self.cluster.start("mirror", *self.there, "--bwlimit=200", "-t1")) as paused:
+            eventually(lambda: self.remote.run("test", "-e", f"{self.top}/a").code == 0, "the round is under way")
+            self.one_line(self.mirror(code=EXIT_CONFLICT), "another mirror")
+            freeze(paused.pid)
+            self.assertEqual(self.remote.ok("ls", "-C", f"{self.top}/.snapshot").out.split(), [first])
+            self.assertEqual(self.state(self.remote, first), before)
+            self.put("c", b"newer")
+            eventually(lambda: self.cluster.run("mirror", *self.there).code == 0, "the lock runs out", 120)
+            paused.send_signal(signal.SIGCONT)
+            self.assertNotEqual(paused.wait(120), 0)
+        self.assert_mirrored()
+
+    def kill_a_round(self) -> None:
+        self.put("big", os.urandom(2 * MIB))
+        with background(self.cluster.start("mirror", *self.there, "--bwlimit=100")):
+            eventually(lambda: self.remote.run("test", "-e", f"{self.top}/big").code == 0, "the round is under way")
+
+    def test_after_a_killed_round_hard_links_are_kept_and_a_fail_back_is_refused(self) -> None:
+        top = self.top
+        self.cluster.ok("ln", f"{top}/d/f", f"{top}/hard")
+        self.cluster.ok("touch", f"{top}/retyped")
+        self.assert_mirrored()
+        self.cluster.ok("mv", f"{top}/d", f"{top}/once")
+        self.kill_a_round()
+        self.one_line(self.cluster.run("mirror", *self.back, "--overwrite", code=EXIT_CONFLICT), "not finished")
+        for change in ("mv @/once @/twice", "rm @/retyped", "mkdir @/retyped", "setfattr -n user.a -v 1 @/retyped"):
+            self.cluster.ok(*change.replace("@", top).split())
+        self.assert_mirrored()
+
+    def test_a_refused_first_round_leaves_nothing_behind(self) -> None:
+        self.remote.ok("ln", "-s", "elsewhere", self.top)
+        self.assertIn("is a symbolic link", self.mirror(code=EXIT_CONFLICT).err)
+        self.remote.ok("rm", self.top)
+        self.remote.ok("mkdir", "-p", f"{self.top}/other")
+        before = self.remote.ok("ls", "-C", "/").out
+        self.assertIn("not empty", self.mirror(code=EXIT_CONFLICT).err)
+        self.assertEqual(self.remote.ok("ls", "-C", "/").out, before)
+
+    def test_a_snapshot_that_was_made_again_is_no_base(self) -> None:
+        lock = f"--lock={self.top}.lock"
+        name = self.assert_mirrored(lock).rpartition("/")[2]
+        self.remote.ok("test", "-e", f"{self.top}.lock")
+        self.cluster.ok("snapshot", "rm", self.top, name)
+        self.put("d/f", b"other")
+        self.cluster.ok("snapshot", "create", self.top, name)
+        self.one_line(self.mirror(lock, code=EXIT_CONFLICT), "no snapshot in common")
+        self.assert_mirrored(lock, "--overwrite")
+
+    def test_continuously_with_metrics(self) -> None:
+        metrics = pathlib.Path(self.scratch, "mirror.prom")
+        with background(self.cluster.start("mirror", *self.there, "--every=200ms", f"--metrics-file={metrics}",
+                                           stdout=subprocess.DEVNULL)) as mirror:
+            eventually(metrics.exists, "the first round ends")
+            self.put("d/f", b"second")
+            eventually(lambda: self.remote.run("cat", f"{self.top}/d/f").out == "second", "the change arrives")
+            self.assertRegex(metrics.read_text(), r"(?m)^picket_mirror_lag_seconds\{source=.*\} \d")
+            self.remote.ok("admin", "safemode", "enter")
+            try:
+                eventually(lambda: re.search(r"(?m)^picket_mirror_failing.* 1$", metrics.read_text()), "a round fails")
+            finally:
+                self.remote.ok("admin", "safemode", "leave")
+            eventually(lambda: re.search(r"(?m)^picket_mirror_failing.* 0$", metrics.read_text()), "it goes on", 120)
+            mirror.terminate()
+            self.assertEqual(mirror.wait(60), 128 + signal.SIGTERM)
+
+
+if __name__ == "__main__":
+    main()
