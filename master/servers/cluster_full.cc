@@ -18,7 +18,7 @@ std::optional<Error> ClusterFull(const ServerTable& servers, size_t needed, uint
       continue;
     }
     ++live;
-    if (server.space.free_bytes() >= chunk_bytes) {
+    if (server.free_for_replicas() >= chunk_bytes) {
       ++fit;
     } else if (server.no_room.empty() && server.space.total_bytes() > 0) {
       ++full;

@@ -184,7 +184,7 @@ void ServerTable::NoteSlow(ServerId id) {
 uint64_t ServerTable::RoomOf(const Server& server) const {
   const bool lately = server.refused && env_.Now() - *server.refused < options_.dead_after;
   const bool refuses = lately && !PICKET_MUTANT(refusal_noted);
-  return refuses ? 0 : server.space.free_bytes() - std::min(server.space.free_bytes(), server.archive_reserve);
+  return refuses ? 0 : server.free_for_replicas();
 }
 
 void ServerTable::SetArchiveReserve(ServerId id, uint64_t bytes) {

@@ -3,6 +3,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -69,6 +70,8 @@ struct Server {
 
   uint64_t archive_reserve = 0;
 
+  // What it has reported as free, less what the metadata archive needs.
+  uint64_t free_for_replicas() const { return space.free_bytes() - std::min(space.free_bytes(), archive_reserve); }
   uint64_t incoming_bytes() const { return bytes_to_copy + earlier_bytes_to_copy; }
   bool has_lost_all_disks() const { return space.disks() == proto::Space::DISKS_FAILED; }
   // A server that cannot write cannot store a new master's epoch, and so may not report its replicas.

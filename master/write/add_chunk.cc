@@ -131,7 +131,7 @@ Status AddChunk::CheckNotFull(const Entry& file) {
   const bool outdated = std::ranges::any_of(servers_.all(), [&](const auto& s) {
     const Liveness liveness = servers_.LivenessOf(s.second);
     // A server with room may only be restarting.
-    if (liveness == Liveness::kSuspect) return s.second.space.free_bytes() >= file.inode.chunk_size();
+    if (liveness == Liveness::kSuspect) return s.second.free_for_replicas() >= file.inode.chunk_size();
     return s.second.heard <= since && liveness == Liveness::kLive;
   });
   if (outdated) full->retry_after_ms = 500;

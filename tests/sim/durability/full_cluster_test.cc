@@ -59,5 +59,25 @@ TEST_F(FullCluster, TooFewServersForAnOpenFileNameTheSetting) {
   EXPECT_THAT(flushed.error().message, testing::HasSubstr("min_write_replicas"));
 }
 
+// Each server has room for exactly one more chunk, but owes a part of it to the metadata archive.
+class FullButForTheArchive : public Scene {
+ protected:
+  static Cluster::Shape Shape() {
+    Cluster::Shape shape{.chunkservers = 3, .capacity_bytes = kChunk};
+    shape.master.archive_copies = 3;
+    return shape;
+  }
+  FullButForTheArchive() : Scene(Shape(), 11) { world_.RunFor(1min); }
+
+  static constexpr uint64_t kChunk = 4 << 20;
+};
+
+// A mount waits for missing servers without a limit, but not for space.
+TEST_F(FullButForTheArchive, IsCalledFull) {
+  const auto put = Do(fs_->WriteFile("/new", PatternBuffer(1, 0, 100'000), {.chunk_size = kChunk}));
+  ASSERT_EQ(CodeOf(put), Code::kNotEnoughReplicas);
+  EXPECT_EQ(put.error().detail, ErrorDetail::kClusterFull);
+}
+
 }  // namespace
 }  // namespace picket::sim
