@@ -256,6 +256,7 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   options.security_number = [this] { return credentials.number(); };
   options.learn_security = [this](const std::string& bytes) { credentials.Learn(bytes); };
   options.describe_disks = [this] { return disks.Describe(); };
+  options.changes_since = [this](uint64_t session) { return standbys->ChangesSince(session); };
   const auto dirs = [this] {
     std::vector<std::string> paths;
     for (const cs::DiskPtr& disk : store.disks()) {

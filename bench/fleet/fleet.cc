@@ -1,6 +1,8 @@
 #include "bench/fleet/fleet.h"
 
+#include "common/base/replica_digest.h"
 #include "common/identity/server_proof.h"
+#include "master/chunks/location_map.h"
 #include "proto/disks.pb.h"
 
 namespace picket::bench {
@@ -55,7 +57,9 @@ Task<> Fleet::KeepStandbyInformed(Fleet* self, uint64_t index, Endpoint standby)
     report.set_session(1);
     report.set_sequence(sequence);
     for (; number <= shape.last() && report.replicas_size() < int{kPageReplicas}; number = shape.Next(index, number)) {
-      self->Describe(number, report.add_replicas());
+      proto::ReplicaReport* const told = report.add_replicas();
+      self->Describe(number, told);
+      self->servers_[index].standby_digest += ReplicaDigest(ChunkId(told->chunk()), FromReport({}, 0, *told), told->length());
     }
     report.set_last_page(!listed && number > shape.last());
     std::string message = report.SerializeAsString();
@@ -155,14 +159,48 @@ Task<Status> Fleet::Register(Server* server) {
   server->session = registered->session();
   server->period = std::chrono::milliseconds(registered->heartbeat_ms());
   server->beat = 0;
+  server->may_confirm = registered->standby_session() != 0;
   ++registered_;
   co_return Status();
 }
 
+Task<Result<proto::ChunkReportResponse>> Fleet::Deliver(Server* server, const proto::ChunkReportRequest* page) {
+  for (int attempt = 1;; ++attempt) {
+    auto taken = co_await Tell<proto::ChunkReportResponse>(server, proto::CHUNK_REPORT, *page);
+    if (taken) co_return taken;
+    if (taken.error().code == Code::kWaitingFor) {  // others report first
+      const auto pause = static_cast<uint64_t>(taken.error().retry_after_ms);
+      co_await env_.Sleep(std::chrono::milliseconds(pause / 2 + env_.Random() % (pause + 1)));
+      attempt = 0;
+    } else if (attempt == kPageAttempts || !IsRetryable(taken.error().code)) {
+      co_return taken;
+    }
+  }
+}
+
+// A real server walks its replicas for the digest, on its own machine. Here that would share the master's cores.
+Task<Result<bool>> Fleet::Confirm(Server* server) {
+  proto::ChunkReportRequest report;
+  report.set_server(IdOf(server->index).value);
+  report.set_session(server->session);
+  report.set_last(true);
+  report.set_omitted_digest(server->standby_digest);
+  const auto taken = co_await Deliver(server, &report);
+  if (!taken) co_return Fail(taken.error());
+  co_return !taken->unconfirmed();
+}
+
 Task<Status> Fleet::Report(Server* server) {
+  const uint64_t first_page = server->may_confirm ? 1 : 0;
+  if (server->may_confirm) {
+    const auto confirmed = co_await Confirm(server);
+    if (!confirmed) co_return Fail(confirmed.error());
+    if (*confirmed && !std::exchange(server->reported, true)) ++reported_;
+    if (*confirmed) co_return Status();
+  }
   uint64_t number = shape_.Next(server->index, 0);
   proto::ChunkReportRequest report;  // its memory serves every page
-  for (uint64_t page = 0; number <= shape_.last() || page == 0; ++page) {
+  for (uint64_t page = first_page; number <= shape_.last() || page == first_page; ++page) {
     report.Clear();
     report.set_server(IdOf(server->index).value);
     report.set_session(server->session);
@@ -173,19 +211,8 @@ Task<Status> Fleet::Report(Server* server) {
       number = shape_.Next(server->index, number);
     }
     report.set_last(number > shape_.last());
-    const auto count = static_cast<uint64_t>(report.replicas_size());
-    for (int attempt = 1;; ++attempt) {
-      auto taken = co_await Tell<proto::ChunkReportResponse>(server, proto::CHUNK_REPORT, report);
-      if (taken) break;
-      if (taken.error().code == Code::kWaitingFor) {  // others report first
-        const auto pause = static_cast<uint64_t>(taken.error().retry_after_ms);
-        co_await env_.Sleep(std::chrono::milliseconds(pause / 2 + env_.Random() % (pause + 1)));
-        attempt = 0;
-        continue;
-      }
-      if (attempt == kPageAttempts || !IsRetryable(taken.error().code)) co_return Fail(taken.error());
-    }
-    replicas_ += count;
+    if (const auto taken = co_await Deliver(server, &report); !taken) co_return Fail(taken.error());
+    replicas_ += static_cast<uint64_t>(report.replicas_size());
   }
   if (!std::exchange(server->reported, true)) ++reported_;
   co_return Status();

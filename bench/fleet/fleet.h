@@ -55,12 +55,17 @@ class Fleet {
     uint64_t beat = 0;
     Nanos period{};
     bool reported = false;
+    uint64_t standby_digest = 0;  // of all that the standby was told
+    bool may_confirm = false;     // the master has that
   };
   static ServerId IdOf(uint64_t index) { return ServerId(index + 1); }
 
   static Task<> Live(Fleet* self, Server* server);
   Task<Status> Register(Server* server);
   Task<Status> Report(Server* server);
+  // A short report. False: the master needs a full one, from page 1 on.
+  Task<Result<bool>> Confirm(Server* server);
+  Task<Result<proto::ChunkReportResponse>> Deliver(Server* server, const proto::ChunkReportRequest* page);
   Task<Status> Beat(Server* server);
   static Task<> KeepStandbyInformed(Fleet* self, uint64_t index, Endpoint standby);
   template <class Response, class Request>

@@ -81,9 +81,13 @@ Task<Status> MetadataMaker::Make(std::string dir, Shape shape) {
   PICKET_CO_TRY(co_await tables_->names.Open());
   PICKET_CO_TRY(co_await MakeDirectories(shape));
   const uint64_t inodes = tables_->names.inode_count() + shape.files();
+  PICKET_CO_TRY(co_await TakeOutRows());
   for (const std::string_view table : {keys::kShares, keys::kChunks, keys::kDentries, keys::kFileChunks, keys::kInodes}) {
     if (table != keys::kShares || shape.coded) PICKET_CO_TRY(co_await WriteTable(table, shape));
   }
+  MetaDatabase::Write rest;
+  for (const auto& [key, value] : taken_out_) rest.Put(key, value);
+  PICKET_CO_TRY(tables_->store.database()->Commit(rest, /*sync=*/false));
   Batch counter;
   counter.Put(keys::Counter("inodes"), keys::EncodeU64(inodes));
   if (auto staged = tables_->store.Stage(std::move(counter)); !staged) co_return Fail(staged.error());
@@ -112,6 +116,23 @@ Task<Status> MetadataMaker::MakeDirectories(Shape shape) {
   co_return co_await tables_->store.ReadBarrier();
 }
 
+// A table file with rows of several kinds overlaps all that is written later, which LevelDB then rewrites at each level.
+Task<Status> MetadataMaker::TakeOutRows() {
+  MetaDatabase& database = *tables_->store.database();
+  database.CompactAll();  // rows and their removal must be in different files, which are then merged
+  MetaDatabase::Write removal;
+  {
+    MetaDatabase::Cursor rows = database.Read();
+    for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
+      taken_out_.emplace(rows.key(), rows.value());
+      removal.Remove(rows.key());
+    }
+  }
+  PICKET_CO_TRY(database.Commit(removal, /*sync=*/false));
+  database.CompactAll();
+  co_return Status();
+}
+
 // Straight into the database, in the order of the keys and without a log, so that LevelDB has nothing to compact.
 Task<Status> MetadataMaker::WriteTable(std::string_view table, Shape shape) {
   const auto add = table == keys::kDentries || table == keys::kInodes ? &MetadataMaker::AddName : &MetadataMaker::AddChunks;
@@ -120,7 +141,11 @@ Task<Status> MetadataMaker::WriteTable(std::string_view table, Shape shape) {
     Batch batch;
     (this->*add)(file, shape, &batch);
     for (const Batch::Row& row : batch.rows()) {
-      if (row.key.starts_with(table)) write.Put(row.key, *row.value);
+      if (!row.key.starts_with(table)) continue;
+      for (; !taken_out_.empty() && taken_out_.begin()->first <= row.key; taken_out_.erase(taken_out_.begin())) {
+        write.Put(taken_out_.begin()->first, taken_out_.begin()->second);
+      }
+      write.Put(row.key, *row.value);
     }
     if (write.size() < kWriteBytes && file + 1 < shape.files()) continue;
     PICKET_CO_TRY(tables_->store.database()->Commit(write, /*sync=*/false));

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -71,12 +72,15 @@ class MetadataMaker {
  private:
   struct Tables;
   Task<Status> MakeDirectories(Shape shape);
+  // Empties the database into taken_out_.
+  Task<Status> TakeOutRows();
   Task<Status> WriteTable(std::string_view table, Shape shape);
   void AddName(uint64_t number, const Shape& shape, Batch* batch);
   void AddChunks(uint64_t number, const Shape& shape, Batch* batch);
 
   Env& env_;
   std::unique_ptr<Tables> tables_;
+  std::map<std::string, std::string> taken_out_;  // and not yet written again
   std::vector<InodeId> directories_;
 };
 

@@ -1,6 +1,7 @@
 #include "chunkserver/control/registrar.h"
 
 #include "common/base/mutation.h"
+#include "common/base/replica_digest.h"
 
 namespace picket::cs {
 
@@ -76,7 +77,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   state_.SeeRevision(epoch, registered->revision());
   verifier_.LearnClock(registered->wall_ns(), sent);
   if (registered->has_keys()) PICKET_CO_TRY(verifier_.Learn(registered->keys()));
-  PICKET_CO_TRY(co_await ReportAll(registered->session()));
+  PICKET_CO_TRY(co_await ReportAll(registered->session(), options_.changes_since(registered->standby_session())));
   MasterSession session;
   session.number = registered->session();
   session.standbys.assign(registered->standbys().begin(), registered->standbys().end());
@@ -84,22 +85,18 @@ Task<Result<MasterSession>> Registrar::Register() {
   co_return session;
 }
 
-Task<Status> Registrar::ReportAll(uint64_t session) {
-  ChunkId after;
-  const bool short_pages = env_.Buggify("short_pages");
-  for (uint64_t page = 0;;) {
-    const size_t most = short_pages ? 2 : page == 0 ? kFirstPageReplicas : kPageReplicas;
-    proto::ChunkReportRequest report;
-    report.set_server(self_.server.value);
-    report.set_session(session);
-    report.set_page(page);
-    ChunkId next = after;
-    for (const ListedReplica& listed : store_.List(&next, most)) {
-      if (!listed.busy || PICKET_MUTANT(report_settled)) {
-        *report.add_replicas() = ReplicaStore::Report(listed.slot, listed.length, self_.incarnation);
-        continue;
-      }
-      const ReplicaPtr busy = store_.Find(listed.slot.chunk);
+Task<bool> Registrar::AddReplicas(Listing* listing, size_t most, proto::ChunkReportRequest* page) {
+  const ChunkId from = listing->after;
+  const std::vector<ListedReplica> replicas = store_.List(&listing->after, most);
+  const bool last = !listing->after;
+  std::set<ChunkId> untold;
+  if (listing->untold) untold = listing->untold->Between(from, last ? ChunkId(UINT64_MAX) : listing->after);
+  for (const ChunkId chunk : untold) page->add_outdated(chunk.value);
+  for (const ListedReplica& listed : replicas) {
+    const Slot& slot = listed.slot;
+    if (listed.busy && !PICKET_MUTANT(report_settled)) {
+      if (listing->untold) page->add_outdated(slot.chunk.value);
+      const ReplicaPtr busy = store_.Find(slot.chunk);
       if (!busy) continue;
       if (busy->busy()) {
         FifoLock::Ticket ticket = busy->lock().Enqueue();
@@ -107,27 +104,52 @@ Task<Status> Registrar::ReportAll(uint64_t session) {
       }
       const ReplicaState state = busy->marks().state;
       if (state == ReplicaState::kNone || state == ReplicaState::kTombstone) continue;
-      *report.add_replicas() = ReplicaStore::Report(*busy, self_.incarnation);
+      *page->add_replicas() = ReplicaStore::Report(*busy, self_.incarnation);
+    } else if (listing->untold && slot.state == ReplicaState::kSealed && !untold.contains(slot.chunk)) {
+      listing->omitted_digest += ReplicaDigest(slot.chunk, slot, listed.length);
+    } else {
+      *page->add_replicas() = ReplicaStore::Report(slot, listed.length, self_.incarnation);
     }
-    const bool last = !next;
+  }
+  co_return last;
+}
+
+Task<Status> Registrar::ReportAll(uint64_t session, std::shared_ptr<const ChangeLog> untold) {
+  Listing delivered{std::move(untold)};
+  const bool short_pages = env_.Buggify("short_pages");
+  for (uint64_t page = 0;;) {
+    const size_t most = short_pages ? 2 : page == 0 ? kFirstPageReplicas : kPageReplicas;
+    proto::ChunkReportRequest report;
+    report.set_server(self_.server.value);
+    report.set_session(session);
+    report.set_page(page);
+    Listing next = delivered;
+    bool last = co_await AddReplicas(&next, most, &report);
+    for (int step = 1; next.untold && !last && step < kStepsPerShortPage; ++step) {
+      if (std::cmp_greater_equal(report.replicas_size(), most)) break;
+      co_await env_.Sleep(0ns);
+      last = co_await AddReplicas(&next, most, &report);
+    }
     report.set_last(last);
-    if (Status taken = co_await Deliver(std::move(report)); !taken) {
-      if (taken.error().code != Code::kWaitingFor) co_return taken;
+    if (last && next.untold) report.set_omitted_digest(next.omitted_digest);
+    const auto taken = co_await Deliver(std::move(report));
+    if (!taken) {
+      if (taken.error().code != Code::kWaitingFor) co_return Fail(taken.error());
       // Others report first. What this page said may have changed when its turn comes.
       const auto pause = static_cast<uint64_t>(std::max<uint32_t>(taken.error().retry_after_ms, 100));
       co_await env_.Sleep(std::chrono::milliseconds(pause / 2 + env_.Random() % pause));
       continue;
     }
-    if (last) co_return Status();
-    after = next;
+    if (last && !taken->unconfirmed()) co_return Status();
+    delivered = last ? Listing() : std::move(next);
     ++page;
   }
 }
 
-Task<Status> Registrar::Deliver(proto::ChunkReportRequest page) {
+Task<Result<proto::ChunkReportResponse>> Registrar::Deliver(proto::ChunkReportRequest page) {
   for (int attempt = 1;; ++attempt) {
     auto taken = co_await Tell<proto::ChunkReportResponse>(proto::CHUNK_REPORT, page, kPageTimeout);
-    if (taken) co_return Status();
+    if (taken) co_return taken;
     const Code code = taken.error().code;
     if (attempt == kPageAttempts || code == Code::kWaitingFor || !IsRetryable(code)) {
       co_return Fail(std::move(taken).error());

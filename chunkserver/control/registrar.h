@@ -8,6 +8,7 @@
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/fence/fence.h"
 #include "chunkserver/fence/token_verifier.h"
+#include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/master_channel.h"
@@ -32,6 +33,7 @@ class Registrar {
     std::function<uint64_t()> security_number;
     std::function<void(const std::string&)> learn_security;
     std::function<proto::Space()> describe_disks;  // DiskKeeper::Describe
+    std::function<std::shared_ptr<const ChangeLog>(uint64_t)> changes_since;  // StandbyReports::ChangesSince
   };
   Registrar(Env& env, const Self& self, const ClusterSecret& secret, ServerState& state, ReplicaStore& store,
             MasterChannel& master, TokenVerifier& verifier, Options options)
@@ -49,7 +51,8 @@ class Registrar {
   Task<Result<MasterSession>> Register();
   // Every replica, in pages. An order that was judged by an older mark and is still under way is waited for: no
   // delete of an old master takes a replica away that the new one was told of (F13).
-  Task<Status> ReportAll(uint64_t session);
+  // With `untold`, what the master was not told as a standby, the report is a short one if the master can confirm it.
+  Task<Status> ReportAll(uint64_t session, std::shared_ptr<const ChangeLog> untold = nullptr);
   Task<proto::Space> Space();
   const Options& options() const { return options_; }
   // Asks the master, with the proof that a server of the cluster speaks.
@@ -72,8 +75,18 @@ class Registrar {
   static constexpr Nanos kPageTimeout = 20s;  // pages of many servers wait for their turn at the master
 
  private:
+  // How far a report has got.
+  struct Listing {
+    std::shared_ptr<const ChangeLog> untold;  // null: every replica is listed
+    ChunkId after;
+    uint64_t omitted_digest = 0;
+  };
+  // Looks at no more than `most` replicas. Returns whether they were the last.
+  Task<bool> AddReplicas(Listing* listing, size_t most, proto::ChunkReportRequest* page);
   // Once or again.
-  Task<Status> Deliver(proto::ChunkReportRequest page);
+  Task<Result<proto::ChunkReportResponse>> Deliver(proto::ChunkReportRequest page);
+
+  static constexpr int kStepsPerShortPage = 50;  // the master must hear of the server
 
   Env& env_;
   const Self& self_;

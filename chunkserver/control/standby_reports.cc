@@ -10,6 +10,7 @@ namespace {
 
 constexpr size_t kStandbyPage = 2000;
 constexpr size_t kFirstStandbyPage = 100;  // the standby may be down
+constexpr size_t kMaxUnsent = 50'000;      // changes that are kept for a standby that accepts none
 constexpr Nanos kStandbyPeriod = 1s;
 constexpr Nanos kStandbyTimeout = 20s;
 constexpr RetryPolicy kStandbyPauses{.initial = 500ms, .max = 5s};
@@ -31,10 +32,28 @@ Task<> StandbyReports::Run(std::shared_ptr<Standby> standby) {
   for (int failures = 1; standby->wanted; ++failures) {
     const auto changes = std::make_shared<ChangeLog>();
     changes_.AddCopy(changes);
-    if (co_await Report(standby.get(), changes.get())) failures = 1;
-    changes_.RemoveCopy(changes);
+    if (co_await Report(standby.get(), changes)) failures = 1;
+    if (changes != standby->unsent) co_await Discard(changes);
+    if (standby->unsent && standby->unsent->size() > kMaxUnsent) co_await Discard(std::exchange(standby->unsent, {}));
     co_await env_.Sleep(NextDelay(kStandbyPauses, failures, env_.Random()));
   }
+  if (standby->unsent) co_await Discard(std::exchange(standby->unsent, {}));
+}
+
+Task<> StandbyReports::Discard(std::shared_ptr<ChangeLog> changes) {
+  changes_.RemoveCopy(changes);
+  while (changes->size() > kStandbyPage) {
+    changes->Take(kStandbyPage);
+    co_await env_.Sleep(0ns);
+  }
+}
+
+std::shared_ptr<const ChangeLog> StandbyReports::ChangesSince(uint64_t session) const {
+  for (const auto& [address, standby] : standbys_) {
+    const bool known = standby->unsent && standby->listed_session == session;
+    if (known && standby->unsent->size() <= kMaxUnsent) return standby->unsent;
+  }
+  return nullptr;
 }
 
 void StandbyReports::Add(const ReplicaPtr& replica, proto::StandbyReportRequest* report) const {
@@ -42,7 +61,7 @@ void StandbyReports::Add(const ReplicaPtr& replica, proto::StandbyReportRequest*
   *report->add_replicas() = ReplicaStore::Report(*replica, self_.incarnation);
 }
 
-Task<bool> StandbyReports::Report(Standby* standby, ChangeLog* changes) {
+Task<bool> StandbyReports::Report(Standby* standby, std::shared_ptr<ChangeLog> changes) {
   const uint64_t session = env_.Random() | 1;
   ChunkId after;
   bool listed = false;
@@ -56,8 +75,9 @@ Task<bool> StandbyReports::Report(Standby* standby, ChangeLog* changes) {
     report.set_session(session);
     report.set_sequence(sequence);
     bool more = true;
+    ChangeLog::Changes taken;
     if (listed) {
-      const ChangeLog::Changes taken = changes->Take(kStandbyPage);
+      taken = changes->Take(kStandbyPage);
       for (const ChunkId chunk : taken.changed) Add(store_.Find(chunk), &report);
       for (const ChunkId chunk : taken.removed) report.add_removed(chunk.value);
       more = !changes->empty();
@@ -72,7 +92,12 @@ Task<bool> StandbyReports::Report(Standby* standby, ChangeLog* changes) {
     std::string message = report.SerializeAsString();
     Payload proof(Buffer::Copy(ServerProof(secret_, proto::STANDBY_REPORT, message)));
     if (!co_await standby->channel.Call(proto::STANDBY_REPORT, std::move(message), std::move(proof), kStandbyTimeout)) {
+      changes->PutBack(std::move(taken));
       co_return sequence > 0;
+    }
+    if (report.last_page()) {
+      standby->listed_session = session;
+      if (auto earlier = std::exchange(standby->unsent, changes)) co_await Discard(std::move(earlier));
     }
     if (!more) co_await env_.Sleep(kStandbyPeriod);
   }

@@ -30,16 +30,25 @@ class StandbyReports {
 
   // From now on, to exactly these.
   void ReportTo(const std::vector<std::string>& addresses);
+  // What has changed since the standby that was told of all replicas in that session accepted its last report. Null if
+  // that is not known. It stays up to date while that standby is among those to report to.
+  std::shared_ptr<const ChangeLog> ChangesSince(uint64_t session) const;
 
  private:
   struct Standby {
     Standby(Env& env, Endpoint at) : channel(env, std::move(at), Channel::Peer::kMaster) {}
     Channel channel;
     bool wanted = true;
+    // The last session that got to the end of its list, and what that standby lacks. A standby that takes over refuses
+    // further reports, so both outlive the session.
+    uint64_t listed_session = 0;
+    std::shared_ptr<ChangeLog> unsent;
   };
   Task<> Run(std::shared_ptr<Standby> standby);
   // A full report and then the changes, until one is not accepted. Returns whether any was.
-  Task<bool> Report(Standby* standby, ChangeLog* changes);
+  Task<bool> Report(Standby* standby, std::shared_ptr<ChangeLog> changes);
+  // Ends the log, and frees it in steps.
+  Task<> Discard(std::shared_ptr<ChangeLog> changes);
   void Add(const ReplicaPtr& replica, proto::StandbyReportRequest* report) const;
 
   Env& env_;

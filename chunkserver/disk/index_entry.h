@@ -1,5 +1,5 @@
 // One entry of an index: a copy of a replica's slot, so that a start need not read the slot itself.
-// docs/formats/put-log.md has the table. Pure.
+// docs/formats/chunkserver.md has the table. Pure.
 #pragma once
 
 #include <cstddef>

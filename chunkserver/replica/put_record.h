@@ -1,4 +1,5 @@
-// The bytes of a log of replicas that came whole (put_log.h); docs/formats/put-log.md has the table. Pure: values in, bytes out.
+// The bytes of a log of replicas that came whole (put_log.h); docs/formats/chunkserver.md has the table.
+// Pure: values in, bytes out.
 //
 // 1. A record begins at a multiple of kPutAlign: no sector has bytes of two, so none is torn by the next one's write.
 // 2. Each says how much of the log was durable when it was written. What is broken below that was whole once, and is

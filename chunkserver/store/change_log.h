@@ -51,6 +51,13 @@ class ChangeLog {
   }
   void Clear() { now_ = Changes(); }
   bool empty() const { return now_.changed.empty() && now_.removed.empty(); }
+  size_t size() const { return now_.changed.size() + now_.removed.size(); }
+  // The chunks above `after`, up to and with `last`, that have changed or were removed.
+  std::set<ChunkId> Between(ChunkId after, ChunkId last) const {
+    std::set<ChunkId> out(now_.changed.upper_bound(after), now_.changed.upper_bound(last));
+    out.insert(now_.removed.upper_bound(after), now_.removed.upper_bound(last));
+    return out;
+  }
   // They go to the master with the same heartbeat.
   RefusalLog& refusals() { return refusals_; }
 

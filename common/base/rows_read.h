@@ -1,5 +1,5 @@
-// How many metadata rows the masters of this process have read, on their one executor. The simulator fails a step that
-// reads too many (I462).
+// How many metadata rows the masters of this process have read or staged, on their one executor. The simulator fails a
+// step that touches too many (I462).
 #pragma once
 
 #include <cstdint>

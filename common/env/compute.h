@@ -1,4 +1,4 @@
-// Work on many bytes, on an I/O thread where that pays (docs/performance/threads.md). It may suspend, so shared state
+// Work on many bytes, on an I/O thread where that pays (bench/tuning.md). It may suspend, so shared state
 // can change meanwhile.
 #pragma once
 

@@ -13,6 +13,12 @@ Error NotRegistered(ServerId server) {
       .WithNextStep("register again");
 }
 
+proto::ChunkReportResponse ResponseTo(const proto::ChunkReportRequest& page, const Server& server) {
+  proto::ChunkReportResponse response;
+  response.set_unconfirmed(page.has_omitted_digest() && !server.reported);
+  return response;
+}
+
 }  // namespace
 
 void ChunkReports::Register(RpcServer* server) {
@@ -52,7 +58,8 @@ Task<Result<proto::ChunkReportResponse>> ChunkReports::Page(proto::ChunkReportRe
   }
   const InHand in_hand(&in_hand_, id);
   const FifoLock::Ticket turn = co_await turn_.Lock();
-  for (int i = 0; i == 0 || i < request.replicas_size(); ++i) {
+  const int outdated = request.outdated_size();
+  for (int i = 0; i == 0 || i < outdated + request.replicas_size(); ++i) {
     if (i % kSlice == 0) {
       if (i > 0) co_await env_.Sleep(Nanos(0));
       Server* server = servers_.FindSession(id, request.session());
@@ -66,17 +73,24 @@ Task<Result<proto::ChunkReportResponse>> ChunkReports::Page(proto::ChunkReportRe
       }
       // Its answer was lost, or it comes late: what it says was taken, and may have changed since.
       if (i == 0 && request.page() < server->next_page && !PICKET_MUTANT(report_once)) {
-        co_return proto::ChunkReportResponse();
+        co_return ResponseTo(request, *server);
       }
     }
-    if (i < request.replicas_size()) {
+    if (i < outdated) {
+      locations_.DropHint(ChunkId(request.outdated(i)), id);
+    } else if (i < outdated + request.replicas_size()) {
       // Looked up again: nothing of the table is kept across the turn.
-      Take(*servers_.FindSession(id, request.session()), request.replicas(i));
+      Take(*servers_.FindSession(id, request.session()), request.replicas(i - outdated));
     }
   }
   Server* server = servers_.FindSession(id, request.session());
   server->next_page = std::max(server->next_page, request.page() + 1);
   if (!request.last() || server->reported) co_return proto::ChunkReportResponse();
+  if (request.has_omitted_digest()) {
+    const bool confirmed = locations_.ConfirmHints(id, request.session(), request.omitted_digest());
+    env_.Reached(confirmed ? "hints_confirmed" : "hints_differ");
+    if (!confirmed) co_return ResponseTo(request, *server);
+  }
   for (ChunkId after; !locations_.EndReport(id, request.session(), &after, kSlice);) {
     co_await env_.Sleep(Nanos(0));
     server = servers_.FindSession(id, request.session());

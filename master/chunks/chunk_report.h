@@ -2,6 +2,7 @@
 // changes of a heartbeat, into the location map; no record is read for that, since there may be tens of millions.
 // What a replica is worth is judged by whoever needs it, and nothing is deleted on a report's word: garbage is the garbage
 // collector's, what does not count the stale collector's.
+// After a takeover a report may be short: it confirms by a digest what the server told this master as a standby.
 // After a master's start every server reports at once (HDFS-7923). So the reports of kMostAtOnce are taken together,
 // and the others are asked to come again, which shows that they live: no page waits so long that its server gives it up
 // or seems dead, and few are in memory. One page is taken at a time, in slices, between which everybody else has a

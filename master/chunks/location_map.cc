@@ -4,6 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "common/base/replica_digest.h"
 
 namespace picket {
 
@@ -44,17 +45,27 @@ uint32_t LocationMap::SourceOf(ServerId server, uint64_t session) {
   return recent_source_ = known->second;
 }
 
-void LocationMap::Release(uint32_t source) {
-  Source& from = sources_[source];
+std::vector<uint32_t> LocationMap::SourcesOf(ServerId server) const {
+  std::vector<uint32_t> out;
+  for (auto of = source_of_.lower_bound(Source{server}.key());
+       of != source_of_.end() && sources_[of->second].server == server; ++of) {
+    out.push_back(of->second);
+  }
+  return out;
+}
+
+void LocationMap::Release(ChunkId chunk, const Entry& entry) {
+  Source& from = sources_[entry.source];
+  from.digest -= ReplicaDigest(chunk, entry, entry.length);
   --entry_count_;
   if (from.hint) --hint_count_;
   if (--from.entries > 0) return;
   source_of_.erase(from.key());
-  free_sources_.push_back(source);
+  free_sources_.push_back(entry.source);
 }
 
 // Counts it for its source.
-LocationMap::Entry LocationMap::Packed(const Replica& replica) {
+LocationMap::Entry LocationMap::Packed(ChunkId chunk, const Replica& replica) {
   Entry entry;
   entry.version = replica.version;
   entry.generation = replica.generation;
@@ -66,6 +77,7 @@ LocationMap::Entry LocationMap::Packed(const Replica& replica) {
                                                                                 : proto::REPLICA_STATE_UNKNOWN);
   entry.leaving = replica.leaving;
   ++sources_[entry.source].entries;
+  sources_[entry.source].digest += ReplicaDigest(chunk, entry, entry.length);
   ++entry_count_;
   return entry;
 }
@@ -92,12 +104,12 @@ std::optional<LocationMap::Entry> LocationMap::EntryOf(ChunkId chunk, ServerId s
   return found;
 }
 
-void LocationMap::Erase(ChunkId chunk, uint32_t source) {
-  const auto chunks = chunks_of_.find(sources_[source].server);
+void LocationMap::Erase(ChunkId chunk, const Entry& entry) {
+  const auto chunks = chunks_of_.find(sources_[entry.source].server);
   chunks->second.Erase(chunk);
   if (chunks->second.empty()) chunks_of_.erase(chunks);
-  table_.Erase(chunk, source);
-  Release(source);
+  table_.Erase(chunk, entry.source);
+  Release(chunk, entry);
 }
 
 // ---- what is asked ---------------------------------------------------------------------------------
@@ -143,7 +155,7 @@ void LocationMap::Update(ChunkId chunk, const Replica& replica) {
   }
   const std::optional<Entry> known = EntryOf(chunk, replica.server);
   if (!known) {
-    table_.Add(chunk, Packed(replica));
+    table_.Add(chunk, Packed(chunk, replica));
     chunks_of_[replica.server].Insert(chunk);
     ++changes_;
     return;
@@ -159,11 +171,11 @@ void LocationMap::Update(ChunkId chunk, const Replica& replica) {
     if (was_sealed && (replica.state != proto::SEALED || replica.version != before.version)) attention_.Add(chunk);
   }
   const bool ordered = known->leaving == Leaving::kOrdered && known->instance == replica.instance;
-  Entry entry = Packed(replica);
+  Entry entry = Packed(chunk, replica);
   entry.leaving = ordered ? Leaving::kOrdered : Leaving::kNo;
   if (entry != *known) ++changes_;
   table_.Replace(chunk, known->source, entry);
-  Release(known->source);
+  Release(chunk, *known);
 }
 
 void LocationMap::Remove(ChunkId chunk, ServerId server) {
@@ -172,7 +184,7 @@ void LocationMap::Remove(ChunkId chunk, ServerId server) {
   if (!gone) return;
   const bool counted = !sources_[gone->source].hint && gone->state == proto::SEALED && gone->leaving == Leaving::kNo;
   if (counted) attention_.Add(chunk);
-  Erase(chunk, gone->source);
+  Erase(chunk, *gone);
   ++changes_;
 }
 
@@ -193,20 +205,21 @@ void LocationMap::SetLeaving(ChunkId chunk, ServerId server, InstanceId instance
 
 bool LocationMap::EndReport(ServerId server, uint64_t session, ChunkId* after, size_t limit) {
   if (!*after) deleted_.erase(deleted_.lower_bound({server, ChunkId()}), deleted_.upper_bound({server, ChunkId(UINT64_MAX)}));
-  const auto present = Source{server, session}.key();
+  const auto is_earlier = [&](uint32_t source) { return sources_[source].hint || sources_[source].session != session; };
   // As a rule a new session has named all that the ones before it had: then no entry of theirs is left.
-  const auto earlier = [&] {
-    auto of = source_of_.lower_bound(Source{server}.key());
-    if (of != source_of_.end() && of->first == present) ++of;
-    return of != source_of_.end() && sources_[of->second].server == server;
-  };
+  const auto earlier = [&] { return std::ranges::any_of(SourcesOf(server), is_earlier); };
   if (!earlier()) return true;
   const std::vector<ChunkId> chunks = NextOf(server, *after, limit);
   for (ChunkId chunk : chunks) {
-    if (sources_[EntryOf(chunk, server)->source].key() != present) Remove(chunk, server);
+    if (is_earlier(EntryOf(chunk, server)->source)) Remove(chunk, server);
   }
   if (!chunks.empty()) *after = chunks.back();
   return chunks.size() < limit || !earlier();
+}
+
+bool LocationMap::RemoveServer(ServerId server, size_t limit) {
+  for (const ChunkId chunk : NextOf(server, ChunkId(), limit)) Remove(chunk, server);
+  return !chunks_of_.contains(server);
 }
 
 // ---- hints -----------------------------------------------------------------------------------------
@@ -224,15 +237,39 @@ void LocationMap::AdoptHints(LocationMap standby) {
   }
 }
 
+uint64_t LocationMap::SessionOfHints(ServerId server) const {
+  std::vector<uint32_t> hints = SourcesOf(server);
+  std::erase_if(hints, [this](uint32_t source) { return !sources_[source].hint; });
+  return hints.size() == 1 ? sources_[hints.front()].session : 0;
+}
+
+void LocationMap::DropHint(ChunkId chunk, ServerId server) {
+  if (const auto entry = EntryOf(chunk, server); entry && sources_[entry->source].hint) Erase(chunk, *entry);
+}
+
+bool LocationMap::ConfirmHints(ServerId server, uint64_t session, uint64_t digest) {
+  const auto hints = source_of_.find(Source{.server = server, .session = SessionOfHints(server), .hint = true}.key());
+  if (hints == source_of_.end()) return digest == 0;
+  const uint32_t position = hints->second;
+  Source& source = sources_[position];
+  if (source.digest != digest && !PICKET_MUTANT(hints_need_digest)) return false;
+  source_of_.erase(hints);
+  source.session = session;
+  source.hint = false;
+  source.confirmed = true;
+  source_of_[source.key()] = position;
+  hint_count_ -= source.entries;
+  ++changes_;
+  return true;
+}
+
 void LocationMap::DropHints(size_t limit) {
   const auto source = std::ranges::find_if(sources_, [](const Source& s) { return s.hint && s.entries > 0; });
   if (source == sources_.end()) return;
   const ServerId server = source->server;
   const std::vector<ChunkId> chunks =
       NextOf(server, dropped_up_to_.first == server ? dropped_up_to_.second : ChunkId(), limit);
-  for (const ChunkId chunk : chunks) {
-    if (const uint32_t from = EntryOf(chunk, server)->source; sources_[from].hint) Erase(chunk, from);
-  }
+  for (const ChunkId chunk : chunks) DropHint(chunk, server);
   dropped_up_to_ = {server, chunks.size() < limit ? ChunkId() : chunks.back()};
 }
 

@@ -11,7 +11,8 @@
 //    a later report shows the replica (F13).
 // 6. An instance whose deletion was answered does not come back by a report that was on its way then.
 // 7. Hints are what servers reported to this master while it was a standby. Only HintsOf shows them (I157). Each is
-//    replaced in place by its server's report, so a takeover needs no second map.
+//    replaced in place by its server's report, so a takeover needs no second map. Or the server confirms all that
+//    are left by their digest (I465).
 // Runs on the master's executor.
 #pragma once
 
@@ -71,9 +72,19 @@ class LocationMap {
   // above `*after`, which moves on. True: that was all.
   bool EndReport(ServerId server, uint64_t session, ChunkId* after, size_t limit);
 
+  // Removes the server's entries, or hints, of the first `limit` chunks that have one. True: none is left.
+  bool RemoveServer(ServerId server, size_t limit);
+
   // Takes over the entries of a standby's map as hints. REQUIRES: this one is empty.
   void AdoptHints(LocationMap standby);
   std::vector<Replica> HintsOf(ChunkId chunk) const { return Collect(chunk, /*hints=*/true); }
+  // The standby's session that a server's hints come from. 0 if there are none, or if they come from several.
+  uint64_t SessionOfHints(ServerId server) const;
+  // Leaves an entry alone that is no hint.
+  void DropHint(ChunkId chunk, ServerId server);
+  // Makes the server's hints entries of `session`, in constant time. False, and nothing has changed, unless `digest` is
+  // the sum of their ReplicaDigest.
+  bool ConfirmHints(ServerId server, uint64_t session, uint64_t digest);
   // Drops the hints among the next `limit` chunks of a server that has some.
   void DropHints(size_t limit);
 
@@ -89,27 +100,32 @@ class LocationMap {
     ServerId server;
     uint64_t session = 0;
     size_t entries = 0;
+    uint64_t digest = 0;  // the sum over the entries
     bool hint = false;
-    auto key() const { return std::tuple(server, hint, session); }
+    bool confirmed = false;  // they were hints
+    auto key() const { return std::tuple(server, hint, session, confirmed); }
   };
+  using SourceKey = std::tuple<ServerId, bool, uint64_t, bool>;
   using Entry = ReplicaTable::Entry;
   static constexpr uint32_t kMaxLength = UINT32_MAX;  // which no record has
 
   Replica Unpacked(const Entry& entry) const;
-  Entry Packed(const Replica& replica);
+  Entry Packed(ChunkId chunk, const Replica& replica);
   uint32_t SourceOf(ServerId server, uint64_t session);
   // A hint too.
   std::optional<Entry> EntryOf(ChunkId chunk, ServerId server) const;
   std::vector<Replica> Collect(ChunkId chunk, bool hints) const;
-  void Erase(ChunkId chunk, uint32_t source);
-  // Those that have no entry any more are used again.
-  void Release(uint32_t source);
+  // The sources of one server, as positions in sources_.
+  std::vector<uint32_t> SourcesOf(ServerId server) const;
+  void Erase(ChunkId chunk, const Entry& entry);
+  // Takes the entry from its source. Sources that have no entry any more are used again.
+  void Release(ChunkId chunk, const Entry& entry);
 
   ReplicaTable table_;
   std::unordered_map<ServerId, ChunkSet> chunks_of_;
   std::vector<Source> sources_;
   std::vector<uint32_t> free_sources_;
-  std::map<std::tuple<ServerId, bool, uint64_t>, uint32_t> source_of_;  // by Source::key
+  std::map<SourceKey, uint32_t> source_of_;
   uint32_t recent_source_ = 0;
   size_t entry_count_ = 0;
   size_t hint_count_ = 0;

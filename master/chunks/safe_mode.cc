@@ -86,7 +86,7 @@ std::string SafeMode::Describe() const {
   if (!count_) return text + "; the chunks are being counted";
   text += fmt::format("; {} of {} chunks are reported, {} are needed", count_->reported, count_->chunks,
                       EnoughChunks(count_->chunks, options_.threshold));
-  if (awaited_ > 0) return text + fmt::format("; {} chunkservers are still reporting", awaited_);
+  if (reports_.awaited() > 0) return text + fmt::format("; {} chunkservers are still reporting", reports_.awaited());
   if (enough_since_) text += fmt::format(", it ends in {:.1f} s", std::chrono::duration<double>(extension_left()).count());
   return text;
 }
@@ -145,7 +145,8 @@ Task<Result<SafeModeCount>> SafeMode::Count() {
     if (is_new) entry->second = view_.AvailabilityOf(id);
     return entry->second;
   };
-  for (bool awaited = false, begun_again = false;;) {
+  reports_.Update();
+  for (size_t finished = reports_.finished();;) {
     const Mono begun = env_.Now();
     if (begun - known_since >= kInterval) {
       known.clear();
@@ -167,11 +168,11 @@ Task<Result<SafeModeCount>> SafeMode::Count() {
     }
     if (rows->size() < kStep) co_return count;
     after = rows->back().id;
-    const bool awaited_before = std::exchange(awaited, AwaitsReports());
-    // Only once, or a server that keeps registering would prevent every count.
-    if (awaited_before && !awaited && !std::exchange(begun_again, true)) {
+    const bool awaited = reports_.Update();
+    if (std::exchange(finished, reports_.finished()) != reports_.finished()) {
       count = SafeModeCount();
       after = ChunkId();
+      known.clear();
     }
     co_await env_.Sleep(awaited ? kIdlePauses * (env_.Now() - begun) : Nanos(0));
   }
@@ -189,19 +190,6 @@ bool SafeMode::HasHeardAllAfterRestore() const {
          EveryServerReported() && !PICKET_MUTANT(restore_ends_safe_mode);
 }
 
-bool SafeMode::AwaitsReports() {
-  uint64_t pages = 0;
-  awaited_ = 0;
-  for (const auto& [id, server] : servers_.all()) {
-    pages += 1 + server.next_page;  // a first registration is progress too
-    if (!server.reported && servers_.LivenessOf(server) == Liveness::kLive) ++awaited_;
-  }
-  if (pages > pages_) progressed_ = env_.Now();
-  pages_ = std::max(pages_, pages);
-  if (env_.Now() - progressed_ >= kReportPatience) awaited_ = 0;
-  return awaited_ > 0;
-}
-
 void SafeMode::Judge(const SafeModeCount& count) {
   if (count.chunks == 0) return EndStart("there is no chunk");
   if (count.at_goal == count.chunks && EveryServerReported()) {
@@ -217,7 +205,7 @@ void SafeMode::Judge(const SafeModeCount& count) {
   }
   if (!enough_since_) enough_since_ = env_.Now();
   if (extension_left() > Nanos(0) && !PICKET_MUTANT(start_extension)) return;
-  if (AwaitsReports()) return;
+  if (reports_.Update()) return;
   env_.Reached("safe_mode_extended");
   EndStart("enough chunks are reported, for long enough");
 }
@@ -245,10 +233,10 @@ Task<> SafeMode::Run() {
     }
     if (!starting_) co_return;
     const Nanos took = env_.Now() - begun;
-    if (AwaitsReports()) {
+    if (reports_.Update()) {
       // A count decides nothing meanwhile, and takes the time that the reports need.
       const Mono next = env_.Now() + std::max(kInterval, took * kIdlePauses);
-      while (env_.Now() < next && AwaitsReports()) co_await env_.Sleep(kInterval);
+      while (env_.Now() < next && reports_.Update()) co_await env_.Sleep(kInterval);
       continue;
     }
     const bool idle = count_ && count_->at_goal == before;

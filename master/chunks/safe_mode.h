@@ -19,7 +19,6 @@
 // 5. Whole counts only: each walks the records as they are, in bounded steps. Nothing is added up from events, so
 //    that deletes, seals and open files during the start cannot leave a wrong total (HDFS-2815, 3921, 5428, 5504).
 // 6. It does not end while live servers are reporting, or wait for their turn: what they have would be copied for nothing.
-//    Reports that get no further for kReportPatience are not waited for, so that one sick server cannot hold it for ever.
 // 7. At the first start after a restore it ends when every known server has reported. Older metadata name chunks that
 //    were deleted since, and waiting brings none of them back.
 //
@@ -43,6 +42,7 @@
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/servers/known_servers.h"
+#include "master/servers/report_progress.h"
 #include "master/servers/server_table.h"
 #include "master/store/meta_store.h"
 #include "master/txn/serving.h"
@@ -115,15 +115,12 @@ class SafeMode {
   static constexpr Nanos kInterval = 200ms;  // between two counts, and …
   static constexpr int kPauses = 1;          // … as long as the last one took, that many times
   static constexpr int kIdlePauses = 9;      // the same, when it found no more than the one before, or servers are reporting
-  static constexpr Nanos kReportPatience = 1min;
 
  private:
-  // While servers are reporting it leaves them most of the time, and it begins again when they have finished.
+  // While servers are reporting it leaves them most of the time, and it begins again when one has finished.
   Task<Result<SafeModeCount>> Count();
   bool EveryServerReported() const;
   bool HasHeardAllAfterRestore() const;
-  // Looks at the reports (6); true: some are waited for.
-  bool AwaitsReports();
   // What the count means now.
   void Judge(const SafeModeCount& count);
   void EndStart(std::string_view why);
@@ -141,9 +138,7 @@ class SafeMode {
   bool manual_ = false;
   std::optional<SafeModeCount> count_;
   std::optional<Mono> enough_since_;
-  size_t awaited_ = 0;  // servers, at the last look
-  uint64_t pages_ = 0;  // the most of all reports together
-  Mono progressed_;     // when they last became more
+  ReportProgress reports_{env_, servers_};
   Signal changed_;
 };
 

@@ -221,6 +221,8 @@ void MetaDatabase::CompactSoon(std::string begin, std::string end) {
   if (persisted()) impl_->compactor->Request(std::move(begin), std::move(end));
 }
 
+void MetaDatabase::CompactAll() { impl_->db->CompactRange(nullptr, nullptr); }
+
 // ---- writes ----------------------------------------------------------------------------------------
 
 MetaDatabase::Write::Write() : batch_(std::make_unique<leveldb::WriteBatch>()) {}

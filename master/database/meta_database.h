@@ -79,6 +79,8 @@ class MetaDatabase {
   static uint64_t Comparisons();
   // Has the removed rows between these keys dropped, in the background (range_compactor.h). Does not block.
   void CompactSoon(std::string begin, std::string end);
+  // Merges the tables of all levels. Blocks.
+  void CompactAll();
 
   // Rows that are written together or not at all.
   class Write {

@@ -30,12 +30,6 @@ size_t CountDeadServers(const ServersNow& servers) {
       std::ranges::count_if(servers.all, [](const auto& server) { return server.second.liveness == Liveness::kDead; }));
 }
 
-bool IsAnyReporting(const ServersNow& servers) {
-  return std::ranges::any_of(servers.all, [](const auto& server) {
-    return server.second.liveness == Liveness::kLive && !server.second.reported;
-  });
-}
-
 void CountMargin(const ChunkFinding& chunk, ChunkCensus::Counts* counts) {
   if (chunk.unreadable()) ++counts->unreadable;
   if (chunk.state == proto::Health::UNDER_GOAL) {
@@ -160,7 +154,8 @@ Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::Walk(std::optional
     if (!co_await Pause(begun, until)) co_return std::optional<Counts>();
   }
   Counts counts = NewCounts();
-  bool may_begin_again = !until && !last_;  // once, or a server that keeps registering would prevent the count
+  reports_.Update();
+  size_t finished = reports_.finished();
   for (ChunkId after;;) {
     const Mono begun = env_.Now();
     auto rows = chunks_.Scan(after, kStep);
@@ -203,10 +198,10 @@ Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::Walk(std::optional
     if (rows->size() < kStep) break;
     after = rows->back().id;
     if (!co_await Pause(begun, until)) co_return std::optional<Counts>();
-    if (may_begin_again && IsAnyReporting(servers)) {
-      may_begin_again = false;
-      // The first count would call their chunks missing, and stand for minutes.
-      while (IsAnyReporting(health_.Servers())) co_await env_.Sleep(kReportPause);
+    if (until || last_) continue;
+    // The first count would call the chunks of servers that are still reporting missing, and stand for minutes.
+    while (reports_.Update()) co_await env_.Sleep(kReportPause);
+    if (std::exchange(finished, reports_.finished()) != reports_.finished()) {
       begun_ = env_.Now();
       counts = NewCounts();
       after = ChunkId();

@@ -13,6 +13,7 @@
 #include "common/env/sync.h"
 #include "master/chunks/chunk_table.h"
 #include "master/health/health_view.h"
+#include "master/servers/report_progress.h"
 
 namespace picket {
 
@@ -73,8 +74,9 @@ class ChunkCensus {
     Mono ended;
   };
 
-  ChunkCensus(Env& env, const MetaStore& store, const ChunkTable& chunks, const HealthView& health)
-      : env_(env), store_(store), chunks_(chunks), health_(health), ended_(env) {}
+  ChunkCensus(Env& env, const MetaStore& store, const ChunkTable& chunks, const ServerTable& servers,
+              const HealthView& health)
+      : env_(env), store_(store), chunks_(chunks), health_(health), reports_(env, servers), ended_(env) {}
 
   // The last whole count; the very first one is waited for, as long as `patience`. Nothing: it takes longer, or the
   // disk fails.
@@ -116,6 +118,7 @@ class ChunkCensus {
   const MetaStore& store_;
   const ChunkTable& chunks_;
   const HealthView& health_;
+  ReportProgress reports_;
   std::optional<Counts> last_;
   Mono next_;            // no walk begins before
   Mono begun_;           // the latest walk

@@ -186,6 +186,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   response.set_revision(store_.durable_revision());
   response.set_security(serving_.SecurityFor(request.security()));
   response.set_session(session);
+  response.set_standby_session(standby_session_(id));
   response.set_heartbeat_ms(heartbeat_ms_);
   response.set_wall_ns(env_.WallNanos());
   *response.mutable_keys() = keys_.Ring();

@@ -11,6 +11,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,7 +35,7 @@ class Registration {
  public:
   Registration(Env& env, MetaStore& store, const ClusterSecret& secret, ServerTable& servers,
                const KnownServers& known, LeaseTable& leases, Serving& serving, const TokenKeys& keys,
-               uint32_t heartbeat_ms)
+               uint32_t heartbeat_ms, std::function<uint64_t(ServerId)> standby_session)
       : env_(env),
         store_(store),
         secret_(secret),
@@ -44,6 +45,7 @@ class Registration {
         serving_(serving),
         keys_(keys),
         heartbeat_ms_(heartbeat_ms),
+        standby_session_(std::move(standby_session)),
         history_(env, store, servers, known, serving) {}
 
   // Before server->Start.
@@ -95,6 +97,7 @@ class Registration {
   Serving& serving_;
   const TokenKeys& keys_;
   const uint32_t heartbeat_ms_;
+  const std::function<uint64_t(ServerId)> standby_session_;  // LocationMap::SessionOfHints
   std::map<ServerId, Pending> pending_;
   HistoryGuard history_;
   // The address of a process that ran beside the original. It does not get in by a mere restart of the original.

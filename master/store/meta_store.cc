@@ -428,6 +428,7 @@ Result<uint64_t> MetaStore::Stage(Batch batch) {
   }
   CommitGroup& group = m.pending.back();
   group.last_revision = ++m.staged;
+  rows_read += batch.rows().size();
   if (!batch.events().empty()) batch.events().AppendTo(&group, m.env.WallNanos());
   for (auto& [key, value] : std::move(batch).TakeRows()) {
     if (!IsReadSeldom(key)) m.Note(key, value);

@@ -149,7 +149,7 @@ class ServerMove {
     machine_->plan.Refuse(kExitUnavailable, "etcd",
                           fmt::format("only {} of its {} other members can be reached; start them, and move one master "
                                       "at a time. If most have lost their addresses, see \"etcd has lost its quorum "
-                                      "for good\" in docs/operations/membership.md",
+                                      "for good\" in docs/operations/failover.md",
                                       up, others.size()));
   }
 
@@ -190,7 +190,7 @@ class ServerMove {
   void PlanGatewayRecord() const {
     machine_->plan.Warn("the gateway", "keeps its certificate, which does not name " + to_.host +
                                            "; for HTTPS clients, see \"Change a machine's address\" in "
-                                           "docs/operations/setup.md");
+                                           "docs/install.md");
     machine_->plan.AddWait("Forget the gateway's former address", [*this]() -> DevResult<> {
       const Host& host = machine_->host;
       if (!RunAs(host.user, {host.cli, "gateway", "forget", from_.ToString(), "--master", machine_->masters})) {

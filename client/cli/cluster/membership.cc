@@ -89,7 +89,7 @@ void RemoveFromCluster(Context& context, const std::string& address, bool dry_ru
     if (ExitCodeOf(removal.error().kind) != kExitUnavailable) return;
     return context.diagnostics.Line(
         "A removal needs most masters running. If they cannot return, see \"etcd has lost its quorum for good\" in "
-        "docs/operations/membership.md.");
+        "docs/operations/failover.md.");
   }
   for (const std::string& warning : removal->warnings) context.Warn("", warning);
   const bool with_etcd = !removal->etcd_member.empty();

@@ -50,7 +50,7 @@ void PrintClusterStatus(Output& out, const client::ClusterStatus& status, bool v
   if (status.active_master.empty()) {
     out.Write(
         "The cluster is critical. The other checks need an active master.\n"
-        "If most masters are lost for good, see docs/operations/membership.md; if all are, disasters.md.\n");
+        "If most masters are lost for good, see docs/operations/failover.md; if all are, disasters.md.\n");
   } else {
     out.Print("The cluster is {}: {} of {} checks pass.\n", out.Name(status.verdict),
               std::ssize(status.checks) - failed, status.checks.size());

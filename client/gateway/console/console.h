@@ -1,5 +1,5 @@
-// The web console (docs/console.md): static pages, and queries that their scripts make as the viewer. The gateway and
-// `picket console` share it, and differ in who the viewer is. Runs on one executor.
+// The web console (docs/operations/status.md): static pages, and queries that their scripts make as the viewer.
+// The gateway and `picket console` share it, and differ in who the viewer is. Runs on one executor.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// Adds machines to a secure cluster, and removes masters. See docs/operations/membership.md.
+// Adds machines to a secure cluster, and removes masters. See docs/operations/failover.md.
 #pragma once
 
 #include <cstdint>

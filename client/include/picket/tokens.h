@@ -1,5 +1,5 @@
 // Delegation tokens, with which Hadoop and WebHDFS clients authenticate at the gateways of a secure cluster.
-// See docs/operations/tokens.md. The calls are kUnsupported without TLS, and with a master before release 0.3.0.
+// See docs/hdfs/security.md. The calls are kUnsupported without TLS, and with a master before release 0.3.0.
 #pragma once
 
 #include <cstdint>

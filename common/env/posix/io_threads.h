@@ -1,4 +1,4 @@
-// The threads that take bulk work from a loop: socket I/O with its TLS, and Env::Compute (docs/performance/threads.md).
+// The threads that take bulk work from a loop: socket I/O with its TLS, and Env::Compute (bench/tuning.md).
 // A job waits for neither a peer nor a disk, so the loop may wait for a job. Runs on the loop.
 #pragma once
 

@@ -1,4 +1,4 @@
-"""A group on a real etcd that Picket manages, by the commands of docs/operations/membership.md."""
+"""A group on a real etcd that Picket manages, by the commands of docs/operations/failover.md."""
 
 import pathlib
 import shutil

@@ -7,7 +7,7 @@ import pathlib
 import struct
 
 BLOCK = 1 << 20
-# A record of the log of small replicas (docs/formats/put-log.md): magic, offset, sizes of slot and data; chunk and version.
+# A record of the log of small replicas (docs/formats/chunkserver.md): magic, offset, sizes of slot and data; chunk and version.
 # The upper half of the slot's size holds the flags.
 PUT = struct.Struct("<8s8xQ8xII8x88xQ8xQ")
 PUT_HEAD, PUT_ALIGN = 48, 512

@@ -157,6 +157,58 @@ TEST_F(GroupTakeover, ReadsNeedNoFullReport) {
   ExpectFile(1000);
 }
 
+class GroupShortReports : public GroupTakeover {
+ protected:
+  static constexpr size_t kFiles = 30;
+
+  void WriteFiles() {
+    for (size_t i = 0; i < kFiles; ++i) ClosedFile(100, 3, fmt::format("/f{}", i));
+    world_.RunFor(10s);
+  }
+  // Returns how many replicas the reports to the successor list.
+  size_t FailOverAndCountReplicas() {
+    Capture(proto::CHUNK_REPORT);
+    const uint32_t before = epoch();
+    Stop(0);
+    EXPECT_TRUE(AwaitEpochAfter(before));
+    world_.RunFor(20s);
+    size_t listed = 0;
+    for (const auto& captured : TakeCaptured(proto::CHUNK_REPORT)) {
+      listed += static_cast<size_t>(Newest<proto::ChunkReportRequest>({captured}).replicas_size());
+    }
+    return listed;
+  }
+  size_t ReplicasAtTheMaster() {
+    proto::ClusterReportRequest request;
+    const auto reply = Ask(master(), proto::CLUSTER_REPORT, request);
+    proto::ClusterReportResponse report;
+    EXPECT_TRUE(reply && report.ParseFromString(reply->body));
+    return (3 * report.chunks()) - report.chunks_under_goal();
+  }
+};
+
+TEST_F(GroupShortReports, ListOnlyWhatTheStandbyWasNotTold) {
+  WriteFiles();
+  LoseRequests(proto::STANDBY_REPORT, "", SIZE_MAX);
+  ClosedFile(100, 3, "/late");
+  EXPECT_EQ(FailOverAndCountReplicas(), 3U);
+  EXPECT_EQ(Marks("hints_confirmed"), 3U);
+  EXPECT_EQ(ReplicasAtTheMaster(), 3 * (kFiles + 1));
+}
+
+// I465. The standbys believe in a replica that no server has.
+TEST_F(GroupShortReports, AreFollowedByFullOnesIfTheStandbyKnowsSomethingElse) {
+  AlterRequests<proto::StandbyReportRequest>(proto::STANDBY_REPORT, [](auto& report, Message&) {
+    if (report.replicas().empty()) return;
+    *report.add_replicas() = proto::ReplicaReport(report.replicas(0));
+    report.mutable_replicas()->rbegin()->set_chunk(12345);
+  });
+  WriteFiles();
+  EXPECT_EQ(FailOverAndCountReplicas(), 3 * kFiles);
+  EXPECT_EQ(Marks("hints_differ"), 3U);
+  EXPECT_EQ(ReplicasAtTheMaster(), 3 * kFiles);
+}
+
 TEST_F(GroupTakeover, AStandbyThatWasToldNothingMakesReadersWait) {
   LoseRequests(proto::STANDBY_REPORT, "", SIZE_MAX);
   ClosedFile(1000);

@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "common/base/replica_digest.h"
 #include "common/base/rng.h"
 
 namespace picket {
@@ -96,6 +97,33 @@ TEST_F(LocationHints, AreNoReplicasUntilTheirServerReportsThem) {
   EXPECT_EQ(map_.Of(ChunkId(1)).size(), 1U);
   EXPECT_EQ(map_.HintsOf(ChunkId(1)).size(), 2U);
 }
+
+TEST_F(LocationHints, CountOnlyWhenTheirDigestIsConfirmed) {
+  const ServerId server(1);
+  const Replica sealed = SealedOn(1, 1);
+  uint64_t digest = 0;
+  for (uint64_t chunk = 3; chunk <= 10; ++chunk) digest += ReplicaDigest(ChunkId(chunk), sealed, sealed.length);
+  EXPECT_EQ(map_.SessionOfHints(server), 1U);
+  map_.Update(ChunkId(1), SealedOn(1, 9, 200));
+  EXPECT_FALSE(map_.ConfirmHints(server, 9, digest));  // the server no longer has chunk 2
+  EXPECT_FALSE(map_.Find(ChunkId(3), server));
+
+  map_.DropHint(ChunkId(1), server);
+  map_.DropHint(ChunkId(2), server);
+  EXPECT_TRUE(map_.ConfirmHints(server, 9, digest));
+  ChunkId after;
+  EXPECT_TRUE(map_.EndReport(server, 9, &after, 1));
+  EXPECT_EQ(map_.Find(ChunkId(3), server).value_or(Replica()).session, 9U);
+  EXPECT_EQ(map_.replica_count(), 9U);
+  EXPECT_EQ(map_.hint_count(), 20U);
+  EXPECT_EQ(map_.SessionOfHints(server), 0U);
+
+  EXPECT_TRUE(map_.EndReport(server, 10, &after, 100));  // a later report names none of them
+  EXPECT_EQ(map_.replica_count(), 0U);
+}
+
+// Releases must agree on it. The value comes from an implementation in Python.
+TEST(ReplicaDigest, IsFixed) { EXPECT_EQ(ReplicaDigest(ChunkId(1), SealedOn(1, 1), 100), 0xee73ec9b041d9f7aU); }
 
 TEST_F(LocationHints, GoWithAFullReportOrWhenTheyAreDropped) {
   map_.Update(ChunkId(4), SealedOn(1, 1));

@@ -208,7 +208,7 @@ TEST_F(SafeModeTest, AReportIsWaitedForAsLongAsItGetsOn) {
   }
   EXPECT_EQ(Get().mode(), Mode::STARTING);
   EXPECT_THAT(Get().reason(), HasSubstr("1 chunkservers are still reporting"));
-  world.RunFor(SafeMode::kReportPatience);
+  world.RunFor(ReportProgress::kPatience);
   EXPECT_EQ(Get().mode(), Mode::OFF);
 }
 
