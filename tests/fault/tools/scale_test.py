@@ -26,10 +26,11 @@ class Scale(unittest.TestCase):
         self.assertEqual(phases["open_files"]["opened"]["count"], 1000)
         self.assertEqual([name for name, phase in phases.items() if phase.get("beats_failed")], [])
 
-    def test_a_successor_gets_every_report_again(self):
+    def test_a_successor_needs_no_full_report(self):
         phases = self.measure("failover", "--servers=10", "--chunks=20k", "--chunks-per-file=1", "--open-files=10",
                               "--quiet=0", "--cold=1")
-        self.assertEqual(phases["new_term"]["replicas"], 60_000)
+        self.assertEqual(phases["standby"]["replicas"], 60_000)
+        self.assertEqual(phases["new_term"]["replicas"], 0)
         self.assertGreater(phases["cold"]["cold_stat"]["count"], 0)
 
     def test_the_first_scan_finds_every_chunk_of_a_server_that_never_came(self):

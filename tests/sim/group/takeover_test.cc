@@ -173,8 +173,10 @@ class GroupShortReports : public GroupTakeover {
     EXPECT_TRUE(AwaitEpochAfter(before));
     world_.RunFor(20s);
     size_t listed = 0;
-    for (const auto& captured : TakeCaptured(proto::CHUNK_REPORT)) {
-      listed += static_cast<size_t>(Newest<proto::ChunkReportRequest>({captured}).replicas_size());
+    for (const Captured& captured : TakeCaptured(proto::CHUNK_REPORT)) {
+      proto::ChunkReportRequest page;
+      EXPECT_TRUE(page.ParseFromString(captured.body));
+      listed += static_cast<size_t>(page.replicas_size());
     }
     return listed;
   }
