@@ -1,4 +1,4 @@
-"""Runs the README's command blocks in order, in one shell, in a stand-in for a checkout that is already built.
+"""Runs the commands of the README and the manual's first steps, in one shell, in a stand-in for a built checkout.
 
 Two things differ from a reader's session. PICKET_BUILD_DIR keeps ./deploy/quickstart and ./tests/torture from
 installing and building, and REPLACED leaves ./tests/run out and shortens the fault-injection run.
@@ -19,6 +19,7 @@ from harness import MASTER_PROGRAM, PICKET, main
 SOURCE = pathlib.Path(os.environ["PICKET_SOURCE_DIR"])
 BUILD = pathlib.Path(MASTER_PROGRAM).parent.parent
 README = (SOURCE / "README.md").read_text()
+FIRST_STEPS = (SOURCE / "docs/README.md").read_text()
 REPLACED = {
     "./tests/run": "test -x ./tests/run",
     "./deploy/package ": "./deploy/package --help ",
@@ -60,7 +61,7 @@ class Readme(unittest.TestCase):
             (self.checkout / name).symlink_to(SOURCE / name)
         self.environment["PICKET_BUILD_DIR"] = str(self.build)
         self.addCleanup(subprocess.run, [PICKET, "dev", "down"], env=self.environment, capture_output=True)
-        script = "".join(re.findall(r"^```\w*\n(.*?)^```$", README, re.M | re.S))
+        script = "".join(re.findall(r"^```\w*\n(.*?)^```$", README + FIRST_STEPS, re.M | re.S))
         for command, replacement in REPLACED.items():
             self.assertEqual(script.count(command), 1, command)
             script = script.replace(command, replacement)

@@ -1,4 +1,4 @@
-"""Runs the README's first steps on a secure cluster. Only curl needs more than before: a certificate."""
+"""Runs the manual's first steps on a secure cluster. Only curl needs more than before: a certificate."""
 
 import os
 import pathlib
@@ -9,7 +9,7 @@ from typing import Any
 from harness import PICKET, main
 from security.secure_case import QUICK, SecureTest
 
-README = pathlib.Path(os.environ["PICKET_SOURCE_DIR"], "README.md").read_text()
+README = pathlib.Path(os.environ["PICKET_SOURCE_DIR"], "docs/README.md").read_text()
 
 
 class Readme(SecureTest):
@@ -23,6 +23,7 @@ class Readme(SecureTest):
             f'cert = "{credentials}/identity.pem"\ncacert = "{credentials}/ca.pem"\nnoproxy = "*"\n')
         steps = README.partition("\n## First steps\n")[2].partition("\n## ")[0]
         script = "".join(re.findall(r"^```\w*\n(.*?)^```$", steps, re.M | re.S)).replace("man picket\n", "")
+        script = script.partition("\n")[2]  # its first line sets the PATH of a checkout
         environment = {**self.cluster.environment, "TMPDIR": self.scratch,
                        "PATH": f"{os.path.dirname(PICKET)}:{os.environ['PATH']}"}
         done = subprocess.run(["bash", "-euxo", "pipefail", "-c", script], cwd=self.scratch, env=environment, text=True,
