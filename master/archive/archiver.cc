@@ -49,9 +49,8 @@ Task<> Archiver::FollowProgress() {
 }
 
 void Archiver::Survey() {
-  size_t asking = std::ranges::count_if(surveyed_, [](const auto& entry) { return entry.second.asking; });
   for (const auto& [id, server] : in_.servers.all()) {
-    if (asking >= kSurveyedAtOnce) return;
+    if (asking_ >= kSurveyedAtOnce) return;
     if (in_.servers.LivenessOf(server) != Liveness::kLive) continue;
     Surveyed& known = surveyed_[id];
     const bool told = known.session == server.session && known.directory == directory_version_;
@@ -59,12 +58,12 @@ void Archiver::Survey() {
     known.session = server.session;
     known.directory = directory_version_;
     known.asking = true;
-    ++asking;
-    in_.env.Spawn(Tell(id));
+    ++asking_;
+    in_.env.Spawn(Tell(id, /*routine=*/told));
   }
 }
 
-Task<> Archiver::Tell(ServerId id) {
+Task<> Archiver::Tell(ServerId id, bool routine) {
   proto::WriteArchiveRequest request;
   std::optional<uint64_t> least;
   for (const auto& [holder, stream] : streams_) {
@@ -84,6 +83,7 @@ Task<> Archiver::Tell(ServerId id) {
   const auto response = co_await in_.Write(id, std::move(request));
   Surveyed& known = surveyed_[id];
   known.asking = false;
+  --asking_;
   const bool too_old = !response && response.error().code == Code::kUnsupported;
   known.due = in_.env.Now() + (response || too_old ? kSurveyPeriod : kFailingFor / 2);
   if (too_old) known.capable = false;
@@ -95,7 +95,8 @@ Task<> Archiver::Tell(ServerId id) {
     }
     if (const auto stream = streams_.find(id); stream != streams_.end()) stream->second->Compare(files, asked);
   }
-  if (!serving_.Check()) co_return;
+  // Both walk all servers, so routine responses leave them to the last of a round, or to the tick.
+  if (!serving_.Check() || (routine && asking_ > 0)) co_return;
   Choose();
   Survey();
 }
@@ -200,12 +201,14 @@ size_t Archiver::CurrentCopies() const {
 }
 
 size_t Archiver::WantedCopies() const {
-  const size_t able = std::ranges::count_if(surveyed_, [this](const auto& entry) {
-    return streams_.contains(entry.first) ||
-           (entry.second.capable == true && in_.servers.DutyOf(entry.first) == Duty::kInService &&
-            in_.servers.LivenessOf(entry.first) == Liveness::kLive);
-  });
-  return std::min(copies_, able);
+  size_t able = 0;
+  for (const auto& [id, known] : surveyed_) {
+    if (able == copies_) break;
+    const bool fit = known.capable == true && in_.servers.DutyOf(id) == Duty::kInService &&
+                     in_.servers.LivenessOf(id) == Liveness::kLive;
+    if (fit || streams_.contains(id)) ++able;
+  }
+  return able;
 }
 
 bool Archiver::IsPossible() const {

@@ -57,7 +57,8 @@ class Archiver {
   using Crowding = std::pair<size_t, size_t>;  // other archive servers on its host, and in its rack
 
   void Survey();
-  Task<> Tell(ServerId id);
+  // `routine`: it has been asked before, in this session and about this directory.
+  Task<> Tell(ServerId id, bool routine);
   void Choose();
   bool MayKeep(ServerId id) const;
   // `instead_of`: an archive server that does not count.
@@ -79,6 +80,7 @@ class Archiver {
   Signal progressed_;
   std::map<ServerId, std::shared_ptr<ArchiveStream>> streams_;
   std::map<ServerId, Surveyed> surveyed_;
+  size_t asking_ = 0;
   std::set<ServerId> former_;  // the archive servers of earlier masters
   uint64_t directory_version_ = 0;
   bool complete_ = false;  // as the servers are told

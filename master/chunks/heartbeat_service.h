@@ -1,6 +1,8 @@
 // A chunkserver's heartbeat: it lives, what it has room for, what changed, the primary leases it wants extended
 // because it takes mutations, and what it would like to let go for good (consent.h). Beats of a session are
 // numbered: a late one is answered, and undoes nothing that a newer one told.
+// Extensions and offers are judged in slices. A consent may be older than its response: the server counts its
+// validity from when it sent the request. All are withdrawn if safe mode begins or a newer beat arrives between slices.
 // Runs on the master's executor.
 #pragma once
 
@@ -42,15 +44,21 @@ class HeartbeatService {
   void OnActivity(ActivityObserver observer) { on_activity_ = std::move(observer); }
   // Archiver::AwaitArchived.
   void SetArchiveBarrier(ArchiveBarrier barrier) { archived_ = std::move(barrier); }
-  // kNotFound: not the session of a registered server; it registers again.
-  Result<proto::HeartbeatResponse> Beat(const proto::HeartbeatRequest& request);
 
  private:
+  static constexpr int kSlice = 256;  // records read between two turns of the executor
+
+  // kNotFound: not the session of a registered server; it registers again.
   Task<Result<proto::HeartbeatResponse>> Serve(proto::HeartbeatRequest request);
+  // The part that reads no record.
+  proto::HeartbeatResponse Beat(Server* server, const proto::HeartbeatRequest& request, bool late);
   // The lease of a committed version without an attempt under way, asked for by one of its members.
   bool MayExtend(const Server& server, ChunkId chunk, Version version) const;
-  // What of the offered may go.
-  void Consent(const proto::HeartbeatRequest& request, proto::HeartbeatResponse* response) const;
+  void Extend(const Server& server, const proto::HeartbeatRequest::Extension& wanted,
+              proto::HeartbeatResponse* response);
+  bool MayConsent() const;
+  // Adds one offer to the response if it may go. `offer` counts the tombstones, and then the quarantine.
+  void Consent(const proto::HeartbeatRequest& request, int offer, proto::HeartbeatResponse* response) const;
 
   Env& env_;
   MetaStore& store_;

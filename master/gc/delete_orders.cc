@@ -16,8 +16,13 @@ std::optional<Victim> DeleteOrders::Name(ChunkId chunk, const Replica& replica) 
   return Victim{chunk, replica, servers_.Find(replica.server)->incarnation};
 }
 
+bool DeleteOrders::HasRoom(ServerId server) const {
+  const auto orders = in_flight_at_.find(server);
+  return orders == in_flight_at_.end() || orders->second < kMaxInFlightPerServer;
+}
+
 Task<bool> DeleteOrders::Room(ServerId server) {
-  while (in_flight_at_[server] >= kMaxInFlightPerServer) {
+  while (!HasRoom(server)) {
     const Nanos left = unanswered_since_.at(server) + kStalledAfter - env_.Now();
     if (left <= Nanos(0) && !PICKET_MUTANT(delete_skips_stalled)) co_return false;
     co_await ended_.WaitFor(left > Nanos(0) ? left : kStalledAfter);

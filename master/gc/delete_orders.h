@@ -52,6 +52,8 @@ class DeleteOrders {
   // Returns when more orders may leave to that server. A victim is looked at again after it. False if the server has
   // not answered for kStalledAfter: the caller leaves its replicas to a later pass and goes on with other servers.
   Task<bool> Room(ServerId server);
+  // Room would not wait.
+  bool HasRoom(ServerId server) const;
   // Sends the order in the background, unless one is under way or its server says something else by now.
   void Start(const Victim& victim);
   // The same, to its end. kSafeMode; kSuperseded when the server says something else by now.

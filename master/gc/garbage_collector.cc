@@ -10,6 +10,12 @@ namespace {
 
 constexpr Nanos kPausePerWaitingRecord = 100us;
 constexpr Nanos kLongestGarbagePause = 2min;
+constexpr size_t kRowsPerForgetting = 1000;
+
+// ChunkTable::Forget removes three rows, and writes two for each fragment.
+size_t RowsToForget(const record::Chunk& garbage) {
+  return 3 + (2 * static_cast<size_t>(garbage.coding().fragments_size()));
+}
 
 }  // namespace
 
@@ -17,7 +23,7 @@ Task<> GarbageCollector::Run(BackgroundTasks::Reporter reporter) {
   for (;;) {
     const Nanos rest = std::min(kLongestGarbagePause, kPausePerWaitingRecord * static_cast<int64_t>(fruitless_));
     co_await env_.Sleep(std::max(options_.interval, rest));
-    leases_.Sweep();
+    while (!leases_.Sweep()) co_await env_.Sleep(Nanos(0));
     auto ok = co_await reporter.Step(Pass());
     if (ok) continue;
     const bool stops = store_.failed() || !serving_.Check();
@@ -27,11 +33,13 @@ Task<> GarbageCollector::Run(BackgroundTasks::Reporter reporter) {
   }
 }
 
-bool GarbageCollector::EveryoneHeardSince(Mono when) const {
-  return std::ranges::all_of(servers_.all(), [&](const auto& entry) {
-    const Server& server = entry.second;
-    return servers_.LivenessOf(server) == Liveness::kDead || (server.reported && server.heard > when);
-  });
+Mono GarbageCollector::EveryoneHeardAt() const {
+  Mono oldest = servers_.all().empty() ? Mono::min() : Mono::max();
+  for (const auto& [id, server] : servers_.all()) {
+    if (servers_.LivenessOf(server) == Liveness::kDead) continue;
+    oldest = std::min(oldest, server.reported ? server.heard : Mono::min());
+  }
+  return oldest;
 }
 
 bool GarbageCollector::IsGivenUp(ServerId id, const record::Chunk& garbage) const {
@@ -45,8 +53,10 @@ bool GarbageCollector::IsGivenUp(ServerId id, const record::Chunk& garbage) cons
   return availability.missed && availability.duty != Duty::kMaintenance;
 }
 
-bool GarbageCollector::Look(const ChunkRow& garbage, std::vector<Victim>* due) {
-  const Mono seen = first_seen_.try_emplace(garbage.id, env_.Now()).first->second;
+bool GarbageCollector::Look(const ChunkRow& garbage, Mono heard, std::vector<Victim>* due, FirstSeen* still) const {
+  const auto entry = first_seen_.find(garbage.id);
+  const bool known = entry != first_seen_.end();
+  const Mono seen = known && entry->second > paused_at_ ? entry->second : env_.Now();
   const std::vector<Replica> replicas = locations_.Of(garbage.id);
   for (const Replica& replica : replicas) {
     // A version that this history did not mint is an operator's matter (D14).
@@ -56,29 +66,35 @@ bool GarbageCollector::Look(const ChunkRow& garbage, std::vector<Victim>* due) {
   const Mono settled = std::max(seen + options_.settle, activated_ + options_.dead_after);
   const bool gone =
       std::ranges::all_of(replicas, [&](const Replica& replica) { return IsGivenUp(replica.server, garbage.record); });
-  return gone && env_.Now() > settled && !servers_.all().empty() && EveryoneHeardSince(settled);
+  if (gone && env_.Now() > settled && heard > settled) return true;
+  // A chunk may wait for a server for ever. Half of the table is kept for those that only wait for time to pass.
+  const bool fits = gone ? known || first_seen_.size() < kMaxRemembered : first_seen_.size() < kMaxRemembered / 2;
+  if (fits) still->emplace(garbage.id, seen);
+  return false;
 }
 
 Task<Status> GarbageCollector::Pass() {
   ChunkId after;
   size_t looked = 0;
   bool acted = false;
-  if (!deletes_.Allowed()) first_seen_.clear();
+  if (!deletes_.Allowed()) paused_at_ = env_.Now();
   while (deletes_.Allowed()) {
     PICKET_CO_TRY(serving_.Check());
     auto rows = chunks_.Garbage(after, kStep);
     if (!rows) co_return Fail(rows.error());
     std::vector<Victim> due;
     std::vector<ChunkId> gone;
-    std::map<ChunkId, Mono> still;
-    for (const ChunkRow& row : *rows) {
-      if (Look(row, &due)) {
-        gone.push_back(row.id);
-      } else {
-        still[row.id] = first_seen_[row.id];
-      }
+    FirstSeen still;
+    const Mono heard = rows->empty() ? Mono::min() : EveryoneHeardAt();
+    size_t taken = 0;
+    for (size_t written = 0; taken < rows->size() && written < kRowsPerForgetting; ++taken) {
+      const ChunkRow& row = (*rows)[taken];
+      if (!Look(row, heard, &due, &still)) continue;
+      gone.push_back(row.id);
+      written += RowsToForget(row.record);
     }
-    const bool last = rows->size() < kStep;
+    const bool last = taken == rows->size() && taken < kStep;
+    rows->resize(taken);
     first_seen_.erase(first_seen_.upper_bound(after),
                       last ? first_seen_.end() : first_seen_.upper_bound(rows->back().id));
     first_seen_.merge(still);

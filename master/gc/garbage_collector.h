@@ -55,13 +55,18 @@ class GarbageCollector {
   // One pass over the garbage: orders what is due, forgets what is gone.
   Task<Status> Pass();
 
-  static constexpr size_t kStep = 256;  // garbage chunks looked at between two turns
+  static constexpr size_t kStep = 256;               // garbage chunks looked at between two turns
+  static constexpr size_t kMaxRemembered = 500'000;  // the settle time of others begins when there is room
 
  private:
-  // What is due of one chunk; true when its record may go.
-  bool Look(const ChunkRow& garbage, std::vector<Victim>* due);
+  using FirstSeen = std::map<ChunkId, Mono>;
+
+  // What is due of one chunk; true when its record may go. Otherwise it is added to `still`, if there is room.
+  // `heard`: EveryoneHeardAt.
+  bool Look(const ChunkRow& garbage, Mono heard, std::vector<Victim>* due, FirstSeen* still) const;
   bool IsGivenUp(ServerId server, const record::Chunk& garbage) const;
-  bool EveryoneHeardSince(Mono when) const;
+  // The oldest last contact with a server that is not dead. Mono::min() if one has not reported, or none is registered.
+  Mono EveryoneHeardAt() const;
   Task<Status> Forget(std::vector<ChunkId> gone);
 
   Env& env_;
@@ -75,8 +80,9 @@ class GarbageCollector {
   DeleteOrders& deletes_;
   const Serving& serving_;
   const Options options_;
-  std::map<ChunkId, Mono> first_seen_;  // of the garbage there is
-  size_t fruitless_ = 0;                // the records of the last pass, if it could do nothing about any
+  FirstSeen first_seen_;  // of the garbage there is
+  Mono paused_at_;        // by safe mode, last: what was seen before counts as not seen
+  size_t fruitless_ = 0;  // the records of the last pass, if it could do nothing about any
 };
 
 }  // namespace picket

@@ -13,8 +13,8 @@ constexpr Nanos kClockCheck = 1min;  // the wall clock may jump
 // Deletions that follow each other are taken apart together: a look at the queue passes all that was deleted from it
 // lately, since LevelDB keeps that for a while, and each step is a sync.
 constexpr Nanos kGatherFor = 200ms;
-// The last look into a directory passes over all its removed names that LevelDB still has.
-constexpr size_t kNamesPerCompaction = 50'000;
+// The last look into a directory or file passes over all its removed names or places that LevelDB still has.
+constexpr size_t kRowsPerCompaction = 50'000;
 
 // In small pages, because the row of a file with many names is expensive to read.
 Status ReadChildren(const Namespace& names, InodeId directory, std::string after, size_t limit,
@@ -131,15 +131,7 @@ Task<Result<bool>> Reclaimer::Step() {
     if (!part) co_return Fail(part.error());
     left -= part->cost + (part->last ? 1 : 0);
     if (part->last) queue_after_ = row.key;
-    if (!part->children.empty()) {
-      if (std::exchange(directory_, part->entry.id) != part->entry.id) removed_names_ = 0;
-      child_after_ = part->children.back().inode.name();
-      removed_names_ += part->children.size();
-      if (removed_names_ >= kNamesPerCompaction) {
-        store_.CompactSoon(keys::Dentry(directory_, ""), keys::Dentry(directory_, child_after_));
-        removed_names_ = 0;
-      }
-    }
+    MoveHints(*part);
     parts.push_back(std::move(*part));
   }
   caught_up_ = left > 0 && queued->size() < kMaxPartsPerStep &&
@@ -151,6 +143,26 @@ Task<Result<bool>> Reclaimer::Step() {
   co_return true;
 }
 
+void Reclaimer::MoveHints(const Part& part) {
+  if (!part.children.empty()) {
+    if (std::exchange(directory_, part.entry.id) != part.entry.id) removed_names_ = 0;
+    child_after_ = part.children.back().inode.name();
+    removed_names_ += part.children.size();
+    if (removed_names_ >= kRowsPerCompaction) {
+      store_.CompactSoon(keys::Dentry(directory_, ""), keys::Dentry(directory_, child_after_));
+      removed_names_ = 0;
+    }
+  } else if (!part.last && !part.chunks.empty()) {
+    if (std::exchange(file_, part.entry.id) != part.entry.id) removed_places_ = 0;
+    next_index_ = part.chunks.back().record.index() + 1;
+    removed_places_ += part.chunks.size();
+    if (removed_places_ >= kRowsPerCompaction) {
+      store_.CompactSoon(keys::FileChunks(file_), keys::FileChunk(file_, next_index_));
+      removed_places_ = 0;
+    }
+  }
+}
+
 Result<BackgroundTasks::Backlog> Reclaimer::MeasureBacklog() const {
   const int64_t overdue_ns = env_.WallNanos() - (2 * kClockCheck).count();
   uint64_t left = 0;
@@ -158,8 +170,8 @@ Result<BackgroundTasks::Backlog> Reclaimer::MeasureBacklog() const {
   const MetaStore::Visitor count_overdue = [&left, overdue_ns](std::string_view key, std::string_view) {
     if (static_cast<int64_t>(keys::NumberBeforeLast(key)) < overdue_ns) ++left;
   };
-  PICKET_TRY(store_.Scan(keys::kPurge, "", kMaxPartsPerStep, count_queued));
-  PICKET_TRY(store_.Scan(keys::kGrace, "", kMaxPartsPerStep, count_overdue));
+  PICKET_TRY(store_.Scan(keys::kPurge, queue_after_, kMaxPartsPerStep, count_queued));
+  PICKET_TRY(store_.Scan(keys::kGrace, grace_after_, kMaxPartsPerStep, count_overdue));
   return BackgroundTasks::Backlog{left, "files and directories", steps_, env_.Now(), "", left >= kMaxPartsPerStep};
 }
 
@@ -170,7 +182,9 @@ Result<Reclaimer::Part> Reclaimer::Read(Entry entry, size_t limit) const {
     PICKET_TRY(ReadChildren(names_, entry.id, begun ? child_after_ : "", limit, &part.children, &part.cost));
     if (part.cost < limit && begun) PICKET_TRY(ReadChildren(names_, entry.id, "", limit, &part.children, &part.cost));
   } else {
-    auto chunks = chunks_.OfFile(entry.id, 0, limit);
+    const bool begun = entry.id == file_;
+    auto chunks = chunks_.OfFile(entry.id, begun ? next_index_ : 0, limit);
+    if (chunks && chunks->size() < limit && begun) chunks = chunks_.OfFile(entry.id, 0, limit);
     if (!chunks) return Fail(chunks.error());
     part.chunks = std::move(*chunks);
     part.cost = part.chunks.size();

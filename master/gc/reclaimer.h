@@ -56,6 +56,7 @@ class Reclaimer {
   // Queues files whose grace is over. Returns the time until the next one is, if any waits.
   Result<std::optional<Nanos>> QueueExpired();
   Result<Part> Read(Entry entry, size_t limit) const;
+  void MoveHints(const Part& part);
   void Take(Batch* batch, Part part);
 
   Env& env_;
@@ -74,6 +75,9 @@ class Reclaimer {
   InodeId directory_;
   std::string child_after_;
   size_t removed_names_ = 0;  // of directory_, since it was last compacted
+  InodeId file_;
+  uint64_t next_index_ = 0;
+  size_t removed_places_ = 0;  // of file_, likewise
   Mono resumed_;            // when it began, or last waited for the master to take changes
   bool caught_up_ = false;  // the last step took all that there was
   uint64_t steps_ = 0;      // that were committed

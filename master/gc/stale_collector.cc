@@ -71,6 +71,10 @@ Worth StaleCollector::Judge(const record::Chunk* record, Replica replica) const 
   return view_.Judge(record, replica);
 }
 
+bool StaleCollector::HasPlace(bool known, bool stuck) const {
+  return stuck ? suspects_.size() < kMaxSuspects / 2 : known || suspects_.size() < kMaxSuspects;
+}
+
 Status StaleCollector::Look(ChunkId chunk, std::vector<Victim>* due) {
   auto found = chunks_.Get(chunk);
   if (!found) return Fail(found.error());
@@ -90,6 +94,12 @@ Status StaleCollector::Look(ChunkId chunk, std::vector<Victim>* due) {
     const bool orphan = worth == Worth::kOrphan && !PICKET_MUTANT(orphan_waits);
     const Nanos grace = orphan ? options_.orphan_grace : options_.settle;
     const bool may_go = MayGo(chunk, record, replica);
+    // The one whose order may be under way comes before all others.
+    const bool ordered = replica.leaving != Leaving::kNo;
+    const Nanos age = env_.Now() - suspect.since;
+    if (may_go && age >= grace && (!victim || ordered)) victim = replica;
+    const bool stuck = !may_go || !deletes_.HasReported(replica) || age >= grace + kStuckAfter;
+    if (!HasPlace(known != suspects_.end(), stuck)) continue;
     if (worth == Worth::kAhead && !std::exchange(suspect.told, true)) {
       PICKET_LOG(env_, kError, "AHEAD_OF_MASTER: chunk {} on chunkserver {} has version {}, minted here are {}",
                  ToString(chunk), ToString(replica.server), replica.version.ToString(),
@@ -100,9 +110,6 @@ Status StaleCollector::Look(ChunkId chunk, std::vector<Victim>* due) {
       PICKET_LOG(env_, kWarning, "chunk {} on chunkserver {} is corrupt and stays: too few other replicas count",
                  ToString(chunk), ToString(replica.server));
     }
-    // The one whose order may be under way comes before all others.
-    const bool ordered = replica.leaving != Leaving::kNo;
-    if (may_go && env_.Now() - suspect.since >= grace && (!victim || ordered)) victim = replica;
     now.emplace(key, suspect);
   }
   suspects_.erase(suspects_.lower_bound({chunk, ServerId()}), suspects_.upper_bound({chunk, ServerId(UINT64_MAX)}));

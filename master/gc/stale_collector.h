@@ -62,6 +62,8 @@ class StaleCollector {
   static constexpr size_t kStep = 256;             // chunks looked at between two turns
   static constexpr size_t kMaxPerPass = 100'000;
   static constexpr Nanos kFruitlessTime = 25ms;
+  static constexpr size_t kMaxSuspects = 1'000'000;  // the walks find the others again
+  static constexpr Nanos kStuckAfter = 1h;           // beyond its grace
 
  private:
   struct Suspect {
@@ -77,6 +79,8 @@ class StaleCollector {
   // `next` returns up to kStep chunks above the given one. `ordered`: the chunks that this pass has dealt with.
   Task<Status> Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after, std::set<ChunkId>* ordered);
   std::vector<ChunkId> NextSuspects(ChunkId after) const;
+  // Suspects that cannot be deleted get only half of the table, so that they never keep the others out.
+  bool HasPlace(bool known, bool stuck) const;
   // Notes the suspects of one chunk and adds the victim that is due.
   Status Look(ChunkId chunk, std::vector<Victim>* due);
   // Whether it may go, but for how long it has been suspect.

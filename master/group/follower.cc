@@ -11,6 +11,7 @@ namespace {
 // Bounds of one read. etcd visits every key in the range, whatever the limit.
 constexpr uint64_t kRevisionsPerRead = 8192;
 constexpr int64_t kPiecesPerRead = 128;
+constexpr size_t kVerifiedPerStep = 2 << 20;  // bytes
 constexpr Nanos kJournalReadTimeout = 2s;
 
 Error JournalLost(std::string what) {
@@ -97,7 +98,13 @@ Task<Status> Follower::CatchUp() {
 
     std::vector<std::string> entries;
     bool gap = rows->empty();
+    size_t verified = 0;
     for (const KvRow& row : *rows) {
+      if (verified >= kVerifiedPerStep) {
+        verified = 0;
+        co_await env_.Sleep(0ns);
+      }
+      verified += row.value.size();
       const auto piece = journal_.ParsePiece(row);
       if (!piece) co_return Fail(piece.error());
       if (piece->index == 0) {  // a later term voids an entry that its predecessor did not finish

@@ -38,6 +38,15 @@ Status HotLocations::Take(const proto::StandbyReportRequest& report) {
   return {};
 }
 
+void HotLocations::DropSilent() {
+  if (term_ != nullptr) return;
+  const auto silent = std::ranges::find_if(
+      reporters_, [this](const auto& entry) { return env_.Now() - entry.second.heard > max_age_ + kKeptFor; });
+  if (silent == reporters_.end()) return;
+  silent->second.session = 0;  // if it returns, it must report everything again
+  if (standby_.RemoveServer(silent->first, kPrunedAtOnce)) reporters_.erase(silent);
+}
+
 void HotLocations::BeginTerm(const TermTables& term) {
   term.locations.AdoptHints(std::exchange(standby_, LocationMap()));
   term_ = &term.locations;

@@ -23,6 +23,9 @@ class HotLocations {
 
   // kOutOfOrder: the server must begin with a full report.
   Status Take(const proto::StandbyReportRequest& report);
+  // On a standby, each call frees a part of what a server has reported that has been left out for kKeptFor.
+  void DropSilent();
+  static constexpr Nanos kKeptFor = 1h;
   size_t replica_count() const { return term_ != nullptr ? term_->hint_count() : standby_.replica_count(); }
 
   // What the term itself has learned.

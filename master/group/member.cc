@@ -321,6 +321,7 @@ Task<> Member::Publish() {
     (void)co_await roster_.Exchange(std::move(row), CheckActive().has_value());
     if (first && roster_.known()) wake_.NotifyAll();
     Supervise();
+    hot_.DropSilent();
     if (roster_.HasTwin()) co_await LeaveAddressToTwin();
     co_await env_.Sleep(MemberRoster::kPeriod);
   }

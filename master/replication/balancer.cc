@@ -41,6 +41,7 @@ std::string Balancer::Obstacle() const {
 // ---- moves under way -------------------------------------------------------------------------------
 
 void Balancer::FollowMoves() {
+  if (moves_.empty()) return;
   const auto has = [&](ChunkId chunk, const record::Chunk& record, ServerId server) {
     const auto replicas = view_.chunks().Replicas(chunk, &record);
     const auto at = std::ranges::find(replicas, server, &JudgedReplica::server);
@@ -52,7 +53,9 @@ void Balancer::FollowMoves() {
   };
   const RepairServers servers = view_.Servers();
   std::vector<ChunkId> over;
-  for (auto& [chunk, move] : moves_) {
+  auto next = moves_.lower_bound(follow_from_);
+  for (size_t followed = 0; next != moves_.end() && followed < kFollowedPerTick; ++followed) {
+    auto& [chunk, move] = *next++;
     if (clones_.Find(move.owner) != nullptr) continue;
     auto found = view_.Record(chunk);
     if (!found) continue;
@@ -75,6 +78,7 @@ void Balancer::FollowMoves() {
     // Only then do the servers' own figures show it.
     if (other_went || (move.removed && heard_since(move.source, *move.removed))) over.push_back(chunk);
   }
+  follow_from_ = next == moves_.end() ? ChunkId() : next->first;
   for (ChunkId chunk : over) moves_.erase(chunk);
 }
 
@@ -101,8 +105,21 @@ Balancer::Look Balancer::LookNow() const {
   Look look;
   look.servers = view_.Servers();
   clones_.CountInto(&look.servers);
-  look.weights = WeighServers(look.servers, OnTheWay(), threshold_);
+  look.on_the_way = OnTheWay();
+  look.weights = WeighServers(look.servers, look.on_the_way, threshold_);
+  look.copies = CopiesUnderWay();
   return look;
+}
+
+void Balancer::AddTo(Look* look, const CloneFacts& copy) const {
+  CloneOrders::CountInto(&look->servers, copy);
+  RepairServer& target = look->servers.at(copy.target);
+  target.incoming_bytes += copy.length;
+  ++target.recent_creations;
+  look->on_the_way[copy.source] -= static_cast<int64_t>(copy.length);
+  look->on_the_way[copy.target] += static_cast<int64_t>(copy.length);
+  look->weights = WeighServers(look->servers, look->on_the_way, threshold_);
+  ++look->copies;
 }
 
 Result<bool> Balancer::BeginMove(ChunkId id, ServerId source, const Look& look) {
@@ -129,8 +146,8 @@ Result<bool> Balancer::BeginMove(ChunkId id, ServerId source, const Look& look) 
   return true;
 }
 
-bool Balancer::MayBegin() const {
-  return Wanted() && !clones_.full() && moves_.size() < kMaxMoves && CopiesUnderWay() < options_.max_copies;
+bool Balancer::MayBegin(const Look& look) const {
+  return Wanted() && !clones_.full() && moves_.size() < kMaxMoves && look.copies < options_.max_copies;
 }
 
 Task<Result<bool>> Balancer::BeginMoves() {
@@ -138,23 +155,27 @@ Task<Result<bool>> Balancer::BeginMoves() {
   const std::vector<ServerWeight> sources = look.weights.servers;
   if (look.weights.balanced()) co_return true;
   bool more = false;  // something was begun, or not every chunk was looked at
+  const size_t step = std::min(kStep, view_.PlansPerStep());
+  size_t left = step;
   for (const ServerWeight& from : sources) {
     if (from.excess_bytes <= 0) break;
     ChunkId after = looked_at_[from.server];
     more = more || after;
     for (bool last = false; !last;) {
-      const std::vector<ChunkId> chunks = locations_.NextOf(from.server, after, kStep);
+      const std::vector<ChunkId> chunks = locations_.NextOf(from.server, after, left);
       for (ChunkId chunk : chunks) {
-        if (!MayBegin()) co_return true;
+        if (!MayBegin(look)) co_return true;
         auto begun = BeginMove(chunk, from.server, look);
         if (!begun) co_return Fail(begun.error());
         looked_at_[from.server] = after = chunk;
         if (!*begun) continue;
         more = true;
-        look = LookNow();
+        AddTo(&look, clones_.Find(moves_.at(chunk).owner)->facts);
       }
-      last = chunks.size() < kStep;
+      left -= chunks.size();
+      last = left > 0;
       if (last) break;
+      left = step;
       co_await env_.Sleep(Nanos(0));
       if (!Obstacle().empty()) co_return true;
       look = LookNow();

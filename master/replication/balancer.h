@@ -41,8 +41,9 @@ class Balancer {
   Task<> Run();
 
   static constexpr Nanos kPatience = 30s;
-  static constexpr size_t kStep = 256;         // chunks looked at between two turns of the executor
-  static constexpr size_t kMaxMoves = 10'000;  // that are not over yet
+  static constexpr size_t kStep = 256;              // chunks looked at between two turns of the executor
+  static constexpr size_t kMaxMoves = 10'000;       // that are not over yet
+  static constexpr size_t kFollowedPerTick = 1024;  // of those
 
  private:
   struct Move {
@@ -63,10 +64,14 @@ class Balancer {
   size_t CopiesUnderWay() const;
   struct Look {
     RepairServers servers;
+    std::map<ServerId, int64_t> on_the_way;
     BalanceWeights weights;
+    size_t copies = 0;  // CopiesUnderWay
   };
   Look LookNow() const;
-  bool MayBegin() const;
+  // Makes it what LookNow would return, now that this move has begun.
+  void AddTo(Look* look, const CloneFacts& copy) const;
+  bool MayBegin(const Look& look) const;
   // Begins what may be begun; false: every chunk was looked at, and no move makes it better.
   Task<Result<bool>> BeginMoves();
   Result<bool> BeginMove(ChunkId id, ServerId source, const Look& look);
@@ -84,6 +89,7 @@ class Balancer {
   double threshold_ = 0.1;
   uint64_t bytes_per_second_ = 0;
   std::map<ChunkId, Move> moves_;
+  ChunkId follow_from_;
   std::map<ServerId, ChunkId> looked_at_;  // of each source, so far
   bool stuck_ = false;                     // the last whole look found no move
   uint64_t moved_ = 0;

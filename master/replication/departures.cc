@@ -6,8 +6,16 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/replication/departure_plan.h"
+#include "master/store/keys.h"
 
 namespace picket {
+namespace {
+
+bool IsOpenOn(const record::Chunk& chunk, ServerId server) {
+  return !chunk.sealed() && std::ranges::count(chunk.members(), server.value, &record::Member::server) > 0;
+}
+
+}  // namespace
 
 Departures::Departures(Env& env, MetaStore& store, const Serving& serving, const RepairView& view,
                        const LocationMap& locations, const ServerTable& servers, const SessionTable& sessions,
@@ -22,7 +30,10 @@ Departures::Departures(Env& env, MetaStore& store, const Serving& serving, const
       duties_(duties),
       mover_(mover),
       options_(options),
-      wake_(env) {}
+      wake_(env) {
+  store_.AddHook(BatchHook::kObserver, [this](const Batch* batch) { Observe(*batch); });
+  store_.OnFailure([this] { unwritten_ = ServerId(); });  // a seal that the walk has seen may have been dropped
+}
 
 const Departures::Progress* Departures::ProgressOf(ServerId server) const {
   const auto it = progress_.find(server);
@@ -44,10 +55,27 @@ Task<> Departures::Run(BackgroundTasks::Reporter reporter) {
     if (duties_.all().empty()) reporter.End(nullptr);
     if (serving_.quiet() || duties_.all().empty()) continue;
     const Mono begun = env_.Now();
+    looked_at_ = 0;
+    changed_ = false;
     auto ok = co_await reporter.Step(Tick());
     if (!ok) PICKET_LOG(env_, kWarning, "servers that leave are looked at again later: {}", ok.error().ToString());
-    pause = std::max(pause, (env_.Now() - begun) * kPauses);
+    pause = std::max(pause, PauseAfter(env_.Now() - begun));
   }
+}
+
+Nanos Departures::PauseAfter(Nanos walk) const {
+  // A duty without progress was set during the walk, which has missed its wake-up.
+  const bool all_counted = std::ranges::all_of(duties_.all(), [this](const auto& entry) {
+    return DutyOf(entry.second) == Duty::kLetGo || ProgressOf(entry.first) != nullptr;
+  });
+  Nanos pause = walk * kPauses;
+  if (all_counted && !changed_) {
+    pause = std::max(pause, std::min(kLongestRest, kRestPerChunk * static_cast<int64_t>(looked_at_)));
+  }
+  for (const auto& [id, duty] : duties_.all()) {
+    if (DutyOf(duty) == Duty::kMaintenance) pause = std::min(pause, Nanos(duty.until_ns() - env_.WallNanos()));
+  }
+  return pause;
 }
 
 Task<Status> Departures::Tick() {
@@ -62,6 +90,8 @@ Task<Status> Departures::Tick() {
     if (!counted) co_return Fail(counted.error());
     const proto::ServerDuty duty = duties_.Of(id);
     if (duty.since_ns() != counted->duty_since) continue;  // decided anew meanwhile
+    const Progress* before = ProgressOf(id);
+    changed_ = changed_ || before == nullptr || before->chunks != counted->chunks;
     progress_[id] = *counted;
     if (DutyOf(duty) == Duty::kLeaving && counted->chunks == 0) PICKET_CO_TRY(co_await LetGo(id, std::move(*counted)));
   }
@@ -139,46 +169,71 @@ Task<Result<Departures::Progress>> Departures::Count(ServerId server) {
       if (!coded) co_return Fail(coded.error());
       Look(server, owner, *coded, servers, &progress);
     }
+    looked_at_ += rows.size();
     more = rows.size() == kStep;
     if (more) after = rows.back().first;
     co_await env_.Sleep(Nanos(0));
   }
-  InodeId last;
-  for (bool more = true; more;) {
-    const auto open = sessions_.List(last, kStep);
-    for (const SessionTable::Session& session : open) {
-      last = session.inode;
-      for (const ChunkId chunk : session.open_chunks) mover_.Move(chunk);
-    }
-    more = open.size() == kStep;
-    if (more) co_await env_.Sleep(Nanos(0));
-  }
+  co_await VisitOpenChunks([this](ChunkId chunk) {
+    mover_.Move(chunk);
+    return true;
+  });
   co_return progress;
 }
 
-Result<bool> Departures::IsWrittenTo(ServerId server) const {
-  InodeId last;
-  for (;;) {
+Task<> Departures::VisitOpenChunks(std::function<bool(ChunkId)> visit) {
+  for (InodeId last;;) {
     const auto open = sessions_.List(last, kStep);
+    size_t visited = 0;
     for (const SessionTable::Session& session : open) {
       last = session.inode;
       for (const ChunkId chunk : session.open_chunks) {
-        auto record = view_.Record(chunk);
-        if (!record) return Fail(record.error());
-        if (!*record || (*record)->sealed()) continue;
-        if (std::ranges::count((*record)->members(), server.value, &record::Member::server) > 0) return true;
+        if (visited > 0 && visited % kStep == 0) co_await env_.Sleep(Nanos(0));
+        ++visited;
+        ++looked_at_;
+        if (!visit(chunk)) co_return;
       }
     }
-    if (open.size() < kStep) return false;
+    if (open.size() < kStep) co_return;
+    co_await env_.Sleep(Nanos(0));
   }
 }
 
+void Departures::Observe(const Batch& batch) {
+  if (!unwritten_) return;
+  for (const Batch::Row& row : batch.rows()) {
+    if (!row.key.starts_with(keys::kChunks) || !row.value) continue;
+    record::Chunk chunk;
+    if (chunk.ParseFromString(*row.value) && !IsOpenOn(chunk, unwritten_)) continue;
+    unwritten_ = ServerId();
+    return;
+  }
+}
+
+Task<Result<bool>> Departures::IsWrittenTo(ServerId server) {
+  Status read;
+  unwritten_ = server;
+  co_await VisitOpenChunks([this, &read](ChunkId chunk) {
+    const auto record = view_.Record(chunk);
+    if (!record) read = Fail(record.error());
+    if (record && *record && IsOpenOn(**record, unwritten_)) unwritten_ = ServerId();
+    return read && unwritten_;
+  });
+  const bool written = !std::exchange(unwritten_, ServerId());
+  PICKET_CO_TRY(std::move(read));
+  co_return written;
+}
+
 Task<Status> Departures::LetGo(ServerId server, Progress progress) {
+  const auto is_current = [&] {
+    return SessionOf(server) == progress.session && duties_.Of(server).since_ns() == progress.duty_since &&
+           DutyOf(duties_.Of(server)) == Duty::kLeaving && !serving_.quiet();
+  };
+  if (!is_current()) co_return Status();
+  auto written = co_await IsWrittenTo(server);
   // From here to Commit's Stage without a wait.
-  if (SessionOf(server) != progress.session || serving_.quiet()) co_return Status();
-  auto written = IsWrittenTo(server);
   if (!written) co_return Fail(written.error());
-  if (*written && !PICKET_MUTANT(let_go_open)) co_return Status();
+  if (!is_current() || (*written && !PICKET_MUTANT(let_go_open))) co_return Status();
   Batch batch;
   PICKET_CO_TRY(duties_.Set(&batch, server, proto::ServerDuty::DECOMMISSIONED));
   auto committed = co_await store_.Commit(std::move(batch));

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -63,15 +64,23 @@ class Departures {
   static constexpr size_t kStep = 256;      // chunks looked at between two turns of the executor
   static constexpr size_t kMaxHeld = 100;
   static constexpr int kPauses = 4;         // between two walks, as long as the last took, that many times
+  // After walks that counted the same as the ones before, the pause is at least this for each chunk that they read.
+  static constexpr Nanos kRestPerChunk = 500us;
+  static constexpr Nanos kLongestRest = 30min;
 
  private:
   Task<Status> Tick();
+  Nanos PauseAfter(Nanos walk) const;
   Task<Status> EndMaintenance();
   Task<Result<Progress>> Count(ServerId server);
   void Look(ServerId server, ChunkId chunk, const std::optional<record::Chunk>& found, const RepairServers& servers,
             Progress* progress) const;
-  // An unsealed chunk has it as a member.
-  Result<bool> IsWrittenTo(ServerId server) const;
+  // In steps, until `visit` returns false.
+  Task<> VisitOpenChunks(std::function<bool(ChunkId)> visit);
+  // False only if no unsealed chunk has it as a member in the step in which this returns. A writer may reopen a chunk
+  // behind the walk and keep the server as a member, so every batch that is staged meanwhile is observed too.
+  Task<Result<bool>> IsWrittenTo(ServerId server);
+  void Observe(const Batch& batch);
   Task<Status> LetGo(ServerId server, Progress progress);
   uint64_t SessionOf(ServerId server) const;
 
@@ -86,6 +95,9 @@ class Departures {
   OpenMover& mover_;
   const Options options_;
   std::map<ServerId, Progress> progress_;
+  ServerId unwritten_;    // the server that IsWrittenTo is asked about, until an open chunk is seen on it
+  size_t looked_at_ = 0;  // chunks, in this tick
+  bool changed_ = false;  // a count of this tick differs from the one before
   Signal wake_;
 };
 

@@ -34,7 +34,7 @@ Task<> ExcessRemover::Run() {
       std::vector<ChunkId> due;
       size_t looked = 0;
       auto it = due_.upper_bound(after);
-      for (; it != due_.end() && looked < kStep; ++it, ++looked) {
+      for (; it != due_.end() && looked < kStep && due.size() < view_.PlansPerStep(); ++it, ++looked) {
         after = it->first;
         if (env_.Now() >= it->second || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
       }
@@ -87,10 +87,11 @@ Task<> ExcessRemover::VerifyAndRemove(SealedReplica survivor, std::set<ServerId>
 
 Task<bool> ExcessRemover::Remove(ChunkId chunk, std::set<ServerId> intact) {
   auto choice = Choose(chunk);
-  if (choice) {
+  if (choice && !deletes_.HasRoom(choice->victim.replica.server)) {
     if (!co_await deletes_.Room(choice->victim.replica.server)) co_return false;
-    choice = MayDelete() ? Choose(chunk) : std::nullopt;
+    choice = Choose(chunk);
   }
+  if (!MayDelete()) choice.reset();
   ++looked_at_;
   const auto is_intact = [&intact](const SealedReplica& replica) { return intact.contains(replica.server); };
   if (choice && !choice->to_verify.empty() && std::ranges::none_of(choice->to_verify, is_intact)) {

@@ -36,16 +36,15 @@ std::optional<Granter::Ask> OpenMover::Plan(ChunkId chunk) const {
 }
 
 bool OpenMover::CanGainReplica(const record::Chunk& record) const {
-  PlacementRequest joiner{.count = 1, .chunk_bytes = record.chunk_size()};
+  std::vector<ServerId> live;
   for (const record::Member& member : record.members()) {
     const ServerId id(member.server());
     const Liveness liveness = servers_.LivenessOf(id);
     if (liveness == Liveness::kDead && servers_.AbsentAreDead()) continue;
     if (liveness != Liveness::kLive || !servers_.IsUp(id, Incarnation(member.incarnation()))) return false;
-    joiner.exclude.push_back(id);
+    live.push_back(id);
   }
-  const size_t live = joiner.exclude.size();
-  return live > 0 && live < record.replication() && !Place(joiner, servers_.Candidates()).empty();
+  return !live.empty() && live.size() < record.replication() && servers_.AnyFit(record.chunk_size(), live);
 }
 
 Task<> OpenMover::Replenish(const Serving* serving) {
@@ -55,8 +54,11 @@ Task<> OpenMover::Replenish(const Serving* serving) {
     std::set<ChunkId> found;
     for (auto page = sessions_.List(InodeId(), kSessionsPerStep); !page.empty();
          page = sessions_.List(page.back().inode, kSessionsPerStep)) {
+      size_t looked = 0;
       for (const SessionTable::Session& session : page) {
         for (const ChunkId chunk : session.open_chunks) {
+          if (looked > 0 && looked % kSessionsPerStep == 0) co_await env_.Sleep(Nanos(0));  // a file may have many
+          ++looked;
           const auto record = chunks_.Get(chunk);
           if (!record || !*record || !CanGainReplica(**record)) continue;
           found.insert(chunk);
@@ -71,8 +73,8 @@ Task<> OpenMover::Replenish(const Serving* serving) {
 }
 
 void OpenMover::Move(ChunkId chunk) {
-  std::erase_if(not_before_, [&](const auto& entry) { return entry.second <= env_.Now(); });
-  if (in_flight_.size() >= kMaxInFlight || in_flight_.contains(chunk) || not_before_.contains(chunk)) return;
+  if (in_flight_.size() >= kMaxInFlight || in_flight_.contains(chunk)) return;
+  if (const auto failed = not_before_.find(chunk); failed != not_before_.end() && env_.Now() < failed->second) return;
   if (!Plan(chunk)) return;
   in_flight_.insert(chunk);
   env_.Spawn(Run(this, chunk));
@@ -162,6 +164,7 @@ Task<> OpenMover::Run(OpenMover* self, ChunkId chunk) {
   if (moved) co_return;
   PICKET_LOG(self->env_, kInfo, "chunk {} has not got its new replica set yet: {}", ToString(chunk),
              moved.error().ToString());
+  std::erase_if(self->not_before_, [now = self->env_.Now()](const auto& entry) { return entry.second <= now; });
   if (self->not_before_.size() < kMaxRemembered) self->not_before_[chunk] = self->env_.Now() + kRetryAfter;
 }
 

@@ -33,6 +33,11 @@ RepairServers RepairView::Servers() const {
   return out;
 }
 
+size_t RepairView::PlansPerStep() const {
+  constexpr size_t kServersPerStep = 4 * ServerTable::kMaxServers;  // about 10 ms
+  return kServersPerStep / std::clamp<size_t>(servers_.all().size(), 1, ServerTable::kMaxServers);
+}
+
 std::string RepairView::PathOf(const record::Chunk& record) const {
   auto path = names_.PathOf(InodeId(record.inode()));
   return path && *path ? (*path)->ToString() : std::string();

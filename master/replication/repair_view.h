@@ -24,6 +24,8 @@ class RepairView {
   const Namespace& names() const { return names_; }
   // Every server that is registered or not in service, without what it copies.
   RepairServers Servers() const;
+  // How many times one step may do work that walks all servers, such as Servers() or a plan. At least 4.
+  size_t PlansPerStep() const;
   const ChunkView& chunks() const { return view_; }
   // Empty: it has no name (any more).
   std::string PathOf(const record::Chunk& record) const;

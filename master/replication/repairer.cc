@@ -47,7 +47,10 @@ Task<> Repairer::Run() {
   for (;;) {
     if (!std::exchange(go_on, false)) co_await wake_.WaitFor(options_.tick);
     if (!MayRepair()) {
-      while (!clones_.under_way().empty()) GiveUp(clones_.under_way().begin()->first, State());
+      for (size_t ended = 1; !clones_.under_way().empty() && !MayRepair(); ++ended) {
+        GiveUp(clones_.under_way().begin()->first, State());
+        if (ended % kStep == 0) co_await env_.Sleep(Nanos(0));
+      }
       if (store_.failed() || !serving_.Check()) co_return;
       continue;
     }
@@ -65,8 +68,9 @@ Task<Status> Repairer::Tick() {
   WatchServers(view_.Servers());
   // Every copy that ends causes a tick, and thousands may be under way.
   if (env_.Now() >= check_clones_at_) {
-    check_clones_at_ = env_.Now() + options_.tick / 4;
-    CheckClones();
+    const auto periods = static_cast<int64_t>(1 + (clones_.under_way().size() / kCheckedPerPeriod));
+    check_clones_at_ = env_.Now() + periods * options_.tick / 4;
+    for (ChunkId after; !CheckClones(&after);) co_await env_.Sleep(Nanos(0));
   }
   PICKET_CO_TRY(co_await LookAtHints());
   PICKET_CO_TRY(co_await WalkOn());
@@ -78,8 +82,7 @@ Task<Status> Repairer::Tick() {
   }
   if (!MayRepair()) co_return Status();
   queue_.Wake(env_.Now(), kMaxTriedPerTick);
-  PICKET_CO_TRY(StartCopies());
-  co_return Status();
+  co_return co_await StartCopies();
 }
 
 void Repairer::WatchServers(const RepairServers& now) {
@@ -104,10 +107,15 @@ void Repairer::WatchServers(const RepairServers& now) {
   }
 }
 
-void Repairer::CheckClones() {
-  const RepairServers servers = view_.Servers();
+bool Repairer::CheckClones(ChunkId* after) {
   std::vector<Clone> under_way;
-  for (const auto& [chunk, clone] : clones_.under_way()) under_way.push_back(clone);
+  const std::map<ChunkId, Clone>& all = clones_.under_way();
+  for (auto it = all.upper_bound(*after); it != all.end() && under_way.size() < kStep; ++it) {
+    under_way.push_back(it->second);
+  }
+  if (under_way.empty()) return true;
+  *after = under_way.back().chunk;
+  const RepairServers servers = view_.Servers();
   for (const Clone& clone : under_way) {
     auto found = view_.Record(clone.chunk);
     if (!found) continue;  // said by the next look at it
@@ -133,6 +141,7 @@ void Repairer::CheckClones() {
         break;
     }
   }
+  return under_way.size() < kStep;
 }
 
 void Repairer::GiveUp(ChunkId chunk, const std::string& why) {
@@ -145,6 +154,7 @@ void Repairer::GiveUp(ChunkId chunk, const std::string& why) {
 Task<Status> Repairer::LookAtHints() {
   for (size_t looked = 0; looked < kMaxWalkPerTick; looked += kStep) {
     const auto hints = locations_.attention().Take(kStep);
+    if (hints.empty()) break;
     const RepairServers servers = view_.Servers();
     for (const auto& [chunk, blocks_client] : hints) PICKET_CO_TRY(Look(chunk, servers, blocks_client));
     if (hints.size() < kStep) break;
@@ -178,7 +188,8 @@ void Repairer::BeginFastPass() {
 Task<Status> Repairer::PassOn() {
   if (!fast_pass_ && (!passed_once_ || queue_.TakeOverflow())) BeginFastPass();
   if (env_.Now() < next_pass_) co_return Status();
-  const size_t limit = fast_pass_ ? kMaxWalkPerTick : queue_.size() > 0 ? kMaxPassPerTick : kIdlePassPerTick;
+  const bool idle = queue_.size() == queue_.blocked_count();
+  const size_t limit = fast_pass_ ? kMaxWalkPerTick : idle ? kIdlePassPerTick : kMaxPassPerTick;
   for (size_t looked = 0; looked < limit; looked += kStep) {
     auto rows = view_.Records(pass_after_, kStep);
     if (!rows) co_return Fail(rows.error());
@@ -250,17 +261,29 @@ RepairRules Repairer::RulesFor(ChunkId chunk) const {
   return rules;
 }
 
-Status Repairer::StartCopies() {
-  RepairServers servers = view_.Servers();
-  clones_.CountInto(&servers);
+Task<Status> Repairer::StartCopies() {
   // The most urgent chunks may all be blocked, or wait for one busy server, while other servers are idle.
   std::vector<ChunkId> candidates = queue_.Ready(kMaxTriedPerTick);
   if (!clones_.full() && env_.Now() >= look_behind_at_ && !PICKET_MUTANT(repair_behind_head)) {
     look_behind_at_ = env_.Now() + kLookBehindEvery;
     std::ranges::copy(queue_.ReadyBehindHead(kMaxTriedPerTick), std::back_inserter(candidates));
   }
+  for (std::span<const ChunkId> left = candidates; !left.empty() && MayRepair();) {
+    const auto slice = left.first(std::min(left.size(), view_.PlansPerStep()));
+    left = left.subspan(slice.size());
+    PICKET_CO_TRY(StartCopiesOf(slice));
+    if (left.empty() || (clones_.full() && !PICKET_MUTANT(repair_cluster_limit))) break;
+    co_await env_.Sleep(Nanos(0));
+  }
+  co_return Status();
+}
+
+Status Repairer::StartCopiesOf(std::span<const ChunkId> candidates) {
+  RepairServers servers = view_.Servers();
+  clones_.CountInto(&servers);
   for (ChunkId chunk : candidates) {
     if (clones_.full() && !PICKET_MUTANT(repair_cluster_limit)) break;
+    if (!queue_.Contains(chunk)) continue;  // a copy of it has ended since an earlier slice
     auto found = view_.Record(chunk);
     if (!found) return Fail(found.error());
     const record::Chunk record = *found ? **found : record::Chunk();

@@ -7,7 +7,7 @@
 //    before the start, and the one after the queue has overflowed.
 // 2. Nothing is copied while the master may not repair (safe mode, history lost), nor before servers had the time
 //    to register in which a silent one would have been given up.
-// 3. What was true is looked at again right before an order leaves, at every tick while it is under way, and when
+// 3. What was true is looked at again right before an order leaves, regularly while it is under way, and when
 //    its answer comes: a copy counts only if the record is still the one that was copied (F14).
 // 4. Copies are bounded in the cluster, from and to each server, and in time; failures are tried again later and
 //    later, elsewhere if there is an elsewhere.
@@ -20,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
@@ -68,10 +69,11 @@ class Repairer {
 
   static constexpr size_t kStep = 256;  // chunks looked at between two turns of the executor
   static constexpr size_t kMaxPassPerTick = 4096;
-  static constexpr size_t kIdlePassPerTick = 1024;  // while nothing is queued
+  static constexpr size_t kIdlePassPerTick = 1024;  // while all that is queued is blocked
   static constexpr size_t kMaxWalkPerTick = 65'536;
   static constexpr size_t kMaxTriedPerTick = 256;
-  static constexpr Nanos kLookBehindEvery = 20ms;  // at most, at as many more of the queue
+  static constexpr size_t kCheckedPerPeriod = 1024;  // copies under way, in a quarter of a tick
+  static constexpr Nanos kLookBehindEvery = 20ms;    // at most, at as many more of the queue
   static constexpr Nanos kBlockedRetry = 10s;
   static constexpr Nanos kFirstBackoff = 1s;
   static constexpr Nanos kMaxBackoff = 60s;
@@ -97,7 +99,8 @@ class Repairer {
   Task<Status> Tick();
   // Begins walks over the chunks of servers that went, that came back with a new report, or whose duty changed.
   void WatchServers(const RepairServers& now);
-  void CheckClones();
+  // Judges up to kStep copies above `*after`, which moves on. True: that was all.
+  bool CheckClones(ChunkId* after);
   Task<Status> LookAtHints();
   Task<Status> WalkOn();
   Task<Status> PassOn();
@@ -105,7 +108,8 @@ class Repairer {
   Status Look(ChunkId chunk, const RepairServers& servers, bool blocks_client = false);
   void LookAt(ChunkId chunk, const record::Chunk& record, const RepairServers& servers, bool blocks_client = false);
   RepairRules RulesFor(ChunkId chunk) const;
-  Status StartCopies();
+  Task<Status> StartCopies();
+  Status StartCopiesOf(std::span<const ChunkId> candidates);
   void OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> answer);
   // kSuperseded: it does not count. From here no wait.
   Status Complete(const Clone& clone, const proto::CloneReplicaResponse& answer);

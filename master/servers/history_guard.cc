@@ -71,8 +71,10 @@ Task<Status> HistoryGuard::Ask(Contact contact) {
 }
 
 Status HistoryGuard::Judge(ServerId server, const Endpoint& at, const SeenMark& mark) {
-  if (marks_.contains(server) || marks_.size() < ServerTable::kMaxServers) marks_[server] = mark;
   Status judged = JudgeHistory(store_.activations(), store_.durable_revision(), mark);
+  // Forgotten servers may have filled the table, and an adoption must get above every mark that was refused.
+  const size_t limit = judged ? ServerTable::kMaxServers : 2 * ServerTable::kMaxServers;
+  if (marks_.contains(server) || marks_.size() < limit) marks_[server] = mark;
   // A server that missed the restore fits the replaced history, and must not settle here.
   if (judged || PICKET_MUTANT(history)) return replaced_ ? Fail(*replaced_) : Status();
   if (mark.timeline > store_.activations().back().timeline()) {

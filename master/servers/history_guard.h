@@ -51,7 +51,7 @@ class HistoryGuard {
   const ServerTable& servers_;
   const KnownServers& known_;
   Serving& serving_;
-  std::map<ServerId, SeenMark> marks_;  // at most ServerTable::kMaxServers
+  std::map<ServerId, SeenMark> marks_;  // at most twice ServerTable::kMaxServers
   std::optional<Error> replaced_;
   std::map<ServerId, Endpoint> witnesses_;  // a few servers that are in a later timeline
   ServerId last_asked_;

@@ -43,14 +43,20 @@ class LeaseTable {
   // The lease that runs.
   std::optional<Lease> Find(ChunkId chunk) const;
 
-  // Forgets what has run out.
-  void Sweep();
+  // Forgets what has run out among the next kSweptAtOnce. True at the end of the table; the next call begins again.
+  bool Sweep();
   size_t size() const { return leases_.size(); }
 
+  static constexpr size_t kSweptAtOnce = 8192;
+
  private:
+  bool IsOfEarlierBoot(const Lease& lease) const;
+
   Env& env_;
   const Nanos period_;
   std::map<ChunkId, Lease> leases_;
+  std::map<ServerId, Incarnation> boots_;  // one for each row of the ServerTable
+  ChunkId sweep_from_;
 };
 
 }  // namespace picket

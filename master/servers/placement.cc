@@ -77,13 +77,16 @@ std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<P
 }
 
 std::string DescribeUnfit(uint64_t chunk_bytes, const std::vector<PlacementCandidate>& candidates) {
+  constexpr size_t kNamed = 5;
   std::string out;
+  size_t unfit = 0;
   for (const PlacementCandidate& c : candidates) {
     if (!c.live || c.free_bytes >= chunk_bytes) continue;
+    if (++unfit > kNamed) continue;
     out += (out.empty() ? "" : ", ") + ToString(c.server) + " (" + std::string(CodeName(Code::kNoSpace)) + ": " +
            (c.no_room.empty() ? std::to_string(c.free_bytes) + " bytes free" : c.no_room) + ")";
   }
-  return out;
+  return unfit > kNamed ? out + " and " + std::to_string(unfit - kNamed) + " more" : out;
 }
 
 }  // namespace picket

@@ -155,7 +155,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
                     .WithNextStep("two processes use copies of one directory: stop one of them"));
   }
   PICKET_TRY(CheckUnique(id, endpoint, probe));
-  if (known == nullptr && servers_.full()) {
+  if ((known == nullptr || known->forgotten) && servers_.full()) {
     return Fail(Code::kUnavailable, "this master has " + std::to_string(ServerTable::kMaxServers) +
                                         " chunkservers, which is its limit");
   }

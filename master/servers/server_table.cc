@@ -116,14 +116,30 @@ Duty ServerTable::DutyOf(ServerId id) const {
   return it == duties_.end() ? Duty::kInService : it->second;
 }
 
+bool ServerTable::full() const {
+  if (servers_.size() < kMaxServers) return false;
+  const auto counted = std::ranges::count_if(servers_, [](const auto& s) { return !s.second.forgotten; });
+  return static_cast<size_t>(counted) >= kMaxServers;
+}
+
+bool ServerTable::TakesReplicas(const Server& server) const {
+  const bool in_service = DutyOf(server.id) == Duty::kInService || PICKET_MUTANT(place_in_service);
+  return LivenessOf(server) == Liveness::kLive && in_service;
+}
+
+bool ServerTable::AnyFit(uint64_t bytes, const std::vector<ServerId>& exclude) const {
+  return std::ranges::any_of(servers_, [&](const auto& s) {
+    return RoomOf(s.second) >= bytes && TakesReplicas(s.second) && std::ranges::count(exclude, s.first) == 0;
+  });
+}
+
 std::vector<PlacementCandidate> ServerTable::Candidates() const {
   // Small files are never open, and count by their rate.
   constexpr uint32_t kCreationsPerWrite = 64;
   std::vector<PlacementCandidate> out;
   out.reserve(servers_.size());
   for (const auto& [id, s] : servers_) {
-    const bool in_service = DutyOf(id) == Duty::kInService || PICKET_MUTANT(place_in_service);
-    out.push_back(PlacementCandidate{id, s.rack, LivenessOf(s) == Liveness::kLive && in_service, s.space.total_bytes(),
+    out.push_back(PlacementCandidate{id, s.rack, TakesReplicas(s), s.space.total_bytes(),
                                      RoomOf(s), s.recent_creations, IsSlow(s), s.endpoint.host, s.no_room,
                                      writes_.Of(id) + s.recent_creations / kCreationsPerWrite, 0, s.takes_fragments});
   }

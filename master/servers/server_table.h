@@ -137,6 +137,8 @@ class ServerTable {
   Mono complete_by() const { return complete_by_; }
   // Every server, as placement sees it.
   std::vector<PlacementCandidate> Candidates() const;
+  // Whether Place would find a server among those, at much less cost.
+  bool AnyFit(uint64_t bytes, const std::vector<ServerId>& exclude) const;
 
   // Counts every server that has ever registered, running or not, until an operator decommissions or forgets it. So an
   // outage changes neither the rules of placement nor the margin that the cluster promises. It walks all servers.
@@ -175,10 +177,12 @@ class ServerTable {
 
   static constexpr Nanos kSlowTime = 2min;
   static constexpr size_t kMaxServers = 4096;
-  bool full() const { return servers_.size() >= kMaxServers; }
+  // Forgotten servers do not count.
+  bool full() const;
 
  private:
   Nanos SilenceOf(const Server& server) const;
+  bool TakesReplicas(const Server& server) const;
 
   Env& env_;
   const Options options_;

@@ -19,11 +19,13 @@ void WriteLoad::Ended(ChunkId chunk) {
 
 void WriteLoad::Expire(Mono now) {
   if (now < next_expiry_) return;
-  next_expiry_ = now + kCountsFor / 10;
-  for (auto next = pipelines_.begin(); next != pipelines_.end();) {
+  auto next = pipelines_.lower_bound(expire_from_);
+  for (size_t looked = 0; next != pipelines_.end() && looked < kExpiredAtOnce; ++looked) {
     const auto& [chunk, pipeline] = *next++;
     if (now - pipeline.begun >= kCountsFor) Ended(chunk);
   }
+  expire_from_ = next == pipelines_.end() ? ChunkId() : next->first;
+  if (next == pipelines_.end()) next_expiry_ = now + kCountsFor / 10;
 }
 
 uint32_t WriteLoad::Of(ServerId server) const {

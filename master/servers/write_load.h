@@ -15,10 +15,11 @@ namespace picket {
 class WriteLoad {
  public:
   static constexpr Nanos kCountsFor = 60s;
+  static constexpr size_t kExpiredAtOnce = 4096;
 
   void Began(ChunkId chunk, ServerId server, Mono now);
   void Ended(ChunkId chunk);
-  // Cheap enough to call with every heartbeat.
+  // Cheap enough to call with every heartbeat: it looks at the next kExpiredAtOnce chunks at most.
   void Expire(Mono now);
   uint32_t Of(ServerId server) const;
 
@@ -30,6 +31,7 @@ class WriteLoad {
   std::map<ChunkId, Pipeline> pipelines_;
   std::map<ServerId, uint32_t> counts_;
   Mono next_expiry_;
+  ChunkId expire_from_;
 };
 
 }  // namespace picket

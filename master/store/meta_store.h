@@ -94,8 +94,8 @@ class MetaStore {
   // Prepare without the activation. Changes nothing on the disk.
   Task<Status> Recover(ExpectedMetadata expected, uint64_t verify_bytes = kVerifiedAtStart);
   Task<Status> PersistRecovered();
-  // Applies entries of the journal, synced on return. kHistoryLost if they do not continue this store's log; after any
-  // other error the store must be opened anew.
+  // Applies entries of the journal, synced on return. kHistoryLost if one does not continue this store's log, and
+  // some before it may have been applied; after any other error the store must be opened anew.
   Task<Status> Follow(std::vector<std::string> entries);
   // The first entry of a term that would begin now. Also brings activations() up to date.
   struct Candidacy {

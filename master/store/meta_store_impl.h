@@ -27,6 +27,12 @@ struct MetaStore::Impl {
     Status recorded;  // in the file of acknowledged revisions
   };
 
+  // Of a durable group that waits to be applied.
+  struct Unapplied {
+    std::vector<JournalEntry> entries;
+    uint64_t bytes = 0;
+  };
+
   // Of one ReadWithoutWaiting.
   struct Probe {
     std::set<std::string, std::less<>> loaded;
@@ -90,10 +96,10 @@ struct MetaStore::Impl {
 
   Journal* journal = nullptr;
   LogPosition applied;
-  // `pending` begins with the groups that are durable: at most one that is being applied, and one that waits for that.
+  // `pending` begins with the groups that are durable: at most one that is being applied, and those that wait for it.
   size_t durable_groups = 0;
-  std::vector<JournalEntry> unapplied;  // the entries of the waiting one
-  uint64_t unapplied_bytes = 0;         // of both
+  std::deque<Unapplied> unapplied;  // one for each waiting group
+  uint64_t unapplied_bytes = 0;     // of all durable groups
   bool applying = false;
   bool apply_now = false;  // somebody waits for it
   Signal apply_wanted{env};

@@ -12,6 +12,8 @@ constexpr Nanos kApplyPause = 20ms;
 // Beyond either limit the disk counts as hung.
 constexpr uint64_t kMaxUnappliedBytes = 64 << 20;
 constexpr Nanos kMaxApplyTime = 30s;
+// One write is encoded in one step, and its rows are freed in another. It ends with the entry that reaches this size.
+constexpr uint64_t kBytesPerApply = 2 << 20;
 
 }  // namespace
 
@@ -19,10 +21,15 @@ Task<Status> MetaStore::Follow(std::vector<std::string> entries) {
   Impl& m = *impl_;
   PICKET_CHECK(m.pending.empty() && m.journal == nullptr);
   PICKET_CO_TRY(CheckReadable());
-  auto writing = std::make_shared<Impl::Writing>();
-  PICKET_CO_TRY(m.log.Follow(entries, &writing->write));
-  PICKET_CO_TRY(co_await m.Write(writing, m.log.revision()));
-  m.staged = m.durable = m.log.revision();
+  for (std::span<const std::string> left = entries; !left.empty();) {
+    size_t count = 0;
+    for (size_t bytes = 0; count < left.size() && bytes < kBytesPerApply; ++count) bytes += left[count].size();
+    auto writing = std::make_shared<Impl::Writing>();
+    PICKET_CO_TRY(m.log.Follow(left.first(count), &writing->write));
+    PICKET_CO_TRY(co_await m.Write(writing, m.log.revision()));
+    m.staged = m.durable = m.log.revision();
+    left = left.subspan(count);
+  }
   co_return Status();
 }
 
@@ -72,7 +79,7 @@ Task<Status> MetaStore::AwaitApplied(Nanos timeout) {
 Task<> MetaStore::Impl::JournalLoop() {
   while (durable_groups < pending.size()) {
     pending[durable_groups].closed = true;
-    const LogPosition after = unapplied.empty() ? log.position() : unapplied.back().end;
+    const LogPosition after = unapplied.empty() ? log.position() : unapplied.back().entries.back().end;
     JournalEntry entry = MetaLog::Encode(pending[durable_groups], epoch.number, after);
     Status appended = co_await journal->Append(&entry);
     if (appended || PICKET_MUTANT(apply_after_commit)) {
@@ -90,9 +97,10 @@ Task<> MetaStore::Impl::JournalLoop() {
 
 void MetaStore::Impl::Journalled(JournalEntry entry) {
   durable = entry.end.revision;
-  if (unapplied.empty()) {
+  if (unapplied.empty() || unapplied.back().bytes >= kBytesPerApply) {
     ++durable_groups;
-  } else {  // reads search every pending group, so the waiting ones become one
+    unapplied.emplace_back();
+  } else {  // reads search every pending group, so the waiting ones are merged
     const auto newest = pending.begin() + static_cast<ptrdiff_t>(durable_groups);
     CommitGroup& older = *std::prev(newest);
     older.rows.merge(newest->rows);  // leaves the rows that both have
@@ -101,8 +109,9 @@ void MetaStore::Impl::Journalled(JournalEntry entry) {
     pending.erase(newest);
   }
   unapplied_bytes += entry.bytes.size();
+  unapplied.back().bytes += entry.bytes.size();
   if (on_durable) on_durable(entry);
-  unapplied.push_back(std::move(entry));
+  unapplied.back().entries.push_back(std::move(entry));
   WakeDurable();
   if (unapplied_bytes > kMaxUnappliedBytes) {
     journal->LocalFailure(Error(Code::kIoError, fmt::format("the disk of {} is {} MiB behind the journal", options.dir,
@@ -115,12 +124,12 @@ void MetaStore::Impl::Journalled(JournalEntry entry) {
 Task<> MetaStore::Impl::ApplyLoop() {
   auto writing = std::make_shared<Writing>();
   while (!unapplied.empty()) {
-    if (!apply_now) (void)co_await apply_wanted.WaitFor(kApplyPause);
+    if (!apply_now && unapplied.size() == 1) (void)co_await apply_wanted.WaitFor(kApplyPause);
     apply_now = false;
     writing->write.Clear();
-    log.Record(pending.front(), unapplied, &writing->write);
-    unapplied.clear();
-    const uint64_t bytes = unapplied_bytes;
+    log.Record(pending.front(), unapplied.front().entries, &writing->write);
+    const uint64_t bytes = unapplied.front().bytes;
+    unapplied.pop_front();
     const ScopedTimer hung(env, kMaxApplyTime, [this] {
       journal->LocalFailure(Error(
           Code::kIoError, fmt::format("a write to {} has not ended within {} s", options.dir, kMaxApplyTime / 1s)));
