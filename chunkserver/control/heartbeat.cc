@@ -177,7 +177,7 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   const Nanos took = env_.Now() - sent;
   if (took < timeout / 3) change_limit_ = std::clamp(4 * reported, kFewChanges, kMaxChanges);
   if (took > timeout) Congestion::Of(env_).NoteAt(master_.endpoint(), 2 * took, env_.Now());
-  if (reported == limit) BeatSoon();
+  if (reported == limit || leases_.more_extensions()) BeatSoon();
   co_return answer;
 }
 

@@ -1,5 +1,6 @@
 #include "chunkserver/data/read_service.h"
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
@@ -203,8 +204,10 @@ Task<Result<proto::VerifyReplicaResponse>> ReadService::VerifyStored(proto::Veri
   const uint64_t first = r.offset() / kBlockSize;
   const uint64_t step = kMaxRead / kBlockSize;
   proto::VerifyReplicaResponse response;
+  StepBudget budget(kBytesPerStep);
   // Step by step, so that a long range does not hold the writers up.
   for (uint64_t block = first;; block += step) {
+    if (budget.Spend(kMaxRead)) co_await env_.Sleep(Nanos(0));
     if (env_.Now() >= deadline) co_return Fail(Blame(Error(Code::kDeadlineExceeded, "verification was not finished")));
     LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
     Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version()));

@@ -37,7 +37,7 @@ class RecordAppendService {
         changes_(changes),
         mutations_(mutations),
         coded_(coded),
-        windows_(changes) {}
+        windows_(env, changes) {}
 
   // For RpcServer::HandleOrdered.
   void OnAppend(RpcRequest request, Responder responder);

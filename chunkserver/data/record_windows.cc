@@ -8,29 +8,38 @@ namespace picket::cs {
 std::shared_ptr<RecordWindows::Records> RecordWindows::Known(const Replica& replica) {
   auto it = by_chunk_.find(replica.chunk);
   if (it == by_chunk_.end()) return nullptr;
-  const Kept& kept = *it->second;
+  Kept& kept = *it->second;
   const bool same = kept.file.lock() == replica.file && kept.lineage == replica.file->slot().lineage &&
                     kept.records->window.end() <= replica.file->length();
-  if (same || PICKET_MUTANT(record_window_lineage)) return kept.records;
-  kept_.erase(it->second);
-  by_chunk_.erase(it);
+  if (same || PICKET_MUTANT(record_window_lineage)) {
+    kept_.splice(kept_.end(), kept_, it->second);
+    Recount(&kept);
+    return kept.records;
+  }
+  Drop(replica.chunk);
   return nullptr;
 }
 
+void RecordWindows::Recount(Kept* kept) {
+  remembered_ -= kept->counted;
+  kept->counted = kept->records->window.size();
+  remembered_ += kept->counted;
+}
+
+void RecordWindows::Drop(ChunkId chunk) {
+  const auto it = by_chunk_.find(chunk);
+  if (it == by_chunk_.end()) return;
+  remembered_ -= it->second->counted;
+  kept_.erase(it->second);
+  by_chunk_.erase(it);
+}
+
 void RecordWindows::Keep(const Replica& replica, std::shared_ptr<Records> records) {
-  if (auto it = by_chunk_.find(replica.chunk); it != by_chunk_.end()) {
-    kept_.erase(it->second);
-    by_chunk_.erase(it);
-  }
+  Drop(replica.chunk);
   kept_.push_back({replica.chunk, replica.file, replica.file->slot().lineage, std::move(records)});
   by_chunk_.emplace(replica.chunk, std::prev(kept_.end()));
-  size_t remembered = 0;
-  for (const Kept& kept : kept_) remembered += kept.records->window.size();
-  while (remembered > kMaxRemembered && kept_.size() > 1) {
-    remembered -= kept_.front().records->window.size();
-    by_chunk_.erase(kept_.front().chunk);
-    kept_.pop_front();
-  }
+  Recount(&kept_.back());
+  while ((remembered_ > kMaxRemembered || kept_.size() > kMaxWindows) && kept_.size() > 1) Drop(kept_.front().chunk);
 }
 
 Task<Result<std::shared_ptr<RecordWindows::Records>>> RecordWindows::Of(ReplicaPtr replica) {
@@ -52,6 +61,7 @@ Task<Status> RecordWindows::Read(std::shared_ptr<ReplicaFile> file, Records* rec
     const uint64_t at = window.end();
     const uint64_t size = std::min<uint64_t>(kRecordHeaderSize, length - at);
     if (at + size > piece_at + piece.size()) {
+      if (piece.size() > 0) co_await env_.Sleep(Nanos(0));
       auto bytes = co_await file->Read(at, std::min(kScanStep, length - at));
       if (!bytes) co_return Fail(std::move(bytes).error());
       piece = std::move(*bytes);

@@ -5,7 +5,7 @@
 //    cut, a new copy) and it is read anew. So nothing survives that a fail-over took away (F15 b), and after a
 //    restart the answers are the same.
 // 2. It costs bounded reads of kScanStep, with the chunk's lock held.
-// 3. At most kMaxRemembered records in all: the window that was used longest ago goes.
+// 3. At most kMaxWindows, with kMaxRemembered records in all: the window that was used longest ago goes.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -21,7 +21,7 @@ namespace picket::cs {
 
 class RecordWindows {
  public:
-  RecordWindows(ChangeLog& changes) : changes_(changes) {}
+  RecordWindows(Env& env, ChangeLog& changes) : env_(env), changes_(changes) {}
 
   struct Records {
     RecordWindow window;
@@ -33,6 +33,7 @@ class RecordWindows {
   Task<Result<std::shared_ptr<Records>>> Of(ReplicaPtr replica);
 
   static constexpr size_t kMaxRemembered = 1 << 20;
+  static constexpr size_t kMaxWindows = 8192;
   static constexpr uint64_t kScanStep = 256 << 10;
 
  private:
@@ -41,15 +42,20 @@ class RecordWindows {
     std::weak_ptr<ReplicaFile> file;
     uint64_t lineage = 0;
     std::shared_ptr<Records> records;
+    size_t counted = 0;  // its size when it was last asked for
   };
   Task<Status> Read(std::shared_ptr<ReplicaFile> file, Records* records);
   Task<Status> NoFrame(std::shared_ptr<ReplicaFile> file, uint64_t at);
   std::shared_ptr<Records> Known(const Replica& replica);
   void Keep(const Replica& replica, std::shared_ptr<Records> records);
+  void Recount(Kept* kept);
+  void Drop(ChunkId chunk);
 
+  Env& env_;
   ChangeLog& changes_;
   std::list<Kept> kept_;  // least recently used first
   std::map<ChunkId, std::list<Kept>::iterator> by_chunk_;
+  size_t remembered_ = 0;  // the sum of `counted`
 };
 
 }  // namespace picket::cs

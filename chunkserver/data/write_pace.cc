@@ -27,6 +27,7 @@ void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun) {
   const Nanos quickest = first.ended - begun;
   // If even that one took so long, the times are those of queues on full links.
   if (quickest >= 1s) {
+    std::erase_if(queued_until_, [begun](const auto& queued) { return queued.second + kQueueMemory < begun; });
     for (const Done& member : members.subspan(1)) queued_until_[member.server] = member.ended + kQueueMemory;
     return;
   }

@@ -47,6 +47,7 @@ Task<Status> ReplicaIndex::ReadEntries(User use) {
     }
     // Entries that read as empty are written too: their removal may not have reached the disk (write_again.h).
     if (free_.size() > free_before) PICKET_CO_TRY(co_await file_->WriteAt(offset, step.Slice(0, got)));
+    if (got == kIndexStep) co_await env_.Sleep(Nanos(0));
   }
   co_return co_await file_->Sync();
 }

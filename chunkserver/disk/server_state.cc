@@ -221,7 +221,7 @@ Task<Result<ServerNumbers>> ServerState::Read(std::string path, ServerId server)
   if (!copy) co_return Fail(copy.error());
   const std::shared_ptr<File> file = copy->file;
   // A process that was killed may have left the newest slot unsynced, and the other is about to go.
-  PICKET_CO_TRY(co_await WriteAgain(file.get(), 0, 2 * kServerSlotSize));
+  PICKET_CO_TRY(co_await WriteAgain(&env_, file.get(), 0, 2 * kServerSlotSize));
   PICKET_CO_TRY(co_await file->Sync());
   if (!copy->damage.empty()) {
     PICKET_LOG(env_, kWarning, "{}: one slot is invalid ({}), after a torn write or corruption; the other is used", path,

@@ -2,17 +2,21 @@
 
 #include <algorithm>
 
+#include "chunkserver/disk/step_budget.h"
+
 namespace picket::cs {
 
-Task<Status> WriteAgain(File* file, uint64_t from, uint64_t to) {
+Task<Status> WriteAgain(Env* env, File* file, uint64_t from, uint64_t to) {
   constexpr uint64_t kStep = 1 << 20;
   if (from >= to) co_return Status();
   const Buffer bytes = Buffer::Allocate(std::min(to - from, kStep));
+  StepBudget budget(kBytesPerStep);
   for (uint64_t at = from; at < to; at += kStep) {
     auto n = co_await file->ReadAt(at, bytes.Slice(0, std::min(to - at, kStep)));
     if (!n) co_return Fail(n.error());
     if (*n == 0) break;
     PICKET_CO_TRY(co_await file->WriteAt(at, bytes.Slice(0, *n)));
+    if (budget.Spend(*n)) co_await env->Sleep(Nanos(0));
   }
   co_return Status();
 }

@@ -5,12 +5,12 @@
 // next process cannot know of that failure. So before it promises such bytes, it writes them again.
 #pragma once
 
-#include "common/env/fs.h"
+#include "common/env/env.h"
 
 namespace picket::cs {
 
 // Writes what reads show of [from, to) to the same place, as far as the file reaches: the next Sync covers it.
 // REQUIRES: nobody else writes there meanwhile.
-Task<Status> WriteAgain(File* file, uint64_t from, uint64_t to);
+Task<Status> WriteAgain(Env* env, File* file, uint64_t from, uint64_t to);
 
 }  // namespace picket::cs

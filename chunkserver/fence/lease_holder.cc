@@ -1,6 +1,7 @@
 #include "chunkserver/fence/lease_holder.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/mutation.h"
 
@@ -49,8 +50,13 @@ Nanos LeaseHolder::Left(ChunkId chunk) const {
 std::vector<proto::HeartbeatRequest::Extension> LeaseHolder::TakeExtensions() {
   std::vector<proto::HeartbeatRequest::Extension> out;
   const Mono now = env_.Now();
-  for (auto it = leases_.begin(); it != leases_.end();) {
+  size_t looked = 0;
+  for (auto it = leases_.lower_bound(std::exchange(next_, ChunkId())); it != leases_.end();) {
     auto& [chunk, lease] = *it;
+    if (out.size() == kMaxExtensions || ++looked > kMaxLookedAt) {
+      next_ = chunk;
+      break;
+    }
     if (lease.ends <= now) {
       it = leases_.erase(it);
       continue;

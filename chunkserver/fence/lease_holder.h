@@ -41,8 +41,11 @@ class LeaseHolder {
   void Drop(ChunkId chunk) { leases_.erase(chunk); }
   Nanos Left(ChunkId chunk) const;
 
-  // The leases to ask an extension for: mutated since the last call. Ended ones are forgotten.
+  // The leases to ask an extension for: mutated since they were last looked at. Ended ones are forgotten. Many leases
+  // take several calls, each going on where the last one stopped.
   std::vector<proto::HeartbeatRequest::Extension> TakeExtensions();
+  // The last call stopped before the last lease.
+  bool more_extensions() const { return static_cast<bool>(next_); }
   // They are asked for again: the heartbeat that carried them failed.
   void PutBack(const std::vector<proto::HeartbeatRequest::Extension>& extensions);
   // The master extended, in its answer to a heartbeat sent at `sent`.
@@ -50,12 +53,16 @@ class LeaseHolder {
 
   size_t size() const { return leases_.size(); }
 
+  static constexpr size_t kMaxExtensions = 2000;  // in one call: the master judges them in one step
+  static constexpr size_t kMaxLookedAt = 20'000;
+
  private:
   Mono End(Mono from, Nanos period) const { return from + period - period * margin_percent_ / 100; }
 
   Env& env_;
   const uint32_t margin_percent_;
   std::map<ChunkId, PrimaryLease> leases_;
+  ChunkId next_;  // where TakeExtensions goes on
 };
 
 }  // namespace picket::cs

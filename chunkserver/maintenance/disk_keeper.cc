@@ -1,5 +1,6 @@
 #include "chunkserver/maintenance/disk_keeper.h"
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
@@ -271,7 +272,11 @@ Task<Status> DiskKeeper::Add(std::string path, IfEmpty if_empty) {
   row.failed.clear();
   StartProbe(path);
   removed_.erase(path);
-  for (ChunkId chunk : *came) changes_.Changed(chunk);
+  StepBudget budget(kItemsPerStep);
+  for (const ChunkId chunk : *came) {
+    changes_.Changed(chunk);
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+  }
   changed_();
   PICKET_LOG(env_, kInfo, "{} serves too, with {} replicas", path, came->size());
   co_await SaveList();

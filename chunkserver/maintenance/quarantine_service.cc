@@ -1,5 +1,6 @@
 #include "chunkserver/maintenance/quarantine_service.h"
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/fence/blame.h"
 #include "chunkserver/store/removal_batches.h"
 #include "common/obs/log.h"
@@ -55,7 +56,9 @@ Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQ
   if (!page) co_return Refusal(page.error());
   proto::ListQuarantineResponse response;
   response.set_next(page->next);
+  StepBudget budget(kItemsPerStep);
   for (const Quarantined& entry : page->entries) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
     proto::QuarantinedReplica* out = response.add_replicas();
     out->set_name(entry.name);
     out->set_chunk(entry.chunk.value);

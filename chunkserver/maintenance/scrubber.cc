@@ -51,8 +51,10 @@ Task<> Scrubber::Run() {
     const Mono due = DueAt();
     if (env_.Now() >= due) {
       co_await Step();
+      if (budget_.Spend(kPage / kStepsAtOnce)) co_await env_.Sleep(Nanos(0));
       continue;
     }
+    budget_ = StepBudget(kPage);
     const Mono next = log_.Open().empty() ? look_at : std::min(look_at, env_.Now() + kHealEvery);
     (void)co_await wake_.WaitFor(std::min(due, next) - env_.Now());
   }
@@ -117,8 +119,8 @@ Task<> Scrubber::Step() {
   dirty_ = true;
   ChunkId after(now.after());
   std::vector<ListedReplica> next;
-  for (size_t looked = 1; (next = store_.List(&after, 1)).empty() && after; ++looked) {
-    if (looked < kPage) continue;
+  while ((next = store_.List(&after, 1)).empty() && after) {
+    if (!budget_.Spend()) continue;
     now.set_after(after.value);  // a long run of tombstones
     co_return co_await env_.Sleep(Nanos(0));
   }

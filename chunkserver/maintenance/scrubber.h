@@ -14,6 +14,7 @@
 
 #include <string>
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/maintenance/scrub_log.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
@@ -46,6 +47,7 @@ class Scrubber {
   static constexpr int kReadAttempts = 3;     // of what cannot be read, with a pause between them
   static constexpr Nanos kReadAgain = 1min;
   static constexpr size_t kPage = 10000;      // replicas looked at without a pause
+  static constexpr size_t kStepsAtOnce = 32;  // likewise; a step over cached bytes does not suspend
 
  private:
   // On the first disk that serves.
@@ -84,6 +86,7 @@ class Scrubber {
   uint64_t replicas_ = 0;  // here, at the last look
   Mono last_step_ = Mono::min();
   uint64_t last_bytes_ = 0;
+  StepBudget budget_{kPage};  // since the last pause
 };
 
 }  // namespace picket::cs

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "common/base/coding.h"
 #include "common/base/mutation.h"
@@ -85,12 +86,14 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   for (const EntryPtr& entry : group) {
     Packed& packed = *entry->packed;
     if (packed.segment != nullptr) packed.segment->needed -= packed.needed();
-    packed.SetRecord(PutRecord());
+    packed.segment = nullptr;
+    Set(&packed, std::move(entry->record));
+    segment->needed += packed.needed();
     packed.segment = segment.get();
     packed.at = static_cast<uint32_t>(segment->end);
     packed.head = kPutHeadSize;
-    Set(&packed, std::move(entry->record));
-    if (DataPlace* const place = packed.place) *place = {segment->writing, segment->end + packed.head, segment->readers};
+    if (DataPlace* const place = packed.place)
+      *place = {segment->writing, segment->end + packed.head, segment->readers};
     segment->records.push_back(entry->packed);
     segment->end += PutExtent(kPutHeadSize, entry->data.size());
   }
@@ -195,7 +198,7 @@ Task<Status> PutLog::End(SegmentPtr segment) {
   auto file = co_await OpenFile(segment);
   if (!file) co_return Fail(file.error());
   if (segment->writing && segment->durable < segment->end) {
-    if (segment->sync_failed) PICKET_CO_TRY(co_await WriteAgain(file->get(), segment->durable, segment->end));
+    if (segment->sync_failed) PICKET_CO_TRY(co_await WriteAgain(&env_, file->get(), segment->durable, segment->end));
     const Status synced = co_await (*file)->Sync();
     if (!synced) {
       if (!std::exchange(segment->sync_failed, true)) Cut(segment);
@@ -300,9 +303,21 @@ void PutLog::Believe(Packed* packed, std::string_view head) {
 
 // ---- changes in place ------------------------------------------------------------------------------
 
+bool PutLog::Unlist(Packed* packed) {
+  const PutRecord record = packed->record();
+  if (!record.quarantined()) return false;
+  const QuarantineId id{record.slot.chunk, record.slot.instance};
+  const PackedPtr* const listed = quarantined_.Find(id);
+  if (listed == nullptr || *listed != packed) return false;
+  quarantined_.Erase(id);
+  return true;
+}
+
 void PutLog::Set(Packed* packed, PutRecord record) {
   const uint64_t before = packed->needed();
+  const bool listed = before > 0 && Unlist(packed);
   packed->SetRecord(record);
+  if (listed && record.quarantined()) quarantined_.Add(packed);
   if (packed->segment == nullptr) return;
   packed->segment->needed = packed->segment->needed - before + packed->needed();
   if (packed->needed() >= before) return;
@@ -353,6 +368,29 @@ Task<Status> PutLog::MayForget() {
 Status PutLog::Serving() const {
   if (closed_) return Fail(Code::kIoError, dir_ + " is not served any more");
   return {};
+}
+
+void PutLog::Close() {
+  closed_ = true;
+  size_t records = 0;
+  for (const auto& [number, segment] : segments_) records += segment->records.size();
+  if (records > kItemsPerStep) env_.Spawn(DropRecords(shared_from_this()));
+}
+
+Task<> PutLog::DropRecords(std::shared_ptr<PutLog> self) {
+  // Every later turn fails before it adds or removes a segment, or looks at a segment's records.
+  co_await self->Idle();
+  StepBudget budget(kItemsPerStep);
+  while (const auto id = self->quarantined_.From({})) {
+    self->quarantined_.Erase(*id);
+    if (budget.Spend()) co_await self->env_.Sleep(Nanos(0));
+  }
+  for (const auto& [number, segment] : self->segments_) {
+    while (!segment->records.empty()) {
+      segment->records.pop_back();
+      if (budget.Spend()) co_await self->env_.Sleep(Nanos(0));
+    }
+  }
 }
 
 Task<> PutLog::Idle() { auto turn = co_await turns_.Lock(); }

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "chunkserver/replica/put_segment.h"
+#include "chunkserver/replica/quarantine_index.h"
 #include "common/env/sync.h"
 
 namespace picket::cs {
@@ -41,7 +42,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Result<std::vector<PackedPtr>>> Load();
   void Resume();
   // The directory is served no more. After Idle, nothing more is written to it.
-  void Close() { closed_ = true; }
+  void Close();
   Task<> Idle();
 
   bool Takes(uint64_t size) const { return !paused() && !closed_ && size > 0 && size <= kMaxPutData; }
@@ -69,6 +70,10 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // Something in the directory cannot be judged before the next start. MayForget fails until then.
   void Keep() { kept_ = true; }
   Task<Status> MayForget();
+
+  // The records whose data is in quarantine. The quarantine adds them. The log keeps the order right when a record
+  // changes, and erases one whose data has left.
+  QuarantineIndex<PackedPtr>& quarantined() { return quarantined_; }
 
   // While the disk lacks room, less garbage is worth a compaction.
   void SetTight(bool tight);
@@ -128,11 +133,16 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Status> FinishCuts();
   // Writes the end mark, or removes a segment that is empty.
   Task<Status> End(SegmentPtr segment);
+  // Takes the record out of quarantined_; false if it was not there.
+  bool Unlist(Packed* packed);
+  // The only way to change the ID, the time of deletion or the size of a record that may be in quarantined_.
   void Set(Packed* packed, PutRecord record);
   // `head`: what was read at the record's offset.
   void Believe(Packed* packed, std::string_view head);
   Task<Result<std::shared_ptr<File>>> OpenFile(SegmentPtr segment);
   Status Serving() const;
+  // Lets go of a closed log's records in steps; its destructor would do so in one.
+  static Task<> DropRecords(std::shared_ptr<PutLog> self);
 
   // put_log_change.cc
   // The oldest waiting change, and others of different records in the same segment.
@@ -179,7 +189,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   std::map<uint64_t, SegmentPtr> segments_;
   SegmentPtr current_;
   std::deque<SegmentPtr> cuts_;
-  std::map<PackedPtr, Slot> refuted_;  // only damage adds to it
+  QuarantineIndex<PackedPtr> quarantined_;
+  std::map<PackedPtr, Slot> refuted_;  // only damage adds to it, and compaction removes from it
   size_t stale_segments_ = 0;
   uint64_t compacted_ = 0;
   uint64_t failed_segment_ = 0;

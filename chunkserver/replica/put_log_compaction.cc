@@ -79,6 +79,7 @@ Task<bool> PutLog::TidyOnce() {
       segment->retry_at = env_.Now() + kRetryAfter;
     }
   }
+  std::erase_if(refuted_, [](const auto& refuted) { return refuted.first->use_count() == 1; });
   co_return more;
 }
 

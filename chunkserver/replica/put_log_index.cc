@@ -47,6 +47,7 @@ Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
   uint64_t end = 0;
   uint64_t needed = 0;
   for (uint32_t position = 0, count = 1; position < count; ++position) {
+    if (position % kRecordsPerTurn == kRecordsPerTurn - 1) co_await env_.Sleep(Nanos(0));
     if (rest.empty()) {
       auto n = co_await (*index)->ReadAt(uint64_t{position} * kIndexEntrySize, step);
       if (!n) co_return Fail(n.error());

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_log.h"
 #include "common/base/mutation.h"
@@ -15,15 +16,18 @@ constexpr size_t kReadPage = 4096;  // this much is lost with a sector that cann
 
 // Makes durable the records that no later one calls durable, and the heads that were changed in place: their writer may
 // have been killed before its sync, or the sync failed. Live ones that cannot be made durable are left out.
-Task<Status> SettleLast(File* file, PutScan* scan) {
+Task<Status> SettleLast(Env* env, File* file, PutScan* scan) {
   if (PICKET_MUTANT(put_replay_sync)) co_return Status();
   const auto last = [scan](const PutScan::Found& f) { return f.data_at >= scan->durable; };
   const auto unsure = [&last](const PutScan::Found& f) { return last(f) || f.record.changed(); };
   Status done;
+  StepBudget budget(kBytesPerStep);
   // One by one: what lies between them may not be readable.
   for (const PutScan::Found& f : scan->found) {
     if (!done || !unsure(f)) continue;
-    done = co_await WriteAgain(file, f.at, f.data_at + (f.whole && last(f) ? f.record.size : 0));
+    const uint64_t end = f.data_at + (f.whole && last(f) ? f.record.size : 0);
+    done = co_await WriteAgain(env, file, f.at, end);
+    if (budget.Spend(std::max(end - f.at, kBytesPerStep / kItemsPerStep))) co_await env->Sleep(Nanos(0));
   }
   if (done) done = co_await file->Sync();
   if (!done) std::erase_if(scan->found, unsure);
@@ -52,11 +56,12 @@ Task<Result<std::vector<PackedPtr>>> PutLog::Load() {
     }
   }
   std::vector<PackedPtr> needed;
+  StepBudget budget(kRecordsPerTurn);
   for (const auto& [number, segment] : segments_) {
     for (const PackedPtr& packed : segment->records) {
       if (packed->record().needed()) needed.push_back(packed);
+      if (budget.Spend()) co_await env_.Sleep(Nanos(0));
     }
-    if (segment->records.size() >= kRecordsPerTurn) co_await env_.Sleep(Nanos(0));
   }
   co_return needed;
 }
@@ -95,7 +100,9 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
     PICKET_LOG(env_, kError, "{} cannot be read everywhere: replicas in it may be missing here; check the disk",
                segment->path);
   }
-  PutScan scan = ScanPuts(bytes->view(), segment->number);
+  PutScanner scanner(bytes->view(), segment->number);
+  while (scanner.Advance(kBytesPerStep / 2)) co_await env_.Sleep(Nanos(0));
+  PutScan scan = scanner.Finish();
   if (scan.lost > 0) {
     PICKET_LOG(env_, kError, "{}: {} bytes that were durable cannot be read: replicas in them are missing here",
                segment->path, scan.lost);
@@ -106,7 +113,7 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
                "otherwise its last replicas are missing here",
                segment->path);
   }
-  if (Status settled = co_await SettleLast(file, &scan); !settled) {
+  if (Status settled = co_await SettleLast(&env_, file, &scan); !settled) {
     if (IsResourceShortage(settled.error())) co_return settled;
     segment->kept = kept_ = true;
     PICKET_LOG(env_, kError, "{} cannot be synced ({}): its last replicas are missing here; check the disk",
@@ -115,7 +122,9 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
   segment->records.reserve(scan.found.size());
   segment->end = scan.end;
   segment->durable = scan.damaged_end ? scan.durable : scan.end;
+  StepBudget budget(kRecordsPerTurn);
   for (PutScan::Found& found : scan.found) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
     if (found.record.slot.cluster != cluster_) {
       PICKET_LOG(env_, kWarning, "{}: chunk {} belongs to cluster {}, and is left out", segment->path,
                  ToString(found.record.slot.chunk), found.record.slot.cluster);
@@ -141,6 +150,7 @@ Task<Result<Buffer>> PutLog::ReadAll(SegmentPtr segment, File* file, uint64_t si
   constexpr uint64_t kLargest = uint64_t{256} << 20;
   if (size > kLargest) segment->kept = true;
   Buffer bytes = Buffer::Allocate(std::min(size, kLargest));
+  StepBudget budget(kBytesPerStep);
   for (size_t at = 0, careful_until = 0; at < bytes.size();) {
     const bool careful = at < careful_until;
     const Buffer step = bytes.Slice(at, std::min(careful ? kReadPage : kMaxTransfer, bytes.size() - at));
@@ -155,6 +165,7 @@ Task<Result<Buffer>> PutLog::ReadAll(SegmentPtr segment, File* file, uint64_t si
       segment->kept = true;
     }
     at += step.size();
+    if (budget.Spend(step.size())) co_await env_.Sleep(Nanos(0));
   }
   co_return bytes;
 }

@@ -90,40 +90,50 @@ std::string EncodeEndMark(uint64_t log, uint64_t at, uint64_t durable) {
 }
 
 PutScan ScanPuts(std::string_view bytes, uint64_t log) {
-  PutScan scan;
-  uint64_t& durable = scan.durable;
-  std::vector<uint64_t> broken;
-  for (uint64_t at = 0; at < bytes.size();) {
-    if (const std::string_view mark = bytes.substr(at, kEndMarkSize);
+  PutScanner scanner(bytes, log);
+  scanner.Advance(bytes.size());
+  return scanner.Finish();
+}
+
+bool PutScanner::Advance(uint64_t size) {
+  for (const uint64_t stop = std::min<uint64_t>(at_ + size, bytes_.size()); at_ < stop;) {
+    if (const std::string_view mark = bytes_.substr(at_, kEndMarkSize);
         mark.size() == kEndMarkSize && LoadFixed<uint64_t>(mark.data()) == kEndMagic) {
-      const auto said = std::min(LoadFixed<uint64_t>(mark.data() + 24), at);
-      if (mark == EncodeEndMark(log, at, said)) {
-        durable = std::max(durable, said);
-        scan.end = at;
-        scan.marked = true;
-        break;
+      const auto said = std::min(LoadFixed<uint64_t>(mark.data() + 24), at_);
+      if (mark == EncodeEndMark(log_, at_, said)) {
+        scan_.durable = std::max(scan_.durable, said);
+        scan_.end = at_;
+        scan_.marked = true;
+        return false;
       }
     }
-    auto head = DecodeHead(bytes.substr(at), log, at);
+    auto head = DecodeHead(bytes_.substr(at_), log_, at_);
     if (!head) {
-      broken.push_back(at);
-      at += kPutAlign;
+      broken_.push_back(at_);
+      at_ += kPutAlign;
       continue;
     }
-    const std::string_view data = bytes.substr(std::min(at + head->size, bytes.size()), head->record.size);
-    const bool whole = data.size() == head->record.size && (!head->record.has_data() || Crc32c(data) == head->record.crc);
-    durable = std::max(durable, head->record.durable);
-    scan.found.push_back({std::move(head->record), at, at + head->size, whole || PICKET_MUTANT(put_torn)});
-    scan.end = at += PutExtent(head->size, scan.found.back().record.size);
+    const std::string_view data = bytes_.substr(std::min(at_ + head->size, bytes_.size()), head->record.size);
+    const bool whole =
+        data.size() == head->record.size && (!head->record.has_data() || Crc32c(data) == head->record.crc);
+    scan_.durable = std::max(scan_.durable, head->record.durable);
+    scan_.found.push_back({std::move(head->record), at_, at_ + head->size, whole || PICKET_MUTANT(put_torn)});
+    scan_.end = at_ += PutExtent(head->size, scan_.found.back().record.size);
   }
+  return at_ < bytes_.size();
+}
+
+PutScan PutScanner::Finish() {
   // A power cut tears what was being written, and nobody was told of that. A changed head has marks that must stay.
-  const auto torn = std::erase_if(
-      scan.found, [&](const PutScan::Found& f) { return !f.whole && f.data_at >= durable && !f.record.changed(); });
-  scan.damaged_end = torn > 0 || std::ranges::any_of(broken, [&](uint64_t at) {
-    return at >= durable && !IsZeroBlock(bytes.substr(at, kPutAlign));
+  const auto torn = std::erase_if(scan_.found, [&](const PutScan::Found& f) {
+    return !f.whole && f.data_at >= scan_.durable && !f.record.changed();
   });
-  scan.lost = kPutAlign * static_cast<uint64_t>(std::ranges::count_if(broken, [&](uint64_t at) { return at < durable; }));
-  return scan;
+  scan_.damaged_end = torn > 0 || std::ranges::any_of(broken_, [&](uint64_t at) {
+                        return at >= scan_.durable && !IsZeroBlock(bytes_.substr(at, kPutAlign));
+                      });
+  scan_.lost = kPutAlign *
+               static_cast<uint64_t>(std::ranges::count_if(broken_, [&](uint64_t at) { return at < scan_.durable; }));
+  return std::move(scan_);
 }
 
 }  // namespace picket::cs

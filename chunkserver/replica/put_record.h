@@ -85,4 +85,22 @@ struct PutScan {
 // Every record that counts.
 PutScan ScanPuts(std::string_view bytes, uint64_t log);
 
+// ScanPuts in steps. The bytes must outlive it.
+class PutScanner {
+ public:
+  PutScanner(std::string_view bytes, uint64_t log) : bytes_(bytes), log_(log) {}
+
+  // Reads about `size` more bytes. False at the end of the log.
+  bool Advance(uint64_t size);
+  // REQUIRES: Advance has returned false.
+  PutScan Finish();
+
+ private:
+  std::string_view bytes_;
+  uint64_t log_;
+  uint64_t at_ = 0;
+  PutScan scan_;
+  std::vector<uint64_t> broken_;  // offsets at which no record begins
+};
+
 }  // namespace picket::cs

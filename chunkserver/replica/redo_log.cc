@@ -116,7 +116,7 @@ Task<Result<bool>> RedoLog::Open(InstanceId instance, uint64_t sequence) {
     const std::string_view body = record.view().substr(EncodedSize(*head), head->size);
     if (Crc32c(body) != head->crc || !Note(*head, body)) break;
   }
-  PICKET_CO_TRY(co_await WriteAgain(file_.get(), 0, end_));
+  PICKET_CO_TRY(co_await WriteAgain(&env_, file_.get(), 0, end_));
   co_return true;
 }
 

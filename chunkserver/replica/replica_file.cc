@@ -255,7 +255,7 @@ Task<Status> ReplicaFile::SyncContent(uint64_t length) {
 }
 
 Task<Status> ReplicaFile::SyncSlots(File* meta) {
-  if (slot_unsynced_) PICKET_CO_TRY(co_await WriteAgain(meta, 0, 2 * kSlotSize));
+  if (slot_unsynced_) PICKET_CO_TRY(co_await WriteAgain(&env_, meta, 0, 2 * kSlotSize));
   if (Status done = co_await meta->Sync(); !done) co_return GiveUp("sync of the slot", done.error());
   slot_unsynced_ = slot_spare_ = false;
   co_return Status();

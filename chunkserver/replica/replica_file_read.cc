@@ -1,4 +1,5 @@
 // ReplicaFile: what only reads: recovery after a start, verification, and the bytes for readers.
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/replica_file.h"
 #include "common/base/check.h"
@@ -60,8 +61,9 @@ Task<Status> ReplicaFile::Recover() {
     co_return Status();
   }
   if (end->length > promised.length) {
-    PICKET_CO_TRY(co_await WriteAgain(open_->data.get(), promised.length, end->length));
-    PICKET_CO_TRY(co_await WriteAgain(open_->meta.get(), kTableOffset, kTableOffset + BlocksIn(end->length) * 4));
+    PICKET_CO_TRY(co_await WriteAgain(&env_, open_->data.get(), promised.length, end->length));
+    const uint64_t table_end = kTableOffset + BlocksIn(end->length) * 4;
+    PICKET_CO_TRY(co_await WriteAgain(&env_, open_->meta.get(), kTableOffset, table_end));
   }
   if (sealed) {
     if (end->length < slot_.length) {
@@ -112,6 +114,7 @@ Task<Result<uint64_t>> ReplicaFile::VerifiedEnd(Progress promised, Progress targ
   const uint64_t durable = promised.length;
   const uint64_t first = durable / kBlockSize;
   uint64_t end = durable;
+  StepBudget budget(kBytesPerStep);
   for (uint64_t at = first * kBlockSize; at < target.length || at < durable;) {
     const uint64_t want = std::min(std::max(target.length, durable) - at, kReadStep);
     Buffer bytes = env_.Allocate(want);
@@ -136,6 +139,7 @@ Task<Result<uint64_t>> ReplicaFile::VerifiedEnd(Progress promised, Progress targ
       end = stop;
     }
     at += want;
+    if (budget.Spend(want)) co_await env_.Sleep(Nanos(0));
   }
   co_return end;
 }
@@ -191,6 +195,7 @@ Task<Result<uint64_t>> ReplicaFile::EqualPrefix(uint64_t length, std::vector<uin
 
 Task<Result<bool>> ReplicaFile::VerifyBlocks(uint64_t first, uint64_t count) {
   const uint64_t last = std::min(first + count, BlocksIn(length_));
+  StepBudget budget(kBytesPerStep);
   for (uint64_t at = first * kBlockSize; at < std::min(last * kBlockSize, length_); at += kReadStep) {
     const uint64_t stop = std::min({at + kReadStep, last * kBlockSize, length_});
     auto bytes = co_await Read(at, stop - at);
@@ -202,6 +207,7 @@ Task<Result<bool>> ReplicaFile::VerifyBlocks(uint64_t first, uint64_t count) {
     for (size_t i = 0; i < crcs.size(); ++i) {
       if (crcs[i] != open_->table[at / kBlockSize + i]) co_return false;
     }
+    if (budget.Spend(stop - at)) co_await env_.Sleep(Nanos(0));
   }
   co_return true;
 }

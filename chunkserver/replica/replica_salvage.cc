@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_log.h"
 #include "chunkserver/replica/replica_file.h"
@@ -106,6 +107,7 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
   auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadOnly);
   if (!data) co_return Fail(data.error());
   std::vector<uint32_t> crcs;
+  StepBudget budget(kBytesPerStep);
   for (uint64_t at = 0; at < slot_.length; at += kMaxFramePayload) {
     const size_t size = std::min<uint64_t>(kMaxFramePayload, slot_.length - at);
     const Buffer bytes = env_.Allocate(size).Slice(0, size);
@@ -114,6 +116,7 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
     if (*read < size) co_return StaysCorrupt(slot_.chunk, "its data file is cut short");
     const std::vector<uint32_t> part = co_await ComputePieceCrcs(&env_, at, bytes);
     crcs.insert(crcs.end(), part.begin(), part.end());
+    if (budget.Spend(size)) co_await env_.Sleep(Nanos(0));
   }
   co_return crcs;
 }
@@ -142,7 +145,7 @@ Task<Status> ReplicaFile::SealAgain(std::vector<uint32_t> crcs) {
   PICKET_CO_TRY(co_await CheckSlots(meta->get()));
   auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
   if (!data) co_return Fail(data.error());
-  PICKET_CO_TRY(co_await WriteAgain(data->get(), slot_.durable_length, slot_.length));
+  PICKET_CO_TRY(co_await WriteAgain(&env_, data->get(), slot_.durable_length, slot_.length));
   const Buffer table = Buffer::Zeros(TableBytes(slot_.chunk_size));
   std::ranges::copy(std::as_bytes(std::span(crcs)), table.data());
   PICKET_CO_TRY(co_await (*meta)->WriteAt(kTableOffset, table));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "chunkserver/fence/refusal_log.h"
+#include "chunkserver/store/chunk_ids.h"
 #include "common/base/ids.h"
 
 namespace picket::cs {
@@ -19,43 +20,36 @@ class ChangeLog {
     std::set<ChunkId> removed;
   };
   void Changed(ChunkId chunk) {
-    now_.removed.erase(chunk);
-    now_.changed.insert(chunk);
+    removed_.Erase(chunk);
+    changed_.Insert(chunk);
     for (const auto& copy : copies_) copy->Changed(chunk);
   }
   void Removed(ChunkId chunk) {
-    now_.changed.erase(chunk);
-    now_.removed.insert(chunk);
+    changed_.Erase(chunk);
+    removed_.Insert(chunk);
     for (const auto& copy : copies_) copy->Removed(chunk);
   }
   // `copy` is told of every change from now on.
   void AddCopy(std::shared_ptr<ChangeLog> copy) { copies_.push_back(std::move(copy)); }
   void RemoveCopy(const std::shared_ptr<ChangeLog>& copy) { std::erase(copies_, copy); }
   // At most `limit` of each; the rest stays for the next time.
-  Changes Take(size_t limit) {
-    Changes out;
-    while (!now_.changed.empty() && out.changed.size() < limit)
-      out.changed.insert(now_.changed.extract(now_.changed.begin()));
-    while (!now_.removed.empty() && out.removed.size() < limit)
-      out.removed.insert(now_.removed.extract(now_.removed.begin()));
-    return out;
-  }
+  Changes Take(size_t limit) { return {changed_.Take(limit), removed_.Take(limit)}; }
   // The heartbeat failed. What has changed since wins.
   void PutBack(Changes old) {
     for (ChunkId c : old.changed) {
-      if (!now_.removed.contains(c)) now_.changed.insert(c);
+      if (!removed_.Contains(c)) changed_.Insert(c);
     }
     for (ChunkId c : old.removed) {
-      if (!now_.changed.contains(c)) now_.removed.insert(c);
+      if (!changed_.Contains(c)) removed_.Insert(c);
     }
   }
-  void Clear() { now_ = Changes(); }
-  bool empty() const { return now_.changed.empty() && now_.removed.empty(); }
-  size_t size() const { return now_.changed.size() + now_.removed.size(); }
+  bool empty() const { return size() == 0; }
+  size_t size() const { return changed_.size() + removed_.size(); }
   // The chunks above `after`, up to and with `last`, that have changed or were removed.
   std::set<ChunkId> Between(ChunkId after, ChunkId last) const {
-    std::set<ChunkId> out(now_.changed.upper_bound(after), now_.changed.upper_bound(last));
-    out.insert(now_.removed.upper_bound(after), now_.removed.upper_bound(last));
+    std::set<ChunkId> out;
+    changed_.CopyRange(after, last, &out);
+    removed_.CopyRange(after, last, &out);
     return out;
   }
   // They go to the master with the same heartbeat.
@@ -63,7 +57,8 @@ class ChangeLog {
 
  private:
   RefusalLog refusals_;
-  Changes now_;
+  ChunkIds changed_;
+  ChunkIds removed_;
   std::vector<std::shared_ptr<ChangeLog>> copies_;
 };
 

@@ -21,6 +21,7 @@ class Inventory {
     InodeId inode;
     uint32_t bytes = 0;
     ReplicaState state = ReplicaState::kNone;
+    bool of_file = false;  // it counts among its file's chunks
   };
 
   static Share ShareOf(const Slot& slot, uint64_t length);
@@ -28,7 +29,8 @@ class Inventory {
   void Update(Share* share, const Slot* slot, uint64_t length);
 
   const Totals& totals() const { return totals_; }
-  // The highest that was seen of the file since it has chunks here, tombstones too; none: 0.
+  // The highest that was seen of the file since it has chunks here; none: 0. Tombstones count, except those of sealed
+  // replicas, which are too many. So it can show that a generation is stale, but never that one is not.
   Generation NewestGeneration(InodeId inode) const;
 
  private:

@@ -2,12 +2,18 @@
 
 #include <algorithm>
 
+#include "chunkserver/disk/step_budget.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
 namespace {
 
 constexpr uint64_t kMetaBytes = kTableOffset + kSlotSize;
+
+// A file's name without .meta or .data; empty if it has neither.
+std::string_view EntryNameOf(std::string_view file) {
+  return file.ends_with(".meta") || file.ends_with(".data") ? file.substr(0, file.size() - 5) : std::string_view();
+}
 
 }  // namespace
 
@@ -61,7 +67,8 @@ Task<Status> Quarantine::MoveData(Slot slot) {
 void Quarantine::AddPacked(const PackedPtr& packed) {
   const PutRecord record = packed->record();
   if (!record.quarantined()) return;
-  entries_.Add({{record.slot.chunk, record.slot.instance}, record.slot.deleted_ns, record.size, packed});
+  with_files_.Erase({record.slot.chunk, record.slot.instance});
+  puts_->quarantined().Add(packed);
 }
 
 QuarantineId Quarantine::IdOf(std::string_view name) {
@@ -70,9 +77,15 @@ QuarantineId Quarantine::IdOf(std::string_view name) {
 }
 
 PackedPtr Quarantine::PackedOf(std::string_view name) const {
-  const QuarantineEntries::Entry* const entry = entries_.Find(IdOf(name));
-  return entry != nullptr ? entry->packed : nullptr;
+  const PackedPtr* const packed = puts_->quarantined().Find(IdOf(name));
+  return packed != nullptr ? *packed : nullptr;
 }
+
+bool Quarantine::Knows(QuarantineId id) const {
+  return with_files_.Find(id) != nullptr || puts_->quarantined().Find(id) != nullptr;
+}
+
+bool Quarantine::AnswersFromMemory() const { return looked_ && with_files_.size() > kItemsPerStep; }
 
 Slot Quarantine::SlotOf(const Packed& packed) const {
   Slot slot = puts_->SlotOf(packed);
@@ -107,12 +120,13 @@ Task<Result<std::set<std::string>>> Quarantine::FileNames(QuarantineQuery query)
   auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
   std::set<std::string> names;
-  for (std::string& file : *files) {
-    if (!file.ends_with(".meta") && !file.ends_with(".data")) continue;
-    file.resize(file.size() - 5);
+  StepBudget budget(kItemsPerStep);
+  for (const std::string& file : *files) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    const std::string_view name = EntryNameOf(file);
     ChunkId chunk;
-    if (file <= query.after || !ParseName(file, &chunk)) continue;
-    if (query.chunks.empty() || query.chunks.contains(chunk)) names.insert(names.end(), std::move(file));
+    if (name <= query.after || !ParseName(name, &chunk)) continue;
+    if (query.chunks.empty() || query.chunks.contains(chunk)) names.emplace_hint(names.end(), name);
     if (names.size() == query.limit) break;  // the listing is sorted
   }
   co_return names;
@@ -137,31 +151,46 @@ Task<Result<Quarantined>> Quarantine::Read(std::string name) {
   co_return entry;
 }
 
+template <class Item>
+Task<> Quarantine::AddNames(const QuarantineIndex<Item>* index, const QuarantineQuery* query,
+                            std::set<std::string>* names) {
+  StepBudget budget(kItemsPerStep);
+  size_t left = query->limit;
+  for (std::optional<QuarantineId> id = index->From(IdOf(query->after)); id && left > 0;) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (!query->chunks.empty() && !query->chunks.contains(id->chunk)) {
+      const auto next = query->chunks.upper_bound(id->chunk);
+      if (next == query->chunks.end()) break;
+      id = index->From({*next, InstanceId()});
+      continue;
+    }
+    if (std::string name = NameOf(*id); name > query->after) {
+      names->insert(std::move(name));
+      --left;
+    }
+    id = index->Above(*id);
+  }
+}
+
 Task<Result<std::set<std::string>>> Quarantine::Names(QuarantineQuery query) {
-  auto names = co_await FileNames(query);
-  if (!names) co_return names;
-  size_t left = query.limit;
-  const auto add_packed = [&](ChunkId first, ChunkId last) {
-    entries_.by_id().From(std::max(QuarantineId{first, {}}, IdOf(query.after)), [&](const auto& entry) {
-      if (left == 0 || entry.id.chunk > last) return false;
-      if (std::string name = NameOf(entry.id); name > query.after) {
-        if (entry.packed) names->insert(name);
-        if (names->contains(name)) --left;
-      }
-      return true;
-    });
-  };
-  if (query.chunks.empty()) add_packed(ChunkId(), ChunkId(UINT64_MAX));
-  for (const ChunkId chunk : query.chunks) add_packed(chunk, chunk);
+  Result<std::set<std::string>> names;
+  if (AnswersFromMemory()) {
+    co_await AddNames(&with_files_, &query, &*names);
+  } else {
+    names = co_await FileNames(query);
+    if (!names) co_return names;
+  }
+  co_await AddNames(&puts_->quarantined(), &query, &*names);
   while (names->size() > query.limit) names->erase(std::prev(names->end()));
   co_return names;
 }
 
 Task<Result<uint64_t>> Quarantine::Count() {
+  if (AnswersFromMemory()) co_return puts_->quarantined().size() + with_files_.size();
   auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
   const auto with_files = std::ranges::count_if(*files, [](const auto& f) { return f.ends_with(".meta"); });
-  co_return entries_.packed_count() + static_cast<uint64_t>(with_files);
+  co_return puts_->quarantined().size() + static_cast<uint64_t>(with_files);
 }
 
 Task<Result<Quarantine::Meta>> Quarantine::ReadMeta(std::string name) {
@@ -192,8 +221,10 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   std::optional<uint64_t> size;
   if (packed) size = packed->record().size;
   if (packed) PICKET_CO_TRY(co_await puts_->Change(packed, PutRecord::kPurged));
-  if (const auto* const noted = entries_.Find(IdOf(name)); noted != nullptr && !size) size = noted->bytes - kMetaBytes;
-  entries_.Erase(IdOf(name));
+  if (const auto* const noted = with_files_.Find(IdOf(name)); noted != nullptr && !size) {
+    size = noted->bytes - kMetaBytes;
+  }
+  with_files_.Erase(IdOf(name));
   if (!size) size = (co_await SizeOf(dir_ + "/" + name + ".data")).value_or(0);
   // Before format 5 a packed one may have had files too.
   bool any = false;
@@ -209,48 +240,57 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
 }
 
 void Quarantine::Note(QuarantineId id, int64_t since_ns, uint64_t bytes) {
-  const QuarantineEntries::Entry* const known = entries_.Find(id);
-  entries_.Add({id, since_ns, bytes, known != nullptr ? known->packed : nullptr});
+  if (puts_->quarantined().Find(id) == nullptr) with_files_.Add({{since_ns, id}, bytes});
 }
 
 Task<Status> Quarantine::Look() {
-  auto names = co_await FileNames({});
-  if (!names) co_return Fail(names.error());
-  for (const std::string& name : *names) {
-    if (entries_.Find(IdOf(name)) != nullptr) continue;
+  const auto files = co_await env_.fs().List(dir_);
+  if (!files) co_return Fail(files.error());
+  StepBudget budget(kItemsPerStep);
+  std::string name;
+  for (const std::string& file : *files) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (EntryNameOf(file) == name) continue;  // the listing is sorted, so this is the entry's other file
+    name = EntryNameOf(file);
+    if (ChunkId chunk; !ParseName(name, &chunk) || Knows(IdOf(name))) continue;
     const auto entry = co_await Read(name);
     if (!entry) co_return Fail(entry.error());
     if (!entry->slot && !co_await Has(name)) continue;  // purged since it was listed
-    if (entries_.Find(IdOf(name)) != nullptr) continue;
+    if (Knows(IdOf(name))) continue;
     if (!entry->slot || entry->bytes < entry->slot->length) {
       PICKET_LOG(env_, kWarning, "{}/{} cannot be restored: its {} file is missing, damaged or unreadable", dir_, name,
                  entry->slot ? "data" : "meta");
     }
     Note(IdOf(name), entry->slot ? entry->slot->deleted_ns : env_.WallNanos(), entry->bytes + kMetaBytes);
   }
+  looked_ = true;
   co_return Status();
 }
 
 std::vector<Leaver> Quarantine::Offer(uint64_t lacking_bytes, size_t limit) {
+  const int64_t expired_ns = env_.WallNanos() - kept_for_.count();
+  const int64_t until_ns = lacking_bytes == 0 ? expired_ns : INT64_MAX;
+  std::vector<QuarantineEntry> oldest;
+  with_files_.AppendOldest(offered_, until_ns, limit, &oldest);
+  puts_->quarantined().AppendOldest(offered_, until_ns, limit, &oldest);
+  std::ranges::sort(oldest, {}, &QuarantineEntry::age);
   std::vector<Leaver> out;
   uint64_t freed = 0;
   bool more = false;
-  entries_.by_age().Above(offered_, [&](const QuarantineEntries::Age& age) {
-    const bool early = age.since_ns > env_.WallNanos() - kept_for_.count();
-    if (early && lacking_bytes == 0) return false;
+  for (const auto& [age, bytes] : oldest) {
+    const bool early = age.since_ns > expired_ns;
     more = out.size() == limit || (early && freed >= lacking_bytes);
-    if (more) return false;
+    if (more) break;
     out.push_back({NameOf(age.id), age.id.chunk, early});
-    freed += entries_.Find(age.id)->bytes;
+    freed += bytes;
     offered_ = age;
-    return true;
-  });
+  }
   if (!more) offered_ = {};
   return out;
 }
 
 Task<bool> Quarantine::Has(std::string name) {
-  if (entries_.Find(IdOf(name)) != nullptr) co_return true;
+  if (Knows(IdOf(name))) co_return true;
   if (co_await env_.fs().Exists(dir_ + "/" + name + ".meta")) co_return true;
   co_return co_await env_.fs().Exists(dir_ + "/" + name + ".data");
 }

@@ -16,8 +16,8 @@
 
 #include "chunkserver/disk/dir_sync.h"
 #include "chunkserver/replica/put_log.h"
+#include "chunkserver/replica/quarantine_index.h"
 #include "chunkserver/replica/replica_file.h"
-#include "chunkserver/store/quarantine_entries.h"
 
 namespace picket::cs {
 
@@ -66,7 +66,8 @@ class Quarantine {
   // Makes an entry of the record, if its data is in quarantine.
   void AddPacked(const PackedPtr& packed);
 
-  // The first names that match.
+  // The first names that match. Files that somebody else has put into a large quarantine are missing here and in Count
+  // until the next Look.
   Task<Result<std::set<std::string>>> Names(QuarantineQuery query);
   // Fails only for a resource shortage.
   Task<Result<Quarantined>> Read(std::string name);
@@ -89,7 +90,7 @@ class Quarantine {
   // At most `limit`, from where the last offer ended: what the master keeps holds up nothing behind it.
   std::vector<Leaver> Offer(uint64_t lacking_bytes, size_t limit);
   // Of all entries that this process knows.
-  uint64_t total_bytes() const { return entries_.total_bytes(); }
+  uint64_t total_bytes() const { return with_files_.total_bytes() + puts_->quarantined().total_bytes(); }
   // Either of its files is there, or was when it was last seen.
   Task<bool> Has(std::string name);
 
@@ -106,6 +107,12 @@ class Quarantine {
   // An unsealed replica may have the whole chunk reserved; what was never written is freed. Only space is at stake.
   Task<> GiveBackReserved(std::string path);
   Task<Result<uint64_t>> SizeOf(std::string path);
+  bool Knows(QuarantineId id) const;
+  // The directory is too large to be listed for each request, and with_files_ has its entries.
+  bool AnswersFromMemory() const;
+  // Adds the first query->limit names that match.
+  template <class Item>
+  Task<> AddNames(const QuarantineIndex<Item>* index, const QuarantineQuery* query, std::set<std::string>* names);
   // Of the entries that have files.
   Task<Result<std::set<std::string>>> FileNames(QuarantineQuery query);
   // As it was before the deletion, with its time and reason.
@@ -119,8 +126,9 @@ class Quarantine {
   const std::string dir_;
   const std::shared_ptr<DirSync> names_;
   const Nanos kept_for_;
-  QuarantineEntries entries_;
-  QuarantineEntries::Age offered_;  // the last one
+  QuarantineIndex<QuarantineEntry> with_files_;  // the put log lists the others; no entry is in both
+  QuarantineAge offered_;                        // the last one
+  bool looked_ = false;                          // a Look has ended
 };
 
 }  // namespace picket::cs

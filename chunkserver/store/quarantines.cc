@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "chunkserver/disk/step_budget.h"
 #include "common/base/mutation.h"
 
 namespace picket::cs {
@@ -10,10 +11,15 @@ Task<Result<Quarantines::Page>> Quarantines::List(QuarantineQuery query, Mono un
   const size_t limit = std::min(query.limit, kMaxListed);
   query.limit = limit + 1;  // shows whether another page follows
   std::map<std::string, DiskPtr> found;
+  StepBudget budget(kItemsPerStep);
   for (const DiskPtr& disk : std::vector(disks_)) {
     const auto names = co_await disk->quarantine.Names(query);
     if (!names) co_return Fail(names.error());
-    for (const std::string& name : *names) found.emplace_hint(found.end(), name, disk);
+    for (const std::string& name : *names) {
+      found.emplace_hint(found.end(), name, disk);
+      if (found.size() > query.limit) found.erase(std::prev(found.end()));
+      if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    }
   }
   Page page;
   for (const auto& [name, disk] : found) {
@@ -24,6 +30,7 @@ Task<Result<Quarantines::Page>> Quarantines::List(QuarantineQuery query, Mono un
     auto entry = co_await disk->quarantine.Read(name);
     if (!entry) co_return Fail(entry.error());
     page.entries.push_back(std::move(*entry));
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
   }
   co_return page;
 }

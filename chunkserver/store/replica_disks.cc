@@ -1,4 +1,5 @@
 // ReplicaStore: its data directories: what a start finds in them, and how they come and go.
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/store/first_slot.h"
 #include "chunkserver/store/replica_store.h"
 #include "chunkserver/store/room.h"
@@ -34,7 +35,11 @@ Task<Status> ReplicaStore::ReadNames(ReadingPtr reading) {
   auto names = co_await env_.fs().List(dir);
   if (!names) co_return Fail(names.error());
   std::vector<Found>& found = reading->found;  // the names are sorted
-  for (const std::string& name : *names) {
+  found.reserve(names->size() / 2);
+  StepBudget budget(kPlacedAtOnce);
+  for (std::string& listed : *names) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    const std::string name = std::move(listed);  // so that they are not all freed in one step
     ChunkId chunk;
     const bool meta = name.ends_with(".meta");
     const bool data = name.ends_with(".data");
@@ -66,6 +71,8 @@ Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
 }
 
 Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
+  constexpr uint64_t kCostOfLoading = 32;  // compared with a replica that stays at rest
+  StepBudget budget(kPlacedAtOnce);
   while (reading->next < reading->found.size() && reading->shortage) {
     Found found = std::move(reading->found[reading->next++]);
     if (found.resting && !reading->serving && !self->replicas_.Contains(found.chunk)) {
@@ -74,11 +81,12 @@ Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
       reading->state->SeeRevision(replica.slot.epoch, replica.slot.revision);
       Inventory::Share share;
       self->inventory_.Update(&share, &replica.slot, replica.length);
-      if (reading->next % kPlacedAtOnce == 0) co_await self->env_.Sleep(Nanos(0));
+      if (budget.Spend()) co_await self->env_.Sleep(Nanos(0));
       continue;
     }
     if (found.resting) found.file = self->replicas_.FileOf(*std::exchange(found.resting, std::nullopt), *reading->disk);
     co_await self->LoadOne(reading, std::move(found));
+    if (budget.Spend(kCostOfLoading)) co_await self->env_.Sleep(Nanos(0));
   }
   co_return true;
 }

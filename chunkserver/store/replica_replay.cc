@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/store/first_slot.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/base/mutation.h"
@@ -25,28 +26,43 @@ bool RanksAbove(const PackedPtr& a, const PackedPtr& b) {
   return rank(*a) > rank(*b);
 }
 
+// Each record's chunk and position, sorted.
+Task<std::vector<std::pair<ChunkId, size_t>>> OrderByChunk(Env* env, const std::vector<PackedPtr>* records) {
+  std::vector<std::pair<ChunkId, size_t>> order;
+  order.reserve(records->size());
+  StepBudget budget(PutLog::kRecordsPerTurn);
+  for (const PackedPtr& packed : *records) {
+    order.emplace_back(packed->record().slot.chunk, order.size());
+    if (budget.Spend()) co_await env->Sleep(Nanos(0));
+  }
+  co_await SortInSteps(env, std::span(order));
+  co_return order;
+}
+
 }  // namespace
 
 Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
   const DiskPtr disk = reading->disk;
   auto loaded = co_await disk->puts->Load();
   if (!loaded) co_return Fail(loaded.error());
-  std::vector<std::pair<ChunkId, size_t>> order;
-  order.reserve(loaded->size());
-  for (size_t i = 0; i < loaded->size(); ++i) order.emplace_back((*loaded)[i]->record().slot.chunk, i);
-  std::ranges::sort(order);
+  const auto order = co_await OrderByChunk(&env_, &*loaded);
 
   std::vector<Found> all;
   all.reserve(reading->found.size() + order.size());
   auto files = reading->found.begin();
   std::vector<PackedPtr> records;
   size_t served = 0;
-  for (auto next = order.begin(); next != order.end();) {
+  StepBudget budget(kItemsPerStep);
+  for (auto next = order.begin(); next != order.end() || files != reading->found.end();) {
+    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (files != reading->found.end() && (next == order.end() || files->chunk < next->first)) {
+      all.push_back(std::move(*files++));
+      continue;
+    }
     const ChunkId chunk = next->first;
     for (records.clear(); next != order.end() && next->first == chunk; ++next) {
       records.push_back(std::move((*loaded)[next->second]));
     }
-    while (files != reading->found.end() && files->chunk < chunk) all.push_back(std::move(*files++));
     const bool has_files = files != reading->found.end() && files->chunk == chunk;
     Found found = has_files ? std::move(*files++) : Found{.chunk = chunk};
     PackedPtr winner = records.front()->record().has_marks() ? records.front() : nullptr;
@@ -55,7 +71,7 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
     for (const PackedPtr& packed : records) disk->quarantine.AddPacked(packed);
     if (winner) {
       found = {.chunk = chunk, .resting = ReplicaDirectory::Logged(winner)};
-      if (++served % kPlacedAtOnce == 0) co_await env_.Sleep(Nanos(0));
+      ++served;
     }
     if (winner && !winner->whole && winner->record().slot.state == ReplicaState::kSealed) {
       found = {.chunk = chunk, .file = FileOf(disk, winner)};
@@ -68,7 +84,6 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
     }
     if (winner || has_files) all.push_back(std::move(found));
   }
-  std::move(files, reading->found.end(), std::back_inserter(all));
   reading->found = std::move(all);
   if (reading->removed_strays) {
     const Status synced = co_await DirSync::Run(disk->names);

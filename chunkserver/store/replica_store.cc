@@ -70,11 +70,15 @@ void ReplicaStore::Touch(Replica* replica) {
   } else {
     replica->place_ = loaded_.insert(loaded_.end(), replica);
   }
+  // What moves to the end of so long a list may never come within reach of inventory().
+  const bool crowded = loaded_.size() > kMaxCounted;
+  if (crowded) Count(replica);
   for (size_t passed_over = 0; loaded_.size() > options_.max_loaded && passed_over < kMaxPassedOver;) {
     Replica* r = loaded_.front();
     const bool gone = !r->file || !r->file->loaded();
     if (r == replica || r->busy() || !(gone || r->file->CanUnload())) {
       if (r != replica && !gone && r->file->tail_logged()) env_.Spawn(SyncInPlace(r->file));  // to go next time
+      if (crowded) Count(r);
       loaded_.splice(loaded_.end(), loaded_, loaded_.begin());
       ++passed_over;
       continue;
@@ -93,7 +97,9 @@ void ReplicaStore::Count(Replica* replica) const {
 }
 
 const Inventory& ReplicaStore::inventory() const {
-  for (Replica* replica : loaded_) Count(replica);
+  auto next = loaded_.begin();
+  for (size_t counted = 0; next != loaded_.end() && counted < kMaxCounted; ++counted) Count(*next++);
+  if (next != loaded_.end()) loaded_.splice(loaded_.end(), loaded_, loaded_.begin(), next);
   return inventory_;
 }
 

@@ -133,9 +133,11 @@ class ReplicaStore {
   // The chunks that have a Replica object now.
   size_t awake() const { return replicas_.awake(); }
 
-  // As it is now; of the cost of the loaded replicas.
+  // As it is now. With more than kMaxCounted loaded replicas, which takes that many unsynced or busy ones, it may lack
+  // the last change of each for a while.
   const Inventory& inventory() const;
 
+  static constexpr size_t kMaxCounted = 1024;
   static constexpr size_t kWorthIndexing = 256;  // replicas that a start found and that the index lacks
 
  private:
@@ -213,7 +215,7 @@ class ReplicaStore {
   std::vector<DiskPtr> disks_;
   Quarantines quarantine_;
   mutable ReplicaDirectory replicas_;
-  std::list<Replica*> loaded_;  // least recently used first
+  mutable std::list<Replica*> loaded_;  // least recently used or counted first
   mutable Inventory inventory_;
   ServerState* state_ = nullptr;  // from Open on
   std::function<void(const Replica&)> on_corrected_;

@@ -30,16 +30,19 @@ std::set<ChunkId> Tombstones::Offer(size_t limit) {
       after_ = *out.rbegin();
       break;
     }
-    if (MayBeOffered(replica.slot, gate) && !agreed_.contains(replica.slot.chunk)) out.insert(replica.slot.chunk);
+    if (MayBeOffered(replica.slot, gate) && !agreed_.Contains(replica.slot.chunk)) out.insert(replica.slot.chunk);
   }
   return out;
 }
 
 void Tombstones::Agreed(ChunkId chunk, uint64_t revision) {
   const ReplicaPtr replica = store_.Find(chunk);
-  if (!replica || !replica->file || !agreed_.insert(chunk).second) return;
+  if (!replica || !replica->file || !agreed_.Insert(chunk)) return;
   if (IsOfEarlierSession(replica->file->slot(), Gate())) return due_.push_back(chunk);
-  waiting_.push_back({chunk, env_.Now(), state_.mark().epoch, revision});
+  const bool same_answer = !waiting_.empty() && waiting_.back().epoch == state_.mark().epoch &&
+                           waiting_.back().revision == revision && env_.Now() - waiting_.back().since < kSameAnswer;
+  if (!same_answer) waiting_.push_back({env_.Now(), state_.mark().epoch, revision});
+  waiting_.back().chunks.push_back(chunk);
 }
 
 bool Tombstones::AnyDue() const {
@@ -50,9 +53,11 @@ Task<Removals> Tombstones::ForgetDue() {
   std::vector<ChunkId> chunks;
   while (chunks.size() < kMaxOffered && AnyDue()) {
     if (due_.empty()) {
-      state_.RefuseOrdersBefore(waiting_.front().epoch, waiting_.front().revision);
-      chunks.push_back(waiting_.front().chunk);
-      waiting_.pop_front();
+      Waiting& oldest = waiting_.front();
+      state_.RefuseOrdersBefore(oldest.epoch, oldest.revision);
+      chunks.push_back(oldest.chunks.front());
+      oldest.chunks.pop_front();
+      if (oldest.chunks.empty()) waiting_.pop_front();
     } else {
       chunks.push_back(due_.front());
       due_.pop_front();
@@ -60,7 +65,7 @@ Task<Removals> Tombstones::ForgetDue() {
   }
   const auto forget = [&](size_t i) { return Forget(chunks[i]); };
   const Removals removals = co_await RemoveInBatches(&env_, chunks.size(), forget);
-  for (const ChunkId chunk : chunks) agreed_.erase(chunk);
+  for (const ChunkId chunk : chunks) agreed_.Erase(chunk);
   co_return removals;
 }
 

@@ -14,6 +14,7 @@
 
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/fence/token_verifier.h"
+#include "chunkserver/store/chunk_ids.h"
 #include "chunkserver/store/removal_batches.h"
 #include "chunkserver/store/replica_store.h"
 
@@ -50,12 +51,14 @@ class Tombstones {
   static constexpr size_t kMaxLookedAt = 10'000;
 
  private:
+  // Those of one heartbeat.
   struct Waiting {
-    ChunkId chunk;
     Mono since;
     Epoch epoch;
     uint64_t revision = 0;
+    std::deque<ChunkId> chunks = {};  // never empty
   };
+  static constexpr Nanos kSameAnswer = 100ms;
   TombstoneGate Gate();
   Task<Status> Forget(ChunkId chunk);
 
@@ -65,7 +68,7 @@ class Tombstones {
   ReplicaStore& store_;
   TokenVerifier& keys_;
   ChunkId after_;
-  std::set<ChunkId> agreed_;     // bounded by the tombstones in the store
+  ChunkIds agreed_;              // bounded by the tombstones in the store
   std::deque<ChunkId> due_;      // those of earlier sessions
   std::deque<Waiting> waiting_;  // the others, the oldest first
   uint64_t first_newest_key_ = 0;
