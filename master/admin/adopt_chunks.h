@@ -30,6 +30,8 @@ class ChunkAdopter {
     LeaseTable& leases;
     const ChunkView& view;
   };
+  static constexpr size_t kItemsPerChunk = 4;  // what Adopt or Place costs a StepPacer
+
   ChunkAdopter(Env& env, Tables tables) : env_(env), t_(tables) {}
 
   std::vector<Replica> AheadOf(ChunkId chunk, const record::Chunk* record) const;

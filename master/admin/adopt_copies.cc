@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -34,6 +35,14 @@ Task<Status> CopyAdopter::Prepare(std::vector<ChunkId> ids, bool first_page) {
   missing_ = std::move(missing);
   scanned_ = true;
   co_return Status();
+}
+
+Task<> CopyAdopter::Clear() {
+  constexpr int kFreedAtOnce = 10'000;
+  scanned_ = false;
+  for (auto old = std::exchange(missing_, {}); old.size() > kFreedAtOnce; co_await env_.Sleep(Nanos(0))) {
+    old.erase(old.begin(), std::next(old.begin(), kFreedAtOnce));
+  }
 }
 
 std::optional<ChunkRow> CopyAdopter::CopyIn(ChunkId id, const Result<proto::CodedChunk>* header) const {

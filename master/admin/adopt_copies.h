@@ -42,6 +42,8 @@ class CopyAdopter {
   // Before Find. Scans all chunk records if there are `ids`, unless it is not the `first_page` and an
   // earlier page did so.
   Task<Status> Prepare(std::vector<ChunkId> ids, bool first_page);
+  // Frees what Prepare has found. REQUIRES: nobody is between Prepare and Find, which would then miss a copy (I380).
+  Task<> Clear();
   // For a replica that is ahead. `header`: null unless it is a fragment.
   Result<std::optional<Match>> Find(ChunkId id, const Result<proto::CodedChunk>* header) const;
   // Returns the action for the operator; the error says why nothing was restored. `named`: the request's chunks.

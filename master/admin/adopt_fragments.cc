@@ -13,6 +13,7 @@
 #include "master/admin/adopt_plan.h"
 #include "master/chunks/coded_chunk.h"
 #include "master/fragments/fragment_placement.h"
+#include "master/health/step_pacer.h"
 #include "master/txn/history.h"
 
 namespace picket {
@@ -43,7 +44,9 @@ std::optional<FragmentSite> SiteForMissing(const FragmentRules& rules, uint64_t 
 Task<Result<FragmentAdopter::Headers>> FragmentAdopter::ReadHeaders(std::vector<ChunkId> candidates) {
   Headers headers;
   std::map<ServerId, std::vector<ChunkId>> by_server;
+  StepPacer pacer(env_);
   for (const ChunkId id : candidates) {
+    co_await pacer.Pace();
     const auto record = t_.chunks.Get(id);
     if (!record) co_return Fail(record.error());
     if (*record) continue;

@@ -73,7 +73,11 @@ Task<Status> LeftoverAdopter::ReleaseNeedless(Work* work) {
 
 Task<Status> LeftoverAdopter::RestoreFromCopies(Work* work) {
   std::vector<ChunkId> ids;
-  for (const auto& [id, chunk] : work->recordless) ids.push_back(id);
+  StepPacer pacer(env_);
+  for (const auto& [id, chunk] : work->recordless) {
+    co_await pacer.Pace();
+    ids.push_back(id);
+  }
   PICKET_CO_TRY(co_await in_.copies.Prepare(ids, /*first_page=*/true));
   for (const ChunkId id : ids) {
     co_await env_.Sleep(0ns);
@@ -96,11 +100,15 @@ Task<Status> LeftoverAdopter::RestoreFromCopies(Work* work) {
 
 Task<Status> LeftoverAdopter::RestoreMissing(Work* work) {
   std::map<InodeId, std::vector<ChunkId>> by_file;
+  StepPacer pacer(env_);
   for (const auto& [id, chunk] : work->recordless) {
+    co_await pacer.Pace();
     if (chunk.inode && by_file[chunk.inode].size() < kMaxCandidates) by_file[chunk.inode].push_back(id);
   }
   // A copy keeps the old last chunk of a file that was appended to, so that one is not missing.
   for (const auto& [file, candidates] : by_file) {
+    co_await pacer.Pace();
+    PICKET_CO_TRY(in_.serving.Check());
     const auto inode = in_.names.Get(file);
     if (!inode || inode->inode.chunk_count() == 0) continue;
     const auto place = in_.chunks.At(file, inode->inode.chunk_count() - 1);
@@ -186,7 +194,9 @@ Task<Status> LeftoverAdopter::Unquarantine(Work* work, std::vector<ChunkRow> mis
     const ChunkRow* chunk = wanted.at(entry->chunk).chunk;
     returned[chunk->id] = chunk;
   }
+  StepPacer pacer(env_);
   for (const auto& [id, chunk] : returned) {
+    co_await pacer.Pace(ChunkAdopter::kItemsPerChunk);
     AddLine(work, id, chunk->record, "bring back from quarantine");
     work->report->set_unquarantined_chunks(work->report->unquarantined_chunks() + 1);
     NameReverted(InodeId(chunk->record.inode()), work->report);
@@ -219,19 +229,26 @@ Status LeftoverAdopter::EndIfTruncated(Work* work, const ChunkRow& deleted) {
 }
 
 Task<Status> LeftoverAdopter::FillLostAndFound(Work* work) {
-  std::erase_if(work->recordless, [this](const auto& entry) {
-    return !in_.lost_and_found.Plan(entry.first, entry.second, kKeptInode, 0).possible;
-  });
-  for (const std::vector<ChunkId>& ids : LostAndFound::GroupIntoFiles(work->recordless)) {
-    PICKET_CO_TRY(in_.serving.Check());
+  StepPacer pacer(env_);
+  for (auto next = work->recordless.begin(); next != work->recordless.end();) {
+    co_await pacer.Pace();
+    const bool possible = in_.lost_and_found.Plan(next->first, next->second, kKeptInode, 0).possible;
+    next = possible ? std::next(next) : work->recordless.erase(next);
+  }
+  const auto files = co_await LostAndFound::GroupIntoFiles(&work->recordless, &pacer);
+  for (const std::vector<ChunkId>& ids : files) {
     proto::AdoptResponse::Item line;
     line.set_chunk(ids.front().value);
     line.set_action(fmt::format("make a file in /lost+found of {} chunks", ids.size()));
-    for (const ChunkId id : ids) line.set_length(line.length() + work->recordless.at(id).length);
+    for (const ChunkId id : ids) {
+      co_await pacer.Pace();
+      line.set_length(line.length() + work->recordless.at(id).length);
+    }
+    PICKET_CO_TRY(in_.serving.Check());
     const std::optional<Path> owner = in_.names.PathOf(work->recordless.at(ids.front()).inode).value_or(std::nullopt);
     if (owner) line.set_action(fmt::format("{}, which were written to {}", line.action(), owner->Quoted()));
     if (!work->dry_run) {
-      const auto path = co_await in_.lost_and_found.MakeFile(ids, &work->recordless);
+      const auto path = co_await in_.lost_and_found.MakeFile(ids, &work->recordless, &pacer);
       if (path) {
         if (owner && work->report->warnings_size() < kMaxWarnings) {
           work->report->add_warnings(fmt::format("{} lacks content that was written to it later, and that is in {}",

@@ -6,8 +6,8 @@
 #include "common/base/mutation.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
+#include "master/admin/hide_paths.h"
 #include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 #include "master/store/timeline.h"
 #include "master/txn/history.h"
@@ -77,6 +77,21 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
   }
   auto chunks = co_await FindAhead(request, &response);
   if (!chunks) co_return Fail(chunks.error());
+  std::vector<proto::AdoptResponse::Item> deferred;
+  StepPacer pacer(env_);
+  for (ChunkId chunk : *chunks) {
+    co_await pacer.Pace();
+    auto record = chunks_.Get(chunk);
+    if (!record) co_return Fail(record.error());
+    const record::Chunk* known = *record ? &**record : nullptr;
+    if (!request.chunks().empty() && std::ranges::count(request.chunks(), chunk.value) == 0) continue;
+    auto items = adopter_.Describe(chunk, known, adopter_.AheadOf(chunk, known));
+    if (!items) co_return Fail(items.error());
+    for (auto& item : *items) {
+      item.set_action("deferred until the master has been restarted");
+      deferred.push_back(std::move(item));
+    }
+  }
   // From here to Stage without a wait: no mark is passed over.
   const uint32_t epoch = EpochAboveMarks();
   response.set_epoch(epoch);
@@ -89,18 +104,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
     item->set_action("the server has seen epoch " + std::to_string(mark.epoch.number) + " up to revision " +
                      std::to_string(mark.revision) + ": admitted in epoch " + std::to_string(epoch));
   }
-  for (ChunkId chunk : *chunks) {
-    auto record = chunks_.Get(chunk);
-    if (!record) co_return Fail(record.error());
-    const record::Chunk* known = *record ? &**record : nullptr;
-    if (!request.chunks().empty() && std::ranges::count(request.chunks(), chunk.value) == 0) continue;
-    auto items = adopter_.Describe(chunk, known, adopter_.AheadOf(chunk, known));
-    if (!items) co_return Fail(items.error());
-    for (auto& item : *items) {
-      item.set_action("deferred until the master has been restarted");
-      *response.add_replicas() = std::move(item);
-    }
-  }
+  for (auto& item : deferred) *response.add_replicas() = std::move(item);
   if (!request.dry_run() && (response.next() == 0 || !request.has_after())) {
     Batch batch;
     MetaStore::AdoptAt(&batch, epoch);
@@ -140,6 +144,7 @@ Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const Fragmen
   const std::vector<ChunkId> page = std::exchange(*chunks, {});
   std::map<uint64_t, std::string> actions;  // by chunk; for fragments, by the first one of their coding
   const Mono until = env_.Now() + kPageTime;
+  StepPacer pacer(env_);
   for (size_t next = 0; next < page.size();) {
     if (next > 0 && env_.Now() >= until) {
       response->set_next(page[next - 1].value);
@@ -149,6 +154,8 @@ Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const Fragmen
     std::vector<Task<Result<std::string>>> adoptions;
     std::vector<std::pair<uint64_t, proto::AdoptResponse::Item*>> lines;
     for (; next < page.size(); ++next) {
+      if (pacer.full() && !adoptions.empty()) break;  // they start in the step that has planned them
+      co_await pacer.Pace();
       const ChunkId id = page[next];
       const auto* header = HeaderIn(*headers, id);
       auto match = copies_.Find(id, header);
@@ -246,6 +253,14 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
 
 Task<Result<proto::AdoptResponse>> AdoptService::Page(proto::AdoptRequest request, ProgressReport progress,
                                                       proto::RestoreReport* report) {
+  ++pages_under_way_;
+  auto page = co_await MakePage(std::move(request), std::move(progress), report);
+  if (--pages_under_way_ == 0 && (!page || page->next() == 0)) co_await copies_.Clear();
+  co_return page;
+}
+
+Task<Result<proto::AdoptResponse>> AdoptService::MakePage(proto::AdoptRequest request, ProgressReport progress,
+                                                          proto::RestoreReport* report) {
   proto::AdoptResponse response;
   auto chunks = co_await FindAhead(request, &response);
   if (!chunks) co_return Fail(chunks.error());
@@ -257,9 +272,11 @@ Task<Result<proto::AdoptResponse>> AdoptService::Page(proto::AdoptRequest reques
   PICKET_CO_TRY(serving_.Check());
   response.set_epoch(store_.epoch().number);
   const Mono until = env_.Now() + kPageTime;
+  StepPacer pacer(env_);
   for (ChunkId chunk : *chunks) {
+    co_await pacer.Pace(ChunkAdopter::kItemsPerChunk);
+    PICKET_CO_TRY(serving_.Check());
     if (request.discard()) {
-      PICKET_CO_TRY(serving_.Check());
       PICKET_CO_TRY(co_await DiscardChunk(chunk, HeaderIn(*headers, chunk), request.dry_run(), &response));
       if (request.has_after() && env_.Now() >= until) {
         response.set_next(chunk.value);
@@ -297,9 +314,10 @@ Task<Status> AdoptService::AdoptAll(proto::RestoreReport* report) {
 
 Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest request, ProgressReport progress) {
   PICKET_CO_TRY(CheckAccess(names_, request));
+  StepPacer pacer(env_);
   if (!serving_.Check()) {
     auto adopted = co_await AdoptHistory(request);
-    if (adopted) HidePaths(names_, request.caller(), adopted->mutable_replicas());
+    if (adopted) co_await HidePathsInSteps(&pacer, &names_, request.caller(), adopted->mutable_replicas());
     co_return adopted;
   }
   if (request.discard() && !request.dry_run() && !deletes_.Allowed()) {
@@ -320,7 +338,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   if (!page) co_return page;
   proto::AdoptResponse response = std::move(*page);
   if (request.dry_run()) {
-    HidePaths(names_, request.caller(), response.mutable_replicas());
+    co_await HidePathsInSteps(&pacer, &names_, request.caller(), response.mutable_replicas());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;

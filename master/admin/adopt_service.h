@@ -79,6 +79,8 @@ class AdoptService {
   uint32_t EpochAboveMarks() const;
   // Of a master that serves. What it changes is staged.
   Task<Result<proto::AdoptResponse>> Page(proto::AdoptRequest request, ProgressReport progress, proto::RestoreReport* report);
+  Task<Result<proto::AdoptResponse>> MakePage(proto::AdoptRequest request, ProgressReport progress,
+                                              proto::RestoreReport* report);
   // A fragment or a decoded copy is also asked for by the ID of its chunk.
   Status KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
                        std::vector<ChunkId>* chunks) const;
@@ -107,6 +109,7 @@ class AdoptService {
   CopyAdopter& copies_;
   ChunkAdopter& adopter_;
   LeftoverAdopter& leftovers_;
+  size_t pages_under_way_ = 0;
 };
 
 }  // namespace picket

@@ -74,6 +74,14 @@ void BackupService::ForgetIdle() {
   std::erase_if(backups_, [this](const auto& entry) { return env_.Now() - entry.second->asked >= kIdle; });
 }
 
+Task<> BackupService::WatchIdle() {
+  while (!backups_.empty()) {
+    co_await env_.Sleep(kIdle / 4);
+    ForgetIdle();
+  }
+  watching_ = false;
+}
+
 void BackupService::ForgetOldestComplete() {
   auto oldest = backups_.end();
   for (auto it = backups_.begin(); it != backups_.end(); ++it) {
@@ -107,6 +115,7 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
   backup->manifest.epoch = store_.epoch();
   backup->manifest.made_ns = env_.WallNanos();
   backups_[request.backup()] = backup;
+  if (!std::exchange(watching_, true)) env_.Spawn(WatchIdle());
   return backup;
 }
 

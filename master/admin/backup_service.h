@@ -54,6 +54,8 @@ class BackupService {
   Result<std::shared_ptr<Backup>> Find(const proto::MetadataBackupRequest& request, Reader reader);
   size_t CountWithoutArchive() const;
   void ForgetIdle();
+  // Ends when no backup is left.
+  Task<> WatchIdle();
   void ForgetOldestComplete();
 
   Env& env_;
@@ -61,6 +63,7 @@ class BackupService {
   const Namespace& names_;
   const ClusterSecret& secret_;
   std::map<uint64_t, std::shared_ptr<Backup>> backups_;
+  bool watching_ = false;
   int64_t last_served_ns_ = 0;
   std::string last_backup_file_;
   bool saving_last_backup_ = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "master/health/step_pacer.h"
 #include "master/namespace/access.h"
 #include "master/servers/named_server.h"
 
@@ -59,7 +60,9 @@ Task<Status> DiskService::CheckRemoval(ServerId server, std::string path) {
   while (true) {
     auto page = co_await Send(server, order, kTimeout);
     if (!page) co_return Fail(page.error());
+    StepPacer pacer(env_);
     for (const uint64_t chunk : page->chunks()) {
+      co_await pacer.Pace();
       auto found = IsNeeded(server, ChunkId(chunk), needed == 0 ? &first : nullptr);
       if (!found) co_return Fail(found.error());
       if (*found) ++needed;

@@ -10,14 +10,16 @@
 
 namespace picket {
 
-std::vector<std::vector<ChunkId>> LostAndFound::GroupIntoFiles(const RecordlessChunks& chunks) {
+Task<std::vector<std::vector<ChunkId>>> LostAndFound::GroupIntoFiles(const RecordlessChunks* chunks, StepPacer* pacer) {
   std::map<Generation, InodeId> inode_of;
-  for (const auto& [id, chunk] : chunks) {
+  for (const auto& [id, chunk] : *chunks) {
+    co_await pacer->Pace();
     if (chunk.inode && chunk.inode != kKeptInode) inode_of[chunk.generation] = chunk.inode;
   }
   std::vector<std::vector<ChunkId>> files;
   std::map<std::pair<InodeId, Generation>, size_t> unfinished;
-  for (const auto& [id, chunk] : chunks) {
+  for (const auto& [id, chunk] : *chunks) {
+    co_await pacer->Pace();
     if (chunk.inode == kKeptInode) {  // a copy for a snapshot
       files.push_back({id});
       continue;
@@ -25,14 +27,14 @@ std::vector<std::vector<ChunkId>> LostAndFound::GroupIntoFiles(const RecordlessC
     const InodeId inode = chunk.inode ? chunk.inode : inode_of[chunk.generation];
     const std::pair key(inode, inode ? Generation() : chunk.generation);
     auto file = unfinished.find(key);
-    if (file == unfinished.end() || chunks.at(files[file->second].front()).chunk_size != chunk.chunk_size) {
+    if (file == unfinished.end() || chunks->at(files[file->second].front()).chunk_size != chunk.chunk_size) {
       file = unfinished.insert_or_assign(key, files.size()).first;
       files.emplace_back();
     }
     files[file->second].push_back(id);
     if (chunk.length < chunk.chunk_size) unfinished.erase(file);
   }
-  return files;
+  co_return files;
 }
 
 Adoption LostAndFound::Plan(ChunkId id, const RecordlessChunk& chunk, InodeId file, uint64_t index) const {
@@ -104,18 +106,29 @@ Result<Entry> LostAndFound::NewFile(std::string name, uint64_t chunk_size) {
   return file;
 }
 
-Task<Result<Path>> LostAndFound::MakeFile(std::vector<ChunkId> ids, const RecordlessChunks* chunks) {
+Status LostAndFound::CheckNotDeleted(InodeId file) const {
+  const auto entry = t_.names.Get(file);
+  if (!entry) return Fail(entry.error());
+  if (Namespace::IsLinked(entry->inode)) return {};
+  return Fail(Code::kConflict, "the file was deleted while it was being made");
+}
+
+Task<Result<Path>> LostAndFound::MakeFile(std::vector<ChunkId> ids, const RecordlessChunks* chunks, StepPacer* pacer) {
   const RecordlessChunk& first = chunks->at(ids.front());
   // The rest of a file that the metadata know begins with that file's inode number.
   const std::string name = (first.inode ? ToString(first.inode) + "-" : "") + ToString(ids.front());
   const auto file = NewFile(name, first.chunk_size);
   if (!file) co_return Fail(file.error());
+  bool sealed = true;  // an open chunk begins a lease recovery, which must find the file complete
   for (uint64_t index = 0; index < ids.size(); ++index) {
+    if (sealed) co_await pacer->Pace(ChunkAdopter::kItemsPerChunk);
+    PICKET_CO_TRY(CheckNotDeleted(file->id));
     const RecordlessChunk& chunk = chunks->at(ids[index]);
     const Adoption plan = Plan(ids[index], chunk, file->id, index);
     if (!plan.possible)
       co_return Fail(Code::kUnavailable, "the replicas of chunk " + ToString(ids[index]) + " have changed");
     PICKET_CO_TRY(t_.adopter.Place(ids[index], plan.record));
+    sealed = sealed && plan.record.sealed();
     // If this fails, the chunk has a record now, and the next adoption tries again.
     if (chunk.coded) (void)co_await t_.fragments.Adopt(*chunk.coded, /*dry_run=*/false);
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "master/admin/recordless_chunks.h"
+#include "master/health/step_pacer.h"
 
 namespace picket {
 
@@ -24,14 +25,15 @@ class LostAndFound {
   explicit LostAndFound(Tables tables) : t_(tables) {}
 
   // The chunks of each file to be made.
-  static std::vector<std::vector<ChunkId>> GroupIntoFiles(const RecordlessChunks& chunks);
-  // Returns the file's path. `ids` is one of those groups.
-  Task<Result<Path>> MakeFile(std::vector<ChunkId> ids, const RecordlessChunks* chunks);
+  static Task<std::vector<std::vector<ChunkId>>> GroupIntoFiles(const RecordlessChunks* chunks, StepPacer* pacer);
+  // Returns the file's path. `ids` is one of those groups. A long file is visible before it is complete.
+  Task<Result<Path>> MakeFile(std::vector<ChunkId> ids, const RecordlessChunks* chunks, StepPacer* pacer);
   // The record of a chunk at that place; not `possible` if its replicas cannot be used.
   Adoption Plan(ChunkId id, const RecordlessChunk& chunk, InodeId file, uint64_t index) const;
 
  private:
   Result<Entry> Directory();
+  Status CheckNotDeleted(InodeId file) const;
   Result<Entry> NewFile(std::string name, uint64_t chunk_size);
 
   const Tables t_;

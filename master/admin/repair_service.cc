@@ -1,5 +1,6 @@
 #include "master/admin/repair_service.h"
 
+#include "master/health/step_pacer.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
@@ -43,7 +44,6 @@ Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller call
   for (const auto& [chunk, clone] : clones_.under_way()) {
     auto* out = response.add_clones();
     out->set_chunk(chunk.value);
-    out->set_path(PathOf(chunk));
     SetHop(clone.facts.source, clone.facts.source_incarnation, out->mutable_source());
     SetHop(clone.facts.target, clone.facts.target_incarnation, out->mutable_target());
     out->set_length(clone.facts.length);
@@ -64,8 +64,12 @@ Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller call
   response.set_excess_removed(excess_.removed());
   response.set_state(repairer_.State());
   response.set_starts_in_ms(static_cast<uint64_t>(repairer_.StartsIn() / 1ms));
-  HidePaths(view_.names(), caller, response.mutable_clones());
   HidePaths(view_.names(), caller, response.mutable_blocked());
+  StepPacer pacer(env_);
+  for (auto& clone : *response.mutable_clones()) {
+    co_await pacer.Pace();
+    clone.set_path(VisiblePath(view_.names(), caller, PathOf(ChunkId(clone.chunk()))));
+  }
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;

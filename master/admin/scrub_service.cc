@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "master/chunks/coded_chunk.h"
+#include "master/health/step_pacer.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 
@@ -72,15 +73,20 @@ Task<Result<proto::ScrubResponse>> ScrubService::Serve(proto::ScrubRequest reque
   }
   const size_t each = kMaxFindings / std::max<size_t>(asks.size(), 1);
   proto::ScrubResponse response;
-  for (proto::ServerScrub& server : co_await WhenAll(&env_, std::move(asks))) {
+  std::vector<proto::ServerScrub> answers = co_await WhenAll(&env_, std::move(asks));
+  StepPacer pacer(env_);
+  for (proto::ServerScrub& server : answers) {
     auto* findings = server.mutable_status()->mutable_findings();
     if (static_cast<size_t>(findings->size()) > each) {
       server.mutable_status()->mutable_state()->append("; only its newest " + std::to_string(each) +
                                                        " findings are listed: query this server alone to see more");
       findings->DeleteSubrange(static_cast<int>(each), findings->size() - static_cast<int>(each));
     }
-    for (auto& finding : *findings) PICKET_CO_TRY(Annotate(&finding));
-    HidePaths(names_, request.caller(), findings);
+    for (auto& finding : *findings) {
+      co_await pacer.Pace();
+      PICKET_CO_TRY(Annotate(&finding));
+      finding.set_path(VisiblePath(names_, request.caller(), finding.path()));
+    }
     *response.add_servers() = std::move(server);
   }
   co_return response;

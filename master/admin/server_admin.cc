@@ -9,9 +9,9 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/admin/hide_paths.h"
 #include "master/health/snapshot_finder.h"
 #include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
 #include "master/servers/named_server.h"
 
 namespace picket {
@@ -25,6 +25,10 @@ constexpr Nanos kCountAge = 10min;    // at most, where a count takes longer tha
 constexpr Nanos kSnapshotPathPatience = 200ms;
 constexpr Nanos kReplacedLook = 5s;
 constexpr Nanos kReplacedRetry = 1min;  // each attempt counts the chunks
+constexpr Nanos kRepairPatience = 24h;  // some chunks may never reach their goal
+// Repair looks at the chunk of each location that is dropped, and must keep up.
+constexpr size_t kLocationsDroppedAtOnce = 256;
+constexpr Nanos kLocationDropPause = 100ms;
 }  // namespace
 
 void ServerAdmin::Register(RpcServer* server) {
@@ -43,15 +47,24 @@ Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
     co_return answer;
   }
   proto::ServerAdminResponse response;
+  StepPacer pacer(env_);
   if (request.server().empty()) {
-    for (const auto& [id, duty] : duties_.all()) *response.add_servers() = Describe(id);
+    for (auto next = duties_.all().begin(); next != duties_.all().end();) {
+      const ServerId id = next->first;
+      const auto& state = *response.add_servers() = Describe(id);
+      pacer.Count(1 + static_cast<size_t>(state.held_size()) + StepPacer::ItemsOfPlan(servers_.all().size()));
+      if (pacer.full()) co_await pacer.Yield();
+      next = duties_.all().upper_bound(id);
+    }
   } else {
     auto server = Named(request.server());
     if (!server) co_return Fail(server.error());
     *response.add_servers() = Describe(*server);
   }
   PICKET_CO_TRY(co_await AddSnapshotPaths(&response));
-  for (auto& server : *response.mutable_servers()) HidePaths(view_.names(), request.caller(), server.mutable_held());
+  for (auto& server : *response.mutable_servers()) {
+    co_await HidePathsInSteps(&pacer, &view_.names(), request.caller(), server.mutable_held());
+  }
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;
@@ -142,14 +155,42 @@ Task<> ServerAdmin::ForgetReplaced() {
     Batch batch;
     for (const auto& [old, successor] : FindReplaced(servers_, known_)) {
       if (!IsDead(old)) continue;
-      known_.Forget(&batch, old);
-      servers_.Forget(old);
+      Unlist(&batch, old);
       PICKET_LOG(env_, kInfo, "chunkserver {} is forgotten: {} has replaced it at its address, and no chunk is missing",
                  ToString(old), ToString(successor));
     }
     if (batch.empty()) continue;
     const auto committed = co_await store_.Commit(std::move(batch));
     if (!committed) PICKET_LOG(env_, kWarning, "replaced chunkservers stay listed: {}", committed.error().ToString());
+  }
+}
+
+void ServerAdmin::Unlist(Batch* batch, ServerId id) {
+  known_.Forget(batch, id);
+  servers_.Forget(id);
+  forgotten_at_[id] = env_.Now();
+}
+
+bool ServerAdmin::IsForgotten(ServerId id) const {
+  const Server* server = servers_.Find(id);
+  return server == nullptr || server->forgotten;
+}
+
+// The count that allowed a server to be forgotten may be older than its death. Without its locations a chunk that only
+// it has would be called lost, and repair would find the chunks of a replaced server only in its slow pass.
+bool ServerAdmin::NeedsLocations(Mono forgotten) const {
+  const std::optional<ChunkCensus::Counts>& counts = census_.last();
+  if (!counts || counts->begun < forgotten || counts->chunks[proto::Health::MISSING] > 0) return true;
+  return counts->chunks[proto::Health::UNDER_GOAL] > 0 && env_.Now() < forgotten + kRepairPatience;
+}
+
+Task<> ServerAdmin::DropForgottenLocations(LocationMap* locations) {
+  for (;;) {
+    std::erase_if(forgotten_at_, [this](const auto& entry) { return !IsForgotten(entry.first); });
+    const auto due = std::ranges::find_if(forgotten_at_, [this](const auto& e) { return !NeedsLocations(e.second); });
+    const bool drops = due != forgotten_at_.end();
+    if (drops && locations->RemoveServer(due->first, kLocationsDroppedAtOnce)) forgotten_at_.erase(due);
+    co_await env_.Sleep(drops ? kLocationDropPause : kReplacedRetry);
   }
 }
 
@@ -202,8 +243,7 @@ Result<proto::ServerAdminResponse> ServerAdmin::Forget(ServerId id, Batch* batch
   state.set_duty("forgotten");
   state.set_progress("if it registers again, it returns to service");
   PICKET_TRY(duties_.Set(batch, id, proto::ServerDuty::IN_SERVICE));
-  known_.Forget(batch, id);
-  servers_.Forget(id);
+  Unlist(batch, id);
   PICKET_LOG(env_, kInfo, "an operator removed chunkserver {} from the server list", name);
   return response;
 }

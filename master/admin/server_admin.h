@@ -3,6 +3,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "common/rpc/server.h"
@@ -41,6 +42,8 @@ class ServerAdmin {
   void Register(RpcServer* server);
   // Forgets each dead server whose address another has taken, once no chunk is missing. For ever.
   Task<> ForgetReplaced();
+  // Frees the locations of forgotten servers. Such a server has to register and report again anyway (I463). For ever.
+  Task<> DropForgottenLocations(LocationMap* locations);
 
   static constexpr uint64_t kMaxMaintenanceMs = uint64_t{30} * 24 * 3600 * 1000;
 
@@ -51,6 +54,10 @@ class ServerAdmin {
   Task<Status> CheckNothingIsMissing();
   // kConflict unless it was decommissioned and is gone.
   Result<proto::ServerAdminResponse> Forget(ServerId server, Batch* batch);
+  void Unlist(Batch* batch, ServerId server);
+  // False once it has registered again.
+  bool IsForgotten(ServerId server) const;
+  bool NeedsLocations(Mono forgotten) const;
   // By its id or its address: kNotFound with the next step.
   Result<ServerId> Named(const std::string& name) const;
   // kConflict if `name` is an address that `server` has taken from one that is still listed.
@@ -78,6 +85,7 @@ class ServerAdmin {
   const Repairer& repairer_;
   ChunkCensus& census_;
   const Options options_;
+  std::map<ServerId, Mono> forgotten_at_;  // of those whose locations are not dropped yet
 };
 
 }  // namespace picket

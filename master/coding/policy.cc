@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -88,9 +87,8 @@ CodingPlan PlanCoding(const AppliedPolicy& applied, const CodingFacts& facts) {
   if (facts.has_session) return WaitBecause("the file is open for writing, or locked");
   if (!chunk.sealed() || chunk.minted() != chunk.current()) return WaitBecause("a write to it has not been completed");
   if (applied.replicates()) return {.step = CodingPlan::Step::kDecode, .why = {}};
-  const uint64_t after_ms = applied.policy.has_after_ms() ? applied.policy.after_ms() : kDefaultCodingAfterMs;
-  const Nanos after = std::chrono::milliseconds(after_ms);
-  if (after_ms > 0 && facts.file.mtime_ns() > facts.now_ns - after.count()) {
+  const Nanos after = applied.after();
+  if (after.count() > 0 && facts.file.mtime_ns() > facts.now_ns - after.count()) {
     return WaitBecause(fmt::format("the file was modified less than {} ago", FormatDuration(after)));
   }
   return {.step = coded ? CodingPlan::Step::kRecode : CodingPlan::Step::kConvert, .why = {}};

@@ -2,6 +2,7 @@
 // tree.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -23,6 +24,10 @@ struct AppliedPolicy {
   bool in_trash = false;  // the entry is deleted, so the policy is not acted on
 
   ErasureCode code() const { return ErasureCode::From(policy.code()); }
+  // How long a file must be unmodified.
+  std::chrono::nanoseconds after() const {
+    return std::chrono::milliseconds(policy.has_after_ms() ? policy.after_ms() : kDefaultCodingAfterMs);
+  }
   // An explicit `none`.
   bool replicates() const { return policy.code().data() == 0; }
 };

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/obs/log.h"
-#include "master/fragments/fragment_placement.h"
 #include "master/namespace/tree_walk.h"
 #include "master/store/keys.h"
 
@@ -32,16 +31,23 @@ Task<> PolicyWalker::Run() {
     co_return;
   }
   env_.Spawn(WalkChanged());
-  std::optional<uint64_t> settled_at;  // the revision at which a pass left nothing for later
-  Nanos pause = interval_;
+  std::optional<uint64_t> settled_at;  // the count of changes at which a pass left nothing for later
+  std::optional<Mono> next_pass;       // if the last one was so large that it is followed by a longer pause
   while (!store_.failed()) {
-    co_await env_.Sleep(std::exchange(pause, interval_));
-    const uint64_t revision = store_.revision();
-    if (!pool_.TakeLeftUndone() && settled_at == revision) continue;
+    co_await env_.Sleep(interval_);
+    if (!next_pass) {
+      closed_.Skip();
+    } else if (const Status walked = co_await WalkClosed(); !walked) {
+      PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
+    }
+    if (next_pass && env_.Now() < *next_pass) continue;
+    const uint64_t changes = changes_.count();
+    if (!pool_.TakeLeftUndone() && settled_at == changes) continue;
     settled_at.reset();
     Tally tally;
     const Status passed = co_await Pass(&tally);
-    pause = std::max(interval_, std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined)));
+    const Nanos pause = std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined));
+    next_pass = pause > interval_ ? std::optional(env_.Now() + pause) : std::nullopt;
     if (!passed) {
       PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", passed.error().ToString());
       continue;
@@ -49,24 +55,54 @@ Task<> PolicyWalker::Run() {
     if (std::string lack = pool_.TakeLack(); !lack.empty()) tally.lack = std::move(lack);
     ++status_.passes;
     status_.waiting = tally.waiting;
-    if (tally.waiting == 0 && tally.lack.empty()) settled_at = revision;
+    if (tally.waiting == 0 && tally.lack.empty()) settled_at = changes;
     status_.lack = std::move(tally.lack);
   }
 }
 
 Task<> PolicyWalker::WalkChanged() {
-  while (!store_.failed()) {
+  for (Tally tally; !store_.failed();) {
     if (to_walk_.empty()) {
       co_await changed_.Wait();
+      tally = {};
       continue;
     }
+    co_await Pace(&tally, 1);
     co_await pool_.WaitWhilePaused();
     const InodeId directory = to_walk_.extract(to_walk_.begin()).value();
-    Tally tally;
     const Status walked = co_await WalkTree(directory, &tally);
-    if (!tally.lack.empty()) status_.lack = std::move(tally.lack);
+    if (!tally.lack.empty()) status_.lack = std::exchange(tally.lack, {});
     if (!walked) PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
   }
+}
+
+Task<Status> PolicyWalker::WalkClosed() {
+  PICKET_CO_TRY(co_await closed_.ReadEvents());
+  Tally tally;
+  while (const std::optional<InodeId> file = closed_.TakeDue(env_.WallNanos())) {
+    co_await Pace(&tally, 1);
+    const auto due = IsDue(*file, &tally);
+    if (!due) co_return Fail(due.error());
+    if (*due) PICKET_CO_TRY(co_await WalkFile(*file, &tally));
+  }
+  co_return Status();
+}
+
+Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
+  const auto entry = names_.Get(file);
+  if (!entry && entry.error().code == Code::kNotFound) return false;
+  if (!entry) return Fail(entry.error());
+  const auto found = CodingPolicyOf(names_, *entry);
+  if (!found) return Fail(found.error());
+  const std::optional<AppliedPolicy>& applied = *found;
+  if (!applied || applied->in_trash || !entry->is_file()) return false;
+  const int64_t wait_ns = applied->replicates() ? 0 : applied->after().count();
+  const int64_t mtime_ns = entry->inode.mtime_ns();
+  if (wait_ns == 0 || mtime_ns <= env_.WallNanos() - wait_ns)
+    return tally->lacks.For(applied->policy, servers_).empty();
+  // A user may have set any time.
+  closed_.Add(file, std::min(mtime_ns, INT64_MAX - wait_ns) + wait_ns);
+  return false;
 }
 
 Task<Status> PolicyWalker::Pass(Tally* tally) {
@@ -101,12 +137,9 @@ Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* ta
   if (!found) return Fail(found.error());
   const std::optional<AppliedPolicy>& applied = *found;
   if (!applied || applied->in_trash) return std::nullopt;
-  if (!applied->replicates()) {
-    std::string lack = DescribeLack(FragmentRules::From(applied->policy), servers_.Candidates(), servers_.Layout());
-    if (!lack.empty()) {
-      tally->lack = std::move(lack);
-      return std::nullopt;
-    }
+  if (const std::string& lack = tally->lacks.For(applied->policy, servers_); !lack.empty()) {
+    tally->lack = lack;
+    return std::nullopt;
   }
   auto top = names_.Resolve(nullptr, kRootInode, *path, Purpose::kLive);
   if (!top) return Fail(top.error());
@@ -154,6 +187,7 @@ Task<> PolicyWalker::Pace(Tally* tally, size_t rows) {
   if (tally->examined - tally->yielded_at < kStep) co_return;
   tally->yielded_at = tally->examined;
   co_await env_.Sleep(kYield);
+  tally->lacks = {};
 }
 
 }  // namespace picket

@@ -5,6 +5,7 @@
 // 2. That table may list more directories than have a policy. A pass removes the rows of deleted ones.
 // 3. The pause after a pass grows with what it examined. No pass is made while nothing has changed and nothing waits.
 // 4. A directory whose policy has just changed is walked at once, beside the pass.
+// 5. Where the pauses are long, files that are closed or renamed meanwhile do not wait for the next pass.
 // Nothing is stored about a pass: the next master begins its own. Runs on the master's executor.
 #pragma once
 
@@ -14,9 +15,12 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
+#include "master/coding/closed_files.h"
+#include "master/coding/coding_lacks.h"
 #include "master/coding/conversion.h"
 #include "master/coding/conversion_pool.h"
 #include "master/coding/conversion_status.h"
+#include "master/coding/data_changes.h"
 #include "master/namespace/namespace.h"
 #include "master/servers/server_table.h"
 
@@ -35,6 +39,8 @@ class PolicyWalker {
         pool_(pool),
         status_(status),
         interval_(interval),
+        changes_(store),
+        closed_(env, store),
         changed_(env) {}
 
   Task<> Run();
@@ -52,9 +58,13 @@ class PolicyWalker {
     uint64_t yielded_at = 0;
     uint64_t waiting = 0;
     std::string lack;
+    CodingLacks lacks;  // since the last yield
   };
 
   Task<> WalkChanged();
+  Task<Status> WalkClosed();
+  // False if nothing is to be done for the file now. One that is only too young is queued again.
+  Result<bool> IsDue(InodeId file, Tally* tally);
   Task<Status> Pass(Tally* tally);
   Task<Status> WalkTree(InodeId directory, Tally* tally);
   // The directory, unless there is nothing to do in it.
@@ -70,6 +80,8 @@ class PolicyWalker {
   ConversionPool& pool_;
   ConversionStatus& status_;
   const Nanos interval_;
+  DataChanges changes_;
+  ClosedFiles closed_;
   std::set<InodeId> to_walk_;
   Signal changed_;
 };

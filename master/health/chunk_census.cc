@@ -62,7 +62,7 @@ Status CountConversion(const ChunkRow& row, const ChunkFinding& finding, CodingV
 
 size_t ChunkCensus::Fingerprint() const {
   size_t hash = 0;
-  boost::hash_combine(hash, store_.revision());
+  boost::hash_combine(hash, changes_.count());
   boost::hash_combine(hash, health_.replica_changes());
   for (const auto& [id, server] : health_.Servers().all) {
     boost::hash_combine(hash, std::tuple(id.value, server.liveness, server.duty, server.is_there(), server.missed));
@@ -140,6 +140,7 @@ Task<bool> ChunkCensus::Pause(Mono step_begun, std::optional<Mono> until) {
 
 ChunkCensus::Counts ChunkCensus::NewCounts() const {
   Counts counts;
+  counts.begun = env_.Now();
   counts.dead_servers = CountDeadServers(health_.Servers());
   counts.ahead = health_.unadopted().count();
   return counts;

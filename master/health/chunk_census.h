@@ -12,6 +12,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/chunks/chunk_table.h"
+#include "master/coding/data_changes.h"
 #include "master/health/health_view.h"
 #include "master/servers/report_progress.h"
 
@@ -71,12 +72,13 @@ class ChunkCensus {
     uint64_t blocked_conversions = 0;  // the cluster is too small for their policy
     std::string coding_lack;           // for one of them
     std::vector<Endangered> endangered;  // the worst first, at most kMaxEndangered
+    Mono begun;
     Mono ended;
   };
 
-  ChunkCensus(Env& env, const MetaStore& store, const ChunkTable& chunks, const ServerTable& servers,
+  ChunkCensus(Env& env, MetaStore& store, const ChunkTable& chunks, const ServerTable& servers,
               const HealthView& health)
-      : env_(env), store_(store), chunks_(chunks), health_(health), reports_(env, servers), ended_(env) {}
+      : env_(env), changes_(store), chunks_(chunks), health_(health), reports_(env, servers), ended_(env) {}
 
   // The last whole count; the very first one is waited for, as long as `patience`. Nothing: it takes longer, or the
   // disk fails.
@@ -110,12 +112,12 @@ class ChunkCensus {
   Task<bool> Pause(Mono step_begun, std::optional<Mono> until);
   Counts NewCounts() const;
   void BeginIfRested();
-  // Differs whenever the metadata, a replica or the state of a server has changed.
+  // Differs whenever a file, a chunk, a replica or the state of a server has changed.
   size_t Fingerprint() const;
   Nanos IdlePause() const { return std::max(kRecent, kIdleRests * took_); }
 
   Env& env_;
-  const MetaStore& store_;
+  DataChanges changes_;
   const ChunkTable& chunks_;
   const HealthView& health_;
   ReportProgress reports_;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "master/coding/coding_totals.h"
-#include "master/fragments/fragment_placement.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -24,14 +23,6 @@ Status CodingView::LookUp(InodeId file) {
   file_ = std::move(*entry);
   policy_ = std::move(*policy);
   return {};
-}
-
-const std::string& CodingView::LackFor(const proto::CodingPolicy& policy) {
-  const auto [known, is_new] = lacks_.try_emplace(policy.SerializeAsString());
-  if (is_new && policy.code().data() > 0) {
-    known->second = DescribeLack(FragmentRules::From(policy), in_.servers.Candidates(), in_.servers.Layout());
-  }
-  return known->second;
 }
 
 Result<CodingPlan> CodingView::PlanFor(const ChunkRow& chunk) {

@@ -3,13 +3,13 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 
 #include "common/env/env.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/redundancy.h"
+#include "master/coding/coding_lacks.h"
 #include "master/coding/policy.h"
 #include "master/files/session_table.h"
 #include "master/namespace/namespace.h"
@@ -35,7 +35,7 @@ class CodingView {
   // For a chunk of the file in its record. kWait also while the cluster is too small; kKeep without a policy.
   Result<CodingPlan> PlanFor(const ChunkRow& chunk);
   // What the cluster lacks for a policy; empty if nothing.
-  const std::string& LackFor(const proto::CodingPolicy& policy);
+  const std::string& LackFor(const proto::CodingPolicy& policy) { return lacks_.For(policy, in_.servers); }
   // `in_snapshot`: no policy applies.
   Status Count(const ChunkRow& chunk, const Redundancy& redundancy, bool in_snapshot, proto::CodingProgress* progress);
   // Of the chunks that were counted: how many wait for a larger cluster, and what it lacks for the last of them.
@@ -48,8 +48,8 @@ class CodingView {
   const Tables& in_;
   std::optional<bool> any_policy_;
   Entry file_;
-  std::optional<AppliedPolicy> policy_;       // of `file_`
-  std::map<std::string, std::string> lacks_;  // by serialized policy
+  std::optional<AppliedPolicy> policy_;  // of `file_`
+  CodingLacks lacks_;
   uint64_t blocked_ = 0;
   std::string last_lack_;
 };

@@ -1,7 +1,6 @@
 // The part of EXPLAIN that is about erasure coding.
 #include <fmt/format.h>
 
-#include <chrono>
 #include <utility>
 
 #include "common/base/shell_word.h"
@@ -20,8 +19,7 @@ Status ExplainService::AddPolicy(const Entry& entry, const proto::Caller& caller
   const AppliedPolicy& policy = **applied;
   std::string text = "none";
   if (!policy.replicates()) {
-    const uint64_t after_ms = policy.policy.has_after_ms() ? policy.policy.after_ms() : kDefaultCodingAfterMs;
-    text = fmt::format("{} after {}", policy.code().Name(), FormatDuration(std::chrono::milliseconds(after_ms)));
+    text = fmt::format("{} after {}", policy.code().Name(), FormatDuration(policy.after()));
   }
   if (const auto directory = names_.PathOf(policy.directory).value_or(std::nullopt)) {
     text += ", set on " + VisiblePath(names_, caller, directory->ToString());

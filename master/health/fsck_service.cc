@@ -44,9 +44,16 @@ std::set<ServerId> GoneIn(const proto::FsckRequest& request) {
 }  // namespace
 
 struct FsckService::Page {
-  Page(const proto::FsckRequest& r, ServersNow s, Mono u) : request(r), servers(std::move(s)), until(u) {
+  Page(Env& env, const HealthView& health, const proto::FsckRequest& r, Mono u)
+      : request(r), until(u), pacer(env, [this, &health] { Renew(health); }) {
+    servers.gone = GoneIn(r);
+    Renew(health);
     response.mutable_totals()->mutable_files()->Resize(kHealthStates, 0);
     response.mutable_totals()->mutable_chunks()->Resize(kHealthStates, 0);
+  }
+  void Renew(const HealthView& health) {
+    servers = health.Servers(std::move(servers.gone));
+    coding.emplace(health.Coding());
   }
   bool IsFull(Mono now) const {
     const size_t most =
@@ -114,8 +121,10 @@ struct FsckService::Page {
   }
 
   const proto::FsckRequest& request;
-  ServersNow servers;  // renewed after each wait
   const Mono until;
+  StepPacer pacer;  // every wait goes through it, and renews the next two
+  ServersNow servers;
+  std::optional<CodingView> coding;
   proto::FsckResponse response;
   proto::FsckCursor last;
   size_t bytes = 0;
@@ -163,12 +172,13 @@ void FsckService::JudgeSession(const Entry& entry, Page* page, proto::FsckFile* 
   file->set_reason(fmt::format("lease recovery waits for {}", lease.waiting_for()));
 }
 
-Result<std::vector<ChunkRow>> FsckService::LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of,
-                                                        uint64_t index) const {
+Result<std::optional<uint64_t>> FsckService::LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of,
+                                                          uint64_t index) const {
   auto rows = chunks_.OfFile(InodeId(file->inode()), index, kStep, as_of);
-  if (!rows) return rows;
-  CodingView coding = health_.Coding();
+  if (!rows) return Fail(rows.error());
   for (ChunkRow& row : *rows) {
+    if (page->pacer.full() && &row != &rows->front()) return row.record.index();
+    page->pacer.Count(1);
     if (as_of == kNow) {
       const auto wanted = chunks_.WantedReplication(row, file->replication());
       if (!wanted) return Fail(wanted.error());
@@ -181,13 +191,13 @@ Result<std::vector<ChunkRow>> FsckService::LookAtChunks(Page* page, proto::FsckF
       proto::FsckTotals& totals = *page->response.mutable_totals();
       totals.set_bytes(totals.bytes() + row.record.length());
     }
-    PICKET_TRY(LookAtChunk(page, file, row, &coding, as_of != kNow));
+    PICKET_TRY(LookAtChunk(page, file, row, as_of != kNow));
   }
-  return rows;
+  if (rows->size() < kStep) return std::nullopt;
+  return rows->back().record.index() + 1;
 }
 
-Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row, CodingView* coding,
-                                bool in_snapshot) const {
+Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row, bool in_snapshot) const {
   proto::FsckTotals& totals = *page->response.mutable_totals();
   const ChunkFinding finding = health_.Judge(row, page->servers);
   if (page->OnlyCounts(*file)) {
@@ -200,7 +210,7 @@ Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRo
   }
   Worsen(file, finding.state);
   Count(totals.mutable_chunks(), finding.state);
-  PICKET_TRY(coding->Count(row, finding, in_snapshot, totals.mutable_coding()));
+  PICKET_TRY(page->coding->Count(row, finding, in_snapshot, totals.mutable_coding()));
   const size_t present = finding.Count(&Redundancy::readable);
   if (finding.coded()) {
     totals.set_fragments(totals.fragments() + present);
@@ -222,22 +232,23 @@ Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRo
   chunk->set_state(finding.state);
   chunk->set_reason(health_.Reason(row, finding));
   page->bytes += chunk->ByteSizeLong();
+  // The reason comes from a plan of the repair.
+  if (!chunk->reason().empty()) page->pacer.Count(StepPacer::ItemsOfPlan(page->servers.all.size()));
   return {};
 }
 
 Task<Result<bool>> FsckService::LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index) {
   for (;;) {
-    auto rows = LookAtChunks(page, &file, as_of, index);
-    if (!rows) co_return Fail(rows.error());
-    if (rows->size() < kStep) break;
-    index = rows->back().record.index() + 1;
+    const auto next = LookAtChunks(page, &file, as_of, index);
+    if (!next) co_return Fail(next.error());
+    if (!*next) break;
+    index = **next;
     if (page->IsFull(env_.Now())) {
       page->StopWithin(file, index);
       page->Break(std::move(file));
       co_return false;
     }
-    co_await env_.Sleep(Nanos(0));
-    page->servers = health_.Servers(std::move(page->servers.gone));
+    co_await page->pacer.Yield();
   }
   proto::FsckTotals& totals = *page->response.mutable_totals();
   if (!page->OnlyCounts(file) && !page->moved_out) totals.set_bytes(totals.bytes() + file.length());
@@ -245,35 +256,35 @@ Task<Result<bool>> FsckService::LookAtFile(Page* page, proto::FsckFile file, uin
   co_return true;
 }
 
-Status FsckService::LookAtSomeKept(Page* page, const Path& top, const std::vector<SnapshotFinder::Kept>& some,
-                                   KeptFile* file) const {
+Task<Status> FsckService::LookAtKeptChunk(Page* page, const SnapshotFinder::Scope* scope, SnapshotFinder::Kept kept,
+                                          KeptFile* file) const {
   const SnapshotFinder finder(env_, store_, names_);
+  const auto is_kept = [](const auto& record) { return record && record->inode() == kKeptInode.value; };
+  co_await page->pacer.Pace();
+  auto record = chunks_.Get(kept.chunk);
+  if (!record) co_return Fail(record.error());
+  if (!is_kept(*record)) co_return Status();
+  const auto place = co_await finder.PlaceOf(kept, scope);
+  if (!place) co_return Fail(place.error());
+  if (!*place) co_return Status();   // it is of another tree, or its snapshot has been removed
+  record = chunks_.Get(kept.chunk);  // the search may have waited
+  if (!record) co_return Fail(record.error());
+  if (!is_kept(*record) || !IsVisible(names_, page->request.caller(), (*place)->path, scope->top)) co_return Status();
+  if (!file->empty() && file->begin()->second.inode() != kept.file.value) page->FinishAll(file);
+  const auto [shown, is_new] = file->try_emplace((*place)->path.ToString());
+  if (is_new) shown->second = FileOf((*place)->path, (*place)->entry);
+  (*record)->set_inode(kept.file.value);
+  (*record)->set_index(kept.index);
   proto::FsckTotals& totals = *page->response.mutable_totals();
-  CodingView coding = health_.Coding();
-  for (const SnapshotFinder::Kept& kept : some) {
-    auto record = chunks_.Get(kept.chunk);
-    if (!record) return Fail(record.error());
-    if (!*record || (*record)->inode() != kKeptInode.value) continue;
-    auto place = finder.PlaceOf(kept, top);
-    if (!place) return Fail(place.error());
-    if (!*place) continue;  // it is of another tree, or its snapshot has been removed
-    if (!IsVisible(names_, page->request.caller(), (*place)->path, top)) continue;
-    if (!file->empty() && file->begin()->second.inode() != kept.file.value) page->FinishAll(file);
-    const auto [shown, is_new] = file->try_emplace((*place)->path.ToString());
-    if (is_new) shown->second = FileOf((*place)->path, (*place)->entry);
-    (*record)->set_inode(kept.file.value);
-    (*record)->set_index(kept.index);
-    PICKET_TRY(LookAtChunk(page, &shown->second, {kept.chunk, **record}, &coding, /*in_snapshot=*/true));
-    totals.set_bytes(totals.bytes() + (*record)->length());
-  }
-  return {};
+  totals.set_bytes(totals.bytes() + (*record)->length());
+  co_return LookAtChunk(page, &shown->second, {kept.chunk, **record}, /*in_snapshot=*/true);
 }
 
 Task<Status> FsckService::LookAtKept(Page* page, Path top, proto::FsckCursor cursor) {
   const SnapshotFinder finder(env_, store_, names_);
-  auto any = finder.AnyWithin(top);
-  if (!any) co_return Fail(any.error());
-  if (!*any) co_return Status();
+  const auto scope = co_await finder.ScopeOf(std::move(top), &page->pacer);
+  if (!scope) co_return Fail(scope.error());
+  if (scope->snapshots.empty()) co_return Status();
   KeptFile file;
   for (proto::FsckFile& shown : *cursor.mutable_kept()) {
     shown.set_continued(true);
@@ -282,14 +293,18 @@ Task<Status> FsckService::LookAtKept(Page* page, Path top, proto::FsckCursor cur
   for (std::string after = cursor.kept_after();;) {
     auto some = finder.Next(&after);
     if (!some) co_return Fail(some.error());
-    PICKET_CO_TRY(LookAtSomeKept(page, top, *some, &file));
+    for (const SnapshotFinder::Kept& kept : *some) {
+      PICKET_CO_TRY(co_await LookAtKeptChunk(page, &*scope, kept, &file));
+      if (env_.Now() < page->until) continue;
+      page->StopAmongKept(kept.key, std::move(file));
+      co_return Status();
+    }
     if (after.empty()) break;
     if (page->IsFull(env_.Now())) {
       page->StopAmongKept(after, std::move(file));
       co_return Status();
     }
-    co_await env_.Sleep(Nanos(0));
-    page->servers = health_.Servers(std::move(page->servers.gone));
+    co_await page->pacer.Yield();
   }
   page->FinishAll(&file);
   page->last.Clear();
@@ -354,10 +369,7 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
     auto whole = co_await LookAtItem(page, &walk, std::move(**item), /*is_top=*/!resume && looked == 1);
     if (!whole || !*whole) co_return whole;
     if (page->IsFull(env_.Now())) co_return false;
-    if (looked % kStep == 0) {
-      co_await env_.Sleep(Nanos(0));
-      page->servers = health_.Servers(std::move(page->servers.gone));
-    }
+    co_await page->pacer.Pace();
   }
   page->last.Clear();
   co_return true;
@@ -365,15 +377,15 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
 
 Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::FsckCursor cursor) {
   const SnapshotFinder finder(env_, store_, names_);
-  const auto any = finder.AnyWithin(top);
-  if (!any) co_return Fail(any.error());
-  if (!*any) co_return true;
+  const auto scope = co_await finder.ScopeOf(top, &page->pacer);
+  if (!scope) co_return Fail(scope.error());
+  if (scope->snapshots.empty()) co_return true;
   page->moved_out = true;
   const auto last = Path::Parse(cursor.file().path());
   std::string after = cursor.moved_after();
   for (size_t looked = 1;; ++looked) {
     const std::string before = after;
-    const auto moved = finder.NextMovedOut(&after, top);
+    const auto moved = co_await finder.NextMovedOut(&after, &*scope);
     if (!moved) co_return Fail(moved.error());
     if (after.empty()) break;
     if (*moved && IsVisible(names_, page->request.caller(), **moved, top)) {
@@ -384,14 +396,13 @@ Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::Fsck
       if (whole && !*whole) page->last.set_moved_after(before);
       if (!whole || !*whole) co_return whole;
     }
-    // A tree may have taken most of a step, so others get a turn after each.
-    if (!*moved && looked % kStep != 0) continue;
+    page->pacer.Count(1);
+    if (!*moved && !page->pacer.full() && env_.Now() < page->until) continue;
     if (page->IsFull(env_.Now())) {
       page->last.set_moved_after(after);
       co_return false;
     }
-    co_await env_.Sleep(Nanos(0));
-    page->servers = health_.Servers(std::move(page->servers.gone));
+    co_await page->pacer.Yield();
   }
   page->moved_out = false;
   co_return true;
@@ -407,7 +418,7 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
       !std::ranges::all_of(cursor.kept(), is_valid)) {
     co_return Fail(Code::kInvalidArgument, "the fsck cursor is not valid; run fsck again");
   }
-  Page page(request, health_.Servers(GoneIn(request)), std::min(env_.Now() + kMaxTime, AnswerBy(env_.Now(), deadline)));
+  Page page(env_, health_, request, std::min(env_.Now() + kMaxTime, AnswerBy(env_.Now(), deadline)));
   page.skipped = cursor.skipped();
   page.above_trash = !Trash::Contains(*top);
   if (!cursor.kept_after().empty()) {
@@ -451,6 +462,14 @@ Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, 
   co_return response;
 }
 
+Result<bool> FsckService::BelongsTo(ChunkId id, const record::Chunk& record, InodeId file) const {
+  if (record.inode() == file.value) return true;
+  // Otherwise it can only be shared with a copy, which puts it among the first chunks.
+  const auto first = chunks_.OfFile(file, 0, ChunkTable::kMaxSharedChunks);
+  if (!first) return Fail(first.error());
+  return std::ranges::find(*first, id, &ChunkRow::id) != first->end();
+}
+
 Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& request, Batch* batch) {
   if (!PICKET_MUTANT(give_up_safe_mode)) PICKET_TRY(safe_mode_.CheckDelete());
   auto path = Path::Parse(request.path());
@@ -470,10 +489,9 @@ Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& reques
   const ChunkId id(asked.chunk());
   auto record = chunks_.Get(id);
   if (!record) return Fail(record.error());
-  const auto shared = chunks_.SharedOf(entry->id, 0);
-  if (!shared) return Fail(shared.error());
-  if (!*record ||
-      ((*record)->inode() != asked.inode() && std::ranges::find(*shared, id, &ChunkRow::id) == shared->end())) {
+  const auto belongs = *record ? BelongsTo(id, **record, entry->id) : Result<bool>(false);
+  if (!belongs) return Fail(belongs.error());
+  if (!*belongs) {
     return Fail(Code::kConflict, fmt::format("chunk {} does not belong to {}", ToString(id), path->Quoted()));
   }
   const ChunkRow row{id, std::move(**record)};

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,7 +54,7 @@ class FsckService {
   // Before server->Start.
   void Register(RpcServer* server);
 
-  static constexpr size_t kStep = 256;                // chunks or entries looked at between two turns
+  static constexpr size_t kStep = 256;                // chunks of a file that are read at once
   static constexpr size_t kMaxAnswerBytes = 1 << 20;  // and one step more
   static constexpr Nanos kMaxTime = 2s;               // of one answer
   static constexpr int kMaxFound = 10'000;            // chunks that one request looks for in quarantine
@@ -70,17 +71,18 @@ class FsckService {
   bool MayList(const Page& page, const Entry& directory) const;
   // Goes on with the chunks of a file (in a snapshot: as_of) from `index` on; false: the answer is full before its end.
   Task<Result<bool>> LookAtFile(Page* page, proto::FsckFile file, uint64_t as_of, uint64_t index);
-  Result<std::vector<ChunkRow>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of, uint64_t index) const;
-  Status LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row, CodingView* coding,
-                     bool in_snapshot) const;
+  // At least one, and then until the step is full. Returns the index to go on with; nothing: that was all.
+  Result<std::optional<uint64_t>> LookAtChunks(Page* page, proto::FsckFile* file, uint64_t as_of, uint64_t index) const;
+  Status LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRow& row, bool in_snapshot) const;
   // A file whose old content only snapshots show, by its paths there.
   using KeptFile = std::map<std::string, proto::FsckFile>;
   // Goes on behind the cursor until the answer is full, or that was all.
   Task<Status> LookAtKept(Page* page, Path top, proto::FsckCursor cursor);
-  Status LookAtSomeKept(Page* page, const Path& top, const std::vector<SnapshotFinder::Kept>& some,
-                        KeptFile* file) const;
+  Task<Status> LookAtKeptChunk(Page* page, const SnapshotFinder::Scope* scope, SnapshotFinder::Kept kept,
+                               KeptFile* file) const;
   void JudgeSession(const Entry& entry, Page* page, proto::FsckFile* file) const;
   Task<Result<proto::FsckResponse>> Find(proto::FsckRequest request, Mono deadline);
+  Result<bool> BelongsTo(ChunkId id, const record::Chunk& record, InodeId file) const;
   Result<proto::FsckResponse> GiveUp(const proto::FsckRequest& request, Batch* batch);
 
   Env& env_;

@@ -75,9 +75,9 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
   finding.may_have = finding.offline;
   std::erase_if(finding.may_have, [&servers](ServerId server) { return servers.gone.contains(server); });
   if (finding.missing()) {
-    for (const ServerId server : servers.unheard) {
-      if (std::ranges::find(finding.may_have, server) == finding.may_have.end()) finding.may_have.push_back(server);
-    }
+    std::vector<ServerId> others = servers.unheard;
+    for (const ServerId server : finding.may_have) std::erase(others, server);
+    finding.may_have.insert(finding.may_have.end(), others.begin(), others.end());
   }
   if (finding.coded() && finding.missing() && !MayBecomeReadable(finding, replicas, servers)) {
     finding.may_have.clear();

@@ -30,29 +30,46 @@ std::optional<Path> PathIn(const Namespace& names, const Entry& file, uint64_t a
 
 }  // namespace
 
-Result<bool> SnapshotFinder::AnyWithin(const Path& top) const {
+Task<Result<SnapshotFinder::Scope>> SnapshotFinder::ScopeOf(Path top, StepPacer* pacer) const {
+  std::map<InodeId, std::vector<uint64_t>> by_directory;
   for (const auto& [as_of, snapshot] : names_.snapshots().all()) {
-    auto directory = names_.PathOf(InodeId(snapshot.directory()));
-    if (!directory) return Fail(directory.error());
-    if (*directory && (*directory)->IsWithin(top)) return true;
+    by_directory[InodeId(snapshot.directory())].push_back(as_of);
   }
-  return false;
+  Scope scope{std::move(top), {}, pacer};
+  for (const auto& [id, snapshots] : by_directory) {
+    co_await pacer->Pace();
+    auto directory = names_.PathOf(id);
+    if (!directory) co_return Fail(directory.error());
+    if (*directory && (*directory)->IsWithin(scope.top)) scope.snapshots.insert(snapshots.begin(), snapshots.end());
+  }
+  co_return scope;
 }
 
-Result<std::optional<SnapshotFinder::Place>> SnapshotFinder::PlaceOf(const Kept& kept, const Path& top) const {
+Task<Result<std::optional<SnapshotFinder::Place>>> SnapshotFinder::PlaceIn(InodeId id, uint64_t as_of,
+                                                                           const Scope* scope) const {
   const auto& all = names_.snapshots().all();
-  for (auto it = all.lower_bound(kept.from); it != all.end() && it->first < kept.until; ++it) {
-    auto file = names_.Get(kept.file, it->first);
-    for (int index = 0; file && index <= file->inode.other_names_size(); ++index) {
-      Namespace::SelectName(&*file, index);
-      auto path = PathIn(names_, *file, it->first, it->second);
-      if (!path || !path->IsWithin(top)) continue;
-      auto found = names_.Resolve(*path);
-      if (found && found->id == kept.file) return Place{std::move(*path), std::move(*found)};
-      if (!found && found.error().code != Code::kNotFound) return Fail(found.error());
-    }
+  co_await scope->pacer->Pace();
+  auto file = names_.Get(id, as_of);
+  for (int index = 0; file && index <= file->inode.other_names_size(); ++index) {
+    co_await scope->pacer->Pace();
+    const auto snapshot = all.find(as_of);
+    if (snapshot == all.end()) break;
+    Namespace::SelectName(&*file, index);
+    auto path = PathIn(names_, *file, as_of, snapshot->second);
+    if (!path || !path->IsWithin(scope->top)) continue;
+    auto found = names_.Resolve(*path);
+    if (found && found->id == id) co_return Place{std::move(*path), std::move(*found)};
+    if (!found && found.error().code != Code::kNotFound) co_return Fail(found.error());
   }
-  return std::optional<Place>();
+  co_return std::optional<Place>();
+}
+
+Task<Result<std::optional<SnapshotFinder::Place>>> SnapshotFinder::PlaceOf(Kept kept, const Scope* scope) const {
+  for (auto it = scope->snapshots.lower_bound(kept.from); it != scope->snapshots.end() && *it < kept.until; ++it) {
+    auto place = co_await PlaceIn(kept.file, *it, scope);
+    if (!place || *place) co_return place;
+  }
+  co_return std::optional<Place>();
 }
 
 Result<std::vector<SnapshotFinder::Kept>> SnapshotFinder::Next(std::string* after) const {
@@ -68,7 +85,7 @@ Result<std::vector<SnapshotFinder::Kept>> SnapshotFinder::Next(std::string* afte
     if (!image.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the image of a row does not parse");
     if (image.remove()) continue;
     found.push_back({ChunkId(keys::DecodeU64(image.value())), InodeId(keys::NumberBeforeLast(key)),
-                     keys::LastNumber(key), from, keys::LastNumber(row.key)});
+                     keys::LastNumber(key), from, keys::LastNumber(row.key), row.key});
   }
   if (images->size() < kStep) after->clear();
   return found;
@@ -76,12 +93,12 @@ Result<std::vector<SnapshotFinder::Kept>> SnapshotFinder::Next(std::string* afte
 
 std::string SnapshotFinder::BeforeMovedOut() { return std::string(keys::kImages).append(keys::kDentries); }
 
-Result<std::optional<Path>> SnapshotFinder::NextMovedOut(std::string* after, const Path& top) const {
+Task<Result<std::optional<Path>>> SnapshotFinder::NextMovedOut(std::string* after, const Scope* scope) const {
   const auto images = store_.Scan(BeforeMovedOut(), *after, 1);
-  if (!images) return Fail(images.error());
+  if (!images) co_return Fail(images.error());
   if (images->empty()) {
     after->clear();
-    return std::optional<Path>();
+    co_return std::optional<Path>();
   }
   const MetaRow& row = images->front();
   const uint64_t from = keys::ImageOf(*after) == keys::ImageOf(row.key) ? keys::LastNumber(*after) : 0;
@@ -89,26 +106,25 @@ Result<std::optional<Path>> SnapshotFinder::NextMovedOut(std::string* after, con
   record::Row image;
   record::Dentry name;
   if (!image.ParseFromString(row.value) || !name.ParseFromString(image.value())) {
-    return Fail(Code::kCorrupt, "the image of a row does not parse");
+    co_return Fail(Code::kCorrupt, "the image of a row does not parse");
   }
-  if (image.remove()) return std::optional<Path>();
+  if (image.remove()) co_return std::optional<Path>();
   const InodeId id(name.inode());
   if (const auto entry = names_.Get(id); !entry) {
-    if (entry.error().code != Code::kNotFound) return Fail(entry.error());
-    return std::optional<Path>();
+    if (entry.error().code != Code::kNotFound) co_return Fail(entry.error());
+    co_return std::optional<Path>();
   }
   const auto present = names_.PathOf(id);
-  if (!present) return Fail(present.error());
-  if (*present && (*present)->IsWithin(top)) return std::optional<Path>();
-  const auto& all = names_.snapshots().all();
-  for (auto it = all.lower_bound(keys::LastNumber(row.key)); it != all.begin();) {
-    const uint64_t as_of = (--it)->first;
+  if (!present) co_return Fail(present.error());
+  if (*present && (*present)->IsWithin(scope->top)) co_return std::optional<Path>();
+  for (auto it = scope->snapshots.lower_bound(keys::LastNumber(row.key)); it != scope->snapshots.begin();) {
+    const uint64_t as_of = *--it;
     if (as_of < from) break;
-    auto place = PlaceOf({ChunkId(), id, 0, as_of, as_of + 1}, top);
-    if (!place) return Fail(place.error());
-    if (*place) return std::optional<Path>(std::move((*place)->path));
+    auto place = co_await PlaceIn(id, as_of, scope);
+    if (!place) co_return Fail(place.error());
+    if (*place) co_return std::optional<Path>(std::move((*place)->path));
   }
-  return std::optional<Path>();
+  co_return std::optional<Path>();
 }
 
 Result<bool> SnapshotFinder::IsInPlace(const Entry& then) const {
@@ -127,19 +143,25 @@ Task<Result<std::string>> SnapshotFinder::Find(ChunkId chunk, Mono deadline) con
 
 Task<Result<std::map<ChunkId, std::string>>> SnapshotFinder::FindAll(std::set<ChunkId> chunks, Mono deadline) const {
   std::map<ChunkId, std::string> paths;
-  for (std::string after; !chunks.empty();) {
+  if (chunks.empty()) co_return paths;
+  StepPacer pacer(env_);
+  const auto scope = co_await ScopeOf(Path(), &pacer);
+  if (!scope) co_return Fail(scope.error());
+  for (std::string after;;) {
     auto some = Next(&after);
     if (!some) co_return Fail(some.error());
     for (const Kept& kept : *some) {
       if (!chunks.contains(kept.chunk)) continue;
-      auto place = PlaceOf(kept, Path());
+      auto place = co_await PlaceOf(kept, &*scope);
       if (!place) co_return Fail(place.error());
-      if (!*place) continue;
-      paths[kept.chunk] = (*place)->path.ToString();
-      chunks.erase(kept.chunk);
+      if (*place) {
+        paths[kept.chunk] = (*place)->path.ToString();
+        chunks.erase(kept.chunk);
+      }
+      if (env_.Now() >= deadline) break;
     }
     if (chunks.empty() || after.empty() || env_.Now() >= deadline) break;
-    co_await env_.Sleep(Nanos(0));
+    co_await pacer.Yield();
   }
   co_return paths;
 }

@@ -308,6 +308,14 @@ TEST_F(BackupTest, AbandonedCopiesDoNotBlockTheScheduledBackup) {
   EXPECT_TRUE(*sim::RunTask(w.world, w.node, w.process().backups.NextPiece(request, BackupService::Reader::kSchedule)));
 }
 
+TEST_F(BackupTest, TheLastOneIsForgottenWithoutAnotherRequest) {
+  ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.process().backups.NextPiece(proto::MetadataBackupRequest())));
+  w.world.RunFor(BackupService::kIdle / 2);
+  EXPECT_EQ(w.process().backups.under_way(), 1u);
+  w.world.RunFor(BackupService::kIdle);
+  EXPECT_EQ(w.process().backups.under_way(), 0u);
+}
+
 TEST_F(BackupTest, OneThatNobodyGoesOnWithIsForgotten) {
   proto::MetadataBackupRequest request;
   request.mutable_caller()->set_user("root");
