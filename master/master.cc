@@ -10,6 +10,7 @@
 #include "master/master_parts.h"
 #include "master/member_copy.h"
 #include "master/start_checks.h"
+#include "master/txn/load_rows.h"
 
 namespace picket {
 namespace {
@@ -128,10 +129,10 @@ Task<Status> Master::LoadTables() {
   Parts& p = *parts_;
   PICKET_CO_TRY(p.events.Load());
   PICKET_CO_TRY(co_await p.names.Open());
-  PICKET_CO_TRY(p.sessions.Load());
-  PICKET_CO_TRY(p.attachments.Load());
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &p.sessions));
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &p.attachments));
   if (!p.attachments.all().empty()) p.purge.NoteMount();
-  PICKET_CO_TRY(p.range_locks.Load());
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &p.range_locks));
   PICKET_CO_TRY(co_await p.restore.Load());
   PICKET_CO_TRY(co_await p.keys.Open());
   PICKET_CO_TRY(p.known.Load());

@@ -9,26 +9,34 @@
 namespace picket {
 
 Task<> AttachmentReaper::ScanLoop() {
-  while (!store_.failed()) {
+  for (uint64_t after = 0; !store_.failed();) {
     const Mono asleep = env_.Now();
-    co_await env_.Sleep(kScanInterval);
+    const Nanos wait = after == 0 ? kScanInterval : 0ns;
+    co_await env_.Sleep(wait);
     // After a pause of the master, renewals are still on their way.
-    if (env_.Now() - asleep >= 2 * kScanInterval || !MayWork()) continue;
+    if (env_.Now() - asleep >= wait + kScanInterval || !MayWork()) {
+      after = 0;
+      continue;
+    }
     Batch batch;
-    EndExpired(&batch);
-    RemoveLocksOfDeletedFiles(&batch);
+    after = EndExpired(&batch, after);
+    if (after == 0) RemoveLocksOfDeletedFiles(&batch);
     if (!batch.empty()) std::ignore = store_.Stage(std::move(batch));  // after a failure the tables are read again
   }
 }
 
-void AttachmentReaper::EndExpired(Batch* batch) {
-  for (const auto& [id, attachment] : attachments_.all()) {
+uint64_t AttachmentReaper::EndExpired(Batch* batch, uint64_t after) {
+  size_t examined = 0;
+  for (auto it = attachments_.all().upper_bound(after); it != attachments_.all().end(); ++it) {
+    const auto& [id, attachment] = *it;
     std::string reason = barred_(attachment.row);
     if (reason.empty() && env_.Now() - attachment.renewed >= attachment.hard_limit()) {
       reason = "it was not renewed within its hard limit (hard_limit)";
     }
     if (!reason.empty()) attachments_.End(batch, id, std::move(reason));
+    if (++examined == kAttachmentsPerStep) return id;
   }
+  return 0;
 }
 
 // No request can reach these locks, and inode numbers are not reused. They only count against the limits.
@@ -41,6 +49,9 @@ void AttachmentReaper::RemoveLocksOfDeletedFiles(Batch* batch) {
         file ? id != kRootInode && Namespace::IsDetached(file->inode) && file->inode.readable_until_ns() == 0
              : file.error().code == Code::kNotFound;
     if (deleted) locks_.RemoveOfFile(batch, id);
+    if (batch->rows().size() < kRowsPerScan) continue;
+    last_scanned_ = id;
+    return;
   }
 }
 
@@ -66,6 +77,7 @@ Task<> AttachmentReaper::BeginRecovery(uint64_t id, InodeId file) {
 }
 
 Task<> AttachmentReaper::Release(uint64_t id) {
+  InodeId last_kept;  // an attachment that has ended keeps no further file
   for (Nanos pause = 5ms; MayWork();) {
     const auto* const attachment = attachments_.Find(id);
     if (attachment == nullptr || !attachment->ended()) break;
@@ -81,7 +93,7 @@ Task<> AttachmentReaper::Release(uint64_t id) {
     Batch batch;
     locks_.RemoveOfAttachment(&batch, id);
     if (batch.empty()) {
-      const auto released = kept_.ReleaseSome(&batch, id);
+      const auto released = kept_.ReleaseSome(&batch, id, &last_kept);
       if (!released) {
         PICKET_LOG(env_, kWarning, "attachment {}: {}", Generation(id).ToString(), released.error().ToString());
         break;

@@ -26,6 +26,8 @@ class AttachmentReaper {
   static constexpr Nanos kScanInterval = 2s;
   static constexpr size_t kFencedAtOnce = 64;   // sessions of one attachment
   static constexpr size_t kFilesPerScan = 256;  // of those with locks
+  static constexpr size_t kRowsPerScan = 1024;  // that it removes; a file has one for each mount
+  static constexpr size_t kAttachmentsPerStep = 256;
 
   AttachmentReaper(Env& env, MetaStore& store, const Serving& serving, Namespace& names, SessionTable& sessions,
                    Recoverer& recoverer, AttachmentTable& attachments, RangeLockTable& locks, KeptFiles kept,
@@ -47,7 +49,8 @@ class AttachmentReaper {
 
  private:
   bool MayWork() const { return serving_.Check() && !serving_.quiet() && store_.CheckWritable(); }
-  void EndExpired(Batch* batch);
+  // Examines a page of the attachments above `after`. Returns the `after` of the next page; 0 if none follows.
+  uint64_t EndExpired(Batch* batch, uint64_t after);
   void RemoveLocksOfDeletedFiles(Batch* batch);
   Task<> Release(uint64_t id);
   Task<> BeginRecovery(uint64_t id, InodeId file);

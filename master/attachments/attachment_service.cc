@@ -61,7 +61,7 @@ Task<Result<RpcReply>> AttachmentService::Serve(RpcRequest request) {
         std::move(detach), proto::DETACH,
         [this, own, peer](const auto& r, Batch* batch) { return Detach(r, own, peer, batch); }));
   }
-  const auto listed = List(request.As<proto::ListAttachmentsRequest>(), peer);
+  const auto listed = co_await CountKeptFiles(List(request.As<proto::ListAttachmentsRequest>(), peer));
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return AttachmentReply(listed);
 }
@@ -125,8 +125,8 @@ Result<proto::DetachResponse> AttachmentService::Detach(const proto::DetachReque
   return proto::DetachResponse();
 }
 
-Result<proto::ListAttachmentsResponse> AttachmentService::List(const proto::ListAttachmentsRequest& request,
-                                                               const Peer& peer) const {
+proto::ListAttachmentsResponse AttachmentService::List(const proto::ListAttachmentsRequest& request,
+                                                       const Peer& peer) const {
   const uint32_t limit = request.limit() == 0 ? kPage : std::min(request.limit(), kPage);
   proto::ListAttachmentsResponse response;
   for (auto it = attachments_.all().upper_bound(request.start_after()); it != attachments_.all().end(); ++it) {
@@ -136,8 +136,6 @@ Result<proto::ListAttachmentsResponse> AttachmentService::List(const proto::List
       response.set_more(true);
       break;
     }
-    const auto kept = kept_.Count(id);
-    if (!kept) return Fail(kept.error());
     proto::AttachmentInfo& info = *response.add_attachments();
     info.set_attachment(id);
     info.set_user(attachment.row.principal());
@@ -148,9 +146,27 @@ Result<proto::ListAttachmentsResponse> AttachmentService::List(const proto::List
     info.set_ending(attachment.ended());
     info.set_sessions(sessions_.OfAttachment(id).size());
     info.set_locks(locks_.CountOf(id));
-    info.set_kept_files(*kept);
   }
   return response;
+}
+
+Task<Result<proto::ListAttachmentsResponse>> AttachmentService::CountKeptFiles(
+    proto::ListAttachmentsResponse response) {
+  uint64_t since_yield = 0;
+  for (proto::AttachmentInfo& info : *response.mutable_attachments()) {
+    for (InodeId after;;) {
+      const auto kept = kept_.Count(info.attachment(), &after);
+      if (!kept) co_return Fail(kept.error());
+      info.set_kept_files(info.kept_files() + *kept);
+      since_yield += *kept;
+      if (since_yield >= KeptFiles::kMaxCounted) {
+        since_yield = 0;
+        co_await env_.Sleep(0ns);
+      }
+      if (*kept < KeptFiles::kMaxCounted) break;
+    }
+  }
+  co_return response;
 }
 
 Task<Result<proto::RenewResponse>> AttachmentService::Renew(uint64_t attachment) {

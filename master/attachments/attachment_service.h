@@ -41,7 +41,8 @@ class AttachmentService {
   // `own`: the attachment that the caller named.
   Result<proto::DetachResponse> Detach(const proto::DetachRequest& request, uint64_t own, const Peer& peer,
                                        Batch* batch);
-  Result<proto::ListAttachmentsResponse> List(const proto::ListAttachmentsRequest& request, const Peer& peer) const;
+  proto::ListAttachmentsResponse List(const proto::ListAttachmentsRequest& request, const Peer& peer) const;
+  Task<Result<proto::ListAttachmentsResponse>> CountKeptFiles(proto::ListAttachmentsResponse response);
   Task<Result<proto::RenewResponse>> Renew(uint64_t attachment);
   // Whether the caller may see it and end it.
   bool Controls(const AttachmentTable::Attachment& attachment, const proto::Caller& caller, const Peer& peer) const;

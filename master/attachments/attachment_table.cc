@@ -9,8 +9,8 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
-#include "master/attachments/load_rows.h"
 #include "master/store/keys.h"
+#include "master/txn/load_rows.h"
 
 namespace picket {
 namespace {
@@ -39,16 +39,15 @@ AttachmentTable::AttachmentTable(Env& env, MetaStore& store, AnswerTable& answer
   answers.SetAttachments(this);
   sessions.SetAttachments(this);
   store_.OnFailure([this] {
-    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "attachments: {}", loaded.error().ToString());
+    if (auto loaded = LoadAtOnce(this); !loaded) PICKET_LOG(env_, kError, "attachments: {}", loaded.error().ToString());
   });
 }
 
-Status AttachmentTable::Load() {
-  all_.clear();
+Result<bool> AttachmentTable::LoadPage(std::string* after) {
+  if (after->empty()) all_.clear();
   const Mono renewed = env_.Now() - (PICKET_MUTANT(attachments_renewed) ? 24h : 0h);
-  return LoadRows<record::Attachment>(store_, keys::kAttachments, "attachments", [&](std::string_view key, auto row) {
-    all_[keys::LastNumber(key)] = {std::move(row), renewed};
-  });
+  const auto keep = [&](std::string_view key, auto row) { all_[keys::LastNumber(key)] = {std::move(row), renewed}; };
+  return LoadRows<record::Attachment>(store_, keys::kAttachments, "attachments", after, keep);
 }
 
 const AttachmentTable::Attachment* AttachmentTable::Find(uint64_t id) const {

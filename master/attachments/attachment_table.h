@@ -45,7 +45,8 @@ class AttachmentTable final : public AttachmentFence {
   AttachmentTable(Env& env, MetaStore& store, AnswerTable& answers, SessionTable& sessions, FencingLog& log);
   AttachmentTable(const AttachmentTable&) = delete;
 
-  Status Load();
+  // See load_rows.h.
+  Result<bool> LoadPage(std::string* after);
   const std::map<uint64_t, Attachment>& all() const { return all_; }
   // Null if there is none. Valid until the next suspension.
   const Attachment* Find(uint64_t id) const;

@@ -6,32 +6,33 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "master/attachments/load_rows.h"
 #include "master/store/keys.h"
+#include "master/txn/load_rows.h"
 #include "proto/attachment_records.pb.h"
 
 namespace picket {
 
 RangeLockTable::RangeLockTable(Env& env, MetaStore& store) : store_(store), released_(env) {
   store_.OnFailure([this, &env] {
-    if (auto loaded = Load(); !loaded) PICKET_LOG(env, kError, "range locks: {}", loaded.error().ToString());
+    if (auto loaded = LoadAtOnce(this); !loaded) PICKET_LOG(env, kError, "range locks: {}", loaded.error().ToString());
   });
 }
 
-Status RangeLockTable::Load() {
-  rows_.clear();
-  of_attachment_.clear();
-  size_ = 0;
+Result<bool> RangeLockTable::LoadPage(std::string* after) {
+  if (after->empty()) {
+    rows_.clear();
+    of_attachment_.clear();
+    size_ = 0;
+  }
   released_.NoteUnknown();
-  if (PICKET_MUTANT(range_locks_durable)) return {};
-  return LoadRows<record::RangeLocks>(store_, keys::kRangeLocks, "range locks",
-                                      [this](std::string_view key, const auto& row) {
-                                        const uint64_t attachment = keys::LastNumber(key);
-                                        std::vector<LockedRange> locks;
-                                        for (const proto::RangeLock& lock : row.locks())
-                                          locks.push_back(FromProto(lock, attachment));
-                                        Keep({InodeId(keys::NumberBeforeLast(key)), attachment}, std::move(locks));
-                                      });
+  if (PICKET_MUTANT(range_locks_durable)) return false;
+  const auto keep = [this](std::string_view key, const auto& row) {
+    const uint64_t attachment = keys::LastNumber(key);
+    std::vector<LockedRange> locks;
+    for (const proto::RangeLock& lock : row.locks()) locks.push_back(FromProto(lock, attachment));
+    Keep({InodeId(keys::NumberBeforeLast(key)), attachment}, std::move(locks));
+  };
+  return LoadRows<record::RangeLocks>(store_, keys::kRangeLocks, "range locks", after, keep);
 }
 
 size_t RangeLockTable::CountOf(uint64_t attachment) const {
@@ -83,7 +84,9 @@ Status RangeLockTable::Set(Batch* batch, InodeId file, const LockedRange& change
 }
 
 void RangeLockTable::RemoveOfAttachment(Batch* batch, uint64_t attachment) {
-  while (CountOf(attachment) > 0) Put(batch, {*of_attachment_.at(attachment).files.begin(), attachment}, {});
+  for (size_t files = 0; files < kFilesReleasedAtOnce && CountOf(attachment) > 0; ++files) {
+    Put(batch, {*of_attachment_.at(attachment).files.begin(), attachment}, {});
+  }
 }
 
 void RangeLockTable::RemoveOfFile(Batch* batch, InodeId file) {

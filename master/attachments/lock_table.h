@@ -4,6 +4,7 @@
 
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,11 +21,13 @@ class RangeLockTable {
   static constexpr size_t kMaxOfFileAndAttachment = 1024;
   static constexpr size_t kMaxOfAttachment = 16384;
   static constexpr size_t kMaxLocks = 1 << 20;
+  static constexpr size_t kFilesReleasedAtOnce = 256;
 
   RangeLockTable(Env& env, MetaStore& store);
   RangeLockTable(const RangeLockTable&) = delete;
 
-  Status Load();
+  // See load_rows.h.
+  Result<bool> LoadPage(std::string* after);
   size_t size() const { return size_; }
   const ReleasedLocks& released() const { return released_; }
   size_t CountOf(uint64_t attachment) const;
@@ -35,6 +38,7 @@ class RangeLockTable {
 
   // Adds nothing to the batch if nothing changes. kNoSpace (kTooManyLocks). REQUIRES: no lock conflicts with it.
   Status Set(Batch* batch, InodeId file, const LockedRange& change);
+  // On up to kFilesReleasedAtOnce files. Adds nothing to the batch if it has none left.
   void RemoveOfAttachment(Batch* batch, uint64_t attachment);
   void RemoveOfFile(Batch* batch, InodeId file);
 

@@ -35,7 +35,11 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
   const ReadGrace grace(env_, names_);
   std::set<InodeId> ordinary;
   proto::OpenFileReportResponse response;
-  for (const proto::OpenFileReportRequest::File& known : report.files()) {
+  for (int examined = 0; const proto::OpenFileReportRequest::File& known : report.files()) {
+    if (++examined % kFilesPerStep == 0) {
+      co_await env_.Sleep(0ns);
+      ordinary.clear();  // they may have been deleted meanwhile
+    }
     const auto file = names_.Get(InodeId(known.inode()));
     if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
     if (!file || !file->is_file()) continue;

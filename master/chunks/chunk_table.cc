@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 
 #include "common/base/check.h"
 #include "common/base/erasure/code.h"
@@ -165,19 +166,32 @@ Result<uint64_t> ChunkTable::References(ChunkId id) const {
   return *row ? keys::DecodeU64(**row) : 0;
 }
 
-Result<std::vector<ChunkRow>> ChunkTable::SharedOf(InodeId file, uint64_t first_index) const {
+Result<std::vector<ChunkRow>> ChunkTable::SharedOf(InodeId file, uint64_t first_index, uint64_t* rest) const {
+  auto page = OfFile(file, first_index, kMaxSharedChunks + 1);
+  if (!page) return page;
+  const bool more = page->size() > kMaxSharedChunks;
+  if (rest != nullptr) *rest = more ? page->back().record.index() : 0;
+  if (more) page->pop_back();
   std::vector<ChunkRow> shared;
-  for (;;) {
-    auto page = OfFile(file, first_index, kMaxSharedChunks);
-    if (!page) return page;
-    for (ChunkRow& chunk : *page) {
-      first_index = chunk.record.index() + 1;
-      const auto references = References(chunk.id);
-      if (!references) return Fail(references.error());
-      if (*references > 0) shared.push_back(std::move(chunk));
-      if (shared.size() == kMaxSharedChunks) return shared;
+  for (ChunkRow& chunk : *page) {
+    const auto references = References(chunk.id);
+    if (!references) return Fail(references.error());
+    if (*references > 0) shared.push_back(std::move(chunk));
+  }
+  return shared;
+}
+
+Task<> ChunkTable::ReadAhead(Env* env, InodeId file, uint64_t count) const {
+  for (uint64_t from = 0; count > 0;) {
+    const auto page = OfFile(file, from, std::min(count, kChunksReadAhead));
+    if (!page) co_return;
+    for (const ChunkRow& chunk : *page) {
+      from = chunk.record.index() + 1;
+      std::ignore = References(chunk.id);
     }
-    if (page->size() < kMaxSharedChunks) return shared;
+    if (page->size() < kChunksReadAhead) co_return;
+    count -= page->size();
+    co_await env->Sleep(0ns);
   }
 }
 

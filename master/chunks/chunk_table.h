@@ -83,10 +83,16 @@ class ChunkTable {
   // Of a chunk that is coded or that copies share (shared_chunks.h); 0 for any other.
   // At and OfFile give it as that file's.
   Result<uint64_t> References(ChunkId id) const;
-  // The first kMaxSharedChunks such chunks of the file, from `first_index` on.
-  Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index) const;
+  // Such chunks among the file's next kMaxSharedChunks, from `first_index` on. `rest`: the index of the first chunk
+  // that was not examined; 0 if all were.
+  Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index, uint64_t* rest = nullptr) const;
   // COPY_FILE declines a source with more chunks, so only a coded chunk of one file can have a higher index.
   static constexpr size_t kMaxSharedChunks = 4096;
+
+  // Brings the rows of the file's first `count` chunks into the caches, so that a change that must read them in one
+  // step does not wait for the disk. Yields after every kChunksReadAhead, and leaves errors to that change.
+  Task<> ReadAhead(Env* env, InodeId file, uint64_t count) const;
+  static constexpr uint64_t kChunksReadAhead = 256;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
   Status CheckOwn(ChunkId id, const record::Chunk& record) const;

@@ -21,18 +21,25 @@ Result<size_t> KeptFiles::Release(Batch* batch, uint64_t attachment, std::span<c
   return kept.size();
 }
 
-Result<size_t> KeptFiles::ReleaseSome(Batch* batch, uint64_t attachment) const {
+Result<std::vector<uint64_t>> KeptFiles::NextPage(uint64_t attachment, size_t limit, InodeId* after) const {
   std::vector<uint64_t> files;
-  PICKET_TRY(store_.Scan(keys::KeptFiles(attachment), "", kMaxPerBatch,
+  PICKET_TRY(store_.Scan(keys::KeptFiles(attachment), keys::KeptFile(attachment, after != nullptr ? *after : InodeId()),
+                         limit,
                          [&](std::string_view key, std::string_view) { files.push_back(keys::LastNumber(key)); }));
-  return Release(batch, attachment, files);
+  if (after != nullptr && !files.empty()) *after = InodeId(files.back());
+  return files;
 }
 
-Result<uint64_t> KeptFiles::Count(uint64_t attachment) const {
-  uint64_t count = 0;
-  PICKET_TRY(
-      store_.Scan(keys::KeptFiles(attachment), "", SIZE_MAX, [&](std::string_view, std::string_view) { ++count; }));
-  return count;
+Result<size_t> KeptFiles::ReleaseSome(Batch* batch, uint64_t attachment, InodeId* after) const {
+  const auto files = NextPage(attachment, kMaxPerBatch, after);
+  if (!files) return Fail(files.error());
+  return Release(batch, attachment, *files);
+}
+
+Result<uint64_t> KeptFiles::Count(uint64_t attachment, InodeId* after) const {
+  const auto files = NextPage(attachment, kMaxCounted, after);
+  if (!files) return Fail(files.error());
+  return files->size();
 }
 
 }  // namespace picket

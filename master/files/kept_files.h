@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
@@ -20,12 +21,17 @@ class KeptFiles {
   // ignored. Returns how many were released.
   Result<size_t> Release(Batch* batch, uint64_t attachment, std::span<const uint64_t> files) const;
   // The same for up to kMaxPerBatch of the attachment's files. Returns 0 if none is left.
-  Result<size_t> ReleaseSome(Batch* batch, uint64_t attachment) const;
-  Result<uint64_t> Count(uint64_t attachment) const;
+  // `after` is a cursor, without which the scan steps over all rows that were removed before.
+  Result<size_t> ReleaseSome(Batch* batch, uint64_t attachment, InodeId* after = nullptr) const;
+  // Counts up to kMaxCounted files from the cursor on.
+  Result<uint64_t> Count(uint64_t attachment, InodeId* after = nullptr) const;
 
   static constexpr size_t kMaxPerBatch = 256;
+  static constexpr size_t kMaxCounted = 1024;
 
  private:
+  Result<std::vector<uint64_t>> NextPage(uint64_t attachment, size_t limit, InodeId* after) const;
+
   MetaStore& store_;
   Namespace& names_;
   PurgeQueue& purge_;

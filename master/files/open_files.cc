@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/base/inode_path.h"
@@ -85,13 +86,18 @@ proto::FileStatus OpenFiles::StatusOf(const Entry& entry) const {
 Result<std::vector<Entry>> OpenFiles::Leftovers(const SessionTable::Spec& writer, InodeId directory,
                                                 std::string_view name, const std::optional<Entry>& present) const {
   std::vector<Entry> leftovers;
-  for (const SessionTable::Session& session : sessions_.OfWriter(writer.writer_id)) {
-    if (!session.created || !session.holders[0].YieldsTo(writer.user)) continue;
-    if (present && present->id == session.inode) {
+  if (writer.writer_id.empty()) return leftovers;
+  std::set<InodeId> files = sessions_.MayReplace(directory, name);
+  if (present) files.insert(present->id);
+  for (const InodeId file : files) {
+    const auto session = sessions_.Find(file);
+    if (!session || !session->IsOf(writer.writer_id)) continue;
+    if (!session->created || !session->holders[0].YieldsTo(writer.user)) continue;
+    if (present && present->id == file) {
       if (!Namespace::HasOtherNames(present->inode)) leftovers.push_back(*present);
       continue;
     }
-    auto entry = names_.Get(session.inode);
+    auto entry = names_.Get(file);
     if (!entry) return Fail(entry.error());
     if (entry->inode.replaces() != directory.value || entry->inode.replaces_name() != name) continue;
     leftovers.push_back(std::move(*entry));
@@ -187,13 +193,15 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   created.entry = NewFile(batch, directory, spec);
   SessionTable::Spec session = spec.session;
   session.inode = created.entry.id;
+  const bool pending = at->target && !spec.replace_now;
+  if (pending) session.replaces = keys::Dentry(directory.id, at->path.name());
   created.session = sessions_.Open(batch, session);
   record::Inode& inode = created.entry.inode;
   inode.set_generation(created.session.generation.value);
   inode.set_replication(site->layout.replication);
   inode.set_chunk_size(site->layout.chunk_size);
   if (spec.mtime_ns != 0) inode.set_mtime_ns(spec.mtime_ns);
-  if (at->target && !spec.replace_now) {
+  if (pending) {
     inode.set_replaces(directory.id.value);
     inode.set_replaces_name(std::string(at->path.name()));
     KeepConditions(spec.conditions, &inode);

@@ -10,13 +10,16 @@
 #include "common/obs/log.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
+#include "master/txn/load_rows.h"
 
 namespace picket {
 namespace {
 
 Nanos Millis(uint32_t ms) { return std::chrono::milliseconds(ms); }
 
-constexpr size_t kLoadPage = 1000;
+constexpr char kUnknownName[] = "?";  // as Session::replaces
+constexpr size_t kDelaysExaminedAtOnce = 256;
+constexpr size_t kMaxCountedOnDemand = 16384;  // sessions
 
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
 
@@ -103,47 +106,42 @@ SessionTable::SessionTable(Env& env, MetaStore& store, Options options, FencingL
   });
 }
 
-Status SessionTable::Load() {
-  sessions_.clear();
-  of_writer_.clear();
-  of_first_generation_.clear();
-  of_holder_.clear();
-  of_attachment_.clear();
-  under_lock_.clear();
-  under_path_.clear();
-  of_locked_path_.clear();
-  delays_.clear();
+Status SessionTable::Load() { return LoadAtOnce(this); }
+
+Result<bool> SessionTable::LoadPage(std::string* after) {
+  if (after->empty()) {
+    sessions_.clear();
+    of_replaced_.clear();
+    of_first_generation_.clear();
+    of_holder_.clear();
+    of_attachment_.clear();
+    under_lock_.clear();
+    under_path_.clear();
+    of_locked_path_.clear();
+    delays_.clear();
+  }
   const Mono now = env_.Now();
-  std::string after;
-  for (;;) {
-    auto rows = store_.Scan(keys::kSessions, after, kLoadPage);
-    if (!rows) return Fail(rows.error());
-    for (const MetaRow& row : *rows) {
-      record::Session r;
-      const InodeId inode(keys::LastNumber(row.key));
-      if (!r.ParseFromString(row.value)) {
-        return Fail(Code::kCorrupt, "the write session of inode " + ToString(inode) + " does not parse");
-      }
-      Keep(FromRecord(inode, r, now));
-    }
-    if (rows->size() < kLoadPage) break;
-    after = rows->back().key;
+  const auto keep_session = [this, now](std::string_view key, const record::Session& row) {
+    Session session = FromRecord(InodeId(keys::LastNumber(key)), row, now);
+    if (session.created && !row.writer_id().empty()) session.replaces = ReadReplaced(session.inode);
+    Keep(session);
+  };
+  const auto keep_delay = [this, now](std::string_view key, const record::LockDelay& row) {
+    delays_[InodeId(keys::LastNumber(key))] = Delayed{Millis(row.delay_ms()), now};
+  };
+  if (!after->starts_with(keys::kLockDelays)) {
+    auto more = LoadRows<record::Session>(store_, keys::kSessions, "write sessions", after, keep_session);
+    if (!more || *more) return more;
+    *after = keys::kLockDelays;
   }
-  after.clear();
-  for (;;) {
-    auto rows = store_.Scan(keys::kLockDelays, after, kLoadPage);
-    if (!rows) return Fail(rows.error());
-    for (const MetaRow& row : *rows) {
-      record::LockDelay r;
-      const InodeId inode(keys::LastNumber(row.key));
-      if (!r.ParseFromString(row.value)) {
-        return Fail(Code::kCorrupt, "the lock-delay of inode " + ToString(inode) + " does not parse");
-      }
-      delays_[inode] = Delayed{Millis(r.delay_ms()), now};
-    }
-    if (rows->size() < kLoadPage) return {};
-    after = rows->back().key;
-  }
+  return LoadRows<record::LockDelay>(store_, keys::kLockDelays, "lock-delays", after, keep_delay);
+}
+
+// An unreadable inode fails the requests that need it, and not the master's start.
+std::string SessionTable::ReadReplaced(InodeId inode) const {
+  const auto row = store_.GetAs<record::Inode>(keys::Inode(inode));
+  if (!row || !*row) return kUnknownName;
+  return (*row)->replaces() == 0 ? "" : keys::Dentry(InodeId((*row)->replaces()), (*row)->replaces_name());
 }
 
 bool SessionTable::Holder::YieldsTo(const std::optional<record::SessionUser>& other) const {
@@ -231,7 +229,7 @@ void SessionTable::Put(Batch* batch, const Session& session) {
 
 void SessionTable::Keep(const Session& session) {
   Erase(session.inode);
-  if (session.IsOf(session.holders[0].writer_id)) of_writer_[session.holders[0].writer_id].insert(session.inode);
+  if (!session.replaces.empty()) of_replaced_.emplace(session.replaces, session.inode);
   of_first_generation_[session.first_generation] = session.inode;
   if (!session.shared()) of_holder_.emplace(session.holder(), session.inode);
   if (session.attachment != 0) of_attachment_.emplace(session.attachment, session.inode);
@@ -242,10 +240,7 @@ void SessionTable::Keep(const Session& session) {
 void SessionTable::Erase(InodeId inode) {
   auto it = sessions_.find(inode);
   if (it == sessions_.end()) return;
-  if (auto of = of_writer_.find(it->second.holders[0].writer_id); of != of_writer_.end()) {
-    of->second.erase(inode);
-    if (of->second.empty()) of_writer_.erase(of);
-  }
+  of_replaced_.erase({it->second.replaces, inode});
   of_first_generation_.erase(it->second.first_generation);
   of_holder_.erase({it->second.holder(), inode});
   of_attachment_.erase({it->second.attachment, inode});
@@ -258,20 +253,23 @@ InodeId SessionTable::OfFirstGeneration(Generation generation) const {
   return found == of_first_generation_.end() ? InodeId() : found->second;
 }
 
-std::vector<std::pair<InodeId, Generation>> SessionTable::OfHolder(ClientId holder) const {
+std::vector<std::pair<InodeId, Generation>> SessionTable::OfHolder(ClientId holder, InodeId after, size_t limit) const {
   std::vector<std::pair<InodeId, Generation>> out;
-  for (auto it = of_holder_.lower_bound({holder, InodeId()}); it != of_holder_.end() && it->first == holder; ++it) {
+  for (auto it = of_holder_.upper_bound({holder, after});
+       it != of_holder_.end() && it->first == holder && out.size() < limit; ++it) {
     out.emplace_back(it->second, sessions_.at(it->second).generation);
   }
   return out;
 }
 
-std::vector<SessionTable::Session> SessionTable::OfWriter(std::string_view writer_id) const {
-  std::vector<Session> out;
-  auto of = of_writer_.find(writer_id);
-  if (of == of_writer_.end()) return out;
-  for (InodeId inode : of->second) out.push_back(sessions_.at(inode));
-  return out;
+std::set<InodeId> SessionTable::MayReplace(InodeId directory, std::string_view name) const {
+  std::set<InodeId> files;
+  for (const std::string& key : {keys::Dentry(directory, name), std::string(kUnknownName)}) {
+    for (auto it = of_replaced_.lower_bound({key, InodeId()}); it != of_replaced_.end() && it->first == key; ++it) {
+      files.insert(it->second);
+    }
+  }
+  return files;
 }
 
 SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
@@ -290,6 +288,7 @@ SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
   session.lock = spec.lock;
   session.lock_delay = Millis(spec.lock_delay_ms != 0 ? spec.lock_delay_ms : options_.lock_delay_ms);
   session.created = spec.created;
+  if (!spec.writer_id.empty()) session.replaces = spec.replaces;
   Bind(spec, &session);
   EndMovedLocks(batch, spec);
   if (LockDelayLeft(spec.inode) == Nanos(0) && delays_.erase(spec.inode) > 0) batch->Remove(keys::LockDelay(spec.inode));
@@ -460,6 +459,17 @@ void SessionTable::Forget(Batch* batch, InodeId inode) {
   if (delays_.erase(inode) > 0) batch->Remove(keys::LockDelay(inode));
 }
 
+InodeId SessionTable::RemoveEndedDelays(Batch* batch, InodeId after) {
+  auto it = delays_.upper_bound(after);
+  for (size_t examined = 0; it != delays_.end() && examined < kDelaysExaminedAtOnce; ++examined) {
+    after = (it++)->first;
+    if (LockDelayLeft(after) > Nanos(0)) continue;
+    delays_.erase(after);
+    batch->Remove(keys::LockDelay(after));
+  }
+  return it == delays_.end() ? InodeId() : after;
+}
+
 Nanos SessionTable::LockDelayLeft(InodeId inode) const {
   auto it = delays_.find(inode);
   if (it == delays_.end()) return Nanos(0);
@@ -568,17 +578,19 @@ void SessionTable::RenewAll() {
   }
 }
 
+void SessionTable::Overdue::Count(const Session& session, Limit which, Mono now) {
+  const Mono renewed = session.renewed();
+  if (now - renewed < (which == Limit::kSoft ? session.soft_limit : session.hard_limit)) return;
+  if (++count > 1 && std::pair(renewed, session.inode) > std::pair(oldest_renewed, oldest)) return;
+  oldest_renewed = renewed;
+  oldest = session.inode;
+}
+
 SessionTable::Overdue SessionTable::Expired(Limit which) const {
+  if (sessions_.size() > kMaxCountedOnDemand) return which == Limit::kSoft ? past_soft_limit_ : past_hard_limit_;
   const Mono now = env_.Now();
   Overdue overdue;
-  Mono oldest = now;
-  for (const auto& [inode, session] : sessions_) {
-    const Nanos allowed = which == Limit::kSoft ? session.soft_limit : session.hard_limit;
-    if (now - session.renewed() < allowed) continue;
-    if (++overdue.count > 1 && std::pair(session.renewed(), inode) > std::pair(oldest, overdue.oldest)) continue;
-    oldest = session.renewed();
-    overdue.oldest = inode;
-  }
+  for (const auto& [inode, session] : sessions_) overdue.Count(session, which, now);
   return overdue;
 }
 

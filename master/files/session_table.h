@@ -51,6 +51,8 @@ class SessionTable {
 
   // After MetaStore::Open: reads every session and lock-delay.
   Status Load();
+  // The same in steps; see load_rows.h.
+  Result<bool> LoadPage(std::string* after);
   void SetAttachments(AttachmentFence* attachments) { attachments_ = attachments; }
   void SetLocks(const LockFence* locks) { locks_ = locks; }
   // Counts every session and attachment as just renewed, after a time in which no renewal could be accepted.
@@ -91,6 +93,7 @@ class SessionTable {
     std::vector<ChunkId> suspended_chunks;
     uint64_t attachment = 0;      // of the mount that opened it; 0 = none
     std::vector<record::SessionLock> locks;
+    std::string replaces;  // of a logical writer's pending overwrite: the keys::Dentry that it will take; not stored
 
     ClientId holder() const { return holders.empty() ? ClientId() : holders[0].client; }
     Mono renewed() const;         // the newest of all holders
@@ -124,6 +127,7 @@ class SessionTable {
     uint64_t chunk_count = 0;     // of the file
     uint64_t attachment = 0;      // the caller's
     std::vector<proto::Sequencer> locks = {};  // the session ends with each of them
+    std::string replaces = {};                 // see Session
 
     // Whether it is this holder again: the same client, or the same logical writer of the same user.
     bool Replaces(const Holder& present) const;
@@ -181,12 +185,14 @@ class SessionTable {
   Nanos LockDelayLeft(InodeId inode) const;
   // The file is gone for good: nothing of it is kept.
   void Forget(Batch* batch, InodeId inode);
-  // Sessions of that logical writer alone, in the order of inodes.
-  std::vector<Session> OfWriter(std::string_view writer_id) const;
+  // Examines a page of the lock-delays of files above `after`. Returns the `after` of the next page; 0 if none follows.
+  InodeId RemoveEndedDelays(Batch* batch, InodeId after);
+  // Open files, among which are all pending overwrites of that name by logical writers.
+  std::set<InodeId> MayReplace(InodeId directory, std::string_view name) const;
   // The file whose session was opened with that generation; 0 if there is none.
   InodeId OfFirstGeneration(Generation generation) const;
-  // The exclusive sessions of that client.
-  std::vector<std::pair<InodeId, Generation>> OfHolder(ClientId holder) const;
+  // The exclusive sessions of that client on inodes above `after`, in their order, at most `limit`.
+  std::vector<std::pair<InodeId, Generation>> OfHolder(ClientId holder, InodeId after, size_t limit) const;
   // The files whose sessions belong to that attachment, also those in recovery.
   std::vector<InodeId> OfAttachment(uint64_t attachment) const;
   void RenewAttached(uint64_t attachment);
@@ -221,8 +227,17 @@ class SessionTable {
   struct Overdue {
     size_t count = 0;
     InodeId oldest;
+    Mono oldest_renewed;
+
+    // Adds the session if it is past that limit.
+    void Count(const Session& session, Limit which, Mono now);
   };
+  // With too many sessions to count in one step, it returns what the last recovery scan passed to NoteExpired.
   Overdue Expired(Limit which) const;
+  void NoteExpired(Overdue soft, Overdue hard) {
+    past_soft_limit_ = soft;
+    past_hard_limit_ = hard;
+  }
   bool PastSoftLimit(const Session& session) const { return env_.Now() - session.renewed() >= session.soft_limit; }
   // Has the recovery scan end a session that is past its soft limit, unless it is renewed first. True if it is about to end.
   bool RequestEviction(InodeId inode);
@@ -242,6 +257,7 @@ class SessionTable {
   void IndexLocks(const Session& session, bool add);
   Status JudgeWriter(InodeId inode, Generation generation, ClientId holder) const;
   void RecordGrant(const Session& session, ClientId holder) const;
+  std::string ReadReplaced(InodeId inode) const;
   void Put(Batch* batch, const Session& session);
   void Keep(const Session& session);
   void Erase(InodeId inode);
@@ -255,7 +271,7 @@ class SessionTable {
   const LockFence* locks_ = nullptr;
   uint32_t last_generation_ = 0;  // of this epoch
   std::map<InodeId, Session> sessions_;
-  std::map<std::string, std::set<InodeId>, std::less<>> of_writer_;  // sessions of one logical writer alone
+  std::set<std::pair<std::string, InodeId>> of_replaced_;
   std::map<Generation, InodeId> of_first_generation_;
   std::set<std::pair<ClientId, InodeId>> of_holder_;                 // of exclusive sessions
   std::set<std::pair<uint64_t, InodeId>> of_attachment_;
@@ -263,6 +279,8 @@ class SessionTable {
   std::set<std::pair<std::string, InodeId>> under_path_;
   std::set<std::pair<std::string, InodeId>> of_locked_path_;
   std::map<InodeId, Delayed> delays_;
+  Overdue past_soft_limit_;
+  Overdue past_hard_limit_;
   EndReasons ends_;
 };
 

@@ -65,10 +65,12 @@ void SharingFiles::Forget(InodeId file) {
 }
 
 Task<> SharingFiles::UnshareQueued() {
-  while (!queue_.empty()) {
+  for (bool first = true; !queue_.empty(); first = false) {
+    if (!first) co_await env_.Sleep(0ns);  // the last file may have needed no wait
+    if (queue_.empty()) break;
     const InodeId file = queue_.extract(queue_.begin()).value().second;
     const unsigned attempts = ++files_.at(file).attempts;
-    auto shared = chunks_.SharedOf(file, 0);
+    auto shared = chunks_.SharedOf(file, 0);  // only coded ones can follow these
     Status copied = shared ? Status() : Fail(shared.error());
     if (shared) std::erase_if(*shared, [](const ChunkRow& chunk) { return chunk.record.has_coding(); });
     if (shared) copied = co_await make_writable_(file, std::move(*shared), env_.Now() + kUnshareTime);

@@ -122,7 +122,6 @@ void Trash::Restored(Batch* batch, Entry* entry) const {
 Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kExpiryPeriod);
-    expired_until_.clear();
     for (;;) {
       if (store_.failed() || !serving_.Check()) co_return;
       if (serving_.quiet()) break;
@@ -130,6 +129,7 @@ Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
       if (!expired) PICKET_LOG(env_, kWarning, "emptying the trash: {}", expired.error().ToString());
       if (!expired || *expired == 0) break;
     }
+    expired_until_.clear();  // after an error, rows may be left behind the cursors
   }
 }
 
@@ -182,7 +182,9 @@ Task<Result<size_t>> Trash::ExpireSome() {
 Result<BackgroundTasks::Backlog> Trash::MeasureBacklog() const {
   uint64_t left = 0;
   const auto count_before = [this, &left](std::string_view index, int64_t until_ns) {
-    return store_.Scan(index, "", kMaxExpiredAtOnce, [&left, until_ns](std::string_view key, std::string_view) {
+    const auto cursor = expired_until_.find(index.front());
+    const std::string after = cursor == expired_until_.end() ? "" : cursor->second;
+    return store_.Scan(index, after, kMaxExpiredAtOnce, [&left, until_ns](std::string_view key, std::string_view) {
       if (static_cast<int64_t>(keys::NumberBeforeLast(key)) < until_ns) ++left;
     });
   };

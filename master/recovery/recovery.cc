@@ -32,6 +32,7 @@ std::string_view StateName(MemberAnswer::State state) {
 // The phase of a job that only an operator gets going again.
 constexpr char kStopped[] = "stopped";
 constexpr char kCopyingPhase[] = "copying or decoding the chunk that is cut";
+constexpr char kShorteningPhase[] = "removing the chunks beyond the new length";
 constexpr size_t kScanPage = 256;
 // Then it is looked at again: the copy goes on.
 constexpr Nanos kCopyTime = 60s;
@@ -125,6 +126,7 @@ Error Recoverer::Waiting(const Job& job) const {
   if (job.phase == kCopyingPhase && options_.copy_progresses && options_.copy_progresses(job.ask.inode)) {
     error.detail = ErrorDetail::kInProgress;
   }
+  if (job.phase == kShorteningPhase && job.failure.empty()) error.detail = ErrorDetail::kInProgress;
   if (job.phase == kStopped) return error;  // the failure names the next step
   return std::move(error).WithNextStep(fmt::format(
       "recovery continues automatically once its chunkservers respond; see its progress with: picket lease show{}",
@@ -169,6 +171,7 @@ Task<Result<Entry>> Recoverer::Attend(std::shared_ptr<Job> job) {
     }
     co_return entry;
   }
+  PICKET_CO_TRY(co_await Shorten(job));
   PICKET_CO_TRY(co_await CopyCutChunk(job));
   auto begun = co_await Fence(job);
   if (!begun) co_return Fail(begun.error());
@@ -207,6 +210,19 @@ Result<std::vector<Recoverer::Target>> Recoverer::FindTargets(const SessionTable
     if (*boundary && limit((*boundary)->record)) targets.push_back({**boundary, limit((*boundary)->record)});
   }
   return targets;
+}
+
+Task<Status> Recoverer::Shorten(std::shared_ptr<Job> job) {
+  for (;;) {
+    Batch batch;
+    PICKET_CO_TRY(RemoveLastChunks(&batch, job->ask.inode));
+    if (batch.empty()) co_return Status();
+    PICKET_CO_TRY(serving_.Check());
+    PICKET_CO_TRY(store_.CheckWritable());
+    job->phase = kShorteningPhase;
+    PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+    job->failure.clear();
+  }
 }
 
 Task<Status> Recoverer::CopyCutChunk(std::shared_ptr<Job> job) {
@@ -378,7 +394,8 @@ bool Recoverer::Describe(InodeId inode, proto::LeaseInfo* out) const {
 
 Task<> Recoverer::Run() {
   while (!store_.failed()) {
-    if (serving_.Check() && !serving_.quiet()) Scan();
+    if (MayScan()) co_await Scan();
+    co_await RemoveEndedDelays();
     bool stood_still = true;
     while (stood_still) {
       const Mono asleep = env_.Now();
@@ -416,32 +433,54 @@ std::string Recoverer::ReasonToRecover(const SessionTable::Session& session) con
   return helps ? "its open chunk is unreadable, and the lease was not renewed (soft_limit)" : "";
 }
 
-void Recoverer::Scan() {
-  const Mono now = env_.Now();
+Task<> Recoverer::Scan() {
   auto busy = static_cast<size_t>(std::ranges::count_if(jobs_, [](const auto& job) { return !job.second->waits(); }));
-  InodeId after;
-  for (;;) {
+  SessionTable::Overdue soft;
+  SessionTable::Overdue hard;
+  for (InodeId after;;) {
+    const Mono now = env_.Now();
     const std::vector<SessionTable::Session> page = sessions_.List(after, kScanPage);
     for (const SessionTable::Session& session : page) {
-      if (jobs_.contains(session.inode)) continue;
-      Ask ask;
-      ask.inode = session.inode;
-      ask.reason = ReasonToRecover(session);
-      if (ask.reason.empty()) {
-        for (const SessionTable::Holder& holder : session.holders) {
-          // Nobody waits for the last one, before its session's limit.
-          if (session.holders.size() == 1 || now - holder.renewed < session.soft_limit) continue;
-          env_.Spawn(DropHolder(session.inode, holder.client, session.lock));
-        }
-        continue;
-      }
-      bool mine = false;
-      if (busy >= options_.scanned_jobs) continue;
-      Start(std::move(ask), &mine);
-      ++busy;
+      soft.Count(session, SessionTable::Limit::kSoft, now);
+      hard.Count(session, SessionTable::Limit::kHard, now);
+      if (!jobs_.contains(session.inode)) Examine(session, now, &busy);
     }
-    if (page.size() < kScanPage) return;
+    if (page.size() < kScanPage) break;
     after = page.back().inode;
+    co_await env_.Sleep(0ns);
+    // After a pause of the master, renewals are still on their way.
+    const bool paused = env_.Now() - now >= options_.scan_interval && !PICKET_MUTANT(scan_after_pause);
+    if (paused || store_.failed() || !MayScan()) co_return;
+  }
+  sessions_.NoteExpired(soft, hard);
+}
+
+void Recoverer::Examine(const SessionTable::Session& session, Mono now, size_t* busy) {
+  Ask ask;
+  ask.inode = session.inode;
+  ask.reason = ReasonToRecover(session);
+  if (ask.reason.empty()) {
+    for (const SessionTable::Holder& holder : session.holders) {
+      // Nobody waits for the last one, before its session's limit.
+      if (session.holders.size() == 1 || now - holder.renewed < session.soft_limit) continue;
+      env_.Spawn(DropHolder(session.inode, holder.client, session.lock));
+    }
+    return;
+  }
+  if (*busy >= options_.scanned_jobs) return;
+  bool mine = false;
+  Start(std::move(ask), &mine);
+  ++*busy;
+}
+
+// Otherwise their rows would pile up, and each new master would begin them all again.
+Task<> Recoverer::RemoveEndedDelays() {
+  for (InodeId after; MayScan() && store_.CheckWritable();) {
+    Batch batch;
+    after = sessions_.RemoveEndedDelays(&batch, after);
+    if (!batch.empty() && !store_.Stage(std::move(batch))) co_return;
+    if (!after) co_return;
+    co_await env_.Sleep(0ns);
   }
 }
 

@@ -18,6 +18,8 @@
 //    the old content stays. A lock ends with its lock-delay.
 // 7. Several open chunks are fenced in the one batch and agreed on side by side: none stays open to the old writer
 //    because another waits for a server. Each is committed by itself; the batch of the last one closes the file.
+// 8. A long truncation first removes chunks from the end, in many batches. Each leaves the file as a truncation to a
+//    greater length would, so a reader sees a prefix of the old content and never a hole. Snapshots wait for the end.
 // Runs on the master's executor.
 #pragma once
 
@@ -153,6 +155,10 @@ class Recoverer {
   // One attempt: fence, agree, finish, commit.
   Task<Result<Entry>> Attend(std::shared_ptr<Job> job);
   Task<Result<Begun>> Fence(std::shared_ptr<Job> job);
+  // Removes chunks until one batch can finish the truncation, if there is one.
+  Task<Status> Shorten(std::shared_ptr<Job> job);
+  // One batch of that; empty if none is needed. Changes nothing in memory.
+  Status RemoveLastChunks(Batch* batch, InodeId inode);
   // What snapshots show of a sealed chunk that is to be cut is copied first.
   Task<Status> CopyCutChunk(std::shared_ptr<Job> job);
   Result<std::vector<Target>> FindTargets(const SessionTable::Session& session, const record::Inode& file) const;
@@ -170,7 +176,11 @@ class Recoverer {
   void NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan);
   Task<Status> Stop(const RecoveryRound& round, std::string why);
   Error Waiting(const Job& job) const;
-  void Scan();
+  bool MayScan() const { return serving_.Check() && !serving_.quiet(); }
+  Task<> Scan();
+  // `busy`: the jobs that count against scanned_jobs.
+  void Examine(const SessionTable::Session& session, Mono now, size_t* busy);
+  Task<> RemoveEndedDelays();
   // Why the master recovers the session by itself; "": it does not.
   std::string ReasonToRecover(const SessionTable::Session& session) const;
   bool HelpsReaders(ChunkId chunk) const;

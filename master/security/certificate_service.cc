@@ -121,13 +121,15 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
   if (!own_key) return Fail(own_key.error());
   const auto rows = ReadInvitations(store_);
   if (!rows) return Fail(rows.error());
+  constexpr size_t kRemovedAtOnce = 256;  // later invitations remove the rest
   size_t open = 0;
+  size_t expired = 0;
   for (const auto& [key, row] : *rows) {
     if (key == *own_key) continue;
-    if (row.expires_ns() <= env_.WallNanos()) {
-      batch->Remove(key);
-    } else {
+    if (row.expires_ns() > env_.WallNanos()) {
       ++open;
+    } else if (++expired <= kRemovedAtOnce) {
+      batch->Remove(key);
     }
   }
   if (open >= kMaxInvitations) {

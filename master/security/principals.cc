@@ -5,11 +5,11 @@
 #include "common/base/mutation.h"
 #include "master/security/delegation_table.h"
 #include "master/store/keys.h"
+#include "master/txn/load_rows.h"
 
 namespace picket {
 namespace {
 
-constexpr size_t kPrincipalsPage = 1000;
 constexpr size_t kMaxPlaintextUses = 1000;
 
 }  // namespace
@@ -21,24 +21,24 @@ std::string Principals::InvitationKey(std::string_view hash) {
 }
 
 Status Principals::Load() {
-  const auto state = store_.GetAs<proto::SecurityState>(StateKey());
-  if (!state) return Fail(state.error());
-  std::map<Key, proto::Principal> all;
-  for (std::string after;;) {
-    const auto rows = store_.Scan(PrincipalRows(), after, kPrincipalsPage);
-    if (!rows) return Fail(rows.error());
-    for (const MetaRow& row : *rows) {
-      proto::Principal principal;
-      if (!principal.ParseFromString(row.value))
-        return Fail(Code::kCorrupt, "a user's row in the metadata does not parse");
-      all[{RoleOf(principal.role()), principal.name()}] = principal;
-    }
-    if (rows->size() < kPrincipalsPage) break;
-    after = rows->back().key;
-  }
-  all_ = std::move(all);
-  state_ = state->value_or(proto::SecurityState());
+  Principals loaded(store_);
+  PICKET_TRY(LoadAtOnce(&loaded));
+  all_ = std::move(loaded.all_);
+  state_ = std::move(loaded.state_);
   return {};
+}
+
+Result<bool> Principals::LoadPage(std::string* after) {
+  if (after->empty()) {
+    const auto state = store_.GetAs<proto::SecurityState>(StateKey());
+    if (!state) return Fail(state.error());
+    state_ = state->value_or(proto::SecurityState());
+    all_.clear();
+  }
+  const auto keep = [this](std::string_view, const proto::Principal& principal) {
+    all_[{RoleOf(principal.role()), principal.name()}] = principal;
+  };
+  return LoadRows<proto::Principal>(store_, PrincipalRows(), "users", after, keep);
 }
 
 const proto::Principal* Principals::Find(Role role, const std::string& name) const {

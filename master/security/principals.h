@@ -28,8 +28,10 @@ class Principals {
   static std::string PrincipalRows();
   static std::string InvitationKey(std::string_view hash);
 
-  // Reads the rows. They are all kept in memory.
+  // Reads the rows. They are all kept in memory. Changes nothing if it fails.
   Status Load();
+  // The same in steps; see load_rows.h.
+  Result<bool> LoadPage(std::string* after);
   // Null if there is none. Valid until the next suspension. Sees what is staged.
   const proto::Principal* Find(Role role, const std::string& name) const;
   const std::map<Key, proto::Principal>& all() const { return all_; }

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "master/txn/load_rows.h"
 
 namespace picket {
 namespace {
@@ -47,7 +48,7 @@ SecurityAdmin::SecurityAdmin(Env& env, MetaStore& store, const SecurityView& vie
 }
 
 Task<Status> SecurityAdmin::Load() {
-  PICKET_CO_TRY(principals_.Load());
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &principals_));
   const std::string path = authority_.Path(kBootstrapFile);
   const auto bytes = co_await ReadFile(&env_.fs(), path);
   if (!bytes && bytes.error().code != Code::kNotFound) co_return Fail(bytes.error());

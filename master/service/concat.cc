@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -44,17 +45,37 @@ void Concat::Register(RpcServer* server) {
 }
 
 Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mono deadline) {
+  co_await ReadAhead(request);
+  Sharing sharing;
   Status unshared;
-  if (const auto plan = Check(request); plan) {
-    for (const auto& [file, shared] : plan->sharing) {
-      if (unshared) unshared = co_await make_writable_(file, shared, deadline);
-    }
-  }
   const std::function<Result<proto::ConcatResponse>(const proto::ConcatRequest&, Batch*)> change =
-      [this, &unshared](const proto::ConcatRequest& r, Batch* batch) {
-        return unshared ? Change(r, batch) : Fail(unshared.error());
+      [this, &sharing, &unshared](const proto::ConcatRequest& r, Batch* batch) {
+        return unshared ? Change(r, batch, &sharing) : Fail(unshared.error());
       };
+  auto response = co_await changes_.Run(request, proto::CONCAT, change);
+  if (sharing.empty()) co_return response;
+  // That refusal was kWaitingFor, which is not remembered.
+  for (const auto& [file, shared] : sharing) {
+    if (unshared) unshared = co_await make_writable_(file, shared, deadline);
+  }
   co_return co_await changes_.Run(std::move(request), proto::CONCAT, change);
+}
+
+Task<> Concat::ReadAhead(const proto::ConcatRequest& request) const {
+  if (static_cast<size_t>(request.sources_size()) > kMaxSources) co_return;
+  uint64_t left = kMaxChunks;
+  uint64_t since_yield = 0;  // sources and chunks
+  for (const std::string& path : request.sources()) {
+    const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
+    if (!source) co_return;
+    const uint64_t count = std::min(source->inode.chunk_count(), left);
+    left -= count;
+    co_await chunks_.ReadAhead(&env_, source->id, count);
+    since_yield += 1 + count;
+    if (since_yield < ChunkTable::kChunksReadAhead) continue;
+    since_yield = 0;
+    co_await env_.Sleep(0ns);
+  }
 }
 
 Result<Entry> Concat::File(const Resolved& at) const {
@@ -105,7 +126,7 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
   std::vector<Source> sources;
   std::set<InodeId> named{target->id};
   std::vector<Entry> directories;
-  std::map<InodeId, std::vector<ChunkRow>> sharing;
+  Sharing sharing;
   Status unshared;
   std::map<InodeId, uint64_t> bytes_from;
   size_t moved = 0;
@@ -145,9 +166,10 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
               std::move(directories),  std::move(sharing), std::move(unshared)};
 }
 
-Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request, Batch* batch) {
+Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request, Batch* batch, Sharing* sharing) {
   auto plan = Check(request);
   if (!plan) return Fail(plan.error());
+  *sharing = std::move(plan->sharing);
   PICKET_TRY(plan->unshared);
 
   // Nothing can fail from here on.

@@ -46,19 +46,23 @@ class Concat {
     Entry entry;
     std::vector<ChunkRow> chunks;
   };
+  using Sharing = std::map<InodeId, std::vector<ChunkRow>>;  // the chunks that sources share with copies
   // A request that has passed all checks.
   struct Plan {
     Path target_path;
     Entry target;
     std::vector<Source> sources;
     std::vector<Entry> directories;  // of the sources
-    std::map<InodeId, std::vector<ChunkRow>> sharing;  // the chunks that sources share with copies
+    Sharing sharing;
     Status unshared;                 // the refusal while there are any
   };
   // A source that shares chunks with copies gets its own first, unless the request is refused for another reason.
   Task<Result<proto::ConcatResponse>> Run(proto::ConcatRequest request, Mono deadline);
+  // The request must outlive the call.
+  Task<> ReadAhead(const proto::ConcatRequest& request) const;
   Result<Plan> Check(const proto::ConcatRequest& request) const;
-  Result<proto::ConcatResponse> Change(const proto::ConcatRequest& request, Batch* batch);
+  // Fills `sharing` if only that is in the way.
+  Result<proto::ConcatResponse> Change(const proto::ConcatRequest& request, Batch* batch, Sharing* sharing);
   // A closed file outside the trash.
   Result<Entry> File(const Resolved& at) const;
   Status CheckSource(const Path& path, const Entry& source, const Path& target_path, const Entry& target) const;

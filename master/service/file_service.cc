@@ -32,21 +32,6 @@ Status CheckFew(int names) {
   return Fail(Code::kInvalidArgument, fmt::format("{} names in one request; the limit is {}", names, FileService::kMostNames));
 }
 
-// A lock whose file has left its path keeps nobody out any more: its holder has to hear of that. "": it is in place.
-std::string WhyLockIsVoid(const Namespace& names, const SessionTable& sessions, InodeId inode, ClientId client) {
-  const auto session = sessions.Find(inode);
-  if (!session || !session->lock) return "";
-  const auto path = names.PathOf(inode);
-  if (!path) return "";
-  if (!*path || Trash::Contains(**path)) return "its file was deleted";
-  const SessionTable::Holder* holder = sessions.FindHolder(inode, client);
-  if (holder == nullptr || holder->locked_path.empty() || PICKET_MUTANT(lock_renamed)) return "";
-  if (holder->locked_path == (*path)->ToString()) return "";
-  // It may be another name of the file, or relative to an inode.
-  const auto locked = names.Resolve(nullptr, holder->locked_path, Purpose::kId);
-  return locked && locked->id == inode ? "" : "its file, or a directory above it, was renamed";
-}
-
 void SetOwnership(const Namespace& names, const proto::SetAttributesRequest& request, record::Inode* inode) {
   if ((request.has_owner() && request.owner() != inode->owner()) ||
       (request.has_group() && request.group() != inode->group())) {
@@ -202,6 +187,10 @@ void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService
     Request& request = rpc.As<typename proto::Messages<method>::Request>();
     if constexpr (method == proto::STAT || method == proto::ACCESS) {
       if (store_.ReadsAreSlow()) return env_.Spawn(ReadLater(std::move(request), std::move(responder), read));
+    }
+    if constexpr (method == proto::RENEW) {
+      if (request.sessions_size() > kRenewalStep)
+        return env_.Spawn(RenewInSteps(std::move(request), std::move(responder)));
     }
     AnswerRead((this->*read)(request), std::move(responder));
   });
@@ -565,26 +554,6 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
   response.set_more(entries->size() > limit);
   if (response.more()) entries->resize(limit);
   for (const Entry& child : *entries) *response.add_entries() = statuses_.Of(child);
-  return Serialized(std::move(response));
-}
-
-Result<std::string> FileService::Renew(const proto::RenewRequest& request) {
-  PICKET_TRY(CheckSessionUser(names_, sessions_, request));
-  const ClientId holder(request.holder());
-  proto::RenewResponse response;
-  for (const auto& session : request.sessions()) {
-    const InodeId inode(session.inode());
-    const Generation generation(session.generation());
-    if (request.caller().verified() && !CheckSessionUser(names_, sessions_, inode, holder, &request.caller())) {
-      response.add_lost_inodes(inode.value);
-      response.add_lost_reasons("");
-      continue;
-    }
-    const std::string void_lock = WhyLockIsVoid(names_, sessions_, inode, holder);
-    if (void_lock.empty() && sessions_.Renew(inode, generation, holder)) continue;
-    response.add_lost_inodes(inode.value);
-    response.add_lost_reasons(void_lock.empty() ? sessions_.ends().OfSession(inode, generation) : void_lock);
-  }
   return Serialized(std::move(response));
 }
 

@@ -53,6 +53,7 @@ class FileService {
   static constexpr int kMostNames = 64;  // of one request
   static constexpr size_t kListPage = 1000;
   static constexpr size_t kSummaryStep = 256;  // entries between two yields
+  static constexpr int kRenewalStep = 256;     // sessions between two yields
   static constexpr Nanos kLongestTreeCheck = 5min;  // of one recursive delete
 
  private:
@@ -68,6 +69,7 @@ class FileService {
   void HandleRead(RpcServer* server, Result<std::string> (FileService::*read)(const Request&));
   template <class Request>
   Task<> ReadLater(Request request, Responder responder, Result<std::string> (FileService::*read)(const Request&));
+  Task<> RenewInSteps(proto::RenewRequest request, Responder responder);
   void AnswerRead(Result<std::string> answer, Responder responder);
   // A recursive delete by a user who is no superuser: after a check of the whole tree.
   Task<> DeleteTree(proto::DeleteRequest request, Responder responder);

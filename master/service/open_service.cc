@@ -131,7 +131,8 @@ Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, R
   return step;
 }
 
-Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, const SessionTable::Spec& spec) {
+Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, const SessionTable::Spec& spec,
+                                            Searched* searched) {
   auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
   const Path& path = at->path;
@@ -149,13 +150,19 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
   auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
   if (!claim) return Fail(claim.error());
   if (!spec.lock && !request.reopens_by_index()) {
-    auto shared = chunks_.SharedOf(entry.id, FirstWritable(request, entry.inode));
+    if (searched->generation != entry.inode.generation()) *searched = {entry.inode.generation(), 0};
+    uint64_t rest = 0;
+    auto shared = chunks_.SharedOf(entry.id, std::max(FirstWritable(request, entry.inode), searched->below), &rest);
     if (!shared) return Fail(shared.error());
     // An appender goes on in a new chunk after a full one, so decoding that would be wasted.
     std::erase_if(*shared, [&request](const ChunkRow& chunk) {
       return OnlyAppends(request) && chunk.record.has_coding() && chunk.record.length() == chunk.record.chunk_size();
     });
     if (!shared->empty()) return Step{.entry = std::move(entry), .shared = std::move(*shared)};
+    if (rest != 0) {
+      searched->below = rest;
+      return Step{.searches_on = true};
+    }
   }
   // One that is about to begin would fence whoever is let in now.
   if (options_.recovery_runs(entry.id) && !PICKET_MUTANT(open_awaits_recovery)) claim->way = Claim::Way::kAwait;
@@ -203,7 +210,7 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
 Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, Mono deadline) {
   auto spec = SpecOf(request);
   Status good = spec ? Status() : Fail(spec.error());
-  for (;;) {
+  for (Searched searched;;) {
     // At each turn: a recovery that an earlier call of this request began may have opened its session.
     auto admitted = co_await changes_.Admit<proto::OpenResponse>(request, proto::OPEN_FILE);
     if (!admitted) co_return Fail(admitted.error());
@@ -212,7 +219,11 @@ Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, 
       co_return again;
     }
     // From here to Stage without a co_await: what is read is what is changed.
-    Result<Step> step = good ? Look(request, *spec) : Fail(good.error());
+    Result<Step> step = good ? Look(request, *spec, &searched) : Fail(good.error());
+    if (step && step->searches_on) {
+      co_await env_.Sleep(0ns);
+      continue;
+    }
     if (step && !step->shared.empty()) {
       good = co_await options_.make_writable(step->entry->id, std::move(step->shared), deadline);
       continue;

@@ -69,13 +69,20 @@ class OpenService {
     std::string recover;            // not empty: the file is recovered first, for this reason
     bool await = false;             // it is being recovered
     std::vector<ChunkRow> shared;   // it first needs its own copies of these
+    bool searches_on = false;       // it has more chunks than one look may search for those
     // Sessions under the last lock, with their first generations. They are recovered after the batch.
     std::vector<std::pair<InodeId, Generation>> streams;
     bool own_writer = false;
     std::optional<Error> refusal;   // after the batch
   };
+  // How far the file of that generation has been searched for shared chunks. A chunk that is coded behind this cursor
+  // is refused to the writer by ChunkTable::CheckOwn.
+  struct Searched {
+    uint64_t generation = 0;
+    uint64_t below = 0;
+  };
   Result<SessionTable::Spec> SpecOf(const proto::OpenRequest& request) const;
-  Result<Step> Look(const proto::OpenRequest& request, const SessionTable::Spec& spec);
+  Result<Step> Look(const proto::OpenRequest& request, const SessionTable::Spec& spec, Searched* searched);
   Result<Step> Make(const proto::OpenRequest& request, Resolved* at, const SessionTable::Spec& spec);
   SessionTable::Session OpenIn(Batch* batch, SessionTable::Spec spec, Entry* entry);
   std::vector<std::pair<InodeId, Generation>> StreamsBefore(const SessionTable::Spec& spec, InodeId lock) const;

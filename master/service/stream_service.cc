@@ -264,12 +264,19 @@ Result<proto::CloseResponse> StreamService::Close(const proto::CloseStreamReques
 
 Task<Result<proto::RenewResponse>> StreamService::Renew(proto::RenewHolderRequest request) {
   const ClientId holder(request.holder());
-  for (const auto& [inode, generation] : sessions_.OfHolder(holder)) {
-    const Status own = CheckSessionUser(names_, sessions_, inode, holder, &request.caller());
-    // Anybody can open a file under this holder id, and that must not stop the renewal of the caller's sessions.
-    if (!own && request.caller().verified() && !PICKET_MUTANT(renew_skips_others)) continue;
-    PICKET_CO_TRY(own);
-    if (!IsInTrash(names_, inode)) sessions_.Renew(inode, generation, holder);
+  constexpr size_t kPage = 256;
+  for (InodeId after;;) {
+    const auto page = sessions_.OfHolder(holder, after, kPage);
+    for (const auto& [inode, generation] : page) {
+      const Status own = CheckSessionUser(names_, sessions_, inode, holder, &request.caller());
+      // Anybody can open a file under this holder id, and that must not stop the renewal of the caller's sessions.
+      if (!own && request.caller().verified() && !PICKET_MUTANT(renew_skips_others)) continue;
+      PICKET_CO_TRY(own);
+      if (!IsInTrash(names_, inode)) sessions_.Renew(inode, generation, holder);
+    }
+    if (page.size() < kPage) break;
+    after = page.back().first;
+    co_await env_.Sleep(0ns);
   }
   proto::RenewResponse response;
   response.set_revision(store_.revision());

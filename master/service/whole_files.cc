@@ -1,6 +1,7 @@
 #include "master/service/whole_files.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -30,10 +31,7 @@ void WholeFiles::Register(RpcServer* server) {
   server->Handle<proto::COMMIT_FILE>([this](auto request, Mono) { return Commit(std::move(request)); });
   server->Handle<proto::FILE_BATCH>(
       [this, server](auto request, Mono) { return RunBatch(std::move(request), server); });
-  server->Handle<proto::COPY_FILE>([this](auto request, Mono) {
-    return changes_.Run<proto::CopyFileRequest, proto::CommitFileResponse>(
-        std::move(request), proto::COPY_FILE, [this](const auto& r, Batch* batch) { return Copy(r, batch); });
-  });
+  server->Handle<proto::COPY_FILE>([this](auto request, Mono) { return CopyOne(std::move(request)); });
 }
 
 Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request, Resolved* at) const {
@@ -99,7 +97,7 @@ Result<bool> WholeFiles::MayShare(const ChunkRow& chunk, const record::Inode& so
   return view_.RedundancyOf(chunk.id, record).MeetsGoal(&Redundancy::live);
 }
 
-Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest& request) const {
+Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest& request, CopyBudget* budget) const {
   const std::vector<ChunkRow> none;
   proto::GetFileRequest read;
   read.set_path(request.source());
@@ -115,6 +113,11 @@ Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest
       (create.chunk_size() != 0 && create.chunk_size() != file.chunk_size())) {
     return none;
   }
+  if (file.chunk_count() > budget->chunks) {
+    budget->postponed = source->id;
+    return Fail(Code::kWaitingFor, "the source is being read");
+  }
+  budget->chunks -= file.chunk_count();
   std::vector<ChunkRow> chunks;
   uint64_t stored = 0;
   for (uint64_t index = 0; index < file.chunk_count(); ++index) {
@@ -133,12 +136,24 @@ Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest
   return chunks;
 }
 
-Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest& request, Batch* batch) {
+Task<Result<proto::CommitFileResponse>> WholeFiles::CopyOne(proto::CopyFileRequest request) {
+  CopyBudget budget;
+  const std::function<Result<proto::CommitFileResponse>(const proto::CopyFileRequest&, Batch*)> copy =
+      [this, &budget](const proto::CopyFileRequest& r, Batch* batch) { return Copy(r, batch, &budget); };
+  auto response = co_await changes_.Run(request, proto::COPY_FILE, copy);
+  if (!budget.postponed) co_return response;
+  budget.chunks = ChunkTable::kMaxSharedChunks;
+  co_await chunks_.ReadAhead(&shared_.env(), budget.postponed, budget.chunks);
+  co_return co_await changes_.Run(std::move(request), proto::COPY_FILE, copy);
+}
+
+Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest& request, Batch* batch,
+                                                   CopyBudget* budget) {
   proto::CreateRequest create = request.create();
   *create.mutable_caller() = request.caller();
   auto at = CheckAccess(names_, create);
   if (!at) return Fail(at.error());
-  const auto shareable = Shareable(request);
+  const auto shareable = Shareable(request, budget);
   if (!shareable) return Fail(shareable.error());
   // No refusal but a response, which is remembered: the client goes another way, so a late duplicate must do nothing.
   if (shareable->empty()) return proto::CommitFileResponse();

@@ -69,10 +69,18 @@ class WholeFiles {
   // `taken`: the record that its chunk had while it was reserved.
   Result<proto::CommitFileResponse> Make(const proto::CommitFileRequest& request, Batch* batch,
                                          std::optional<record::Chunk>* taken);
+  // What the copies of one step may still read. A copy that needs more is refused with kWaitingFor, which is not
+  // remembered.
+  struct CopyBudget {
+    uint64_t chunks = 512;
+    InodeId postponed;  // the source of that copy
+  };
   // The chunks of the source, if the caller may read it and a copy may share all of them; else none.
-  Result<std::vector<ChunkRow>> Shareable(const proto::CopyFileRequest& request) const;
+  Result<std::vector<ChunkRow>> Shareable(const proto::CopyFileRequest& request, CopyBudget* budget) const;
   Result<bool> MayShare(const ChunkRow& chunk, const record::Inode& source) const;
-  Result<proto::CommitFileResponse> Copy(const proto::CopyFileRequest& request, Batch* batch);
+  Result<proto::CommitFileResponse> Copy(const proto::CopyFileRequest& request, Batch* batch, CopyBudget* budget);
+  // A large source is read ahead, and then copied in a step of its own.
+  Task<Result<proto::CommitFileResponse>> CopyOne(proto::CopyFileRequest request);
   // Gives the new file, which has its content, its time and its name.
   proto::CommitFileResponse Link(Batch* batch, const Plan& plan, Resolved* at, Entry file);
 

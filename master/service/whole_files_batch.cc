@@ -1,5 +1,6 @@
 // FILE_BATCH (docs/protocol/writes.md, "Batches"). Each change in it has its own mutation id and revision, as if it had
-// come alone. They are staged without a wait in between, so they share a commit.
+// come alone. They are staged without a wait in between, so they share a commit. Once the copies have used up
+// their budget of chunks, the remaining ones follow one by one.
 #include <utility>
 #include <vector>
 
@@ -45,11 +46,14 @@ Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequ
     commits.push_back(changes_.InProgress(request.mutation()) ? std::nullopt : std::optional(BeginCommit(&request)));
   }
   std::vector<Changes::Made> copies;
-  const auto copy = [this](const proto::CopyFileRequest& request, Batch* rows) { return Copy(request, rows); };
+  CopyBudget budget;
+  const auto copy = [this, &budget](const auto& request, Batch* rows) { return Copy(request, rows, &budget); };
   for (proto::CopyFileRequest& request : *batch.mutable_copies()) {
     TakeIdentity(batch, &request);
+    if (budget.postponed) continue;
     const bool repeated = changes_.InProgress(request.mutation());
-    copies.push_back(repeated ? StillInProgress() : changes_.Make(request, proto::COPY_FILE, copy));
+    Changes::Made made = repeated ? StillInProgress() : changes_.Make(request, proto::COPY_FILE, copy);
+    if (!budget.postponed) copies.push_back(std::move(made));
   }
 
   // Revisions become durable in order, and a failed commit drops all later ones.
@@ -62,6 +66,11 @@ Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequ
   for (int i = 0; Changes::Made & made : copies) {
     if (durable) durable = co_await store_.Durable(made.revision);
     add(proto::COPY_FILE, changes_.End(batch.copies(i++).mutation(), std::move(made), durable));
+  }
+  for (int i = static_cast<int>(copies.size()); i < batch.copies_size(); ++i) {
+    co_await shared_.env().Sleep(0ns);  // a refusal need not have waited
+    const auto copied = co_await CopyOne(batch.copies(i));
+    add(proto::COPY_FILE, copied ? Result<std::string>(copied->SerializeAsString()) : Fail(copied.error()));
   }
   co_return response;
 }

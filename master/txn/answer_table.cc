@@ -18,6 +18,7 @@ constexpr size_t kSweptPerStep = 1024;     // rows
 constexpr size_t kRowsPerSweptClient = 4;  // what its scans cost
 // More forgotten sequences than this are looked up instead of removed one by one.
 constexpr uint64_t kMaxBlindRemovals = 64;
+constexpr size_t kAnswersReadAtOnce = 2 * AnswerTable::kMaxAnswersPerClient;  // only a gateway's client has more
 
 std::string Describe(const proto::MutationId& m) {
   return fmt::format("mutation {} of client {}", m.sequence(), ToHex(m.client()));
@@ -64,9 +65,10 @@ Result<uint64_t> AnswerTable::Mark(uint64_t client) {
 Result<std::optional<record::Answer>> AnswerTable::Remembered(const proto::MutationId& mutation, Client* client) {
   if (!client->newest) {
     const std::string before = keys::Answer(mutation.client(), mutation.sequence() - 1);
-    auto rows = store_.Scan(keys::Answers(mutation.client()), before, 2 * kMaxYoungAnswers);
+    auto rows = store_.Scan(keys::Answers(mutation.client()), before, kAnswersReadAtOnce);
     if (!rows) return Fail(rows.error());
     client->newest = rows->empty() ? mutation.sequence() - 1 : keys::LastNumber(rows->back().key);
+    if (rows->size() == kAnswersReadAtOnce) client->newest = UINT64_MAX;
   }
   if (mutation.sequence() > *client->newest) return std::optional<record::Answer>();
   return store_.GetAs<record::Answer>(keys::Answer(mutation.client(), mutation.sequence()));
@@ -164,21 +166,25 @@ void AnswerTable::Remember(Batch* batch, const proto::MutationId& mutation, prot
 void AnswerTable::ForgetOldest(Batch* batch, const proto::MutationId& mutation) {
   const uint64_t client = mutation.client();
   const Mono now = env_.Now();
-  auto& kept = Seen(mutation).kept;
-  if (!kept) {
-    const auto rows = store_.Scan(keys::Answers(client), keys::Answer(client, 0), 2 * kMaxYoungAnswers);
+  std::optional<Kept>& known = Seen(mutation).kept;
+  Kept& kept = known ? *known : known.emplace(Kept());
+  const auto note = [&kept, now](uint64_t sequence) {
+    const auto place = std::ranges::lower_bound(kept.rows, sequence, {}, &std::pair<uint64_t, Mono>::first);
+    if (place == kept.rows.end() || place->first != sequence) kept.rows.emplace(place, sequence, now);
+  };
+  note(mutation.sequence());
+  if (!kept.complete) {
+    const auto rows = store_.Scan(keys::Answers(client), keys::Answer(client, kept.read_until), kAnswersReadAtOnce);
     if (!rows) return;  // they stay until the next answer, or the sweep
-    kept.emplace();
-    for (const MetaRow& row : *rows) kept->emplace_back(keys::LastNumber(row.key), now);
+    for (const MetaRow& row : *rows) note(kept.read_until = keys::LastNumber(row.key));
+    kept.complete = rows->size() < kAnswersReadAtOnce;
   }
-  const auto place = std::ranges::lower_bound(*kept, mutation.sequence(), {}, &std::pair<uint64_t, Mono>::first);
-  if (place == kept->end() || place->first != mutation.sequence()) kept->emplace(place, mutation.sequence(), now);
-  for (uint64_t removed = 0; kept->size() > kMaxAnswersPerClient && removed < kMaxBlindRemovals; ++removed) {
-    const auto [sequence, since] = kept->front();
-    if (now - since < kYoungAnswer && kept->size() <= kMaxYoungAnswers) return;
+  for (uint64_t removed = 0; kept.rows.size() > kMaxAnswersPerClient && removed < kMaxBlindRemovals; ++removed) {
+    const auto [sequence, since] = kept.rows.front();
+    if (now - since < kYoungAnswer && kept.rows.size() <= kMaxYoungAnswers) return;
     batch->Remove(keys::Answer(client, sequence));
     batch->Put(keys::Answer(client, 0), keys::EncodeU64(sequence + 1));
-    kept->pop_front();
+    kept.rows.pop_front();
   }
 }
 
@@ -229,9 +235,9 @@ Result<bool> AnswerTable::SweepStep(int64_t oldest, std::string* after, Batch* b
     if (!next) return Fail(next.error());
     if (next->empty()) return true;
     const uint64_t client = keys::NumberBeforeLast(next->front().key);
-    *after = keys::Answer(client, ~uint64_t{0});
-    auto rows = store_.Scan(keys::Answers(client), "", kMaxAnswersPerClient + 1);
+    auto rows = store_.Scan(keys::Answers(client), *after, kMaxAnswersPerClient + 1);
     if (!rows) return Fail(rows.error());
+    *after = keys::Answer(client, ~uint64_t{0});
     work += kRowsPerSweptClient + rows->size();
     const bool idle = std::ranges::all_of(*rows, [&](const MetaRow& row) {
       record::Answer answer;
@@ -239,6 +245,7 @@ Result<bool> AnswerTable::SweepStep(int64_t oldest, std::string* after, Batch* b
     });
     if (!idle) continue;
     for (const MetaRow& row : *rows) batch->Remove(row.key);
+    if (rows->size() > kMaxAnswersPerClient) *after = rows->back().key;  // a gateway's client may have more
     if (const auto known = clients_.find(client); known != clients_.end()) known->second.kept.reset();
   }
   return false;

@@ -101,12 +101,18 @@ class AnswerTable {
   static constexpr int64_t kKeepNanos = int64_t{24} * 3600 * 1'000'000'000;
 
  private:
+  // The rows of a gateway's client. They may be many, so each of its answers reads another page of them.
+  struct Kept {
+    std::deque<std::pair<uint64_t, Mono>> rows;  // sequences in order, and since when they are known
+    uint64_t read_until = 0;
+    bool complete = false;
+  };
   // What is known of a client in this process, beside its rows.
   struct Client {
     uint64_t first_unacked = 0;
     std::map<uint64_t, Result<std::string>> refused;  // by sequence; also the answers without a row
     std::list<uint64_t>::iterator recent;
-    std::optional<std::deque<std::pair<uint64_t, Mono>>> kept;  // of a gateway's client: its rows in order, and since when
+    std::optional<Kept> kept;
     std::optional<uint64_t> newest;     // no sequence above it has a row
   };
   Client& Seen(const proto::MutationId& mutation);

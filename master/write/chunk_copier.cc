@@ -17,6 +17,7 @@ namespace picket {
 namespace {
 
 constexpr int kMaxSpareRounds = 3;
+constexpr size_t kSubjectsPerStep = 256;
 
 std::string_view WhyCopied(bool shared, bool coded) {
   if (coded) return "erasure-coded";
@@ -69,7 +70,8 @@ Status ChunkCopier::CheckQuota(InodeId file, const std::vector<uint64_t>& indexe
 Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunks, Mono deadline) {
   std::vector<Subject> subjects;
   std::vector<uint64_t> indexes;
-  for (const ChunkRow& chunk : chunks) {
+  for (size_t examined = 0; const ChunkRow& chunk : chunks) {
+    if (++examined % kSubjectsPerStep == 0) co_await env_.Sleep(0ns);  // Copy checks each subject again
     const auto references = chunks_.References(chunk.id);
     if (!references) co_return Fail(references.error());
     const Subject subject{chunk.id, file, chunk.record.index(), *references > 0,

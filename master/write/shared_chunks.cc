@@ -12,8 +12,12 @@
 namespace picket {
 namespace {
 
-bool RemovesRow(const Batch& batch, const std::string& key) {
-  return std::ranges::any_of(batch.rows(), [&key](const Batch::Row& row) { return !row.value && row.key == key; });
+std::set<std::string> RemovedPlaces(const Batch& batch) {
+  std::set<std::string> places;
+  for (const Batch::Row& row : batch.rows()) {
+    if (!row.value && row.key.starts_with(keys::kFileChunks)) places.insert(row.key);
+  }
+  return places;
 }
 
 void KeepWithoutFile(Batch* batch, const ChunkTable& chunks, ChunkId chunk, record::Chunk record) {
@@ -57,9 +61,10 @@ void SharedChunks::Settle(Batch* batch) const {
       --found->second;
     }
   }
-  if (PICKET_MUTANT(shared_counted)) return;
+  if (lost.empty() || PICKET_MUTANT(shared_counted)) return;
+  const std::set<std::string> removed = RemovedPlaces(*batch);
   for (const auto& [chunk, count] : lost) {
-    const Status settled = SettleChunk(batch, chunk, count);
+    const Status settled = SettleChunk(batch, chunk, count, removed);
     if (settled) continue;
     // A batch cannot be refused here, and other files may need the chunk.
     PICKET_LOG(env_, kError, "chunk {} is kept, because it is not known whether copies share it: {}", ToString(chunk),
@@ -73,7 +78,8 @@ void SharedChunks::Settle(Batch* batch) const {
   }
 }
 
-Status SharedChunks::SettleChunk(Batch* batch, ChunkId chunk, int64_t lost) const {
+Status SharedChunks::SettleChunk(Batch* batch, ChunkId chunk, int64_t lost,
+                                 const std::set<std::string>& removed) const {
   const auto references = chunks_.References(chunk);
   if (!references) return Fail(references.error());
   if (*references == 0) return {};
@@ -90,7 +96,7 @@ Status SharedChunks::SettleChunk(Batch* batch, ChunkId chunk, int64_t lost) cons
   env_.Reached("shared_chunk_kept");
   batch->Put(keys::Shares(chunk), keys::EncodeU64(static_cast<uint64_t>(left)));
   const InodeId owner(record->inode());
-  if (owner == kKeptInode || RemovesRow(*batch, keys::FileChunk(owner, record->index()))) {
+  if (owner == kKeptInode || removed.contains(keys::FileChunk(owner, record->index()))) {
     KeepWithoutFile(batch, chunks_, chunk, *record);
     return {};
   }

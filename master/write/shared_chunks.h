@@ -10,6 +10,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "common/env/env.h"
@@ -25,10 +27,12 @@ class SharedChunks {
 
   // Makes them the chunks of the new file too. At most once a batch; on failure the batch is unchanged.
   Status Share(Batch* batch, const std::vector<ChunkRow>& chunks, InodeId file) const;
+  Env& env() const { return env_; }
 
  private:
   void Settle(Batch* batch) const;
-  Status SettleChunk(Batch* batch, ChunkId chunk, int64_t lost) const;
+  // `removed`: the keys of the places that the batch removes.
+  Status SettleChunk(Batch* batch, ChunkId chunk, int64_t lost, const std::set<std::string>& removed) const;
 
   Env& env_;
   MetaStore& store_;
