@@ -236,6 +236,7 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   tasks.Spawn("the monitoring of gateways", gateways.Run());
   tasks.Spawn("the monitoring of disks", disks.Run());
   tasks.Spawn("the removal of replaced chunkservers", server_admin.ForgetReplaced());
+  tasks.Spawn("the release of forgotten chunkservers", server_admin.DropForgottenLocations(&locations));
   tasks.Spawn("the monitoring of the master's disk", room.Run());
   if (!backup_schedule.status().options.dir.empty()) tasks.Spawn("the backup schedule", backup_schedule.Run());
   if (archiver.enabled()) tasks.Spawn("the metadata archive", archiver.Run());

@@ -4,10 +4,10 @@
 #include <set>
 
 #include "common/obs/log.h"
+#include "master/admin/hide_paths.h"
 #include "master/chunks/consent.h"
 #include "master/health/quarantine_page.h"
 #include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
 
 namespace picket {
 
@@ -44,7 +44,9 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::ListPage(ServerId ser
   proto::QuarantineResponse page;
   page.set_next(listed->next());
   size_t bytes = 0;
+  StepPacer pacer(env_);
   for (const proto::QuarantinedReplica& replica : listed->replicas()) {
+    co_await pacer.Pace();
     if (order.limit() > 0 && bytes >= kMaxPageBytes) {
       page.set_next(page.entries().rbegin()->name());
       break;
@@ -101,7 +103,8 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
                          .WithNextStep("upgrade the client"));
     }
     proto::QuarantineResponse response = std::move(*page);
-    HidePaths(names_, request.caller(), response.mutable_entries());
+    StepPacer pacer(env_);
+    co_await HidePathsInSteps(&pacer, &names_, request.caller(), response.mutable_entries());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;
@@ -173,7 +176,9 @@ Task<> QuarantineService::Restore(ServerId server, std::vector<proto::Quarantine
 Task<Status> QuarantineService::Purge(ServerId server, std::vector<proto::QuarantineEntry*> entries, bool force) {
   PICKET_CO_TRY(safe_mode_.CheckDelete());
   proto::PurgeQuarantineRequest order;
+  StepPacer pacer(env_);
   for (proto::QuarantineEntry* entry : entries) {
+    co_await pacer.Pace();
     const ChunkId chunk(entry->chunk());
     auto record = chunks_.Get(chunk);
     if (!record) co_return Fail(record.error());
@@ -195,6 +200,7 @@ Task<Status> QuarantineService::Purge(ServerId server, std::vector<proto::Quaran
     }
   }
   if (order.names_size() == 0) co_return Status();
+  PICKET_CO_TRY(safe_mode_.CheckDelete());  // it may have begun meanwhile
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   if (!force && archived_ && !co_await archived_()) {
     co_return Fail(Error(Code::kUnavailable, "the metadata archive is behind, and a restore from it may need these replicas")

@@ -28,9 +28,10 @@ namespace picket {
 
 class QuarantineService {
  public:
-  QuarantineService(Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ChunkView& view,
+  QuarantineService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ChunkView& view,
                     ServerTable& servers, LocationMap& locations, Orders& orders, const SafeMode& safe_mode)
-      : changes_(changes),
+      : env_(env),
+        changes_(changes),
         store_(store),
         names_(names),
         chunks_(chunks),
@@ -65,6 +66,7 @@ class QuarantineService {
   Task<Status> Purge(ServerId server, std::vector<proto::QuarantineEntry*> entries, bool force);
   Result<Incarnation> BootOf(ServerId server) const;
 
+  Env& env_;
   Changes changes_;
   MetaStore& store_;
   Namespace& names_;
