@@ -102,9 +102,10 @@ Status SnapshotSweeper::ReviewKeptChunk(Batch* batch, std::string_view image_key
 Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
   PICKET_CO_TRY(store_.CheckWritable());
   // From here to Stage without a wait.
-  auto images = store_.Scan(keys::kImages, *after, kStep);
+  const size_t step = snapshots_.StepSize(kStep);
+  auto images = store_.Scan(keys::kImages, *after, step);
   if (!images) co_return Fail(images.error());
-  const bool more = images->size() == kStep;
+  const bool more = images->size() == step;
   if (more) {
     const std::string last(keys::ImageOf(images->back().key));
     const auto rest = store_.Scan(keys::Images(last), images->back().key, SIZE_MAX);

@@ -40,7 +40,7 @@ class SnapshotSweeper {
   // The pass that is due or under way. It is behind while one pass takes long.
   Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
-  static constexpr size_t kStep = 128;  // images looked at between two turns
+  static constexpr size_t kStep = 128;  // images looked at between two turns; fewer if there are many snapshots
 
  private:
   // One page of them behind `after`, which moves on; false: it was the last one. The images of one row are

@@ -14,6 +14,7 @@ constexpr Nanos kTrimPause = 100ms;
 constexpr Nanos kTrimRetry = 10s;
 constexpr Nanos kLongestTrimDelay = 10s;
 constexpr size_t kTreesPerSync = 256;
+constexpr size_t kQuotasPerTrimStep = 128;
 
 }  // namespace
 
@@ -26,6 +27,8 @@ Task<> TrashTrimmer::Run(BackgroundTasks::Reporter reporter) {
       continue;
     }
     const Status passed = serving_.quiet() ? Status() : co_await reporter.Step(Pass());
+    with_trash_.clear();
+    looked_ = 0;
     if (!passed) {
       PICKET_LOG(env_, kWarning, "trimming the trash: {}", passed.error().ToString());
       scanned_ = false;
@@ -49,12 +52,20 @@ Task<Status> TrashTrimmer::Pass() {
   // Inner quotas first: what they give up makes room in the outer ones too.
   std::multimap<size_t, InodeId, std::greater<>> by_depth;
   for (const auto& [quota, since] : grown_) {
+    co_await Pace();
     const auto covering = quotas_.Covering(quota);
     if (!covering) co_return Fail(covering.error());
     by_depth.emplace(covering->size(), quota);
   }
-  for (const auto& [depth, quota] : by_depth) PICKET_CO_TRY(co_await Trim(quota));
+  for (const auto& [depth, quota] : by_depth) {
+    co_await Pace();
+    PICKET_CO_TRY(co_await Trim(quota));
+  }
   co_return co_await store_.ReadBarrier();
+}
+
+Task<> TrashTrimmer::Pace() {
+  if (++looked_ % kQuotasPerTrimStep == 0) co_await env_.Sleep(Nanos(0));
 }
 
 Task<Status> TrashTrimmer::ReleaseAll(std::string_view index) {
@@ -105,39 +116,71 @@ Result<bool> TrashTrimmer::IsOverfull(InodeId quota) const {
          (stored.has_max_bytes() && total.bytes > stored.max_bytes() && stored.trash_bytes() > 0);
 }
 
-Result<InodeId> TrashTrimmer::OldestTrash(InodeId quota) const {
-  std::pair<uint64_t, uint64_t> oldest(UINT64_MAX, 0);  // time and inode
-  for (const auto& [id, stored] : quotas_.all()) {
-    if (stored.trash_names() == 0) continue;
-    const auto chain = quotas_.ChainOf(id);
-    if (!chain) return Fail(chain.error());
-    if (std::ranges::count(chain->use, quota) + std::ranges::count(chain->trash, quota) == 0) continue;
-    PICKET_TRY(store_.Scan(Quotas::TrashOf(id), "", 1, [&](std::string_view key, std::string_view) {
-      oldest = std::min(oldest, {keys::NumberBeforeLast(key), keys::LastNumber(key)});
-    }));
+Task<Status> TrashTrimmer::FindQuotasWithTrash() {
+  for (InodeId after;;) {
+    co_await Pace();
+    const auto next = quotas_.all().upper_bound(after);
+    if (next == quotas_.all().end()) co_return Status();
+    after = next->first;
+    if (next->second.trash_names() == 0) continue;
+    const auto chain = quotas_.ChainOf(after);
+    if (!chain) co_return Fail(chain.error());
+    for (const InodeId above : chain->use) with_trash_[above].push_back(after);
+    for (const InodeId above : chain->trash) with_trash_[above].push_back(after);
   }
-  return InodeId(oldest.second);
+}
+
+Task<Status> TrashTrimmer::FindOldest(InodeId quota, std::set<Oldest>* oldest) {
+  if (with_trash_.empty()) PICKET_CO_TRY(co_await FindQuotasWithTrash());
+  for (const InodeId charged : with_trash_[quota]) {
+    co_await Pace();
+    PICKET_CO_TRY(AddOldest(charged, oldest));
+  }
+  co_return Status();
+}
+
+Status TrashTrimmer::AddOldest(InodeId charged, std::set<Oldest>* oldest) const {
+  return store_.Scan(Quotas::TrashOf(charged), "", 1, [&](std::string_view key, std::string_view) {
+    oldest->emplace(keys::NumberBeforeLast(key), InodeId(keys::LastNumber(key)), charged);
+  });
+}
+
+Status TrashTrimmer::DeleteFirst(InodeId quota, std::set<Oldest>* oldest) {
+  const Oldest first = oldest->extract(oldest->begin()).value();
+  const auto [trashed_at, tree, charged] = first;
+  const auto chain = quotas_.ChainOf(charged);
+  if (!chain) return Fail(chain.error());
+  if (std::ranges::count(chain->use, quota) + std::ranges::count(chain->trash, quota) == 0) return {};
+  PICKET_TRY(AddOldest(charged, oldest));
+  if (oldest->erase(first) == 0) return {};  // it was restored, or has expired
+  auto entry = names_.Get(tree);
+  if (!entry) return Fail(entry.error());
+  PICKET_TRY(CheckMayChange());
+  Batch batch;
+  PICKET_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, *entry));
+  purge_.Add(&batch, std::move(*entry), "it was deleted, and left the trash because its quota needed the room");
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  return AddOldest(charged, oldest);
 }
 
 Task<Status> TrashTrimmer::Trim(InodeId quota) {
-  for (size_t deleted = 0; quotas_.all().contains(quota) && !PICKET_MUTANT(trash_gives_way); ++deleted) {
+  std::set<Oldest> oldest;
+  for (size_t round = 0; quotas_.all().contains(quota) && !PICKET_MUTANT(trash_gives_way); ++round) {
     const auto overfull = IsOverfull(quota);
-    if (!overfull) co_return Fail(overfull.error());
+    if (!overfull) co_return overfull.error().code == Code::kWaitingFor ? Status() : Fail(overfull.error());
     if (!*overfull) break;
     const auto usage = quotas_.UsageOf(quota);
     if (!usage) co_return Fail(usage.error());
     const bool room_may_come = usage->shrinking && env_.Now() < grown_.at(quota) + kLongestTrimDelay;
-    if (room_may_come || deleted == kTreesPerSync) co_return Status();  // the next pass goes on
-    const auto oldest = OldestTrash(quota);
-    if (!oldest) co_return Fail(oldest.error());
-    if (!*oldest) break;
-    auto entry = names_.Get(*oldest);
-    if (!entry) co_return Fail(entry.error());
-    PICKET_CO_TRY(CheckMayChange());
-    Batch batch;
-    PICKET_CO_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, *entry));
-    purge_.Add(&batch, std::move(*entry), "it was deleted, and left the trash because its quota needed the room");
-    PICKET_CO_TRY(store_.Stage(std::move(batch)));
+    const bool used_up = round > kTreesPerSync || (round > 0 && oldest.empty());
+    if (room_may_come || used_up) co_return Status();  // the next pass goes on
+    if (round == 0) {
+      // This may yield, so only the next round deletes, after its own look at the usage.
+      PICKET_CO_TRY(co_await FindOldest(quota, &oldest));
+      if (oldest.empty()) break;
+      continue;
+    }
+    PICKET_CO_TRY(DeleteFirst(quota, &oldest));
     co_await env_.Sleep(Nanos(0));
   }
   grown_.erase(quota);

@@ -8,6 +8,11 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <map>
+#include <set>
+#include <tuple>
+#include <vector>
+
 #include "common/obs/background_tasks.h"
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
@@ -24,14 +29,23 @@ class TrashTrimmer {
   Task<> Run(BackgroundTasks::Reporter reporter = {});
 
  private:
+  // The oldest tree that is charged to a quota: when it was trashed, its inode, and that quota.
+  using Oldest = std::tuple<uint64_t, InodeId, InodeId>;
+
   Status CheckMayChange() const;
   Task<Status> Pass();
   Task<Status> ReleaseAll(std::string_view index);
   Task<Status> Release(InodeId tree);
   Task<Status> Trim(InodeId quota);
   Result<bool> IsOverfull(InodeId quota) const;
-  // Of the quota and of those below it; 0 if there is none.
-  Result<InodeId> OldestTrash(InodeId quota) const;
+  // Call it for each quota that is looked at. It yields after every so many.
+  Task<> Pace();
+  Task<Status> FindQuotasWithTrash();
+  // Adds one for the quota and for each below it. They may be outdated on return.
+  Task<Status> FindOldest(InodeId quota, std::set<Oldest>* oldest);
+  Status AddOldest(InodeId charged, std::set<Oldest>* oldest) const;
+  // Deletes the first tree, unless it has left the quota's trash since, and puts the next one in its place.
+  Status DeleteFirst(InodeId quota, std::set<Oldest>* oldest);
 
   Env& env_;
   MetaStore& store_;
@@ -41,6 +55,9 @@ class TrashTrimmer {
   PurgeQueue& purge_;
   bool scanned_ = false;           // the whole trash, for trees to release
   std::map<InodeId, Mono> grown_;  // the quotas to trim, and since when
+  size_t looked_ = 0;              // quotas, in this pass
+  // For each quota, those at or below it that have trash. Empty until a pass first needs it.
+  std::map<InodeId, std::vector<InodeId>> with_trash_;
 };
 
 }  // namespace picket

@@ -14,12 +14,14 @@ Result<bool> DepartedEntries::Claim(const Entry& entry) {
   return true;
 }
 
-Result<std::vector<Entry>> DepartedEntries::Page(InodeId directory, std::string* cursor, size_t limit) const {
-  const auto images = store_.Scan(std::string(keys::kImages) + keys::Dentry(directory, ""), *cursor, limit);
+Result<Namespace::Page> DepartedEntries::Page(InodeId directory, std::string_view cursor, size_t limit) const {
+  limit = names_.snapshots().StepSize(limit);
+  const auto images = store_.Scan(std::string(keys::kImages) + keys::Dentry(directory, ""), cursor, limit);
   if (!images) return Fail(images.error());
-  *cursor = images->size() == limit ? images->back().key : "";
+  Namespace::Page page;
+  page.looked = images->size();
+  if (page.looked == limit) page.last = images->back().key;
   const auto& snapshots = names_.snapshots().all();
-  std::vector<Entry> entries;
   for (const MetaRow& image : *images) {
     const std::string_view key = keys::ImageOf(image.key);
     // The newest snapshot before the change that shows the entry.
@@ -30,11 +32,11 @@ Result<std::vector<Entry>> DepartedEntries::Page(InodeId directory, std::string*
       if (!*shown) continue;
       auto entry = names_.Lookup(Entry{directory, {}, as_of}, keys::DentryName(key));
       if (!entry) return Fail(entry.error());
-      if (*entry) entries.push_back(std::move(**entry));
+      if (*entry) page.entries.push_back(std::move(**entry));
       break;
     }
   }
-  return entries;
+  return page;
 }
 
 }  // namespace picket

@@ -3,8 +3,7 @@
 #pragma once
 
 #include <set>
-#include <string>
-#include <vector>
+#include <string_view>
 
 #include "master/namespace/namespace.h"
 
@@ -16,9 +15,9 @@ class DepartedEntries {
 
   // True once for each inode that is not in the tree now.
   Result<bool> Claim(const Entry& entry);
-  // Former entries of the directory, each as a snapshot shows it. Reads up to `limit` images after `*cursor`, which is
-  // empty at the start and at the end.
-  Result<std::vector<Entry>> Page(InodeId directory, std::string* cursor, size_t limit) const;
+  // Former entries of the directory, each as a snapshot shows it. Reads up to `limit` images after `cursor`, which is
+  // empty at the start, and then the `last` of the page before.
+  Result<Namespace::Page> Page(InodeId directory, std::string_view cursor, size_t limit) const;
 
   static constexpr size_t kMaxRemembered = 1 << 20;  // beyond that, a file that had several names may count twice
 

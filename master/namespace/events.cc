@@ -1,14 +1,16 @@
 #include "master/namespace/events.h"
 
 #include "common/base/mutation.h"
+#include "master/namespace/ancestors.h"
 
 namespace picket {
 namespace {
 
 Status NoteEventForNames(const Namespace& names, Batch* batch, NamespaceEvent event, const record::Inode& inode) {
+  DirectoryPaths directories(names);
   const auto note = [&](uint64_t parent, std::string_view name) -> Status {
     event.parent = InodeId(parent);
-    const auto directory = names.PathOf(event.parent);
+    const auto directory = Namespace::HasOtherNames(inode) ? directories.Of(event.parent) : names.PathOf(event.parent);
     if (!directory) return Fail(directory.error());
     if (const std::optional<Path>& path = *directory) batch->events().Add(event, path->names(), name);
     return {};

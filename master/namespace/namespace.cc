@@ -87,9 +87,9 @@ Status Namespace::LoadCount() {
 
 Task<Status> Namespace::Open() {
   PICKET_CO_TRY(LoadCount());
-  PICKET_CO_TRY(quotas_.Load());
+  PICKET_CO_TRY(co_await quotas_.Load());
   PICKET_CO_TRY(snapshots_.Load());
-  PICKET_CO_TRY(retained_.Load());
+  PICKET_CO_TRY(co_await retained_.Load());
   auto root = Get(kRootInode);
   if (root) co_return Status();
   if (root.error().code != Code::kNotFound) co_return Fail(root.error());

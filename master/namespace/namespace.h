@@ -109,7 +109,17 @@ class Namespace {
   Result<std::vector<Entry>> List(InodeId directory, std::string_view start_after, size_t limit) const;
   // The same for who changes nothing: in snapshots too.
   Result<std::optional<Entry>> Lookup(const Entry& directory, std::string_view name) const;
+  // In a snapshot this passes over any number of newer names in one step. The next two do not.
   Result<std::vector<Entry>> List(const Entry& directory, std::string_view start_after, size_t limit) const;
+  // The same result, but it yields after each few hundred names.
+  Task<Result<std::vector<Entry>>> ListInSteps(Entry directory, std::string start_after, size_t limit) const;
+  struct Page {
+    std::vector<Entry> entries;  // in a snapshot, there may be few or none although more follow
+    std::string last;            // to go on after; empty at the end. It may be a name that the snapshot does not show.
+    size_t looked = 0;           // names
+  };
+  // Looks at up to `limit` names. REQUIRES: `limit` > 0.
+  Result<Page> ListPage(const Entry& directory, std::string_view start_after, size_t limit) const;
   Result<bool> IsEmpty(InodeId directory) const;
   // The directory that has the inode's name; 0 if there is none.
   static InodeId ParentId(const record::Inode& inode) { return InodeId(inode.parent()); }
@@ -222,6 +232,9 @@ class Namespace {
   Result<Resolved> ResolveAt(const proto::Caller* caller, InodeId start, std::string_view below, Purpose purpose,
                              Reveals reveals) const;
   Status CheckKept(uint64_t as_of) const;
+  // For ListPage, of what is in or above a snapshot. Sets the page's `last` and `looked`.
+  Result<std::vector<std::string>> NamesIn(const Entry& directory, std::string_view start_after, size_t limit,
+                                           Page* page) const;
   Env& env_;
   MetaStore& store_;
   const Superusers superusers_;

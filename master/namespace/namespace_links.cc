@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "master/namespace/ancestors.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
 
@@ -51,14 +52,10 @@ Result<std::vector<Path>> Namespace::PathsOf(InodeId id) const {
   auto entry = Get(id);
   if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
   if (!entry || !IsLinked(entry->inode)) return paths;
-  InodeId directory;
-  Result<std::optional<Path>> above;
+  DirectoryPaths directories(*this);
   for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
     SelectName(&*entry, index);
-    if (directory != ParentId(entry->inode)) {
-      directory = ParentId(entry->inode);
-      above = PathOf(directory);
-    }
+    const auto above = directories.Of(ParentId(entry->inode));
     if (!above) return Fail(above.error());
     if (const std::optional<Path>& path = *above) paths.push_back(path->Child(entry->inode.name()));
   }
@@ -84,8 +81,9 @@ void Namespace::PutRemainingNames(Batch* batch, Entry* file) const {
 
 Status Namespace::DropPurgedNames(Batch* batch, Entry* file) const {
   if (!HasOtherNames(file->inode) || PICKET_MUTANT(link_purged_names)) return {};
+  DirectoryPaths directories(*this);
   for (const record::Inode::Name& other : file->inode.other_names()) {
-    const auto directory = PathOf(InodeId(other.parent()));
+    const auto directory = directories.Of(InodeId(other.parent()));
     if (!directory) return Fail(directory.error());
     if (*directory) return {};
   }

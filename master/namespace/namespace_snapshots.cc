@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "master/namespace/ancestors.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
 
@@ -58,8 +60,8 @@ Result<std::optional<Entry>> Namespace::Lookup(const Entry& directory, std::stri
   return std::optional<Entry>(std::move(*entry));
 }
 
-Result<std::vector<Entry>> Namespace::List(const Entry& directory, std::string_view start_after, size_t limit) const {
-  if (directory.as_of == kNow && !directory.snapshots) return List(directory.id, start_after, limit);
+Result<std::vector<std::string>> Namespace::NamesIn(const Entry& directory, std::string_view start_after, size_t limit,
+                                                    Page* page) const {
   PICKET_TRY(CheckKept(directory.as_of));
   std::vector<std::string> names;
   if (directory.snapshots) {
@@ -68,28 +70,82 @@ Result<std::vector<Entry>> Namespace::List(const Entry& directory, std::string_v
     }
     std::ranges::sort(names);
     if (names.size() > limit) names.resize(limit);
+    if (names.size() == limit) page->last = names.back();
   } else if (const record::Snapshot& snapshot = snapshots_.all().at(directory.as_of);
              directory.id.value == snapshot.directory() && !snapshot.only().empty()) {
     if (snapshot.only() > start_after) names.push_back(snapshot.only());
   } else {
     const std::string after = start_after.empty() ? std::string() : keys::Dentry(directory.id, start_after);
-    auto rows = ScanAt(store_, keys::Dentry(directory.id, ""), after, limit, directory.as_of);
-    if (!rows) return Fail(rows.error());
-    for (const MetaRow& row : *rows) names.emplace_back(keys::DentryName(row.key));
+    const auto past = ScanPageAt(store_, keys::Dentry(directory.id, ""), after, limit, directory.as_of);
+    if (!past) return Fail(past.error());
+    for (const MetaRow& row : past->rows) names.emplace_back(keys::DentryName(row.key));
+    if (!past->last.empty()) page->last = keys::DentryName(past->last);
+    page->looked = past->looked;
   }
-  std::vector<Entry> entries;
-  for (const std::string& name : names) {
+  page->looked = std::max(page->looked, names.size());
+  return names;
+}
+
+Result<Namespace::Page> Namespace::ListPage(const Entry& directory, std::string_view start_after, size_t limit) const {
+  Page page;
+  if (directory.as_of == kNow && !directory.snapshots) {
+    auto entries = List(directory.id, start_after, limit);
+    if (!entries) return Fail(entries.error());
+    page.entries = std::move(*entries);
+    page.looked = page.entries.size();
+    if (page.looked == limit) page.last = page.entries.back().inode.name();
+    return page;
+  }
+  const auto names = NamesIn(directory, start_after, limit, &page);
+  if (!names) return Fail(names.error());
+  for (const std::string& name : *names) {
     auto entry = Lookup(directory, name);
     if (!entry) return Fail(entry.error());
-    if (*entry) entries.push_back(std::move(**entry));
+    if (*entry) page.entries.push_back(std::move(**entry));
   }
+  return page;
+}
+
+Result<std::vector<Entry>> Namespace::List(const Entry& directory, std::string_view start_after, size_t limit) const {
+  if (directory.as_of == kNow && !directory.snapshots) return List(directory.id, start_after, limit);
+  std::vector<Entry> entries;
+  for (std::string after(start_after); entries.size() < limit;) {
+    auto page = ListPage(directory, after, limit);
+    if (!page) return Fail(page.error());
+    std::ranges::move(page->entries, std::back_inserter(entries));
+    if (page->last.empty()) break;
+    after = std::move(page->last);
+  }
+  if (entries.size() > limit) entries.resize(limit);
   return entries;
+}
+
+Task<Result<std::vector<Entry>>> Namespace::ListInSteps(Entry directory, std::string start_after, size_t limit) const {
+  constexpr size_t kNamesPerStep = 256;
+  constexpr size_t kSmallestFurtherPage = 64;
+  std::vector<Entry> entries;
+  for (size_t size = limit, looked = 0; entries.size() < limit;) {
+    if (looked >= kNamesPerStep) {
+      looked = 0;
+      co_await env_.Sleep(Nanos(0));
+    }
+    auto page = ListPage(directory, start_after, std::min(size, kNamesPerStep));
+    if (!page) co_return Fail(page.error());
+    std::ranges::move(page->entries, std::back_inserter(entries));
+    if (entries.size() > limit) entries.resize(limit);
+    if (page->last.empty()) break;
+    start_after = std::move(page->last);
+    looked += page->looked;
+    size = std::max(limit - entries.size(), kSmallestFurtherPage);
+  }
+  co_return entries;
 }
 
 Status Namespace::CheckNoSnapshots(const Path& path, const Entry& entry) const {
   if (!entry.is_directory() || PICKET_MUTANT(delete_snapshots)) return {};
+  DirectoryPaths paths(*this);
   for (const auto& [as_of, snapshot] : snapshots_.all()) {
-    auto directory = PathOf(InodeId(snapshot.directory()));
+    auto directory = paths.Of(InodeId(snapshot.directory()));
     if (!directory) return Fail(directory.error());
     if (!*directory || !(*directory)->IsWithin(path)) continue;
     Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());

@@ -38,7 +38,16 @@ Result<std::optional<Message>> GetAs(MetaStore& store, std::string_view key, uin
   return *found ? std::optional<Message>(std::move(message)) : std::nullopt;
 }
 
-// As MetaStore::Scan.
+struct PastPage {
+  std::vector<MetaRow> rows;  // may be few or none although more follow: rows that are newer are passed over
+  std::string last;           // the key to go on after; empty at the end
+  size_t looked = 0;          // present rows or images, whichever were more
+};
+// One bounded piece of a scan. It looks at up to `limit` present rows and as many images. REQUIRES: `limit` > 0.
+Result<PastPage> ScanPageAt(MetaStore& store, std::string_view prefix, std::string_view start_after, size_t limit,
+                            uint64_t at);
+
+// As MetaStore::Scan. It passes over any number of newer rows, except beyond the end that a file had then.
 Result<std::vector<MetaRow>> ScanAt(MetaStore& store, std::string_view prefix, std::string_view start_after,
                                     size_t limit, uint64_t at);
 

@@ -17,6 +17,7 @@ namespace {
 
 constexpr size_t kListStep = 1000;
 constexpr uint32_t kCountRetryMs = 50;
+constexpr size_t kMaxUnreleasedExamined = 256;
 
 void SetTally(const Quotas::Tally& tally, record::Quota* quota) {
   quota->set_names(tally.use.names);
@@ -41,30 +42,42 @@ Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
       account_wanted_(env) {
   store_.AddHook(BatchHook::kQuotas, [this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
-    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
+    std::string after;
+    Table table;
+    Status loaded = LoadPage(&after, &table);
+    while (loaded && !after.empty()) loaded = LoadPage(&after, &table);
+    if (!loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
   });
 }
 
-void Quotas::Invalidate() {
-  adjustments_.Invalidate();
+void Quotas::NoteNewLayout() {
   displaced_.Reread();
   ++layout_version_;
 }
 
-Status Quotas::Load() {
-  Invalidate();
+Task<Status> Quotas::Load() {
+  Table table;
+  for (std::string after;; co_await env_.Sleep(Nanos(0))) {
+    PICKET_CO_TRY(LoadPage(&after, &table));
+    if (after.empty()) co_return Status();
+  }
+}
+
+Status Quotas::LoadPage(std::string* after, Table* loaded) {
+  adjustments_.Invalidate();
+  NoteNewLayout();
   admitted_.clear();
   unreleased_.clear();
   for (TreeCount* count : counts_) count->Restart();
-  std::map<InodeId, record::Quota> quotas;
-  auto rows = store_.Scan(keys::kQuotas, "", SIZE_MAX);
+  auto rows = store_.Scan(keys::kQuotas, *after, kLoadedAtOnce);
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {
-    if (!quotas[InodeId(keys::LastNumber(row.key))].ParseFromString(row.value)) {
+    if (!(*loaded)[InodeId(keys::LastNumber(row.key))].ParseFromString(row.value)) {
       return Fail(Code::kCorrupt, fmt::format("the quota of directory {} does not parse", ToHex(keys::LastNumber(row.key))));
     }
   }
-  quotas_ = std::move(quotas);
+  *after = rows->size() == kLoadedAtOnce ? rows->back().key : "";
+  if (after->empty()) quotas_ = std::move(*loaded);
   return {};
 }
 
@@ -120,10 +133,9 @@ Result<uint64_t> Quotas::Nearest(uint64_t id) const {
 }
 
 Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed, bool snapshots) const {
-  const auto is_of_id = [&id](const auto& snapshot) { return snapshot.second.directory() == id; };
   std::vector<InodeId> chain;
   while (id != 0) {
-    if (quotas_.contains(InodeId(id)) || (snapshots && std::ranges::any_of(names_.snapshots().all(), is_of_id))) {
+    if (quotas_.contains(InodeId(id)) || (snapshots && names_.snapshots().HasAny(InodeId(id)))) {
       chain.push_back(InodeId(id));
     }
     auto up = Up(InodeId(id), changed);
@@ -133,11 +145,17 @@ Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed, 
   return chain;
 }
 
-Result<bool> Quotas::IsWithin(InodeId id, InodeId top) const {
-  Result<uint64_t> at = id.value;
-  while (at && *at != 0 && *at != top.value) at = Up(InodeId(*at), nullptr);
-  if (!at) return Fail(at.error());
-  return *at != 0;
+Subtree Quotas::SubtreeOf(InodeId top) const {
+  return Subtree(top, [this](InodeId id) -> Result<InodeId> {
+    const auto up = Up(id, nullptr);
+    if (!up) return Fail(up.error());
+    return InodeId(*up);
+  });
+}
+
+bool Quotas::IsPlace(InodeId directory) const {
+  return quotas_.contains(directory) || names_.snapshots().HasAny(directory) ||
+         names_.retained().table().Mentions(directory) || displaced_.table().Mentions(directory);
 }
 
 Result<std::optional<Quotas::Tally>> Quotas::Below(InodeId directory, size_t limit,
@@ -294,17 +312,32 @@ Status Quotas::NoteDisplaced(InodeId id, const Change& change, const Changed* ch
   return {};
 }
 
-Result<Quotas::Tally> Quotas::ContentOf(InodeId id, const record::Inode& directory) {
-  ++layout_version_;
+void Quotas::NoteMoved(InodeId id, const Chain& left, const Chain& entered) {
+  if (IsPlace(id)) ++layout_version_;
+  adjustments_.NoteMoved(id);
+  // What is below a quota is not walked.
+  if (!quotas_.contains(id) || !adjustments_.MayHaveParts(id)) return;
+  const auto reread = [this](const std::vector<InodeId>& quotas, const std::vector<InodeId>& unless_in) {
+    for (const InodeId quota : quotas) {
+      if (std::ranges::count(unless_in, quota) == 0) adjustments_.Reread(quota);
+    }
+  };
+  reread(left.use, entered.use);
+  reread(left.trash, entered.trash);
+  reread(entered.use, left.use);
+  reread(entered.trash, left.trash);
+}
+
+Result<Quotas::Tally> Quotas::ContentOf(InodeId id, const record::Inode& directory, const Chain& left,
+                                        const Chain& entered) {
+  NoteMoved(id, left, entered);
   if (const auto own = quotas_.find(id); own != quotas_.end()) {
-    adjustments_.Invalidate();
     Tally content = TallyOf(own->second);
     content.use -= ChargeOf(directory);
     return content;
   }
-  const auto below = Below(id, SIZE_MAX, [this](const Entry& entry) {
-    adjustments_.NoteMoved(entry.id);
-    if (quotas_.contains(entry.id)) adjustments_.Invalidate();
+  const auto below = Below(id, SIZE_MAX, [&](const Entry& entry) {
+    NoteMoved(entry.id, left, entered);
     return Status();
   });
   if (!below) return Fail(below.error());
@@ -346,7 +379,7 @@ Status Quotas::CountChange(InodeId id, Changed* changed, std::map<InodeId, Tally
   }
   // What is in a directory comes along. No batch that moves one between quotas changes its entries.
   const bool moves = change.before && change.after && change.before->type() == kDirectoryInode && *left != *entered;
-  const Result<Tally> content = moves ? ContentOf(id, *change.before) : Tally();
+  const Result<Tally> content = moves ? ContentOf(id, *change.before, *left, *entered) : Tally();
   if (!content) return Fail(content.error());
 
   const auto add = [&](InodeId quota, Use use, Use trash) {
@@ -378,6 +411,7 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
   for (const auto& [id, change] : *changed) {
     IndexTrash(batch, id, change);
     PICKET_TRY(CountChange(id, changed, &touched));
+    if (change.before && !change.after && IsPlace(id)) ++layout_version_;
     const auto own = quotas_.find(id);
     if (own != quotas_.end() && change.before && !change.after) {
       // What is still charged to it goes on counting to the next one up.
@@ -385,7 +419,6 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
       if (!above) return Fail(above.error());
       own->second.set_gone(true);
       own->second.set_above(*above);
-      ++layout_version_;
     }
   }
   for (const auto& [id, before] : touched) {
@@ -393,6 +426,7 @@ Status Quotas::Count(Batch* batch, Changed* changed) {
     if (quota.gone() && quota.names() == 0 && quota.trash_names() == 0) {
       batch->Remove(keys::Quota(id));
       quotas_.erase(id);
+      adjustments_.NoteRemoved(id);
       ++layout_version_;
     } else if (quota.gone() || TallyOf(quota) != before) {
       batch->Put(keys::Quota(id), quota);
@@ -406,7 +440,9 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Ta
   const auto [it, made] = quotas_.try_emplace(directory);
   record::Quota& quota = it->second;
   if (made) {
-    Invalidate();
+    if (quotas_.size() == 1) adjustments_.Invalidate();  // it sees no batches while there are no quotas
+    adjustments_.Reread(directory);
+    NoteNewLayout();
     below.use += ChargeOf(inode);
     SetTally(below, &quota);
     for (TreeCount* count : counts_) count->NoteAccount(directory);
@@ -421,11 +457,52 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Ta
 
 void Quotas::RemoveAccount(Batch* batch, InodeId directory) {
   quotas_.erase(directory);
-  Invalidate();
+  adjustments_.NoteRemoved(directory);
+  if (quotas_.empty()) adjustments_.Invalidate();
+  NoteNewLayout();
   batch->Remove(keys::Quota(directory));
 }
 
+Status Quotas::CheckKnown(InodeId quota) const {
+  // Only the first step is taken here, because one request may ask many times.
+  if (!catching_up_ && !adjustments_.IsKnown(quota)) PICKET_TRY(adjustments_.Step());
+  if (adjustments_.IsKnown(quota) && names_.retained().table().IsKnown() && displaced_.table().IsKnown()) return {};
+  if (!std::exchange(catching_up_, true)) env_.Spawn(CatchUp());
+  Error error(Code::kWaitingFor, "open files and snapshots are being counted for a quota");
+  error.retry_after_ms = kCountRetryMs;
+  error.next_step = "try again; the count goes on meanwhile";
+  return Fail(std::move(error).WithDetail(ErrorDetail::kInProgress));
+}
+
+// After an error, the next request starts it again.
+Task<> Quotas::CatchUp() const {
+  for (Status stepped; stepped;) {
+    co_await env_.Sleep(Nanos(0));
+    if (!names_.retained().table().IsKnown()) {
+      stepped = names_.retained().table().Step();
+    } else if (!displaced_.table().IsKnown()) {
+      stepped = displaced_.table().Step();
+    } else if (adjustments_.busy()) {
+      stepped = adjustments_.Step();
+    } else {
+      break;
+    }
+    if (!stepped) PICKET_LOG(env_, kWarning, "counting the usage of quotas: {}", stepped.error().ToString());
+  }
+  catching_up_ = false;
+}
+
+Result<bool> Quotas::MayRelease(InodeId quota) const {
+  if (unreleased_.empty() || unreleased_.size() > kMaxUnreleasedExamined) return !unreleased_.empty();
+  Subtree limited = SubtreeOf(quota);
+  for (const InodeId tree : unreleased_) {
+    if (auto within = limited.Contains(tree); !within || *within) return within;
+  }
+  return false;
+}
+
 Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
+  PICKET_TRY(CheckKnown(quota));
   const auto adjustments = adjustments_.Of(quota);
   if (!adjustments) return Fail(adjustments.error());
   const record::Quota& stored = quotas_.at(quota);
@@ -436,13 +513,10 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
   Usage usage{{stored.names(), stored.bytes()}, *adjustments, *retained += *displaced};
   usage.use += usage.snapshots;
   usage.use -= adjustments->overwrites;
+  const auto releasing = MayRelease(quota);
+  if (!releasing) return Fail(releasing.error());
   usage.shrinking = adjustments->purging > 0 || (usage.snapshots != Use() && names_.retained().MayShrink()) ||
-                    (*displaced != Use() && displaced_.busy());
-  for (const InodeId tree : unreleased_) {
-    const auto within = IsWithin(tree, quota);
-    if (!within) return Fail(within.error());
-    usage.shrinking = usage.shrinking || *within;
-  }
+                    (*displaced != Use() && displaced_.busy()) || *releasing;
   return usage;
 }
 
@@ -451,7 +525,9 @@ Result<Quotas::Tree> Quotas::TreeOf(const Entry& top) const {
   const record::Inode& inode = top.inode;
   Tree tree;
   const auto visit = [&](const Entry& entry) -> Status {
+    tree.has_places = tree.has_places || IsPlace(entry.id);
     if (quotas_.contains(entry.id)) {
+      PICKET_TRY(CheckKnown(entry.id));
       const auto adjustments = adjustments_.Of(entry.id);
       if (!adjustments) return Fail(adjustments.error());
       tree.use -= adjustments->overwrites;

@@ -26,6 +26,7 @@
 #include "common/base/ids.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
+#include "master/namespace/ancestors.h"
 #include "master/namespace/quota/displaced_usage.h"
 #include "master/namespace/quota/quota_adjustments.h"
 #include "master/store/meta_store.h"
@@ -41,7 +42,7 @@ class Quotas {
  public:
   Quotas(Env& env, MetaStore& store, const Namespace& names);
   // After MetaStore::Open.
-  Status Load();
+  Task<Status> Load();
 
   using Use = QuotaUse;
   static Use ChargeOf(const record::Inode& inode);
@@ -73,7 +74,8 @@ class Quotas {
     Use snapshots = {};                 // likewise: what they retain here, or show here and is elsewhere now
     bool shrinking = false;             // background work is under way that may lower `use`
   };
-  // REQUIRES: it is in all().
+  // kWaitingFor while many open files, or much that snapshots show, are being counted anew for it. That happens after
+  // a start, for a new quota, and when a tree with a quota or a snapshot moves. REQUIRES: it is in all().
   Result<Usage> UsageOf(InodeId quota) const;
   // The quotas that an inode counts towards, innermost first.
   Result<std::vector<InodeId>> Covering(InodeId id) const { return Above(id.value); }
@@ -84,11 +86,11 @@ class Quotas {
     bool operator==(const Chain&) const = default;
   };
   Result<Chain> ChainOf(InodeId id) const { return ChainFrom(id.value, false, nullptr); }
-  // Whether the inode is `top` or counts where `top` does because it is below it.
-  Result<bool> IsWithin(InodeId id, InodeId top) const;
+  // `top`, and what counts where `top` does because it is below it.
+  Subtree SubtreeOf(InodeId top) const;
   // The inodes at and above it that have a quota or a snapshot, innermost first.
   Result<std::vector<InodeId>> PlacesAbove(InodeId id) const { return Above(id.value, nullptr, true); }
-  // Changes whenever Covering may change for a directory.
+  // Changes whenever Covering may change for a directory that a ChargeTable mentions.
   uint64_t layout_version() const { return layout_version_; }
   // The capacity of the open chunks of a file.
   Result<uint64_t> OpenBytesOf(InodeId id, const record::Inode& inode) const {
@@ -132,6 +134,7 @@ class Quotas {
     Use use;  // without what only snapshots retain
     uint64_t open_bytes = 0;
     ChargeTable::Rows displaced;  // its share of DisplacedUsage, except below directories with a quota
+    bool has_places = false;      // a row of a ChargeTable may name a directory in it
   };
   // kWaitingFor while a large tree is being given an account.
   Result<Tree> TreeOf(const Entry& top) const;
@@ -158,7 +161,8 @@ class Quotas {
   Signal& account_wanted() { return account_wanted_; }
 
   static constexpr size_t kMaxQuotas = 100'000;    // with limits
-  static constexpr size_t kCountedAtOnce = 2'000;  // rows, while everything else waits
+  static constexpr size_t kCountedAtOnce = 1'000;  // rows, while everything else waits; a move reads them twice
+  static constexpr size_t kLoadedAtOnce = 2'000;   // rows
 
  private:
   friend class TreeCount;
@@ -170,7 +174,17 @@ class Quotas {
   };
   using Changed = std::map<InodeId, Change>;
 
-  void Invalidate();
+  using Table = std::map<InodeId, record::Quota>;
+  // Adds to `loaded`. At the end, that becomes the table of quotas and `*after` is empty.
+  Status LoadPage(std::string* after, Table* loaded);
+  void NoteNewLayout();
+  // See UsageOf. Starts CatchUp if it is needed.
+  Status CheckKnown(InodeId quota) const;
+  Task<> CatchUp() const;
+  // Whether a tree in the quota is among unreleased(). True if there are too many to look at.
+  Result<bool> MayRelease(InodeId quota) const;
+  // Whether a ChargeTable names the directory, or may do so next.
+  bool IsPlace(InodeId directory) const;
   void Account(Batch* batch);
   Status Count(Batch* batch, Changed* changed);
   // Inodes as the batch leaves them, with what they count to once they have no directory.
@@ -180,7 +194,9 @@ class Quotas {
   // `touched` gets the former tally of each quota that may change.
   Status CountChange(InodeId id, Changed* changed, std::map<InodeId, Tally>* touched);
   // What moves along with a directory.
-  Result<Tally> ContentOf(InodeId id, const record::Inode& directory);
+  Result<Tally> ContentOf(InodeId id, const record::Inode& directory, const Chain& left, const Chain& entered);
+  // Tells the caches that the inode moves, by itself or in a tree.
+  void NoteMoved(InodeId id, const Chain& left, const Chain& entered);
   Status NoteGrowth(InodeId id, const Change& change, const Chain& left, const Chain& entered);
   // `changed`: as far as the batch has been counted.
   Result<std::optional<record::Inode>> RowOf(InodeId id, const Changed* changed) const;
@@ -200,9 +216,10 @@ class Quotas {
   Env& env_;
   MetaStore& store_;
   const Namespace& names_;
-  std::map<InodeId, record::Quota> quotas_;
+  Table quotas_;
   mutable QuotaAdjustments adjustments_;
   mutable DisplacedUsage displaced_;
+  mutable bool catching_up_ = false;
   std::function<bool(InodeId)> evict_;
   uint64_t layout_version_ = 0;
   struct Admission {

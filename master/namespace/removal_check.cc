@@ -56,8 +56,10 @@ Result<bool> RemovalCheck::Step(const Resolved& top) {
   if (!top.target || !top.target->is_directory()) return true;
   if (std::exchange(top_, top.id) != top.id) Restart();
 
+  // All of them, or a busy cluster could keep the check from ending. Each costs less than its change did.
+  Subtree tree(names_, top_);
   for (const InodeId id : std::exchange(changed_, {})) {
-    const Status allowed = CheckChanged(id);
+    const Status allowed = CheckChanged(id, &tree);
     if (allowed) continue;
     if (allowed.error().code != Code::kPermissionDenied) return Fail(allowed.error());
     // This refusal may name something in a directory that the caller cannot list. A walk from the top never does.
@@ -70,14 +72,14 @@ Result<bool> RemovalCheck::Step(const Resolved& top) {
     pending_.pop_back();
     const Status allowed = CheckPage(page, &work);
     if (allowed) continue;
-    const auto inside = IsInTree(page.directory);  // it may have been moved out or deleted since it was found
+    const auto inside = tree.Contains(page.directory);  // it may have been moved out or deleted since it was found
     if (!inside) return Fail(inside.error());
     if (*inside) return Fail(allowed.error());
   }
   return pending_.empty();
 }
 
-Status RemovalCheck::CheckChanged(InodeId id) {
+Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
   if (id == top_) {
     pending_.push_back(Pending{id, ""});
     return {};
@@ -86,7 +88,7 @@ Status RemovalCheck::CheckChanged(InodeId id) {
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
   for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
     Namespace::SelectName(&*entry, index);
-    const auto inside = IsInTree(Namespace::ParentId(entry->inode));
+    const auto inside = tree->Contains(Namespace::ParentId(entry->inode));
     if (!inside) return Fail(inside.error());
     if (!*inside) continue;
     if (entry->is_directory()) pending_.push_back(Pending{id, ""});
@@ -151,15 +153,6 @@ Status RemovalCheck::AddNonEmpty(std::vector<InodeId> directories, size_t* work)
     if (it != directories.end() && *it == next) pending_.push_back(Pending{*it++, ""});
   }
   return {};
-}
-
-Result<bool> RemovalCheck::IsInTree(InodeId id) const {
-  while (id && id != top_) {
-    const auto entry = names_.Get(id);
-    if (!entry) return entry.error().code == Code::kNotFound ? Result<bool>(false) : Fail(entry.error());
-    id = Namespace::ParentId(entry->inode);
-  }
-  return id == top_;
 }
 
 }  // namespace picket

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "master/namespace/ancestors.h"
 #include "master/namespace/namespace.h"
 #include "master/store/meta_store.h"
 #include "proto/client_master.pb.h"
@@ -55,10 +56,9 @@ class RemovalCheck {
   };
 
   void Restart();
-  Status CheckChanged(InodeId id);
+  Status CheckChanged(InodeId id, Subtree* tree);
   Status CheckPage(const Pending& page, size_t* work);
   Status AddNonEmpty(std::vector<InodeId> directories, size_t* work);
-  Result<bool> IsInTree(InodeId id) const;
 
   RemovalWatch& watch_;
   const Namespace& names_;

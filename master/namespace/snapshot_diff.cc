@@ -62,8 +62,10 @@ class DiffWalk {
         earlier_(reversed_ ? to : from),
         later_(reversed_ ? from : to) {}
 
-  // With `changed`, it compares only those names.
-  Result<proto::SnapshotResponse> Page(const ChangedNames* changed);
+  // With `changed`, it compares only those names. `begun`: a page that ended while passing(), and is to be finished.
+  Result<proto::SnapshotResponse> Page(const ChangedNames* changed, std::optional<proto::SnapshotResponse> begun);
+  // The cursor ends with a name that neither state has, which the caller must not learn (I257).
+  bool passing() const { return passing_; }
   // The revisions of the two states, if ChangedNames can guide the walk. That needs a directory that is in both.
   std::optional<std::pair<uint64_t, uint64_t>> GuidedStates() const {
     if (earlier_.id != later_.id || !earlier_.is_directory() || earlier_.as_of == later_.as_of) return std::nullopt;
@@ -76,6 +78,7 @@ class DiffWalk {
     Entry directory;
     std::deque<Entry> ahead = {};
     bool exhausted = false;
+    std::string read_to = {};  // it has no further entry up to this name
   };
   struct Level {
     Side earlier;
@@ -112,9 +115,12 @@ class DiffWalk {
   proto::SnapshotResponse page_;
   size_t reads_ = 0;
   size_t bytes_ = 0;
+  bool passing_ = false;
 };
 
-Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed) {
+Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed,
+                                               std::optional<proto::SnapshotResponse> begun) {
+  if (begun) page_.mutable_changes()->Swap(begun->mutable_changes());
   PICKET_TRY(request_.cursor().empty() ? Compare(earlier_, later_, "") : Resume(request_.cursor()));
   page_.set_exact(request_.exact());
   if (earlier_.as_of == later_.as_of) {
@@ -125,7 +131,7 @@ Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed) {
   while (!levels_.empty()) {
     PICKET_TRY(changed != nullptr ? StepToChange(*changed) : Step());
     const bool enough = request_.limit() != 0 && std::cmp_greater_equal(page_.changes_size(), request_.limit());
-    if (enough || reads_ >= kDiffReadsPerPage || bytes_ >= kSnapshotPageBytes) break;
+    if (enough || reads_ >= kDiffReadsPerPage || bytes_ >= kSnapshotPageBytes || (begun && !passing_)) break;
   }
   if (!levels_.empty()) page_.set_cursor(CursorPrefix());
   for (const Level& level : levels_) *page_.mutable_cursor() += (level.reported ? "/+" : "/-") + level.after;
@@ -164,12 +170,13 @@ Status DiffWalk::Resume(std::string_view cursor) {
 }
 
 Status DiffWalk::ReadAhead(Side* side, const std::string& after) {
-  if (!side->ahead.empty() || side->exhausted) return {};
-  auto entries = names_.List(side->directory, after, kDiffReadAhead);
-  if (!entries) return Fail(entries.error());
-  reads_ += 1 + entries->size();
-  side->exhausted = entries->size() < kDiffReadAhead;
-  for (Entry& entry : *entries) {
+  if (!side->ahead.empty() || side->exhausted || after < side->read_to) return {};
+  auto page = names_.ListPage(side->directory, after, kDiffReadAhead);
+  if (!page) return Fail(page.error());
+  reads_ += 1 + page->looked;
+  side->exhausted = page->last.empty();
+  side->read_to = std::move(page->last);
+  for (Entry& entry : page->entries) {
     if (!IsTrashEntry(entry)) side->ahead.push_back(std::move(entry));
   }
   return {};
@@ -181,9 +188,11 @@ Status DiffWalk::Step() {
   std::optional<std::string> name;
   for (Side* side : {&level.earlier, &level.later}) {
     PICKET_TRY(ReadAhead(side, level.after));
-    if (side->ahead.empty()) continue;
-    if (const std::string& first = side->ahead.front().inode.name(); !name || first < *name) name = first;
+    if (side->ahead.empty() && side->exhausted) continue;
+    const std::string& first = side->ahead.empty() ? side->read_to : side->ahead.front().inode.name();
+    if (!name || first < *name) name = first;
   }
+  passing_ = false;
   if (!name) {
     levels_.pop_back();
     return {};
@@ -195,7 +204,9 @@ Status DiffWalk::Step() {
     return entry;
   };
   const auto earlier = take(&level.earlier);
-  return CompareName(*name, earlier, take(&level.later));
+  const auto later = take(&level.later);
+  passing_ = !earlier && !later;
+  return CompareName(*name, earlier, later);
 }
 
 Status DiffWalk::StepToChange(const ChangedNames& changed) {
@@ -358,18 +369,23 @@ Result<DiffWalk> BeginDiff(MetaStore& store, const Namespace& names, const proto
 
 }  // namespace
 
-Task<Result<proto::SnapshotResponse>> DiffSnapshots(MetaStore* store, const Namespace* names, ChangeFinder* finder,
-                                                    proto::SnapshotRequest request) {
+Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, const Namespace* names,
+                                                    ChangeFinder* finder, proto::SnapshotRequest request) {
   const auto before = BeginDiff(*store, *names, request);
   if (!before) co_return Fail(before.error());
   const auto states = before->GuidedStates();
   Result<std::shared_ptr<const ChangedNames>> changed;
   if (states) changed = co_await finder->Find(states->first, states->second, request.cursor().empty());
   if (!changed) co_return Fail(changed.error());
-  // Snapshots may have been removed or renamed meanwhile.
-  auto walk = BeginDiff(*store, *names, request);
-  if (!walk) co_return Fail(walk.error());
-  co_return walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr);
+  for (std::optional<proto::SnapshotResponse> begun;; co_await env->Sleep(Nanos(0))) {
+    // Snapshots may have been removed or renamed meanwhile.
+    auto walk = BeginDiff(*store, *names, request);
+    if (!walk) co_return Fail(walk.error());
+    auto page = walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr, std::exchange(begun, {}));
+    if (!page || !walk->passing()) co_return page;
+    request.set_cursor(page->cursor());
+    begun = std::move(*page);
+  }
 }
 
 }  // namespace picket

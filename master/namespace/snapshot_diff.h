@@ -22,7 +22,7 @@ Error NoSuchSnapshot(const Path& path, std::string_view name);
 
 // One page of a DIFF. The snapshots are of the request's path, or of a directory above it. kConflict: the cursor is of
 // other snapshots.
-Task<Result<proto::SnapshotResponse>> DiffSnapshots(MetaStore* store, const Namespace* names, ChangeFinder* finder,
-                                                    proto::SnapshotRequest request);
+Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, const Namespace* names,
+                                                    ChangeFinder* finder, proto::SnapshotRequest request);
 
 }  // namespace picket

@@ -55,7 +55,9 @@ Status Snapshots::Load() {
 
 void Snapshots::FindSnapshottable() {
   snapshottable_ = marked_;
+  directories_.clear();
   for (const auto& [as_of, snapshot] : snapshots_) {
+    directories_.emplace(snapshot.directory());
     if (snapshot.only().empty()) snapshottable_.emplace(snapshot.directory());
   }
 }
@@ -73,6 +75,12 @@ uint64_t Snapshots::Find(InodeId directory, std::string_view name) const {
     return entry.second.directory() == directory.value && entry.second.name() == name;
   });
   return it == snapshots_.end() ? kNow : it->first;
+}
+
+size_t Snapshots::StepSize(size_t rows) const {
+  constexpr size_t kSmallestStep = 8;
+  constexpr size_t kSnapshotsPerRow = 32;  // so many cost as much as the row itself
+  return std::max(std::min(rows, kSmallestStep), rows / (1 + snapshots_.size() / kSnapshotsPerRow));
 }
 
 void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
@@ -97,10 +105,12 @@ void Snapshots::Rename(Batch* batch, uint64_t as_of, std::string name) {
   batch->Put(keys::Snapshot(as_of), snapshot);
 }
 
-void Snapshots::Remove(Batch* batch, uint64_t as_of) {
-  snapshots_.erase(as_of);
+void Snapshots::Remove(Batch* batch, std::span<const uint64_t> revisions) {
+  for (const uint64_t as_of : revisions) {
+    snapshots_.erase(as_of);
+    batch->Remove(keys::Snapshot(as_of));
+  }
   FindSnapshottable();
-  batch->Remove(keys::Snapshot(as_of));
   batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
   sweep_due_.NotifyAll();
 }
@@ -142,8 +152,22 @@ Result<Snapshots::Link> Snapshots::LinkAt(InodeId id, uint64_t at) const {
       if (!PICKET_MUTANT(snapshot_every_name)) PICKET_TRY(confirm(InodeId(other.parent()), other.name()));
     }
   }
-  if (at != kNow && link.names.size() <= 1) links_[{id, link.until}] = link;
+  if (at != kNow && link.names.size() <= 1) Remember(id, link);
   return link;
+}
+
+// A directory has an image for each snapshot after which an entry changed, although it stays where it is. If those
+// periods are joined, the next row in it needs one way up for all of them.
+void Snapshots::Remember(InodeId id, Link link) const {
+  if (auto earlier = links_.upper_bound({id, link.from}); earlier != links_.begin() && (--earlier)->first.first == id) {
+    const auto next = snapshots_.lower_bound(earlier->second.until);
+    if (next != snapshots_.end() && next->first == link.from && earlier->second.names == link.names) {
+      link.from = earlier->second.from;
+      links_.erase(earlier);
+    }
+  }
+  const std::pair key(id, link.until);
+  links_[key] = std::move(link);
 }
 
 Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const {
@@ -184,9 +208,12 @@ Result<std::set<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from
   for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
     auto way = WayUp(key, it->first);
     if (!way) return Fail(way.error());
+    std::set<uint64_t> met;  // directories whose further snapshots show it in the same places
     for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
+      if (met.contains(it->second.directory())) continue;
       for (const Steps& steps : way->branches) {
         if (!Meets(steps, it->second)) continue;
+        if (it->second.only().empty()) met.insert(it->second.directory());
         const InodeId top(it->second.directory());
         places.insert(top);
         for (auto step = steps.begin(); step->first != top; ++step) {

@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -45,13 +46,17 @@ class Snapshots {
   const std::map<uint64_t, record::Snapshot>& all() const { return snapshots_; }
   // The revision; kNow: there is none of that name.
   uint64_t Find(InodeId directory, std::string_view name) const;
+  // Whether there is one of the directory, or of a file in it.
+  bool HasAny(InodeId directory) const { return directories_.contains(directory); }
+  // How many rows a step may take that would take `rows` without snapshots. Each costs a look at every snapshot.
+  size_t StepSize(size_t rows) const;
 
   // Of everything as it is. REQUIRES: nothing in the batch changes the tree, and each open chunk in it is hidden.
   void Add(Batch* batch, record::Snapshot snapshot);
   // The snapshot that this batch adds shows no chunk at that place.
   void HideChunk(Batch* batch, InodeId file, uint64_t index) const;
   // What only it shows is given back later (snapshot_sweeper.h).
-  void Remove(Batch* batch, uint64_t as_of);
+  void Remove(Batch* batch, std::span<const uint64_t> revisions);
   void Rename(Batch* batch, uint64_t as_of, std::string name);
   // Hadoop's tools ask which directories are snapshottable: those with snapshots, and those that are marked.
   const std::set<InodeId>& snapshottable() const { return snapshottable_; }
@@ -100,6 +105,7 @@ class Snapshots {
     uint64_t until = kNoEnd;
   };
   Result<Link> LinkAt(InodeId id, uint64_t at) const;
+  void Remember(InodeId id, Link link) const;
   Result<Way> WayUp(std::string_view key, uint64_t at) const;
 
   void FindSnapshottable();
@@ -114,6 +120,7 @@ class Snapshots {
   std::vector<std::pair<record::Snapshot, std::weak_ptr<void>>> held_;
   std::set<InodeId> marked_;
   std::set<InodeId> snapshottable_;
+  std::set<InodeId> directories_;  // of all snapshots
   mutable Signal sweep_due_;
   // Rows of one directory share their way up. By inode and Link::until, and valid at one revision of the store.
   mutable std::map<std::pair<InodeId, uint64_t>, Link> links_;

@@ -36,6 +36,28 @@ TreeWalk::Item TreeWalk::Enter(Item item) {
   return item;
 }
 
+void TreeWalk::Level::SetPage(std::vector<Entry> entries) {
+  end = entries.size() < kPage;
+  if (!entries.empty()) last = entries.back().inode.name();
+  page = std::move(entries);
+  next = 0;
+}
+
+Task<Result<std::optional<TreeWalk::Item>>> TreeWalk::NextInSteps() {
+  while (!levels_.empty()) {
+    Level& level = levels_.back();
+    if (level.directory.as_of == kNow || level.next < level.page.size()) break;
+    if (level.end) {
+      levels_.pop_back();
+      continue;
+    }
+    auto page = co_await names_.ListInSteps(level.directory, level.last, kPage);
+    if (!page) co_return Fail(page.error());
+    level.SetPage(std::move(*page));
+  }
+  co_return Next();
+}
+
 Result<std::optional<TreeWalk::Item>> TreeWalk::Next() {
   if (top_) return Enter(*std::exchange(top_, std::nullopt));
   while (!levels_.empty()) {
@@ -47,10 +69,7 @@ Result<std::optional<TreeWalk::Item>> TreeWalk::Next() {
       }
       auto page = names_.List(level.directory, level.last, kPage);
       if (!page) return Fail(page.error());
-      level.end = page->size() < kPage;
-      if (!page->empty()) level.last = page->back().inode.name();
-      level.page = std::move(*page);
-      level.next = 0;
+      level.SetPage(std::move(*page));
       continue;
     }
     const Entry& listed = level.page[level.next++];

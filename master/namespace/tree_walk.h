@@ -30,6 +30,8 @@ class TreeWalk {
   Status BeginAfter(const Resolved& top, const Path& last);
   // As it is now; nothing: that was all.
   Result<std::optional<Item>> Next();
+  // The same for a walk that may be in a snapshot. It yields while it passes over names that are newer.
+  Task<Result<std::optional<Item>>> NextInSteps();
   // Leaves out what is in the directory that Next has just given out.
   void Skip() { levels_.pop_back(); }
 
@@ -43,6 +45,8 @@ class TreeWalk {
     std::vector<Entry> page;
     size_t next = 0;
     bool end = false;  // nothing comes after the page
+
+    void SetPage(std::vector<Entry> entries);
   };
   Item Enter(Item item);
 

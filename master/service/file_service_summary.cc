@@ -117,18 +117,18 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       }
       PICKET_CO_TRY(allowed);
     }
-    auto page = level.former ? departed.Page(level.directory.id, &level.last, kSummaryStep)
-                             : names_.List(level.directory, level.last, kSummaryStep);
+    auto page = level.former ? departed.Page(level.directory.id, level.last, kSummaryStep)
+                             : names_.ListPage(level.directory, level.last, kSummaryStep);
     if (!page && with_snapshots && page.error().code == Code::kNotFound) {
       levels.pop_back();  // the snapshot has been removed meanwhile
       continue;
     }
     if (!page) co_return Fail(page.error());
-    listed += page->size();
+    listed += page->entries.size();
     seen = std::max(seen, store_.revision());
-    level.more = level.former ? !level.last.empty() : page->size() == kSummaryStep;
-    if (level.more && !level.former) level.last = page->back().inode.name();
-    level.page = std::move(*page);
+    level.more = !page->last.empty();
+    level.last = std::move(page->last);
+    level.page = std::move(page->entries);
     level.next = 0;
     co_await env_.Sleep(Nanos(0));
   }

@@ -9,6 +9,7 @@
 
 #include "master/files/file_limits.h"
 #include "master/namespace/access.h"
+#include "master/namespace/ancestors.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
@@ -26,6 +27,23 @@ bool HasMostQuotas(const Quotas& quotas) {
 // How long a report waits for the usage to settle.
 Mono SettleBy(Mono now, Mono deadline) { return now + std::min<Nanos>(2s, (deadline - now) / 2); }
 
+proto::QuotaInfo ToQuotaInfo(std::string path, const record::Quota& quota, const Quotas::Usage& usage) {
+  proto::QuotaInfo info;
+  info.set_path(std::move(path));
+  if (quota.has_max_names()) info.set_max_names(quota.max_names());
+  if (quota.has_max_bytes()) info.set_max_bytes(quota.max_bytes());
+  info.set_names(usage.use.names);
+  info.set_bytes(usage.use.bytes);
+  const auto fill = [](QuotaUse use, proto::QuotaInfo::Amount* amount) {
+    amount->set_names(use.names);
+    amount->set_bytes(use.bytes);
+  };
+  fill(usage.snapshots, info.mutable_in_snapshots());
+  fill(usage.adjustments.overwrites, info.mutable_in_overwrites());
+  fill(Quotas::TallyOf(quota).trash, info.mutable_in_trash());
+  return info;
+}
+
 }  // namespace
 
 void QuotaService::Register(RpcServer* server) {
@@ -33,24 +51,12 @@ void QuotaService::Register(RpcServer* server) {
 }
 
 Result<proto::QuotaInfo> QuotaService::Describe(std::string path, InodeId directory, bool* settled) const {
-  const record::Quota& quota = names_.quotas().all().at(directory);
   const auto usage = names_.quotas().UsageOf(directory);
+  if (!usage || usage->shrinking || names_.retained().recount_due() || names_.quotas().displaced().busy()) {
+    *settled = false;
+  }
   if (!usage) return Fail(usage.error());
-  if (usage->shrinking || names_.retained().recount_due() || names_.quotas().displaced().busy()) *settled = false;
-  proto::QuotaInfo info;
-  info.set_path(std::move(path));
-  if (quota.has_max_names()) info.set_max_names(quota.max_names());
-  if (quota.has_max_bytes()) info.set_max_bytes(quota.max_bytes());
-  info.set_names(usage->use.names);
-  info.set_bytes(usage->use.bytes);
-  const auto fill = [](QuotaUse use, proto::QuotaInfo::Amount* amount) {
-    amount->set_names(use.names);
-    amount->set_bytes(use.bytes);
-  };
-  fill(usage->snapshots, info.mutable_in_snapshots());
-  fill(usage->adjustments.overwrites, info.mutable_in_overwrites());
-  fill(Quotas::TallyOf(quota).trash, info.mutable_in_trash());
-  return info;
+  return ToQuotaInfo(std::move(path), names_.quotas().all().at(directory), *usage);
 }
 
 Task<proto::QuotaResponse> QuotaService::Recounted(proto::QuotaResponse response, InodeId directory,
@@ -69,8 +75,8 @@ Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request
   Result<proto::QuotaResponse> listed;
   for (const Mono end = SettleBy(env_.Now(), deadline);;) {
     bool settled = true;
-    listed = List(request, &settled);
-    if (settled || env_.Now() >= end) break;
+    listed = co_await List(request, &settled);
+    if (settled || env_.Now() >= end || (!listed && listed.error().code != Code::kWaitingFor)) break;
     co_await env_.Sleep(kSettlePoll);
   }
   if (listed) listed->set_revision(store_.revision());
@@ -79,31 +85,51 @@ Task<Result<proto::QuotaResponse>> QuotaService::Run(proto::QuotaRequest request
   co_return listed;
 }
 
-Result<proto::QuotaResponse> QuotaService::List(const proto::QuotaRequest& request, bool* settled) const {
-  const auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(at->CheckExists());
+Task<Result<std::map<std::string, InodeId>>> QuotaService::Find(proto::Caller caller, Path path) const {
+  const auto& all = names_.quotas().all();
   std::map<std::string, InodeId> found;
-  for (const auto& [id, quota] : names_.quotas().all()) {
-    if (!Quotas::HasLimits(quota)) continue;
-    auto directory = names_.PathOf(id);
-    if (!directory) return Fail(directory.error());
-    if (!*directory || !((*directory)->IsWithin(at->path) || at->path.IsWithin(**directory))) continue;
-    if (!IsVisible(names_, request.caller(), **directory, at->path)) continue;
-    if (found.size() == kListed) {
-      return Fail(Error(Code::kInvalidArgument, fmt::format("there are more than {} quotas at and below {}", kListed,
-                                                            at->path.Quoted()))
-                      .WithNextStep("ask for a directory below it"));
+  for (InodeId after;; co_await env_.Sleep(Nanos(0))) {
+    DirectoryPaths paths(names_);
+    auto quota = all.upper_bound(after);
+    for (size_t looked = 0; quota != all.end() && looked < kQuotasPerStep; ++quota, ++looked) {
+      after = quota->first;
+      if (!Quotas::HasLimits(quota->second)) continue;
+      auto directory = paths.Of(quota->first);
+      if (!directory) co_return Fail(directory.error());
+      if (!*directory || !((*directory)->IsWithin(path) || path.IsWithin(**directory))) continue;
+      if (!IsVisible(names_, caller, **directory, path)) continue;
+      if (found.size() == kListed) {
+        co_return Fail(
+            Error(Code::kInvalidArgument,
+                  fmt::format("there are more than {} quotas at and below {}", kListed, path.Quoted()))
+                .WithNextStep("ask for a directory below it"));
+      }
+      found[(*directory)->ToString()] = quota->first;
     }
-    found[(*directory)->ToString()] = id;
+    if (quota == all.end()) co_return found;
   }
+}
+
+Task<Result<proto::QuotaResponse>> QuotaService::List(proto::QuotaRequest request, bool* settled) const {
+  const auto at = CheckAccess(names_, request);
+  if (!at) co_return Fail(at.error());
+  PICKET_CO_TRY(at->CheckExists());
+  const auto found = co_await Find(request.caller(), at->path);
+  if (!found) co_return Fail(found.error());
+  const Quotas& quotas = names_.quotas();
   proto::QuotaResponse response;
-  for (const auto& [name, id] : found) {
+  for (size_t work = 0; const auto& [name, id] : *found) {
+    if (work >= kQuotasPerStep) {
+      work = 0;
+      co_await env_.Sleep(Nanos(0));
+    }
+    work += 1 + (quotas.unreleased().size() / 8);  // UsageOf reads each of those
+    if (!quotas.all().contains(id)) continue;
     auto info = Describe(name, id, settled);
-    if (!info) return Fail(info.error());
+    if (!info) co_return Fail(info.error());
     *response.add_quotas() = std::move(*info);
   }
-  return response;
+  co_return response;
 }
 
 Result<Entry> QuotaService::Directory(const proto::QuotaRequest& request) const {
@@ -155,8 +181,10 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
     proto::QuotaResponse response;
     names_.retained().RequestRecount();
     bool settled = true;
-    // The quota exists in memory by now, so a failed read must not keep the batch from being staged.
-    *response.add_quotas() = Describe(request.path(), directory->id, &settled).value_or(proto::QuotaInfo());
+    // The quota exists in memory by now, so a failed read or a wait must not keep the batch from being staged.
+    const record::Quota& stored = quotas.all().at(directory->id);
+    const proto::QuotaInfo unadjusted = ToQuotaInfo(request.path(), stored, {Quotas::TallyOf(stored).use, {}});
+    *response.add_quotas() = Describe(request.path(), directory->id, &settled).value_or(unadjusted);
     auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::QUOTA, std::move(response));
     if (!answer || settled) co_return answer;
     co_return co_await Recounted(std::move(*answer), directory->id, deadline);

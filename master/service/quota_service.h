@@ -6,6 +6,7 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,10 +26,14 @@ class QuotaService {
   void Register(RpcServer* server);
 
   static constexpr uint32_t kListed = 10'000;  // quotas in one answer
+  static constexpr size_t kQuotasPerStep = 256;
 
  private:
   Task<Result<proto::QuotaResponse>> Run(proto::QuotaRequest request, Mono deadline);
-  Result<proto::QuotaResponse> List(const proto::QuotaRequest& request, bool* settled) const;
+  // Yields after each kQuotasPerStep, so what changes meanwhile may be listed as before or as after.
+  Task<Result<proto::QuotaResponse>> List(proto::QuotaRequest request, bool* settled) const;
+  // The limited directories at, above and below the path that the caller may see, by their paths.
+  Task<Result<std::map<std::string, InodeId>>> Find(proto::Caller caller, Path path) const;
   Task<Result<proto::QuotaResponse>> Set(proto::QuotaRequest request, Mono deadline);
   // The directory that is limited, if the caller may.
   Result<Entry> Directory(const proto::QuotaRequest& request) const;

@@ -21,7 +21,7 @@
 namespace picket {
 namespace {
 
-constexpr size_t kSessionsPage = 256;
+constexpr size_t kSubjectsPerStep = 128;  // of a list
 
 // "s20260131-235959.123", in UTC.
 std::string NameFrom(int64_t wall_ns) {
@@ -104,6 +104,27 @@ Status CheckNameIsFree(const Snapshots& snapshots, const record::Snapshot& wante
 
 }  // namespace
 
+SnapshotService::SnapshotService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
+                                 Recover recover, ChunkSuspender* suspender)
+    : env_(env),
+      store_(store),
+      changes_(changes),
+      names_(names),
+      sessions_(sessions),
+      recover_(std::move(recover)),
+      suspender_(suspender),
+      changed_names_(env, store, names) {
+  store_.AddHook(BatchHook::kObserver, [this](Batch* batch) {
+    std::erase_if(searches_, [](const auto& search) { return search.expired(); });
+    for (const auto& search : searches_) search.lock()->Observe(*batch);
+  });
+  store_.OnFailure([this] {
+    for (const auto& search : searches_) {
+      if (const auto live = search.lock()) live->Restart();
+    }
+  });
+}
+
 void SnapshotService::Register(RpcServer* server) {
   server->Handle<proto::SNAPSHOT>([this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
 }
@@ -122,7 +143,9 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Run(proto::SnapshotReques
     response = co_await schedules_(std::move(request));
   } else {
     if (action == Request::DIFF) {
-      response = co_await DiffSnapshots(&store_, &names_, &changed_names_, std::move(request));
+      response = co_await DiffSnapshots(&env_, &store_, &names_, &changed_names_, std::move(request));
+    } else if (action == Request::LIST) {
+      response = co_await List(std::move(request));
     } else {
       response = Read(request);
     }
@@ -183,32 +206,46 @@ bool SnapshotService::MustRecover(const SessionTable::Session& session) const {
   return !session.open_chunks.empty() && (suspender_ == nullptr || sessions_.PastSoftLimit(session));
 }
 
-Result<SnapshotService::Writers> SnapshotService::WritersIn(const record::Snapshot& wanted) const {
-  Writers writers;
-  const auto directory = names_.PathOf(InodeId(wanted.directory()));
-  if (!directory) return Fail(directory.error());
-  if (!*directory || PICKET_MUTANT(snapshot_revokes)) return writers;
-  const Path top = wanted.only().empty() ? **directory : (*directory)->Child(wanted.only());
-  for (auto page = sessions_.List(InodeId(), kSessionsPage); !page.empty();
-       page = sessions_.List(page.back().inode, kSessionsPage)) {
-    for (const SessionTable::Session& session : page) {
-      const bool resuming = suspender_ != nullptr && suspender_->IsResuming(session.inode);
-      const bool settled = session.open_chunks.empty() && !session.recovering;
-      if (settled && !resuming) continue;
-      const auto paths = names_.PathsOf(session.inode);
-      if (!paths) return Fail(paths.error());
-      if (std::ranges::none_of(*paths, [&](const Path& path) { return path.IsWithin(top); })) continue;
-      writers.resuming = writers.resuming || resuming;
-      if (settled) continue;
-      if (MustRecover(session)) {
-        writers.to_recover.push_back(session.inode);
-      } else if (const auto index = suspender_->IndexIfEmpty(session.open_chunks.front())) {
-        writers.empty_chunks.emplace_back(session.inode, *index);  // a new chunk is open alone
-      } else {
-        writers.to_suspend.push_back(session.inode);
-      }
-    }
+std::shared_ptr<WriterSearch> SnapshotService::BeginSearch() {
+  // The writer of a suspended chunk begins to resume without a change of its session.
+  auto search = std::make_shared<WriterSearch>(names_, sessions_, [this](const SessionTable::Session& session) {
+    return !session.open_chunks.empty() || session.recovering || !session.suspended_chunks.empty() ||
+           IsResuming(session.inode);
+  });
+  searches_.push_back(search);
+  return search;
+}
+
+void SnapshotService::AddWriter(InodeId file, Writers* writers) const {
+  const auto session = sessions_.Find(file);
+  if (!session) return;
+  writers->resuming = writers->resuming || IsResuming(file);
+  if (session->open_chunks.empty() && !session->recovering) return;
+  if (MustRecover(*session)) {
+    writers->to_recover.push_back(file);
+  } else if (const auto index = suspender_->IndexIfEmpty(session->open_chunks.front())) {
+    writers->empty_chunks.emplace_back(file, *index);  // a new chunk is open alone
+  } else {
+    writers->to_suspend.push_back(file);
   }
+}
+
+Result<SnapshotService::Writers> SnapshotService::WritersIn(const record::Snapshot& wanted, Taking* taking) {
+  Writers writers;
+  if (PICKET_MUTANT(snapshot_revokes)) return writers;
+  const InodeId directory(wanted.directory());
+  if (!wanted.only().empty()) {
+    const auto file = names_.Lookup(directory, wanted.only());
+    if (!file) return Fail(file.error());
+    if (*file) AddWriter((*file)->id, &writers);
+    return writers;
+  }
+  if (!taking->search) taking->search = BeginSearch();
+  const auto complete = taking->search->Step(directory);
+  if (!complete) return Fail(complete.error());
+  writers.searching = !*complete;
+  if (writers.searching) return writers;
+  for (const InodeId file : taking->search->found()) AddWriter(file, &writers);
   return writers;
 }
 
@@ -265,10 +302,20 @@ bool SnapshotService::YieldsToWriter(const Writers& writers, const Taking& takin
 }
 
 bool SnapshotService::MayTakeNow(const Writers& writers, const Taking& taking) const {
+  if (writers.searching) return false;
   return writers.to_recover.empty() && writers.to_suspend.empty() && !YieldsToWriter(writers, taking);
 }
 
 Task<Status> SnapshotService::SettleWriters(record::Snapshot wanted, Writers writers, Taking* taking) {
+  if (writers.searching) {
+    taking->ran_out_of_time = env_.Now() >= taking->until;
+    if (taking->ran_out_of_time) {
+      co_return Fail(Error(Code::kWaitingFor, "the search for open files has used up the time for taking the snapshot")
+                         .WithNextStep("try again"));
+    }
+    co_await env_.Sleep(Nanos(0));
+    co_return Status();
+  }
   if (YieldsToWriter(writers, *taking)) {
     co_await env_.Sleep(100ms);
     co_return Status();
@@ -298,7 +345,7 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
     if (admitted->answer) co_return std::move(*admitted->answer);
     // From here to Stage without a co_await: nothing can change in what is taken.
     auto wanted = Wanted(request);
-    const Result<Writers> writers = wanted ? WritersIn(*wanted) : Fail(wanted.error());
+    const Result<Writers> writers = wanted ? WritersIn(*wanted, &taking) : Fail(wanted.error());
     if (!writers) co_return Fail(co_await changes_.Refuse(request.mutation(), writers.error()));
     if (MayTakeNow(*writers, taking)) {
       Batch batch;
@@ -319,7 +366,7 @@ Task<Status> SnapshotService::TakeScheduled(InodeId directory) {
   for (Taking taking{anybody, env_.Now(), env_.Now() + kPatience};;) {
     PICKET_CO_TRY(store_.CheckWritable());
     auto wanted = WantedBySchedule(directory);
-    const Result<Writers> writers = wanted ? WritersIn(*wanted) : Fail(wanted.error());
+    const Result<Writers> writers = wanted ? WritersIn(*wanted, &taking) : Fail(wanted.error());
     if (!writers) co_return Fail(writers.error());
     if (MayTakeNow(*writers, taking)) {
       Batch batch;
@@ -338,7 +385,7 @@ Task<Status> SnapshotService::RemoveScheduled(std::vector<uint64_t> revisions) {
   for (const uint64_t as_of : revisions) {
     PICKET_CO_TRY(NoteSnapshotEvent(names_, &batch, EventKind::kDelete, snapshots.all().at(as_of)));
   }
-  for (const uint64_t as_of : revisions) snapshots.Remove(&batch, as_of);
+  snapshots.Remove(&batch, revisions);
   PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
   co_return Status();
 }
@@ -390,14 +437,13 @@ Result<proto::SnapshotResponse> SnapshotService::Change(const proto::SnapshotReq
     PICKET_TRY(NoteSnapshotEvent(names_, batch, EventKind::kCreate, snapshot));
     snapshots.Rename(batch, *as_of, request.to());
   } else {
-    snapshots.Remove(batch, *as_of);
+    snapshots.Remove(batch, std::span(&*as_of, 1));
   }
   return proto::SnapshotResponse();
 }
 
 Result<proto::SnapshotResponse> SnapshotService::Read(const proto::SnapshotRequest& request) const {
   switch (request.action()) {
-    case proto::SnapshotRequest::LIST: return List(request);
     case proto::SnapshotRequest::LIST_OWN: return ListOwnSnapshots(names_, request);
     case proto::SnapshotRequest::LIST_DIRECTORIES: return ListSnapshottable(names_, request);
     default:
@@ -406,27 +452,44 @@ Result<proto::SnapshotResponse> SnapshotService::Read(const proto::SnapshotReque
   }
 }
 
-Result<proto::SnapshotResponse> SnapshotService::List(const proto::SnapshotRequest& request) const {
-  const auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  std::multimap<std::string, proto::SnapshotInfo> found;
-  for (const auto& [as_of, snapshot] : names_.snapshots().all()) {
-    auto directory = names_.PathOf(InodeId(snapshot.directory()));
-    if (!directory) return Fail(directory.error());
-    if (!*directory) continue;
-    const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
-    if (!subject.IsWithin(at->path) || !IsVisible(names_, request.caller(), subject, at->path)) continue;
-    if (snapshot.only().empty()) {  // its name lies in the directory
-      const auto entry = names_.Get(InodeId(snapshot.directory()));
-      if (!entry) return Fail(entry.error());
-      if (!CheckListing(names_, request.caller(), *entry)) continue;
-    }
-    found.emplace(subject.ToString(), DescribeSnapshot(**directory, snapshot));
+Result<std::optional<Path>> SnapshotService::ListedAt(const record::Snapshot& snapshot, const proto::Caller& caller,
+                                                      const Path& top) const {
+  auto directory = names_.PathOf(InodeId(snapshot.directory()));
+  if (!directory || !*directory) return directory;
+  const Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
+  if (!subject.IsWithin(top) || !IsVisible(names_, caller, subject, top)) return std::nullopt;
+  if (snapshot.only().empty()) {  // its name lies in the directory
+    const auto entry = names_.Get(InodeId(snapshot.directory()));
+    if (!entry) return Fail(entry.error());
+    if (!CheckListing(names_, caller, *entry)) return std::nullopt;
   }
-  if (found.empty()) PICKET_TRY(at->CheckExists());
+  return directory;
+}
+
+Task<Result<proto::SnapshotResponse>> SnapshotService::List(proto::SnapshotRequest request) const {
+  const auto at = CheckAccess(names_, request);
+  if (!at) co_return Fail(at.error());
+  const auto& all = names_.snapshots().all();
+  std::multimap<std::string, proto::SnapshotInfo> found;
+  for (uint64_t after = 0;; co_await env_.Sleep(Nanos(0))) {
+    std::map<std::pair<uint64_t, std::string>, Result<std::optional<Path>>> subjects;
+    auto it = all.upper_bound(after);
+    for (; it != all.end() && subjects.size() < kSubjectsPerStep; after = (it++)->first) {
+      const record::Snapshot& snapshot = it->second;
+      const auto [subject, added] = subjects.try_emplace({snapshot.directory(), snapshot.only()});
+      Result<std::optional<Path>>& directory = subject->second;
+      if (added) directory = ListedAt(snapshot, request.caller(), at->path);
+      if (!directory) co_return Fail(directory.error());
+      if (!*directory) continue;
+      const proto::SnapshotInfo info = DescribeSnapshot(**directory, snapshot);
+      found.emplace(info.path(), info);
+    }
+    if (it == all.end()) break;
+  }
+  if (found.empty()) PICKET_CO_TRY(at->CheckExists());
   proto::SnapshotResponse response;
   for (auto& [subject, info] : found) *response.add_snapshots() = std::move(info);
-  return response;
+  co_return response;
 }
 
 }  // namespace picket

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include "common/env/env.h"
@@ -19,6 +20,7 @@
 #include "master/namespace/changed_names.h"
 #include "master/namespace/namespace.h"
 #include "master/recovery/recovery.h"
+#include "master/service/writer_search.h"
 #include "master/txn/change.h"
 #include "master/write/chunk_suspender.h"
 #include "proto/snapshot.pb.h"
@@ -30,15 +32,7 @@ class SnapshotService {
   using Recover = std::function<Task<Result<Entry>>(Recoverer::Ask)>;
   // Without a suspender, every file with an open chunk is recovered.
   SnapshotService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
-                  Recover recover, ChunkSuspender* suspender = nullptr)
-      : env_(env),
-        store_(store),
-        changes_(changes),
-        names_(names),
-        sessions_(sessions),
-        recover_(std::move(recover)),
-        suspender_(suspender),
-        changed_names_(env, store, names) {}
+                  Recover recover, ChunkSuspender* suspender = nullptr);
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -63,6 +57,7 @@ class SnapshotService {
     std::vector<InodeId> to_suspend;
     std::vector<std::pair<InodeId, uint64_t>> empty_chunks;  // by index; these need nothing more
     bool resuming = false;  // one has not got over the previous snapshot yet
+    bool searching = false;  // the search needs further steps, and nothing is known yet
   };
   // The rounds of taking one snapshot.
   struct Taking {
@@ -71,10 +66,11 @@ class SnapshotService {
     Mono until;
     std::shared_ptr<void> hold = {};
     bool ran_out_of_time = false;
+    std::shared_ptr<WriterSearch> search = {};
   };
   Task<Result<proto::SnapshotResponse>> Create(proto::SnapshotRequest request, Mono deadline);
   bool MayTakeNow(const Writers& writers, const Taking& taking) const;
-  // Lets a writer resume, or recovers or suspends the files.
+  // Lets the search go on or a writer resume, or recovers or suspends the files.
   Task<Status> SettleWriters(record::Snapshot wanted, Writers writers, Taking* taking);
   bool YieldsToWriter(const Writers& writers, const Taking& taking) const;
   Status CheckRoom(const record::Snapshot& wanted, std::string_view path) const;
@@ -82,7 +78,11 @@ class SnapshotService {
   // What is to be taken, checked.
   Result<record::Snapshot> Wanted(const proto::SnapshotRequest& request) const;
   bool MustRecover(const SessionTable::Session& session) const;
-  Result<Writers> WritersIn(const record::Snapshot& wanted) const;
+  bool IsResuming(InodeId file) const { return suspender_ != nullptr && suspender_->IsResuming(file); }
+  std::shared_ptr<WriterSearch> BeginSearch();
+  // Takes one step of the search.
+  Result<Writers> WritersIn(const record::Snapshot& wanted, Taking* taking);
+  void AddWriter(InodeId file, Writers* writers) const;
   // Recovers or suspends the file, unless `*all` is an error already. Stores its failure there.
   Task<> Settle(InodeId file, std::string name, proto::Caller caller, Mono until, Status* all);
   Result<proto::SnapshotResponse> Add(record::Snapshot wanted, const Writers& writers, Batch* batch);
@@ -90,7 +90,10 @@ class SnapshotService {
   Result<uint64_t> FindOwned(const proto::SnapshotRequest& request) const;
   Result<proto::SnapshotResponse> Change(const proto::SnapshotRequest& request, Batch* batch);
   Result<proto::SnapshotResponse> Read(const proto::SnapshotRequest& request) const;
-  Result<proto::SnapshotResponse> List(const proto::SnapshotRequest& request) const;
+  Task<Result<proto::SnapshotResponse>> List(proto::SnapshotRequest request) const;
+  // The path of the snapshot's directory, if a list of `top` includes the snapshot.
+  Result<std::optional<Path>> ListedAt(const record::Snapshot& snapshot, const proto::Caller& caller,
+                                       const Path& top) const;
 
   Env& env_;
   MetaStore& store_;
@@ -101,6 +104,7 @@ class SnapshotService {
   ChunkSuspender* const suspender_;
   ChangeFinder changed_names_;
   ScheduleHandler schedules_;
+  std::vector<std::weak_ptr<WriterSearch>> searches_;
 };
 
 }  // namespace picket

@@ -10,7 +10,7 @@ QuotaUse ChargeTable::UseOf(const Charge& charge) const {
 }
 
 ChargeTable::Rows::const_iterator ChargeTable::Set(const Charge& charge, QuotaUse use) {
-  if (summed_at_ == quotas_.layout_version()) {
+  if (summed_at_ == quotas_.layout_version() && (!unsummed_ || charge < *unsummed_)) {
     QuotaUse more = use;
     more -= UseOf(charge);
     if (const auto charged = QuotasOf(charge)) {
@@ -19,26 +19,49 @@ ChargeTable::Rows::const_iterator ChargeTable::Set(const Charge& charge, QuotaUs
       summed_at_.reset();
     }
   }
-  if (use != QuotaUse()) return rows_.insert_or_assign(charge, use).first;
-  rows_.erase(charge);
+  if (use != QuotaUse()) {
+    const auto [row, added] = rows_.insert_or_assign(charge, use);
+    if (added) {
+      mentioned_.insert(charge.places.begin(), charge.places.end());
+      mentioned_.insert(charge.present);
+    }
+    return row;
+  }
+  if (const auto row = rows_.extract(charge)) {
+    for (const InodeId place : row.key().places) mentioned_.erase(mentioned_.find(place));
+    mentioned_.erase(mentioned_.find(row.key().present));
+  }
   return rows_.end();
 }
 
 void ChargeTable::Clear() {
   rows_.clear();
+  mentioned_.clear();
   summed_at_.reset();
 }
 
-Result<QuotaUse> ChargeTable::Of(InodeId quota) const {
+bool ChargeTable::IsSummed() const { return summed_at_ == quotas_.layout_version() && !unsummed_; }
+
+Status ChargeTable::Step() const {
   if (summed_at_ != quotas_.layout_version()) {
     sums_.clear();
-    for (const auto& [charge, use] : rows_) {
-      const auto charged = QuotasOf(charge);
-      if (!charged) return Fail(charged.error());
-      for (const InodeId id : *charged) sums_[id] += use;
-    }
-    summed_at_ = quotas_.layout_version();
+    unsummed_.emplace();
   }
+  if (!unsummed_) return {};
+  summed_at_.reset();  // in case a read fails
+  auto row = rows_.lower_bound(*unsummed_);
+  for (size_t done = 0; row != rows_.end() && done < kRowsPerStep; ++row, ++done) {
+    const auto charged = QuotasOf(row->first);
+    if (!charged) return Fail(charged.error());
+    for (const InodeId id : *charged) sums_[id] += row->second;
+  }
+  unsummed_ = row == rows_.end() ? std::nullopt : std::optional(row->first);
+  summed_at_ = quotas_.layout_version();
+  return {};
+}
+
+Result<QuotaUse> ChargeTable::Of(InodeId quota) const {
+  while (!IsSummed()) PICKET_TRY(Step());
   const auto sum = sums_.find(quota);
   return sum == sums_.end() ? QuotaUse() : sum->second;
 }

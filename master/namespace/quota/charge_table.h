@@ -36,15 +36,30 @@ class ChargeTable {
   Rows::const_iterator Set(const Charge& charge, QuotaUse use);
   void Clear();
 
-  // Not while a batch is being staged.
+  // Whether a row names the directory. The sums do not depend on where any other one is.
+  bool Mentions(InodeId directory) const { return mentioned_.contains(directory); }
+
+  // Not while a batch is being staged, like Step. Takes all the steps that are left.
   Result<QuotaUse> Of(InodeId quota) const;
+  // Whether that is at most one.
+  bool IsKnown() const { return IsSummed() || rows_.size() <= kRowsPerStep; }
+  // Sums further rows. It begins anew when Quotas::layout_version has changed.
+  Status Step() const;
+  // Before many calls of Set, each of which would otherwise walk up from its places.
+  void ForgetSums() { summed_at_.reset(); }
   Result<std::set<InodeId>> QuotasOf(const Charge& charge) const;
 
+  static constexpr size_t kRowsPerStep = 256;
+
  private:
+  bool IsSummed() const;
+
   const Quotas& quotas_;
   Rows rows_;
+  std::multiset<InodeId> mentioned_;  // the places and `present` of each row
   mutable std::map<InodeId, QuotaUse> sums_;
   mutable std::optional<uint64_t> summed_at_;  // Quotas::layout_version
+  mutable std::optional<Charge> unsummed_;     // the sums lack the rows from this one on
 };
 
 }  // namespace picket

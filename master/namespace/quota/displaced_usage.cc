@@ -71,8 +71,9 @@ Result<bool> DisplacedUsage::IsIncomplete(InodeId top) const {
   std::set<InodeId> places;
   for (const auto& [as_of, snapshot] : names_.snapshots().all()) places.emplace(snapshot.directory());
   for (const auto& [quota, use] : backlog_.held) places.insert(quota);
+  Subtree tree = names_.quotas().SubtreeOf(top);
   for (const InodeId place : places) {
-    if (auto within = names_.quotas().IsWithin(place, top); !within || *within) return within;
+    if (auto within = tree.Contains(place); !within || *within) return within;
   }
   return false;
 }
@@ -112,7 +113,7 @@ void DisplacedUsage::Reread() {
 
 size_t DisplacedUsage::Budget() const {
   if (PICKET_MUTANT(quota_steps)) return SIZE_MAX;
-  return kWorkPerStep / (1 + names_.snapshots().all().size() / 128);
+  return names_.snapshots().StepSize(kWorkPerStep);
 }
 
 Status DisplacedUsage::Refresh() {
@@ -164,7 +165,8 @@ Status DisplacedUsage::ExaminePage(InodeId id, Work* work, size_t* done) {
     work->trees.erase(id);
     return {};
   }
-  const auto rows = store_.Scan(file ? keys::FileChunks(id) : keys::Dentry(id, ""), after, kPage);
+  const size_t page = std::min(kPage, Budget());
+  const auto rows = store_.Scan(file ? keys::FileChunks(id) : keys::Dentry(id, ""), after, page);
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {
     if (file) {
@@ -176,7 +178,7 @@ Status DisplacedUsage::ExaminePage(InodeId id, Work* work, size_t* done) {
     if (!dentry.ParseFromString(row.value)) return Fail(Code::kCorrupt, "a directory entry does not parse");
     work->trees[InodeId(dentry.inode())].clear();
   }
-  if (rows->size() == kPage) {
+  if (rows->size() == page) {
     work->trees[id] = rows->back().key;
   } else {
     work->trees.erase(id);

@@ -56,7 +56,7 @@ class DisplacedUsage {
   void Reread();
 
   static constexpr size_t kPage = 64;          // rows of one scan
-  static constexpr size_t kWorkPerStep = 512;  // rows; fewer if there are many snapshots
+  static constexpr size_t kWorkPerStep = 128;  // rows; fewer if there are many snapshots
 
  private:
   using Item = std::pair<InodeId, uint64_t>;  // with kName, or the index of a chunk plus 1

@@ -7,11 +7,6 @@
 #include "master/store/keys.h"
 
 namespace picket {
-namespace {
-
-constexpr size_t kMaxStale = 1024;  // then they are read although nobody has asked
-
-}  // namespace
 
 QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator+=(const Sum& more) {
   unfinished += more.unfinished;
@@ -30,6 +25,7 @@ QuotaAdjustments::Sum& QuotaAdjustments::Sum::operator-=(const Sum& less) {
 }
 
 Result<QuotaAdjustments::Sum> QuotaAdjustments::Of(InodeId quota) {
+  while (!IsKnown(quota)) PICKET_TRY(Step());
   PICKET_TRY(Refresh());
   const auto found = sums_.find(quota);
   return found == sums_.end() ? Sum() : found->second;
@@ -63,8 +59,9 @@ std::vector<InodeId> QuotaAdjustments::OverwritesIn(InodeId quota) const {
 }
 
 void QuotaAdjustments::NoteBatch(const Batch& batch) {
-  if (valid_ && stale_.size() > kMaxStale && !Refresh()) Invalidate();
-  if (!valid_) {
+  // Although nobody has asked, so that the next use has little to read.
+  if (!next_.all && stale_.size() > kInodesPerStep && !Refresh()) Invalidate();
+  if (next_.all) {
     stale_.clear();
     return;
   }
@@ -76,45 +73,67 @@ void QuotaAdjustments::NoteBatch(const Batch& batch) {
   }
 }
 
-Status QuotaAdjustments::MarkAll() {
+void QuotaAdjustments::Invalidate() {
+  pass_ = {};
+  next_ = {.all = true};
+  stale_.clear();
   parts_.clear();
   sums_.clear();
   total_ = {};
-  const auto mark = [this](std::string_view key, std::string_view) { stale_.emplace(keys::LastNumber(key)); };
-  PICKET_TRY(store_.Scan(keys::kSessions, "", SIZE_MAX, mark));
-  PICKET_TRY(store_.Scan(keys::kPurge, "", kMaxDeleted, mark));
-  valid_ = true;
-  return {};
+}
+
+Status QuotaAdjustments::Step() {
+  if (!pass_.due()) pass_ = std::exchange(next_, {});
+  if (!pass_.due()) return {};
+  const size_t end = pass_.rows + kInodesPerStep;
+  const auto mark = [this](std::string_view key, std::string_view) {
+    stale_.emplace(keys::LastNumber(key));
+    pass_.after = key;
+    ++pass_.rows;
+  };
+  static_assert(keys::kPurge < keys::kSessions, "one cursor serves both tables");
+  if (pass_.rows < kMaxDeleted) PICKET_TRY(store_.Scan(keys::kPurge, std::string(pass_.after), kInodesPerStep, mark));
+  PICKET_TRY(store_.Scan(keys::kSessions, std::string(pass_.after), end - pass_.rows, mark));
+  if (pass_.rows < end) pass_ = {};
+  return Refresh();
+}
+
+void QuotaAdjustments::AddToSums(const Part& part, const Sum& more) {
+  const auto add = [this](InodeId quota, const Sum& sum) {
+    if ((sums_[quota] += sum) == Sum()) sums_.erase(quota);
+  };
+  Sum open;
+  open.open_bytes = more.open_bytes;
+  for (const InodeId quota : part.quotas) add(quota, more);
+  for (const InodeId quota : part.trash_of) add(quota, open);
+  total_ += more;
 }
 
 Status QuotaAdjustments::Refresh() {
-  if (!valid_) PICKET_TRY(MarkAll());
+  std::map<InodeId, Quotas::Chain> chains;  // the files of a directory share theirs
   for (; !stale_.empty(); stale_.erase(stale_.begin())) {
     const InodeId id = *stale_.begin();
-    if (const auto old = parts_.extract(id)) {
-      for (const InodeId quota : old.mapped().quotas) sums_[quota] -= old.mapped().sum;
-      for (const InodeId quota : old.mapped().trash_of) sums_[quota].open_bytes -= old.mapped().sum.open_bytes;
-      total_ -= old.mapped().sum;
-    }
-    const auto sum = Read(id);
+    if (const auto old = parts_.extract(id)) AddToSums(old.mapped(), Sum() -= old.mapped().sum);
+    const auto entry = names_.Get(id);
+    if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    if (!entry || id == kRootInode) continue;
+    const auto sum = Read(id, entry->inode);
     if (!sum) return Fail(sum.error());
     if (*sum == Sum()) continue;
-    auto chain = names_.quotas().ChainOf(id);
-    if (!chain) return Fail(chain.error());
-    for (const InodeId quota : chain->use) sums_[quota] += *sum;
-    for (const InodeId quota : chain->trash) sums_[quota].open_bytes += sum->open_bytes;
-    total_ += *sum;
-    parts_[id] = {std::move(chain->use), std::move(chain->trash), *sum};
+    const InodeId from = entry->is_file() && !entry->inode.released() ? InodeId(Quotas::NextOf(entry->inode)) : id;
+    if (!chains.contains(from)) {
+      auto chain = names_.quotas().ChainOf(from);
+      if (!chain) return Fail(chain.error());
+      chains[from] = std::move(*chain);
+    }
+    const Quotas::Chain& chain = chains.at(from);
+    AddToSums(parts_[id] = {chain.use, chain.trash, *sum}, *sum);
   }
   return {};
 }
 
-Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id) const {
+Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id, const record::Inode& inode) const {
   Sum sum;
-  const auto row = store_.GetAs<record::Inode>(keys::Inode(id));
-  if (!row) return Fail(row.error());
-  if (!*row || id == kRootInode) return sum;
-  const record::Inode& inode = **row;
   if (Namespace::IsDetached(inode)) {
     if (inode.charged() != 0 && total_.purging < kMaxDeleted) sum.purging = 1;
     return sum;

@@ -185,18 +185,20 @@ Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, u
 
 Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
                                  QuotaUse* counted) const {
-  const auto any_within = [this](const std::set<InodeId>& ids, InodeId directory) -> Result<bool> {
+  const auto any_within = [](const std::set<InodeId>& ids, Subtree* subtree) -> Result<bool> {
     for (const InodeId id : ids) {
-      if (auto within = quotas_.IsWithin(id, directory); !within || *within) return within;
+      if (auto within = subtree->Contains(id); !within || *within) return within;
     }
     return false;
   };
+  Subtree limited = quotas_.SubtreeOf(quota);
+  Subtree moved = quotas_.SubtreeOf(top.id);
   const auto add = [&](const ChargeTable::Rows& rows) -> Status {
     for (const auto& [charge, use] : rows) {
-      const auto present = quotas_.IsWithin(charge.present, quota);
-      const auto moves = quotas_.IsWithin(charge.present, top.id);
-      const auto charged = any_within(charge.places, quota);
-      const auto carried = any_within(charge.places, top.id);
+      const auto present = limited.Contains(charge.present);
+      const auto moves = moved.Contains(charge.present);
+      const auto charged = any_within(charge.places, &limited);
+      const auto carried = any_within(charge.places, &moved);
       for (const auto* read : {&present, &moves, &charged, &carried}) PICKET_TRY(*read);
       if (*present) continue;
       const auto share = tree.displaced.find(charge);
@@ -219,6 +221,7 @@ Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, Ino
     error.retry_after_ms = kReclaimRetryMs;
     return Fail(std::move(error).WithNextStep("try again"));
   }
+  if (!tree.has_places) return add(tree.displaced);
   PICKET_TRY(add(names_.retained().all()));
   return add(quotas_.displaced().table().rows());
 }

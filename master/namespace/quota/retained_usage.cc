@@ -21,15 +21,26 @@ RetainedUsage::RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapsho
     : env_(env), store_(store), quotas_(quotas), snapshots_(snapshots), table_(quotas) {
   store_.AddHook(BatchHook::kRetainedUsage, [this](Batch* batch) { Account(batch); });
   store_.OnFailure([this] {
-    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "usage of snapshots: {}", loaded.error().ToString());
+    std::string after;
+    Status loaded = LoadPage(&after);
+    while (loaded && !after.empty()) loaded = LoadPage(&after);
+    if (!loaded) PICKET_LOG(env_, kError, "usage of snapshots: {}", loaded.error().ToString());
   });
 }
 
-Status RetainedUsage::Load() {
+Task<Status> RetainedUsage::Load() {
+  for (std::string after;; co_await env_.Sleep(Nanos(0))) {
+    PICKET_CO_TRY(LoadPage(&after));
+    if (after.empty()) co_return Status();
+  }
+}
+
+Status RetainedUsage::LoadPage(std::string* after) {
   recount_.reset();
-  const auto rows = store_.Scan(keys::Counter(keys::kRetained), "", SIZE_MAX);
+  const auto rows = store_.Scan(keys::Counter(keys::kRetained), *after, Quotas::kLoadedAtOnce);
   if (!rows) return Fail(rows.error());
-  table_.Clear();
+  if (after->empty()) table_.Clear();
+  *after = rows->size() == Quotas::kLoadedAtOnce ? rows->back().key : "";
   for (const MetaRow& row : *rows) {
     record::Quota use;
     if (!use.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the usage of snapshots does not parse");
@@ -39,7 +50,7 @@ Status RetainedUsage::Load() {
     }
     table_.Set(charge, {use.names(), use.bytes()});
   }
-  RequestRecount();
+  if (after->empty()) RequestRecount();
   return {};
 }
 
@@ -78,12 +89,10 @@ Result<std::set<InodeId>> RetainedUsage::PlacesOf(std::string_view key) const {
 Result<uint64_t> RetainedUsage::ShownBytes(InodeId file, uint64_t stored_bytes, InodeId quota) const {
   const auto rows = store_.Scan(keys::FileChunks(file), "", kMaxChunksExamined);
   if (!rows) return Fail(rows.error());
-  for (const MetaRow& row : *rows) {
-    auto places = PlacesOf(row.key);
-    if (!places) return Fail(places.error());
-    const auto charged = table_.QuotasOf({std::move(*places)});
-    if (!charged) return Fail(charged.error());
-    if (charged->contains(quota)) continue;
+  for (std::map<uint64_t, bool> known; const MetaRow& row : *rows) {
+    const auto shown = IsChunkShownIn(row.key, quota, &known);
+    if (!shown) return Fail(shown.error());
+    if (*shown) continue;
     const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(row.value))));
     if (!chunk) return Fail(chunk.error());
     if (*chunk) stored_bytes -= std::min(stored_bytes, (*chunk)->length());
@@ -98,6 +107,16 @@ Result<bool> RetainedUsage::IsShownIn(std::string_view key, InodeId quota) const
   const auto charged = table_.QuotasOf({std::move(*places)});
   if (!charged) return Fail(charged.error());
   return charged->contains(quota);
+}
+
+Result<bool> RetainedUsage::IsChunkShownIn(std::string_view key, InodeId quota, std::map<uint64_t, bool>* known) const {
+  if (snapshots_.all().empty()) return false;
+  const auto image = snapshots_.NewestImage(key);
+  if (!image) return Fail(image.error());
+  if (const auto found = known->find(*image); found != known->end()) return found->second;
+  auto shown = IsShownIn(key, quota);
+  if (shown) known->emplace(*image, *shown);
+  return shown;
 }
 
 Result<uint64_t> RetainedUsage::BytesOf(std::string_view place) const {
@@ -122,8 +141,8 @@ Result<uint64_t> RetainedUsage::UnretainedBytes(InodeId file, std::optional<uint
       store_.Scan(keys::FileChunks(file), index ? keys::FileChunk(file, *index) : "", kMaxChunksExamined);
   if (!places) return Fail(places.error());
   uint64_t sum = 0;
-  for (const MetaRow& place : *places) {
-    const auto shown = IsShownIn(place.key, quota);
+  for (std::map<uint64_t, bool> known; const MetaRow& place : *places) {
+    const auto shown = IsChunkShownIn(place.key, quota, &known);
     if (!shown) return Fail(shown.error());
     if (*shown) continue;
     const auto bytes = BytesOf(place.value);
@@ -256,9 +275,9 @@ void RetainedUsage::FinishRecount(Batch* batch) {
   Table counted = std::move(recount_->table);
   recount_.reset();
   for (const auto& [charge, use] : all()) counted.try_emplace(charge);
-  for (const auto& [charge, use] : counted) {
-    if (table_.UseOf(charge) != use) Store(batch, charge, use);
-  }
+  std::erase_if(counted, [this](const auto& row) { return table_.UseOf(row.first) == row.second; });
+  if (counted.size() > ChargeTable::kRowsPerStep) table_.ForgetSums();
+  for (const auto& [charge, use] : counted) Store(batch, charge, use);
 }
 
 }  // namespace picket

@@ -26,7 +26,7 @@ class RetainedUsage {
 
   RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapshots& snapshots);
   // After those of `quotas` and `snapshots`.
-  Status Load();
+  Task<Status> Load();
 
   const Table& all() const { return table_.rows(); }
   const ChargeTable& table() const { return table_; }
@@ -67,10 +67,14 @@ class RetainedUsage {
     std::string last_inode;  // an inode counts once, however many images it has
   };
 
+  // Begins anew if `*after` is empty, and leaves it empty at the end.
+  Status LoadPage(std::string* after);
   void Account(Batch* batch);
   Status AccountRow(const std::string& key, Table* added);
   // Whether a snapshot shows the present row at a place that the quota covers.
   Result<bool> IsShownIn(std::string_view key, InodeId quota) const;
+  // The same for the chunks of one file, whose answer depends only on their newest image. `known` keeps it by that.
+  Result<bool> IsChunkShownIn(std::string_view key, InodeId quota, std::map<uint64_t, bool>* known) const;
   // `place` is the value of a row of keys::kFileChunks.
   Result<uint64_t> BytesOf(std::string_view place) const;
   void Store(Batch* batch, const Charge& charge, QuotaUse use);
