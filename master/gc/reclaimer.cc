@@ -118,7 +118,7 @@ Task<Result<bool>> Reclaimer::Step() {
   if (queued->empty()) co_return false;
   Batch batch;
   std::vector<Part> parts;
-  size_t left = kMaxPartsPerStep;
+  size_t left = names_.snapshots().StepSize(kMaxPartsPerStep);
   for (const MetaRow& row : *queued) {
     if (left == 0) break;
     auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));

@@ -363,7 +363,7 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
     }
   }
   for (size_t looked = 1;; ++looked) {
-    auto item = walk.Next();
+    auto item = co_await walk.NextInSteps();
     if (!item) co_return Fail(item.error());
     if (!*item) break;
     auto whole = co_await LookAtItem(page, &walk, std::move(**item), /*is_top=*/!resume && looked == 1);

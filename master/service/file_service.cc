@@ -27,6 +27,10 @@ Result<RpcReply> ToReply(Result<std::string> answer) {
   return RpcReply(std::move(*answer), Payload());
 }
 
+size_t PageSizeOf(const proto::ListRequest& request) {
+  return request.limit() == 0 ? FileService::kListPage : std::min<size_t>(request.limit(), FileService::kListPage);
+}
+
 Status CheckFew(int names) {
   if (names <= FileService::kMostNames) return {};
   return Fail(Code::kInvalidArgument, fmt::format("{} names in one request; the limit is {}", names, FileService::kMostNames));
@@ -187,6 +191,11 @@ void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService
     Request& request = rpc.As<typename proto::Messages<method>::Request>();
     if constexpr (method == proto::STAT || method == proto::ACCESS) {
       if (store_.ReadsAreSlow()) return env_.Spawn(ReadLater(std::move(request), std::move(responder), read));
+    }
+    if constexpr (method == proto::LIST) {
+      if (request.path().contains(kSnapshotsName)) {
+        return env_.Spawn(ListInSteps(std::move(request), std::move(responder)));
+      }
     }
     if constexpr (method == proto::RENEW) {
       if (request.sessions_size() > kRenewalStep)
@@ -540,7 +549,7 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
     *response.add_entries() = statuses_.Of(*entry);
     return Serialized(std::move(response));
   }
-  const size_t limit = request.limit() == 0 ? kListPage : std::min<size_t>(request.limit(), kListPage);
+  const size_t limit = PageSizeOf(request);
   if (entry->as_of == kNow && !entry->snapshots) {
     std::string entries;
     auto more = statuses_.AppendEntries(entry->id, request.start_after(), limit,
@@ -549,8 +558,23 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
     response.set_more(*more);
     return Serialized(std::move(response), std::move(entries));
   }
-  auto entries = names_.List(*entry, request.start_after(), limit + 1);
+  return ListOf(names_.List(*entry, request.start_after(), limit + 1), limit);
+}
+
+Task<> FileService::ListInSteps(proto::ListRequest request, Responder responder) {
+  const auto entry = TargetOf(CheckAccess(names_, request));
+  if (!entry || entry->is_file() || entry->as_of == kNow) {
+    AnswerRead(List(request), std::move(responder));
+    co_return;
+  }
+  const size_t limit = PageSizeOf(request);
+  auto entries = co_await names_.ListInSteps(*entry, request.start_after(), limit + 1);
+  AnswerRead(ListOf(std::move(entries), limit), std::move(responder));
+}
+
+Result<std::string> FileService::ListOf(Result<std::vector<Entry>> entries, size_t limit) {
   if (!entries) return Fail(entries.error());
+  proto::ListResponse response;
   response.set_more(entries->size() > limit);
   if (response.more()) entries->resize(limit);
   for (const Entry& child : *entries) *response.add_entries() = statuses_.Of(child);

@@ -101,6 +101,10 @@ class FileService {
   Status AppendStatus(const proto::StatRequest& request, int number, std::string* message);
   Result<std::string> Access(const proto::AccessRequest& request);
   Result<std::string> List(const proto::ListRequest& request);
+  // For a path that may be in a snapshot, where any number of newer names has to be passed over.
+  Task<> ListInSteps(proto::ListRequest request, Responder responder);
+  // `entries`: one more than `limit`, if there are so many.
+  Result<std::string> ListOf(Result<std::vector<Entry>> entries, size_t limit);
   Result<std::string> Renew(const proto::RenewRequest& request);
   // With the revision of what was read. `fields` are more of them, serialised: bytes of a message may be joined.
   template <class Response>
