@@ -93,6 +93,8 @@ class LocationMap {
   // Rises whenever a replica comes, goes or changes.
   uint64_t changes() const { return changes_; }
   Attention& attention() { return attention_; }
+  // Chunks that have replicas and no record, as far as repair has noticed. For the stale collector.
+  Attention& orphans() { return orphans_; }
 
  private:
   // A session of a server, of which there are entries.
@@ -134,6 +136,7 @@ class LocationMap {
   // Deleted, and not yet told by their servers: as many as one heartbeat tells.
   std::map<std::pair<ServerId, ChunkId>, InstanceId> deleted_;
   Attention attention_;
+  Attention orphans_;
 };
 
 }  // namespace picket

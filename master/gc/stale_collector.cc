@@ -21,10 +21,18 @@ Task<> StaleCollector::Run(BackgroundTasks::Reporter reporter) {
 
 Task<Status> StaleCollector::Pass() {
   std::set<ChunkId> ordered;
+  ChunkId unused;
+  PICKET_CO_TRY(co_await Walk([this](ChunkId) { return TakeOrphans(); }, &unused, &ordered));
   PICKET_CO_TRY(co_await Walk([this](ChunkId after) { return NextSuspects(after); }, &suspects_after_, &ordered));
   PICKET_CO_TRY(co_await Walk([this](ChunkId after) { return locations_.NextIrregular(after, kStep); },
                               &irregular_after_, &ordered));
   co_return co_await Walk([this](ChunkId after) { return locations_.Next(after, kStep); }, &after_, &ordered);
+}
+
+std::vector<ChunkId> StaleCollector::TakeOrphans() {
+  std::vector<ChunkId> chunks;
+  for (const auto& [chunk, blocks_client] : locations_.orphans().Take(kStep)) chunks.push_back(chunk);
+  return chunks;
 }
 
 std::vector<ChunkId> StaleCollector::NextSuspects(ChunkId after) const {

@@ -55,8 +55,9 @@ class StaleCollector {
 
   // Runs as long as the master may delete.
   Task<> Run(BackgroundTasks::Reporter reporter = {});
-  // Looks at the known suspects, then at chunks whose replicas differ, then at all. Each of these walks goes on from
-  // where it ended before, for at most kMaxPerPass chunks, or until steps that found nothing have taken kFruitlessTime.
+  // Looks at the orphans that repair has met, at the known suspects, at chunks whose replicas differ, and at all.
+  // Each of these walks goes on from where it ended before, for at most kMaxPerPass chunks, or until steps that found
+  // nothing have taken kFruitlessTime.
   Task<Status> Pass();
 
   static constexpr size_t kStep = 256;             // chunks looked at between two turns
@@ -78,6 +79,7 @@ class StaleCollector {
   Worth Judge(const record::Chunk* record, Replica replica) const;
   // `next` returns up to kStep chunks above the given one. `ordered`: the chunks that this pass has dealt with.
   Task<Status> Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after, std::set<ChunkId>* ordered);
+  std::vector<ChunkId> TakeOrphans();
   std::vector<ChunkId> NextSuspects(ChunkId after) const;
   // Suspects that cannot be deleted get only half of the table, so that they never keep the others out.
   bool HasPlace(bool known, bool stuck) const;

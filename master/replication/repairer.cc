@@ -217,6 +217,7 @@ Task<Status> Repairer::PassOn() {
 Status Repairer::Look(ChunkId chunk, const RepairServers& servers, bool blocks_client) {
   auto owner = view_.chunks().OwnerOf(chunk);
   if (!owner) return Fail(owner.error());
+  if (!*owner && !locations_.Of(chunk).empty()) locations_.orphans().Add(chunk);
   const ChunkRow row = std::move(*owner).value_or(ChunkRow{chunk, {}});
   LookAt(row.id, row.record, servers, blocks_client);
   return {};

@@ -185,7 +185,7 @@ class GroupShortReports : public GroupTakeover {
     const auto reply = Ask(master(), proto::CLUSTER_REPORT, request);
     proto::ClusterReportResponse report;
     EXPECT_TRUE(reply && report.ParseFromString(reply->body));
-    return (3 * report.chunks()) - report.chunks_under_goal();
+    return (3 * report.chunk_count()) - report.chunks_under_goal();
   }
 };
 
