@@ -100,7 +100,8 @@ Status QuotaAdjustments::Step() {
 
 void QuotaAdjustments::AddToSums(const Part& part, const Sum& more) {
   const auto add = [this](InodeId quota, const Sum& sum) {
-    if ((sums_[quota] += sum) == Sum()) sums_.erase(quota);
+    const Sum total = sums_[quota] += sum;
+    if (total == Sum()) sums_.erase(quota);
   };
   Sum open;
   open.open_bytes = more.open_bytes;

@@ -1,5 +1,5 @@
-// One small replica in the put log (docs/formats/chunkserver.md), one disk operation at a time. Its marks are raised, it
-// is reopened, deleted and forgotten, while its segment is indexed and compacted. The process is killed or the power
+// One small replica in the put log (docs/formats/chunkserver.md), one disk operation at a time. Its marks are raised,
+// it is reopened, deleted and forgotten, while its segment is indexed and compacted. The process is killed or the power
 // fails at any step, any number of times.
 //
 // Checked at every start:

@@ -33,9 +33,8 @@ class RecoveryInShortSteps : public RecoveryTest {
   // Stops the master.
   MetaStore& OpenStore() {
     master_node.Crash(sim::Node::Death::kProcess);
-    master_node.Start([](Env& env) {
-      return std::make_unique<sim::Running<MetaStore>>(env, MetaStore::Options{"m/meta", 1 << 20});
-    });
+    master_node.Start(
+        [](Env& env) { return std::make_unique<sim::Running<MetaStore>>(env, MetaStore::Options{"m/meta", 1 << 20}); });
     MetaStore& store = *master_node.As<MetaStore>();
     EXPECT_TRUE(sim::RunTask(world, master_node, store.Open()).value());
     return store;
