@@ -404,7 +404,7 @@ struct Master::Parts {
         server(env),
         peers(env, security, server, ServerKind::kMaster),
         callers(env, security, principals, secret, server),
-        census(env, store, chunks, servers, health),
+        census(env, store, chunks, servers, safe_mode, health),
         restore(env, {store, serving, secret, advertised, names, sessions, attachments, servers, known, adopt, census}),
         server_admin(env, Changes(store, answers, serving), store, servers, known, duties, departures, repair_view,
                      repairer, census, AdminOptions(o)),

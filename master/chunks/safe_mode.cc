@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cmath>
-#include <unordered_map>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -138,10 +138,10 @@ void SafeMode::ForceExit(Batch* batch) {
 Task<Result<SafeModeCount>> SafeMode::Count() {
   SafeModeCount count;
   ChunkId after;
-  std::unordered_map<ServerId, ServerAvailability> known;
+  boost::unordered_flat_map<uint64_t, ServerAvailability> known;
   Mono known_since = env_.Now();
   const std::function<ServerAvailability(ServerId)> availability = [&](ServerId id) {
-    const auto [entry, is_new] = known.try_emplace(id);
+    const auto [entry, is_new] = known.try_emplace(id.value);
     if (is_new) entry->second = view_.AvailabilityOf(id);
     return entry->second;
   };

@@ -98,6 +98,7 @@ class SafeMode {
 
   // The last whole one of this start; null: none is finished yet.
   const SafeModeCount* count() const { return count_ ? &*count_ : nullptr; }
+  bool first_count_runs() const { return starting_ && !count_ && !store_.failed(); }
   const Options& options() const { return options_; }
   // Until the start ends; 0 unless enough are reported.
   Nanos extension_left() const;

@@ -201,7 +201,8 @@ Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::Walk(std::optional
     if (!co_await Pause(begun, until)) co_return std::optional<Counts>();
     if (until || last_) continue;
     // The first count would call the chunks of servers that are still reporting missing, and stand for minutes.
-    while (reports_.Update()) co_await env_.Sleep(kReportPause);
+    // Safe mode's own count goes first, because repair waits for it.
+    while (reports_.Update() || safe_mode_.first_count_runs()) co_await env_.Sleep(kReportPause);
     if (std::exchange(finished, reports_.finished()) != reports_.finished()) {
       begun_ = env_.Now();
       counts = NewCounts();

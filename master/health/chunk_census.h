@@ -12,6 +12,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/chunks/chunk_table.h"
+#include "master/chunks/safe_mode.h"
 #include "master/coding/data_changes.h"
 #include "master/health/health_view.h"
 #include "master/servers/report_progress.h"
@@ -77,8 +78,14 @@ class ChunkCensus {
   };
 
   ChunkCensus(Env& env, MetaStore& store, const ChunkTable& chunks, const ServerTable& servers,
-              const HealthView& health)
-      : env_(env), changes_(store), chunks_(chunks), health_(health), reports_(env, servers), ended_(env) {}
+              const SafeMode& safe_mode, const HealthView& health)
+      : env_(env),
+        changes_(store),
+        chunks_(chunks),
+        safe_mode_(safe_mode),
+        health_(health),
+        reports_(env, servers),
+        ended_(env) {}
 
   // The last whole count; the very first one is waited for, as long as `patience`. Nothing: it takes longer, or the
   // disk fails.
@@ -119,6 +126,7 @@ class ChunkCensus {
   Env& env_;
   DataChanges changes_;
   const ChunkTable& chunks_;
+  const SafeMode& safe_mode_;
   const HealthView& health_;
   ReportProgress reports_;
   std::optional<Counts> last_;

@@ -4,13 +4,13 @@
 #pragma once
 
 #include <algorithm>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <unordered_map>
 #include <vector>
 
 #include "common/base/error.h"
@@ -190,7 +190,8 @@ class ServerTable {
   Mono last_contact_;  // with whomever
   Mono hears_since_;
   std::map<ServerId, Server> servers_;
-  std::unordered_map<ServerId, Server*> by_id_;  // the same; every replica that is judged needs its server
+  // The same; every replica that is judged needs its server.
+  boost::unordered_flat_map<ServerId, Server*, std::hash<ServerId>> by_id_;
   std::map<ServerId, Duty> duties_;
   std::map<ServerId, Site> recorded_sites_;
   WriteLoad writes_;
