@@ -276,7 +276,15 @@ Task<> RpcServer::State::Accept(std::shared_ptr<State> self) {
 }
 
 Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std::shared_ptr<Responder::Conn> conn) {
+  // Frames that have arrived together are received without a suspension, and ordered handlers run right here.
+  constexpr Nanos kWorkBetweenYields = 5ms;
+  Nanos worked{};
   while (!conn->closed) {
+    if (worked >= kWorkBetweenYields) {
+      worked = {};
+      co_await self->env.Sleep(0ns);
+      continue;
+    }
     if (conn->Full()) {
       co_await conn->room.Wait();
       continue;
@@ -290,10 +298,12 @@ Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std
       if (frame.error().code == Code::kCorrupt) self->WarnClosed(*conn, frame.error().message);
       break;
     }
+    const Mono begun = self->env.Now();
     if (!Dispatch(self, conn, std::move(*frame))) {
       self->WarnClosed(*conn, "it sent a frame that is not a request");
       break;
     }
+    worked += self->env.Now() - begun;
   }
   conn->Close();
   self->conns.erase(number);

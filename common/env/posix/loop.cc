@@ -6,6 +6,7 @@
 #include <boost/asio/post.hpp>
 
 #include <iterator>
+#include <optional>
 #include <system_error>
 
 #include "common/base/check.h"
@@ -15,6 +16,7 @@ namespace {
 
 // Longer turns save system calls, shorter ones let peers begin while this side still works.
 constexpr size_t kFunctionsPerTurn = 128;
+constexpr Nanos kTimePerTurn = 5ms;  // so many functions can take long together, and timers and sockets wait meanwhile
 
 thread_local const Loop* running = nullptr;  // by this thread
 
@@ -53,10 +55,13 @@ void Loop::TakeForeign() {
 }
 
 void Loop::RunReady() {
+  std::optional<Mono> end;  // counted from the second function, so that a lone one does not pay for the clock
   for (size_t left = kFunctionsPerTurn; left > 0 && !ready_.empty() && !stopped_; --left) {
     Fn fn = std::move(ready_.front());
     ready_.pop_front();
+    if (!end && left < kFunctionsPerTurn) end = Now() + kTimePerTurn;
     fn();
+    if (end && Now() >= *end) return;
   }
 }
 
