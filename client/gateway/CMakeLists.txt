@@ -31,7 +31,7 @@ file(GLOB_RECURSE gateway_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER gateway_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_gateway
   SOURCES ${gateway_sources}
-  COLD_FOLDERS . base/kerberos web/auth console web
+  COLD_FOLDERS . auth/kerberos console http webhdfs
   LINK picket_audit picket_client_core picket_console_assets picket_hadoop_proto picket_identity picket_metrics OpenSSL::Crypto
        Boost::headers isal fmt::fmt)
 

@@ -9,7 +9,7 @@
 #include "client/gateway/console/console.h"
 #include "client/gateway/hdfs/data_port.h"
 #include "client/gateway/hdfs/rpc_port.h"
-#include "client/gateway/web/http_port.h"
+#include "client/gateway/http/http_port.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"
 #include "common/security/security_metrics.h"

@@ -7,7 +7,7 @@
 #include <array>
 #include <memory>
 
-#include "client/gateway/base/kerberos/own_principal.h"
+#include "client/gateway/auth/kerberos/own_principal.h"
 #include "client/gateway/gateway.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/http_server.h"

@@ -1,9 +1,9 @@
 // What HDFS and WebHDFS clients send to a gateway.
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/wire.h"
-#include "client/gateway/web/conditions.h"
-#include "client/gateway/web/http_port.h"
-#include "client/gateway/web/json.h"
+#include "client/gateway/http/conditions.h"
+#include "client/gateway/http/http_port.h"
+#include "client/gateway/webhdfs/json.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
 #include "tests/fuzz/target.h"

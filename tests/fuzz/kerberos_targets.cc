@@ -1,6 +1,6 @@
 // Kerberos principals with their rules, and the credentials of a WebHDFS request.
-#include "client/gateway/base/kerberos/name_rules.h"
-#include "client/gateway/web/auth/web_credential.h"
+#include "client/gateway/auth/kerberos/name_rules.h"
+#include "client/gateway/webhdfs/web_credential.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
 #include "tests/fuzz/target.h"

@@ -7,7 +7,7 @@
 #include <cctype>
 #include <map>
 
-#include "client/gateway/base/checksums.h"
+#include "client/gateway/hadoop/checksums.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
 #include "common/identity/cluster_secret.h"

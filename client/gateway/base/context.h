@@ -13,11 +13,11 @@
 
 #include "client/core/file_system.h"
 #include "client/gateway/base/admission.h"
-#include "client/gateway/base/loops/unconfirmed_reads.h"
 #include "client/gateway/base/options.h"
 #include "client/gateway/base/refusal_log.h"
 #include "client/gateway/base/roster.h"
 #include "client/gateway/base/users.h"
+#include "client/gateway/hdfs/unconfirmed_reads.h"
 
 namespace picket::gateway {
 

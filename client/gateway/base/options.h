@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/gateway/base/kerberos/name_rules.h"
+#include "client/gateway/auth/kerberos/name_rules.h"
 #include "client/gateway/base/protection.h"
 #include "common/env/gss.h"
 #include "common/env/net.h"

@@ -6,10 +6,10 @@
 
 #include "client/gateway/console/assets.h"
 #include "client/gateway/console/queries.h"
-#include "client/gateway/web/auth/web_caller.h"
-#include "client/gateway/web/http_port.h"
-#include "client/gateway/web/json.h"
-#include "client/gateway/web/web_call.h"
+#include "client/gateway/http/http_port.h"
+#include "client/gateway/webhdfs/json.h"
+#include "client/gateway/webhdfs/web_call.h"
+#include "client/gateway/webhdfs/web_caller.h"
 
 namespace picket::gateway {
 namespace {

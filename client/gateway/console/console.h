@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "client/gateway/base/context.h"
-#include "client/gateway/web/exchange.h"
-#include "client/gateway/web/url.h"
+#include "client/gateway/http/exchange.h"
+#include "client/gateway/http/url.h"
 
 namespace picket::gateway {
 

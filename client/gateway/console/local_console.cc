@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "client/gateway/base/actor.h"
 #include "client/gateway/console/queries.h"
-#include "client/gateway/web/http_port.h"
+#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/http/http_port.h"
 #include "common/base/hex.h"
 #include "common/identity/cluster_secret.h"
 

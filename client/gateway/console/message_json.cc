@@ -5,7 +5,7 @@
 
 #include <cmath>
 
-#include "client/gateway/web/json.h"
+#include "client/gateway/webhdfs/json.h"
 #include "common/base/ids.h"
 #include "common/base/printable.h"
 

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "client/core/snapshot_calls.h"
-#include "client/gateway/base/actor.h"
 #include "client/gateway/console/message_json.h"
+#include "client/gateway/hadoop/actor.h"
 #include "common/base/printable.h"
 #include "proto/cluster_status.pb.h"
 #include "proto/disks.pb.h"

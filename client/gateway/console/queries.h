@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/core/file_system.h"
-#include "client/gateway/web/url.h"
+#include "client/gateway/http/url.h"
 
 namespace picket::gateway {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "client/gateway/base/actor.h"
+#include "client/gateway/hadoop/actor.h"
 
 namespace picket::gateway {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <string_view>
 
-#include "client/gateway/base/actor.h"
+#include "client/gateway/hadoop/actor.h"
 #include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {

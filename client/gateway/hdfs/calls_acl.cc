@@ -1,8 +1,8 @@
 // The calls that read and change ACLs.
 #include <utility>
 
-#include "client/gateway/base/acls.h"
-#include "client/gateway/base/operations.h"
+#include "client/gateway/hadoop/acls.h"
+#include "client/gateway/hadoop/operations.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <array>
 
-#include "client/gateway/base/checksums.h"
-#include "client/gateway/base/operations.h"
+#include "client/gateway/hadoop/checksums.h"
+#include "client/gateway/hadoop/operations.h"
 #include "client/gateway/hdfs/calls.h"
 #include "common/base/hex.h"
 #include "proto/fsck.pb.h"

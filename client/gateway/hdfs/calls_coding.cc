@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/gateway/base/coding.h"
+#include "client/gateway/hadoop/coding.h"
 #include "client/gateway/hdfs/calls.h"
 
 namespace picket::gateway {

@@ -1,6 +1,6 @@
 // The calls that change names and attributes, or read attributes.
-#include "client/gateway/base/java_exception.h"
-#include "client/gateway/base/operations.h"
+#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/hadoop/operations.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 

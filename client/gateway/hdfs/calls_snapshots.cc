@@ -2,7 +2,7 @@
 #include <array>
 
 #include "client/core/snapshot_calls.h"
-#include "client/gateway/base/snapshots.h"
+#include "client/gateway/hadoop/snapshots.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 

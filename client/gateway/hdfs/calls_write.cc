@@ -4,9 +4,9 @@
 #include <set>
 
 #include "client/core/streams.h"
-#include "client/gateway/base/coding.h"
-#include "client/gateway/base/java_exception.h"
-#include "client/gateway/base/operations.h"
+#include "client/gateway/hadoop/coding.h"
+#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/hadoop/operations.h"
 #include "client/gateway/hdfs/block_forwarder.h"
 #include "client/gateway/hdfs/block_size.h"
 #include "client/gateway/hdfs/calls.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "client/gateway/base/java_exception.h"
 #include "client/gateway/base/range_reader.h"
+#include "client/gateway/hadoop/java_exception.h"
 #include "client/gateway/hdfs/block_receiver.h"
 #include "client/gateway/hdfs/block_relay.h"
 #include "client/gateway/hdfs/mapping.h"

@@ -7,7 +7,7 @@
 #include <array>
 
 #include "client/core/links.h"
-#include "client/gateway/base/operations.h"
+#include "client/gateway/hadoop/operations.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/printable.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/gateway/base/checksums.h"
+#include "client/gateway/hadoop/checksums.h"
 #include "common/base/error.h"
 #include "proto/hdfs/hadoop.pb.h"
 

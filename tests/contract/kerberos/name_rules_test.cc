@@ -1,5 +1,5 @@
 // auth_to_local and the gateway's own principal. The test fault_java_kerberos checks name_rules.json against Hadoop.
-#include "client/gateway/base/kerberos/name_rules.h"
+#include "client/gateway/auth/kerberos/name_rules.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "client/gateway/base/kerberos/own_principal.h"
+#include "client/gateway/auth/kerberos/own_principal.h"
 
 namespace picket::gateway {
 namespace {

@@ -1,5 +1,5 @@
 // Which credential of a WebHDFS request counts (I293).
-#include "client/gateway/web/auth/web_credential.h"
+#include "client/gateway/webhdfs/web_credential.h"
 
 #include <gtest/gtest.h>
 

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "client/gateway/auth/authenticator.h"
-#include "client/gateway/base/actor.h"
 #include "client/gateway/base/byte_stream.h"
+#include "client/gateway/hadoop/actor.h"
 #include "client/gateway/hdfs/mapping.h"
 
 namespace picket::gateway {

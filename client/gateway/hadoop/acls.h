@@ -1,0 +1,13 @@
+// ACLs as both Hadoop protocols present them.
+#pragma once
+
+#include "client/core/acl.h"
+#include "client/gateway/hadoop/actor.h"
+
+namespace picket::gateway {
+
+// The status, and only those entries that the mode does not hold. Works with masters that have no ACLs.
+Task<Result<proto::AclResponse>> GetAclStatus(Actor& actor);
+Task<Status> ChangeAcl(Actor& actor, proto::AclRequest::Action action, proto::Acl entries);
+
+}  // namespace picket::gateway

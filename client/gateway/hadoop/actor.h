@@ -1,0 +1,47 @@
+// One request of a Hadoop or WebHDFS client, as the master sees it: a user, and an id for the change it may make.
+// Runs on one executor.
+#pragma once
+
+#include <string>
+
+#include "client/gateway/base/context.h"
+#include "client/gateway/hadoop/java_exception.h"
+
+namespace picket::gateway {
+
+struct VerifiedClient;
+using Message = google::protobuf::MessageLite;
+
+// kInvalidArgument unless `text` is UTF-8, which every string of Picket's protocol must be.
+Status CheckText(std::string_view what, std::string_view text);
+// Also refuses relative paths. The master checks the rest.
+Status CheckPath(std::string_view path);
+
+// Runs a call, and stores its value in `value` unless that is null.
+template <class T>
+Task<Status> AsStatus(Task<Result<T>> call, T* value = nullptr) {
+  auto result = co_await std::move(call);
+  if (!result) co_return Fail(std::move(result).error());
+  if (value != nullptr) *value = std::move(*result);
+  co_return Status();
+}
+
+class Actor {
+ public:
+  Actor(Context& shared, CallContext call) : context(shared), fs(shared.client.As(std::move(call))) {}
+
+  const std::string& user() const { return fs.call().user; }
+  const std::string& client_address() const { return fs.call().client_address; }
+  // Checks the path that the request is about, and sets `path` and `request.path`.
+  Status About(const std::string& text);
+
+  Context& context;
+  FileSystem fs;
+  proto::Conditions conditions;
+  RequestInfo request{.user = user(), .host = client_address()};
+  std::string path;  // as the master takes it
+
+  std::shared_ptr<const VerifiedClient> verified;  // set if a client of Hadoop RPC has authenticated
+};
+
+}  // namespace picket::gateway

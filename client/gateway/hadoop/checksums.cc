@@ -1,0 +1,84 @@
+#include "client/gateway/hadoop/checksums.h"
+
+#include <isa-l/crc.h>
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <bit>
+#include <memory>
+
+#include "common/base/coding.h"
+#include "common/base/crc32c.h"
+
+namespace picket::gateway {
+namespace {
+
+class Md5 {
+ public:
+  void Add(std::string_view bytes) { good_ = good_ && EVP_DigestUpdate(state_.get(), bytes.data(), bytes.size()) == 1; }
+  Result<std::string> Finish() {
+    std::string digest(16, '\0');
+    if (good_ && EVP_DigestFinal_ex(state_.get(), reinterpret_cast<unsigned char*>(digest.data()), nullptr) == 1) {
+      return digest;
+    }
+    return Fail(Error(Code::kUnsupported, "OpenSSL does not compute MD5 on this machine")
+                    .WithNextStep("set dfs.checksum.combine.mode to COMPOSITE_CRC"));
+  }
+
+ private:
+  std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> state_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
+  bool good_ = state_ != nullptr && EVP_DigestInit_ex(state_.get(), EVP_md5(), nullptr) == 1;
+};
+
+}  // namespace
+
+void AppendBigEndian32(uint32_t value, std::string* out) { PutFixed(out, std::byteswap(value)); }
+
+uint32_t LoadBigEndian32(const void* bytes) { return std::byteswap(LoadFixed<uint32_t>(bytes)); }
+
+void AppendCrcs(std::string_view data, size_t unit, std::span<const uint32_t> known, std::string* out) {
+  for (size_t i = 0; i * unit < data.size(); ++i) {
+    AppendBigEndian32(i < known.size() ? known[i] : Crc32c(data.substr(i * unit, unit)), out);
+  }
+}
+
+bool CrcsMatch(CrcType type, size_t unit, std::string_view crcs, std::string_view data) {
+  if (type == CrcType::kNone) return true;
+  for (size_t i = 0; i * unit < data.size(); ++i) {
+    const std::string_view piece = data.substr(i * unit, unit);
+    const uint32_t crc = type == CrcType::kCrc32c
+                             ? Crc32c(piece)
+                             : crc32_gzip_refl(0, reinterpret_cast<const unsigned char*>(piece.data()), piece.size());
+    if (crc != LoadBigEndian32(crcs.data() + 4 * i)) return false;
+  }
+  return true;
+}
+
+Task<Result<std::string>> BlockChecksum(RangeReader* range, bool composite) {
+  Md5 md5;
+  uint32_t whole = 0;
+  std::string crcs;
+  while (!range->done()) {
+    const auto piece = co_await range->Next();
+    if (!piece) co_return Fail(piece.error());
+    crcs.clear();
+    if (composite) {
+      whole = Crc32c(piece->data.view(), whole);
+    } else {
+      AppendCrcs(piece->data.view(), kCrcUnit, {}, &crcs);
+      md5.Add(crcs);
+    }
+  }
+  if (!composite) co_return md5.Finish();
+  AppendBigEndian32(whole, &crcs);
+  co_return crcs;
+}
+
+Result<std::string> FileMd5(std::string block_md5s) {
+  block_md5s.resize(std::bit_ceil(std::max<size_t>(block_md5s.size(), 32)));
+  Md5 md5;
+  md5.Add(block_md5s);
+  return md5.Finish();
+}
+
+}  // namespace picket::gateway

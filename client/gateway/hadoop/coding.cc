@@ -1,0 +1,89 @@
+#include "client/gateway/hadoop/coding.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/core/coding_calls.h"
+#include "client/gateway/hadoop/reserved_paths.h"
+#include "common/base/printable.h"
+
+namespace picket::gateway {
+namespace {
+
+// A master before release 0.3.0 has no policies, and neither has the gateway's own directory.
+Task<Result<proto::CodingResponse>> PolicyOrNone(Actor& actor, std::string path) {
+  if (path == kReservedDirectory) co_return proto::CodingResponse();
+  auto response = co_await GetCodingPolicy(&actor.fs, std::move(path));
+  if (response) co_return response;
+  if (response.error().code == Code::kUnsupported) co_return proto::CodingResponse();
+  if (IsAbsent(response.error())) response.error().code = Code::kNotFound;
+  co_return response;
+}
+
+Result<proto::CodingPolicy> PolicyNamed(std::string_view name) {
+  const auto code = CodeOfHadoopPolicy(name);
+  if (!code) return Fail(code.error());
+  proto::CodingPolicy policy;
+  code->CopyTo(policy.mutable_code());
+  return policy;
+}
+
+}  // namespace
+
+Result<ErasureCode> CodeOfHadoopPolicy(std::string_view name) {
+  if (name == kHadoopReplicationPolicy) return ErasureCode();
+  std::string names;
+  for (const HadoopCodingPolicy& policy : kHadoopCodingPolicies) {
+    if (policy.name == name) return policy.code;
+    names += fmt::format("{}{}", names.empty() ? "" : ", ", policy.name);
+  }
+  return Fail(Code::kInvalidArgument,
+              fmt::format("Policy '{}' does not match any enabled erasure coding policies: [{}]",
+                          Printable(Abbreviated(name)), names));
+}
+
+Task<Result<const HadoopCodingPolicy*>> GetHadoopPolicy(Actor& actor) {
+  const auto response = co_await PolicyOrNone(actor, actor.path);
+  if (!response) co_return Fail(response.error());
+  co_return HadoopPolicyOf(ErasureCode::From(response->policy().code()));
+}
+
+Task<Status> SetHadoopPolicy(Actor& actor, std::string name) {
+  auto policy = PolicyNamed(name.empty() ? kHadoopCodingPolicies.front().name : name);
+  if (!policy) co_return Fail(policy.error());
+  co_return co_await AsStatus(SetCodingPolicy(&actor.fs, actor.path, std::move(*policy)));
+}
+
+Task<Status> UnsetHadoopPolicy(Actor& actor) {
+  const Status removed = co_await AsStatus(RemoveCodingPolicy(&actor.fs, actor.path));
+  if (removed || removed.error().code != Code::kConflict) co_return removed;
+  co_return Fail(Code::kConflict, "No erasure coding policy explicitly set on " + actor.request.path);
+}
+
+Task<Status> CheckPolicyOfNewFile(Actor& actor, std::string name) {
+  if (name.empty()) co_return Status();
+  const auto code = CodeOfHadoopPolicy(name);
+  if (!code) co_return Fail(code.error());
+  // Missing parents may be made with the file.
+  for (std::string directory = actor.path;;) {
+    const size_t slash = directory.rfind('/');
+    const bool last = slash == 0 || slash == std::string::npos;
+    directory.resize(last ? 1 : slash);
+    const auto response = co_await PolicyOrNone(actor, directory);
+    if (!response && response.error().code == Code::kNotFound && !last) continue;
+    if (!response) co_return Fail(response.error());
+    if (ErasureCode::From(response->policy().code()) == *code) co_return Status();
+    co_return Fail(Error(Code::kUnsupported,
+                         fmt::format("a file has the erasure coding policy of its directory, which is not {}", name))
+                       .WithNextStep("set that policy on the directory with 'hdfs ec -setPolicy'"));
+  }
+}
+
+Task<Result<std::string>> WhatPolicyLacks(Actor& actor, std::string name) {
+  auto policy = PolicyNamed(name);
+  if (!policy) co_return Fail(policy.error());
+  co_return co_await WhatClusterLacks(&actor.fs, std::move(*policy));
+}
+
+}  // namespace picket::gateway

@@ -1,0 +1,31 @@
+// The blocks that readers are shown: one for each chunk-sized range of a file, holes included. Runs on one executor.
+#pragma once
+
+#include <map>
+
+#include "client/gateway/hadoop/actor.h"
+
+namespace picket::gateway {
+
+struct FileBlocks {
+  static constexpr uint64_t kMaxBlocks = 32768;  // in one answer
+
+  proto::FileStatus status;
+  uint64_t revision = 0;
+  uint64_t first = 0;  // the blocks [first, end) overlap the range that was asked for
+  uint64_t end = 0;
+  uint64_t count = 0;      // of the whole file
+  bool last_open = false;  // its last block is being written, and may have more bytes than the status says
+  std::map<uint64_t, proto::ChunkLocation> chunks;  // by index
+
+  uint64_t OffsetOf(uint64_t index) const { return index * status.chunk_size(); }
+  uint64_t LengthOf(uint64_t index) const;
+  // Null for a hole, or outside the range.
+  const proto::ChunkLocation* ChunkAt(uint64_t index) const;
+};
+
+// Of the file at `path`. The range is extended to the first `min_blocks` blocks.
+Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint64_t length, FileBlocks* blocks,
+                          uint64_t min_blocks = 0);
+
+}  // namespace picket::gateway

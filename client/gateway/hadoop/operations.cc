@@ -1,0 +1,149 @@
+#include "client/gateway/hadoop/operations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+
+#include "client/core/links.h"
+#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/hadoop/reserved_paths.h"
+
+namespace picket::gateway {
+namespace {
+
+bool IsRoot(std::string_view path) { return path.find_first_not_of('/') == path.npos; }
+
+// Prepares a further path of a request for the master.
+Status TranslatePath(std::string* path) {
+  PICKET_TRY(CheckPath(*path));
+  *path = MasterPath(*path);
+  return CheckNotReserved(*path);
+}
+
+}  // namespace
+
+std::string ShownName(const std::string& owner_or_group) {
+  return owner_or_group.empty() ? "-" : owner_or_group;  // an empty column would break scripts that split listings
+}
+
+std::string RackPath(const std::string& rack) {
+  if (rack.empty()) return "/default-rack";
+  return rack.starts_with('/') ? rack : "/" + rack;
+}
+
+uint64_t ChunkSizeFor(uint64_t block_size) {
+  return block_size == 0 ? 0 : std::bit_ceil(std::clamp(block_size, uint64_t{1} << 20, uint64_t{1} << 30));
+}
+
+Task<Status> Stat(Actor& actor, proto::FileStatus* status) {
+  if (actor.path == kReservedDirectory) {
+    *status = ReservedStatus();
+    co_return Status();
+  }
+  Status found = co_await AsStatus(actor.fs.Stat(actor.path), status);
+  if (!found && IsAbsent(found.error())) found.error().code = Code::kNotFound;
+  co_return found;
+}
+
+Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page) {
+  PICKET_CO_TRY(CheckText("the name", start_after));
+  if (actor.path == kReservedDirectory) {
+    *page = ReservedListing(start_after);
+    co_return Status();
+  }
+  Status listed = co_await AsStatus(actor.fs.List(actor.path, std::move(start_after), 0), page);
+  if (!listed && IsAbsent(listed.error())) listed.error().code = Code::kNotFound;
+  if (listed && IsRoot(actor.path)) {
+    auto& entries = *page->mutable_entries();
+    const auto trash = std::ranges::find(entries, ".Trash", &proto::FileStatus::name);
+    if (trash != entries.end()) entries.erase(trash);
+  }
+  co_return listed;
+}
+
+Task<Status> MakeDirectories(Actor& actor, uint32_t mode, uint32_t unmasked, bool parents) {
+  Status made = co_await AsStatus(actor.fs.Mkdir(actor.path, parents, mode, actor.conditions, unmasked & ~mode));
+  if (made || made.error().code != Code::kAlreadyExists) co_return made;
+  proto::FileStatus present;
+  const Status found = co_await Stat(actor, &present);
+  co_return found&& present.type() == proto::DIRECTORY ? Status() : made;
+}
+
+Task<Status> CreateSymlink(Actor& actor, std::string target, bool parents) {
+  PICKET_CO_TRY(CheckNotReserved(actor.path));
+  proto::SpecialFile link;
+  link.set_kind(proto::SpecialFile::SYMLINK);
+  link.set_target(std::move(target));
+  co_return co_await AsStatus(links::MakeNode(&actor.fs, actor.path, std::move(link), {.parents = parents}));
+}
+
+Task<Status> GetLinkTarget(Actor& actor, std::string* target) {
+  proto::FileStatus status;
+  PICKET_CO_TRY(co_await Stat(actor, &status));
+  if (!links::IsSymlink(status)) co_return Fail(links::NotASymlink(actor.request.path));
+  *target = status.special().target();
+  co_return Status();
+}
+
+Task<Result<bool>> Rename(Actor& actor, std::string to) {
+  PICKET_CO_TRY(TranslatePath(&to));
+  if (IsRoot(actor.path)) co_return false;
+  Status renamed = co_await actor.fs.Rename(actor.path, to, {.into_directory = true, .conditions = actor.conditions});
+  if (renamed) co_return true;
+  const Code code = renamed.error().code;
+  const bool into_itself = code == Code::kInvalidArgument && IsBelow(to, actor.path);
+  if (code == Code::kNotFound || code == Code::kAlreadyExists || into_itself) co_return false;
+  co_return Fail(std::move(renamed).error());
+}
+
+Task<Status> RenameExactly(Actor& actor, std::string to, bool overwrite) {
+  PICKET_CO_TRY(TranslatePath(&to));
+  Status renamed = co_await actor.fs.Rename(
+      actor.path, to, {.overwrite = overwrite, .replace_empty_directory = overwrite, .conditions = actor.conditions});
+  if (!renamed && renamed.error().code == Code::kInvalidArgument) {
+    // HDFS throws an IOException for these, which callers catch.
+    if (to == actor.path) {
+      renamed.error().code = Code::kAlreadyExists;
+    } else if (IsRoot(to) || IsBelow(to, actor.path)) {
+      renamed.error().code = Code::kConflict;
+    }
+  }
+  co_return renamed;
+}
+
+Task<Result<bool>> Delete(Actor& actor, bool recursive) {
+  if (IsRoot(actor.path)) {
+    proto::ListResponse page;
+    PICKET_CO_TRY(co_await List(actor, "", &page));
+    if (!recursive && !page.entries().empty()) co_return Fail(Code::kNotEmpty, "the directory '/' is not empty");
+    co_return false;
+  }
+  auto deleted = co_await actor.fs.Remove(
+      actor.path, {.recursive = recursive, .skip_trash = !actor.context.options.trash, .conditions = actor.conditions});
+  if (!deleted && !IsAbsent(deleted.error())) co_return Fail(std::move(deleted).error());
+  co_return deleted.has_value();
+}
+
+Task<Status> Truncate(Actor& actor, uint64_t length, ClientId holder) {
+  const TruncateOptions options{.conditions = actor.conditions, .holder = holder};
+  co_return AsFileRequest(co_await AsStatus(actor.fs.Truncate(actor.path, length, options)), actor.path);
+}
+
+Task<Status> Concat(Actor& actor, std::vector<std::string> sources) {
+  for (std::string& source : sources) PICKET_CO_TRY(TranslatePath(&source));
+  co_return AsFileRequest(co_await AsStatus(actor.fs.Concat(actor.path, sources, actor.conditions)), actor.path);
+}
+
+Capacity CapacityOf(const proto::ClusterReportResponse& report) {
+  Capacity capacity;
+  for (const proto::ServerReport& server : report.servers()) {
+    if (server.state() == "dead") continue;
+    capacity.total += server.total_bytes();
+    capacity.used += server.replica_bytes();
+    capacity.remaining += server.free_bytes();
+  }
+  return capacity;
+}
+
+}  // namespace picket::gateway

@@ -1,0 +1,112 @@
+#include "client/gateway/hadoop/snapshots.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "client/core/snapshot_calls.h"
+
+namespace picket::gateway {
+namespace {
+
+using proto::SnapshotChange;
+
+constexpr size_t kMaxWholeDiffBytes = 16 << 20;
+
+// Runs a call that names snapshots. `missing`: HDFS's words for one that does not exist.
+snapshots::Answer WithSnapshots(Actor& actor, std::vector<std::string> names, std::string missing,
+                                snapshots::Answer call) {
+  for (const std::string& name : names) PICKET_CO_TRY(CheckText("the snapshot name", name));
+  auto answer = co_await std::move(call);
+  if (answer || answer.error().code != Code::kNotFound) co_return answer;
+  PICKET_CO_TRY(co_await actor.fs.Stat(actor.path));
+  co_return Fail(Code::kConflict, fmt::format("{} ({})", missing, answer.error().message));
+}
+
+snapshots::Answer DiffPage(Actor& actor, const std::string& from, const std::string& to, std::string cursor) {
+  return WithSnapshots(actor, {from, to}, "Cannot find the snapshot of directory " + actor.path,
+                       snapshots::Diff(actor.fs, actor.path, from, to, std::move(cursor)));
+}
+
+uint64_t GroupOf(const SnapshotChange& change) {
+  return change.kind() == SnapshotChange::MODIFIED ? change.inode() : change.parent();
+}
+
+}  // namespace
+
+Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name) {
+  PICKET_CO_TRY(CheckText("the snapshot name", name));
+  const auto taken = co_await snapshots::Take(actor.fs, actor.path, std::move(name));
+  if (!taken) co_return Fail(taken.error());
+  co_return taken->snapshots(0).content();
+}
+
+Task<Status> DeleteSnapshot(Actor& actor, std::string name) {
+  const std::string missing = fmt::format("Cannot delete snapshot {} from path {}", name, actor.path);
+  co_return co_await AsStatus(WithSnapshots(actor, {name}, missing, snapshots::Remove(actor.fs, actor.path, name)));
+}
+
+Task<Status> RenameSnapshot(Actor& actor, std::string name, std::string new_name) {
+  const std::string missing = fmt::format("The snapshot {} does not exist", name);
+  co_return co_await AsStatus(
+      WithSnapshots(actor, {name, new_name}, missing, snapshots::Rename(actor.fs, actor.path, name, new_name)));
+}
+
+Task<Result<std::vector<SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::string from, std::string to) {
+  std::vector<SnapshotChange> changes;
+  std::map<uint64_t, std::string> modified;  // paths by inode
+  std::string cursor;
+  size_t bytes = 0;
+  do {
+    auto page = co_await DiffPage(actor, from, to, cursor);
+    if (!page) co_return Fail(page.error());
+    for (SnapshotChange& change : *page->mutable_changes()) {
+      bytes += change.ByteSizeLong();
+      if (change.kind() == SnapshotChange::MODIFIED) modified[change.inode()] = change.path();
+      changes.push_back(std::move(change));
+    }
+    if (bytes > kMaxWholeDiffBytes) {
+      co_return Fail(Error(Code::kInvalidArgument, fmt::format("'{}' has at least {} changes, too many for one report",
+                                                               actor.path, changes.size()))
+                         .WithNextStep("compare two snapshots page by page, or use picket snapshot diff"));
+    }
+    cursor = page->cursor();
+  } while (!cursor.empty());
+  std::ranges::sort(changes, {}, [&](const SnapshotChange& change) {
+    return std::tuple(std::string_view(modified[GroupOf(change)]),
+                      std::min<int>(change.kind(), SnapshotChange::DELETED), std::string_view(change.path()));
+  });
+  co_return changes;
+}
+
+Task<Result<SnapshotDiffListing>> ListSnapshotDiff(Actor& actor, std::string from, std::string to, std::string cursor) {
+  const auto page = co_await DiffPage(actor, from, to, std::move(cursor));
+  if (!page) co_return Fail(page.error());
+  SnapshotDiffListing listing;
+  listing.from_is_earlier = !page->reversed();
+  listing.cursor = page->cursor();
+  for (const SnapshotChange& change : page->changes()) {
+    SnapshotDiffListing::Entry entry{change.path(), change.target(), GroupOf(change), change.inode()};
+    if (change.kind() == SnapshotChange::MODIFIED) {
+      entry.reference = change.directory();
+      listing.modified.push_back(std::move(entry));
+    } else if (change.kind() == (page->reversed() ? SnapshotChange::DELETED : SnapshotChange::CREATED)) {
+      listing.created.push_back(std::move(entry));
+    } else {
+      entry.reference = change.kind() == SnapshotChange::RENAMED;
+      if (entry.reference && page->reversed()) std::swap(entry.path, entry.target);
+      listing.deleted.push_back(std::move(entry));
+    }
+  }
+  co_return listing;
+}
+
+std::string ParentPathOf(const proto::SnapshottableDirectory& directory) {
+  const std::string& path = directory.path();
+  return path == "/" ? "" : path.substr(0, std::max<size_t>(path.rfind('/'), 1));
+}
+
+}  // namespace picket::gateway

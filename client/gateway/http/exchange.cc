@@ -1,0 +1,88 @@
+#include "client/gateway/http/exchange.h"
+
+#include <fmt/format.h>
+
+#include <boost/beast/http/status.hpp>
+
+namespace picket::gateway {
+namespace {
+
+// With the default security policy, a browser neither renders what it is made to fetch nor hands it to another site.
+constexpr std::string_view kFixedHeaders =
+    "Cache-Control: no-cache\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n";
+
+}  // namespace
+
+Task<Status> Exchange::ReadHead() {
+  while (!parser_.head_done()) {
+    PICKET_CO_TRY(co_await stream_.Fill());
+    const auto step = parser_.Feed(stream_.buffered());
+    if (!step) co_return Fail(step.error());
+    stream_.Skip(step->consumed);
+  }
+  stream_.NeverExpire();
+  co_return Status();
+}
+
+Task<Result<Buffer>> Exchange::ReadBody() {
+  if (!parser_.done() && !std::exchange(continued_, true) && Lowered(request().Header("expect")) == "100-continue") {
+    stream_.Send("HTTP/1.1 100 Continue\r\n\r\n");
+  }
+  while (!parser_.done()) {
+    stream_.ExpireAfter(idle_timeout_);
+    PICKET_CO_TRY(co_await stream_.Fill());
+    stream_.NeverExpire();
+    if (check_) PICKET_CO_TRY(co_await check_());
+    auto step = parser_.Feed(stream_.buffered());
+    if (!step) co_return Fail(Code::kInvalidArgument, step.error().message);
+    if (step->body) co_return co_await stream_.Read(step->consumed);
+    stream_.Skip(step->consumed);
+  }
+  co_return Buffer();
+}
+
+void Exchange::AddHeader(std::string_view name, std::string_view value) {
+  PICKET_CHECK(value.find_first_of("\r\n") == value.npos);
+  headers_ += fmt::format("{}: {}\r\n", name, value);
+}
+
+void Exchange::Begin(unsigned status, std::string_view type, std::optional<uint64_t> length) {
+  begun_ = true;
+  chunked_ = !length && request().http11;
+  keep_alive_ = !last_ && parser_.done() && request().keep_alive && request().http11;
+  if (!type.empty()) AddHeader("Content-Type", type);
+  if (length && status != 304) AddHeader("Content-Length", std::to_string(*length));
+  if (chunked_) AddHeader("Transfer-Encoding", "chunked");
+  if (!keep_alive_) AddHeader("Connection", "close");
+  AddHeader("Content-Security-Policy", policy_);
+  const auto reason = boost::beast::http::obsolete_reason(boost::beast::http::int_to_status(status));
+  stream_.Send(fmt::format("HTTP/1.1 {} {}\r\n{}{}\r\n", status, std::string_view(reason.data(), reason.size()),
+                           headers_, kFixedHeaders));
+}
+
+Task<Status> Exchange::Send(Buffer piece) {
+  if (piece.empty() || head_only()) co_return Status();
+  if (check_) PICKET_CO_TRY(co_await check_());
+  bool sent = stream_.Send(chunked_ ? fmt::format("{:x}\r\n", piece.size()) : "", piece);
+  if (chunked_) sent = stream_.Send("\r\n");
+  if (!sent) co_return Fail(Code::kConnectionLost, "the client has gone");
+  stream_.ExpireAfter(idle_timeout_);
+  co_await stream_.Drained(0);
+  stream_.NeverExpire();
+  co_return Status();
+}
+
+void Exchange::End() {
+  if (chunked_ && !head_only()) stream_.Send("0\r\n\r\n");
+  ended_ = true;
+}
+
+void Exchange::Respond(unsigned status, std::string_view type, const std::string& body) {
+  Begin(status, type, body.size());
+  if (!body.empty() && !head_only()) stream_.Send(body);
+  End();
+}
+
+}  // namespace picket::gateway

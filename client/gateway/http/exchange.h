@@ -1,0 +1,69 @@
+// One HTTP request and its response, both with streamed bodies. Runs on one executor.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "client/gateway/base/byte_stream.h"
+#include "client/gateway/http/http_parser.h"
+
+namespace picket::gateway {
+
+inline constexpr std::string_view kJsonType = "application/json";
+inline constexpr std::string_view kBytesType = "application/octet-stream";
+
+class Exchange {
+ public:
+  Exchange(ByteStream& stream, Nanos idle_timeout) : stream_(stream), idle_timeout_(idle_timeout) {}
+
+  // What HttpParser refuses, or kConnectionLost.
+  Task<Status> ReadHead();
+  const HttpRequest& request() const { return parser_.request(); }
+  // The next piece of the body; empty at its end. The first call answers `Expect: 100-continue`.
+  Task<Result<Buffer>> ReadBody();
+
+  // Sets how long the client may stay silent, and whether the connection ends after this response.
+  void LimitConnection(Nanos idle_timeout, bool last) {
+    idle_timeout_ = idle_timeout;
+    last_ = last;
+  }
+  Nanos idle_timeout() const { return idle_timeout_; }
+  // `check` is called for each piece of a streamed body, and its error ends the transfer.
+  void CheckEachPiece(std::function<Task<Status>()> check) { check_ = std::move(check); }
+
+  // REQUIRES: `value` has no line break.
+  void AddHeader(std::string_view name, std::string_view value);
+  // Replaces the Content-Security-Policy, which otherwise allows nothing. REQUIRES: `policy` outlives the exchange.
+  void SetSecurityPolicy(std::string_view policy) { policy_ = policy; }
+  void Respond(unsigned status, std::string_view type, const std::string& body);
+  // Or in steps. Without a length the body is chunked.
+  void Begin(unsigned status, std::string_view type, std::optional<uint64_t> length);
+  Task<Status> Send(Buffer piece);
+  void End();
+
+  bool begun() const { return begun_; }
+  bool head_only() const { return parser_.head_done() && request().method == "HEAD"; }
+  // Request and response are both complete, and the client wants to go on.
+  bool reusable() const { return ended_ && keep_alive_; }
+  bool request_read() const { return parser_.done(); }
+  bool complete() const { return ended_; }
+  const std::string& client_ip() const { return stream_.peer_host(); }
+  std::shared_ptr<const PeerIdentity> peer() const { return stream_.conn().Identity(); }
+
+ private:
+  ByteStream& stream_;
+  Nanos idle_timeout_;
+  bool last_ = false;
+  std::function<Task<Status>()> check_;
+  HttpParser parser_;
+  std::string headers_;
+  std::string_view policy_ = "default-src 'none'; frame-ancestors 'none'; sandbox";
+  bool continued_ = false;
+  bool begun_ = false;
+  bool ended_ = false;
+  bool chunked_ = false;
+  bool keep_alive_ = false;
+};
+
+}  // namespace picket::gateway

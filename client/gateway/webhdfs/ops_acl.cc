@@ -1,0 +1,56 @@
+// The WebHDFS operations on ACLs.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "client/gateway/hadoop/acls.h"
+#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/webhdfs/json.h"
+#include "client/gateway/webhdfs/web_call.h"
+
+namespace picket::gateway {
+namespace {
+
+Task<Status> AclStatusOp(WebCall& call) {
+  const auto found = co_await GetAclStatus(call.actor);
+  if (!found) co_return Fail(found.error());
+  const proto::FileStatus& status = found->status();
+  std::string entries;
+  for (const proto::AclEntry& entry : found->acl().entries()) {
+    if (!entries.empty()) entries += ',';
+    entries += JsonString(AclEntryText(entry));
+  }
+  co_return call.Json(
+      fmt::format(R"({{"AclStatus":{{"entries":[{}],"group":{},"owner":{},"permission":"{:o}","stickyBit":{}}}}})",
+                  entries, JsonString(ShownName(status.group())), JsonString(ShownName(status.owner())),
+                  PermissionOf(status), (status.mode() & kStickyBit) != 0));
+}
+
+template <proto::AclRequest::Action kAction>
+Task<Status> AclEntriesOp(WebCall& call) {
+  const std::string text = call.url.Required("aclspec");
+  PICKET_CO_TRY(call.url.problem());
+  auto entries = ParseAclText(text, kAction != proto::AclRequest::REMOVE_ENTRIES);
+  if (!entries) co_return Fail(entries.error());
+  co_return call.Done(co_await ChangeAcl(call.actor, kAction, std::move(*entries)));
+}
+
+template <proto::AclRequest::Action kAction>
+Task<Status> RemoveAclOp(WebCall& call) {
+  co_return call.Done(co_await ChangeAcl(call.actor, kAction, {}));
+}
+
+}  // namespace
+
+void AddAclOperations(WebOperations* operations) {
+  operations->insert({
+      {"getaclstatus", {"GET", AclStatusOp}},
+      {"setacl", {"PUT", AclEntriesOp<proto::AclRequest::SET>}},
+      {"modifyaclentries", {"PUT", AclEntriesOp<proto::AclRequest::MODIFY>}},
+      {"removeaclentries", {"PUT", AclEntriesOp<proto::AclRequest::REMOVE_ENTRIES>}},
+      {"removedefaultacl", {"PUT", RemoveAclOp<proto::AclRequest::REMOVE_DEFAULT>}},
+      {"removeacl", {"PUT", RemoveAclOp<proto::AclRequest::REMOVE_ALL>}},
+  });
+}
+
+}  // namespace picket::gateway

@@ -1,0 +1,191 @@
+// The WebHDFS operations on attributes and quotas.
+#include <fmt/format.h>
+#include <openssl/evp.h>
+
+#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/webhdfs/json.h"
+#include "client/gateway/webhdfs/web_call.h"
+#include "common/base/hex.h"
+
+namespace picket::gateway {
+namespace {
+
+Task<Status> SetPermissionOp(WebCall& call) {
+  const int64_t mode = call.url.Number("permission", 0755, 0, 01777, 8);
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await SetPermission(call.actor, static_cast<uint64_t>(mode)));
+}
+
+Task<Status> SetOwnerOp(WebCall& call) {
+  if (!call.url.Has("owner") && !call.url.Has("group"))
+    co_return Fail(Code::kInvalidArgument, "owner and group are both empty");
+  co_return call.Done(co_await SetOwner(call.actor, call.url.Text("owner"), call.url.Text("group")));
+}
+
+Task<Status> SetTimesOp(WebCall& call) {
+  const int64_t mtime = call.url.Number("modificationtime", -1, -1);
+  const int64_t atime = call.url.Number("accesstime", -1, -1);
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await SetTimes(call.actor, mtime, atime));
+}
+
+template <bool kNamed>
+Task<Status> SetPolicyOp(WebCall& call) {
+  const std::string name = kNamed ? call.url.Required("storagepolicy") : "";
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await SetStoragePolicy(call.actor, name));
+}
+
+std::string HotPolicyJson() {
+  return fmt::format(R"({{"copyOnCreateFile":false,"creationFallbacks":[],"id":{},"name":"{}",)"
+                     R"("replicationFallbacks":[],"storageTypes":["DISK"]}})",
+                     kHotPolicyId, kHotPolicy);
+}
+
+Task<Status> GetPolicyOp(WebCall& call) {
+  PICKET_CO_TRY(co_await CheckAccess(call.actor, kReadRight));
+  co_return call.Json(fmt::format(R"({{"BlockStoragePolicy":{}}})", HotPolicyJson()));
+}
+
+Task<Status> AllPoliciesOp(WebCall& call) {
+  co_return call.Json(fmt::format(R"({{"BlockStoragePolicies":{{"BlockStoragePolicy":[{}]}}}})", HotPolicyJson()));
+}
+
+Task<Status> CheckAccessOp(WebCall& call) {
+  const std::string action = call.url.Required("fsaction");
+  PICKET_CO_TRY(call.url.problem());
+  uint32_t rights = 0;
+  for (size_t i = 0; i < 3; ++i) {
+    if (action.size() != 3 || (action[i] != '-' && action[i] != "rwx"[i])) {
+      co_return Fail(Code::kInvalidArgument, "the parameter \"fsaction\" must look like r-x");
+    }
+    rights = rights << 1 | (action[i] != '-' ? 1 : 0);
+  }
+  co_return call.Done(co_await CheckAccess(call.actor, rights));
+}
+
+template <bool kSummary>
+Task<Status> UsageOp(WebCall& call) {
+  Usage usage;
+  PICKET_CO_TRY(co_await GetUsage(call.actor, kSummary, &usage));
+  const proto::SummaryResponse& sum = usage.summary;
+  std::string counts = kSummary ? fmt::format(R"("directoryCount":{},"ecPolicy":"{}","fileCount":{},"length":{})",
+                                              sum.directories(), usage.coding_policy, sum.files(), sum.bytes())
+                                : fmt::format(R"("fileAndDirectoryCount":{})", sum.directories() + sum.files());
+  if (const proto::SummaryResponse& past = sum.in_snapshots(); kSummary && past.ByteSizeLong() > 0) {
+    counts += fmt::format(
+        R"(,"snapshotDirectoryCount":{},"snapshotFileCount":{},"snapshotLength":{},"snapshotSpaceConsumed":{})",
+        past.directories(), past.files(), past.bytes(), past.bytes_with_replicas());
+  }
+  co_return call.Json(fmt::format(R"({{"{}":{{{},"quota":{},"spaceConsumed":{},"spaceQuota":{},"typeQuota":{{}}}}}})",
+                                  kSummary ? "ContentSummary" : "QuotaUsage", counts, usage.name_quota,
+                                  sum.bytes_with_replicas(), usage.space_quota));
+}
+
+Task<Status> SetQuotaOp(WebCall& call) {
+  const int64_t names = call.url.Number("namespacequota", kQuotaUnchanged, -1);
+  const int64_t bytes = call.url.Number("storagespacequota", kQuotaUnchanged, -1);
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await SetQuota(call.actor, names, bytes));
+}
+
+// As getfattr writes values: "text", 0x and hex digits, or 0s and base64.
+std::string EncodedXattr(const std::string& value, std::string_view encoding) {
+  if (encoding == "hex") return "0x" + BytesToHex(value);
+  if (encoding != "base64") return '"' + value + '"';
+  std::string text((value.size() + 2) / 3 * 4 + 1, '\0');
+  text.resize(static_cast<size_t>(EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
+                                                  reinterpret_cast<const unsigned char*>(value.data()),
+                                                  static_cast<int>(value.size()))));
+  return "0s" + text;
+}
+
+Result<std::string> DecodedXattr(const std::string& text) {
+  if (text.size() >= 2 && text.front() == '"' && text.back() == '"') return text.substr(1, text.size() - 2);
+  const std::string prefix = Lowered(text.substr(0, 2));
+  if (prefix != "0x" && prefix != "0s") return text;
+  const std::string digits = text.substr(2);
+  const auto bad = [&] {
+    return Fail(Code::kInvalidArgument, "the attribute's value is not what its " + prefix + " says");
+  };
+  if (prefix == "0x") {
+    if (auto bytes = BytesFromHex(digits)) return std::move(*bytes);
+    return bad();
+  }
+  std::string value(digits.size(), '\0');
+  const int size =
+      EVP_DecodeBlock(reinterpret_cast<unsigned char*>(value.data()),
+                      reinterpret_cast<const unsigned char*>(digits.data()), static_cast<int>(digits.size()));
+  const int padding = digits.ends_with("==") ? 2 : digits.ends_with('=') ? 1 : 0;
+  if (size < padding) return bad();
+  value.resize(static_cast<size_t>(size - padding));
+  return value;
+}
+
+Task<Status> GetXattrsOp(WebCall& call) {
+  const std::string encoding = Lowered(call.url.Text("encoding", "text"));
+  if (encoding != "text" && encoding != "hex" && encoding != "base64") {
+    co_return Fail(Code::kInvalidArgument, "the parameter \"encoding\" must be text, hex or base64");
+  }
+  proto::XattrResponse found;
+  PICKET_CO_TRY(co_await GetXattrs(call.actor, call.url.All("xattr.name"), &found));
+  std::vector<std::string> items;
+  for (const proto::Xattr& xattr : found.xattrs()) {
+    items.push_back(fmt::format(R"({{"name":{},"value":{}}})", JsonString(xattr.name()),
+                                JsonString(EncodedXattr(xattr.value(), encoding))));
+  }
+  co_return call.Json(fmt::format(R"({{"XAttrs":[{}]}})", fmt::join(items, ",")));
+}
+
+// The names are a JSON array inside a JSON string.
+Task<Status> ListXattrsOp(WebCall& call) {
+  proto::XattrResponse found;
+  PICKET_CO_TRY(co_await GetXattrs(call.actor, {}, &found));
+  std::vector<std::string> names;
+  for (const proto::Xattr& xattr : found.xattrs()) names.push_back(JsonString(xattr.name()));
+  co_return call.Json(fmt::format(R"({{"XAttrNames":{}}})", JsonString(fmt::format("[{}]", fmt::join(names, ",")))));
+}
+
+Task<Status> SetXattrOp(WebCall& call) {
+  const std::string name = call.url.Required("xattr.name");
+  PICKET_CO_TRY(call.url.problem());
+  const auto value = DecodedXattr(call.url.Text("xattr.value"));
+  if (!value) co_return Fail(value.error());
+  const std::string flags = Lowered(call.url.Text("flag", "create,replace"));
+  if (!flags.contains("create") && !flags.contains("replace")) {
+    co_return Fail(Code::kInvalidArgument, "the parameter \"flag\" must be CREATE, REPLACE or both");
+  }
+  co_return call.Done(co_await SetXattr(call.actor, name, *value, flags.contains("create"), flags.contains("replace")));
+}
+
+Task<Status> RemoveXattrOp(WebCall& call) {
+  const std::string name = call.url.Required("xattr.name");
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await RemoveXattr(call.actor, name));
+}
+
+}  // namespace
+
+void AddAttributeOperations(WebOperations* operations) {
+  using enum WebOperation::Conditions;
+  operations->insert({
+      {"setpermission", {"PUT", SetPermissionOp}},
+      {"setowner", {"PUT", SetOwnerOp}},
+      {"settimes", {"PUT", SetTimesOp}},
+      {"setstoragepolicy", {"PUT", SetPolicyOp<true>}},
+      {"unsetstoragepolicy", {"POST", SetPolicyOp<false>}},
+      {"satisfystoragepolicy", {"PUT", SetPolicyOp<false>}},
+      {"getstoragepolicy", {"GET", GetPolicyOp}},
+      {"getallstoragepolicy", {"GET", AllPoliciesOp, kRefused}},
+      {"checkaccess", {"GET", CheckAccessOp, kRefused}},
+      {"getcontentsummary", {"GET", UsageOp<true>, kRefused}},
+      {"getquotausage", {"GET", UsageOp<false>, kRefused}},
+      {"setquota", {"PUT", SetQuotaOp, kRefused}},
+      {"getxattrs", {"GET", GetXattrsOp}},
+      {"listxattrs", {"GET", ListXattrsOp}},
+      {"setxattr", {"PUT", SetXattrOp}},
+      {"removexattr", {"PUT", RemoveXattrOp}},
+  });
+}
+
+}  // namespace picket::gateway

@@ -1,0 +1,210 @@
+// The WebHDFS operations on names, and those about the cluster.
+#include <fmt/format.h>
+
+#include "client/gateway/hadoop/checksums.h"
+#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/webhdfs/json.h"
+#include "client/gateway/webhdfs/web_call.h"
+
+namespace picket::gateway {
+namespace {
+
+Status AnswerBoolean(const WebCall& call, const Result<bool>& result) {
+  return result ? call.Json(fmt::format(R"({{"boolean":{}}})", *result)) : Fail(result.error());
+}
+
+std::string EntriesJson(const proto::ListResponse& page) {
+  std::string entries;
+  for (const proto::FileStatus& status : page.entries()) {
+    if (!entries.empty()) entries += ",\n";
+    entries += StatusJson(status, page.is_file() ? std::string_view() : status.name());
+  }
+  return entries;
+}
+
+Task<Status> GetFileStatusOp(WebCall& call) {
+  proto::FileStatus status;
+  PICKET_CO_TRY(co_await Stat(call.actor, &status));
+  if (call.Refused(&status)) co_return Status();
+  call.AddETag(status);
+  co_return call.Json(fmt::format(R"({{"FileStatus":{}}})", StatusJson(status, "")));
+}
+
+// Page by page, so a directory of any size takes bounded memory.
+Task<Status> ListStatusOp(WebCall& call) {
+  const std::string head = R"({"FileStatuses":{"FileStatus":[)";
+  const std::string tail = "]}}";
+  proto::ListResponse page;
+  PICKET_CO_TRY(co_await List(call.actor, "", &page));
+  if (!page.more()) co_return call.Json(head + EntriesJson(page) + tail);
+  call.http.Begin(200, kJsonType, std::nullopt);
+  PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(head + EntriesJson(page))));
+  while (page.more() && !page.entries().empty() && !call.http.head_only()) {
+    PICKET_CO_TRY(co_await List(call.actor, page.entries().rbegin()->name(), &page));
+    if (!page.entries().empty()) PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(",\n" + EntriesJson(page))));
+  }
+  PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(tail)));
+  call.http.End();
+  co_return Status();
+}
+
+Task<Status> ListBatchOp(WebCall& call) {
+  proto::ListResponse page;
+  PICKET_CO_TRY(co_await List(call.actor, call.url.Text("startafter"), &page));
+  co_return call.Json(fmt::format(
+      R"({{"DirectoryListing":{{"partialListing":{{"FileStatuses":{{"FileStatus":[{}]}}}},"remainingEntries":{}}}}})",
+      EntriesJson(page), page.more() ? 1 : 0));
+}
+
+Task<Status> MkdirsOp(WebCall& call) {
+  const auto mode = static_cast<uint32_t>(call.url.Number("permission", 0755, 0, 01777, 8));
+  const auto unmasked = static_cast<uint32_t>(call.url.Number("unmaskedpermission", 0, 0, 01777, 8));
+  PICKET_CO_TRY(call.url.problem());
+  PICKET_CO_TRY(co_await MakeDirectories(call.actor, mode, unmasked, true));
+  co_return AnswerBoolean(call, true);
+}
+
+Task<Status> CreateSymlinkOp(WebCall& call) {
+  const std::string target = call.url.Required("destination");
+  const bool parents = call.url.Boolean("createparent", true);
+  PICKET_CO_TRY(call.url.problem());
+  co_return call.Done(co_await CreateSymlink(call.actor, target, parents));
+}
+
+Task<Status> GetLinkTargetOp(WebCall& call) {
+  std::string target;
+  PICKET_CO_TRY(co_await GetLinkTarget(call.actor, &target));
+  co_return call.Json(fmt::format(R"({{"Path":{}}})", JsonString(target)));
+}
+
+Task<Status> RenameOp(WebCall& call) {
+  const std::string to = call.url.Required("destination");
+  PICKET_CO_TRY(call.url.problem());
+  const std::string options = Lowered(call.url.Text("renameoptions"));
+  if (options.empty()) co_return AnswerBoolean(call, co_await Rename(call.actor, to));
+  co_return call.Done(co_await RenameExactly(call.actor, to, options.contains("overwrite")));
+}
+
+Task<Status> DeleteOp(WebCall& call) {
+  const bool recursive = call.url.Boolean("recursive", false);
+  PICKET_CO_TRY(call.url.problem());
+  co_return AnswerBoolean(call, co_await Delete(call.actor, recursive));
+}
+
+Task<Status> TruncateOp(WebCall& call) {
+  call.url.Required("newlength");
+  const int64_t length = call.url.Number("newlength", -1, 0);
+  PICKET_CO_TRY(call.url.problem());
+  PICKET_CO_TRY(co_await Truncate(call.actor, static_cast<uint64_t>(length), call.actor.fs.id()));
+  co_return AnswerBoolean(call, true);
+}
+
+Task<Status> ConcatOp(WebCall& call) {
+  const std::string list = call.url.Required("sources");
+  PICKET_CO_TRY(call.url.problem());
+  std::vector<std::string> sources(1);
+  for (const char c : list) {
+    if (c == ',') {
+      sources.emplace_back();
+    } else {
+      sources.back() += c;
+    }
+  }
+  co_return call.Done(co_await Concat(call.actor, std::move(sources)));
+}
+
+Task<Status> SetReplicationOp(WebCall& call) {
+  int64_t replication = call.url.Number("replication", 0, 1, INT16_MAX);
+  PICKET_CO_TRY(call.url.problem());
+  if (replication == 0) {
+    const auto cluster = co_await call.actor.fs.Gateways(/*defaults_only=*/true);
+    if (!cluster) co_return Fail(cluster.error());
+    replication = cluster->default_replication();
+  }
+  co_return AnswerBoolean(call, co_await SetReplication(call.actor, static_cast<uint64_t>(replication)));
+}
+
+// Hadoop's own trash is a directory into which the client renames; Picket's takes no renames.
+template <bool kTrash>
+Task<Status> HomeOp(WebCall& call) {
+  co_return call.Json(
+      fmt::format(R"({{"Path":{}}})", JsonString("/user/" + call.actor.user() + (kTrash ? "/.Trash" : ""))));
+}
+
+// Adds the user's trash directory, if it exists and the caller may see it.
+Task<Status> AddTrashRoot(Actor& actor, std::string user, std::vector<std::string>* roots) {
+  PICKET_CO_TRY(actor.About("/user/" + user + "/.Trash"));
+  proto::FileStatus status;
+  const Status found = co_await Stat(actor, &status);
+  if (!found) co_return IsAbsent(found.error()) || found.error().code == Code::kPermissionDenied ? Status() : found;
+  if (status.type() != proto::DIRECTORY) co_return Status();
+  roots->push_back(fmt::format(R"({{"group":{},"isdir":true,"length":0,"modification_time":{},"owner":{},"path":{}}})",
+                               JsonString(ShownName(status.group())), MillisOf(status),
+                               JsonString(ShownName(status.owner())), JsonString(actor.path)));
+  co_return Status();
+}
+
+Task<Status> TrashRootsOp(WebCall& call) {
+  const bool all_users = call.url.Boolean("allusers", false);
+  PICKET_CO_TRY(call.url.problem());
+  std::vector<std::string> roots;
+  if (!all_users) PICKET_CO_TRY(co_await AddTrashRoot(call.actor, call.actor.user(), &roots));
+  proto::ListResponse homes;
+  for (bool more = all_users; more; more = homes.more() && !homes.entries().empty()) {
+    PICKET_CO_TRY(call.actor.About("/user"));
+    const std::string after = homes.entries().empty() ? "" : homes.entries().rbegin()->name();
+    const Status listed = co_await List(call.actor, after, &homes);
+    if (!listed && IsAbsent(listed.error())) break;
+    PICKET_CO_TRY(listed);
+    for (const proto::FileStatus& home : homes.entries()) {
+      PICKET_CO_TRY(co_await AddTrashRoot(call.actor, home.name(), &roots));
+    }
+  }
+  co_return call.Json(fmt::format(R"({{"Paths":[{}]}})", fmt::join(roots, ",")));
+}
+
+Task<Status> ServerDefaultsOp(WebCall& call) {
+  proto::GatewaysResponse cluster;
+  PICKET_CO_TRY(co_await AsStatus(call.actor.fs.Gateways(/*defaults_only=*/true), &cluster));
+  co_return call.Json(fmt::format(
+      R"({{"FsServerDefaults":{{"blockSize":{},"bytesPerChecksum":{},"checksumType":{},"defaultStoragePolicyId":{},)"
+      R"("encryptDataTransfer":false,"fileBufferSize":{},"keyProviderUri":"","replication":{},"trashInterval":0,)"
+      R"("writePacketSize":{}}}}})",
+      cluster.default_chunk_size(), kCrcUnit, static_cast<uint32_t>(CrcType::kCrc32c), kHotPolicyId, kFileBufferBytes,
+      cluster.default_replication(), kWritePacketBytes));
+}
+
+Task<Status> FsStatusOp(WebCall& call) {
+  const auto report = co_await call.actor.fs.ReportServers();
+  if (!report) co_return Fail(report.error());
+  const Capacity capacity = CapacityOf(*report);
+  co_return call.Json(fmt::format(R"({{"FsStatus":{{"capacity":{},"remaining":{},"used":{}}}}})", capacity.total,
+                                  capacity.remaining, capacity.used));
+}
+
+}  // namespace
+
+void AddNamespaceOperations(WebOperations* operations) {
+  using enum WebOperation::Conditions;
+  operations->insert({
+      {"getfilestatus", {"GET", GetFileStatusOp, kOwn}},
+      {"getfilelinkstatus", {"GET", GetFileStatusOp, kOwn}},
+      {"liststatus", {"GET", ListStatusOp, kRefused}},
+      {"liststatus_batch", {"GET", ListBatchOp, kRefused}},
+      {"mkdirs", {"PUT", MkdirsOp}},
+      {"createsymlink", {"PUT", CreateSymlinkOp, kRefused}},
+      {"getlinktarget", {"GET", GetLinkTargetOp, kRefused}},
+      {"rename", {"PUT", RenameOp}},
+      {"delete", {"DELETE", DeleteOp}},
+      {"truncate", {"POST", TruncateOp}},
+      {"concat", {"POST", ConcatOp}},
+      {"setreplication", {"PUT", SetReplicationOp}},
+      {"gethomedirectory", {"GET", HomeOp<false>, kRefused}},
+      {"gettrashroot", {"GET", HomeOp<true>, kRefused}},
+      {"gettrashroots", {"GET", TrashRootsOp, kRefused}},
+      {"getserverdefaults", {"GET", ServerDefaultsOp, kRefused}},
+      {"getstatus", {"GET", FsStatusOp, kRefused}},
+  });
+}
+
+}  // namespace picket::gateway

@@ -1,0 +1,59 @@
+// op=WATCH: a long poll for changes of the namespace. WebHDFS has no such operation.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/gateway/webhdfs/json.h"
+#include "client/gateway/webhdfs/web_call.h"
+#include "proto/watch.pb.h"
+
+namespace picket::gateway {
+namespace {
+
+constexpr int64_t kLongestWatchSeconds = 10;  // the master's limit
+
+std::string WatchEventJson(const proto::WatchEvent& event) {
+  using Event = proto::WatchEvent;
+  return fmt::format(
+      R"({{"kind":"{}","path":{}{},"type":"{}","fileId":{},"length":{},"overwrite":{},"time":{},"revision":{},"cursor":{}}})",
+      Lowered(Event::Kind_Name(event.kind())), JsonString(event.path()),
+      event.kind() == Event::RENAME ? R"(,"to":)" + JsonString(event.to()) : "",
+      (event.flags() & Event::IS_DIRECTORY) != 0 ? "DIRECTORY" : "FILE", event.inode(), event.length(),
+      (event.flags() & Event::OVERWRITE) != 0, event.time_ns() / 1'000'000, event.revision(),
+      JsonString(event.cursor()));
+}
+
+Task<Status> WatchOp(WebCall& call) {
+  WatchQuery request{call.actor.path, call.url.Boolean("recursive", false)};
+  const int64_t seconds = std::min(call.url.Number("timeout", kLongestWatchSeconds, 0), kLongestWatchSeconds);
+  PICKET_CO_TRY(call.url.problem());
+  request.wait_ms = static_cast<uint32_t>(seconds * 1000);
+  // Ignoring the CLI's name for it would silently skip events.
+  const std::string cursor = call.url.Text("cursor", call.url.Text("from"));
+  PICKET_CO_TRY(CheckText("the cursor", cursor));
+  request.cursor = cursor;
+  // Waiting watches must not fill the window of the user's connection to the master.
+  const auto slot = call.actor.context.BeginStream();
+  if (!slot) co_return Fail(slot.error());
+
+  proto::WatchResponse page;
+  const Status asked = co_await AsStatus(call.actor.fs.Watch(request), &page);
+  if (!asked && (asked.error().code == Code::kCompacted || asked.error().code == Code::kHistoryLost)) {
+    const std::string code = fmt::format(R"(,"code":"{}")", CodeName(asked.error().code));
+    call.Refuse(410, asked.error(), code);
+  }
+  if (!asked) co_return call.http.begun() ? Status() : asked;
+  std::string events;
+  for (const proto::WatchEvent& event : page.events()) events += (events.empty() ? "" : ",\n") + WatchEventJson(event);
+  call.http.AddHeader("Cache-Control", "no-store");
+  co_return call.Json(fmt::format(R"({{"events":[{}],"cursor":{},"more":{}}})", events, JsonString(page.cursor()),
+                                  page.revision() < page.newest_revision()));
+}
+
+}  // namespace
+
+void AddWatchOperations(WebOperations* operations) {
+  operations->insert({"watch", {"GET", WatchOp, WebOperation::Conditions::kRefused}});
+}
+
+}  // namespace picket::gateway
