@@ -180,7 +180,7 @@ void Bind(Config* config, Settings* s) {
                    "reported replica.");
   config->Duration("safemode_extension", &o.safemode_extension, 0s, 1h,
                    "How long safe mode continues after `safemode_threshold` is reached, unless every chunk is fully "
-                   "replicated sooner.");
+                   "replicated or every chunkserver has reported.");
   config->Duration("soft_limit", &o.soft_limit, 1s, 1h,
                    "Another client can take over a file whose lease has not been renewed for this long. It must not "
                    "exceed `hard_limit`.");

@@ -182,12 +182,18 @@ bool SafeMode::EveryServerReported() const {
   return std::ranges::all_of(servers_.all(), [](const auto& entry) { return entry.second.reported; });
 }
 
-bool SafeMode::HasHeardAllAfterRestore() const {
-  const std::vector<record::Activation>& history = store_.activations();
-  if (history.size() < 2 || history.back().timeline() == history[history.size() - 2].timeline()) return false;
+bool SafeMode::HasHeardAll() const {
   const auto registered = [this](const auto& known) { return servers_.Find(known.first) != nullptr; };
   return serving_.Check() && !servers_.all().empty() && std::ranges::all_of(known_.all(), registered) &&
-         EveryServerReported() && !PICKET_MUTANT(restore_ends_safe_mode);
+         EveryServerReported();
+}
+
+bool SafeMode::LacksChunks() const { return starting_ && count_ && !enough_since_ && reports_.awaited() == 0; }
+
+bool SafeMode::IsFirstStartAfterRestore() const {
+  const std::vector<record::Activation>& history = store_.activations();
+  return history.size() >= 2 && history.back().timeline() != history[history.size() - 2].timeline() &&
+         !PICKET_MUTANT(restore_ends_safe_mode);
 }
 
 void SafeMode::Judge(const SafeModeCount& count) {
@@ -197,12 +203,13 @@ void SafeMode::Judge(const SafeModeCount& count) {
     known_.StopExpectingAbsent();
     return EndStart("all replicas of all chunks are reported");
   }
-  if (HasHeardAllAfterRestore()) return EndStart("every chunkserver has reported since the restore");
+  if (HasHeardAll() && IsFirstStartAfterRestore()) return EndStart("every chunkserver has reported since the restore");
   if (count.reported < EnoughChunks(count.chunks, options_.threshold) && !PICKET_MUTANT(start_threshold)) {
     if (enough_since_) env_.Reached("safe_mode_lost_ground");
     enough_since_.reset();
     return;
   }
+  if (!known_.all().empty() && HasHeardAll()) return EndStart("every chunkserver has reported");
   if (!enough_since_) enough_since_ = env_.Now();
   if (extension_left() > Nanos(0) && !PICKET_MUTANT(start_extension)) return;
   if (reports_.Update()) return;

@@ -5,7 +5,7 @@
 // changes to names and writes go on; a write that needs replicas that are not reported is refused as at any time.
 // 1. It ends when enough of the chunks that must exist are reported (`threshold`), and `extension` later: servers
 //    that come a little after the others must not find their replicas copied already. When enough are reported no
-//    more, the extension begins anew.
+//    more, the extension begins anew. There is none once every known server has reported.
 // 2. It ends at once when every chunk that must exist has its goal of reported replicas and every registered
 //    server has reported in full: whoever is still away can only bring more than is needed, so there is nothing
 //    that waiting could prevent. So a cluster without a chunk never waits, and a restarted master of a healthy one
@@ -102,6 +102,10 @@ class SafeMode {
   const Options& options() const { return options_; }
   // Until the start ends; 0 unless enough are reported.
   Nanos extension_left() const;
+  // Every server that the cluster knows has registered and reported, so waiting brings no further replica.
+  bool HasHeardAll() const;
+  // The last count found fewer chunks than the start needs, and no report is under way.
+  bool LacksChunks() const;
   // One line for a report: "off", or the mode and what it waits for.
   std::string Describe() const;
 
@@ -121,7 +125,7 @@ class SafeMode {
   // While servers are reporting it leaves them most of the time, and it begins again when one has finished.
   Task<Result<SafeModeCount>> Count();
   bool EveryServerReported() const;
-  bool HasHeardAllAfterRestore() const;
+  bool IsFirstStartAfterRestore() const;
   // What the count means now.
   void Judge(const SafeModeCount& count);
   void EndStart(std::string_view why);

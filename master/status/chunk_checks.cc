@@ -93,9 +93,14 @@ void AdviseOnRepair(const ClusterFacts& facts, CheckResults& results) {
     check.set_remedy("Remove what blocks the repair, which then starts by itself.");
   } else if (needed > 0 && facts.repair_is_off) {
     check.set_remedy("Set repair_max_clones above 0, and restart the master.");
-  } else if (needed > 0 && !facts.safe_mode.empty()) {
-    check.set_remedy("End safe mode; the repair then starts by itself.");
+  } else if (needed > 0 && !facts.safe_mode.empty() && facts.safe_mode_cause != ClusterFacts::SafeModeCause::kStartup) {
+    check.set_remedy("End safe mode, in which nothing is repaired.");
     check.set_command("picket admin safemode get");
+  } else if (needed > 0 && facts.repair_starts_in > 0ns) {
+    check.set_remedy(fmt::format(
+        "Wait for the repair, which starts by itself in {} at the earliest: a new master first gives the chunkservers "
+        "time to register.",
+        RoughDuration(facts.repair_starts_in)));
   }
 }
 

@@ -34,6 +34,9 @@ struct ClusterFacts {
     std::string failure = {};  // of the last scheduled attempt
   };
 
+  // What safe mode waits for.
+  enum class SafeModeCause : uint8_t { kStartup, kOperator, kAbsentServers, kLostChunks };
+
   int64_t now_ns = 0;
   proto::ActivityResponse activity;  // `cluster`, the totals of the chunkservers, and those that are missed
 
@@ -42,6 +45,7 @@ struct ClusterFacts {
   std::string disk_problem;
   std::string history_lost;
   std::string safe_mode;
+  SafeModeCause safe_mode_cause = SafeModeCause::kStartup;
   std::string metadata_scrub;
   std::string audit_log;
   std::optional<uint64_t> metadata_free_bytes;
@@ -56,6 +60,7 @@ struct ClusterFacts {
   uint64_t chunks_with_last_replica = 0;
   uint64_t blocked_repairs = 0;
   bool repair_is_off = false;
+  Nanos repair_starts_in{};
   uint64_t waiting_recoveries = 0;  // files
   std::vector<BackgroundTasks::Trouble> task_troubles;
   std::vector<std::string> server_task_troubles;  // of chunkservers

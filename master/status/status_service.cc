@@ -128,6 +128,12 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   facts->disk_problem = in_.room.disk_problem();
   if (!in_.serving.Check()) facts->history_lost = in_.serving.Describe();
   if (in_.safe_mode.mode() != proto::SafeModeResponse::OFF) facts->safe_mode = in_.safe_mode.Describe();
+  using Cause = ClusterFacts::SafeModeCause;
+  if (in_.safe_mode.mode() == proto::SafeModeResponse::MANUAL) {
+    facts->safe_mode_cause = Cause::kOperator;
+  } else if (in_.safe_mode.LacksChunks()) {
+    facts->safe_mode_cause = in_.safe_mode.HasHeardAll() ? Cause::kLostChunks : Cause::kAbsentServers;
+  }
   facts->metadata_scrub = in_.scrubber.Describe();
   if (!in_.audit_log) facts->audit_log = in_.audit_log.error().message;
   // It is 0 until it has been measured.
@@ -203,6 +209,7 @@ void StatusService::AddRoom(ClusterFacts* facts) const {
 
 void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
   facts->repair_is_off = in_.settings.repair_is_off;
+  facts->repair_starts_in = in_.repairer.StartsIn();
   facts->waiting_recoveries = in_.recoverer.waiting_count();
   facts->task_troubles = in_.tasks.Troubles();
   const Nanos period = in_.settings.metadata_scrub_period;

@@ -25,6 +25,24 @@ std::string ExpiryText(Nanos left) {
   return left > 0ns ? "expires in " + RoughDuration(left) : "expired " + RoughDuration(-left) + " ago";
 }
 
+void JudgeSafeMode(const ClusterFacts& facts, CheckResults& results) {
+  if (facts.safe_mode.empty()) return;
+  results.Report("safe_mode", facts.safe_mode);
+  proto::CheckResult& check = results["safe_mode"];
+  switch (facts.safe_mode_cause) {
+    case ClusterFacts::SafeModeCause::kStartup:
+      return check.set_remedy("Wait: it ends by itself when the replicas are reported and counted.");
+    case ClusterFacts::SafeModeCause::kOperator:
+      return check.set_remedy("When the work that needed it is done, leave safe mode: 'picket admin safemode leave'.");
+    case ClusterFacts::SafeModeCause::kLostChunks:
+      return check.set_remedy(
+          "Every chunkserver has reported, and chunks are still missing. Bring back the disks that held them, or go on "
+          "without them: 'picket admin safemode force-exit'.");
+    case ClusterFacts::SafeModeCause::kAbsentServers:
+      return;  // the check's own remedy
+  }
+}
+
 void JudgeMaster(const ClusterFacts& facts, CheckResults& results) {
   const proto::ClusterReportResponse& master = facts.activity.cluster();
   results["active_master"].set_summary(
@@ -33,7 +51,7 @@ void JudgeMaster(const ClusterFacts& facts, CheckResults& results) {
   if (!facts.read_only.empty()) results.Report("metadata_writable", "the master is read-only: " + facts.read_only);
   if (facts.read_only.empty()) results.Report("metadata_writable", facts.disk_problem);
   results.Report("history", facts.history_lost);
-  results.Report("safe_mode", facts.safe_mode);
+  JudgeSafeMode(facts, results);
   results.Report("metadata_scrub", facts.metadata_scrub);
   results.Report("audit_log", facts.audit_log);
   if (facts.metadata_free_bytes && *facts.metadata_free_bytes < kMinMetadataFreeBytes) {

@@ -162,6 +162,24 @@ TEST(ClusterVerdict, AServerWithoutADiskIsReportedOnce) {
   EXPECT_EQ(CheckNamed(JudgeCluster(facts), "chunkservers").failures(), 1U);
 }
 
+TEST(ClusterVerdict, TheRemediesInSafeModeFollowItsCause) {
+  using Cause = ClusterFacts::SafeModeCause;
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.safe_mode = "safe mode";
+  facts.census.emplace().highest_unmet_goal = 2;
+  facts.repair_starts_in = 80s;
+  const auto remedy = [&facts](Cause cause, checks::Id check) {
+    facts.safe_mode_cause = cause;
+    return CheckNamed(JudgeCluster(facts), check).remedy();
+  };
+  EXPECT_THAT(remedy(Cause::kStartup, "safe_mode"), testing::StartsWith("Wait"));
+  EXPECT_THAT(remedy(Cause::kStartup, "replication"), testing::HasSubstr("in 80 s"));
+  EXPECT_THAT(remedy(Cause::kOperator, "safe_mode"), testing::HasSubstr("safemode leave"));
+  EXPECT_THAT(remedy(Cause::kOperator, "replication"), testing::StartsWith("End safe mode"));
+  EXPECT_THAT(remedy(Cause::kAbsentServers, "safe_mode"), testing::StartsWith("Start the missing"));
+  EXPECT_THAT(remedy(Cause::kLostChunks, "safe_mode"), testing::HasSubstr("force-exit"));
+}
+
 TEST(EtcdRules, NoMasterJoinsAnEtcdWithoutLearners) {
   std::vector<EtcdMember> members = {{.id = 1, .address = {"a", 1}, .version = "3.4.3"}};
   EXPECT_TRUE(CheckCanGrow(members));

@@ -164,6 +164,15 @@ TEST_F(SafeModeTest, TheExtensionIsCutShortWhenNothingIsLeftToWaitFor) {
   EXPECT_TRUE(EndsWithin(10s));
 }
 
+TEST_F(SafeModeTest, ThereIsNoExtensionWhenEveryKnownServerHasReported) {
+  Write1("/f");
+  Stop(2);
+  disks[2]->replicas.clear();
+  RestartMaster();
+  StartServer(2);
+  EXPECT_TRUE(EndsWithin(10s));
+}
+
 // HDFS-6094, 2815, 5283: what counts, and what must exist.
 TEST_F(SafeModeTest, OpenFilesAndGarbageAreNotWaitedForAndEachChunkCountsOnce) {
   Write1("/f");
