@@ -17,9 +17,11 @@ namespace {
 constexpr size_t kAgeingServers = 5;
 
 struct Footprint {
-  std::map<char, size_t> rows;          // of the metadata, by table
-  std::map<std::string, size_t> files;  // by node
-  std::map<std::string, size_t> disk_bytes;
+  std::map<char, size_t> rows;               // of the metadata, by table
+  std::map<std::string, size_t> files;       // by node
+  std::map<std::string, size_t> disk_bytes;  // without the archive
+  std::map<std::string, size_t> archive_bytes;
+  size_t metadata_bytes = 0;
   std::map<std::string, int64_t> heap_bytes;
 };
 
@@ -58,25 +60,29 @@ class Ageing : public Scene {
     for (Node* node : nodes) {
       for (const std::string& path : node->disk().Files()) {
         ++now.files[node->name()];
-        now.disk_bytes[node->name()] += node->disk().Contents(path).value_or("").size();
+        auto& bytes = path.contains("/archive/") ? now.archive_bytes : now.disk_bytes;
+        bytes[node->name()] += node->disk().Contents(path).value_or("").size();
       }
       const int64_t before = HeapInUse();
       cluster_.Stop(*node);
       now.heap_bytes[node->name()] = before - HeapInUse();
     }
     master().Start();
-    now.rows = RunTask(world_, master(), CountRows(&master())).value();
+    now.rows = RunTask(world_, master(), CountRows(&master(), &now.metadata_bytes)).value();
     master().Crash(Node::Death::kProcess);
     for (Node* node : nodes) cluster_.Boot(node);
     world_.RunFor(10min);
     return now;
   }
 
-  static Task<std::map<char, size_t>> CountRows(Env* env) {
+  static Task<std::map<char, size_t>> CountRows(Env* env, size_t* bytes) {
     std::map<char, size_t> rows;
     const auto database = MetaDatabase::Prepare(env, {"/picket/meta", 1 << 20}).value();
     MetaDatabase::Cursor cursor = database->Read();
-    for (cursor.SeekToFirst(); cursor.valid(); cursor.Next()) ++rows[cursor.key().front()];
+    for (cursor.SeekToFirst(); cursor.valid(); cursor.Next()) {
+      ++rows[cursor.key().front()];
+      *bytes += cursor.key().size() + cursor.value().size();
+    }
     co_return rows;
   }
 
@@ -138,6 +144,11 @@ TEST_F(Ageing, AnEmptiedClusterIsAsSmallAsANewOne) {
   std::cout << fmt::format("rows {} -> {}\nfiles {} -> {}\nbytes {} -> {}\nheap {} -> {}\n", young.rows, aged.rows,
                            young.files, aged.files, young.disk_bytes, aged.disk_bytes, young.heap_bytes,
                            aged.heap_bytes);
+  std::cout << fmt::format("archive {}, of {} bytes of metadata\n", aged.archive_bytes, aged.metadata_bytes);
+  // The space that the manual states: two bases, and a log that may be as large as one.
+  for (const auto& [node, bytes] : aged.archive_bytes) {
+    EXPECT_LE(bytes, (3 * aged.metadata_bytes) + Timers().archive_log_size) << node;
+  }
   for (const auto& [table, rows] : aged.rows) {
     const size_t before = young.rows.contains(table) ? young.rows.at(table) : 0;
     EXPECT_LE(rows, table == keys::kLog.front() ? MetaLog::kRevisionsKept : before + 8) << "table " << table;
