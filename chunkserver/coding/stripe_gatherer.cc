@@ -1,4 +1,5 @@
 #include "chunkserver/coding/stripe_gatherer.h"
+#include "common/rpc/peer_policy.h"
 
 #include <algorithm>
 #include <tuple>
@@ -64,7 +65,8 @@ Mono StripeGatherer::LateAt(size_t source) const {
       std::min(arrivals_->first_sign.value_or(Mono::max()), reading_.at(source).since + kLongestRoundTrips);
   const Mono silent_at = std::max(arrivals_->moved.at(source), begun) + options_.hedge_after;
   if (remote_inputs_ < reading_.size()) return silent_at;
-  return std::min(silent_at, reading_.at(source).since + std::max(options_.hedge_after, kMuchSlower * longest_read_));
+  const Nanos late_after = std::max(options_.hedge_after, peer_policy::kLateInputFactor * longest_read_);
+  return std::min(silent_at, reading_.at(source).since + late_after);
 }
 
 Task<> StripeGatherer::AwaitNews() {

@@ -32,7 +32,6 @@ class StripeGatherer {
   const std::vector<Error>& failures() const { return failures_; }
 
  private:
-  static constexpr int kMuchSlower = 3;
   static constexpr Nanos kLongestRoundTrips = 2400ms;  // to connect and to ask
 
   struct Arrivals;

@@ -5,7 +5,7 @@
 // reconnects, restarts of the master and time-outs; a repeated mutation bears the same MutationId, so it
 // takes effect once. Errors are the master's own, or kUnavailable / kDeadlineExceeded with the address.
 //
-// A FileSystem is a cheap value: a client and a CallContext. Its copies share connections, server health and lease
+// A FileSystem is a cheap value: a client and a CallContext. Its copies share connections, the PeerTable and lease
 // renewal. Each user has a client ID, mutation IDs, batches and cached locations of their own. It must outlive its calls.
 #pragma once
 

@@ -12,7 +12,6 @@
 
 #include "common/env/env.h"
 #include "common/env/net.h"
-#include "proto/common.pb.h"
 
 namespace picket {
 
@@ -38,11 +37,6 @@ class Congestion {
   }
   // A partition that has just healed looks the same, so this only makes calls to that peer more patient.
   void NoteSlowHandshake(const Endpoint& peer, Nanos pause, Mono now) { PeerAt(peer).suspected.Raise(pause, now); }
-  // What the master has said about that server.
-  static void NoteHop(Env& env, const proto::Hop& hop) {
-    if (hop.congestion_ms() == 0) return;
-    Of(env).NoteAt(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), hop.congestion_ms() * 1ms, env.Now());
-  }
 
   bool ever() const { return everywhere_.pause > 0ns; }
   // The largest allowance for any peer.

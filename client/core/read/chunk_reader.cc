@@ -30,12 +30,6 @@ proto::GetFileRequest LocateRequest(FileView file, uint64_t first_index, uint32_
   return request;
 }
 
-void NoteCongestion(Env& env, const proto::GetFileResponse& file) {
-  for (const proto::ChunkLocation& chunk : file.chunks()) {
-    for (const proto::ReplicaLocation& replica : chunk.replicas()) Congestion::NoteHop(env, replica.hop());
-  }
-}
-
 // On a full link several connections in a row can fail, each after a long pause.
 Nanos TimeForCongestion(Env& env, const ChunkPlace& place) {
   Nanos allowance{};
@@ -84,7 +78,6 @@ ChunkReader::ChunkReader(Env& env, std::shared_ptr<Shared> shared, std::shared_p
 // ---- where it is -----------------------------------------------------------------------------------
 
 void ChunkReader::Remember(const proto::GetFileResponse& file) {
-  NoteCongestion(env_, file);
   for (auto& place : PlacesOf(file)) cache_.Put(user_, FileView(file.status()), std::move(place));
 }
 
@@ -94,7 +87,7 @@ Task<Result<proto::FileStatus>> ChunkReader::Open(std::string path, Mono deadlin
   const auto bytes = co_await master_->ReadBytes(proto::GET_FILE, request, deadline);
   if (!bytes) co_return Fail(bytes.error());
   proto::GetFileResponse& opened = shared_->opened;
-  if (!opened.ParseFromString(*bytes)) co_return Fail(master_->DoesNotParse());
+  if (!master_->Parse(*bytes, &opened)) co_return Fail(master_->DoesNotParse());
   // Locations beyond this page may be cached from before the open, and name a replica that has missed writes since.
   // Likewise a cached chunk may have been truncated away, where the file now has a hole.
   const bool all_named = static_cast<uint64_t>(opened.chunks_size()) * opened.status().chunk_size() >= opened.status().length();
@@ -126,7 +119,6 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   const proto::GetFileRequest request = LocateRequest(file, index, kLocatePage);
   auto answer = co_await self->master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, deadline);
   if (!answer) co_return Fail(std::move(answer).error());
-  NoteCongestion(self->env_, *answer);
   std::optional<ChunkPlace> found;
   for (auto& place : PlacesOf(*answer)) {
     if (place.index == index) found = place;
@@ -147,7 +139,7 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
 std::optional<ChunkPlace> ChunkReader::Cached(FileView file, uint64_t index) {
   auto place = cache_.Find(user_, file, index);
   if (!place) return place;
-  for (ReplicaPlace& replica : place->replicas) replica.last_choice |= health_.Avoided(replica.server, env_.Now());
+  for (ReplicaPlace& replica : place->replicas) replica.last_choice |= peers_.Failed(replica.server, env_.Now());
   return place;
 }
 
@@ -265,7 +257,8 @@ Task<> ChunkReader::Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<
   request.set_offset(race->offset);
   request.set_length(static_cast<uint32_t>(race->size));
   auto channel = self->channels_.Get(replica.endpoint);
-  auto verdict = co_await channel->Call<proto::VerifyReplicaResponse>(proto::VERIFY_REPLICA, request, kReadTimeout);
+  auto verdict = co_await channel->Call<proto::VerifyReplicaResponse>(proto::VERIFY_REPLICA, request,
+                                                                      peer_policy::kReadTimeout);
   PICKET_LOG(self->env_, kWarning, "chunk {}: bytes from {} did not match their checksums; it {}",
              ToString(race->place.chunk), Label(replica),
              !verdict             ? "did not answer when asked to verify itself"
@@ -276,7 +269,7 @@ Task<> ChunkReader::Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<
 Task<> ChunkReader::VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index) {
   constexpr Nanos kVerifyTimeout = 60s;
   bool cached = false;
-  const auto place = co_await Find(self, file, index, self->env_.Now() + kReadTimeout, &cached);
+  const auto place = co_await Find(self, file, index, self->env_.Now() + peer_policy::kReadTimeout, &cached);
   if (!place) co_return;
   proto::VerifyReplicaRequest request;
   request.set_chunk(place->chunk.value);

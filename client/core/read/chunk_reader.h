@@ -1,7 +1,7 @@
 // Verified bytes of a chunk, from whichever readable replica can give them.
 //
-// One read is a small race: the best replica is asked; when it fails, or has been silent for kHedgeAfter, or for much
-// longer than others would take (read_pace.h), the next one is asked too, and the first good answer wins. Bytes that do not match their checksum are
+// One read is a small race: the best replica is asked; when it fails, is silent or is slow (race_policy.h), the
+// next one is asked too, and the first good answer wins. Bytes that do not match their checksum are
 // never passed on: another replica is read and the first server is told to look at itself (HDFS-1371).
 // When no replica served, the locations are asked for again, until kGiveUpAfter has passed without progress. A
 // server that answers probes is waited for longer. The error then names the chunk, the version and what each server said.
@@ -16,11 +16,9 @@
 #include <vector>
 
 #include "client/core/read/coded_chunk.h"
-#include "client/core/read/read_load.h"
-#include "client/core/read/read_pace.h"
+#include "client/core/read/race_policy.h"
 #include "client/core/session/location_cache.h"
 #include "client/core/session/master_client.h"
-#include "client/core/session/server_health.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "common/rpc/client.h"
@@ -46,9 +44,7 @@ struct SalvagedBytes {
 
 class ChunkReader {
  public:
-  static constexpr Nanos kHedgeAfter = 1s;
   static constexpr Nanos kGiveUpAfter = 9s;
-  static constexpr Nanos kReadTimeout = 8s;
   static constexpr Nanos kBusyServerTimeout = 60s;  // for one that answers probes: the read may be in its disk's queue
   static constexpr Nanos kTrustCacheFor = 4s;   // silence at remembered places: ask where it is now
   static constexpr Nanos kRefreshDegradedEvery = 5s;  // the locations, while pieces are being decoded
@@ -62,11 +58,9 @@ class ChunkReader {
     explicit Shared(Env& env) : channels(env) {}
     proto::GetFileResponse opened;  // its memory serves every Open
     LocationCache cache;
-    ServerHealth health;
-    ReadPace pace;
-    ReadLoad load;
     ChannelPool channels;
     Mono next_refresh;
+    int hedge_debt = 0;  // how many reads it takes until the budget of hedges is full again
   };
   ChunkReader(Env& env, std::shared_ptr<Shared> shared, std::shared_ptr<MasterClient> master, Nanos master_patience,
               std::string local_host);
@@ -108,7 +102,7 @@ class ChunkReader {
     }
     // It is no reason to keep from asking another replica.
     void OnExcusedPause(uint64_t) override { excused = env.Now(); }
-    bool large() const { return size > ReadPace::kSmallRead; }
+    bool large() const { return size > peer_policy::kSmallRead; }
     bool Direct(const ReplicaPlace& replica) const { return size == 0 || StoresPiece(place, replica, offset); }
     // How many pieces a server reads to answer, if it is not the first choice.
     int cost() const { return place.code ? static_cast<int>(place.code->data) : 1; }
@@ -116,6 +110,8 @@ class ChunkReader {
     Mono Extended(Mono deadline) const { return excused ? std::max(deadline, *excused + kGiveUpAfter) : deadline; }
     // The deadline for the next attempt, after this one has failed.
     Mono NextDeadline(Mono deadline) const;
+    // The server that was asked last and not withdrawn.
+    ServerId newest() const { return withdrawn ? running.back() : order[asked_at.size() - 1].server; }
     Env& env;
     std::optional<Mono> progressed;
     std::optional<Mono> excused;  // the same, or the last excused pause
@@ -129,6 +125,11 @@ class ChunkReader {
     uint64_t least = 0;
     uint64_t lane = 0;
     Signal news;
+    std::vector<ReplicaPlace> order;
+    std::vector<Mono> asked_at;  // of the first so many in `order`
+    size_t known_refusals = 0;   // when the last one was asked
+    bool may_hedge = true;
+    Mono review_at;
     std::vector<ServerId> running;
     std::optional<ChunkBytes> won;
     bool degraded = false;  // the winner had to fetch or decode the piece
@@ -143,11 +144,10 @@ class ChunkReader {
   std::vector<ReplicaPlace> Order(const Race& race) const;
   std::vector<ReplicaPlace> OrderForCoded(const Race& race) const;
   proto::ReadRequest RequestFor(const Race& race, const ReplicaPlace& replica) const;
-  // How long a read may take before a second replica is asked too, if the budget allows it.
-  Nanos HedgeAfter(const Race& race) const;
-  // Whether a read that has waited so long for a slow server would be served at once by `other`.
-  bool ShouldRescue(const Race& race, ServerId waited_for, ServerId other, Nanos waited) const;
-  void WithdrawNeedless(Race* race, const ReplicaPlace& second, Nanos waited);
+  RaceFacts FactsOf(const Race& race, Mono end) const;
+  // Records what that reason says about the newest server. False if the budget allows no further request.
+  bool PrepareToAsk(Race* race, RaceStep::Action reason, Mono now);
+  void WithdrawNeedless(Race* race);
   void CancelLosers(const Race& race);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);
   static Task<> Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);
@@ -172,9 +172,7 @@ class ChunkReader {
   const ClientId user_;           // whose cached locations it uses
   const std::shared_ptr<Shared> shared_;
   LocationCache& cache_ = shared_->cache;
-  ServerHealth& health_ = shared_->health;
-  ReadPace& pace_ = shared_->pace;
-  ReadLoad& load_ = shared_->load;
+  PeerTable& peers_ = master_->peers();
   ChannelPool& channels_ = shared_->channels;
 };
 

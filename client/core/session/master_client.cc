@@ -1,5 +1,6 @@
 #include "client/core/session/master_client.h"
 
+#include "common/rpc/congestion.h"
 #include "common/rpc/retry.h"
 
 namespace picket {
@@ -33,6 +34,22 @@ bool MasterClient::SendAgain(Code code) {
       return true;
     default:
       return false;
+  }
+}
+
+void MasterClient::NoteHop(const proto::Hop& hop) const {
+  if (hop.congestion_ms() == 0) return;
+  const Endpoint server(hop.host(), static_cast<uint16_t>(hop.port()));
+  Congestion::Of(env_).NoteAt(server, hop.congestion_ms() * 1ms, env_.Now());
+}
+
+void MasterClient::NoteHops(const proto::WriteGrant& grant) const {
+  if (grant.chain_size() > 0) NoteHop(grant.chain(0));
+}
+
+void MasterClient::NoteHops(const proto::GetFileResponse& file) const {
+  for (const proto::ChunkLocation& chunk : file.chunks()) {
+    for (const proto::ReplicaLocation& replica : chunk.replicas()) NoteHop(replica.hop());
   }
 }
 

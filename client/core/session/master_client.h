@@ -5,11 +5,13 @@
 // kUnavailable, naming the address and what to check. Requests about paths say who asks. Runs on one executor.
 #pragma once
 
+#include <concepts>
 #include <memory>
 #include <string>
 
 #include "client/core/session/batcher.h"
 #include "client/core/session/mutation_ids.h"
+#include "client/core/session/peer_table.h"
 #include "common/base/error.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
@@ -24,6 +26,7 @@ namespace picket {
 struct MasterConnection {
   MasterConnection(Env& env, const MasterList& master, Nanos timeout) : channel(env, master), connect_timeout(timeout) {}
   MasterChannel channel;
+  PeerTable peers;
   const Nanos connect_timeout;
   bool reached = false;
   bool serves_batches = true;  // a master of release 0.1.0 does not
@@ -44,6 +47,7 @@ class MasterClient {
 
   const Endpoint& endpoint() const { return channel_.endpoint(); }
   MasterChannel& channel() { return channel_; }
+  PeerTable& peers() { return connection_->peers; }
   ClientId client() const { return client_; }
   // When the master last said that work for which a request waits is progressing.
   Mono progressed() const { return progressed_; }
@@ -60,6 +64,18 @@ class MasterClient {
   template <class Request>
   Task<Result<std::string>> ReadBytes(proto::Method method, const Request& request, Mono deadline) {
     return Send(method, Serialized(request), deadline);
+  }
+  // Also notes which of the chunkservers that the client is sent to are congested.
+  template <class Response>
+  bool Parse(const std::string& bytes, Response* response) const {
+    if (!response->ParseFromString(bytes)) return false;
+    if constexpr (std::same_as<Response, proto::WriteGrant> || std::same_as<Response, proto::GetFileResponse>) {
+      NoteHops(*response);
+    }
+    if constexpr (requires { response->reserved().chain(); }) {
+      for (const proto::Hop& member : response->reserved().chain()) NoteHop(member);  // a put may begin at any
+    }
+    return true;
   }
   Error DoesNotParse() const {
     return Error(Code::kCorrupt, "the answer of the master at " + endpoint().ToString() + " does not parse");
@@ -110,6 +126,9 @@ class MasterClient {
     if constexpr (requires { request.caller(); }) AppendField(Request::kCallerFieldNumber, caller_, &bytes);
     return bytes;
   }
+  void NoteHop(const proto::Hop& hop) const;
+  void NoteHops(const proto::WriteGrant& grant) const;
+  void NoteHops(const proto::GetFileResponse& file) const;
   static bool SendAgain(Code code);
   Error NoMaster(const Error& cause) const;
   // Concurrent requests for whole files share a FILE_BATCH (master_client_batch.cc). Others are sent alone.
@@ -130,7 +149,7 @@ class MasterClient {
   Result<Response> Parsed(Result<std::string> reply) const {
     if (!reply) return Fail(std::move(reply).error());
     Result<Response> response;
-    if (!response->ParseFromString(*reply)) return Fail(DoesNotParse());
+    if (!Parse(*reply, &*response)) return Fail(DoesNotParse());
     return response;
   }
 

@@ -6,7 +6,6 @@
 #include "client/core/session/location_cache.h"
 #include "client/core/session/mutation_ids.h"
 #include "client/core/session/packet.h"
-#include "client/core/session/server_health.h"
 #include "client/core/write/write_failure.h"
 #include "client/core/write/write_patience.h"
 #include "common/base/crc32c.h"
@@ -237,44 +236,6 @@ TEST(LocationCache, KeepsReadableReplicasOnly) {
   ASSERT_EQ(place.replicas.size(), 2u);
   EXPECT_EQ(place.replicas[0].server.value, 1u);
   EXPECT_EQ(place.replicas[1].server.value, 3u);
-}
-
-TEST(ServerHealth, OrdersByMarkPreferenceAndSpread) {
-  const std::vector<ReplicaPlace> replicas{{ServerId(1), {}}, {ServerId(2), {}}, {ServerId(3), {}}};
-  const auto order = [&](const ServerHealth& health, uint64_t preferred, uint64_t spread, Mono now) {
-    std::vector<uint64_t> ids;
-    for (const auto& r : health.Order(replicas, ServerId(preferred), spread, now)) ids.push_back(r.server.value);
-    return ids;
-  };
-  using Ids = std::vector<uint64_t>;
-  const Mono now{100s};
-  ServerHealth health;
-  EXPECT_EQ(order(health, 0, 0, now), (Ids{1, 2, 3}));
-  EXPECT_EQ(order(health, 0, 1, now), (Ids{2, 3, 1}));
-  EXPECT_EQ(order(health, 0, UINT64_MAX, now).size(), 3u);
-  EXPECT_EQ(order(health, 3, 0, now), (Ids{3, 1, 2}));
-  health.Disappointed(ServerId(3), now);
-  EXPECT_EQ(order(health, 3, 0, now), (Ids{1, 2, 3}));
-  EXPECT_EQ(order(health, 0, 2, now), (Ids{1, 2, 3}));
-  EXPECT_EQ(order(health, 3, 0, now + ServerHealth::kAvoidFor), (Ids{3, 1, 2})) << "it fades";
-  health.Served(ServerId(3));
-  EXPECT_EQ(order(health, 3, 0, now), (Ids{3, 1, 2}));
-  EXPECT_TRUE(health.Order({}, ServerId(), 5, now).empty());
-}
-
-TEST(ServerHealth, AsksServersThatAreToGoLast) {
-  const std::vector<ReplicaPlace> replicas{{ServerId(1), {}, true}, {ServerId(2), {}}, {ServerId(3), {}}};
-  ServerHealth health;
-  for (uint64_t spread = 0; spread < 6; ++spread) {
-    EXPECT_EQ(health.Order(replicas, ServerId(1), spread, Mono(1s)).back().server, ServerId(1)) << spread;
-  }
-}
-
-TEST(ServerHealth, IsBounded) {
-  ServerHealth health;
-  for (uint64_t i = 1; i < 5000; ++i) health.Disappointed(ServerId(i), Mono(1s));
-  EXPECT_LE(health.AllAvoided(Mono(1s)).size(), ServerHealth::kMaxServers);
-  EXPECT_TRUE(health.Avoided(ServerId(4999), Mono(1s)));
 }
 
 TEST(MutationIds, TellTheLowestOpenOne) {

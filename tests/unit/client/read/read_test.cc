@@ -1,7 +1,8 @@
 // Reading: every byte verified, and every replica that can serve is enough.
 #include <gmock/gmock.h>
 
-#include "client/core/read/read_pace.h"
+#include "client/core/read/piece_stream.h"
+#include "common/rpc/peer_policy.h"
 #include "tests/unit/client/fake_cluster.h"
 
 namespace picket {
@@ -77,9 +78,9 @@ TEST_F(ReadTest, ReadAheadIsBoundedAndGrows) {
   ASSERT_TRUE(Await(first));
   for (int i = 0; i < 8; ++i) ASSERT_TRUE(Run(reader->Read()));
   world.RunFor(400ms);
-  EXPECT_LE(Reads(0) + Reads(1) + Reads(2), 9u + FileReader::kMaxInFlight);
+  EXPECT_LE(Reads(0) + Reads(1) + Reads(2), 9u + PieceStream::kMaxWindow);
   // More are asked for when half of them are used up.
-  EXPECT_GE(Reads(0) + Reads(1) + Reads(2), 9u + FileReader::kMaxInFlight / 2);
+  EXPECT_GE(Reads(0) + Reads(1) + Reads(2), 9u + PieceStream::kMaxWindow / 2);
 }
 
 TEST_F(ReadTest, SeekThenRead) {
@@ -196,7 +197,7 @@ TEST_F(ReadTest, AServerThatBecomesSlowIsLeftAlone) {
   EXPECT_LE(Reads(1) - before, 6u) << "a third of 72 would be its share";
   // It is tried again, and has its share when it is quick.
   chunkservers[1]->script.always.clear();
-  world.RunFor(ReadPace::kForget + 1s);  // its last answers came late
+  world.RunFor(peer_policy::kMemory + 1s);  // its last answers came late
   const size_t after = Reads(1);
   read(0, 24);
   EXPECT_GE(Reads(1) - after, 6u);
@@ -212,7 +213,7 @@ TEST_F(ReadTest, OnlyAFewReadsAskASecondServer) {
   std::vector<std::shared_ptr<std::optional<Result<Buffer>>>> reads;
   for (size_t at = 12; at < 96; ++at) reads.push_back(Begin(reader->ReadAt(at * kPiece, kPiece)));
   for (auto& got : reads) ASSERT_TRUE(Await(got));
-  EXPECT_LE(Reads(0) + Reads(1) + Reads(2) - before, 84u + ReadPace::kMostHedges + 84 / ReadPace::kReadsPerHedge + 1);
+  EXPECT_LE(Reads(0) + Reads(1) + Reads(2) - before, 84u + peer_policy::kHedgeBurst + 84 / peer_policy::kReadsPerHedge + 1);
 }
 
 TEST_F(ReadTest, AStaleVersionIsAskedForAgain) {
