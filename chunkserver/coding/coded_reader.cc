@@ -71,10 +71,7 @@ Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRe
   return ReadOwn(request, ChunkId(request->fragment()));
 }
 
-Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Mono deadline,
-                                                 ProgressReport progress, Error refusal) {
-  // A caller that accepts progress notices waits for as long as it is connected.
-  if (!progress.sink.expired()) deadline = Mono::max();
+Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Deadline deadline, Error refusal) {
   const ChunkId chunk(request->chunk());
   const Version version(request->version());
   FragmentLocationsPtr locations;
@@ -98,10 +95,8 @@ Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* reque
   piece.size = range.end - range.begin;
   const auto& failed = request->failed_servers();
   piece.failed_servers.assign(failed.begin(), failed.begin() + std::min(failed.size(), kMaxFailedServers));
-  piece.abandoned = [&env = reader_.env(), deadline, sink = progress.sink] {
-    return deadline == Mono::max() ? sink.expired() : env.Now() >= deadline;
-  };
-  piece.progress = std::move(progress);
+  piece.abandoned = [&env = reader_.env(), deadline] { return deadline.Abandoned(env.Now()); };
+  piece.progress = std::move(deadline.progress);
   auto blocks = co_await fetcher_.Get(locations, std::move(piece));
   if (!blocks) co_return Fail(std::move(blocks).error());
   co_return CodedReadReply(of.length, range.begin, blocks->crcs, Payload(std::move(blocks->bytes)));

@@ -9,6 +9,7 @@
 #include "chunkserver/coding/fragment_locator.h"
 #include "chunkserver/coding/local_fragments.h"
 #include "chunkserver/coding/piece_fetcher.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
 
@@ -38,8 +39,7 @@ class CodedReader {
   Task<Result<std::optional<RpcReply>>> ReadNamed(const proto::ReadRequest* request);
   // The response from wherever the piece is. `refusal` is why no whole replica here serves the request, and is
   // returned if the request names no fragment and the chunk is not known to be coded.
-  Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, Mono deadline, ProgressReport progress,
-                                      Error refusal);
+  Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, Deadline deadline, Error refusal);
   // The same request for the replica of this server's fragment: its part of the range, or all of it if the range is
   // the whole chunk. `refusal` as above.
   Task<Result<proto::VerifyReplicaRequest>> ForOwnFragment(proto::VerifyReplicaRequest request, Error refusal);

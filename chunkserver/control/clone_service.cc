@@ -54,29 +54,27 @@ std::unexpected<Error> CloneService::Refusal(Error e) const { return Fail(BlameS
 
 // ---- orders ----------------------------------------------------------------------------------------
 
-Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplicaRequest request, Mono deadline,
-                                                              ProgressReport progress) {
+Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplicaRequest request, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   if (Status sane = CheckOrder(request, gate_.self().server); !sane) co_return Refusal(sane.error());
-  co_return co_await Execute(std::move(request), nullptr, deadline, std::move(progress));
+  co_return co_await Execute(std::move(request), nullptr, std::move(deadline));
 }
 
-Task<Result<proto::CloneReplicaResponse>> CloneService::Build(proto::BuildFragmentRequest request, Mono deadline,
-                                                              ProgressReport progress) {
+Task<Result<proto::CloneReplicaResponse>> CloneService::Build(proto::BuildFragmentRequest request, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   const auto build = FragmentBuild::For(reader_, request);
   if (!build) co_return Refusal(build.error());
-  co_return co_await Execute(OrderOfBuild(request, **build), *build, deadline, std::move(progress));
+  co_return co_await Execute(OrderOfBuild(request, **build), *build, std::move(deadline));
 }
 
-Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest request, BuildPtr build, Mono deadline,
-                                                 ProgressReport progress) {
+Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest request, BuildPtr build,
+                                                 Deadline deadline) {
   const ChunkId chunk(request.chunk());
   while (CopyPtr other = UnderWay(chunk)) {
     const bool same = SameOrder(other->order, request) && !PICKET_MUTANT(clone_joins);
     if (same) {
       env_.Reached("clone_joined");
-      other->deadline = std::max(other->deadline, deadline);
+      other->deadline.at = std::max(other->deadline.at, deadline.at);
     } else if (request.header().attempt() <= other->order.header().attempt() && !PICKET_MUTANT(clone_newer_attempt)) {
       Error e(Code::kSuperseded, "chunk " + ToString(chunk) + ": attempt " + std::to_string(other->attempt().value) +
                                      " copies it already");
@@ -85,7 +83,7 @@ Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest requ
       env_.Reached("clone_superseded");
       Stop(other, Error(Code::kSuperseded, "chunk " + ToString(chunk) + ": a newer attempt copies it"));
     }
-    if (!co_await Ended(other, deadline)) {
+    if (!co_await Ended(other, deadline.at)) {
       co_return Refusal(Error(Code::kDeadlineExceeded, "chunk " + ToString(chunk) + ": its copy has not ended"));
     }
     if (same) co_return *other->answer;
@@ -100,7 +98,7 @@ Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest requ
     e.retry_after_ms = static_cast<uint32_t>(kRetryAfter / 1ms);
     co_return Refusal(std::move(e).WithNextStep("order it later, or at another server"));
   }
-  auto copy = std::make_shared<Copy>(env_, std::move(request), std::move(build), deadline, std::move(progress));
+  auto copy = std::make_shared<Copy>(env_, std::move(request), std::move(build), std::move(deadline));
   copies_[chunk] = copy;
   Answer answer = co_await Run(copy);
   copies_.erase(chunk);
@@ -109,7 +107,7 @@ Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest requ
   co_return answer;
 }
 
-Task<Result<proto::CancelCloneResponse>> CloneService::Cancel(proto::CancelCloneRequest request, Mono deadline) {
+Task<Result<proto::CancelCloneResponse>> CloneService::Cancel(proto::CancelCloneRequest request, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   if (Status judged = gate_.Judge(request.header()); !judged) co_return Refusal(judged.error());
   proto::CancelCloneResponse response;
@@ -119,7 +117,7 @@ Task<Result<proto::CancelCloneResponse>> CloneService::Cancel(proto::CancelClone
   if (!meant) co_return response;
   env_.Reached("clone_cancelled");
   Stop(copy, Error(Code::kSuperseded, "chunk " + ToString(chunk) + ": its copy was cancelled by the master"));
-  if (!co_await Ended(copy, deadline)) {
+  if (!co_await Ended(copy, deadline.at)) {
     co_return Refusal(Error(Code::kDeadlineExceeded, "chunk " + ToString(chunk) + ": its copy has not ended"));
   }
   response.set_cancelled(!copy->answer->has_value());
@@ -194,7 +192,7 @@ Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
 
 Status CloneService::Wanted(const Copy& copy) const {
   if (copy.stopped) return Fail(*copy.stopped);
-  if (env_.Now() >= copy.deadline) {
+  if (copy.deadline.Expired(env_.Now())) {
     return Fail(Code::kDeadlineExceeded, "chunk " + ToString(copy.chunk()) + ": no time is left to copy it");
   }
   return {};

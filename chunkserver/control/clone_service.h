@@ -31,6 +31,7 @@
 #include "chunkserver/store/replica_store.h"
 #include "chunkserver/store/retirer.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket::cs {
@@ -52,13 +53,11 @@ class CloneService {
 
   // Answered when the copy is sealed and durable, or has gone. UNAVAILABLE with kMaxCopies under way; an error
   // of the source names it.
-  Task<Result<proto::CloneReplicaResponse>> Clone(proto::CloneReplicaRequest request, Mono deadline,
-                                                  ProgressReport progress);
+  Task<Result<proto::CloneReplicaResponse>> Clone(proto::CloneReplicaRequest request, Deadline deadline);
   // Likewise. An error names the input that failed, if it was one.
-  Task<Result<proto::CloneReplicaResponse>> Build(proto::BuildFragmentRequest request, Mono deadline,
-                                                  ProgressReport progress);
+  Task<Result<proto::CloneReplicaResponse>> Build(proto::BuildFragmentRequest request, Deadline deadline);
   // Answered when the copy has ended.
-  Task<Result<proto::CancelCloneResponse>> Cancel(proto::CancelCloneRequest request, Mono deadline);
+  Task<Result<proto::CancelCloneResponse>> Cancel(proto::CancelCloneRequest request, Deadline deadline);
 
   static constexpr size_t kMaxCopies = 4;  // each of repairs, copies for writers, and conversions
   static constexpr size_t kMaxSmallCopies = 256;  // of one block; counted separately
@@ -73,7 +72,7 @@ class CloneService {
   using Frame = Blocks;
 
   // `build`: null for a clone.
-  Task<Answer> Execute(proto::CloneReplicaRequest request, BuildPtr build, Mono deadline, ProgressReport progress);
+  Task<Answer> Execute(proto::CloneReplicaRequest request, BuildPtr build, Deadline deadline);
   CopyPtr UnderWay(ChunkId chunk) const;
   void Stop(const CopyPtr& copy, Error why);
   // False at the deadline.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "chunkserver/control/clone_service.h"
+#include "common/rpc/deadline.h"
 
 namespace picket::cs {
 
@@ -20,13 +21,11 @@ inline CopyKind KindOfCopy(const proto::CloneReplicaRequest& order, const Fragme
 }
 
 struct CloneService::Copy final : ProgressSink {
-  Copy(Env& e, proto::CloneReplicaRequest o, BuildPtr b, Mono until, ProgressReport report)
+  Copy(Env& e, proto::CloneReplicaRequest o, BuildPtr b, Deadline until)
       : env(e),
         order(std::move(o)),
         build(std::move(b)),
-        deadline(until),
-        timeout(until - e.Now()),
-        master(std::move(report)),
+        deadline(std::move(until)),
         limit(order.bytes_per_second()),
         stop(e),
         ended(e) {}
@@ -34,10 +33,7 @@ struct CloneService::Copy final : ProgressSink {
   // Bytes have arrived. Now and then, both the copy and the master start their timeouts again.
   void OnProgress(uint64_t) override {
     constexpr Nanos kReportEvery = 5s;  // a client may be waiting for the master's word that the copy progresses
-    const Nanos left = deadline - env.Now();
-    if (master.sink.expired() || left <= 0ns || timeout - left < std::min(timeout / 2, kReportEvery)) return;
-    deadline = env.Now() + timeout;
-    master();
+    if (!deadline.Expired(env.Now())) deadline.Progress(env.Now(), kReportEvery);
   }
   ChunkId chunk() const { return ChunkId(order.chunk()); }
   Version version() const { return Version(order.version()); }
@@ -53,9 +49,7 @@ struct CloneService::Copy final : ProgressSink {
   const proto::CloneReplicaRequest order;
   const BuildPtr build;                // null: the frames are those of the order's source
   std::shared_ptr<Salvager> salvager;  // of an order with `salvage`: the frames come from it
-  Mono deadline;                       // of the last order that waits for it
-  const Nanos timeout;
-  const ProgressReport master;
+  Deadline deadline;                   // of the last order that waits for it
   RateLimiter limit;    // the order's own
   InstanceId instance;  // none: no replica was made for it
   uint64_t length = 0;  // put so far

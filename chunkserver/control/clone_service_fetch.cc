@@ -31,7 +31,7 @@ Task<Status> CloneService::Pace(CopyPtr copy, uint64_t bytes) {
   const Mono start = std::max(copy->limit.Book(now, bytes), limit_.Book(now, bytes));
   Status wanted = Wanted(*copy);
   while (wanted && env_.Now() < start) {
-    std::ignore = co_await copy->stop.WaitFor(std::min(start, copy->deadline) - env_.Now());
+    std::ignore = co_await copy->stop.WaitFor(std::min(start, copy->deadline.at) - env_.Now());
     wanted = Wanted(*copy);
   }
   co_return wanted;
@@ -47,7 +47,7 @@ Task<Status> CloneService::Ask(CopyPtr copy, uint64_t at) {
 Task<> CloneService::Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Result<Frame>>> to) {
   const Mono asked = env_.Now();
   InputOptions options;
-  options.timeout = std::min(kFrameTimeout, copy->deadline - asked);
+  options.timeout = std::min(kFrameTimeout, copy->deadline.Left(asked));
   options.progress.sink = copy;
   Result<Frame> frame;
   if (copy->build) {

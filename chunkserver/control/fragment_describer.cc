@@ -13,7 +13,7 @@ std::unexpected<Error> FragmentDescriber::Refusal(Error error) const {
 }
 
 Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto::DescribeFragmentsRequest request,
-                                                                           Mono /*deadline*/, ProgressReport progress) {
+                                                                           Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   if (request.chunks_size() > kMaxChunks) {
     co_return Refusal(Error(
@@ -46,7 +46,7 @@ Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto
       described->set_index(header->index);
       header->of.CopyTo(described->mutable_of());
     }
-    progress();
+    deadline.progress();
   }
   co_return response;
 }

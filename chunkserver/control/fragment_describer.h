@@ -6,7 +6,7 @@
 #include "chunkserver/coding/fragment_header.h"
 #include "chunkserver/coding/replica_source.h"
 #include "chunkserver/fence/order_gate.h"
-#include "common/rpc/progress.h"
+#include "common/rpc/deadline.h"
 #include "proto/fragments.pb.h"
 
 namespace picket::cs {
@@ -18,8 +18,7 @@ class FragmentDescriber {
   FragmentDescriber(OrderGate& gate, ReplicaStore& store, ReplicaSource& source)
       : gate_(gate), store_(store), source_(source) {}
 
-  Task<Result<proto::DescribeFragmentsResponse>> Describe(proto::DescribeFragmentsRequest request, Mono deadline,
-                                                          ProgressReport progress);
+  Task<Result<proto::DescribeFragmentsResponse>> Describe(proto::DescribeFragmentsRequest request, Deadline deadline);
 
  private:
   Task<Result<FragmentHeader>> ReadHeader(ChunkId id, Version version);

@@ -71,8 +71,8 @@ Task<Result<proto::CreateReplicaResponse>> OrderService::CreateLocked(ReplicaPtr
 
 // ---- advance ---------------------------------------------------------------------------------------
 
-Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::AdvanceVersionRequest request, Mono deadline,
-                                                                  ProgressReport progress) {
+Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::AdvanceVersionRequest request,
+                                                                  Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   const ChunkId chunk(request.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
@@ -92,7 +92,7 @@ Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::Advance
     co_return Refusal(ready.error());
   }
   if (*step == AdvanceStep::kRaise) {
-    Status raised = co_await Raise(replica, std::move(request), deadline, std::move(progress));
+    Status raised = co_await Raise(replica, std::move(request), std::move(deadline));
     changes_.Changed(chunk);
     if (!raised) co_return Refusal(raised.error());
   } else {
@@ -107,8 +107,7 @@ Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::Advance
   co_return promise;
 }
 
-Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionRequest r, Mono deadline,
-                                 ProgressReport progress) {
+Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionRequest r, Deadline deadline) {
   auto file = replica->file;
   const Marks before = file->marks();
   const bool reopened = before.state == ReplicaState::kSealed && r.reopen();
@@ -128,12 +127,12 @@ Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionReques
     PICKET_CO_TRY(co_await VerifyUnseen(replica));
   }
   // A recovery that died may have found it sealed, with readers who get the data file's bytes as they are.
-  if ((marking.state != before.state || r.has_set()) && !co_await file->SlicesSent(deadline)) {
+  if ((marking.state != before.state || r.has_set()) && !co_await file->SlicesSent(deadline.at)) {
     co_return Fail(Code::kUnavailable, "chunk " + ToString(replica->chunk) + ": its bytes are still being sent");
   }
   if (r.has_set()) {
     PICKET_CO_TRY(CheckSet(replica->chunk, r.set(), file->slot().chunk_size));
-    PICKET_CO_TRY(co_await MakeEqual(&env_, &channels_, gate_.self().server, file, r.set(), deadline, std::move(progress),
+    PICKET_CO_TRY(co_await MakeEqual(&env_, &channels_, gate_.self().server, file, r.set(), std::move(deadline),
                                      prefetcher_.Take(replica->chunk)));
     marking.state = ReplicaState::kOpen;
     marking.raised_in = gate_.self().incarnation;

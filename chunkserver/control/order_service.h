@@ -16,6 +16,7 @@
 #include "chunkserver/store/replica_store.h"
 #include "chunkserver/store/retirer.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket::cs {
@@ -37,8 +38,7 @@ class OrderService {
         prefetcher_(prefetcher) {}
 
   Task<Result<proto::CreateReplicaResponse>> Create(proto::CreateReplicaRequest request, Mono deadline);
-  Task<Result<proto::AdvanceVersionResponse>> Advance(proto::AdvanceVersionRequest request, Mono deadline,
-                                                      ProgressReport progress);
+  Task<Result<proto::AdvanceVersionResponse>> Advance(proto::AdvanceVersionRequest request, Deadline deadline);
   Task<Result<proto::GrantLeaseResponse>> Grant(proto::GrantLeaseRequest request, Mono deadline);
   Task<Result<proto::RevokeLeaseResponse>> Revoke(proto::RevokeLeaseRequest request, Mono deadline);
   Task<Result<proto::DeleteReplicaResponse>> Delete(proto::DeleteReplicaRequest request, Mono deadline);
@@ -46,8 +46,7 @@ class OrderService {
 
  private:
   Task<Result<proto::CreateReplicaResponse>> CreateLocked(ReplicaPtr replica, proto::CreateReplicaRequest request);
-  Task<Status> Raise(ReplicaPtr replica, proto::AdvanceVersionRequest request, Mono deadline,
-                     ProgressReport progress);
+  Task<Status> Raise(ReplicaPtr replica, proto::AdvanceVersionRequest request, Deadline deadline);
   void Trace(ProtocolEvent::Kind kind, const Replica& replica, uint64_t length, uint64_t value = 0);
   std::unexpected<Error> Refusal(Error e) const;
 

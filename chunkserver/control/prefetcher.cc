@@ -5,15 +5,15 @@
 
 namespace picket::cs {
 
-Task<Result<proto::PrefetchReplicaResponse>> Prefetcher::Prefetch(proto::PrefetchReplicaRequest request, Mono deadline,
-                                                                  ProgressReport progress) {
+Task<Result<proto::PrefetchReplicaResponse>> Prefetcher::Prefetch(proto::PrefetchReplicaRequest request,
+                                                                  Deadline deadline) {
   PICKET_CO_TRY(co_await gate_.Admit(request.header()));
   PICKET_CO_TRY(gate_.Judge(request.header()));
   const ChunkId chunk(request.chunk());
   const uint64_t number = ++requests_;
   cached_[chunk].request = number;
   const Status caught_up =
-      co_await CatchUp(std::move(request), number, NextHopTime(deadline - env_.Now()), std::move(progress));
+      co_await CatchUp(std::move(request), number, NextHopTime(deadline.Left(env_.Now())), deadline.progress);
   env_.At(env_.Now() + kKeptFor, [this, chunk, number] {
     if (Owned(chunk, number) != nullptr) Take(chunk);
   });

@@ -10,6 +10,7 @@
 
 #include "chunkserver/fence/order_gate.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket::cs {
@@ -23,8 +24,7 @@ class Prefetcher {
   Prefetcher(Env& env, OrderGate& gate, ChannelPool& channels) : env_(env), gate_(gate), channels_(channels) {}
 
   // Ends when it has caught up with the source. A repeated request continues where the last one ended.
-  Task<Result<proto::PrefetchReplicaResponse>> Prefetch(proto::PrefetchReplicaRequest request, Mono deadline,
-                                                        ProgressReport progress);
+  Task<Result<proto::PrefetchReplicaResponse>> Prefetch(proto::PrefetchReplicaRequest request, Deadline deadline);
   // The whole pieces from the start of the chunk, which leave the cache.
   std::vector<Buffer> Take(ChunkId chunk);
 

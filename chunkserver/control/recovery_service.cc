@@ -117,8 +117,7 @@ Task<Status> RecoveryService::Revive(ReplicaPtr replica, const proto::BeginRecov
 
 // ---- finish ----------------------------------------------------------------------------------------
 
-Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::FinishRecoveryRequest r, Mono deadline,
-                                                                    ProgressReport progress) {
+Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::FinishRecoveryRequest r, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
   const ChunkId chunk(r.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
@@ -137,7 +136,7 @@ Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::Finis
     co_return Refusal(ready.error());
   }
   if (*step == FinishStep::kFinish) {
-    Status completed = co_await Complete(replica, std::move(r), deadline, std::move(progress));
+    Status completed = co_await Complete(replica, std::move(r), std::move(deadline));
     changes_.Changed(chunk);
     if (!completed) co_return Refusal(completed.error());
   } else {
@@ -154,8 +153,7 @@ Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::Finis
   co_return response;
 }
 
-Task<Status> RecoveryService::Complete(ReplicaPtr replica, proto::FinishRecoveryRequest r, Mono deadline,
-                                       ProgressReport progress) {
+Task<Status> RecoveryService::Complete(ReplicaPtr replica, proto::FinishRecoveryRequest r, Deadline deadline) {
   auto file = replica->file;
   const Marks before = file->marks();
   const proto::ReconcileSet& set = r.set();
@@ -169,10 +167,10 @@ Task<Status> RecoveryService::Complete(ReplicaPtr replica, proto::FinishRecovery
                        .WithNextStep("begin a new recovery"));
   }
   // Readers that got their bytes as a part of the file, while the replica was sealed.
-  if (!co_await file->SlicesSent(deadline)) {
+  if (!co_await file->SlicesSent(deadline.at)) {
     co_return Fail(Code::kUnavailable, "chunk " + ToString(replica->chunk) + ": its bytes are still being sent");
   }
-  Status equal = co_await MakeEqual(&env_, &channels_, gate_.self().server, file, set, deadline, std::move(progress));
+  Status equal = co_await MakeEqual(&env_, &channels_, gate_.self().server, file, set, std::move(deadline));
   if (!equal) {
     Error e = std::move(equal).error();
     if (e.server == 0 || e.code == Code::kShort) co_return Fail(std::move(e));

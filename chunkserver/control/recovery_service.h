@@ -16,6 +16,7 @@
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 
 namespace picket::cs {
 
@@ -26,15 +27,13 @@ class RecoveryService {
       : env_(env), gate_(gate), store_(store), leases_(leases), channels_(channels), changes_(changes) {}
 
   Task<Result<proto::BeginRecoveryResponse>> Begin(proto::BeginRecoveryRequest request, Mono deadline);
-  Task<Result<proto::FinishRecoveryResponse>> Finish(proto::FinishRecoveryRequest request, Mono deadline,
-                                                     ProgressReport progress);
+  Task<Result<proto::FinishRecoveryResponse>> Finish(proto::FinishRecoveryRequest request, Deadline deadline);
 
  private:
   Task<Status> Raise(ReplicaPtr replica, proto::BeginRecoveryRequest request);
   // Raise for a replica that is marked corrupt. It leaves one alone that the fence is to refuse as corrupt.
   Task<Status> Revive(ReplicaPtr replica, const proto::BeginRecoveryRequest* request);
-  Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Mono deadline,
-                        ProgressReport progress);
+  Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Deadline deadline);
   Marking MarkingOf(Version version, Generation generation, const proto::OrderHeader& header) const;
   std::unexpected<Error> Refusal(Error e) const;
 

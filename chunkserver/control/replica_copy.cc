@@ -98,8 +98,7 @@ Status CheckSet(ChunkId chunk, const proto::ReconcileSet& set, uint64_t chunk_si
 }
 
 Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shared_ptr<ReplicaFile> file,
-                       proto::ReconcileSet set, Mono deadline, ProgressReport progress, std::vector<Buffer> prefetched) {
-  const Nanos timeout = deadline - env->Now();
+                       proto::ReconcileSet set, Deadline deadline, std::vector<Buffer> prefetched) {
   const ChunkId chunk = file->slot().chunk;
   const std::vector<uint32_t> crcs(set.block_crcs().begin(), set.block_crcs().end());
   auto equal = co_await file->EqualPrefix(set.length(), crcs);
@@ -121,16 +120,15 @@ Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shar
                                 : DifferenceEnd(*file, crcs, at, set.length());
     const uint64_t piece = at / Prefetcher::kPieceBytes;
     Buffer known = piece < prefetched.size() ? std::exchange(prefetched[piece], {}) : Buffer();
-    auto fetched = co_await Fetch(env, channel.get(), chunk, &set, at, end, NextHopTime(deadline - env->Now()), progress, std::move(known));
+    auto fetched = co_await Fetch(env, channel.get(), chunk, &set, at, end, NextHopTime(deadline.Left(env->Now())),
+                                  deadline.progress, std::move(known));
     if (!fetched) co_return Fail(std::move(fetched).error());
     if (sealed) PICKET_CO_TRY(co_await file->Cut(at));
     PICKET_CO_TRY(co_await Put(file, at, std::move(*fetched)));
     auto next = co_await file->EqualPrefix(set.length(), crcs, end);
     if (!next) co_return Fail(next.error());
     at = *next;
-    if (at == set.length() || progress.sink.expired() || PICKET_MUTANT(fill_follows_progress)) continue;
-    deadline = env->Now() + timeout;
-    progress();
+    if (at != set.length() && !PICKET_MUTANT(fill_follows_progress)) deadline.Progress(env->Now());
   }
   co_return Status();
 }

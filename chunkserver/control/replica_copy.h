@@ -5,6 +5,7 @@
 
 #include "chunkserver/replica/replica_file.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 #include "proto/chunkserver_master.pb.h"
 
 namespace picket::cs {
@@ -20,9 +21,9 @@ Status CheckSet(ChunkId chunk, const proto::ReconcileSet& set, uint64_t chunk_si
 // the replica there in the step that writes its marks. Nothing is given up before bytes from the source are
 // here and verified; from then on until the caller's step the replica is unclean (ReplicaFile::Cut). SHORT: it
 // is named as its own source. Another failure names the source.
-// With `progress`, the time until `deadline` counts from the last progress. `prefetched`: see Prefetcher.
+// Each piece restarts `deadline`. `prefetched`: see Prefetcher.
 // REQUIRES: the chunk's lock, CheckSet, and no slices of the replica being sent.
 Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shared_ptr<ReplicaFile> file,
-                       proto::ReconcileSet set, Mono deadline, ProgressReport progress, std::vector<Buffer> prefetched = {});
+                       proto::ReconcileSet set, Deadline deadline, std::vector<Buffer> prefetched = {});
 
 }  // namespace picket::cs

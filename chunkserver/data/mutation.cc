@@ -12,8 +12,8 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
   Packet packet;
   packet.request = std::move(request.As<proto::WritePacketRequest>());
   packet.bytes = request.payload.buffer();
-  packet.deadline = request.deadline;
-  packet.progress = std::move(request.progress);
+  packet.deadline = request.deadline.at;
+  packet.progress = std::move(request.deadline.progress);
   ReplicaPtr replica = store_.Find(packet.chunk());
   if (!replica) {
     // The fence's answer for a chunk without a replica.

@@ -190,8 +190,8 @@ Task<PutService::Answers> PutService::PutOther(proto::PutChunksRequest* request,
                                                const RpcRequest* rpc) {
   auto channel = channels_.Get(Endpoint(hop->host(), static_cast<uint16_t>(hop->port())));
   request->set_target_incarnation(hop->incarnation());  // CallPut has serialised it before the next hop sets its own
-  auto answers = co_await CallPut(channel.get(), *request, std::move(bytes), NextHopTime(rpc->deadline - env_.Now()),
-                                  rpc->progress);
+  auto answers = co_await CallPut(channel.get(), *request, std::move(bytes),
+                                  NextHopTime(rpc->deadline.Left(env_.Now())), rpc->deadline.progress);
   if (!answers) co_return Fail(BlameHop(std::move(answers).error(), *hop, self_.server));
   const auto of_one_server = [](const proto::SealResponse& sealed) { return sealed.sealed_servers_size() == 1; };
   if (std::ranges::all_of(answers->sealed(), of_one_server)) co_return answers;

@@ -40,15 +40,14 @@ Task<Error> ReadService::FoundCorrupt(ReplicaPtr replica, std::string why) {
 }
 
 Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request, Error refusal) {
-  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->deadline, request->progress,
-                                            std::move(refusal));
+  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->deadline, std::move(refusal));
   if (!reply) co_return Fail(Blame(std::move(reply).error()));
   co_return reply;
 }
 
 Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   const auto& r = request.As<proto::ReadRequest>();
-  if (r.salvage()) co_return co_await salvage_.Read(&r, request.deadline, request.progress);
+  if (r.salvage()) co_return co_await salvage_.Read(&r, request.deadline);
   const Expected expected = ExpectedBy(r);
   if (expected == Expected::kFragment) {
     auto own = co_await coded_.ReadNamed(&r);
@@ -182,16 +181,16 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
   co_return RpcReply(response.SerializeAsString(), response.unchanged() ? Payload() : Payload(range));
 }
 
-Task<Result<proto::VerifyReplicaResponse>> ReadService::Verify(proto::VerifyReplicaRequest r, Mono deadline) {
+Task<Result<proto::VerifyReplicaResponse>> ReadService::Verify(proto::VerifyReplicaRequest r, Deadline deadline) {
   const Expected expected = ExpectedBy(r);
   Error refusal;
   if (expected != Expected::kFragment) {
-    auto verdict = co_await VerifyStored(r, deadline);
+    auto verdict = co_await VerifyStored(r, deadline.at);
     if (verdict || !MayBeCoded(expected, verdict.error())) co_return verdict;
     refusal = std::move(verdict).error();
   }
   auto own = co_await coded_.ForOwnFragment(std::move(r), std::move(refusal));
-  if (own) co_return co_await VerifyStored(std::move(*own), deadline);
+  if (own) co_return co_await VerifyStored(std::move(*own), deadline.at);
   if (own.error().code != Code::kCorrupt || own.error().detail == ErrorDetail::kWrongFragment) {
     co_return Fail(Blame(std::move(own).error()));
   }

@@ -16,6 +16,7 @@
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
 
@@ -29,7 +30,7 @@ class ReadService {
 
   Task<Result<RpcReply>> Read(RpcRequest request);
   Task<Result<RpcReply>> ReadReplica(RpcRequest request);
-  Task<Result<proto::VerifyReplicaResponse>> Verify(proto::VerifyReplicaRequest request, Mono deadline);
+  Task<Result<proto::VerifyReplicaResponse>> Verify(proto::VerifyReplicaRequest request, Deadline deadline);
 
   static constexpr uint64_t kMaxRead = kMaxFramePayload;
 

@@ -69,8 +69,8 @@ void RecordAppendService::OnAppend(RpcRequest request, Responder responder) {
   append.run = request.method == proto::APPEND_RECORDS;
   // Names nobody, as VerifyRecords.
   if (Status read = ReadHeaders(&append); !read) return responder.Reply(Result<RpcReply>(Fail(read.error())));
-  append.deadline = request.deadline;
-  append.progress = std::move(request.progress);
+  append.deadline = request.deadline.at;
+  append.progress = std::move(request.deadline.progress);
   const ChunkId chunk(append.request.token().chunk());
   ReplicaPtr replica = store_.Find(chunk);
   if (!replica) {
@@ -310,15 +310,16 @@ Task<Error> RecordAppendService::FillUp(ReplicaPtr replica, FifoLock::Ticket tic
       .WithNextStep("seal the chunk at " + std::to_string(length) + " bytes and append to the next one");
 }
 
-Task<Result<proto::LookupRecordResponse>> RecordAppendService::Lookup(proto::LookupRecordRequest request, Mono,
-                                                                      ProgressReport progress) {
+Task<Result<proto::LookupRecordResponse>> RecordAppendService::Lookup(proto::LookupRecordRequest request,
+                                                                      Deadline deadline) {
   const ChunkId chunk(request.chunk());
   LockedReplica l = co_await store_.Locked(chunk);
   const Version version(request.version());
   if (Status judged = FenceSource(l.marks, version); !judged) {
     if (judged.error().code != Code::kNotFound) co_return Fail(Blame(std::move(judged).error()));
     l.ticket.Release();
-    auto found = co_await coded_.LookupRecord(std::move(request), std::move(progress), std::move(judged).error());
+    auto found =
+        co_await coded_.LookupRecord(std::move(request), std::move(deadline.progress), std::move(judged).error());
     if (!found) co_return Fail(Blame(std::move(found).error()));
     co_return found;
   }

@@ -23,6 +23,7 @@
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/data/record_windows.h"
 #include "common/base/record_frame.h"
+#include "common/rpc/deadline.h"
 
 namespace picket::cs {
 
@@ -41,8 +42,7 @@ class RecordAppendService {
 
   // For RpcServer::HandleOrdered.
   void OnAppend(RpcRequest request, Responder responder);
-  Task<Result<proto::LookupRecordResponse>> Lookup(proto::LookupRecordRequest request, Mono deadline,
-                                                   ProgressReport progress);
+  Task<Result<proto::LookupRecordResponse>> Lookup(proto::LookupRecordRequest request, Deadline deadline);
 
  private:
   using Packet = MutationService::Packet;

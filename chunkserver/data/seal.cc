@@ -7,7 +7,7 @@
 
 namespace picket::cs {
 
-Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Mono deadline, ProgressReport progress) {
+Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Deadline deadline) {
   const ChunkId chunk(request.token().chunk());
   MutationTokens tokens;
   tokens.version = Version(request.token().version());
@@ -46,7 +46,7 @@ Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Mono dea
   }
 
   std::vector<Task<Answer>> seals;
-  for (const proto::Hop& hop : others) seals.push_back(SealOther(request, hop, deadline, progress));
+  for (const proto::Hop& hop : others) seals.push_back(SealOther(request, hop, deadline));
   seals.push_back(SealOwn(std::move(replica), std::move(locked.ticket), request, *step));
   auto answers = co_await WhenAll(&env_, std::move(seals));
 
@@ -87,16 +87,15 @@ Task<SealService::Answer> SealService::SealOwn(ReplicaPtr replica, FifoLock::Tic
   co_return response;
 }
 
-Task<SealService::Answer> SealService::SealOther(proto::SealRequest request, proto::Hop hop, Mono deadline,
-                                                 ProgressReport progress) {
-  const Nanos left = NextHopTime(deadline - env_.Now());
+Task<SealService::Answer> SealService::SealOther(proto::SealRequest request, proto::Hop hop, Deadline deadline) {
+  const Nanos left = NextHopTime(deadline.Left(env_.Now()));
   if (left <= 0ns) co_return Fail(BlameSelf(Error(Code::kDeadlineExceeded, "no time is left to seal"), self_.server));
   request.set_from_primary(true);
   request.set_target_incarnation(hop.incarnation());
   request.set_forward_proof(
       verifier_.Proof(request.token(), ServerId(hop.server()), Incarnation(hop.incarnation())));
   auto channel = channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), request.token().chunk());
-  auto answer = co_await channel->Call<proto::SealResponse>(proto::SEAL, request, left, std::move(progress));
+  auto answer = co_await channel->Call<proto::SealResponse>(proto::SEAL, request, left, std::move(deadline.progress));
   if (!answer) co_return Fail(BlameHop(std::move(answer).error(), hop, self_.server));
   answer->clear_sealed_servers();
   answer->add_sealed_servers(hop.server());

@@ -10,6 +10,7 @@
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -26,13 +27,13 @@ class SealService {
         changes_(changes),
         verifier_(verifier) {}
 
-  Task<Result<proto::SealResponse>> Seal(proto::SealRequest request, Mono deadline, ProgressReport progress);
+  Task<Result<proto::SealResponse>> Seal(proto::SealRequest request, Deadline deadline);
 
  private:
   using Answer = Result<proto::SealResponse>;
   // Seals the own replica with the lock held by `ticket`.
   Task<Answer> SealOwn(ReplicaPtr replica, FifoLock::Ticket ticket, proto::SealRequest request, SealStep step);
-  Task<Answer> SealOther(proto::SealRequest request, proto::Hop hop, Mono deadline, ProgressReport progress);
+  Task<Answer> SealOther(proto::SealRequest request, proto::Hop hop, Deadline deadline);
 
   Env& env_;
   const Self& self_;

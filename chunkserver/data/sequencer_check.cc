@@ -5,7 +5,8 @@
 
 namespace picket::cs {
 
-Task<Result<proto::CheckSequencerResponse>> SequencerCheck::Check(proto::CheckSequencerRequest request, Mono deadline) {
+Task<Result<proto::CheckSequencerResponse>> SequencerCheck::Check(proto::CheckSequencerRequest request,
+                                                                  Deadline deadline) {
   using Response = proto::CheckSequencerResponse;
   Response response;
   auto sequencer = ParseSequencer(request.text());
@@ -28,7 +29,8 @@ Task<Result<proto::CheckSequencerResponse>> SequencerCheck::Check(proto::CheckSe
   }
   // Not known here, or nothing here speaks against it: only the master can tell (a key may be newer than
   // what this server has).
-  auto answer = co_await master_.Call<Response>(proto::CHECK_SEQUENCER, request, NextHopTime(deadline - env_.Now()));
+  auto answer =
+      co_await master_.Call<Response>(proto::CHECK_SEQUENCER, request, NextHopTime(deadline.Left(env_.Now())));
   if (answer) co_return answer;
   std::string known = verified ? "its signature is right and no replica here has seen a newer generation"
                                : verified.error().message;

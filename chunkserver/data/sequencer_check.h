@@ -5,6 +5,7 @@
 
 #include "chunkserver/fence/token_verifier.h"
 #include "chunkserver/store/replica_store.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/master_channel.h"
 #include "proto/client_master.pb.h"
 
@@ -16,7 +17,7 @@ class SequencerCheck {
       : env_(env), store_(store), verifier_(verifier), master_(master) {}
 
   // kUnavailable, with the next step.
-  Task<Result<proto::CheckSequencerResponse>> Check(proto::CheckSequencerRequest request, Mono deadline);
+  Task<Result<proto::CheckSequencerResponse>> Check(proto::CheckSequencerRequest request, Deadline deadline);
 
  private:
   Env& env_;

@@ -43,14 +43,14 @@ std::unexpected<Error> QuarantineService::Refusal(Error e) const {
   return Fail(BlameSelf(std::move(e), gate_.self().server));
 }
 
-Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQuarantineRequest r, Mono deadline) {
+Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQuarantineRequest r, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
   QuarantineQuery query{.after = r.after()};
   for (const uint64_t chunk : r.chunks()) query.chunks.emplace(chunk);
   Mono until = Mono::max();
   if (r.limit() > 0) {  // else the master may not ask for another page
     query.limit = r.limit();
-    until = env_.Now() + std::min<Nanos>((deadline - env_.Now()) / 2, kListPageTime);
+    until = env_.Now() + std::min<Nanos>(deadline.Left(env_.Now()) / 2, kListPageTime);
   }
   auto page = co_await store_.quarantine().List(std::move(query), until);
   if (!page) co_return Refusal(page.error());

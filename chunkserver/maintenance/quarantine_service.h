@@ -5,6 +5,7 @@
 #include "chunkserver/fence/order_gate.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
+#include "common/rpc/deadline.h"
 
 namespace picket::cs {
 
@@ -13,7 +14,7 @@ class QuarantineService {
   QuarantineService(Env& env, OrderGate& gate, ServerState& state, ReplicaStore& store, ChangeLog& changes)
       : env_(env), gate_(gate), state_(state), store_(store), changes_(changes) {}
 
-  Task<Result<proto::ListQuarantineResponse>> List(proto::ListQuarantineRequest request, Mono deadline);
+  Task<Result<proto::ListQuarantineResponse>> List(proto::ListQuarantineRequest request, Deadline deadline);
   Task<Result<proto::RestoreReplicaResponse>> Restore(proto::RestoreReplicaRequest request, Mono deadline);
   Task<Result<proto::PurgeQuarantineResponse>> Purge(proto::PurgeQuarantineRequest request, Mono deadline);
 

@@ -1,11 +1,11 @@
 #include "chunkserver/maintenance/scrub_service.h"
 
 #include "chunkserver/fence/blame.h"
-#include "common/base/utf8.h"
+#include "common/base/printable.h"
 
 namespace picket::cs {
 
-Task<Result<proto::ScrubReplicasResponse>> ScrubService::Scrub(proto::ScrubReplicasRequest r, Mono deadline) {
+Task<Result<proto::ScrubReplicasResponse>> ScrubService::Scrub(proto::ScrubReplicasRequest r, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(r.header()); !admitted) {
     co_return Fail(BlameSelf(std::move(admitted).error(), gate_.self().server));
   }

@@ -3,10 +3,11 @@
 // Runs on the chunkserver's executor.
 #pragma once
 
-#include "chunkserver/fence/order_gate.h"
 #include "chunkserver/data/read_service.h"
+#include "chunkserver/fence/order_gate.h"
 #include "chunkserver/maintenance/scrubber.h"
 #include "common/obs/background_tasks.h"
+#include "common/rpc/deadline.h"
 
 namespace picket::cs {
 
@@ -15,7 +16,7 @@ class ScrubService {
   ScrubService(OrderGate& gate, Scrubber& scrubber, ReadService& reads, const BackgroundTasks& tasks)
       : gate_(gate), scrubber_(scrubber), reads_(reads), tasks_(tasks) {}
 
-  Task<Result<proto::ScrubReplicasResponse>> Scrub(proto::ScrubReplicasRequest request, Mono deadline);
+  Task<Result<proto::ScrubReplicasResponse>> Scrub(proto::ScrubReplicasRequest request, Deadline deadline);
 
  private:
   OrderGate& gate_;

@@ -332,8 +332,10 @@ bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::s
   request.method = header.method();
   request.body = std::move(*header.mutable_body());
   request.payload = std::move(frame.payload);
-  request.deadline = responder.begun_ + std::chrono::milliseconds(header.timeout_ms());
-  if (header.accepts_progress()) request.progress = {conn, header.id()};
+  request.deadline.timeout = std::chrono::milliseconds(header.timeout_ms());
+  request.deadline.at = responder.begun_ + request.deadline.timeout;
+  request.deadline.accepts_progress = header.accepts_progress();
+  if (header.accepts_progress()) request.deadline.progress = {conn, header.id()};
   request.peer = conn->frames->Peer();
   if (conn->identity == nullptr) conn->identity = conn->frames->Identity();
   if (conn->identity->role != Role::kPlaintext) request.identity = conn->identity;
@@ -375,7 +377,7 @@ Task<> RpcServer::State::Run(std::shared_ptr<State> self, const Handler* handler
   Env& env = self->env;
   if (env.Buggify("request_waits")) co_await env.Sleep(std::chrono::milliseconds(env.Random() % 200));
   // The loop may have been busy, or the process paused, since the request came.
-  if (!PICKET_MUTANT(rpc_drop_expired) && env.Now() >= request.deadline) {
+  if (!PICKET_MUTANT(rpc_drop_expired) && request.deadline.Expired(env.Now())) {
     responder.Drop();
     co_return;
   }

@@ -96,7 +96,7 @@ bool RangeLockService::EndSilentHolders(Batch* batch, InodeId file, const Locked
 }
 
 Task<Result<proto::LockRangeResponse>> RangeLockService::Lock(Request request, Mono deadline) {
-  const Mono until = env_.Now() + std::min<Nanos>(kMaxWaitForEnded, (deadline - env_.Now()) / 2);
+  const Mono until = std::min(env_.Now() + kMaxWaitForEnded, deadline);
   const InodeId file(request.inode());
   const LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
   for (;;) {

@@ -76,7 +76,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
     }
     if (step.size() < kStep) break;
     after = step.back();
-    if (env_.Now() >= deadline - 1s) {
+    if (env_.Now() >= deadline) {
       all = false;
       break;
     }

@@ -12,7 +12,6 @@
 #include "master/health/snapshot_finder.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
-#include "master/txn/answer_time.h"
 #include "proto/repair.pb.h"
 
 namespace picket {
@@ -61,7 +60,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::Explain(std::string subject
       PICKET_CO_TRY(CheckChunkReadable(names_, caller, ChunkId(id), InodeId(*record ? (*record)->inode() : 0)));
     }
     if (*record && (*record)->inode() == kKeptInode.value) {
-      auto path = co_await SnapshotFinder(env_, store_, names_).Find(ChunkId(id), AnswerBy(env_.Now(), deadline));
+      auto path = co_await SnapshotFinder(env_, store_, names_).Find(ChunkId(id), deadline);
       if (!path) co_return Fail(path.error());
       co_return ExplainChunk(ChunkId(id), **record, *path, caller);
     }

@@ -8,7 +8,6 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
-#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -122,6 +121,7 @@ struct FsckService::Page {
 
   const proto::FsckRequest& request;
   const Mono until;
+  Deadline caller;
   StepPacer pacer;  // every wait goes through it, and renews the next two
   ServersNow servers;
   std::optional<CodingView> coding;
@@ -134,10 +134,10 @@ struct FsckService::Page {
 };
 
 void FsckService::Register(RpcServer* server) {
-  server->Handle<proto::FSCK>([this](auto request, Mono deadline) { return Serve(std::move(request), deadline); });
+  server->Handle<proto::FSCK>([this](auto request, Deadline deadline) { return Serve(std::move(request), deadline); });
 }
 
-Task<Result<proto::FsckResponse>> FsckService::Serve(proto::FsckRequest request, Mono deadline) {
+Task<Result<proto::FsckResponse>> FsckService::Serve(proto::FsckRequest request, Deadline deadline) {
   PICKET_CO_TRY(co_await health_.unadopted().Refresh());
   if (request.has_give_up()) {
     auto answer = co_await changes_.Run<proto::FsckRequest, proto::FsckResponse>(
@@ -363,7 +363,7 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
     }
   }
   for (size_t looked = 1;; ++looked) {
-    auto item = co_await walk.NextInSteps();
+    auto item = co_await walk.NextInSteps(&page->caller);
     if (!item) co_return Fail(item.error());
     if (!*item) break;
     auto whole = co_await LookAtItem(page, &walk, std::move(**item), /*is_top=*/!resume && looked == 1);
@@ -408,7 +408,7 @@ Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::Fsck
   co_return true;
 }
 
-Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, Mono deadline) {
+Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, Deadline deadline) {
   const auto at = CheckAccess(names_, request);
   if (!at) co_return Fail(at.error());
   const Path* const top = &at->path;
@@ -418,7 +418,8 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
       !std::ranges::all_of(cursor.kept(), is_valid)) {
     co_return Fail(Code::kInvalidArgument, "the fsck cursor is not valid; run fsck again");
   }
-  Page page(env_, health_, request, std::min(env_.Now() + kMaxTime, AnswerBy(env_.Now(), deadline)));
+  Page page(env_, health_, request, std::min(env_.Now() + kMaxTime, deadline.answer_by()));
+  page.caller = std::move(deadline);
   page.skipped = cursor.skipped();
   page.above_trash = !Trash::Contains(*top);
   if (!cursor.kept_after().empty()) {
@@ -439,13 +440,13 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
   co_return page.Take();
 }
 
-Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, Mono deadline) {
+Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, Deadline deadline) {
   if (request.find_size() > kMaxFound) {
     co_return Fail(Code::kInvalidArgument, fmt::format("one request can search for at most {} chunks", kMaxFound));
   }
   std::set<ChunkId> wanted;
   for (const uint64_t chunk : request.find()) wanted.insert(ChunkId(chunk));
-  const QuarantineSearch::Found found = co_await search_.Find(std::move(wanted), AnswerBy(env_.Now(), deadline));
+  const QuarantineSearch::Found found = co_await search_.Find(std::move(wanted), deadline.answer_by());
   proto::FsckResponse response;
   // The response is bounded for each chunk, so that no chunk is left out.
   const int most_of_one = kMaxSetAside / request.find_size();

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/safe_mode.h"
@@ -62,8 +63,8 @@ class FsckService {
 
  private:
   struct Page;  // one answer in the making
-  Task<Result<proto::FsckResponse>> Serve(proto::FsckRequest request, Mono deadline);
-  Task<Result<proto::FsckResponse>> Look(proto::FsckRequest request, Mono deadline);
+  Task<Result<proto::FsckResponse>> Serve(proto::FsckRequest request, Deadline deadline);
+  Task<Result<proto::FsckResponse>> Look(proto::FsckRequest request, Deadline deadline);
   // These three return false if the answer is full before their end. Without `resume`, the cursor is ignored.
   Task<Result<bool>> LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor, bool resume);
   Task<Result<bool>> LookAtItem(Page* page, TreeWalk* walk, TreeWalk::Item item, bool is_top);
@@ -81,7 +82,7 @@ class FsckService {
   Task<Status> LookAtKeptChunk(Page* page, const SnapshotFinder::Scope* scope, SnapshotFinder::Kept kept,
                                KeptFile* file) const;
   void JudgeSession(const Entry& entry, Page* page, proto::FsckFile* file) const;
-  Task<Result<proto::FsckResponse>> Find(proto::FsckRequest request, Mono deadline);
+  Task<Result<proto::FsckResponse>> Find(proto::FsckRequest request, Deadline deadline);
   Result<bool> BelongsTo(ChunkId id, const record::Chunk& record, InodeId file) const;
   Result<proto::FsckResponse> GiveUp(const proto::FsckRequest& request, Batch* batch);
 

@@ -14,8 +14,6 @@ namespace {
 
 using State = MemberAnswer::State;
 
-// A caller is answered that long before its deadline, so that it hears the reason.
-constexpr Nanos kAnswerMargin = 500ms;
 constexpr Nanos kReportPoll = 100ms;
 // For a member whose heartbeats have stopped, when the set can be formed without it.
 constexpr Nanos kSuspectWait = 200ms;
@@ -87,7 +85,7 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
     auto outcome = co_await RunRound(work);
     if (!outcome) co_return Fail(outcome.error());
     if (*outcome) co_return std::move(**outcome);
-    if (env_.Now() + kAnswerMargin >= work->ask.deadline) break;
+    if (env_.Now() >= work->ask.deadline) break;
   }
   Error error(Code::kUnavailable, "chunk " + chunk +
                                       ": cannot set up a write pipeline, because these chunkservers keep failing: " +
@@ -97,7 +95,7 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
 }
 
 Task<> Granter::AwaitReports(std::shared_ptr<Work> work) {
-  const Mono limit = std::min(servers_.complete_by(), work->ask.deadline - kAnswerMargin);
+  const Mono limit = std::min(servers_.complete_by(), work->ask.deadline);
   while (env_.Now() < limit) {
     auto record = attempts_.AdmitReopen(work->ask.writer);
     if (!record || !record->sealed()) co_return;
@@ -250,7 +248,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
 
 Task<Result<GrantPlan>> Granter::AwaitPlan(std::shared_ptr<Work> work, std::shared_ptr<Round> round) {
   const Mono begin = env_.Now();
-  const Mono limit = work->ask.deadline - kAnswerMargin;
+  const Mono limit = work->ask.deadline;
   for (;;) {
     auto record = attempts_.Check(round->attempt);
     if (!record) co_return Fail(record.error());

@@ -58,7 +58,7 @@ class Granter {
     size_t wanted = 0;             // replicas, as far as servers can join; what a write needs in any case
     std::vector<ServerId> prepared;  // have prefetched the chunk, and join first
     std::string reason;            // for the log
-    Mono deadline;                 // of the caller
+    Mono deadline;                 // when the caller must have its answer
     bool reopen = false;           // a sealed chunk too
     // Adds the answer's row to the committing batch; may run more than once, the last one holds.
     std::function<void(Batch*, const proto::WriteGrant&)> remember;

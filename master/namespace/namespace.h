@@ -18,6 +18,7 @@
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
+#include "common/rpc/deadline.h"
 #include "master/namespace/path.h"
 #include "master/namespace/quota/retained_usage.h"
 #include "master/namespace/quotas.h"
@@ -111,8 +112,9 @@ class Namespace {
   Result<std::optional<Entry>> Lookup(const Entry& directory, std::string_view name) const;
   // In a snapshot this passes over any number of newer names in one step. The next two do not.
   Result<std::vector<Entry>> List(const Entry& directory, std::string_view start_after, size_t limit) const;
-  // The same result, but it yields after each few hundred names.
-  Task<Result<std::vector<Entry>>> ListInSteps(Entry directory, std::string start_after, size_t limit) const;
+  // The same result, but it yields after each few hundred names. kDeadlineExceeded: `caller`, if any, has left.
+  Task<Result<std::vector<Entry>>> ListInSteps(Entry directory, std::string start_after, size_t limit,
+                                               Deadline* caller) const;
   struct Page {
     std::vector<Entry> entries;  // in a snapshot, there may be few or none although more follow
     std::string last;            // to go on after; empty at the end. It may be a name that the snapshot does not show.

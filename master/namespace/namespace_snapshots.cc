@@ -120,7 +120,8 @@ Result<std::vector<Entry>> Namespace::List(const Entry& directory, std::string_v
   return entries;
 }
 
-Task<Result<std::vector<Entry>>> Namespace::ListInSteps(Entry directory, std::string start_after, size_t limit) const {
+Task<Result<std::vector<Entry>>> Namespace::ListInSteps(Entry directory, std::string start_after, size_t limit,
+                                                        Deadline* caller) const {
   constexpr size_t kNamesPerStep = 256;
   constexpr size_t kSmallestFurtherPage = 64;
   std::vector<Entry> entries;
@@ -128,6 +129,9 @@ Task<Result<std::vector<Entry>>> Namespace::ListInSteps(Entry directory, std::st
     if (looked >= kNamesPerStep) {
       looked = 0;
       co_await env_.Sleep(Nanos(0));
+      if (caller != nullptr && !caller->Renew(env_.Now())) {
+        co_return Fail(Code::kDeadlineExceeded, "listing the snapshot takes longer than the caller waits");
+      }
     }
     auto page = ListPage(directory, start_after, std::min(size, kNamesPerStep));
     if (!page) co_return Fail(page.error());

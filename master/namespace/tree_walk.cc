@@ -43,7 +43,7 @@ void TreeWalk::Level::SetPage(std::vector<Entry> entries) {
   next = 0;
 }
 
-Task<Result<std::optional<TreeWalk::Item>>> TreeWalk::NextInSteps() {
+Task<Result<std::optional<TreeWalk::Item>>> TreeWalk::NextInSteps(Deadline* caller) {
   while (!levels_.empty()) {
     Level& level = levels_.back();
     if (level.directory.as_of == kNow || level.next < level.page.size()) break;
@@ -51,7 +51,7 @@ Task<Result<std::optional<TreeWalk::Item>>> TreeWalk::NextInSteps() {
       levels_.pop_back();
       continue;
     }
-    auto page = co_await names_.ListInSteps(level.directory, level.last, kPage);
+    auto page = co_await names_.ListInSteps(level.directory, level.last, kPage, caller);
     if (!page) co_return Fail(page.error());
     level.SetPage(std::move(*page));
   }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "common/rpc/deadline.h"
 #include "master/namespace/namespace.h"
 
 namespace picket {
@@ -31,7 +32,7 @@ class TreeWalk {
   // As it is now; nothing: that was all.
   Result<std::optional<Item>> Next();
   // The same for a walk that may be in a snapshot. It yields while it passes over names that are newer.
-  Task<Result<std::optional<Item>>> NextInSteps();
+  Task<Result<std::optional<Item>>> NextInSteps(Deadline* caller = nullptr);
   // Leaves out what is in the directory that Next has just given out.
   void Skip() { levels_.pop_back(); }
 

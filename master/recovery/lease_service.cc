@@ -7,7 +7,6 @@
 #include "master/files/session_access.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
-#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -21,7 +20,7 @@ void LeaseService::Register(RpcServer* server) {
       [this](auto request, Mono deadline) { return List(std::move(request), deadline); });
   server->Handle<proto::SHOW_LEASE>([this](auto request, Mono deadline) { return Show(std::move(request), deadline); });
   server->Handle<proto::RECOVER_LEASE>(
-      [this](auto request, Mono deadline) { return Recover(std::move(request), AnswerBy(env_.Now(), deadline)); });
+      [this](auto request, Mono deadline) { return Recover(std::move(request), deadline); });
 }
 
 Result<proto::LeaseInfo> LeaseService::Describe(const SessionTable::Session& session) const {

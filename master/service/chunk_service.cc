@@ -80,13 +80,13 @@ Result<std::optional<ChunkRow>> ChunkToReopen(const Namespace& names, SessionTab
 }  // namespace
 
 void ChunkService::Register(RpcServer* server) {
-  server->Handle<proto::ADD_CHUNK>(
-      [this](auto request, Mono deadline) {
-        Status allowed = CheckUnverified(names_, sessions_, request);
-        if (allowed) allowed = granter_.reconciler().CheckNotFilling(InodeId(request.inode()), ChunkId());
-        return allowed ? add_.Run(std::move(request), deadline) : Refused<proto::WriteGrant>(allowed.error());
-      });
-  server->Handle<proto::GRANT>([this](auto request, Mono deadline) { return Grant(std::move(request), deadline); });
+  server->Handle<proto::ADD_CHUNK>([this](auto request, Deadline deadline) {
+    Status allowed = CheckUnverified(names_, sessions_, request);
+    if (allowed) allowed = granter_.reconciler().CheckNotFilling(InodeId(request.inode()), ChunkId());
+    return allowed ? add_.Run(std::move(request), std::move(deadline)) : Refused<proto::WriteGrant>(allowed.error());
+  });
+  server->Handle<proto::GRANT>(
+      [this](auto request, Deadline deadline) { return Grant(std::move(request), std::move(deadline)); });
   server->Handle<proto::COMMIT_SEAL>(
       [this](auto request, Mono) {
         const Status allowed = CheckUnverified(names_, sessions_, request);
@@ -96,7 +96,7 @@ void ChunkService::Register(RpcServer* server) {
   server->Handle<proto::DESCRIBE_CHUNK>([this](auto request, Mono) { return Describe(std::move(request)); });
 }
 
-Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request, Mono deadline) {
+Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request, Deadline deadline) {
   PICKET_CO_TRY(CheckUnverified(names_, sessions_, request));
   PICKET_CO_TRY(granter_.reconciler().CheckNotFilling(InodeId(request.inode()), ChunkId(request.chunk())));
   auto admission = co_await changes_.Admit<proto::WriteGrant>(request, proto::GRANT);
@@ -113,14 +113,14 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   for (uint64_t id : request.failed_servers()) ask.failed.push_back(ServerId(id));
   ask.slow = ServerId(request.slow_server());
   ask.reason = request.reason().substr(0, 200);
-  ask.deadline = deadline;
+  ask.deadline = deadline.answer_by();
   ask.remember = [this, mutation = request.mutation()](Batch* batch, proto::WriteGrant grant) {
     changes_.Remember(batch, mutation, proto::GRANT, &grant);
   };
   FifoLock::Ticket turn;
   if (const auto session = sessions_.Find(ask.writer.inode); session && session->shared()) {
     if (session->mode == proto::SHARED_LOCK) co_return Fail(Code::kConflict, "a shared lock does not allow writing");
-    auto mine = co_await standing_.Turn(ask.writer.inode, deadline);
+    auto mine = co_await standing_.Turn(ask.writer.inode, deadline.at);
     if (!mine) co_return Fail(mine.error());
     turn = std::move(*mine);
     if (auto standing = standing_.Find(ask.writer, Version(request.version()), ask.failed)) {
@@ -138,7 +138,7 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
     auto chunk = ChunkToReopen(names_, sessions_, chunks_, ask.writer, request);
     const uint64_t checked_at = store_.revision();
     Status writable;
-    if (chunk && *chunk) writable = co_await copier_->MakeWritable(ask.writer.inode, {**chunk}, deadline);
+    if (chunk && *chunk) writable = co_await copier_->MakeWritable(ask.writer.inode, {**chunk}, ask.deadline);
     // A writer that repairs its pipeline takes SAFE_MODE as final.
     if (resumes && !writable && writable.error().code == Code::kSafeMode) writable.error().code = Code::kWaitingFor;
     PICKET_CO_TRY(writable);

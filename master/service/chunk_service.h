@@ -3,6 +3,7 @@
 #pragma once
 
 #include "common/env/env.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
@@ -44,7 +45,7 @@ class ChunkService {
   using LocationHook = std::function<Status(const ChunkRow&, proto::ChunkLocation*)>;
   void SetLocationHook(LocationHook hook) { location_hook_ = std::move(hook); }
 
-  Task<Result<proto::WriteGrant>> Grant(proto::GrantRequest request, Mono deadline);
+  Task<Result<proto::WriteGrant>> Grant(proto::GrantRequest request, Deadline deadline);
   // kNotFound, kIsDirectory. Sees only what is durable. Issues read tokens to a verified caller who may read.
   Task<Result<proto::GetFileResponse>> GetFile(proto::GetFileRequest request);
   // kNotFound: no such chunk.

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "master/files/file_statuses.h"
 #include "master/files/goal_changes.h"
@@ -102,14 +103,14 @@ class FileService {
   Result<std::string> Access(const proto::AccessRequest& request);
   Result<std::string> List(const proto::ListRequest& request);
   // For a path that may be in a snapshot, where any number of newer names has to be passed over.
-  Task<> ListInSteps(proto::ListRequest request, Responder responder);
+  Task<> ListInSteps(proto::ListRequest request, Deadline deadline, Responder responder);
   // `entries`: one more than `limit`, if there are so many.
   Result<std::string> ListOf(Result<std::vector<Entry>> entries, size_t limit);
   Result<std::string> Renew(const proto::RenewRequest& request);
   // With the revision of what was read. `fields` are more of them, serialised: bytes of a message may be joined.
   template <class Response>
   std::string Serialized(Response response, std::string fields = "") const;
-  Task<Result<proto::SummaryResponse>> Summary(proto::SummaryRequest request, Mono deadline, ProgressReport progress);
+  Task<Result<proto::SummaryResponse>> Summary(proto::SummaryRequest request, Deadline deadline);
 
   // Keeps a file that has lost its last name for the caller's attachment, if it has one. Returns the file's ID, or 0.
   uint64_t Keep(Batch* batch, const proto::Caller& caller, Entry* entry, InodeId directory);

@@ -13,8 +13,7 @@
 namespace picket {
 
 // Depth first, a page of a directory at a time; what is moved while it runs may be counted twice or not.
-Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest request, Mono deadline,
-                                                          ProgressReport progress) {
+Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest request, Deadline deadline) {
   struct Level {
     Entry directory;
     std::vector<Entry> page;
@@ -69,17 +68,10 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
   count(*top);
   const bool bounded = request.max_entries() != 0;
   uint64_t listed = 0;
-  // A caller that accepts progress notices waits for as long as it is connected.
-  const Nanos timeout = deadline - env_.Now();
   const auto check_caller = [&]() -> Status {
-    if (env_.Now() >= deadline) {
-      return Fail(Code::kDeadlineExceeded,
-                  fmt::format("counting {} takes longer than the caller waits", Quoted(request.path())));
-    }
-    if (progress.sink.expired() || deadline - env_.Now() > timeout - 1s) return {};
-    progress();
-    deadline = env_.Now() + timeout;
-    return {};
+    if (deadline.Renew(env_.Now())) return {};
+    return Fail(Code::kDeadlineExceeded,
+                fmt::format("counting {} takes longer than the caller waits", Quoted(request.path())));
   };
   while (large_file || !levels.empty()) {
     if (auto file = std::exchange(large_file, std::nullopt)) {

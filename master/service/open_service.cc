@@ -13,7 +13,6 @@
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
-#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -53,10 +52,8 @@ OpenService::OpenService(Env& env, MetaStore& store, Changes changes, Namespace&
       options_(std::move(options)) {}
 
 void OpenService::Register(RpcServer* server) {
-  server->Handle<proto::OPEN_FILE>(
-      [this](auto request, Mono deadline) { return Open(std::move(request), AnswerBy(env_.Now(), deadline)); });
-  server->Handle<proto::RELEASE>(
-      [this](auto request, Mono deadline) { return Release(std::move(request), AnswerBy(env_.Now(), deadline)); });
+  server->Handle<proto::OPEN_FILE>([this](auto request, Mono deadline) { return Open(std::move(request), deadline); });
+  server->Handle<proto::RELEASE>([this](auto request, Mono deadline) { return Release(std::move(request), deadline); });
 }
 
 Result<SessionTable::Spec> OpenService::SpecOf(const proto::OpenRequest& request) const {

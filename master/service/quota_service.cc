@@ -25,7 +25,7 @@ bool HasMostQuotas(const Quotas& quotas) {
 }
 
 // How long a report waits for the usage to settle.
-Mono SettleBy(Mono now, Mono deadline) { return now + std::min<Nanos>(2s, (deadline - now) / 2); }
+Mono SettleBy(Mono now, Mono deadline) { return std::min<Mono>(now + 2s, deadline); }
 
 proto::QuotaInfo ToQuotaInfo(std::string path, const record::Quota& quota, const Quotas::Usage& usage) {
   proto::QuotaInfo info;

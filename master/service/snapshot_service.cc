@@ -16,7 +16,6 @@
 #include "master/namespace/snapshottable.h"
 #include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
-#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -339,7 +338,7 @@ Task<Status> SnapshotService::SettleWriters(record::Snapshot wanted, Writers wri
 }
 
 Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotRequest request, Mono deadline) {
-  for (Taking taking{request.caller(), env_.Now(), AnswerBy(env_.Now(), deadline)};;) {
+  for (Taking taking{request.caller(), env_.Now(), deadline};;) {
     auto admitted = co_await changes_.Admit<proto::SnapshotResponse>(request, proto::SNAPSHOT);
     if (!admitted) co_return Fail(admitted.error());
     if (admitted->answer) co_return std::move(*admitted->answer);

@@ -13,7 +13,6 @@
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
-#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -55,7 +54,7 @@ StreamService::StreamService(Env& env, MetaStore& store, Changes changes, Namesp
 void StreamService::Register(RpcServer* server) {
   server->Handle<proto::FIND_STREAM>([this](auto request, Mono) { return Find(std::move(request)); });
   server->Handle<proto::TAKE_OVER>(
-      [this](auto request, Mono deadline) { return TakeOver(std::move(request), AnswerBy(env_.Now(), deadline)); });
+      [this](auto request, Mono deadline) { return TakeOver(std::move(request), deadline); });
   server->Handle<proto::PUBLISH_LENGTH>([this](auto request, Mono) {
     return changes_.Run<proto::PublishLengthRequest, proto::StreamState>(
         std::move(request), proto::PUBLISH_LENGTH,

@@ -12,14 +12,12 @@
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/set_id.h"
 #include "master/service/open_service.h"
-#include "master/txn/answer_time.h"
 #include "master/write/add_chunk.h"
 
 namespace picket {
 
 void TruncateService::Register(RpcServer* server) {
-  server->Handle<proto::TRUNCATE>(
-      [this](auto request, Mono deadline) { return Run(std::move(request), AnswerBy(env_.Now(), deadline)); });
+  server->Handle<proto::TRUNCATE>([this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
 }
 
 Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest& request,

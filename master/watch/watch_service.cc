@@ -18,7 +18,6 @@ namespace {
 constexpr int kEventsPerResponse = 1000;
 constexpr size_t kTextPerResponse = size_t{1} << 20;
 constexpr size_t kWatchWorkPerStep = 4000;  // events and permission lookups, between which other requests do not run
-constexpr Nanos kWatchAnswerMargin = 500ms;
 // A request that found nothing pauses this long for each waiting one, which bounds the scans per second of all.
 constexpr Nanos kPausePerWaiter = 1ms;
 
@@ -127,7 +126,7 @@ Status WatchService::Step(const proto::WatchRequest& request, std::optional<Watc
 
 Task<Result<proto::WatchResponse>> WatchService::Watch(proto::WatchRequest request, Mono deadline) {
   const Nanos wait = request.cursor().empty() ? Nanos(0) : Nanos(std::chrono::milliseconds(request.wait_ms()));
-  const Mono until = std::min(env_.Now() + std::min(wait, kLongestWait), deadline - kWatchAnswerMargin);
+  const Mono until = std::min(env_.Now() + std::min(wait, kLongestWait), deadline);
   std::optional<WatchPosition> position;
   proto::WatchResponse response;
   for (;;) {

@@ -140,7 +140,7 @@ Status AddChunk::CheckNotFull(const Entry& file) {
 
 Task<> AddChunk::AwaitServers(proto::AddChunkRequest request, Entry file, Mono deadline) {
   const std::vector<ServerId> exclude;
-  const Mono limit = std::min(servers_.complete_by(), deadline - 1s);
+  const Mono limit = std::min(servers_.complete_by(), deadline);
   while (env_.Now() < limit) {
     const size_t found = Choose(file, exclude, file.inode.replication(), {}, "").size();
     if (found >= file.inode.replication() || Full(file)) break;
@@ -150,7 +150,7 @@ Task<> AddChunk::AwaitServers(proto::AddChunkRequest request, Entry file, Mono d
   }
 }
 
-Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mono deadline) {
+Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Deadline deadline) {
   auto admission = co_await changes_.Admit<proto::WriteGrant>(request, proto::ADD_CHUNK);
   if (!admission) co_return Fail(admission.error());
   ChunkId present;
@@ -164,17 +164,17 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mo
   FifoLock::Ticket turn;
   const InodeId inode(request.inode());
   if (const auto session = sessions_.Find(inode); session && session->shared()) {
-    auto mine = co_await standing_.Turn(inode, deadline);
+    auto mine = co_await standing_.Turn(inode, deadline.at);
     if (!mine) co_return Fail(mine.error());
     turn = std::move(*mine);
   }
   if (!present) {
-    if (turn.held()) co_await SealReopened(request, deadline);
+    if (turn.held()) co_await SealReopened(request, deadline.answer_by());
     auto spot = Check(request);
     if (!spot) co_return Fail(spot.error());
     if (!spot->present) {
       PICKET_CO_TRY(QuotaLimits(names_).CheckNewChunk(spot->file, request.index()));
-      auto made = co_await Make(request, std::move(spot->file), deadline);
+      auto made = co_await Make(request, std::move(spot->file), deadline.answer_by());
       co_return made;
     }
     present = spot->present;
@@ -185,7 +185,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, Mo
       co_return std::move(*standing);
     }
   }
-  auto granted = co_await GrantAgain(request, present, "its chunk is there already", deadline);
+  auto granted = co_await GrantAgain(request, present, "its chunk is there already", deadline.answer_by());
   co_return granted;
 }
 

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/rpc/deadline.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/location_map.h"
 #include "master/files/session_table.h"
@@ -57,7 +58,7 @@ class AddChunk {
   // kConflict (another chunk is open, the place is taken by a sealed one, a hole between records),
   // kInvalidArgument (beyond kMaxFileBytes), kQuotaExceeded, kNotEnoughReplicas naming the live servers, and the refusals of
   // SessionTable::CheckWriter, Serving and Granter.
-  Task<Result<proto::WriteGrant>> Run(proto::AddChunkRequest request, Mono deadline);
+  Task<Result<proto::WriteGrant>> Run(proto::AddChunkRequest request, Deadline deadline);
 
   static constexpr uint64_t kMaxFileBytes = uint64_t{1} << 60;
   static constexpr int kMuchSlower = 4;   // times the one in the middle,

@@ -59,7 +59,7 @@ Task<> ChunkSuspender::Run(std::shared_ptr<Job> job) {
 Task<Status> ChunkSuspender::SuspendChunk(std::shared_ptr<Job> job, ChunkId chunk) {
   Granter::Ask ask;
   ask.reason = job->reason;
-  ask.deadline = job->deadline;
+  ask.deadline = job->deadline - 500ms;  // so that Suspend can still return the reason for a failure
   ask.for_snapshot = true;
   while (env_.Now() < job->deadline) {
     const auto session = sessions_.Find(job->file);

@@ -32,10 +32,9 @@ Result<std::shared_ptr<Salvager>> SalvageReader::SalvagerOf(const proto::ChunkCo
   return salvager;
 }
 
-Task<Result<RpcReply>> SalvageReader::Read(const proto::ReadRequest* request, Mono deadline, ProgressReport progress) {
+Task<Result<RpcReply>> SalvageReader::Read(const proto::ReadRequest* request, Deadline deadline) {
   const auto turn = co_await turn_.Lock();
-  // A caller that accepts progress notices waits for as long as it is connected.
-  if (progress.sink.expired() && env_.Now() >= deadline) co_return Fail(Code::kDeadlineExceeded, "the reader has gone");
+  if (deadline.Abandoned(env_.Now())) co_return Fail(Code::kDeadlineExceeded, "the reader has gone");
   const auto copies = co_await AskMaster(request->chunk(), request->version());
   if (!copies) co_return Fail(copies.error());
   const auto salvager = SalvagerOf(*copies);
@@ -53,7 +52,7 @@ Task<Result<RpcReply>> SalvageReader::Read(const proto::ReadRequest* request, Mo
   const uint64_t end = std::min(
       {BlocksIn(request->offset() + request->length()) * kBlockSize, (begin / kPiece + 1) * kPiece, copies->length()});
   InputOptions options;
-  options.progress = std::move(progress);
+  options.progress = std::move(deadline.progress);
   options.for_client = true;
   Salvager::Range range = co_await (*salvager)->Read(begin, end - begin, std::move(options));
   env_.Reached(range.lost.empty() ? "read_salvaged" : "read_found_lost_block");

@@ -12,6 +12,7 @@
 #include "chunkserver/coding/salvage/salvager.h"
 #include "chunkserver/fence/recent_cache.h"
 #include "common/identity/cluster_secret.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/master_channel.h"
 
 namespace picket::cs {
@@ -25,7 +26,7 @@ class SalvageReader {
       : env_(env), self_(self), secret_(secret), master_(master), reader_(reader), turn_(env), kept_(kMaxChunks) {}
 
   // The request outlives the task. Lost blocks are no error: the response lists them.
-  Task<Result<RpcReply>> Read(const proto::ReadRequest* request, Mono deadline, ProgressReport progress);
+  Task<Result<RpcReply>> Read(const proto::ReadRequest* request, Deadline deadline);
 
  private:
   struct Kept {

@@ -137,7 +137,7 @@ TEST_F(CallTest, DeadlineTravels) {
   std::optional<Nanos> left;
   StartServer([&](TestServer& s) {
     s.rpc.HandleOrdered(proto::STAT, [&, env = &s.env](RpcRequest request, Responder responder) {
-      left = request.Left(*env);
+      left = request.deadline.Left(env->Now());
       responder.Reply(Result<RpcReply>(RpcReply()));
     });
   });

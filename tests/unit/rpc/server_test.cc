@@ -55,7 +55,7 @@ TEST(ServerExpiryTest, NoWorkBeginsAfterTheDeadline) {
     struct Probe {
       static Task<Result<RpcReply>> Run(Env* env, int* begun, RpcRequest request) {
         ++*begun;
-        EXPECT_LT(env->Now(), request.deadline);
+        EXPECT_LT(env->Now(), request.deadline.at);
         co_return RpcReply();
       }
     };
