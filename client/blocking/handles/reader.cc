@@ -64,6 +64,19 @@ Result<std::string_view> BlockingReader::Next() {
   return given_.empty() ? std::string_view() : given_.view();
 }
 
+Result<PlacedBytes> BlockingReader::NextStriped(size_t chunks) {
+  given_ = Buffer();
+  auto piece = loop_->RunPiece<picket::Result<PlacedBuffer>>(
+      &fetched_at_, [this, chunks](FileSystem&) { return file_->ReadStriped(chunks); });
+  if (!piece) return PublicFailure(WithPathOfCodedFile(piece.error(), status_.path));
+  given_ = std::move(piece->bytes);
+  return PlacedBytes{piece->offset, given_.empty() ? std::string_view() : given_.view()};
+}
+
+Result<PlacedBytes> NextStriped(Reader& reader, size_t chunks) {
+  return static_cast<BlockingReader&>(reader).NextStriped(chunks);
+}
+
 Result<> BlockingReader::Seek(uint64_t offset) {
   piece_ = Buffer();
   struct SeekTask {

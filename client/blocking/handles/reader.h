@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "client/blocking/handles/striped_read.h"
 #include "client/blocking/loop_thread.h"
 #include "picket/client.h"
 
@@ -20,6 +21,7 @@ class BlockingReader final : public Reader {
   Result<> Seek(uint64_t offset) override;
   Result<uint64_t> Length() override;
   const FileStatus& status() const override { return status_; }
+  Result<PlacedBytes> NextStriped(size_t chunks);
 
  private:
   // One request of ReadAt to the loop: bounds the memory of a large one.

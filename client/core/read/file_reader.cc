@@ -15,6 +15,7 @@ Task<Result<std::vector<Buffer>>> FileReader::ReadPieces(uint64_t offset, size_t
   return OpenFile::ReadPieces(file_, offset, size);
 }
 Task<Result<Buffer>> FileReader::Read() { return OpenFile::ReadNext(file_); }
+Task<Result<PlacedBuffer>> FileReader::ReadStriped(size_t chunks) { return OpenFile::ReadStriped(file_, chunks); }
 void FileReader::Seek(uint64_t offset) { file_->Seek(offset); }
 Task<Result<uint64_t>> FileReader::Length() { return OpenFile::Length(file_); }
 const proto::FileStatus& FileReader::status() const { return file_->status(); }

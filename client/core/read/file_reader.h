@@ -2,7 +2,7 @@
 // readable later. Every byte returned was verified against its block's CRC32C.
 //
 // Chunk bytes come from readable replicas; a bad, slow, stale or dead one costs a try at another, never
-// an error while one can serve. Bounded: kMaxInFlight pieces of at most 1 MiB are read ahead.
+// an error while one can serve. Bounded: Read is at most PieceStream::kMaxWindow pieces ahead.
 // ReadAt and Length may run at once; Read and Seek are for one caller.
 #pragma once
 
@@ -21,6 +21,11 @@ namespace picket {
 
 class OpenFile;
 
+struct PlacedBuffer {
+  uint64_t offset = 0;
+  Buffer bytes;
+};
+
 class FileReader {
  public:
   explicit FileReader(std::shared_ptr<OpenFile> file);
@@ -34,13 +39,14 @@ class FileReader {
   // The next piece, at most 1 MiB, with read-ahead behind it; empty at the end of the file (of a file
   // that is being written: at what is readable now).
   Task<Result<Buffer>> Read();
+  // Read, from so many chunks in turn and so not in file order, with up to kMaxPieces ahead. Seek before the next Read.
+  Task<Result<PlacedBuffer>> ReadStriped(size_t chunks);
   void Seek(uint64_t offset);
   // Readable bytes now; asks the master and a replica while the file is being written.
   Task<Result<uint64_t>> Length();
   // As at Open.
   const proto::FileStatus& status() const;
 
-  static constexpr size_t kMaxInFlight = 8;
   static constexpr size_t kMaxPieces = 32;  // in flight, with those of concurrent ReadAt calls
 
  private:

@@ -1,7 +1,6 @@
 #include "client/core/read/open_file.h"
 
 #include <algorithm>
-#include <cstring>
 
 #include "common/env/compute.h"
 
@@ -14,11 +13,6 @@ OpenFile::OpenFile(Env& env, std::shared_ptr<ChunkReader> chunks, proto::FileSta
       growing_(status_.open()),
       length_(status_.length()),
       slot_free_(env) {}
-
-uint64_t OpenFile::PieceEnd(uint64_t offset, uint64_t end) const {
-  return std::min({end, offset - offset % kPieceSize + kPieceSize,
-                   offset - offset % status_.chunk_size() + status_.chunk_size()});
-}
 
 Task<Status> OpenFile::LookAgain(std::shared_ptr<OpenFile> self) {
   const uint64_t chunk_size = self->status_.chunk_size();
@@ -51,8 +45,8 @@ Task<Result<uint64_t>> OpenFile::Length(std::shared_ptr<OpenFile> self) {
   co_return self->length_;
 }
 
-Task<Result<Buffer>> OpenFile::ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size,
-                                         uint64_t lane) {
+Task<Result<ChunkBytes>> OpenFile::ReadPiece(std::shared_ptr<OpenFile> self, uint64_t offset, uint64_t size,
+                                             uint64_t lane) {
   while (self->in_flight_ >= FileReader::kMaxPieces) co_await self->slot_free_.Wait();
   ++self->in_flight_;
   const uint64_t chunk_size = self->status_.chunk_size();
@@ -62,13 +56,7 @@ Task<Result<Buffer>> OpenFile::ReadPiece(std::shared_ptr<OpenFile> self, uint64_
                                           offset % chunk_size, size, least, lane);
   --self->in_flight_;
   self->slot_free_.NotifyAll();
-  if (!bytes) co_return Fail(std::move(bytes).error());
-  if (bytes->data.size() == size) co_return std::move(bytes->data);
-  // A hole reads as zeros.
-  Buffer padded = self->env_.Allocate(size);
-  std::memset(padded.data(), 0, size);
-  if (!bytes->data.empty()) std::memcpy(padded.data(), bytes->data.data(), bytes->data.size());
-  co_return padded;
+  co_return bytes;
 }
 
 Task<Result<std::vector<Buffer>>> OpenFile::ReadPieces(std::shared_ptr<OpenFile> self, uint64_t offset, size_t size) {
@@ -78,23 +66,26 @@ Task<Result<std::vector<Buffer>>> OpenFile::ReadPieces(std::shared_ptr<OpenFile>
   const uint64_t end = std::min(wanted, self->length_);
   std::vector<Buffer> bytes;
   if (offset >= end) co_return bytes;
-  if (self->PieceEnd(offset, end) == end) {
+  const uint64_t chunk_size = self->status_.chunk_size();
+  if (PieceStream::PieceEnd(offset, end, chunk_size) == end) {
     auto only = co_await ReadPiece(self, offset, end - offset);
     if (!only) co_return Fail(std::move(only).error());
-    bytes.push_back(std::move(*only));
+    bytes.push_back(PadHole(self->env_, std::move(only->data), end - offset));
     co_return bytes;
   }
 
-  std::vector<Task<Result<Buffer>>> pieces;
+  std::vector<Task<Result<ChunkBytes>>> pieces;
   for (uint64_t at = offset; at < end;) {
-    const uint64_t piece_end = self->PieceEnd(at, end);
+    const uint64_t piece_end = PieceStream::PieceEnd(at, end, chunk_size);
     pieces.push_back(ReadPiece(self, at, piece_end - at));
     at = piece_end;
   }
   auto results = co_await WhenAll(&self->env_, std::move(pieces));
   for (auto& result : results) {
     if (!result) co_return Fail(std::move(result).error());
-    bytes.push_back(std::move(*result));
+    const uint64_t piece_size = PieceStream::PieceEnd(offset, end, chunk_size) - offset;
+    bytes.push_back(PadHole(self->env_, std::move(result->data), piece_size));
+    offset += piece_size;
   }
   co_return bytes;
 }
@@ -116,55 +107,42 @@ Task<Result<Buffer>> OpenFile::ReadAt(std::shared_ptr<OpenFile> self, uint64_t o
 // ---- sequential ------------------------------------------------------------------------------------
 
 void OpenFile::Seek(uint64_t offset) {
-  if (offset == position_) return;
-  run_begin_ = position_ = ahead_end_ = offset;
-  ahead_.clear();
-  ahead_pieces_ = 1;
+  if (stream_ && stream_->width() == 1 && offset == stream_->position()) return;
+  run_begin_ = offset;
+  stream_.reset();
 }
 
-Task<> OpenFile::Fetch(std::shared_ptr<OpenFile> self, std::shared_ptr<Ahead> piece, uint64_t offset) {
-  // A run reads one chunk at a time: with a change of servers it gains nothing, and loses a connection that is up to speed.
-  const uint64_t lane = self->status_.inode() + self->run_begin_ / self->status_.chunk_size();
-  const Mono begun = self->env_.Now();
-  auto bytes = co_await ReadPiece(self, offset, piece->size, lane);
-  piece->latency = self->env_.Now() - begun;
-  piece->arrived.Set(std::move(bytes));
-}
-
-void OpenFile::FillAhead(const std::shared_ptr<OpenFile>& self) {
-  // Several at once: they leave together, and wake the server once. Over a slow path, a full window matters more.
-  if (!self->slow_path_ && self->ahead_.size() > self->ahead_pieces_ / 2) return;
-  while (self->ahead_.size() < self->ahead_pieces_ && self->ahead_end_ < self->length_) {
-    const uint64_t end = self->PieceEnd(self->ahead_end_, self->length_);
-    auto piece = std::make_shared<Ahead>(self->env_, end - self->ahead_end_);
-    self->ahead_.push_back(piece);
-    self->env_.Spawn(Fetch(self, piece, self->ahead_end_));
-    self->ahead_end_ = end;
-  }
+PieceStream& OpenFile::StreamOf(const std::shared_ptr<OpenFile>& self) {
+  if (self->stream_) return *self->stream_;
+  const uint64_t chunk_size = self->status_.chunk_size();
+  // In one chunk at a time, a change of servers gains nothing, and loses a connection that is up to speed.
+  const uint64_t lane = self->status_.inode() + self->run_begin_ / chunk_size;
+  auto fetch = [owner = std::weak_ptr(self), lane](uint64_t offset, uint64_t size) {
+    const auto file = owner.lock();
+    return ReadPiece(file, offset, size, file->stream_->width() == 1 ? lane : 0);
+  };
+  return self->stream_.emplace(self->env_, PieceStream::Range{self->run_begin_, self->length_}, chunk_size,
+                               PieceStream::Budget{FileReader::kMaxPieces * PieceStream::kPieceSize}, std::move(fetch));
 }
 
 Task<Result<Buffer>> OpenFile::ReadNext(std::shared_ptr<OpenFile> self) {
-  if (self->ahead_.empty() && self->position_ >= self->length_ && self->growing_) {
-    PICKET_CO_TRY(co_await LookAgain(self));
-  }
-  FillAhead(self);
-  if (self->ahead_.empty()) co_return Buffer();
-  auto piece = self->ahead_.front();
-  auto bytes = co_await piece->arrived.Wait();
-  if (!bytes) {
-    self->ahead_.clear();
-    self->ahead_end_ = self->position_;
-    co_return Fail(std::move(bytes).error());
-  }
-  self->ahead_.pop_front();
-  self->position_ += piece->size;
-  self->slow_path_ = piece->latency >= ReadLoad::kWorthChanging;
-  size_t window = self->ahead_pieces_;
-  if (piece->latency < kLongLatency / 2) window *= 2;
-  if (piece->latency > kLongLatency) --window;
-  self->ahead_pieces_ = std::clamp<size_t>(window, 2, FileReader::kMaxInFlight);
-  FillAhead(self);
-  co_return std::move(*bytes);
+  if (self->growing_ && StreamOf(self).position() >= self->length_) PICKET_CO_TRY(co_await LookAgain(self));
+  PieceStream& stream = StreamOf(self);
+  stream.set_end(self->length_);
+  if (stream.done()) co_return Buffer();
+  auto bytes = co_await stream.Next();
+  if (!bytes) co_return Fail(std::move(bytes).error());
+  stream.set_end(self->length_);
+  stream.Fill();
+  co_return std::move(bytes->data);
+}
+
+Task<Result<PlacedBuffer>> OpenFile::ReadStriped(std::shared_ptr<OpenFile> self, size_t chunks) {
+  StreamOf(self).set_width(std::max<size_t>(chunks, 1));
+  const uint64_t offset = StreamOf(self).position();
+  auto bytes = co_await ReadNext(self);
+  if (!bytes) co_return Fail(std::move(bytes).error());
+  co_return PlacedBuffer{offset, std::move(*bytes)};
 }
 
 }  // namespace picket

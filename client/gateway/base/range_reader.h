@@ -2,10 +2,9 @@
 // Runs on one executor.
 #pragma once
 
-#include <deque>
 #include <memory>
 
-#include "client/core/read/chunk_reader.h"
+#include "client/core/read/piece_stream.h"
 
 namespace picket::gateway {
 
@@ -18,32 +17,31 @@ struct FileRange {
 
 class RangeReader {
  public:
-  static constexpr uint64_t kPieceBytes = 1 << 20;
-  static constexpr size_t kMaxAhead = 4;
+  static constexpr uint64_t kMaxAheadBytes = 4 << 20;
 
   RangeReader(Env& env, std::shared_ptr<ChunkReader> chunks, const FileRange& range)
-      : env_(env), chunks_(std::move(chunks)), range_(range), fetched_(range.begin) {}
+      : chunks_(std::move(chunks)),
+        range_(range),
+        pieces_(env, {range.begin, range.end}, range.chunk_size, {kMaxAheadBytes},
+                [chunks = chunks_, range](uint64_t offset, uint64_t size) {
+                  return ChunkReader::Read(chunks, range.file, offset / range.chunk_size, offset % range.chunk_size,
+                                           size);
+                }) {}
 
-  // Goes on from there. REQUIRES: Next was called once.
-  void SkipTo(uint64_t offset) { fetched_ = offset; }
+  // Goes on from there. It discards nothing if Next was called once.
+  void SkipTo(uint64_t offset) { pieces_.Seek(offset); }
   // Where the chunk of the range's first byte was found.
   std::optional<ChunkPlace> FirstChunk() const {
     return chunks_->Cached(range_.file, range_.begin / range_.chunk_size);
   }
-  bool done() const { return ahead_.empty() && fetched_ >= range_.end; }
-  // Pieces end at multiples of kPieceBytes. REQUIRES: !done().
-  Task<Result<ChunkBytes>> Next();
+  bool done() const { return pieces_.done(); }
+  // Pieces end at multiples of 1 MiB. REQUIRES: !done().
+  Task<Result<ChunkBytes>> Next() { return pieces_.Next(); }
 
  private:
-  using Piece = OneShot<Result<ChunkBytes>>;
-  Task<Result<ChunkBytes>> ReadNextPiece();
-
-  Env& env_;
   const std::shared_ptr<ChunkReader> chunks_;
   const FileRange range_;
-  uint64_t fetched_;
-  std::deque<std::shared_ptr<Piece>> ahead_;
-  size_t depth_ = 0;  // grows, because many clients ask for a whole block and read a little of it
+  PieceStream pieces_;
 };
 
 }  // namespace picket::gateway

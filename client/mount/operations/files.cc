@@ -235,7 +235,7 @@ Task<> Files::Release(HandleId id) {
   if (!handle) co_return;
   const NodeRef& node = handle->node.ref();
   handles_.Remove(*handle);
-  handle->ahead.Clear();
+  handle->ahead.reset();
   fence_.HandleReleased(id);
   for (auto& [owner, held] : node->active->locks) held.releasing = held.releasing || held.handle == id;
   const bool may_have_session = node->session() != nullptr || node->active->session_turn.waiting() > 0;

@@ -10,8 +10,8 @@
 namespace picket::mount {
 namespace {
 
-uint64_t PieceEnd(uint64_t offset, uint64_t end) {
-  return std::min(end, offset - offset % ReadAhead::kPieceBytes + ReadAhead::kPieceBytes);
+std::shared_ptr<PieceStream::Piece> PieceAhead(const Handle& handle, uint64_t offset) {
+  return handle.ahead ? handle.ahead->Find(offset) : nullptr;
 }
 
 template <class Range>
@@ -73,7 +73,7 @@ Task<Result<std::vector<Buffer>>> Reads::Attempt(HandleRef handle, uint64_t offs
     StartReadAhead(*handle, offset, end);
     co_return co_await Stored(handle, offset, end);
   }
-  handle->ahead.Clear();
+  handle->ahead.reset();
   const std::vector<Extent> buffered = session->pending.Within(offset, end);
   const bool covered = TotalSize(buffered, [](const Extent& extent) { return extent.bytes.size(); }) == end - offset;
   const uint64_t stored_end = covered ? offset : std::min(end, session->flushed_length);
@@ -85,25 +85,26 @@ Task<Result<std::vector<Buffer>>> Reads::Attempt(HandleRef handle, uint64_t offs
 Task<Result<std::vector<Buffer>>> Reads::Stored(HandleRef handle, uint64_t begin, uint64_t end) {
   std::vector<Buffer> pieces;
   for (uint64_t at = begin; at < end; at += pieces.back().size()) {
-    if (const ReadAhead::PieceRef piece = handle->ahead.Find(at)) {
+    if (const auto piece = PieceAhead(*handle, at)) {
       while (!piece->bytes) co_await piece->arrived.Wait();
       if (!*piece->bytes) {
-        handle->ahead.Clear();
+        handle->ahead.reset();
         // The lost block may lie in a part of the piece that nobody has asked for.
         if (piece->bytes->error().code != Code::kCorrupt) co_return Fail(piece->bytes->error());
       } else {
-        pieces.push_back((*piece->bytes)->Slice(at - piece->offset, std::min(end, piece->end()) - at));
+        pieces.push_back((*piece->bytes)->data.Slice(at - piece->range.begin, std::min(end, piece->range.end) - at));
         continue;
       }
     }
-    auto bytes = co_await ReadPiece(handle->user, handle->node.ref(), at, PieceEnd(at, end) - at, 0);
+    const uint64_t size = PieceStream::PieceEnd(at, end, handle->node->status.chunk_size()) - at;
+    auto bytes = co_await ReadPiece(handle->user, handle->node.ref(), at, size, 0);
     if (!bytes) co_return Fail(std::move(bytes).error());
-    pieces.push_back(std::move(*bytes));
+    pieces.push_back(PadHole(env_, std::move(bytes->data), size));
   }
   co_return pieces;
 }
 
-Task<Result<Buffer>> Reads::ReadPiece(UserRef user, NodeRef node, uint64_t offset, uint64_t size, uint64_t lane) {
+Task<Result<ChunkBytes>> Reads::ReadPiece(UserRef user, NodeRef node, uint64_t offset, uint64_t size, uint64_t lane) {
   const uint64_t index = offset / node->status.chunk_size();
   const uint64_t at = offset % node->status.chunk_size();
   uint64_t present = size;
@@ -113,50 +114,50 @@ Task<Result<Buffer>> Reads::ReadPiece(UserRef user, NodeRef node, uint64_t offse
     if (const auto length = session->writer->OpenLength(index))
       present = std::min(size, *length - std::min(*length, at));
   }
-  std::vector<Buffer> stored;
-  if (present > 0) {
-    const FileView view(node->status);
-    const std::shared_ptr<ChunkReader> chunks = attachment_.As(user)->chunks();
-    if (!PICKET_MUTANT(mount_forgets_locations)) chunks->ForgetOlder(view, index, locations_from);
-    auto bytes = co_await ChunkReader::Read(chunks, view, index, at, present, 0, lane);
-    if (!bytes) co_return Fail(std::move(bytes).error());
-    if (bytes->data.size() == size) co_return std::move(bytes->data);
-    if (!bytes->data.empty()) stored.push_back(std::move(bytes->data));
-  }
-  co_return Overlay(env_, offset, size, stored, {});  // the rest is a hole
+  if (present == 0) co_return ChunkBytes();
+  const FileView view(node->status);
+  const std::shared_ptr<ChunkReader> chunks = attachment_.As(user)->chunks();
+  if (!PICKET_MUTANT(mount_forgets_locations)) chunks->ForgetOlder(view, index, locations_from);
+  co_return co_await ChunkReader::Read(chunks, view, index, at, present, 0, lane);
 }
 
 void Reads::StartReadAhead(Handle& handle, uint64_t begin, uint64_t end) {
-  ReadAhead& ahead = handle.ahead;
-  const uint64_t length = handle.node->length();
-  const uint64_t window = ahead.NoteRead(begin, end, handle.node->content_changes, env_.Now());
-  if (window == 0 || end == length) return;
-  if (!ahead.Find(begin)) ahead.Clear();
-  for (uint64_t at = ahead.end().value_or(begin); at < std::min(length, end + window) && HasRoomAhead();) {
-    auto piece = std::make_shared<ReadAhead::Piece>(env_, at, PieceEnd(at, length) - at, &counters_.read_ahead_bytes);
-    at = piece->end();
-    ahead.Add(piece);
-    env_.Spawn(Prefetch(handle.user, handle.node.ref(), std::move(piece)));
-  }
+  ReadRun& run = handle.run;
+  const uint64_t changes = handle.node->content_changes;
+  // The kernel sends several requests of a sequential reader at once, and skips the pages that it has.
+  const bool buffered = changes == run.content_changes && PieceAhead(handle, begin) != nullptr;
+  const bool sequential = buffered || begin == run.end;
+  run = {.end = sequential ? std::max(run.end, end) : end,
+         .bytes = sequential ? run.bytes + (end - begin) : 0,
+         .content_changes = changes,
+         .last_read = env_.Now()};
+  if (!buffered) handle.ahead.reset();
+  if (handle.ahead) handle.ahead->DropBefore(begin - std::min(begin, PieceStream::kPieceSize / 4));
+  if (run.bytes < kMinRunBytes || end == handle.node->length()) return;
+  PieceStream& stream = StreamOf(handle, begin);
+  stream.set_end(handle.node->length());
+  const uint64_t until = end + std::min(4 * run.bytes, PieceStream::kMaxWindow * PieceStream::kPieceSize);
+  if (!stream.FetchTo(until) && DropIdleReadAhead()) stream.FetchTo(until);
 }
 
-bool Reads::HasRoomAhead() {
-  const auto room = [this] {
-    return counters_.read_ahead_bytes + ReadAhead::kPieceBytes <= options_.max_read_ahead_bytes;
+PieceStream& Reads::StreamOf(Handle& handle, uint64_t begin) {
+  if (handle.ahead) return *handle.ahead;
+  auto fetch = [this, user = handle.user, node = handle.node.ref()](uint64_t offset, uint64_t size) {
+    // One lane for the file: a change of servers would lose a connection that is up to speed.
+    return ReadPiece(user, node, offset, size, node->key.first);
   };
-  if (room() || env_.Now() < next_sweep_) return room();
+  return handle.ahead.emplace(env_, PieceStream::Range{begin, begin}, handle.node->status.chunk_size(),
+                              PieceStream::Budget{options_.max_read_ahead_bytes, &counters_.read_ahead_bytes},
+                              std::move(fetch));
+}
+
+bool Reads::DropIdleReadAhead() {
+  if (env_.Now() < next_sweep_) return false;
   next_sweep_ = env_.Now() + kIdleReadAhead;
   for (const auto& [id, handle] : handles_.all()) {
-    if (env_.Now() - handle->ahead.used() > kIdleReadAhead) handle->ahead.Clear();
+    if (env_.Now() - handle->run.last_read > kIdleReadAhead) handle->ahead.reset();
   }
-  return room();
-}
-
-Task<> Reads::Prefetch(UserRef user, NodeRef node, ReadAhead::PieceRef piece) {
-  // One lane for the file: a change of servers would lose a connection that is up to speed.
-  const uint64_t lane = node->key.first;
-  piece->bytes = co_await ReadPiece(std::move(user), std::move(node), piece->offset, piece->size, lane);
-  piece->arrived.NotifyAll();
+  return true;
 }
 
 }  // namespace picket::mount

@@ -25,17 +25,19 @@ class Reads {
 
  private:
   static constexpr Nanos kRetryDelay = 500ms;
-  static constexpr Nanos kIdleReadAhead = 2s;  // then another handle may take its memory
-  static constexpr int kMaxMissingChunks = 3;  // attempts of one read, while other clients truncate the file
+  static constexpr uint64_t kMinRunBytes = 64 << 10;  // of sequential reading, before anything is read ahead
+  static constexpr Nanos kIdleReadAhead = 2s;         // then another handle may take its memory
+  static constexpr int kMaxMissingChunks = 3;         // attempts of one read, while other clients truncate the file
 
   Task<Status> CheckLock(HandleRef handle);
   Task<Result<std::vector<Buffer>>> Attempt(HandleRef handle, uint64_t offset, size_t size);
   Task<Result<std::vector<Buffer>>> Stored(HandleRef handle, uint64_t begin, uint64_t end);
-  // REQUIRES: the range crosses no multiple of ReadAhead::kPieceBytes.
-  Task<Result<Buffer>> ReadPiece(UserRef user, NodeRef node, uint64_t offset, uint64_t size, uint64_t lane);
+  // Fewer bytes before a hole. REQUIRES: the range lies in one piece.
+  Task<Result<ChunkBytes>> ReadPiece(UserRef user, NodeRef node, uint64_t offset, uint64_t size, uint64_t lane);
   void StartReadAhead(Handle& handle, uint64_t begin, uint64_t end);
-  bool HasRoomAhead();
-  Task<> Prefetch(UserRef user, NodeRef node, ReadAhead::PieceRef piece);
+  PieceStream& StreamOf(Handle& handle, uint64_t begin);
+  // Returns false if it has looked too recently.
+  bool DropIdleReadAhead();
 
   Env& env_;
   const Options& options_;

@@ -3,11 +3,20 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 
+#include "client/core/read/piece_stream.h"
 #include "client/mount/state/node_table.h"
-#include "client/mount/state/read_ahead.h"
 
 namespace picket::mount {
+
+// A handle's latest sequential reads.
+struct ReadRun {
+  uint64_t end = 0;
+  uint64_t bytes = 0;
+  uint64_t content_changes = 0;  // the node's, at the last read
+  Mono last_read;
+};
 
 struct Handle {
   HandleId id = 0;
@@ -17,7 +26,8 @@ struct Handle {
   OpenFlags flags;
   bool direct_io = false;
   bool released = false;
-  ReadAhead ahead = {};
+  ReadRun run = {};
+  std::optional<PieceStream> ahead = {};
   // Up to which of Node::losses it has been told by a write, and by fsync or close.
   uint64_t told_by_write = 0;
   uint64_t told_by_sync = 0;
