@@ -55,8 +55,7 @@ void HotLocations::BeginTerm(const TermTables& term) {
 bool HotLocations::ReportsAreDue(const TermTables& term) const {
   return std::ranges::any_of(term.known.all(), [&](const auto& known) {
     const Server* server = term.servers.Find(known.first);
-    if (server == nullptr) return env_.Now() < term.servers.complete_by();
-    return !server->reported && term.servers.LivenessOf(*server) == Liveness::kLive;
+    return server == nullptr ? env_.Now() < term.servers.complete_by() : term.servers.IsReporting(*server);
   });
 }
 

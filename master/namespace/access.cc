@@ -10,6 +10,7 @@
 #include "master/namespace/acl.h"
 #include "master/namespace/set_id.h"
 #include "master/namespace/special_files.h"
+#include "master/namespace/visibility.h"
 #include "proto/acl.pb.h"
 #include "proto/coding.pb.h"
 #include "proto/links.pb.h"
@@ -125,14 +126,16 @@ class Judge {
   }
 
  private:
-  // Neither what an anchored path conceals, nor another name of a file.
+  // Neither what an anchored path conceals, nor another name of a file, nor the hidden path that a snapshot's entry
+  // has been moved to.
   std::string Subject(const Entry& entry) const {
     const bool several = Namespace::HasOtherNames(entry.inode);
-    if (at_ != nullptr && (several || at_->path.is_anchored())) {
+    const bool past = entry.as_of != kNow;
+    if (at_ != nullptr && (several || past || at_->path.is_anchored())) {
       return (entry.id == at_->id ? at_->path : at_->path.Parent().Prefix(at_->depth)).Quoted();
     }
     const auto path = several ? std::nullopt : names_.PathOf(entry.id).value_or(std::nullopt);
-    return path ? path->Quoted() : "inode " + ToString(entry.id);
+    return path && (!past || IsVisible(names_, caller_, *path)) ? path->Quoted() : "inode " + ToString(entry.id);
   }
 
   const Namespace& names_;
@@ -176,9 +179,9 @@ Status CheckSnapshotOwner(const Namespace& names, const proto::Caller& caller, c
   return judge.superuser() ? Status() : judge.Owns(subject, "take or remove snapshots of it");
 }
 
-Status CheckEntering(const Namespace& names, const proto::Caller& caller, const Entry& directory) {
+Status CheckEntering(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
   const Judge judge(names, caller);
-  return judge.superuser() ? Status() : judge.Has(directory, kMayEnter, "enter");
+  return judge.superuser() ? Status() : judge.About(at).Has(*at.directory, kMayEnter, "enter");
 }
 
 Status CheckListing(const Namespace& names, const proto::Caller& caller, const Entry& directory) {

@@ -120,7 +120,7 @@ Status CheckSnapshotOwner(const Namespace& names, const proto::Caller& caller, c
 // A writer's chmod that at most removes set-ID bits, as the kernel sends it for a mount before a write.
 bool OnlyClearsSetId(const proto::SetAttributesRequest& request, const record::Inode& file);
 // A directory that a walk has come to.
-Status CheckEntering(const Namespace& names, const proto::Caller& caller, const Entry& directory);
+Status CheckEntering(const Namespace& names, const proto::Caller& caller, const Resolved& at);
 Status CheckListing(const Namespace& names, const proto::Caller& caller, const Entry& directory);
 
 // A directory whose entries are all to be deleted: it needs rwx.

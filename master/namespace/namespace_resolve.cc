@@ -30,7 +30,7 @@ Status LoadEntry(MetaStore& store, InodeId id, std::optional<Entry>* entry) {
 
 // The usual refusal names the directory.
 Status CheckEnteringOnWay(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
-  if (!at.path.is_anchored()) return CheckEntering(names, caller, *at.directory);
+  if (!at.path.is_anchored()) return CheckEntering(names, caller, at);
   if (Allows(at.directory->inode, caller, kMayEnter)) return {};
   return Fail(Error(Code::kPermissionDenied, fmt::format("user {} may not enter a directory on the way to {}",
                                                          Quoted(caller.user()), at.path.Quoted()))

@@ -253,11 +253,7 @@ Task<bool> RecoveryRounds::FinishSeat(std::shared_ptr<RecoveryRound> round, size
   for (uint32_t crc : plan.block_crcs) set.add_block_crcs(crc);
   set.set_source_version(round->attempt.to.value);
   set.mutable_source()->set_server(source.value);
-  if (const Server* server = servers_.Find(source)) {
-    set.mutable_source()->set_host(server->endpoint.host);
-    set.mutable_source()->set_port(server->endpoint.port);
-    set.mutable_source()->set_incarnation(server->incarnation.value);
-  }
+  if (const Server* server = servers_.Find(source)) *set.mutable_source() = servers_.HopOf(*server);
   auto response = co_await orders_.Send<proto::FinishRecoveryResponse>(
       proto::FINISH_RECOVERY, id, incarnation, round->attempt.id, std::move(request), options_.fill_timeout);
   RecoverySeat& seat = round->seats[i];

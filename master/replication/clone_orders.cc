@@ -58,11 +58,11 @@ bool CloneOrders::Start(const ChunkView& view, ChunkId chunk, const record::Chun
     env_.Spawn(Run(this, clone, method, std::move(request), Orders::TimeFor(input_bytes, bytes_per_second)));
   };
   if (plan.salvage != 0) {
-    proto::CloneReplicaRequest request = Orders::Request(clone.output(), output, *target);
+    proto::CloneReplicaRequest request = Orders::Request(clone.output(), output, servers_.HopOf(*target));
     *request.mutable_salvage() = view.CopiesOf(chunk, record);
     send(proto::CLONE_REPLICA, std::move(request), record.length());
   } else if (plan.inputs.empty()) {
-    send(proto::CLONE_REPLICA, Orders::Request(clone.output(), output, *source), output.length());
+    send(proto::CLONE_REPLICA, Orders::Request(clone.output(), output, servers_.HopOf(*source)), output.length());
   } else {
     proto::BuildFragmentRequest request = BuildRequestFor(view, servers_, chunk, record, plan.inputs);
     SetFragmentOutput(&request, record, plan.index);

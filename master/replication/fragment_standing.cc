@@ -114,7 +114,7 @@ FragmentStanding::Targets FragmentStanding::BestTargets(uint32_t index) const {
 }
 
 bool FragmentStanding::HasEnoughRacks() const {
-  if (chunk_.servers.one_rack) return false;
+  if (chunk_.servers.racks * code().parity < code().fragments()) return false;
   std::set<std::string_view> racks;
   return std::ranges::any_of(chunk_.servers, [&](const auto& s) {
     if (s.second.is_there() && s.second.in_service()) racks.insert(s.second.rack);
@@ -123,7 +123,7 @@ bool FragmentStanding::HasEnoughRacks() const {
 }
 
 bool FragmentStanding::HasOtherHostThan(ServerId server) const {
-  if (chunk_.servers.one_host) return false;
+  if (chunk_.servers.hosts <= 1) return false;
   const std::string_view host = SiteOf(server).host;
   return std::ranges::any_of(chunk_.servers, [host](const auto& s) { return s.second.host != host; });
 }

@@ -53,14 +53,14 @@ bool HasRoomFor(const RepairCase& chunk, const RepairServer& server) {
 
 bool LiesOnTooFewHosts(const RepairCase& chunk, const Standing& standing) {
   if (standing.hosts.size() >= chunk.record.replication() || PICKET_MUTANT(repair_hosts)) return false;
-  if (chunk.servers.one_host && !standing.hosts.empty()) return false;
+  if (standing.hosts.size() >= chunk.servers.hosts) return false;
   return std::ranges::any_of(chunk.servers, [&](const auto& s) {
     return HasRoomFor(chunk, s.second) && !standing.hosts.contains(s.second.host);
   });
 }
 
 bool LiesInOneRack(const RepairCase& chunk, const Standing& standing) {
-  if (chunk.record.replication() < 2 || standing.racks.size() != 1 || chunk.servers.one_rack) return false;
+  if (chunk.record.replication() < 2 || standing.racks.size() != 1 || chunk.servers.racks == 1) return false;
   return std::ranges::any_of(chunk.servers, [&](const auto& s) {
     return HasRoomFor(chunk, s.second) && s.second.rack != standing.racks.begin()->first;
   });

@@ -53,9 +53,9 @@ struct RepairServer : ServerAvailability {
 };
 struct RepairServers : std::map<ServerId, RepairServer> {
   using map::map;
-  // Set if all servers are known to share it. That saves a walk over them for each chunk.
-  bool one_rack = false;
-  bool one_host = false;
+  // Upper bounds, which save a walk over all servers for each chunk where there are few.
+  size_t racks = UINT32_MAX;
+  size_t hosts = UINT32_MAX;
 };
 
 struct RepairRules {

@@ -1,6 +1,7 @@
 #include "master/replication/repair_view.h"
 
 #include <algorithm>
+#include <unordered_set>
 
 #include "master/files/trash.h"
 #include "master/replication/repair_room.h"
@@ -25,11 +26,13 @@ RepairServers RepairView::Servers() const {
     out[id] = {view_.AvailabilityOf(id)};
     out[id].unseen = true;
   }
-  const auto all_share = [&out](std::string RepairServer::* name) {
-    return std::ranges::all_of(out, [&](const auto& entry) { return entry.second.*name == out.begin()->second.*name; });
+  const auto distinct = [&out](std::string RepairServer::* name) {
+    std::unordered_set<std::string_view> names;
+    for (const auto& [id, server] : out) names.insert(server.*name);
+    return names.size();
   };
-  out.one_rack = all_share(&RepairServer::rack);
-  out.one_host = all_share(&RepairServer::host);
+  out.racks = distinct(&RepairServer::rack);
+  out.hosts = distinct(&RepairServer::host);
   return out;
 }
 

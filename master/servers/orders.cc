@@ -67,7 +67,7 @@ Nanos Orders::TimeFor(uint64_t bytes, uint64_t bytes_per_second) {
   return kBaseTime + std::chrono::seconds(bytes / floor);
 }
 
-proto::CloneReplicaRequest Orders::Request(ChunkId chunk, const record::Chunk& record, const Server& source) {
+proto::CloneReplicaRequest Orders::Request(ChunkId chunk, const record::Chunk& record, proto::Hop source) {
   proto::CloneReplicaRequest request;
   request.set_chunk(chunk.value);
   request.set_inode(record.inode());
@@ -76,10 +76,7 @@ proto::CloneReplicaRequest Orders::Request(ChunkId chunk, const record::Chunk& r
   request.set_chunk_size(record.chunk_size());
   request.set_length(record.length());
   request.set_digest(record.digest());
-  request.mutable_source()->set_server(source.id.value);
-  request.mutable_source()->set_host(source.endpoint.host);
-  request.mutable_source()->set_port(source.endpoint.port);
-  request.mutable_source()->set_incarnation(source.incarnation.value);
+  *request.mutable_source() = std::move(source);
   return request;
 }
 

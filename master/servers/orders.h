@@ -63,7 +63,7 @@ class Orders {
                                   const Expected& expected) const;
 
   // The order to make a replica of that record by the bytes that `source` has.
-  static proto::CloneReplicaRequest Request(ChunkId chunk, const record::Chunk& record, const Server& source);
+  static proto::CloneReplicaRequest Request(ChunkId chunk, const record::Chunk& record, proto::Hop source);
   // How long a copy of that many bytes may take, at that limit (0: none).
   static Nanos TimeFor(uint64_t bytes, uint64_t bytes_per_second);
   // A copy that makes less is given up.

@@ -116,6 +116,8 @@ class ServerTable {
   proto::Hop HopOf(const Server& server) const;
   // Not registered counts as dead.
   Liveness LivenessOf(ServerId id) const;
+  // Its replicas will be known soon, so a reader that finds none should wait.
+  bool IsReporting(const Server& server) const { return !server.reported && LivenessOf(server) == Liveness::kLive; }
   // It would be suspect if its link were not congested.
   bool IsOverdue(const Server& server) const { return SilenceOf(server) >= options_.suspect_after; }
   // Who has not registered by now will not come: that long after this master began to hear anybody.

@@ -1,5 +1,6 @@
 // Diffs of snapshots (I257), their names and their listings.
 #include <fmt/format.h>
+#include <gmock/gmock.h>
 
 #include <array>
 
@@ -88,6 +89,33 @@ TEST_F(SnapshotDiff, NamesNothingInADirectoryThatTheCallerMayNotList) {
   EXPECT_EQ(CodeOf(Do(snapshots::Diff(bob, "/d", "s", "t", ""))), Code::kOk);
   EXPECT_EQ(CodeOf(Do(snapshots::Diff(bob, "/d", "s", "", ""))), Code::kPermissionDenied);
   EXPECT_EQ(CodeOf(Do(snapshots::Diff(bob, "/d/private", "t", "", ""))), Code::kPermissionDenied);
+}
+
+TEST_F(SnapshotDiff, ARefusalNamesTheOutermostDirectory) {
+  FileSystem bob = fs_->As({"bob", "", {}});
+  Make({"/d/a"});
+  Take("/d", "s");
+  for (const char* path : {"/d/private", "/d/private/secret"}) ASSERT_TRUE(Do(fs_->Mkdir(path, false, 0700)));
+  Move("/d/a", "/d/private/secret/a");
+  const auto refused = Do(snapshots::Diff(bob, "/d", "s", "", ""));
+  ASSERT_EQ(CodeOf(refused), Code::kPermissionDenied);
+  EXPECT_THAT(refused.error().message, testing::HasSubstr("'/d/private'"));
+}
+
+TEST_F(SnapshotDiff, ARefusalDoesNotShowWhereAnEntryOfASnapshotIsNow) {
+  FileSystem bob = fs_->As({"bob", "", {}});
+  Make({"/d"});
+  for (const char* path : {"/d/a", "/private"}) ASSERT_TRUE(Do(fs_->Mkdir(path, false, 0700)));
+  Take("/d", "s");
+  Make({"/d/a/new"});
+  Take("/d", "t");
+  Move("/d/a", "/private/secret");
+  const auto diff = Do(snapshots::Diff(bob, "/d", "s", "t", ""));
+  ASSERT_EQ(CodeOf(diff), Code::kPermissionDenied);
+  EXPECT_THAT(diff.error().message, testing::Not(testing::HasSubstr("secret")));
+  const auto status = Do(bob.Stat("/d/.snapshot/t/a/new"));
+  ASSERT_EQ(CodeOf(status), Code::kPermissionDenied);
+  EXPECT_THAT(status.error().message, testing::HasSubstr("'/d/.snapshot/t/a'"));
 }
 
 TEST_F(SnapshotDiff, NamesAndMarksSurviveARestart) {

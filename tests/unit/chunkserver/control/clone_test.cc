@@ -477,6 +477,28 @@ TEST_F(CloneTest, ABoundedNumberIsUnderWay) {
   ASSERT_TRUE(Clone(Order(kAttempt + 51)));
 }
 
+TEST_F(CloneTest, ACopyForAWriterDoesNotWaitForTheSlotsOfRepairs) {
+  SealedAt(kSource, content_);
+  c_.nodes[kSource]->Pause();
+  std::vector<Pending> repairs;
+  for (uint64_t i = 0; i < CloneService::kMaxCopies; ++i) {
+    proto::CloneReplicaRequest r = Order(kAttempt + i);
+    r.set_chunk(kChunk + 100 + i);
+    repairs.push_back(Start(r));
+  }
+  c_.world.RunFor(500ms);
+  proto::CloneReplicaRequest r = Order(kAttempt + 50, kSecond);
+  r.set_chunk(kChunk + 1);
+  r.set_of_chunk(kChunk);
+  r.set_of_version(kFirst.value);
+  const Pending for_writer = Start(r);
+  c_.world.RunFor(500ms);
+  c_.nodes[kSource]->Resume();
+  const auto copied = Wait(for_writer);
+  EXPECT_TRUE(copied) << copied.error().ToString();
+  for (const Pending& repair : repairs) EXPECT_FALSE(Wait(repair));
+}
+
 // ---- limits ----------------------------------------------------------------------------------------
 
 TEST(RateLimiterTest, WhoAsksFirstMovesFirstAndAPauseSavesNothingUp) {
