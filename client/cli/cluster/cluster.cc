@@ -8,7 +8,7 @@
 
 #include "client/cli/cluster/commands.h"
 #include "client/cli/cluster/status.h"
-#include "client/cli/dev/restore_report.h"
+#include "client/cli/launch/restore_report.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/invitation_input.h"
 #include "client/cli/shell/arguments.h"

@@ -15,7 +15,7 @@
 #include <memory>
 
 #include "client/blocking/settings.h"
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/process/os_user.h"

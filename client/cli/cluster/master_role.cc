@@ -9,7 +9,7 @@
 #include "client/cli/cluster/network.h"
 #include "client/cli/cluster/restore_steps.h"
 #include "client/cli/cluster/roles.h"
-#include "client/cli/dev/etcd.h"
+#include "client/cli/launch/etcd_program.h"
 #include "client/cli/output/text.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "common/base/text_input.h"

@@ -13,7 +13,7 @@
 #include <memory>
 #include <set>
 
-#include "client/cli/dev/ports.h"
+#include "client/cli/launch/ports.h"
 
 namespace picket::cli::setup {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/dev/restore_source.h"
+#include "client/cli/launch/restore_source.h"
 
 namespace picket::cli::setup {
 

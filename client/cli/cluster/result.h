@@ -1,7 +1,7 @@
 // The results of the commands that set up a machine.
 #pragma once
 
-#include "client/cli/dev/result.h"
+#include "client/cli/launch/result.h"
 
 // PICKET_TRY for a DevResult.
 #define PICKET_SETUP_TRY(expr)                                                          \

@@ -6,7 +6,7 @@
 #include <cstring>
 
 #include "client/cli/cluster/network.h"
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 #include "common/base/text_input.h"
 
 namespace picket::cli::setup {

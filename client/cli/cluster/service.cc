@@ -6,7 +6,7 @@
 #include <sstream>
 #include <thread>
 
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 #include "common/base/text_input.h"
 #include "common/obs/units.h"
 

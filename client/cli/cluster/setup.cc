@@ -15,13 +15,14 @@
 #include "client/cli/output/text.h"
 #include "client/cli/security/invitation_input.h"
 #include "client/core/credentials/credential_keeper.h"
+#include "common/base/clock_offset.h"
 #include "common/obs/units.h"
 #include "common/security/credentials.h"
+#include "common/security/machine_join.h"
 
 namespace picket::cli::setup {
 namespace {
 
-constexpr std::chrono::seconds kSkewToWarn{5};
 constexpr std::chrono::minutes kSkewToRefuse{5};
 
 std::chrono::nanoseconds WallClock() { return std::chrono::system_clock::now().time_since_epoch(); }
@@ -99,9 +100,7 @@ DevResult<> PlanCreation(Machine& machine) {
 
 DevResult<> TakeRoles(SetupOptions& options, const proto::Invitation& invitation) {
   std::vector<std::string> offered;
-  for (const int role : invitation.machine_roles()) {
-    offered.emplace_back(role == proto::Principal::HOST ? "gateway" : RoleName(static_cast<Role>(role)));
-  }
+  for (const int role : invitation.machine_roles()) offered.emplace_back(MachineRoleName(role));
   if (offered.empty()) {
     return DevFail(kExitUsage, "", "this invitation is not for a machine; make one with picket cluster invite");
   }
@@ -118,7 +117,7 @@ DevResult<> TakeRoles(SetupOptions& options, const proto::Invitation& invitation
 void CheckOffer(Machine& machine, const client::JoinOffer& offer, std::chrono::nanoseconds asked) {
   const std::chrono::nanoseconds theirs(offer.master_time_ns);
   const auto skew = std::chrono::round<std::chrono::seconds>(std::max(asked - theirs, theirs - WallClock()));
-  if (skew > kSkewToWarn) {
+  if (skew > std::chrono::milliseconds(kMaxClockOffsetMs)) {
     const std::string text = fmt::format("is {} {} the master's; synchronise both with NTP", FormatDuration(skew),
                                          asked > theirs ? "ahead of" : "behind");
     if (skew > kSkewToRefuse) return machine.plan.Refuse(kExitFailure, "the clock", text);

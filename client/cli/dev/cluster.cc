@@ -10,9 +10,10 @@
 #include <set>
 
 #include "client/cli/dev/etcd.h"
-#include "client/cli/dev/ports.h"
 #include "client/cli/dev/registration_watch.h"
 #include "client/cli/dev/server_config.h"
+#include "client/cli/launch/etcd_program.h"
+#include "client/cli/launch/ports.h"
 
 namespace picket::cli::dev {
 namespace {

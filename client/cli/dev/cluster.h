@@ -17,10 +17,10 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/dev/restore_source.h"
-#include "client/cli/dev/process.h"
-#include "client/cli/dev/result.h"
 #include "client/cli/dev/state.h"
+#include "client/cli/launch/process.h"
+#include "client/cli/launch/restore_source.h"
+#include "client/cli/launch/result.h"
 #include "client/cli/shell/layout.h"
 #include "picket/client.h"
 #include "picket/protection.h"

@@ -5,8 +5,8 @@
 #include <filesystem>
 
 #include "client/cli/dev/cluster.h"
-#include "client/cli/dev/etcd.h"
-#include "client/cli/dev/ports.h"
+#include "client/cli/launch/etcd_program.h"
+#include "client/cli/launch/ports.h"
 #include "client/cli/shell/interrupt.h"
 #include "picket/masters.h"
 

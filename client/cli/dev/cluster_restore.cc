@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "client/cli/dev/cluster.h"
-#include "client/cli/dev/ports.h"
+#include "client/cli/launch/ports.h"
 
 namespace picket::cli::dev {
 namespace {

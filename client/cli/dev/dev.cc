@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "client/cli/dev/restore_report.h"
 #include "client/cli/dev/cluster.h"
 #include "client/cli/dev/etcd.h"
+#include "client/cli/launch/restore_report.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"

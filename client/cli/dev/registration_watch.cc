@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "client/cli/dev/ports.h"
+#include "client/cli/launch/ports.h"
 #include "client/cli/shell/interrupt.h"
 #include "picket/client.h"
 

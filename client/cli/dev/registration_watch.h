@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
-#include "client/cli/dev/result.h"
 #include "client/cli/dev/state.h"
+#include "client/cli/launch/result.h"
 #include "picket/client.h"
 
 namespace picket::cli::dev {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/dev/result.h"
+#include "client/cli/launch/result.h"
 #include "client/cli/shell/layout.h"
 
 namespace picket::cli::dev {

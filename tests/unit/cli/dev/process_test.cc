@@ -1,4 +1,4 @@
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>
@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <thread>
 
-#include "client/cli/dev/ports.h"
 #include "client/cli/dev/state.h"
+#include "client/cli/launch/ports.h"
 
 namespace picket::cli::dev {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "client/cli/copy/local_file.h"
-#include "client/cli/dev/result.h"
+#include "client/cli/launch/result.h"
 
 namespace picket::cli::dev {
 

@@ -1,4 +1,4 @@
-#include "client/cli/dev/restore_report.h"
+#include "client/cli/launch/restore_report.h"
 
 namespace picket::cli {
 

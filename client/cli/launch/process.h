@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/dev/result.h"
+#include "client/cli/launch/result.h"
 
 namespace picket::cli::dev {
 

@@ -1,4 +1,4 @@
-// Errors of the local cluster's commands: a line, and the exit code that fits.
+// Errors of the commands that start servers: a line, and the exit code that fits.
 #pragma once
 
 #include <expected>

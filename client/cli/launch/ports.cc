@@ -1,4 +1,4 @@
-#include "client/cli/dev/ports.h"
+#include "client/cli/launch/ports.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

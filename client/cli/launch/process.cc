@@ -1,4 +1,4 @@
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
