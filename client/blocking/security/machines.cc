@@ -38,15 +38,10 @@ picket::Result<std::string> OneMasterAddress(std::string_view text) {
 MachineAnswer AdministerMachines(const Options& options, MachineRequest request) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return Fail(loop.error());
-  auto answer = (*loop)->Run<MachineAnswer>([&request](FileSystem& files) {
+  return (*loop)->Run<MachineAnswer>([&request](FileSystem& files) {
     if (request.action() == MachineRequest::INVITE) request.set_secret(files.env().RandomBytes(kMachineSecretBytes));
     return files.Ask<proto::MachineAdminResponse>(proto::MACHINE_ADMIN, request);
   });
-  if (answer || !answer.error().message.contains(fmt::format("method {}", static_cast<int>(proto::MACHINE_ADMIN)))) {
-    return answer;
-  }
-  return Fail(picket::Error(Code::kUnsupported, "the master's release cannot invite or remove machines")
-                  .WithNextStep("upgrade the masters"));
 }
 
 MachineInvitation PublicInvitation(const proto::MachineInvitation& row) {
