@@ -1,10 +1,9 @@
-// The library's calls and structures for erasure coding.
+// The library's calls and structures for erasure coding and the defaults of directories.
 #include <algorithm>
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
 #include "client/blocking/name_calls.h"
-#include "client/blocking/text_checks.h"
 #include "client/core/coding_calls.h"
 #include "common/base/erasure/code.h"
 
@@ -17,15 +16,30 @@ std::string CodeText(const proto::ErasureCode& code) {
   return code.data() == 0 ? std::string(kNoCode) : ErasureCode::From(code).Name();
 }
 
-picket::Result<proto::CodingPolicy> WirePolicy(const CodingPolicy& policy) {
+picket::Result<std::optional<proto::CodingPolicy>> WirePolicy(const std::optional<CodingPolicy>& policy) {
+  if (!policy) return std::nullopt;
   proto::CodingPolicy wire;
-  const auto code = policy.code == kNoCode ? ErasureCode() : ErasureCode::Parse(policy.code);
+  const auto code = policy->code == kNoCode ? ErasureCode() : ErasureCode::Parse(policy->code);
   if (!code) return Fail(code.error());
   code->CopyTo(wire.mutable_code());
-  if (policy.after_ms) wire.set_after_ms(*policy.after_ms);
-  wire.set_share_hosts(policy.share_hosts);
-  wire.set_ignore_racks(policy.ignore_racks);
+  if (policy->after_ms) wire.set_after_ms(*policy->after_ms);
+  wire.set_share_hosts(policy->share_hosts);
+  wire.set_ignore_racks(policy->ignore_racks);
   return wire;
+}
+
+proto::DefaultsChange WireDefaults(const DirectoryDefaults& defaults) {
+  proto::DefaultsChange wire;
+  if (defaults.replication) wire.set_replication(*defaults.replication);
+  if (defaults.chunk_size) wire.set_chunk_size(*defaults.chunk_size);
+  if (defaults.trash_retention_ms) wire.set_trash_retention_ms(*defaults.trash_retention_ms);
+  wire.set_inherit_trash_retention(defaults.inherit_trash_retention);
+  return wire;
+}
+
+std::optional<DirectoryPolicy::Inherited> PublicInherited(bool is_set, const proto::InheritedDefaults::Value& wire) {
+  if (!is_set) return std::nullopt;
+  return DirectoryPolicy::Inherited{wire.value(), wire.source()};
 }
 
 Result<CodingInfo> PublicCodingInfo(const picket::Result<proto::CodingResponse>& response) {
@@ -103,29 +117,42 @@ void CodingProgress::Add(const CodingProgress& more) {
 }
 
 Result<CodingInfo> NameCalls::GetCoding(std::string_view path) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  return PublicCodingInfo(loop_->Run<picket::Result<proto::CodingResponse>>(
-      [&](FileSystem& files) { return GetCodingPolicy(&files, std::string(path)); }));
+  return PublicCodingInfo(
+      Run<proto::CodingResponse>(path, [&](FileSystem& files) { return GetCodingPolicy(&files, std::string(path)); }));
 }
 
 Result<CodingInfo> NameCalls::SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  std::optional<proto::CodingPolicy> wire;
-  if (policy) {
-    auto parsed = WirePolicy(*policy);
-    if (!parsed) return PublicFailure(parsed.error());
-    wire = std::move(*parsed);
-  }
-  return PublicCodingInfo(loop_->Run<picket::Result<proto::CodingResponse>>(
-      [&](FileSystem& files) { return SetCodingPolicy(&files, std::string(path), wire); }));
+  const auto wire = WirePolicy(policy);
+  if (!wire) return PublicFailure(wire.error());
+  return PublicCodingInfo(Run<proto::CodingResponse>(
+      path, [&](FileSystem& files) { return SetCodingPolicy(&files, std::string(path), *wire); }));
 }
 
-Result<CodingInfo> Client::GetCoding(std::string_view) {
-  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client has no erasure coding"));
+Result<FileStatus> NameCalls::SetDefaults(std::string_view path, const DirectoryDefaults& defaults) {
+  return StatusFrom(
+      path, [&](FileSystem& files) { return SetDirectoryDefaults(&files, std::string(path), WireDefaults(defaults)); });
 }
 
-Result<CodingInfo> Client::SetCoding(std::string_view path, const std::optional<CodingPolicy>&) {
-  return Client::GetCoding(path);
+Result<DirectoryPolicy> NameCalls::GetPolicy(std::string_view path) {
+  const auto response = Run<proto::CodingResponse>(
+      path, [&](FileSystem& files) { return GetDirectoryPolicy(&files, std::string(path)); });
+  auto coding = PublicCodingInfo(response);
+  if (!coding) return std::unexpected(coding.error());
+  const proto::InheritedDefaults& wire = response->defaults();
+  return DirectoryPolicy{
+      .replication = PublicInherited(wire.has_replication(), wire.replication()),
+      .chunk_size = PublicInherited(wire.has_chunk_size(), wire.chunk_size()),
+      .trash_retention_ms = PublicInherited(wire.has_trash_retention_ms(), wire.trash_retention_ms()),
+      .coding = std::move(*coding)};
+}
+
+Result<CodingInfo> NameCalls::SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
+                                        const std::optional<CodingPolicy>& coding) {
+  const auto wire = WirePolicy(coding);
+  if (!wire) return PublicFailure(wire.error());
+  return PublicCodingInfo(Run<proto::CodingResponse>(path, [&](FileSystem& files) {
+    return SetDirectoryPolicy(&files, std::string(path), WireDefaults(defaults), *wire);
+  }));
 }
 
 }  // namespace picket::client

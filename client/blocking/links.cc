@@ -19,7 +19,6 @@ SpecialFile Public(const proto::SpecialFile& from) {
 }
 
 Result<FileStatus> NameCalls::MakeNode(std::string_view path, const SpecialFile& special, const NodeOptions& options) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
   if (special.kind == SpecialKind::kNone || special.kind >= SpecialKind::kUnknown) {
     return PublicFailure(picket::Error(Code::kInvalidArgument, "the kind of the special file is not given"));
   }
@@ -33,27 +32,15 @@ Result<FileStatus> NameCalls::MakeNode(std::string_view path, const SpecialFile&
   wire.set_device_minor(special.device_minor);
   const CreationMode mode(special.kind == SpecialKind::kSymlink ? std::optional(0777U) : options.mode, 0666);
   const links::NodeOptions core{mode.bits, mode.umasked_bits, options.mtime_ns, options.overwrite, options.parents};
-  const auto made = loop_->Run<picket::Result<proto::FileStatus>>(
-      [&](FileSystem& files) { return links::MakeNode(&files, std::string(path), wire, core); });
-  if (!made) return PublicFailure(made.error());
-  return Public(*made, std::string(path));
+  return StatusFrom(path, [&](FileSystem& files) { return links::MakeNode(&files, std::string(path), wire, core); });
 }
 
 Result<FileStatus> NameCalls::Link(std::string_view existing, std::string_view path, bool overwrite) {
   if (auto good = CheckText("path", existing); !good) return PublicFailure(good.error());
   if (auto good = CheckText("new path", path); !good) return PublicFailure(good.error());
-  const auto linked = loop_->Run<picket::Result<proto::FileStatus>>(
-      [&](FileSystem& files) { return links::Link(&files, std::string(existing), std::string(path), overwrite); });
-  if (!linked) return PublicFailure(linked.error());
-  return Public(*linked, std::string(path));
-}
-
-Result<FileStatus> Client::MakeNode(std::string_view, const SpecialFile&, const NodeOptions&) {
-  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not create special files"));
-}
-
-Result<FileStatus> Client::Link(std::string_view, std::string_view, bool) {
-  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not create hard links"));
+  return StatusFrom(path, [&](FileSystem& files) {
+    return links::Link(&files, std::string(existing), std::string(path), overwrite);
+  });
 }
 
 Result<std::string> Client::ReadLink(std::string_view path) {

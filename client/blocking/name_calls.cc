@@ -106,39 +106,17 @@ std::vector<Result<std::optional<FileStatus>>> NameCalls::ReflinkFiles(const std
   return results;
 }
 
-Result<FileStatus> NameCalls::SetAttributes(std::string_view path, proto::SetAttributesRequest request,
-                                            const Conditions& conditions) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  request.set_path(std::string(path));
-  auto status = loop_->Run<picket::Result<proto::FileStatus>>(
-      [request = std::move(request), c = ToProto(conditions)](FileSystem& files) {
-        return files.SetAttributes(request, c);
-      });
-  if (!status) return PublicFailure(status.error());
-  return Public(*status, std::string(path));
-}
-
 Result<FileStatus> NameCalls::SetReplication(std::string_view path, uint32_t replication,
                                              const Conditions& conditions) {
-  proto::SetAttributesRequest request;
-  request.set_replication(replication);
-  return SetAttributes(path, std::move(request), conditions);
-}
-
-Result<FileStatus> NameCalls::SetDefaults(std::string_view path, const DirectoryDefaults& defaults) {
-  proto::SetAttributesRequest request;
-  if (defaults.replication) request.set_replication(*defaults.replication);
-  if (defaults.chunk_size) request.set_chunk_size(*defaults.chunk_size);
-  if (defaults.trash_retention_ms) request.set_trash_retention_ms(*defaults.trash_retention_ms);
-  request.set_inherit_trash_retention(defaults.inherit_trash_retention);
-  return SetAttributes(path, std::move(request), {});
+  return StatusFrom(path, [&](FileSystem& files) {
+    return files.SetReplication(std::string(path), replication, ToProto(conditions));
+  });
 }
 
 // ---- quotas ----------------------------------------------------------------------------------------
 
 Result<std::vector<Quota>> NameCalls::CallQuota(std::string_view path, std::optional<QuotaChange> change) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  auto answer = loop_->Run<picket::Result<proto::QuotaResponse>>([path = std::string(path), change](FileSystem& files) {
+  auto answer = Run<proto::QuotaResponse>(path, [path = std::string(path), change](FileSystem& files) {
     if (!change) return files.ListQuotas(path);
     return files.SetQuota(path, {change->max_names, change->clear_names}, {change->max_bytes, change->clear_bytes});
   });

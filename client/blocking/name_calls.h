@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "client/blocking/client_loop.h"
+#include "client/blocking/convert.h"
+#include "client/blocking/error_map.h"
+#include "client/blocking/text_checks.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -47,14 +50,33 @@ class NameCalls : public Client {
   Result<FileStatus> Link(std::string_view existing, std::string_view path, bool overwrite) final;
   Result<CodingInfo> GetCoding(std::string_view path) final;
   Result<CodingInfo> SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy) final;
+  Result<DirectoryPolicy> GetPolicy(std::string_view path) final;
+  Result<CodingInfo> SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
+                               const std::optional<CodingPolicy>& coding) final;
 
- private:
-  Result<FileStatus> SetAttributes(std::string_view path, proto::SetAttributesRequest request,
-                                   const Conditions& conditions);
-  Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
-  Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);
+ protected:
+  template <class T, class Make>
+  picket::Result<T> Run(Make make) {
+    return loop_->Run<picket::Result<T>>(std::move(make));
+  }
+  // A path that is not UTF-8 is refused here: no message can carry it.
+  template <class T, class Make>
+  picket::Result<T> Run(std::string_view path, Make make) {
+    PICKET_TRY(CheckText("path", path));
+    return Run<T>(std::move(make));
+  }
+  template <class Make>
+  Result<FileStatus> StatusFrom(std::string_view path, Make make) {
+    auto status = Run<proto::FileStatus>(path, std::move(make));
+    if (!status) return PublicFailure(status.error());
+    return Public(*status, std::string(path));
+  }
 
   const std::shared_ptr<ClientLoop> loop_;
+
+ private:
+  Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
+  Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);
 };
 
 }  // namespace picket::client

@@ -1,5 +1,5 @@
-// The erasure coding policies of directories (coding.proto). Each call answers kUnsupported if the master is older than
-// release 0.3.0, and a change is durable on return. Runs on one executor.
+// The erasure coding policies and defaults of directories (coding.proto). Unless it says otherwise, each call answers
+// kUnsupported if the master is older than release 0.3.0. A change is durable on return. Runs on one executor.
 #pragma once
 
 #include <optional>
@@ -17,6 +17,16 @@ Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::stri
                                                     std::optional<proto::CodingPolicy> policy);
 // The same without a policy, but kConflict if the directory has none of its own.
 Task<Result<proto::CodingResponse>> RemoveCodingPolicy(FileSystem* files, std::string path);
+// GetCodingPolicy with the defaults that apply. It works with every master; an older one is asked for each ancestor.
+Task<Result<proto::CodingResponse>> GetDirectoryPolicy(FileSystem* files, std::string path);
+// Works with every master.
+Task<Result<proto::FileStatus>> SetDirectoryDefaults(FileSystem* files, std::string path,
+                                                     const proto::DefaultsChange& defaults);
+// SetDirectoryDefaults and SetCodingPolicy as one atomic change. With a master of release 0.3.0 they are two changes,
+// and the first is undone if the second fails.
+Task<Result<proto::CodingResponse>> SetDirectoryPolicy(FileSystem* files, std::string path,
+                                                       proto::DefaultsChange defaults,
+                                                       std::optional<proto::CodingPolicy> policy);
 // What the cluster lacks for a policy, with the next step; empty if nothing. Changes nothing.
 Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy);
 // As FileSystem::Summary, with `coded` and `code`. An older master leaves these out.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -48,6 +49,32 @@ Status CheckMaySetPolicy(const Namespace& names, const proto::Caller& caller, co
                   .WithNextStep("ask a superuser"));
 }
 
+// Empty if it is not above `path`: the first name of a hard link may be in a directory that the caller cannot see.
+Result<std::string> PathIfAbove(const Namespace& names, InodeId directory, const Path& path) {
+  const auto found = names.PathOf(directory);
+  if (!found) return Fail(found.error());
+  const std::optional<Path>& above = *found;
+  return above && path.IsWithin(*above) ? above->Absolute() : "";
+}
+
+Status DescribeDefaults(const Namespace& names, const Path& path, const DirectoryPolicy& policy,
+                        proto::InheritedDefaults* out) {
+  const auto describe = [&](const auto& applied, proto::InheritedDefaults::Value* value) -> Status {
+    const Path source = path.Prefix(path.names().size() - std::min(applied.distance, path.names().size()));
+    // Above the top of a snapshot, the names of the path no longer match the levels of the tree.
+    const bool above_top = applied.distance > 0 && path.IsInSnapshot() && !source.Parent().IsInSnapshot();
+    const Result<std::string> text = above_top ? PathIfAbove(names, applied.source, path) : source.Absolute();
+    if (!text) return Fail(text.error());
+    value->set_value(applied.value);
+    value->set_source(*text);
+    return {};
+  };
+  if (policy.replication.source) PICKET_TRY(describe(policy.replication, out->mutable_replication()));
+  if (policy.chunk_size.source) PICKET_TRY(describe(policy.chunk_size, out->mutable_chunk_size()));
+  if (!policy.trash_retention_ms.source) return {};
+  return describe(policy.trash_retention_ms, out->mutable_trash_retention_ms());
+}
+
 }  // namespace
 
 void CodingService::Register(RpcServer* server) {
@@ -71,20 +98,19 @@ std::string CodingService::WarningFor(const proto::CodingPolicy& policy) const {
   return DescribeLack(FragmentRules::From(policy), servers_.Candidates(), servers_.Layout());
 }
 
-Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry) const {
-  const auto found = CodingPolicyOf(names_, entry);
+Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry, bool with_defaults) const {
+  const auto found = PolicyAt(names_, entry);
   if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = *found;
   proto::CodingResponse response;
+  if (with_defaults) PICKET_TRY(DescribeDefaults(names_, path, *found, response.mutable_defaults()));
+  const std::optional<AppliedPolicy>& applied = found->coding;
   if (!applied) return response;
   *response.mutable_policy() = applied->policy;
   response.set_inherited(applied->directory != entry.id);
   response.set_warning(WarningFor(applied->policy));
-  const auto found_path = names_.PathOf(applied->directory);
-  if (!found_path) return Fail(found_path.error());
-  // The first name of a hard link may be in a directory that the caller cannot see.
-  const std::optional<Path>& directory = *found_path;
-  if (directory && path.IsWithin(*directory)) response.set_directory(directory->Absolute());
+  const auto directory = PathIfAbove(names_, applied->directory, path);
+  if (!directory) return Fail(directory.error());
+  response.set_directory(*directory);
   return response;
 }
 
@@ -92,7 +118,7 @@ Result<proto::CodingResponse> CodingService::Get(const proto::CodingRequest& req
   const auto at = CheckAccess(names_, request);
   const auto entry = TargetOf(at);
   if (!entry) return Fail(entry.error());
-  auto response = Describe(at->path, *entry);
+  auto response = Describe(at->path, *entry, request.with_defaults());
   if (!response || !request.has_policy()) return response;
   const auto policy = ValidPolicy(request.policy());
   if (!policy) return Fail(policy.error());
@@ -101,8 +127,9 @@ Result<proto::CodingResponse> CodingService::Get(const proto::CodingRequest& req
 }
 
 Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& request, Batch* batch) {
-  const bool sets = request.action() == proto::CodingRequest::SET;
-  if (!sets && request.action() != proto::CodingRequest::UNSET) {
+  const bool both = request.action() == proto::CodingRequest::SET_WITH_DEFAULTS;
+  const bool sets = both ? request.has_policy() : request.action() == proto::CodingRequest::SET;
+  if (!both && !sets && request.action() != proto::CodingRequest::UNSET) {
     return Fail(Code::kUnsupported, "this master does not know that action on a coding policy");
   }
   const auto at = CheckAccess(names_, request);
@@ -111,6 +138,7 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
   PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
   auto directory = TargetOf(at);
   if (!directory) return Fail(directory.error());
+  if (both) PICKET_TRY(ChangeDefaults(request.defaults(), at->path, &*directory));
   if (!directory->is_directory()) {
     return Fail(Error(Code::kNotDirectory, fmt::format("{} is not a directory", at->path.Quoted()))
                     .WithNextStep("set the coding policy of its directory"));
@@ -125,7 +153,7 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
     PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at->path, *policy));
     *directory->inode.mutable_coding() = std::move(*policy);
   }
-  auto response = Describe(at->path, *directory);
+  auto response = Describe(at->path, *directory, request.with_defaults());
   if (!response) return response;
 
   // Nothing can fail from here on.
@@ -135,7 +163,8 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
     batch->Remove(CodingPolicyKey(directory->id));
   }
   names_.PutInode(batch, &*directory);
-  NoteEvent(batch, EventOf(EventKind::kAttributes, *directory), at->path);
+  const uint32_t flags = both && request.defaults().has_replication() ? kEventReplication : 0;
+  NoteEvent(batch, EventOf(EventKind::kAttributes, *directory, flags), at->path);
   walker_.OnPolicyChanged(directory->id);
   return response;
 }

@@ -38,9 +38,9 @@ Result<std::vector<Conversion::Subject>> Conversion::SubjectsOf(InodeId file, ui
   const auto entry = names_.Get(file);
   if (!entry && entry.error().code == Code::kNotFound) return subjects;
   if (!entry) return Fail(entry.error());
-  const auto found = CodingPolicyOf(names_, *entry);
+  const auto found = PolicyAt(names_, *entry);
   if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = *found;
+  const std::optional<AppliedPolicy>& applied = found->coding;
   if (!applied) return subjects;
   auto chunks = chunks_.OfFile(file, first_index, limit);
   if (!chunks) return Fail(chunks.error());
@@ -80,9 +80,9 @@ Result<record::Chunk> Conversion::CheckCurrent(const ChunkRow& planned) const {
   const auto references = chunks_.References(planned.id);
   if (!references) return Fail(references.error());
   if (*references > 1 && !PICKET_MUTANT(coding_one_file)) return outdated("its file was copied");
-  const auto found = CodingPolicyOf(names_, *file);
+  const auto found = PolicyAt(names_, *file);
   if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = *found;
+  const std::optional<AppliedPolicy>& applied = found->coding;
   if (!applied || !AsksFor(*applied, planned.record.coding())) return outdated("the policy no longer applies");
   return std::move(now->record);
 }

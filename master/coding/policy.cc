@@ -29,27 +29,6 @@ std::string ObstacleToCode(ErasureCode code, const CodingFacts& facts) {
 
 }  // namespace
 
-Result<std::optional<AppliedPolicy>> CodingPolicyOf(const Namespace& names, Entry entry) {
-  if (entry.name_index != 0) Namespace::SelectName(&entry, 0);
-  std::optional<AppliedPolicy> nearest;
-  bool deleted = false;
-  // The bound is for snapshots, in which the directories above the top may seem to contain each other.
-  for (size_t depth = 0; depth <= 2 * kMaxPathDepth; ++depth) {
-    if (!nearest && entry.inode.has_coding()) nearest = {.policy = entry.inode.coding(), .directory = entry.id};
-    if (entry.id == kRootInode) break;
-    deleted =
-        deleted || !Namespace::IsLinked(entry.inode) || Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName);
-    if (!Namespace::IsLinked(entry.inode)) break;
-    auto above = names.ParentOf(entry);
-    if (!above && above.error().code != Code::kNotFound) return Fail(above.error());
-    deleted = deleted || !above;
-    if (!above) break;
-    entry = std::move(*above);
-  }
-  if (nearest) nearest->in_trash = deleted;
-  return nearest;
-}
-
 std::string PrivilegedPartOf(const proto::CodingPolicy& policy) {
   if (policy.code().parity() == 1) return "the code " + ErasureCode::From(policy.code()).Name();
   if (policy.share_hosts()) return "several fragments on one host";

@@ -1,40 +1,17 @@
-// Erasure coding policies: which one applies to a file, and what it asks for each chunk. Pure, except for reading the
-// tree.
+// Erasure coding policies: who may set one, and what it asks for each chunk. Pure.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "common/base/erasure/code.h"
-#include "common/base/error.h"
-#include "master/namespace/namespace.h"
+#include "master/files/directory_defaults.h"
 #include "proto/common.pb.h"
 #include "proto/records.pb.h"
 
 namespace picket {
 
-inline constexpr uint64_t kDefaultCodingAfterMs = uint64_t{3600} * 1000;
 inline constexpr uint64_t kMaxCodingAfterMs = uint64_t{3650} * 24 * 3600 * 1000;
-
-struct AppliedPolicy {
-  proto::CodingPolicy policy;
-  InodeId directory;      // that has it
-  bool in_trash = false;  // the entry is deleted, so the policy is not acted on
-
-  ErasureCode code() const { return ErasureCode::From(policy.code()); }
-  // How long a file must be unmodified.
-  std::chrono::nanoseconds after() const {
-    return std::chrono::milliseconds(policy.has_after_ms() ? policy.after_ms() : kDefaultCodingAfterMs);
-  }
-  // An explicit `none`.
-  bool replicates() const { return policy.code().data() == 0; }
-};
-
-// The policy of the nearest directory that has one, the entry itself included. For a file with several names, the first
-// name decides.
-Result<std::optional<AppliedPolicy>> CodingPolicyOf(const Namespace& names, Entry entry);
 
 // The part of a policy that only a superuser may set, such as "the code rs-2-1"; empty if there is none.
 std::string PrivilegedPartOf(const proto::CodingPolicy& policy);

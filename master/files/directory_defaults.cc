@@ -1,23 +1,81 @@
 #include "master/files/directory_defaults.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
-namespace picket {
+#include "master/files/file_limits.h"
+#include "proto/coding.pb.h"
 
-Result<DirectoryDefaults> DefaultsIn(const Namespace& names, Entry directory) {
-  DirectoryDefaults defaults;
-  for (;;) {
-    const record::Inode& inode = directory.inode;
-    if (defaults.replication == 0) defaults.replication = inode.replication();
-    if (defaults.chunk_size == 0) defaults.chunk_size = inode.chunk_size();
-    if (!defaults.trash_retention_ms && inode.has_trash_retention_ms()) {
-      defaults.trash_retention_ms = inode.trash_retention_ms();
-    }
-    if (!Namespace::IsLinked(inode)) return defaults;
-    auto above = names.ParentOf(directory);
-    if (!above) return Fail(above.error());
-    directory = std::move(*above);
-  }
+namespace picket {
+namespace {
+
+// Takes from `entry` what no nearer one has set.
+void InheritFrom(const Entry& entry, size_t distance, DirectoryPolicy* policy) {
+  const record::Inode& inode = entry.inode;
+  const auto take = [&](bool is_set, auto value, auto* applied) {
+    if (is_set && !applied->source) *applied = {value, entry.id, distance};
+  };
+  take(inode.replication() != 0, inode.replication(), &policy->replication);
+  take(inode.chunk_size() != 0, inode.chunk_size(), &policy->chunk_size);
+  take(inode.has_trash_retention_ms(), inode.trash_retention_ms(), &policy->trash_retention_ms);
+  if (inode.has_coding() && !policy->coding) policy->coding = {.policy = inode.coding(), .directory = entry.id};
 }
+
+Result<DirectoryPolicy> PolicyAlongName(const Namespace& names, Entry entry) {
+  DirectoryPolicy policy;
+  bool trashed = false;
+  for (size_t distance = 0;; ++distance) {
+    InheritFrom(entry, distance, &policy);
+    if (!Namespace::IsLinked(entry.inode)) break;
+    // In a snapshot, the directories above the top may seem to contain each other.
+    if (entry.as_of != kNow && distance == 2 * kMaxPathDepth) break;
+    trashed = trashed || Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName);
+    auto above = names.ParentOf(entry);
+    if (!above && above.error().code != Code::kNotFound) return Fail(above.error());
+    if (!above) break;
+    entry = std::move(*above);
+  }
+  if (policy.coding) policy.coding->in_trash = trashed || entry.id != kRootInode;
+  return policy;
+}
+
+}  // namespace
+
+Result<DirectoryPolicy> PolicyAt(const Namespace& names, Entry entry) {
+  if (entry.name_index == 0) return PolicyAlongName(names, std::move(entry));
+  auto policy = PolicyAlongName(names, entry);
+  if (!policy) return policy;
+  Namespace::SelectName(&entry, 0);
+  auto of_first_name = PolicyAlongName(names, std::move(entry));
+  if (!of_first_name) return of_first_name;
+  policy->coding = std::move(of_first_name->coding);
+  return policy;
+}
+
+template <class Change>
+Status ChangeDefaults(const Change& change, const Path& path, Entry* entry) {
+  record::Inode& inode = entry->inode;
+  const bool retention = change.has_trash_retention_ms() || change.inherit_trash_retention();
+  if (entry->is_file()) {
+    if (!change.has_chunk_size() && !retention) return {};
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} is a file: chunk size and trash retention are set of "
+                                                          "directories, for what is made in them or deleted from them",
+                                                          path.Quoted()))
+                    .WithNextStep("set them of its directory; a file keeps the chunk size it was made with"));
+  }
+  PICKET_TRY(CheckWishes(change.replication(), change.chunk_size()));
+  if (change.trash_retention_ms() > kMaxTrashRetentionMs) {
+    return Fail(Code::kInvalidArgument, fmt::format("the trash cannot keep anything for {} ms; the limit is {}",
+                                                    change.trash_retention_ms(), kMaxTrashRetentionMs));
+  }
+  if (change.has_replication()) inode.set_replication(change.replication());
+  if (change.has_chunk_size()) inode.set_chunk_size(change.chunk_size());
+  if (retention) inode.clear_trash_retention_ms();
+  if (change.has_trash_retention_ms()) inode.set_trash_retention_ms(change.trash_retention_ms());
+  return {};
+}
+template Status ChangeDefaults(const proto::DefaultsChange&, const Path&, Entry*);
+template Status ChangeDefaults(const proto::SetAttributesRequest&, const Path&, Entry*);
 
 }  // namespace picket

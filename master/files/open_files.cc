@@ -132,15 +132,13 @@ Status OpenFiles::CheckMayReplace(InodeId file, const Entry& directory, const En
 }
 
 Result<FileLayout> OpenFiles::LayoutOf(const CreateSpec& spec, const Entry& directory) const {
-  DirectoryDefaults defaults{spec.replication, spec.chunk_size, {}};
-  if (defaults.replication == 0 || defaults.chunk_size == 0) {
-    auto said = DefaultsIn(names_, directory);
-    if (!said) return Fail(said.error());
-    if (defaults.replication == 0) defaults.replication = said->replication;
-    if (defaults.chunk_size == 0) defaults.chunk_size = said->chunk_size;
-  }
-  return FileLayout{defaults.replication != 0 ? defaults.replication : spec.default_replication,
-                    defaults.chunk_size != 0 ? defaults.chunk_size : spec.default_chunk_size};
+  FileLayout layout{spec.replication, spec.chunk_size};
+  if (layout.replication != 0 && layout.chunk_size != 0) return layout;
+  const auto policy = PolicyAt(names_, directory);
+  if (!policy) return Fail(policy.error());
+  if (layout.replication == 0) layout.replication = policy->replication.value_or(spec.default_replication);
+  if (layout.chunk_size == 0) layout.chunk_size = policy->chunk_size.value_or(spec.default_chunk_size);
+  return layout;
 }
 
 Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec, Resolved* at) const {

@@ -9,6 +9,7 @@
 #include "common/rpc/error_proto.h"
 #include "common/rpc/message_bytes.h"
 #include "master/coding/policy.h"
+#include "master/files/directory_defaults.h"
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
 #include "master/files/trashed_parents.h"
@@ -419,7 +420,7 @@ Result<proto::SetAttributesResponse> FileService::SetAttributes(const proto::Set
   SetOwnership(names_, request, &inode);
   if (request.has_mtime_ns()) inode.set_mtime_ns(request.mtime_ns());
   if (request.has_atime_ns()) inode.set_atime_ns(request.atime_ns());
-  PICKET_TRY(SetDefaults(request, at->path, &*entry));
+  PICKET_TRY(ChangeDefaults(request, at->path, &*entry));
   if (entry->is_file() && request.has_replication()) PICKET_TRY(SetGoal(request, &*entry, batch));
   names_.PutInode(batch, &*entry);
   const uint32_t set = (request.has_mode() ? kEventMode : 0) | (request.has_mtime_ns() ? kEventMtime : 0) |
@@ -439,28 +440,6 @@ Status FileService::SetGoal(const proto::SetAttributesRequest& request, Entry* f
   if (goal > inode.replication()) PICKET_TRY(QuotaLimits(names_).CheckGoal(*file, goal));
   inode.set_replication(goal);
   goals_.Add(batch, file->id);
-  return {};
-}
-
-Status FileService::SetDefaults(const proto::SetAttributesRequest& request, const Path& path, Entry* entry) {
-  record::Inode& inode = entry->inode;
-  const bool retention = request.has_trash_retention_ms() || request.inherit_trash_retention();
-  if (entry->is_file()) {
-    if (!request.has_chunk_size() && !retention) return {};
-    return Fail(Error(Code::kInvalidArgument, fmt::format("{} is a file: chunk size and trash retention are set of "
-                                                          "directories, for what is made in them or deleted from them",
-                                                          path.Quoted()))
-                    .WithNextStep("set them of its directory; a file keeps the chunk size it was made with"));
-  }
-  PICKET_TRY(CheckWishes(request.replication(), request.chunk_size()));
-  if (request.trash_retention_ms() > kMaxTrashRetentionMs) {
-    return Fail(Code::kInvalidArgument, fmt::format("the trash cannot keep anything for {} ms; the limit is {}",
-                                                    request.trash_retention_ms(), kMaxTrashRetentionMs));
-  }
-  if (request.has_replication()) inode.set_replication(request.replication());
-  if (request.has_chunk_size()) inode.set_chunk_size(request.chunk_size());
-  if (retention) inode.clear_trash_retention_ms();
-  if (request.has_trash_retention_ms()) inode.set_trash_retention_ms(request.trash_retention_ms());
   return {};
 }
 

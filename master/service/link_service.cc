@@ -183,9 +183,9 @@ Result<proto::StatFileSystemResponse> LinkService::SpaceAt(const proto::StatFile
     ApplyQuota(quotas.all().at(quota), usage->use, &space);
   }
   // The directories above a snapshot cannot be read as they were.
-  const auto defaults = entry->as_of == kNow ? DefaultsIn(names_, *entry) : DirectoryDefaults();
+  const auto defaults = entry->as_of == kNow ? PolicyAt(names_, *entry) : DirectoryPolicy();
   if (!defaults) return Fail(defaults.error());
-  const uint32_t replication = defaults->replication != 0 ? defaults->replication : defaults_.replication;
+  const uint32_t replication = defaults->replication.value_or(defaults_.replication);
   space.set_total_bytes(space.total_bytes() / replication);
   space.set_free_bytes(space.free_bytes() / replication);
   return space;

@@ -22,55 +22,30 @@ namespace {
 
 using client::Client;
 using client::DirectoryDefaults;
-using client::FileStatus;
+using client::DirectoryPolicy;
 
 constexpr std::string_view kInherit = "inherit";
 
+std::string FactorText(uint64_t count) { return std::to_string(count); }
 std::string TimeText(uint64_t ms) { return FormatDuration(std::chrono::milliseconds(ms)); }
 
-// A value and the directory that says it.
-struct Said {
-  Json value;
-  std::string text;
-  std::string from;
-};
-struct Effective {
-  Said replication{Json(), "the cluster's", ""};
-  Said chunk_size{Json(), "the cluster's", ""};
-  Said trash{Json(), "the cluster's", ""};
-  client::CodingInfo coding;
-};
+using Inherited = std::optional<DirectoryPolicy::Inherited>;
 
-client::Result<Effective> Look(Client& client, std::string path) {
-  Effective out;
-  if (auto coding = client.GetCoding(path)) {
-    out.coding = std::move(*coding);
-  } else if (coding.error().kind != client::ErrorKind::kUnsupported) {
-    return std::unexpected(coding.error());
-  }
-  while (true) {
-    const auto status = client.Stat(path);
-    if (!status) return std::unexpected(status.error());
-    if (out.replication.from.empty() && status->replication != 0) {
-      out.replication = {status->replication, fmt::format("{}", status->replication), path};
-    }
-    if (out.chunk_size.from.empty() && status->chunk_size != 0) {
-      out.chunk_size = {status->chunk_size, FormatSize(status->chunk_size), path};
-    }
-    if (out.trash.from.empty() && status->trash_retention_ms) {
-      out.trash = {*status->trash_retention_ms, TimeText(*status->trash_retention_ms), path};
-    }
-    if (path == "/") return out;
-    path = ParentPath(path);
-  }
+std::string InheritedText(const Inherited& inherited, std::string (*format)(uint64_t)) {
+  return inherited ? format(inherited->value) : "the cluster's";
 }
 
-void WarnOfSmallChunks(Context& context, const std::string& path, const Effective& effective) {
-  if (!effective.coding.policy || effective.chunk_size.from.empty()) return;
+Json InheritedFacts(const Inherited& inherited) {
+  return {{"value", inherited ? Json(inherited->value) : Json()},
+          {"from", inherited && !inherited->source.empty() ? Json(inherited->source) : Json()}};
+}
+
+void WarnOfSmallChunks(Context& context, const std::string& path, const DirectoryPolicy& effective) {
+  if (!effective.coding.policy || !effective.chunk_size) return;
   const auto code = ErasureCode::Parse(effective.coding.policy->code);
-  if (!code || FragmentLayout::Applies(*code, effective.chunk_size.value.get<uint64_t>())) return;
+  if (!code || FragmentLayout::Applies(*code, effective.chunk_size->value)) return;
   context.Warn(path, fmt::format("new files will stay replicated: their chunk size is {}, and {} needs at least {} MiB",
-                                 effective.chunk_size.text, code->Name(), code->data));
+                                 FormatSize(effective.chunk_size->value), code->Name(), code->data));
 }
 
 int Show(Context& context, Client& client, const std::vector<std::string>& paths, bool warns) {
@@ -78,31 +53,29 @@ int Show(Context& context, Client& client, const std::vector<std::string>& paths
   std::vector<std::vector<std::string>> rows;
   bool any_coding = false;
   for (const std::string& path : paths) {
-    const auto found = Look(client, path);
+    const auto found = client.GetPolicy(path);
     if (!found) {
       context.Fail(path, found.error());
       continue;
     }
     context.Succeed();
-    const auto facts = [](const Said& said) {
-      return Json{{"value", said.value}, {"from", said.from.empty() ? Json() : Json(said.from)}};
-    };
     entries.push_back({{"path", path},
-                       {"replication", facts(found->replication)},
-                       {"chunk_size", facts(found->chunk_size)},
-                       {"trash_retention_ms", facts(found->trash)},
+                       {"replication", InheritedFacts(found->replication)},
+                       {"chunk_size", InheritedFacts(found->chunk_size)},
+                       {"trash_retention_ms", InheritedFacts(found->trash_retention_ms)},
                        {"coding", CodingPolicyFacts(found->coding)}});
     std::string from;
-    for (const Said* said : {&found->replication, &found->chunk_size, &found->trash}) {
+    for (const Inherited& said : {found->replication, found->chunk_size, found->trash_retention_ms}) {
       if (!from.empty()) from += ", ";
-      from += said->from.empty() ? "-" : context.out.Name(said->from);
+      from += said && !said->source.empty() ? context.out.Name(said->source) : "-";
     }
     const client::CodingInfo& coding = found->coding;
     any_coding = any_coding || coding.policy;
     if (warns && !coding.warning.empty()) context.Warn(path, coding.warning);
     if (warns) WarnOfSmallChunks(context, path, *found);
-    rows.push_back({context.out.Name(path), found->replication.text, found->chunk_size.text, found->trash.text, from,
-                    coding.policy ? CodingPolicyText(*coding.policy) : "-",
+    rows.push_back({context.out.Name(path), InheritedText(found->replication, FactorText),
+                    InheritedText(found->chunk_size, FormatSize), InheritedText(found->trash_retention_ms, TimeText),
+                    from, coding.policy ? CodingPolicyText(*coding.policy) : "-",
                     coding.policy ? context.out.Name(coding.directory) : "-"});
   }
   if (context.options.json) {
@@ -167,33 +140,6 @@ void RefuseSymlinks(Context& context, Client& client, std::vector<std::string>* 
   });
 }
 
-// The change that undoes `change` for a directory that was as `before`.
-DirectoryDefaults UndoingDefaults(const DirectoryDefaults& change, const FileStatus& before) {
-  DirectoryDefaults undo;
-  if (change.replication) undo.replication = before.replication;
-  if (change.chunk_size) undo.chunk_size = before.chunk_size;
-  if (change.trash_retention_ms || change.inherit_trash_retention) {
-    undo.trash_retention_ms = before.trash_retention_ms;
-    undo.inherit_trash_retention = !before.trash_retention_ms;
-  }
-  return undo;
-}
-
-// Sets both or neither. The policy comes last, because conversions begin at once and cannot be taken back.
-client::Result<client::CodingInfo> SetDefaultsAndCoding(Context& context, Client& client, const std::string& path,
-                                                        const DirectoryDefaults& defaults,
-                                                        const std::optional<client::CodingPolicy>& policy) {
-  const auto before = client.Stat(path);
-  if (!before) return std::unexpected(before.error());
-  if (const auto set = client.SetDefaults(path, defaults); !set) return std::unexpected(set.error());
-  auto coding = client.SetCoding(path, policy);
-  if (coding) return coding;
-  if (const auto undone = client.SetDefaults(path, UndoingDefaults(defaults, *before)); !undone) {
-    context.Warn(path, "the other attributes remain set: " + undone.error().ToString());
-  }
-  return coding;
-}
-
 }  // namespace
 
 int RunAttr(Context& context, const std::vector<std::string>& args) {
@@ -232,8 +178,7 @@ int RunAttr(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> done;
   for (const std::string& path : paths) {
     if (!coding.code.empty()) {
-      const auto set =
-          wished ? SetDefaultsAndCoding(context, *client, path, *defaults, *policy) : client->SetCoding(path, *policy);
+      const auto set = wished ? client->SetPolicy(path, *defaults, *policy) : client->SetCoding(path, *policy);
       if (!set) {
         context.Fail(path, set.error());
         continue;
@@ -244,7 +189,7 @@ int RunAttr(Context& context, const std::vector<std::string>& args) {
       continue;
     }
     if (!coding.code.empty() || !wishes.chunk_size.empty()) {
-      if (const auto effective = Look(*client, path)) WarnOfSmallChunks(context, path, *effective);
+      if (const auto effective = client->GetPolicy(path)) WarnOfSmallChunks(context, path, *effective);
     }
     context.Succeed();
     done.push_back(path);

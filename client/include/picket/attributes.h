@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "picket/coding.h"
+
 namespace picket::client {
 
 // Limits of a directory and the use that is made of them: of everything in it, itself included, and of what was deleted
@@ -41,6 +43,18 @@ struct DirectoryDefaults {
   std::optional<uint64_t> chunk_size;
   std::optional<uint64_t> trash_retention_ms;  // 0 is a time too
   bool inherit_trash_retention = false;        // leaves it to the directory above
+};
+
+// What applies to a path. An unset value is the cluster's; a file has a replication factor and chunk size of its own.
+struct DirectoryPolicy {
+  struct Inherited {
+    uint64_t value = 0;
+    std::string source;  // the path that sets it; empty if that is no longer above the snapshot
+  };
+  std::optional<Inherited> replication;
+  std::optional<Inherited> chunk_size;
+  std::optional<Inherited> trash_retention_ms;
+  CodingInfo coding;
 };
 
 // An extended attribute: "user." and a name; any bytes.

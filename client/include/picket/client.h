@@ -512,6 +512,13 @@ class Client {
 
   // Report, but the master need not count the chunks, which can take it a second.
   virtual Result<ClusterInfo> ReportServers() { return Report(); }
+
+  // The defaults and the coding policy that apply to a file or a directory, each with its source.
+  virtual Result<DirectoryPolicy> GetPolicy(std::string_view path);
+  // SetDefaults and SetCoding as one atomic change. With a master of release 0.3.0 they are two changes, and the first
+  // is undone if the second fails.
+  virtual Result<CodingInfo> SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
+                                       const std::optional<CodingPolicy>& coding);
 };
 
 // The library's version, such as "0.2.0".

@@ -1,0 +1,77 @@
+// What an application's subclass of Client gets for the calls that it does not override.
+#include "client/blocking/error_map.h"
+#include "picket/client.h"
+
+namespace picket::client {
+namespace {
+
+std::unexpected<Error> NotOverridden(const std::string& lack) {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client " + lack));
+}
+
+}  // namespace
+
+std::vector<WrittenFile> Client::WriteFiles(const std::vector<NewFile>& files) {
+  std::vector<WrittenFile> results(files.size());
+  for (size_t i = 0; i < files.size(); ++i) {
+    results[i].status = WriteFile(files[i].path, files[i].bytes, files[i].options, &results[i].warnings);
+  }
+  return results;
+}
+
+std::vector<Result<FileContent>> Client::ReadFiles(const std::vector<std::string>& paths, uint64_t max_bytes_each) {
+  const auto read = [&](const std::string& path) -> Result<FileContent> {
+    auto status = Stat(path);
+    if (!status) return std::unexpected(status.error());
+    auto bytes = ReadFile(path, max_bytes_each);
+    if (!bytes) return std::unexpected(bytes.error());
+    return FileContent{true, std::move(*bytes), std::move(*status)};
+  };
+  std::vector<Result<FileContent>> results;
+  for (const std::string& path : paths) results.push_back(read(path));
+  return results;
+}
+
+std::vector<Result<std::optional<FileStatus>>> Client::ReflinkFiles(const std::vector<Reflink>& copies) {
+  return std::vector<Result<std::optional<FileStatus>>>(copies.size());
+}
+
+Result<> Client::Access(std::string_view, uint32_t) { return NotOverridden("does not check access"); }
+
+Result<> Client::RenameSnapshot(std::string_view, std::string_view, std::string_view) {
+  return NotOverridden("does not rename snapshots");
+}
+
+Result<> Client::MarkSnapshottable(std::string_view, bool) { return NotOverridden("does not mark directories"); }
+
+Result<SnapshotDiffPage> Client::SnapshotDiff(std::string_view, std::string_view, std::string_view, std::string_view) {
+  return NotOverridden("does not compare snapshots");
+}
+
+Result<std::unique_ptr<Client>> Client::UnderLock(std::string_view) {
+  return NotOverridden("does not fence changes by a lock");
+}
+
+Result<std::vector<GatewayInfo>> Client::Gateways() { return NotOverridden("does not list gateways"); }
+
+Result<FileStatus> Client::MakeNode(std::string_view, const SpecialFile&, const NodeOptions&) {
+  return NotOverridden("does not create special files");
+}
+
+Result<FileStatus> Client::Link(std::string_view, std::string_view, bool) {
+  return NotOverridden("does not create hard links");
+}
+
+Result<CodingInfo> Client::GetCoding(std::string_view) { return NotOverridden("has no erasure coding"); }
+
+Result<CodingInfo> Client::SetCoding(std::string_view, const std::optional<CodingPolicy>&) {
+  return NotOverridden("has no erasure coding");
+}
+
+Result<DirectoryPolicy> Client::GetPolicy(std::string_view) { return NotOverridden("has no directory policies"); }
+
+Result<CodingInfo> Client::SetPolicy(std::string_view, const DirectoryDefaults&, const std::optional<CodingPolicy>&) {
+  return NotOverridden("has no directory policies");
+}
+
+}  // namespace picket::client

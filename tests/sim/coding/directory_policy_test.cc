@@ -1,0 +1,112 @@
+// A directory's defaults and coding policy, read with one request and changed with one.
+#include <string>
+
+#include "client/core/coding_calls.h"
+#include "proto/links.pb.h"
+#include "tests/sim/coding/conversion_scene.h"
+
+namespace picket::sim {
+namespace {
+
+class DirectoryPolicies : public ConversionScene {
+ protected:
+  static proto::DefaultsChange Replicated(uint32_t replication) {
+    proto::DefaultsChange change;
+    change.set_replication(replication);
+    return change;
+  }
+  static proto::DefaultsChange Trashed(uint64_t retention_ms) {
+    proto::DefaultsChange change;
+    change.set_trash_retention_ms(retention_ms);
+    return change;
+  }
+  // "VALUE SOURCE" of the replication factor, chunk size and trash retention, and the source of the coding policy.
+  std::string Applied(const std::string& path) {
+    const auto response = Do(GetDirectoryPolicy(fs_.get(), path));
+    if (!response) return response.error().ToString();
+    const proto::InheritedDefaults& defaults = response->defaults();
+    std::string text;
+    for (const auto* one : {&defaults.replication(), &defaults.chunk_size(), &defaults.trash_retention_ms()}) {
+      text += one->source().empty() ? "-, " : std::to_string(one->value()) + " " + one->source() + ", ";
+    }
+    return text + (response->has_policy() ? response->directory() : "-");
+  }
+  void MakeTree() {
+    ASSERT_TRUE(Do(fs_->Mkdir("/cold/a/b", true, 0755)));
+    ASSERT_TRUE(Do(SetDirectoryDefaults(fs_.get(), "/", Trashed(0))));
+    ASSERT_TRUE(Do(SetDirectoryPolicy(fs_.get(), kDirectory, Replicated(4), PolicyOf(kRs21))));
+    ASSERT_TRUE(Do(SetDirectoryDefaults(fs_.get(), "/cold/a", Replicated(2))));
+  }
+  void ExpectRefusalsToChangeNothing() {
+    proto::CodingPolicy too_late = PolicyOf(kRs32);
+    too_late.set_after_ms(UINT64_MAX);
+    proto::DefaultsChange both = Trashed(5);
+    both.set_replication(1);
+    EXPECT_EQ(CodeOf(Do(SetDirectoryPolicy(fs_.get(), "/cold/a", both, too_late))), Code::kInvalidArgument);
+    EXPECT_EQ(CodeOf(Do(SetDirectoryPolicy(fs_.get(), "/cold/a", Replicated(99), PolicyOf(kRs32)))),
+              Code::kInvalidArgument);
+    EXPECT_EQ(Applied("/cold/a/b"), "2 /cold/a, -, 0 /, /cold");
+  }
+};
+
+TEST_F(DirectoryPolicies, OneRequestGivesEachValueWithItsSource) {
+  EXPECT_EQ(Applied("/"), "-, -, -, -");
+  MakeTree();
+  PutFile(10, "/cold/a/f");
+  Capture(proto::STAT);
+  EXPECT_EQ(Applied("/cold/a/b"), "2 /cold/a, -, 0 /, /cold");
+  EXPECT_EQ(Applied("/cold/a/f"), "3 /cold/a/f, 4194304 /cold/a/f, 0 /, /cold");
+  EXPECT_TRUE(TakeCaptured(proto::STAT).empty());
+}
+
+TEST_F(DirectoryPolicies, ASnapshotKeepsItsValues) {
+  MakeTree();
+  ChangeSnapshot(proto::SnapshotRequest::CREATE);
+  ASSERT_TRUE(Do(SetDirectoryDefaults(fs_.get(), "/cold/a", Replicated(1))));
+  EXPECT_EQ(Applied("/cold/.snapshot/s/a/b"), "2 /cold/.snapshot/s/a, -, 0 /, /cold");
+  EXPECT_EQ(Applied("/cold/.snapshot/s"), "4 /cold/.snapshot/s, -, 0 /, /cold");
+}
+
+TEST_F(DirectoryPolicies, AHardLinkHasTheCodingOfItsFirstNameAndTheTrashOfItsOwn) {
+  MakeTree();
+  PutFile(10);
+  ASSERT_TRUE(Do(fs_->Mkdir("/other", false, 0755)));
+  ASSERT_TRUE(Do(SetDirectoryPolicy(fs_.get(), "/other", Trashed(7), PolicyOf(kNoCode))));
+  proto::LinkRequest link;
+  link.set_existing(kFile);
+  link.set_path("/other/f");
+  ASSERT_TRUE(Do(fs_->Change<proto::NewNameResponse>(proto::LINK, link)));
+  EXPECT_EQ(Applied("/other/f"), "3 /other/f, 4194304 /other/f, 7 /other, ");
+}
+
+TEST_F(DirectoryPolicies, BothChangeOrNeither) {
+  MakeTree();
+  Capture(proto::SET_ATTRIBUTES);
+  ExpectRefusalsToChangeNothing();
+  FileSystem stranger = fs_->As({.user = "otto", .group = "staff", .groups = {"staff"}});
+  EXPECT_EQ(CodeOf(Do(SetDirectoryPolicy(&stranger, kDirectory, Replicated(1), std::nullopt))),
+            Code::kPermissionDenied);
+
+  LoseAnswers(proto::CODING, "");
+  ASSERT_TRUE(Do(SetDirectoryPolicy(fs_.get(), kDirectory, Trashed(9), std::nullopt)));
+  Reboot(master(), Node::Death::kPower);
+  EXPECT_EQ(Applied(kDirectory), "4 /cold, -, 9 /cold, -");
+  EXPECT_TRUE(TakeCaptured(proto::SET_ATTRIBUTES).empty());
+}
+
+TEST_F(DirectoryPolicies, AnOldMasterIsAskedStepByStep) {
+  // Release 0.3.0 ignores the new field, and refuses the new action as unknown.
+  AlterRequests<proto::CodingRequest>(proto::CODING, [](proto::CodingRequest& request, Message&) {
+    request.clear_with_defaults();
+    if (request.action() != proto::CodingRequest::SET_WITH_DEFAULTS) return;
+    request.set_action(static_cast<proto::CodingRequest::Action>(proto::CodingRequest::Action_ARRAYSIZE));
+  });
+  MakeTree();
+  Capture(proto::STAT);
+  EXPECT_EQ(Applied(kDirectory), "4 /cold, -, 0 /, /cold");
+  EXPECT_EQ(TakeCaptured(proto::STAT).size(), 2U);
+  ExpectRefusalsToChangeNothing();
+}
+
+}  // namespace
+}  // namespace picket::sim
