@@ -9,10 +9,10 @@ Task<Result<std::unique_ptr<RecordAppender>>> FileSystem::AppendRecords(std::str
   options.create = true;
   auto opened = co_await Change<proto::OpenResponse>(proto::OPEN_FILE, OpenRequestOf(path, proto::RECORD_APPEND, options));
   if (!opened) co_return Fail(std::move(opened).error());
-  RecordSessionOptions session;
-  session.path = std::move(path);
-  session.sync = options.made.sync;
-  session.patience = options_.operation_timeout;
+  WriteSessionOptions session{.path = std::move(path),
+                              .sync = options.made.sync,
+                              .patience = options_.operation_timeout,
+                              .preferred_host = options_.local_host};
   co_return std::make_unique<RecordAppender>(records_->Of(std::move(*opened), std::move(session)));
 }
 

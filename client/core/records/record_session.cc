@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "client/core/session/session_loss.h"
 #include "client/core/write/chunk_stream.h"
-#include "client/core/write/replication_warning.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/crc32c.h"
 #include "client/core/session/refresh_token.h"
@@ -12,7 +10,7 @@
 
 namespace picket {
 
-std::shared_ptr<RecordSession> RecordSessions::Of(proto::OpenResponse opened, RecordSessionOptions options) {
+std::shared_ptr<RecordSession> RecordSessions::Of(proto::OpenResponse opened, WriteSessionOptions options) {
   std::erase_if(open_, [](const auto& entry) { return entry.second.expired(); });
   auto& known = open_[InodeId(opened.status().inode())];
   auto session = known.lock();
@@ -31,22 +29,16 @@ bool RecordSessions::Current(const RecordSession& session) const {
 
 RecordSession::RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                              std::shared_ptr<RecordSessions> all, proto::OpenResponse opened,
-                             RecordSessionOptions options)
+                             WriteSessionOptions options)
     : env_(env),
-      master_(std::move(master)),
-      keeper_(std::move(keeper)),
+      file_{env, std::move(master), std::move(keeper), OpenedSession::Of(std::move(opened)), std::move(options)},
       all_(std::move(all)),
-      opened_(std::move(opened)),
-      options_(std::move(options)),
       channels_(env),
       news_(env),
-      moving_(env) {
-  warnings_ = ReplicationWarnings(opened_.live_servers(), opened_.status().replication());
-}
+      moving_(env) {}
 
 void RecordSession::Start() {
-  keeper_->Add(master_, InodeId(opened_.status().inode()), generation(), std::chrono::milliseconds(opened_.soft_limit_ms()),
-               [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
+  file_.StartRenewing([&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
 }
 
 Task<> RecordSession::Lost(std::weak_ptr<RecordSession> weak) {
@@ -60,33 +52,26 @@ Task<> RecordSession::Lost(std::weak_ptr<RecordSession> weak) {
 void RecordSession::Leave() {
   if (--appenders_ > 0 || closing_) return;
   GiveUp(Error(Code::kInvalidArgument, "the appender was abandoned"));
-  if (all_->Current(*this)) keeper_->Remove(*master_, InodeId(opened_.status().inode()), generation());
+  if (all_->Current(*this)) file_.StopRenewing();
 }
 
 void RecordSession::GiveUp(Error error) {
-  if (error_) return;
-  if (LosesSession(error.code)) keeper_->Remove(*master_, InodeId(opened_.status().inode()), generation());
-  error.message = options_.path + ": " + error.message;
-  error_ = std::move(error);
+  if (file_.error) return;
+  file_.GiveUp(std::move(error));
   news_.NotifyAll();
 }
 
 Task<Error> RecordSession::Explained(Error error) {
-  if (error_ || !LosesSession(error.code)) co_return error;
-  co_return co_await ExplainLoss(&env_, master_, InodeId(opened_.status().inode()), generation(), std::move(error),
-                                 {.next_step = "open the file again; it contains every acknowledged record"});
-}
-
-Status RecordSession::Usable() const {
-  if (error_) return Fail(*error_);
-  return {};
+  if (file_.error || !LosesSession(error.code)) co_return error;
+  LossText text{.next_step = "open the file again; it contains every acknowledged record"};
+  co_return co_await file_.Explained(std::move(error), std::move(text));
 }
 
 // ---- one record ------------------------------------------------------------------------------------
 
 Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self, Buffer bytes, bool sync) {
   if (bytes.empty() || bytes.size() > self->max_record()) {
-    co_return Fail(Code::kInvalidArgument, "a record of " + self->options_.path + " has 1 to " +
+    co_return Fail(Code::kInvalidArgument, "a record of " + self->file_.options.path + " has 1 to " +
                                                std::to_string(self->max_record()) + " bytes, this one has " +
                                                std::to_string(bytes.size()));
   }
@@ -99,7 +84,7 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
 
 Task<Result<SendWindow::Request>> RecordSession::Admit(size_t records, uint64_t bytes) {
   PICKET_CO_TRY(Usable());
-  if (closing_) co_return Fail(Code::kInvalidArgument, options_.path + ": the appender is closed");
+  if (closing_) co_return Fail(Code::kInvalidArgument, file_.options.path + ": the appender is closed");
   unanswered_ += records;
   const FifoLock::Ticket turn = co_await sending_.Lock();
   while (in_flight_ + records > RecordAppender::kMaxInFlight || !flow_.HasRoom()) co_await news_.Wait();
@@ -134,7 +119,7 @@ Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> sel
         if (found.error().code == Code::kDedupWindowExceeded) co_return Fail(std::move(found).error());
         auto explained = co_await self->Explained(std::move(found).error());
         self->GiveUp(std::move(explained));
-        co_return Fail(*self->error_);
+        co_return Fail(*self->file_.error);
       }
       if (*found) co_return self->Acknowledged(record, nullptr, **found);
       record.home.reset();
@@ -192,7 +177,7 @@ Task<Status> RecordSession::Tell(PlacePtr place) {
 
 Task<Status> RecordSession::Flush(std::shared_ptr<RecordSession> self) {
   PICKET_CO_TRY(self->Usable());
-  if (self->closing_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the appender is closed");
+  if (self->closing_) co_return Fail(Code::kInvalidArgument, self->file_.options.path + ": the appender is closed");
   // A chunk that is not the present one is sealed, or was never answered for.
   const PlacePtr first = self->place_;
   for (PlacePtr place = first; place && place->chunk() == first->chunk(); place = self->place_) {
@@ -221,7 +206,7 @@ uint64_t RecordSession::Acknowledged(const Record& record, const PlacePtr& by, u
   e.value = record.sequence;
   env_.Trace(e);
   Progressed();
-  return record.home->index * opened_.status().chunk_size() + offset;
+  return record.home->index * file_.chunk_size() + offset;
 }
 
 Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
@@ -229,7 +214,7 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
   Error last(Code::kUnavailable, "no replica of chunk " + ToString(home.chunk) + " can say whether it has the record");
   const Mono end = Patience();
   bool needs_token = false;
-  while (!error_) {
+  while (!file_.error) {
     auto file = co_await Look(home.index);
     if (!file) co_return Fail(std::move(file).error());
     for (const auto& location : file->chunks()) {
@@ -237,24 +222,24 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
       // With TLS, an appender that may not read the file gets no read token, and shows its write token instead.
       proto::WriteToken write_token;
       if (needs_token && !location.has_token()) {
-        Sign(&write_token);
+        file_.Sign(&write_token);
         write_token.set_chunk(home.chunk.value);
         write_token.set_version(location.version());
-        auto fresh = co_await RefreshToken(master_, write_token, Patience());
+        auto fresh = co_await RefreshToken(file_.master, write_token, Patience());
         if (!fresh && fresh.error().code == Code::kStaleVersion) continue;
         if (!fresh) co_return Fail(std::move(fresh).error());
         write_token = std::move(*fresh);
       }
       std::vector<proto::ReplicaLocation> replicas(location.replicas().begin(), location.replicas().end());
       std::ranges::partition(replicas, [this](const proto::ReplicaLocation& replica) {
-        return !health_.Avoided(ServerId(replica.hop().server()), env_.Now());
+        return !file_.excluded.Contains(ServerId(replica.hop().server()), env_.Now());
       });
       for (const auto& replica : replicas) {
         if (replica.fragment() != 0 ? !replica.readable() : !replica.counted()) continue;
         proto::LookupRecordRequest request;
         request.set_chunk(home.chunk.value);
         request.set_version(location.version());
-        request.set_client(master_->client().value);
+        request.set_client(file_.master->client().value);
         request.set_sequence(record.sequence);
         request.set_known_end(home.known_end);
         if (location.has_token()) *request.mutable_token() = location.token();
@@ -283,15 +268,15 @@ Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self) {
   while (self->unanswered_ > 0) co_await self->news_.Wait();
   if (--self->appenders_ > 0) co_return self->Usable();
   // This client may have opened the file again under the same generation: then the session is the new one's.
-  if (self->error_ && !self->all_->Current(*self)) co_return Fail(*self->error_);
-  self->keeper_->Remove(*self->master_, InodeId(self->opened_.status().inode()), self->generation());
+  if (self->file_.error && !self->all_->Current(*self)) co_return Fail(*self->file_.error);
+  self->file_.StopRenewing();
   // After a failure too: whoever wants the file otherwise shall not wait for this lease.
-  if (self->error_ && LosesSession(self->error_->code)) co_return Fail(*self->error_);
+  if (self->file_.error && LosesSession(self->file_.error->code)) co_return Fail(*self->file_.error);
   self->closing_ = true;
   proto::ReleaseRequest request;
-  self->Sign(&request);
+  self->file_.Sign(&request);
   auto released =
-      co_await self->master_->Mutate<proto::ReleaseResponse>(proto::RELEASE, std::move(request), self->Patience());
+      co_await self->file_.master->Mutate<proto::ReleaseResponse>(proto::RELEASE, std::move(request), self->Patience());
   if (!released) {
     auto explained = co_await self->Explained(std::move(released).error());
     self->GiveUp(std::move(explained));

@@ -23,7 +23,6 @@
 #include "client/core/records/record_appender.h"
 #include "client/core/session/master_client.h"
 #include "client/core/session/send_window.h"
-#include "client/core/session/server_health.h"
 #include "client/core/session/session_keeper.h"
 #include "client/core/write/pipeline_recovery.h"
 #include "common/base/record_frame.h"
@@ -33,12 +32,6 @@
 
 namespace picket {
 
-struct RecordSessionOptions {
-  std::string path;      // for messages
-  bool sync = true;      // seals are durable
-  Nanos patience = 90s;  // without any progress
-};
-
 // The record sessions of one client: one for each file, whatever the number of its appenders, and one row of
 // numbers for the records of all.
 class RecordSessions : public std::enable_shared_from_this<RecordSessions> {
@@ -47,7 +40,7 @@ class RecordSessions : public std::enable_shared_from_this<RecordSessions> {
       : env_(env), master_(std::move(master)), keeper_(std::move(keeper)) {}
 
   // The session that the master's answer is about, known already or new.
-  std::shared_ptr<RecordSession> Of(proto::OpenResponse opened, RecordSessionOptions options);
+  std::shared_ptr<RecordSession> Of(proto::OpenResponse opened, WriteSessionOptions options);
   // No later session of this client is about the same file.
   bool Current(const RecordSession& session) const;
   uint64_t NextSequence() { return ++last_sequence_; }
@@ -66,7 +59,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   static constexpr int kMaxConflicts = 3;          // in a row, at one version of a chunk that is not sealed
 
   RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
-                std::shared_ptr<RecordSessions> all, proto::OpenResponse opened, RecordSessionOptions options);
+                std::shared_ptr<RecordSessions> all, proto::OpenResponse opened, WriteSessionOptions options);
 
   // Begins renewals.
   void Start();
@@ -82,11 +75,11 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // One appender less, in order; with the last one the session is released.
   static Task<Status> Close(std::shared_ptr<RecordSession> self);
 
-  bool usable() const { return !error_ && !closing_; }
-  Generation generation() const { return Generation(opened_.generation()); }
-  uint64_t max_record() const { return MaxRecord(opened_.status().chunk_size()); }
-  const proto::FileStatus& status() const { return opened_.status(); }
-  const std::vector<std::string>& warnings() const { return warnings_; }
+  bool usable() const { return !file_.error && !closing_; }
+  Generation generation() const { return file_.generation(); }
+  uint64_t max_record() const { return MaxRecord(file_.chunk_size()); }
+  const proto::FileStatus& status() const { return file_.opened.status; }
+  const std::vector<std::string>& warnings() const { return file_.warnings; }
 
  private:
   // One chunk under one grant.
@@ -131,7 +124,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   Task<Result<std::optional<uint64_t>>> Lookup(Record record);
   // `by`: the grant that its primary answered under; none: a sealed replica said so.
   uint64_t Acknowledged(const Record& record, const PlacePtr& by, uint64_t offset);
-  Status Usable() const;
+  Status Usable() const { return file_.Usable(); }
   void GiveUp(Error error);
   // Who has the file now, where a refusal does not say it.
   Task<Error> Explained(Error error);
@@ -152,10 +145,11 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // `cause`: what a record met at `place`; none: there is no place yet.
   static Task<Status> Move(std::shared_ptr<RecordSession> self, PlacePtr place, std::optional<Error> cause);
   Task<Result<PlacePtr>> Enter(uint64_t index);
+  // kChunkFull: the chunk is sealed, and records go behind it.
+  Task<Result<proto::WriteGrant>> JoinOthers(uint64_t index, Error refusal, uint64_t* known_end);
   Task<Result<PlacePtr>> Repair(PlacePtr place, Error cause);
   Task<Result<PlacePtr>> Finish(PlacePtr place, uint64_t length);
   Task<Status> Seal(PlacePtr place, uint64_t length);
-  Task<Result<PlacePtr>> Grant(uint64_t index, ChunkId chunk, proto::GrantRequest request, uint64_t known_end);
   Task<Result<PlacePtr>> Refresh(PlacePtr place);
   Task<Status> Blame(PlacePtr place, const Error& cause);
   // The file's chunks from `index` on, a few.
@@ -164,29 +158,18 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   Result<PlacePtr> PlaceOf(uint64_t index, proto::WriteGrant grant, uint64_t known_end) const;
 
   void Progressed();
-  Mono Patience() { return env_.Now() + options_.patience; }
-  template <class Request>
-  void Sign(Request* request) const {
-    request->set_inode(opened_.status().inode());
-    request->set_generation(opened_.generation());
-    request->set_holder(master_->client().value);
-  }
+  Mono Patience() { return env_.Now() + file_.options.patience; }
 
   Env& env_;
-  const std::shared_ptr<MasterClient> master_;
-  const std::shared_ptr<SessionKeeper> keeper_;
+  SessionFile file_;
   const std::shared_ptr<RecordSessions> all_;
-  const proto::OpenResponse opened_;
-  const RecordSessionOptions options_;
-  std::vector<std::string> warnings_;
   ChannelPool channels_;
   Signal news_;  // a record is done, or the session is
   FifoLock moving_;
 
   PlacePtr place_;
-  ServerHealth health_;              // servers that a new chunk had better avoid
-  WritePatience patience_{env_, options_.patience};
-  PipelineRecovery recovery_{env_, master_, health_, patience_};
+  WritePatience patience_{env_, file_.options.patience};
+  PipelineRecovery recovery_{file_, patience_};
   int conflicts_ = 0;
   Version conflict_version_;
 
@@ -196,7 +179,6 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   SendWindow flow_{200ms};   // short, because what is in flight when a chunk fills up is sent again
   FifoLock sending_{env_};   // the others wait here, in the order of their calls
   bool closing_ = false;
-  std::optional<Error> error_;
 };
 
 }  // namespace picket

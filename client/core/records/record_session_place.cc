@@ -5,11 +5,11 @@
 #include "client/core/records/record_session.h"
 #include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
+#include "client/core/write/acquire_chunk.h"
 #include "client/core/write/chunk_stream.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "common/rpc/congestion.h"
 
 namespace picket {
 namespace {
@@ -34,9 +34,9 @@ Task<Status> RecordSession::Move(std::shared_ptr<RecordSession> self, PlacePtr p
   if (self->place_ != place) co_return Status();
   Result<PlacePtr> next = PlacePtr();
   if (!place) {
-    const auto& last = self->opened_.last_chunk();
-    const bool full = last.sealed() && last.length() == self->opened_.status().chunk_size();
-    next = co_await self->Enter(self->opened_.has_last_chunk() ? last.index() + (full ? 1 : 0) : 0);
+    const auto& last = self->file_.opened.last_chunk;
+    const bool full = last && last->sealed() && last->length() == self->file_.chunk_size();
+    next = co_await self->Enter(last ? last->index() + (full ? 1 : 0) : 0);
   } else if (cause->code == Code::kChunkFull) {
     next = co_await self->Finish(place, cause->mark);
   } else {
@@ -56,7 +56,6 @@ Result<RecordSession::PlacePtr> RecordSession::PlaceOf(uint64_t index, proto::Wr
   if (grant.chain_size() == 0) {
     return Fail(Code::kInternal, "the master's grant of chunk " + ToHex(grant.token().chunk()) + " has no replicas");
   }
-  Congestion::NoteHop(env_, grant.chain(0));
   auto place = std::make_shared<Place>();
   place->index = index;
   place->known_end = std::max<uint64_t>(known_end, grant.length());
@@ -66,10 +65,10 @@ Result<RecordSession::PlacePtr> RecordSession::PlaceOf(uint64_t index, proto::Wr
 
 Task<Result<proto::GetFileResponse>> RecordSession::Look(uint64_t index) {
   proto::GetFileRequest request;
-  request.set_inode(opened_.status().inode());
+  request.set_inode(status().inode());
   request.set_first_index(index);
   request.set_limit(kLookChunks);
-  co_return co_await master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, Patience());
+  co_return co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, request, Patience());
 }
 
 Task<Result<bool>> RecordSession::IsSealed(PlacePtr place) {
@@ -81,70 +80,40 @@ Task<Result<bool>> RecordSession::IsSealed(PlacePtr place) {
   co_return Fail(Code::kNotFound, "chunk " + ToString(place->chunk()) + " is not in the file any more");
 }
 
-Task<Result<RecordSession::PlacePtr>> RecordSession::Grant(uint64_t index, ChunkId chunk, proto::GrantRequest request,
-                                                           uint64_t known_end) {
-  Sign(&request);
-  request.set_chunk(chunk.value);
-  for (const ServerId server : recovery_.failed()) request.add_failed_servers(server.value);
-  auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), Patience());
-  if (!grant) co_return Fail(std::move(grant).error());
-  recovery_.Granted();
-  co_return PlaceOf(index, std::move(*grant), known_end);
-}
-
 // Into chunk `index`: made, or shared with who made it; or, when it is sealed already, the one behind it, or
 // itself again if it is the last one and not full.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Enter(uint64_t index) {
-  PlacementPatience placement;
-  std::optional<MasterClient::Mutation> mutation;
-  mutation.emplace(co_await master_->NewMutation());
-  while (!error_) {
-    const Mono asked = env_.Now();
-    const auto avoided = health_.AllAvoided(asked);
-    proto::AddChunkRequest request = NewChunkRequest(index, avoided);
-    *request.mutable_mutation() = mutation->id();
-    Sign(&request);
-    auto grant = co_await master_->Read<proto::WriteGrant>(proto::ADD_CHUNK, request, Patience());
+  for (;; ++index) {
+    uint64_t known_end = 0;
+    WantedChunk wanted{.index = index};
+    wanted.join_others = [&](Error refusal) { return JoinOthers(index, std::move(refusal), &known_end); };
+    auto grant = co_await AcquireChunk(&file_, &patience_, std::move(wanted));
+    PICKET_CO_TRY(Usable());
     if (grant) {
       Progressed();
-      co_return PlaceOf(index, std::move(*grant), 0);
+      co_return PlaceOf(index, std::move(*grant), known_end);
     }
-    Error error = std::move(grant).error();
-    if (LosesSession(error.code)) co_return Fail(std::move(error));
-    auto file = co_await Look(index);
-    if (!file) co_return Fail(std::move(file).error());
-    if (file->chunks_size() > 0 && file->chunks(0).index() == index && file->chunks(0).sealed()) {
-      const auto& there = file->chunks(0);
-      if (file->chunks_size() > 1 || there.length() == opened_.status().chunk_size()) {
-        ++index;
-        mutation.emplace(co_await master_->NewMutation());
-        continue;
-      }
-      proto::GrantRequest reopen;
-      reopen.set_version(there.version());
-      reopen.set_acked_length(there.length());
-      reopen.set_reason("records are appended");
-      reopen.set_reopen(true);
-      auto place = co_await Grant(index, ChunkId(there.chunk()), std::move(reopen), there.length());
-      if (place) co_return place;
-      error = std::move(place).error();
-    }
-    const Mono end = patience_.Failed();
-    if (error.code == Code::kNotEnoughReplicas) {
-      if (!avoided.empty()) {
-        health_.Forgive();  // better a server that failed lately than none
-        continue;
-      }
-      if (placement.Exhausted(error, asked, env_.Now())) co_return Fail(std::move(error));
-    } else if (error.server != 0 && !IsFenced(error.code)) {
-      health_.Disappointed(ServerId(error.server), env_.Now());
-    } else if (!NeedsNewToken(error.code) && error.code != Code::kConflict) {
-      co_return Fail(std::move(error));
-    }
-    if (env_.Now() >= end) co_return Fail(std::move(error));
-    co_await patience_.BackOff(error);
+    if (grant.error().code != Code::kChunkFull) co_return Fail(std::move(grant).error());
   }
-  co_return Fail(*error_);
+}
+
+Task<Result<proto::WriteGrant>> RecordSession::JoinOthers(uint64_t index, Error refusal, uint64_t* known_end) {
+  auto file = co_await Look(index);
+  if (!file) co_return Fail(std::move(file).error());
+  if (file->chunks().empty() || file->chunks(0).index() != index || !file->chunks(0).sealed()) {
+    co_return Fail(std::move(refusal));
+  }
+  const auto& there = file->chunks(0);
+  if (file->chunks_size() > 1 || there.length() == file_.chunk_size()) co_return Fail(Code::kChunkFull, "it is sealed");
+  proto::GrantRequest request = ReopenRequest(there, "records are appended");
+  file_.Sign(&request);
+  for (const ServerId server : recovery_.failed()) request.add_failed_servers(server.value);
+  auto grant = co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), Patience());
+  if (grant) {
+    recovery_.Granted();
+    *known_end = there.length();
+  }
+  co_return grant;
 }
 
 // Who failed, as D18 has it; the cause itself when it is final.
@@ -163,7 +132,7 @@ Task<Status> RecordSession::Blame(PlacePtr place, const Error& cause) {
 
 // The same token under the master's present key.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Refresh(PlacePtr place) {
-  auto fresh = co_await RefreshToken(master_, place->grant.token(), Patience());
+  auto fresh = co_await RefreshToken(file_.master, place->grant.token(), Patience());
   if (!fresh) co_return Fail(std::move(fresh).error());
   proto::WriteGrant grant = place->grant;
   *grant.mutable_token() = std::move(*fresh);
@@ -178,13 +147,11 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Erro
       !PICKET_MUTANT(appender_reconnects)) {
     patience_.Failed();
     channels_.Get(place->endpoint())->Disconnect();
-    proto::WriteGrant same = place->grant;
-    same.mutable_chain(0)->clear_congestion_ms();  // no news
-    co_return PlaceOf(place->index, std::move(same), place->known_end);
+    co_return PlaceOf(place->index, place->grant, place->known_end);
   }
   if (cause.code != Code::kConflict) {  // another appender has sealed the full chunk
-    PICKET_LOG(env_, kWarning, "appending to {}: chunk {} at version {}: {}", options_.path, ToString(place->chunk()),
-               Version(place->grant.token().version()).ToString(), cause.ToString());
+    PICKET_LOG(env_, kWarning, "appending to {}: chunk {} at version {}: {}", file_.options.path,
+               ToString(place->chunk()), Version(place->grant.token().version()).ToString(), cause.ToString());
   }
   if (cause.code == Code::kTokenExpired && patience_.failures() == 0) {
     patience_.Failed();
@@ -197,7 +164,6 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Erro
                                   [&](proto::GrantRequest* request) {
                                     known_end = place->known_end;
                                     request->set_acked_length(known_end);
-                                    Sign(request);
                                   },
                                   [this, place] { return IsSealed(place); }};
   auto grant = co_await recovery_.Regrant(place->grant, cause, std::move(writer));
@@ -210,16 +176,12 @@ Task<Status> RecordSession::Seal(PlacePtr place, uint64_t length) {
   proto::SealRequest request;
   *request.mutable_token() = place->grant.token();
   request.set_length(length);
-  request.set_sync(options_.sync);
+  request.set_sync(file_.options.sync);
   request.set_target_incarnation(place->grant.chain(0).incarnation());
   auto channel = channels_.Get(place->endpoint());
   auto sealed = co_await channel->Call<proto::SealResponse>(proto::SEAL, request, ChunkStream::kSyncTimeout);
   if (!sealed) co_return Fail(std::move(sealed).error());
-  proto::CommitSealRequest commit = SealedRequest(place->grant, length, *sealed, options_.sync);
-  Sign(&commit);
-  auto committed =
-      co_await master_->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(commit), Patience());
-  if (!committed) co_return Fail(std::move(committed).error());
+  PICKET_CO_TRY(co_await file_.CommitSeal(SealedRequest(place->grant, length, *sealed, file_.options.sync), false));
   Progressed();
   co_return Status();
 }

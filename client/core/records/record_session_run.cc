@@ -73,7 +73,7 @@ RecordSession::Run RecordSession::MakeRun(Records records, uint64_t size, bool s
     std::memcpy(copy.data(), bytes.data(), bytes.size());
     const Record& record = run.records.emplace_back(NewRecord(copy, sync));
     const RecordHeader header{.length = static_cast<uint32_t>(bytes.size()),
-                              .client = master_->client().value,
+                              .client = file_.master->client().value,
                               .sequence = record.sequence,
                               .crc = record.crc};
     std::memcpy(run.frames.data() + at, EncodeRecordHeader(header).data(), kRecordHeaderSize);

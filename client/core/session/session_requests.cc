@@ -14,13 +14,6 @@ proto::GrantRequest ReopenRequest(const proto::ChunkLocation& chunk, std::string
   return request;
 }
 
-proto::AddChunkRequest NewChunkRequest(uint64_t index, const std::vector<ServerId>& avoided) {
-  proto::AddChunkRequest request;
-  request.set_index(index);
-  for (const ServerId server : avoided) request.add_exclude_servers(server.value);
-  return request;
-}
-
 proto::GrantRequest GoOnRequest(const proto::WriteGrant& old, const std::set<ServerId>& failed, const Error& cause) {
   proto::GrantRequest request;
   request.set_chunk(old.token().chunk());

@@ -4,7 +4,6 @@
 
 #include <set>
 #include <string>
-#include <vector>
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
@@ -15,8 +14,6 @@ namespace picket {
 
 // A chunk that is there, opened again with all its bytes.
 proto::GrantRequest ReopenRequest(const proto::ChunkLocation& chunk, std::string reason);
-// A new chunk, on other servers than these where that is possible.
-proto::AddChunkRequest NewChunkRequest(uint64_t index, const std::vector<ServerId>& avoided);
 // The same chunk after the set of `old` broke, without those that failed.
 proto::GrantRequest GoOnRequest(const proto::WriteGrant& old, const std::set<ServerId>& failed, const Error& cause);
 // `sealed` is what every member of the set of `grant` answered.

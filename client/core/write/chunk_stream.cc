@@ -4,7 +4,6 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
-#include "common/rpc/congestion.h"
 #include "common/rpc/liveness.h"
 
 namespace picket {
@@ -19,7 +18,6 @@ ChunkStream::ChunkStream(Env& env, proto::WriteGrant grant, bool sync_at_seal, s
       channel_(spares_->Take(grant_.chain(0))),
       end_(grant_.length()),
       acked_(grant_.length()) {
-  Congestion::NoteHop(env, grant_.chain(0));
   if (!channel_) channel_ = std::make_unique<Channel>(env, primary_endpoint());
 }
 

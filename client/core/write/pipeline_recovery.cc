@@ -1,6 +1,5 @@
 #include "client/core/write/pipeline_recovery.h"
 
-#include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
 
 namespace picket {
@@ -19,7 +18,7 @@ Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, prot
   }
   if (failure.verdict != WriteVerdict::kBlame) co_return std::nullopt;
   failed_.insert(failure.blamed);
-  health_.Disappointed(failure.blamed, env_.Now());
+  file_.excluded.Add(failure.blamed, env_.Now());
   co_return failure.blamed;
 }
 
@@ -42,11 +41,12 @@ Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(proto::
     if (env_.Now() >= deadline) break;
     proto::GrantRequest request = GoOnRequest(broken, failed_, cause);
     writer.complete(&request);
+    file_.Sign(&request);
     const Mono asked = env_.Now();
-    auto grant = co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
+    auto grant = co_await file_.master->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
     PICKET_CO_TRY(writer.usable());
     if (grant) {
-      if (master_->progressed() > asked) patience_.Progressed();
+      if (file_.master->progressed() > asked) patience_.Progressed();
       Granted();
       co_return std::move(*grant);
     }
@@ -65,22 +65,6 @@ Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(proto::
     last.code = Code::kDeadlineExceeded;
   }
   co_return Fail(patience_.GivenUp(std::move(last)));
-}
-
-Task<Result<std::optional<proto::WriteToken>>> PipelineRecovery::Refresh(std::shared_ptr<ChunkStream> stream,
-                                                                         std::function<Status()> usable) {
-  const Error cause = *stream->broken();
-  const Mono end = patience_.Failed();
-  // If it has expired again, the primary has not heard of the new key yet.
-  if (patience_.failures() > 1) co_await patience_.BackOff(cause);
-  PICKET_CO_TRY(usable());
-  if (env_.Now() >= end) co_return Fail(cause);
-  auto token = co_await RefreshToken(master_, stream->grant().token(), end);
-  PICKET_CO_TRY(usable());
-  if (token) co_return std::move(*token);
-  if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
-  stream->Break(std::move(token).error());
-  co_return std::nullopt;
 }
 
 }  // namespace picket

@@ -4,13 +4,10 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 
-#include "client/core/session/master_client.h"
-#include "client/core/session/server_health.h"
-#include "client/core/write/chunk_stream.h"
+#include "client/core/write/session_file.h"
 #include "client/core/write/write_failure.h"
 #include "client/core/write/write_patience.h"
 
@@ -21,15 +18,14 @@ class PipelineRecovery {
   struct Writer {
     // An error ends the recovery. Checked after every wait.
     std::function<Status()> usable;
-    // Adds the session's credentials and the acknowledged length to a request.
+    // Adds the acknowledged length to a request.
     std::function<void(proto::GrantRequest*)> complete;
     // Only for a chunk that has several writers: whether another one has sealed it.
     std::function<Task<Result<bool>>()> sealed_by_another = nullptr;
   };
 
   // The references must outlive this object.
-  PipelineRecovery(Env& env, std::shared_ptr<MasterClient> master, ServerHealth& health, WritePatience& patience)
-      : env_(env), master_(std::move(master)), health_(health), patience_(patience) {}
+  PipelineRecovery(SessionFile& file, WritePatience& patience) : file_(file), patience_(patience) {}
 
   // Records a failure of this pipeline, and says what follows from it.
   WriteFailure Classify(const Error& cause, const proto::WriteGrant& pipeline);
@@ -39,19 +35,14 @@ class PipelineRecovery {
   // Asks for a new version of `broken`'s chunk until it is granted, refused for good, or the writer's time is up.
   // Returns no grant if another writer has sealed the chunk.
   Task<Result<std::optional<proto::WriteGrant>>> Regrant(proto::WriteGrant broken, Error cause, Writer writer);
-  // For a stream whose token has expired: a newly signed token for the same version. Returns none, and leaves the
-  // stream broken for another cause, if it takes a new version.
-  Task<Result<std::optional<proto::WriteToken>>> Refresh(std::shared_ptr<ChunkStream> stream,
-                                                         std::function<Status()> usable);
 
   // The servers that were named since the last grant.
   const std::set<ServerId>& failed() const { return failed_; }
   void Granted() { failed_.clear(); }
 
  private:
-  Env& env_;
-  const std::shared_ptr<MasterClient> master_;
-  ServerHealth& health_;
+  SessionFile& file_;
+  Env& env_ = file_.env;
   WritePatience& patience_;
   std::set<ServerId> failed_;
 };

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "client/core/write/write_patience.h"
-#include "common/rpc/congestion.h"
 #include "common/rpc/put_call.h"
 
 namespace picket {
@@ -58,7 +57,6 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
   for (const proto::Hop& member : reserved.chain()) {
     if (member.server() != way->to.server()) *request.add_others() = member;
   }
-  Congestion::NoteHop(*env, way->to);
   spares->PutBegan(way->to.server(), total);
   auto reply = co_await CallPut(way->channel.get(), request, std::move(bytes), kPutTimeout);
   spares->PutEnded(way->to.server(), total);
@@ -109,17 +107,16 @@ void ChunkPuts::Ended(const SendWindow::Request& request, bool written) {
 bool ChunkPuts::NoteFailure(const proto::WriteGrant& reserved, const Error& error) {
   const auto member = std::ranges::find(reserved.chain(), error.server, &proto::Hop::server);
   if (!IsUnreachable(error) || member == reserved.chain().end()) return false;
-  unreachable_[member->server()] = {member->incarnation(), env_.Now() + kUnreachableFor};
+  peers_.NoteUnreachable(ServerId(member->server()), env_.Now(), member->incarnation());
   return true;
 }
 
 void ChunkPuts::NameUnreachable(proto::CreateRequest* request) {
-  std::erase_if(unreachable_, [&](const auto& entry) { return entry.second.until <= env_.Now(); });
   request->clear_unreachable();
-  for (const auto& [server, entry] : unreachable_) {
+  for (const auto& [server, incarnation] : peers_.UnreachableIncarnations(env_.Now())) {
     proto::Hop* const hop = request->add_unreachable();
-    hop->set_server(server);
-    hop->set_incarnation(entry.incarnation);
+    hop->set_server(server.value);
+    hop->set_incarnation(incarnation);
   }
 }
 

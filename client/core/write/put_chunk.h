@@ -5,6 +5,7 @@
 
 #include "client/core/session/batcher.h"
 #include "client/core/session/packet.h"
+#include "client/core/session/peer_table.h"
 #include "client/core/session/send_window.h"
 #include "client/core/session/spare_channels.h"
 #include "common/env/env.h"
@@ -31,7 +32,8 @@ struct ReservedPut {
 // PutChunk, where concurrent small chunks with the same members share a request, and its failure.
 class ChunkPuts {
  public:
-  ChunkPuts(Env& env, std::shared_ptr<SpareChannels> spares) : env_(env), spares_(std::move(spares)) {}
+  ChunkPuts(Env& env, std::shared_ptr<SpareChannels> spares, PeerTable& peers)
+      : env_(env), spares_(std::move(spares)), peers_(peers) {}
   ChunkPuts(const ChunkPuts&) = delete;
 
   Task<Result<proto::SealResponse>> Put(ReservedPut put);
@@ -44,7 +46,6 @@ class ChunkPuts {
   // Returns whether the error says that a member is unreachable.
   bool NoteFailure(const proto::WriteGrant& reserved, const Error& error);
   void NameUnreachable(proto::CreateRequest* request);
-  static constexpr Nanos kUnreachableFor = 15s;
 
  private:
   // User and sync; servers and their incarnations.
@@ -53,11 +54,7 @@ class ChunkPuts {
 
   Env& env_;
   const std::shared_ptr<SpareChannels> spares_;
-  struct Unreachable {
-    uint64_t incarnation = 0;
-    Mono until;
-  };
-  std::map<uint64_t, Unreachable> unreachable_;  // by server
+  PeerTable& peers_;
   SendWindow window_{1s};
   Signal room_{env_};
   bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know

@@ -13,56 +13,20 @@
 #include <deque>
 #include <memory>
 #include <optional>
-#include <map>
-#include <set>
-#include <vector>
 
-#include "client/core/write/write_session.h"
+#include "client/core/write/writable_chunk.h"
 
 namespace picket {
 
-// What the chunks of a session share.
-struct RandomWriteFile {
-  const std::shared_ptr<MasterClient> master;
-  const std::shared_ptr<SessionKeeper> keeper;
-  const OpenedSession opened;
-  const WriteSessionOptions options;
-  // A lack of live chunkservers, or safe mode, is waited out for as long as `options.patience` allows.
-  const bool waits_for_servers;
-  int64_t mtime_ns = options.mtime_ns;
-  uint64_t revision = 0;  // of the last grant or seal
-  ServerHealth health;
-  std::map<ServerId, Mono> timed_out;  // when a chunk last found that server silent
-  bool finishing = false;  // the closing request is on its way: its answer decides
-  std::optional<Error> error;
-  std::optional<proto::FileStatus> closed;
-
-  InodeId inode() const { return InodeId(opened.status.inode()); }
-  Generation generation() const { return Generation(opened.generation); }
-  uint64_t chunk_size() const { return opened.status.chunk_size(); }
-  Status Usable() const;
-  // Signs and sends the request. With `close` it also closes the file.
-  Task<Result<proto::CommitSealResponse>> CommitSeal(proto::CommitSealRequest request, bool close, Mono now);
-  void NoteRevision(uint64_t seen) { revision = std::max(revision, seen); }
-  template <class Request>
-  void Sign(Request* request) const {
-    request->set_inode(inode().value);
-    request->set_generation(generation().value);
-    request->set_holder(master->client().value);
-  }
-};
-
 class RandomWriteChunk {
  public:
-  RandomWriteChunk(Env& env, RandomWriteFile& file, uint64_t index) : env_(env), file_(file), index_(index) {
-    ++file_.keeper->random_chunks();
-  }
+  RandomWriteChunk(SessionFile& file, uint64_t index) : file_(file), index_(index) { ++file_.keeper->random_chunks(); }
   RandomWriteChunk(const RandomWriteChunk&) = delete;
   ~RandomWriteChunk() { --file_.keeper->random_chunks(); }
 
   // Opens the chunk that is `there` again with all its bytes, or a new one in the hole. kConflict: not beside those that are
   // open; then it may be called again.
-  Task<Status> Begin(std::optional<proto::ChunkLocation> there);
+  Task<Status> Begin(std::optional<proto::ChunkLocation> there, bool waits_for_servers);
   // Returns when the bytes are on their way. A gap before them is filled with zeros.
   Task<Status> WriteAt(uint64_t at, Buffer data);
   Task<Status> Flush();
@@ -92,6 +56,7 @@ class RandomWriteChunk {
   Task<Status> Put(uint64_t at, Buffer data);
   void SendNext();
   void Absorb();
+  Status Rewind();
   bool AllSent() const { return sent_ == ops_.size(); }
   // The answer to a later packet may be seen before that to an earlier one.
   bool Flushed() const { return ops_.empty() && !stream_->broken() && stream_->in_flight() == 0; }
@@ -99,46 +64,29 @@ class RandomWriteChunk {
   bool Told() const { return stream_->told() >= stream_->acked(); }
 
   // ---- its life (random_write_chunk.cc)
-  Task<Result<proto::WriteGrant>> AskForChunk(const proto::MutationId* mutation,
-                                              const std::optional<proto::ChunkLocation>* there,
-                                              std::vector<ServerId> avoided, Mono deadline);
-  Task<Status> OpenStream(proto::WriteGrant grant, uint64_t acked);
   Task<Status> Recover();
-  // The file's error, or that of disks which have failed every attempt for a long time.
-  Status MayRecover() const;
-  void NoteFailure(const Error& cause);
-  // A member that another open chunk found silent after this one got its grant. Saves each chunk a time-out of its own.
-  std::optional<ServerId> SilentMember() const;
-  // The same version under a token that is signed anew.
-  Task<Status> Refresh();
-  Task<Status> SealAndCommit(bool close);
 
-  Env& env_;
-  RandomWriteFile& file_;
+  SessionFile& file_;
+  Env& env_ = file_.env;
   const uint64_t index_;
   const std::shared_ptr<Signal> news_ = std::make_shared<Signal>(env_);
   uint64_t sealed_length_ = 0;  // before it was opened
   const Mono opened_at_ = env_.Now();
 
-  std::shared_ptr<ChunkStream> stream_;
-  Mono granted_at_{};
+  WritableChunk chunk_{file_, news_, [this] { return Rewind(); }};
+  const std::shared_ptr<ChunkStream>& stream_ = chunk_.stream();
   std::deque<Op> ops_;          // not acknowledged, in the order of writing
   size_t sent_ = 0;             // so many of them are on the wire
   uint64_t tail_ = 0;           // where the chunk ends once all of ops_ is applied
-  uint64_t sent_end_ = 0;       // the furthest byte of this chunk that was ever there or sent
   uint64_t acked_ = 0;          // of the chunk
   bool dirty_ = false;          // something was written and not synced
   // Bytes were replaced, acknowledged and not synced. At equal lengths nobody notices when power cuts took them from
   // one member after the other: once all have restarted, no sync vouches for them.
   bool replaced_ = false;
   std::optional<Error> doubt_;
-  std::optional<std::pair<Mono, Error>> disk_failure_;  // the first since anything succeeded
   bool sync_wanted_ = false;
   bool tell_wanted_ = false;    // by a flush under way
   uint64_t sync_serial_ = 0;    // of the sync on the wire; 0: none
-
-  WritePatience patience_{env_, file_.options.patience};
-  PipelineRecovery recovery_{env_, file_.master, file_.health, patience_};
 };
 
 }  // namespace picket

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "client/core/write/random_write_chunk.h"
+#include "common/base/mutation.h"
 
 namespace picket {
 
@@ -12,7 +13,7 @@ void RandomWriteChunk::Absorb() {
     replaced_ = replaced_ || ops_.front().overwrite;
     ops_.pop_front();
     --sent_;
-    patience_.Progressed();
+    chunk_.Progressed();
   }
   if (stream_->acked() > acked_) {
     acked_ = stream_->acked();
@@ -22,6 +23,30 @@ void RandomWriteChunk::Absorb() {
     sync_serial_ = 0;
     dirty_ = sync_wanted_ = replaced_ = false;
   }
+}
+
+Status RandomWriteChunk::Rewind() {
+  const uint64_t length = stream_->acked();
+  acked_ = length;
+  sync_serial_ = 0;
+  // All of the set have what was appended below L; overwrites they may have or not.
+  sent_ = 0;
+  tail_ = length;
+  std::deque<Op> again;
+  for (Op& op : ops_) {
+    op.serial = 0;
+    if (!op.overwrite && op.packet.end() <= length) continue;
+    if (!op.overwrite && op.packet.offset < length) {
+      auto rest = TailOf(op.packet, length);
+      if (!rest) return Fail(std::move(rest).error());
+      op.packet = std::move(*rest);
+    }
+    tail_ = std::max(tail_, op.packet.end());
+    if (op.overwrite && PICKET_MUTANT(client_resend_overwrites)) continue;
+    again.push_back(std::move(op));
+  }
+  ops_ = std::move(again);
+  return {};
 }
 
 void RandomWriteChunk::SendNext() {
@@ -34,15 +59,15 @@ void RandomWriteChunk::SendNext() {
   op.serial = stream_->serial();
   ++sent_;
   dirty_ = true;
-  sent_end_ = std::max(sent_end_, op.packet.end());
 }
 
 Task<Status> RandomWriteChunk::Drive(Condition done) {
-  if (const auto silent = SilentMember()) stream_->MemberIsSilent(*silent);
+  chunk_.LeaveSilentMember();
   while (true) {
     Absorb();
     if (file_.error) co_return Fail(*file_.error);
     if (done(*this)) co_return Status();
+    if (!AllSent()) chunk_.LeaveSlowMember();
     if (stream_->expired() && stream_->in_flight() > 0) {
       co_await news_->Wait();
     } else if (stream_->broken()) {

@@ -2,9 +2,6 @@
 
 #include <algorithm>
 
-#include "client/core/session/session_loss.h"
-#include "client/core/write/replication_warning.h"
-#include "client/core/write/unused_session.h"
 #include "client/core/write/write_failure.h"
 #include "common/base/mutation.h"
 
@@ -15,46 +12,39 @@ RandomWriteSession::RandomWriteSession(Env& env, std::shared_ptr<MasterClient> m
                                        WriteSessionOptions options, bool waits_for_servers)
     : env_(env),
       puts_(puts),
-      file_{std::move(master), std::move(keeper), std::move(opened), std::move(options), waits_for_servers} {
-  warnings_ = ReplicationWarnings(file_.opened.live_servers, file_.opened.status.replication());
-}
+      file_{env, std::move(master), std::move(keeper), std::move(opened), std::move(options)},
+      waits_for_servers_(waits_for_servers) {}
 
 void RandomWriteSession::Start() {
-  file_.keeper->Add(file_.master, file_.inode(), file_.generation(), std::chrono::milliseconds(file_.opened.soft_limit_ms),
-                    [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
+  file_.StartRenewing([&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
 }
 
 void RandomWriteSession::Detach() {
   if (file_.closed) return;
   // Of a writer that had failed too: nobody is left who could end the session.
   if (!file_.error) file_.error = Error(Code::kInvalidArgument, file_.options.path + ": the writer was abandoned");
-  file_.keeper->Remove(*file_.master, file_.inode(), file_.generation());
+  file_.StopRenewing();
   for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
 }
 
 // ---- endings ---------------------------------------------------------------------------------------
 
 void RandomWriteSession::GiveUp(Error error) {
-  if (file_.error || file_.closed) return;
-  if (LosesSession(error.code)) file_.keeper->Remove(*file_.master, file_.inode(), file_.generation());
-  error.message = file_.options.path + ": " + error.message;
-  file_.error = std::move(error);
+  if (file_.ended()) return;
+  file_.GiveUp(std::move(error));
   for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
 }
 
 Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step) {
-  const RandomWriteFile& file = self->file_;
+  const SessionFile& file = self->file_;
   const auto turn = co_await self->turn_.Lock();
   PICKET_CO_TRY(file.Usable());
   Status outcome = co_await std::move(step);
   if (outcome) co_return outcome;
   Error error = std::move(outcome).error();
-  if (!file.error && LosesSession(error.code)) {
-    error = co_await ExplainLoss(&self->env_, file.master, file.inode(), file.generation(), std::move(error));
-  }
+  if (!file.error && LosesSession(error.code)) error = co_await file.Explained(std::move(error));
   if (!file.error && error.code == Code::kQuotaExceeded && co_await self->Finish()) {
     // What was written stays, and the next writer does not have to wait for the lease.
-    file.keeper->Remove(*file.master, file.inode(), file.generation());
     self->file_.closed.reset();
   }
   self->GiveUp(std::move(error));
@@ -64,10 +54,9 @@ Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self
 Task<> RandomWriteSession::Lost(std::weak_ptr<RandomWriteSession> weak) {
   auto self = weak.lock();
   // A session that the closing request has just ended is not known any more either.
-  if (!self || self->file_.error || self->file_.closed || self->file_.finishing) co_return;
+  if (!self || self->file_.ended() || self->file_.finishing) co_return;
   Error error(Code::kStaleGeneration, "the write lease was lost");
-  auto explained = co_await ExplainLoss(&self->env_, self->file_.master, self->file_.inode(),
-                                        self->file_.generation(), std::move(error));
+  auto explained = co_await self->file_.Explained(std::move(error));
   if (!self->file_.finishing) self->GiveUp(std::move(explained));
 }
 
@@ -106,19 +95,17 @@ Task<Status> RandomWriteSession::Open(uint64_t index) {
 
   const size_t others = chunks_.size();
   if (others > 0 && !std::exchange(watched_, true)) env_.Spawn(WatchAges(&env_, weak_from_this()));
-  RandomWriteChunk& chunk = chunks_.emplace_back(env_, file_, index);
-  Status begun = co_await chunk.Begin(there);
+  RandomWriteChunk& chunk = chunks_.emplace_back(file_, index);
+  Status begun = co_await chunk.Begin(there, waits_for_servers_);
   if (!begun && begun.error().code == Code::kConflict && others > 0) {
     // A master of an older release allows one.
     PICKET_CO_TRY(co_await SealFirst(others));
-    begun = co_await chunk.Begin(there);
+    begun = co_await chunk.Begin(there, waits_for_servers_);
   }
   if (!begun && begun.error().code == Code::kQuotaExceeded) {
     chunks_.pop_back();
-  } else if (!begun && written_ == 0 && !chunk.acked() && !file_.error) {
-    file_.finishing = true;
-    co_await ReleaseUnusedSession(&env_, file_.master, file_.keeper, &file_.opened, begun.error().code);
-    file_.finishing = false;
+  } else if (!begun && written_ == 0 && !chunk.acked()) {
+    co_await file_.ReleaseUnused(begun.error().code);
   }
   co_return begun;
 }
@@ -205,29 +192,16 @@ Task<Status> RandomWriteSession::SyncAll() {
 }
 
 Task<Result<proto::FileStatus>> RandomWriteSession::Close(std::shared_ptr<RandomWriteSession> self) {
-  const RandomWriteFile& file = self->file_;
+  const SessionFile& file = self->file_;
   if (file.closed) co_return *file.closed;
   PICKET_CO_TRY(co_await InTurn(self, self->Finish()));
-  file.keeper->Remove(*file.master, file.inode(), file.generation());
   co_return *file.closed;
 }
 
 Task<Status> RandomWriteSession::Finish() {
-  if (!chunks_.empty()) {
-    PICKET_CO_TRY(co_await SealFirst(chunks_.size() - 1));
-    co_return co_await chunks_.back().Seal(/*close=*/true);
-  }
-  proto::CloseRequest request;
-  file_.Sign(&request);
-  request.set_mtime_ns(file_.mtime_ns);
-  file_.finishing = true;
-  auto closed = co_await file_.master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
-                                                                    env_.Now() + file_.options.patience);
-  file_.finishing = false;
-  if (!closed) co_return Fail(std::move(closed).error());
-  file_.NoteRevision(closed->revision());
-  file_.closed = std::move(*closed->mutable_status());
-  co_return Status();
+  if (chunks_.empty()) co_return co_await file_.Close();
+  PICKET_CO_TRY(co_await SealFirst(chunks_.size() - 1));
+  co_return co_await chunks_.back().Seal(/*close=*/true);
 }
 
 }  // namespace picket

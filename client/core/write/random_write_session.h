@@ -30,6 +30,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   static constexpr size_t kSealedAtOnce = 8;  // each moves a redo file into place, perhaps on the same disk
   static constexpr Nanos kStay = 20s;
 
+  // `waits_for_servers`: a lack of live chunkservers, or safe mode, is waited out for up to `options.patience`.
   RandomWriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                      ChunkPuts& puts, OpenedSession opened, WriteSessionOptions options, bool waits_for_servers);
 
@@ -45,11 +46,11 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   static Task<Status> WriteWhole(std::shared_ptr<RandomWriteSession> self, Buffer content, bool close);
   void set_mtime_ns(int64_t mtime_ns) { file_.mtime_ns = mtime_ns; }
 
-  const RandomWriteFile& file() const { return file_; }
+  const SessionFile& file() const { return file_; }
   std::optional<uint64_t> OpenLength(uint64_t index) const;
   uint64_t written() const { return written_; }
   const proto::FileStatus& status() const { return file_.opened.status; }
-  const std::vector<std::string>& warnings() const { return warnings_; }
+  const std::vector<std::string>& warnings() const { return file_.warnings; }
 
  private:
   // Runs `step` when nothing else does. Its failure ends the session, and a lost one is explained.
@@ -65,8 +66,6 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   Task<Status> SealOld();
   Task<Status> Finish();
   Task<Status> Whole(Buffer content, bool close);
-  // False: the file is unchanged, and `content` must be written as usual.
-  Task<Result<bool>> Put(Buffer content, bool close);
   Task<std::optional<proto::WriteGrant>> Reservation();
 
   // The chunk of that byte is open, and the last of chunks_.
@@ -77,8 +76,8 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
 
   Env& env_;
   ChunkPuts& puts_;
-  RandomWriteFile file_;
-  std::vector<std::string> warnings_;
+  SessionFile file_;
+  const bool waits_for_servers_;
   uint64_t written_ = 0;
   uint64_t position_ = 0;               // behind the last write
   std::list<RandomWriteChunk> chunks_;  // that are open, in the order of their last writes

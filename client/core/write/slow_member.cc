@@ -56,7 +56,7 @@ auto SlowMemberDetector::Judge(Nanos elapsed) const -> std::optional<Suspicion> 
     if (!member.local) link_rate = std::max(link_rate, member.best_rate);
   }
   const auto slow = [&](int hop) {
-    return members_[hop].quickest >= kNoticeable && members_[hop].best_rate * kMuchSlower <= link_rate;
+    return members_[hop].quickest >= kNoticeable && members_[hop].best_rate * kSlowHopFactor <= link_rate;
   };
   const auto utilisation = [&](int member) { return BytesPerSecond(members_[member].traffic, elapsed) / link_rate; };
   for (int hop = 1; hop < std::ssize(members_); ++hop) {

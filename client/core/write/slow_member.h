@@ -18,7 +18,7 @@ class SlowMemberDetector {
   static constexpr Nanos kInterval = 2s;
   static constexpr int kPackets = 3;
   // A hop is slow if even its quickest packet took this many times as long as on another hop, and this long.
-  static constexpr int kMuchSlower = 6;
+  static constexpr int kSlowHopFactor = 6;
   static constexpr Nanos kNoticeable = 100ms;
   // A member that serves other clients too, at a fair part of the network's rate, must stay slow for this long.
   static constexpr Nanos kLasting = 8s;

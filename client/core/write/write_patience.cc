@@ -11,6 +11,9 @@ namespace picket {
 namespace {
 
 constexpr RetryPolicy kBackoff{.initial = 50ms, .max = 2s};
+// A writer that waits for servers does not wait for full or broken disks beyond both of these.
+constexpr Nanos kFailingDisksLimit = 20s;
+constexpr int kFailingDisksAttempts = 8;
 
 }  // namespace
 
@@ -41,6 +44,16 @@ Error WritePatience::GivenUp(Error last) const {
   Error both = *disk_error_;
   both.message += "; since then " + last.ToString();
   return both;
+}
+
+void WritePatience::NoteFailure(const Error& cause) {
+  if (failures_ <= 1) first_disk_failure_.reset();
+  if (!first_disk_failure_ && IsDiskFailure(cause.code)) first_disk_failure_.emplace(env_.Now(), cause);
+}
+
+Status WritePatience::CheckDisks() const {
+  if (!first_disk_failure_ || failures_ <= kFailingDisksAttempts) return {};
+  return env_.Now() - first_disk_failure_->first > kFailingDisksLimit ? Fail(first_disk_failure_->second) : Status();
 }
 
 void WritePatience::Progressed() {

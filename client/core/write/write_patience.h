@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 
 #include "common/base/error.h"
 #include "common/env/env.h"
@@ -25,6 +26,9 @@ class WritePatience {
   void Broke(const Error& cause);
   // What to tell when `last` ends the attempts: whom the master waits for says less than the disk that failed.
   Error GivenUp(Error last) const;
+  // For a writer that waits for servers: the error of disks that have failed every noted attempt for a long time.
+  void NoteFailure(const Error& cause);
+  Status CheckDisks() const;
   // Something was acknowledged, begun or sealed.
   void Progressed();
   // Since then.
@@ -40,6 +44,7 @@ class WritePatience {
   int failures_ = 0;
   int timeouts_ = 0;
   std::optional<Error> disk_error_;
+  std::optional<std::pair<Mono, Error>> first_disk_failure_;
 };
 
 // Decides when a writer stops asking for a chunk that the master refuses for lack of chunkservers.

@@ -3,73 +3,38 @@
 #include <algorithm>
 #include <cstring>
 
-#include "client/core/session/session_loss.h"
-#include "client/core/write/replication_warning.h"
-#include "client/core/write/write_failure.h"
 #include "common/base/check.h"
 #include "common/env/compute.h"
 
 namespace picket {
 
-OpenedSession OpenedSession::Of(proto::CreateResponse created) {
-  OpenedSession opened;
-  opened.status = std::move(*created.mutable_status());
-  opened.generation = created.generation();
-  opened.soft_limit_ms = created.soft_limit_ms();
-  opened.live_servers = created.live_servers();
-  opened.created = true;
-  if (created.has_reserved() && created.reserved().chain_size() > 0) {
-    opened.reserved = std::move(*created.mutable_reserved());
-  }
-  return opened;
-}
-
-OpenedSession OpenedSession::Of(proto::OpenResponse answer) {
-  OpenedSession opened;
-  opened.status = std::move(*answer.mutable_status());
-  opened.generation = answer.generation();
-  opened.soft_limit_ms = answer.soft_limit_ms();
-  opened.live_servers = answer.live_servers();
-  if (answer.has_last_chunk()) opened.last_chunk = std::move(*answer.mutable_last_chunk());
-  return opened;
-}
-
 WriteSession::WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                            OpenedSession opened, WriteSessionOptions options)
     : env_(env),
-      master_(std::move(master)),
-      keeper_(std::move(keeper)),
-      opened_(std::move(opened)),
-      options_(std::move(options)),
-      chunk_size_(opened_.status.chunk_size()),
-      begin_(opened_.status.length()),
+      file_{env, std::move(master), std::move(keeper), std::move(opened), std::move(options)},
+      chunk_size_(file_.opened.status.chunk_size()),
+      begin_(file_.opened.status.length()),
       news_(std::make_shared<Signal>(env)),
       index_(begin_ / chunk_size_),
-      may_put_(opened_.reserved.has_value()) {
-  warnings_ = ReplicationWarnings(opened_.live_servers, opened_.status.replication());
-  if (options_.failed) health_.Disappointed(options_.failed, env.Now());
-  const auto& last = opened_.last_chunk;
+      may_put_(file_.opened.reserved.has_value()) {
+  if (file_.options.failed) file_.excluded.Add(file_.options.failed, env.Now());
+  const auto& last = file_.opened.last_chunk;
   if (last && last->index() == index_ && last->length() > 0) reopen_ = last;
   written_ = ChunkStart() + (reopen_ ? reopen_->length() : 0);
   acked_ = told_ = synced_ = written_;
-  unsynced_to_ = opened_.status.chunk_count();
-  unsynced_from_ = opened_.durable_chunks.value_or(unsynced_to_);
+  unsynced_to_ = file_.opened.status.chunk_count();
+  unsynced_from_ = file_.opened.durable_chunks.value_or(unsynced_to_);
   if (HasUnsynced()) synced_ = unsynced_from_ * chunk_size_;
 }
 
 void WriteSession::Start() {
-  if (!adopted()) {
-    keeper_->Add(master_, InodeId(opened_.status.inode()), Generation(opened_.generation),
-                 std::chrono::milliseconds(opened_.soft_limit_ms),
-                 [&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
-  }
+  if (!adopted()) file_.StartRenewing([&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
   env_.Spawn(Move(shared_from_this()));
 }
 
 void WriteSession::Detach() {
-  if (!closed_ && !error_) error_ = Error(Code::kInvalidArgument, options_.path + ": the writer was abandoned");
-  ended_ = true;
-  keeper_->Remove(*master_, InodeId(opened_.status.inode()), Generation(opened_.generation));
+  if (!file_.ended()) file_.error = Error(Code::kInvalidArgument, file_.options.path + ": the writer was abandoned");
+  file_.StopRenewing();
   if (stream_) stream_->Stop();
   news_->NotifyAll();
 }
@@ -77,41 +42,26 @@ void WriteSession::Detach() {
 // ---- endings ---------------------------------------------------------------------------------------
 
 void WriteSession::GiveUp(Error error) {
-  if (ended_) return;
-  if (LosesSession(error.code)) keeper_->Remove(*master_, InodeId(opened_.status.inode()), Generation(opened_.generation));
-  error.message = options_.path + ": " + error.message;
-  error_ = std::move(error);
-  ended_ = true;
+  if (file_.ended()) return;
+  file_.GiveUp(std::move(error));
   if (stream_) stream_->Stop();
-  news_->NotifyAll();
-}
-
-void WriteSession::Ended(proto::FileStatus status) {
-  if (ended_) return;
-  closed_ = std::move(status);
-  ended_ = true;
-  keeper_->Remove(*master_, InodeId(opened_.status.inode()), Generation(opened_.generation));
   news_->NotifyAll();
 }
 
 Task<> WriteSession::Lost(std::weak_ptr<WriteSession> weak) {
   auto self = weak.lock();
   // A session that the closing request has just ended is not known any more either.
-  if (!self || self->ended_ || self->finishing_) co_return;
+  if (!self || self->file_.ended() || self->file_.finishing) co_return;
   Error error(Code::kStaleGeneration, "the write lease was lost");
-  auto explained = co_await self->Explained(std::move(error));
-  if (!self->finishing_) self->GiveUp(std::move(explained));
-}
-
-Task<Error> WriteSession::Explained(Error error) {
-  return ExplainLoss(&env_, master_, InodeId(opened_.status.inode()), Generation(opened_.generation), std::move(error));
+  auto explained = co_await self->file_.Explained(std::move(error));
+  if (!self->file_.finishing) self->GiveUp(std::move(explained));
 }
 
 // ---- the caller's side -----------------------------------------------------------------------------
 
 Status WriteSession::Usable() const {
-  if (error_) return Fail(*error_);
-  if (closing_) return Fail(Code::kInvalidArgument, options_.path + ": the writer is closed");
+  if (file_.error) return Fail(*file_.error);
+  if (closing_) return Fail(Code::kInvalidArgument, file_.options.path + ": the writer is closed");
   return {};
 }
 
@@ -128,8 +78,8 @@ void WriteSession::CutPartial(std::vector<uint32_t> crcs) {
 
 Task<Status> WriteSession::Await(std::shared_ptr<WriteSession> self, bool (*done)(const WriteSession&, uint64_t),
                                  uint64_t target) {
-  while (!self->error_ && !done(*self, target)) co_await self->news_->Wait();
-  if (self->error_) co_return Fail(*self->error_);
+  while (!self->file_.error && !done(*self, target)) co_await self->news_->Wait();
+  if (self->file_.error) co_return Fail(*self->file_.error);
   co_return Status();
 }
 
@@ -212,25 +162,26 @@ Task<Status> WriteSession::Sync(std::shared_ptr<WriteSession> self) {
 }
 
 Task<Result<proto::FileStatus>> WriteSession::Close(std::shared_ptr<WriteSession> self) {
-  if (self->closed_) co_return *self->closed_;
+  if (self->file_.closed) co_return *self->file_.closed;
   PICKET_CO_TRY(self->Usable());
   self->BeginClose();
   PICKET_CO_TRY(
-      co_await Await(self, [](const WriteSession& s, uint64_t) { return s.closed_.has_value(); }, 0));
-  co_return *self->closed_;
+      co_await Await(self, [](const WriteSession& s, uint64_t) { return s.file_.closed.has_value(); }, 0));
+  co_return *self->file_.closed;
 }
 
 Task<Status> WriteSession::Abandon(std::shared_ptr<WriteSession> self) {
-  if (self->closed_) co_return Fail(Code::kInvalidArgument, self->options_.path + ": the file is already closed");
-  if (!self->opened_.created) {
-    co_return Fail(Error(Code::kInvalidArgument, self->options_.path + ": only a new file can be abandoned")
+  const SessionFile& file = self->file_;
+  if (file.closed) co_return Fail(Code::kInvalidArgument, file.options.path + ": the file is already closed");
+  if (!file.opened.created) {
+    co_return Fail(Error(Code::kInvalidArgument, file.options.path + ": only a new file can be abandoned")
                        .WithNextStep("close the writer; what was appended stays"));
   }
   self->Detach();
   proto::AbandonRequest request;
-  self->Sign(&request);
-  auto answer = co_await self->master_->Mutate<proto::AbandonResponse>(proto::ABANDON, std::move(request),
-                                                                       self->env_.Now() + self->options_.patience);
+  file.Sign(&request);
+  const Mono deadline = self->env_.Now() + file.options.patience;
+  auto answer = co_await file.master->Mutate<proto::AbandonResponse>(proto::ABANDON, std::move(request), deadline);
   if (!answer) co_return Fail(std::move(answer).error());
   co_return Status();
 }

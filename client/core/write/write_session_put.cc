@@ -1,11 +1,8 @@
 // A WriteSession whose file comes to one packet: put whole, and committed together with the file's close.
 #include <utility>
 
-#include "client/core/session/session_requests.h"
 #include "client/core/write/put_chunk.h"
-#include "client/core/write/write_failure.h"
 #include "client/core/write/write_session.h"
-#include "common/obs/log.h"
 
 namespace picket {
 
@@ -19,28 +16,14 @@ bool WriteSession::MayPut() const {
 Task<Status> WriteSession::Put() {
   may_put_ = false;
   const Packet content = queue_.front().packet;
-  const proto::WriteGrant& reserved = *opened_.reserved;
-  const bool sync = options_.sync || SyncWanted();
-  auto sealed = co_await PutChunk(&env_, keeper_->channels(), reserved, content, sync);
-  if (ended_) co_return Status();
-  if (!sealed) {
-    env_.Reached("put_failed");
-    PICKET_LOG(env_, kInfo, "writing {}: it was not put whole, and goes on in a chunk of its own: {}", options_.path,
-               sealed.error().ToString());
-    if (const ServerId failed = FailedMember(sealed.error())) health_.Disappointed(failed, env_.Now());
-    co_return Status();
-  }
-  auto committed = co_await Commit(reserved, content.end(), std::move(*sealed), sync, !adopted());
-  if (ended_) co_return Status();
-  if (!committed) {
-    if (!NeedsNewToken(committed.error().code)) co_return Fail(std::move(committed).error());
-    env_.Reached("put_not_committed");
-    co_return Status();
-  }
+  const proto::WriteGrant& reserved = *file_.opened.reserved;
+  const bool sync = file_.options.sync || SyncWanted();
+  auto put = PutChunk(&env_, file_.keeper->channels(), reserved, content, sync);
+  const auto committed = co_await file_.PutAndCommit(std::move(put), &reserved, content.end(), sync, !adopted());
+  if (!committed) co_return Fail(committed.error());
+  if (!*committed) co_return Status();
   queue_.pop_front();
   Sealed(reserved, content.end(), sync);
-  TracePut(&env_, reserved, content.end());
-  if (!adopted()) Ended(std::move(*committed->mutable_status()));
   co_return Status();
 }
 

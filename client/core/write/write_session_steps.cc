@@ -1,42 +1,36 @@
 // The moving task of a WriteSession: decides the next step from the state alone, takes it, looks again.
 #include <algorithm>
 
-#include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
-#include "client/core/write/unused_session.h"
 #include "client/core/write/write_failure.h"
 #include "client/core/write/write_session.h"
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 
 namespace picket {
 Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
-  while (!self->ended_) {
+  while (!self->file_.ended()) {
     self->Absorb();
-    self->LeaveSlowMember();
+    if (self->MoreToSend()) self->chunk_.LeaveSlowMember();
     const Step step = self->NextStep();
     if (step != Step::kWait) {
       auto done = co_await self->Act(step);
-      if (!done) {
-        Error error = std::move(done).error();
-        if (LosesSession(error.code)) error = co_await self->Explained(std::move(error));
-        if (error.code == Code::kQuotaExceeded && !self->ended_ && !self->opened_.created && !self->adopted()) {
-          // What was appended stays, and the next writer does not have to wait for the lease.
-          const auto closed = co_await self->SendClose(/*mtime_ns=*/0);
-          if (closed) self->keeper_->Remove(*self->master_, InodeId(self->opened_.status.inode()), Generation(self->opened_.generation));
-        } else if (step == Step::kBegin && !self->stream_ && self->acked_ <= self->begin_ && !self->ended_ &&
-                   !self->adopted()) {
-          self->finishing_ = true;
-          co_await ReleaseUnusedSession(&self->env_, self->master_, self->keeper_, &self->opened_, error.code);
-          self->finishing_ = false;
-        }
-        self->GiveUp(std::move(error));
-      }
+      if (!done && !self->file_.ended()) co_await self->Failed(step, std::move(done).error());
     } else {
       co_await self->news_->Wait();
     }
   }
   if (self->stream_) self->stream_->Stop();
+}
+
+Task<> WriteSession::Failed(Step step, Error error) {
+  if (LosesSession(error.code)) error = co_await file_.Explained(std::move(error));
+  if (error.code == Code::kQuotaExceeded && !file_.ended() && !file_.opened.created && !adopted()) {
+    // What was appended stays, and the next writer does not have to wait for the lease.
+    (void)co_await file_.SendClose(/*mtime=*/0, file_.options.patience);
+  } else if (step == Step::kBegin && !stream_ && acked_ <= begin_ && !adopted()) {
+    co_await file_.ReleaseUnused(error.code);
+  }
+  GiveUp(std::move(error));
 }
 
 WriteSession::Step WriteSession::NextStep() const {
@@ -69,7 +63,7 @@ Task<Status> WriteSession::Act(Step step) {
     case Step::kTell: stream_->Tell(); break;
     case Step::kPut: co_return co_await Put();
     case Step::kBegin: co_return co_await BeginChunk();
-    case Step::kRecover: co_return co_await Recover();
+    case Step::kRecover: co_return co_await chunk_.Recover();
     case Step::kSeal: co_return co_await Seal();
     case Step::kSyncSealed: co_return co_await SyncSealed();
     case Step::kFinish: co_return co_await Finish();
@@ -88,9 +82,9 @@ void WriteSession::Absorb() {
   bool news = false;
   if (ChunkStart() + acked > acked_) {
     acked_ = ChunkStart() + acked;
-    keeper_->congested() = congested_ = stream_->congested().value_or(congested_);
+    file_.keeper->congested() = congested_ = stream_->congested().value_or(congested_);
     stream_->TraceAcknowledged();
-    patience_.Progressed();
+    chunk_.Progressed();
     news = true;
   }
   if (const uint64_t told = PICKET_MUTANT(client_flush_tells) ? acked : stream_->told(); ChunkStart() + told > told_) {
@@ -104,179 +98,45 @@ void WriteSession::Absorb() {
   if (news) news_->NotifyAll();
 }
 
-// Starts a pipeline recovery, in which the master replaces the member.
-void WriteSession::LeaveSlowMember() {
-  constexpr Nanos kBetweenReplacements = 60s;  // in case it does not help
-  if (!stream_ || !stream_->slow_member() || stream_->broken() || PICKET_MUTANT(client_leaves_slow_member)) return;
-  const bool spare = static_cast<int>(opened_.live_servers) > stream_->grant().chain_size();
-  const bool all_sent = stream_->end() == chunk_size_ || (closing_ && sent_ == queue_.size());
-  if (!spare || all_sent || env_.Now() < keep_members_until_) return;
-  keep_members_until_ = env_.Now() + kBetweenReplacements;
-  stream_->Break(Error(Code::kUnavailable, "the link of chunkserver " + ToString(stream_->slow_member()) +
-                                               " is much slower than those of the other replicas"));
-}
-
 void WriteSession::SendNext() {
   const Packet& packet = queue_[sent_].packet;
   const bool sync = SyncWanted() && !HasUnsynced() && ChunkStart() + packet.end() >= sync_target_;
   stream_->Send(packet, sync, /*flush=*/TellWanted() && ChunkStart() + packet.end() == tell_target_);
   ++sent_;
-  sent_end_ = std::max(sent_end_, packet.end());
+}
+
+Status WriteSession::Rewind() {
+  sent_ = 0;
+  Absorb();
+  if (queue_.empty() || queue_.front().index != index_ || queue_.front().packet.offset >= stream_->acked()) return {};
+  auto tail = TailOf(queue_.front().packet, stream_->acked());
+  if (!tail) return Fail(std::move(tail).error());
+  queue_.front().packet = std::move(*tail);
+  return {};
 }
 
 // ---- a chunk's life --------------------------------------------------------------------------------
 
-// A new chunk at the end of the file, or the last one opened again, with all its bytes. `mutation` is for the new one:
-// to a grant that was overtaken, the master has but one answer (standing_grant.h), so each attempt is a request of its
-// own.
-Task<Result<proto::WriteGrant>> WriteSession::AskForChunk(const proto::MutationId* mutation,
-                                                          std::vector<ServerId> avoided, Mono deadline) {
-  if (reopen_) {
-    proto::GrantRequest request = ReopenRequest(*reopen_, "append");
-    for (const ServerId server : avoided) request.add_failed_servers(server.value);
-    Sign(&request);
-    co_return co_await master_->Mutate<proto::WriteGrant>(proto::GRANT, std::move(request), deadline);
-  }
-  proto::AddChunkRequest request = NewChunkRequest(index_, avoided);
-  *request.mutable_mutation() = *mutation;
-  request.set_preferred_host(options_.preferred_host);
-  Sign(&request);
-  co_return co_await master_->Read<proto::WriteGrant>(proto::ADD_CHUNK, request, deadline);
-}
-
+// A new chunk at the end of the file, or the last one opened again, with all its bytes.
 Task<Status> WriteSession::BeginChunk() {
-  const Mono begun = env_.Now();
-  PlacementPatience placement;
-  // One chunk, whatever it takes: an attempt that failed late may have made it.
-  const auto mutation = co_await master_->NewMutation();
-  while (!ended_) {
-    const Mono asked = env_.Now();
-    const auto avoided = health_.AllAvoided(asked);
-    auto grant = co_await AskForChunk(&mutation.id(), avoided, std::max(begun, master_->progressed()) + options_.patience);
-    if (ended_) co_return Status();
-    if (grant) {
-      if (grant->chain_size() < static_cast<int>(opened_.status.replication()) && warnings_.empty()) {
-        warnings_.push_back(std::to_string(grant->chain_size()) + " of " +
-                            std::to_string(opened_.status.replication()) + " replicas could be placed");
-      }
-      sent_end_ = reopen_ ? reopen_->length() : 0;
-      reopen_.reset();
-      unsynced_to_ = std::min(unsynced_to_, index_);
-      patience_.Progressed();
-      co_return co_await OpenStream(std::move(*grant), sent_end_);
-    }
-    Error error = std::move(grant).error();
-    const Mono end = patience_.Failed();
-    if (error.code == Code::kNotEnoughReplicas) {
-      // Better a server that failed lately than none.
-      if (!avoided.empty()) {
-        health_.Forgive();
-        continue;
-      }
-      if (placement.Exhausted(error, asked, env_.Now())) co_return Fail(std::move(error));
-    } else if (error.server != 0 && !IsFenced(error.code)) {
-      health_.Disappointed(ServerId(error.server), env_.Now());
-    } else if (!NeedsNewToken(error.code) && error.code != Code::kSafeMode) {
-      co_return Fail(std::move(error));
-    }
-    if (env_.Now() >= end) co_return Fail(std::move(error));
-    co_await patience_.BackOff(error);
+  WantedChunk wanted{.index = index_, .waits_out_safe_mode = true};
+  if (reopen_) wanted.reopen = ReopenRequest(*reopen_, "append");
+  PICKET_CO_TRY(co_await chunk_.Begin(std::move(wanted)));
+  const int placed = stream_->grant().chain_size();
+  if (placed < static_cast<int>(status().replication()) && file_.warnings.empty()) {
+    file_.warnings.push_back(fmt::format("{} of {} replicas could be placed", placed, status().replication()));
   }
+  reopen_.reset();
+  unsynced_to_ = std::min(unsynced_to_, index_);
   co_return Status();
-}
-
-Task<Status> WriteSession::OpenStream(proto::WriteGrant grant, uint64_t acked) {
-  if (grant.chain_size() == 0 || (grant.chunk_size() != 0 && grant.chunk_size() != chunk_size_)) {
-    co_return Fail(Code::kInternal, "the master's grant of chunk " + ToHex(grant.token().chunk()) +
-                                                " has no replicas or another chunk size");
-  }
-  const uint64_t length = grant.length();
-  if (length < acked && !PICKET_MUTANT(client_grant_below_acked)) {
-    co_return Fail(Code::kIntegrity, "chunk " + ToHex(grant.token().chunk()) + " goes on from " +
-                                                 std::to_string(length) + " bytes, but " + std::to_string(acked) +
-                                                 " were acknowledged");
-  }
-  if (length > sent_end_ && !PICKET_MUTANT(client_grant_beyond_sent)) {
-    co_return Fail(Code::kIntegrity, "chunk " + ToHex(grant.token().chunk()) + " is said to hold " +
-                                                 std::to_string(length) + " bytes, of which this writer knows " +
-                                                 std::to_string(sent_end_));
-  }
-  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), options_.sync, news_, keeper_->channels());
-  sent_ = 0;
-  Absorb();
-  if (!queue_.empty() && queue_.front().index == index_ && queue_.front().packet.offset < length) {
-    auto tail = TailOf(queue_.front().packet, length);
-    if (!tail) co_return Fail(std::move(tail).error());
-    queue_.front().packet = std::move(*tail);
-  }
-  co_await ChunkStream::Connect(stream_, patience_.ProbeTimeout());
-  co_return Status();
-}
-
-Status WriteSession::Running() const {
-  if (ended_) return Fail(Code::kInvalidArgument, options_.path + ": the writer has ended");
-  return {};
-}
-
-Task<Status> WriteSession::Refresh() {
-  const auto stream = stream_;
-  auto token = co_await recovery_.Refresh(stream, [this] { return Running(); });
-  if (ended_) co_return Status();
-  if (!token) co_return Fail(std::move(token).error());
-  if (*token) {
-    stream->Renew(std::move(**token));
-    sent_ = 0;
-  }
-  co_return Status();
-}
-
-Task<Status> WriteSession::Recover() {
-  if (stream_->expired()) co_return co_await Refresh();
-  const Error cause = *stream_->broken();
-  const auto old = stream_;
-  const WriteFailure failure = recovery_.Classify(cause, old->grant());
-  if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
-  old->Stop();
-  co_await recovery_.Blame(failure, old->grant().chain(0));
-  if (ended_) co_return Status();
-  PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke at {} bytes acknowledged: {}", options_.path,
-             ToHex(old->grant().token().chunk()), Version(old->grant().token().version()).ToString(), old->acked(),
-             cause.ToString());
-  PipelineRecovery::Writer writer{[this] { return Running(); }, [this, old](proto::GrantRequest* request) {
-                                    request->set_acked_length(old->acked());
-                                    request->set_slow_server(old->slow_member().value);
-                                    Sign(request);
-                                  }};
-  auto grant = co_await recovery_.Regrant(old->grant(), cause, std::move(writer));
-  if (ended_) co_return Status();
-  if (!grant) co_return Fail(std::move(grant).error());
-  env_.Reached("writer_goes_on");
-  co_return co_await OpenStream(std::move(**grant), old->acked());
 }
 
 Task<Status> WriteSession::Seal() {
-  const auto stream = stream_;
-  const bool last = closing_ && queue_.empty() && !adopted();
+  const std::shared_ptr<ChunkStream> stream = stream_;
   // The replicas sync the seal of a partly durable chunk anyway.
-  const bool sync = options_.sync || SyncWanted() || synced_ > ChunkStart();
-  auto sealed = co_await ChunkStream::Seal(stream, sync);
-  if (ended_) co_return Status();
-  if (!sealed) {
-    stream->Break(std::move(sealed).error());
-    co_return Status();
-  }
-  auto committed = co_await Commit(stream->grant(), stream->end(), std::move(*sealed), sync, last);
-  if (ended_) co_return Status();
-  if (!committed) {
-    if (!NeedsNewToken(committed.error().code)) co_return Fail(std::move(committed).error());
-    stream->Break(std::move(committed).error());
-    co_return Status();
-  }
-  patience_.Progressed();
-  stream->Leave();
-  stream_.reset();
-  Sealed(stream->grant(), stream->end(), sync);
-  if (last) Ended(std::move(*committed->mutable_status()));
+  const bool sync = file_.options.sync || SyncWanted() || synced_ > ChunkStart();
+  PICKET_CO_TRY(co_await chunk_.Seal(sync, /*close=*/closing_ && queue_.empty() && !adopted()));
+  if (!stream_) Sealed(stream->grant(), stream->end(), sync);
   co_return Status();
 }
 
@@ -298,40 +158,13 @@ void WriteSession::Sealed(const proto::WriteGrant& grant, uint64_t length, bool 
   news_->NotifyAll();
 }
 
-Task<Result<proto::CommitSealResponse>> WriteSession::Commit(proto::WriteGrant grant, uint64_t length,
-                                                             proto::SealResponse sealed, bool sync, bool last) {
-  proto::CommitSealRequest request = SealedRequest(grant, length, sealed, sync);
-  Sign(&request);
-  request.set_close(last);
-  if (stream_) request.set_slow_server(stream_->SlowMemberAtEnd().value);
-  if (last) request.set_mtime_ns(options_.mtime_ns);
-  finishing_ = last;
-  auto committed = co_await master_->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request),
-                                                                       env_.Now() + options_.patience);
-  finishing_ = false;
-  co_return committed;
-}
-
-Task<Result<proto::CloseResponse>> WriteSession::SendClose(int64_t mtime_ns) {
-  proto::CloseRequest request;
-  Sign(&request);
-  request.set_mtime_ns(mtime_ns);
-  finishing_ = true;
-  auto closed = co_await master_->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request),
-                                                               env_.Now() + options_.patience);
-  finishing_ = false;
-  co_return closed;
-}
-
 Task<Status> WriteSession::Finish() {
   if (adopted()) {
-    Ended(opened_.status);
-    co_return Status();
+    file_.closed = file_.opened.status;
+  } else {
+    PICKET_CO_TRY(co_await file_.Close());
   }
-  auto closed = co_await SendClose(options_.mtime_ns);
-  if (ended_) co_return Status();
-  if (!closed) co_return Fail(std::move(closed).error());
-  Ended(std::move(*closed->mutable_status()));
+  news_->NotifyAll();
   co_return Status();
 }
 

@@ -1,0 +1,124 @@
+#include "client/core/write/session_file.h"
+
+#include <utility>
+
+#include "client/core/session/session_requests.h"
+#include "client/core/write/put_chunk.h"
+#include "client/core/write/write_failure.h"
+#include "common/obs/log.h"
+
+namespace picket {
+
+OpenedSession OpenedSession::Of(proto::CreateResponse created) {
+  OpenedSession opened;
+  opened.status = std::move(*created.mutable_status());
+  opened.generation = created.generation();
+  opened.soft_limit_ms = created.soft_limit_ms();
+  opened.live_servers = created.live_servers();
+  opened.created = true;
+  if (created.has_reserved() && created.reserved().chain_size() > 0) {
+    opened.reserved = std::move(*created.mutable_reserved());
+  }
+  return opened;
+}
+
+OpenedSession OpenedSession::Of(proto::OpenResponse response) {
+  OpenedSession opened;
+  opened.status = std::move(*response.mutable_status());
+  opened.generation = response.generation();
+  opened.soft_limit_ms = response.soft_limit_ms();
+  opened.live_servers = response.live_servers();
+  if (response.has_last_chunk()) opened.last_chunk = std::move(*response.mutable_last_chunk());
+  return opened;
+}
+
+Status SessionFile::Usable() const {
+  if (error) return Fail(*error);
+  if (closed) return Fail(Code::kInvalidArgument, options.path + ": the writer is closed");
+  return {};
+}
+
+void SessionFile::StartRenewing(std::function<void()> lost) const {
+  keeper->Add(master, inode(), generation(), std::chrono::milliseconds(opened.soft_limit_ms), std::move(lost));
+}
+
+void SessionFile::GiveUp(Error cause) {
+  if (ended()) return;
+  if (LosesSession(cause.code)) StopRenewing();
+  cause.message = options.path + ": " + cause.message;
+  error = std::move(cause);
+}
+
+Task<Error> SessionFile::Explained(Error loss, LossText text) const {
+  return ExplainLoss(&env, master, inode(), generation(), std::move(loss), std::move(text));
+}
+
+Task<Status> SessionFile::CommitSeal(proto::CommitSealRequest request, bool close) {
+  Sign(&request);
+  request.set_close(close);
+  if (close) request.set_mtime_ns(mtime_ns);
+  finishing = close;
+  const Mono deadline = env.Now() + options.patience;
+  auto committed = co_await master->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request), deadline);
+  finishing = false;
+  PICKET_CO_TRY(Usable());
+  if (!committed) co_return Fail(std::move(committed).error());
+  NoteRevision(committed->revision());
+  if (close) {
+    closed = std::move(*committed->mutable_status());
+    StopRenewing();
+  }
+  co_return Status();
+}
+
+Task<Result<bool>> SessionFile::PutAndCommit(Task<Result<proto::SealResponse>> put, const proto::WriteGrant* reserved,
+                                             uint64_t length, bool sync, bool close) {
+  const auto sealed = co_await std::move(put);
+  PICKET_CO_TRY(Usable());
+  if (!sealed) {
+    env.Reached("put_failed");
+    PICKET_LOG(env, kInfo, "writing {}: it was not put whole, and goes on in a chunk of its own: {}", options.path,
+               sealed.error().ToString());
+    if (const ServerId failed = FailedMember(sealed.error())) excluded.Add(failed, env.Now());
+    co_return false;
+  }
+  Status committed = co_await CommitSeal(SealedRequest(*reserved, length, *sealed, sync), close);
+  if (!committed) {
+    if (ended() || !NeedsNewToken(committed.error().code)) co_return Fail(std::move(committed).error());
+    env.Reached("put_not_committed");
+    co_return false;
+  }
+  TracePut(&env, *reserved, length);
+  co_return true;
+}
+
+Task<Result<proto::FileStatus>> SessionFile::SendClose(int64_t mtime, Nanos timeout) {
+  proto::CloseRequest request;
+  Sign(&request);
+  request.set_mtime_ns(mtime);
+  finishing = true;
+  auto response = co_await master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request), env.Now() + timeout);
+  finishing = false;
+  if (!response) co_return Fail(std::move(response).error());
+  NoteRevision(response->revision());
+  StopRenewing();
+  co_return std::move(*response->mutable_status());
+}
+
+Task<Status> SessionFile::Close() {
+  auto status = co_await SendClose(mtime_ns, options.patience);
+  PICKET_CO_TRY(Usable());
+  if (!status) co_return Fail(std::move(status).error());
+  closed = std::move(*status);
+  co_return Status();
+}
+
+Task<> SessionFile::ReleaseUnused(Code failure) {
+  constexpr Nanos kTimeout = 3s;  // the failure may be that no master answers
+  // These reject a grant, whose chunk is open then. Only a lease recovery can close such a file.
+  const bool granted = failure == Code::kIntegrity || failure == Code::kInternal;
+  if (ended() || opened.created || granted || LosesSession(failure)) co_return;
+  (void)co_await SendClose(opened.status.mtime_ns(), kTimeout);
+}
+
+}  // namespace picket

@@ -1,0 +1,145 @@
+#include "client/core/write/writable_chunk.h"
+
+#include <algorithm>
+
+#include "client/core/session/refresh_token.h"
+#include "client/core/session/session_requests.h"
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket {
+namespace {
+
+Status CheckGrantedLength(const proto::WriteGrant& grant, uint64_t acked, uint64_t sent) {
+  if (PICKET_MUTANT(client_random_grant)) return {};
+  if (grant.length() < acked && !PICKET_MUTANT(client_grant_below_acked)) {
+    return Fail(Code::kIntegrity, fmt::format("chunk {} goes on from {} bytes, but {} were acknowledged",
+                                              ToHex(grant.token().chunk()), grant.length(), acked));
+  }
+  if (grant.length() > sent && !PICKET_MUTANT(client_grant_beyond_sent)) {
+    return Fail(Code::kIntegrity, fmt::format("chunk {} is said to hold {} bytes, of which this writer knows {}",
+                                              ToHex(grant.token().chunk()), grant.length(), sent));
+  }
+  return {};
+}
+
+}  // namespace
+
+Task<Status> WritableChunk::Begin(WantedChunk wanted) {
+  waits_for_servers_ = wanted.waits_for_servers;
+  sent_end_ = wanted.reopen ? wanted.reopen->acked_length() : 0;
+  auto grant = co_await AcquireChunk(&file_, &patience_, std::move(wanted));
+  if (!grant) co_return Fail(std::move(grant).error());
+  co_return co_await OpenStream(std::move(*grant), sent_end_);
+}
+
+Task<Status> WritableChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) {
+  if (grant.chain_size() == 0 || (grant.chunk_size() != 0 && grant.chunk_size() != file_.chunk_size())) {
+    co_return Fail(Code::kInternal, "the master's grant of chunk " + ToHex(grant.token().chunk()) +
+                                        " has no replicas or another chunk size");
+  }
+  PICKET_CO_TRY(CheckGrantedLength(grant, acked, sent_end_));
+  file_.NoteRevision(grant.revision());
+  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->channels());
+  granted_at_ = env_.Now();
+  PICKET_CO_TRY(rewind_());
+  co_await ChunkStream::Connect(stream_, patience_.ProbeTimeout());
+  co_return Status();
+}
+
+void WritableChunk::LeaveSlowMember() {
+  constexpr Nanos kBetweenReplacements = 60s;  // in case it does not help
+  if (!stream_->slow_member() || stream_->broken() || PICKET_MUTANT(client_leaves_slow_member)) return;
+  const bool spare = static_cast<int>(file_.opened.live_servers) > stream_->grant().chain_size();
+  if (!spare || env_.Now() < file_.keep_members_until) return;
+  file_.keep_members_until = env_.Now() + kBetweenReplacements;
+  stream_->Break(Error(Code::kUnavailable, "the link of chunkserver " + ToString(stream_->slow_member()) +
+                                               " is much slower than those of the other replicas"));
+}
+
+void WritableChunk::LeaveSilentMember() {
+  if (const auto silent = SilentMember()) stream_->MemberIsSilent(*silent);
+}
+
+std::optional<ServerId> WritableChunk::SilentMember() const {
+  for (const proto::Hop& hop : stream_->grant().chain()) {
+    const ServerId member(hop.server());
+    if (file_.master->peers().UnreachableAfter(member, granted_at_, env_.Now())) return member;
+  }
+  return std::nullopt;
+}
+
+Status WritableChunk::MayRecover() const {
+  if (waits_for_servers_) PICKET_TRY(patience_.CheckDisks());
+  return file_.Usable();
+}
+
+Task<Status> WritableChunk::Recover() {
+  const auto old = stream_;
+  const Error cause = old->broken().value_or(Error());
+  sent_end_ = std::max(sent_end_, old->end());
+  if (old->expired()) co_return co_await Refresh(cause);
+  const WriteFailure failure = recovery_.Classify(cause, old->grant());
+  if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
+  old->Stop();
+  patience_.NoteFailure(cause);
+  const auto blamed = co_await recovery_.Blame(failure, old->grant().chain(0));
+  if (blamed && cause.code == Code::kDeadlineExceeded && SilentMember() != blamed) {
+    file_.master->peers().NoteUnreachable(*blamed, env_.Now());
+  }
+  PICKET_CO_TRY(file_.Usable());
+  const proto::WriteToken& token = old->grant().token();
+  PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke at {} bytes acknowledged: {}",
+             file_.options.path, ToHex(token.chunk()), Version(token.version()).ToString(), old->acked(),
+             cause.ToString());
+  const auto complete = [old](proto::GrantRequest* request) {
+    request->set_acked_length(old->acked());
+    request->set_slow_server(old->slow_member().value);
+  };
+  PipelineRecovery::Writer writer{[this] { return MayRecover(); }, complete};
+  auto grant = co_await recovery_.Regrant(old->grant(), cause, std::move(writer));
+  if (!grant) co_return Fail(std::move(grant).error());
+  env_.Reached("writer_goes_on");
+  co_return co_await OpenStream(grant->value_or(proto::WriteGrant()), old->acked());
+}
+
+// The same version under a newly signed token. If it takes a new version, the stream stays broken for that cause.
+Task<Status> WritableChunk::Refresh(Error cause) {
+  const Mono end = patience_.Failed();
+  // If it has expired again, the primary has not heard of the new key yet.
+  if (patience_.failures() > 1) co_await patience_.BackOff(cause);
+  PICKET_CO_TRY(file_.Usable());
+  if (env_.Now() >= end) co_return Fail(cause);
+  auto token = co_await RefreshToken(file_.master, stream_->grant().token(), end);
+  PICKET_CO_TRY(file_.Usable());
+  if (token) {
+    stream_->Renew(std::move(*token));
+    co_return rewind_();
+  }
+  if (!NeedsNewToken(token.error().code)) co_return Fail(std::move(token).error());
+  stream_->Break(std::move(token).error());
+  co_return Status();
+}
+
+Task<Status> WritableChunk::Seal(bool sync, bool close) {
+  auto sealed = co_await ChunkStream::Seal(stream_, sync);
+  PICKET_CO_TRY(file_.Usable());
+  if (!sealed) {
+    stream_->Break(std::move(sealed).error());
+    co_return Status();
+  }
+  proto::CommitSealRequest request = SealedRequest(stream_->grant(), stream_->end(), *sealed, sync);
+  request.set_slow_server(stream_->SlowMemberAtEnd().value);
+  Status committed = co_await file_.CommitSeal(std::move(request), close);
+  if (!committed) {
+    if (file_.ended() || !NeedsNewToken(committed.error().code)) co_return committed;
+    stream_->Break(std::move(committed).error());
+    co_return Status();
+  }
+  patience_.Progressed();
+  stream_->Leave();
+  stream_ = nullptr;
+  co_return Status();
+}
+
+}  // namespace picket
