@@ -1,38 +1,31 @@
 #include "common/base/base64.h"
 
-#include <algorithm>
 #include <cstdint>
 
 namespace picket {
 namespace {
 
 constexpr std::string_view kBase64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+constexpr std::string_view kBase64UrlDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-}  // namespace
-
-std::string ToBase64(std::string_view bytes) {
-  std::string out;
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    const size_t n = std::min<size_t>(3, bytes.size() - i);
-    uint32_t group = 0;
-    for (size_t j = 0; j < 3; ++j) group = group << 8 | (j < n ? static_cast<unsigned char>(bytes[i + j]) : 0u);
-    for (size_t j = 0; j < 4; ++j) out += j <= n ? kBase64Digits[group >> (18 - 6 * j) & 63] : '=';
-  }
-  return out;
-}
-
-std::optional<std::string> FromBase64(std::string_view text) {
-  if (text.size() % 4 != 0) return std::nullopt;
-  size_t padding = 0;
-  while (padding < 2 && text.ends_with('=')) {
-    text.remove_suffix(1);
-    ++padding;
-  }
+std::string EncodeUnpadded(std::string_view bytes, std::string_view digits) {
   std::string out;
   uint32_t group = 0;
   int bits = 0;
-  for (char c : text) {
-    const size_t digit = kBase64Digits.find(c);
+  for (const char c : bytes) {
+    group = group << 8 | static_cast<unsigned char>(c);
+    for (bits += 8; bits >= 6; bits -= 6) out += digits[group >> (bits - 6) & 63];
+  }
+  if (bits > 0) out += digits[group << (6 - bits) & 63];
+  return out;
+}
+
+std::optional<std::string> DecodeUnpadded(std::string_view text, std::string_view digits) {
+  std::string out;
+  uint32_t group = 0;
+  int bits = 0;
+  for (const char c : text) {
+    const size_t digit = digits.find(c);
     if (digit == std::string_view::npos) return std::nullopt;
     group = group << 6 | static_cast<uint32_t>(digit);
     bits += 6;
@@ -42,5 +35,23 @@ std::optional<std::string> FromBase64(std::string_view text) {
   }
   return out;
 }
+
+}  // namespace
+
+std::string ToBase64(std::string_view bytes) {
+  std::string text = EncodeUnpadded(bytes, kBase64Digits);
+  while (text.size() % 4 != 0) text += '=';
+  return text;
+}
+
+std::optional<std::string> FromBase64(std::string_view text) {
+  if (text.size() % 4 != 0) return std::nullopt;
+  for (int i = 0; i < 2 && text.ends_with('='); ++i) text.remove_suffix(1);
+  return DecodeUnpadded(text, kBase64Digits);
+}
+
+std::string Base64Url(std::string_view bytes) { return EncodeUnpadded(bytes, kBase64UrlDigits); }
+
+std::optional<std::string> FromBase64Url(std::string_view text) { return DecodeUnpadded(text, kBase64UrlDigits); }
 
 }  // namespace picket

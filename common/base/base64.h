@@ -1,4 +1,4 @@
-// Bytes as Base64, with the standard alphabet and padding (RFC 4648, section 4).
+// Bytes as Base64 (RFC 4648).
 #pragma once
 
 #include <optional>
@@ -7,8 +7,14 @@
 
 namespace picket {
 
+// With the standard alphabet and padding (section 4).
 std::string ToBase64(std::string_view bytes);
 // Nothing if `text` has other characters or lacks its padding.
 std::optional<std::string> FromBase64(std::string_view text);
+
+// With the alphabet for URLs, and without padding (section 5).
+std::string Base64Url(std::string_view bytes);
+// Nothing if `text` has other characters. Bits that do not fill a byte are dropped.
+std::optional<std::string> FromBase64Url(std::string_view text);
 
 }  // namespace picket

@@ -2,7 +2,6 @@
 // sequencer. Without keys: whether it is genuine, a server says (token_signer.h).
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,9 +16,5 @@ inline constexpr int kMaxSequencers = 16;               // in one request
 std::string SequencerText(const proto::Sequencer& sequencer);
 // kTokenForged for what is not one.
 Result<proto::Sequencer> ParseSequencer(std::string_view text);
-
-// RFC 4648 §5, without padding.
-std::string Base64Url(std::string_view bytes);
-std::optional<std::string> FromBase64Url(std::string_view text);
 
 }  // namespace picket
