@@ -10,6 +10,8 @@
 #include "client/gateway/hdfs/data_port.h"
 #include "client/gateway/hdfs/rpc_port.h"
 #include "client/gateway/http/http_port.h"
+#include "client/gateway/http/monitor.h"
+#include "client/gateway/webhdfs/front_end.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"
 #include "common/security/security_metrics.h"
@@ -17,15 +19,20 @@
 namespace picket::gateway {
 namespace {
 
-Task<> ServeWeb(Context* context, std::shared_ptr<ByteStream> stream) {
-  return ServeHttp(context, std::move(stream), ServeGatewayConsole);
+HttpSite WebSite() {
+  return {.routes = {{.prefix = kWebHdfsPrefix, .serve = ServeWebHdfs},
+                     {.prefix = "/", .serve = ServeGatewayConsole, .cross_site = true},
+                     {.prefix = "/", .serve = ServeMonitor}},
+          .not_found = "here are the console at /, /webhdfs/v1/PATH?op=..., /metrics and /healthz\n",
+          .protocol = "webhdfs",
+          .render_error = RenderWebHdfsError};
 }
 
-std::vector<Ports::Handler> HandlerForEach(const std::vector<Context*>& loops,
-                                           Task<> (*serve)(Context*, std::shared_ptr<ByteStream>)) {
+template <class Loop, class Serve>
+std::vector<Ports::Handler> HandlerForEach(const std::vector<Loop*>& loops, const Serve& serve) {
   std::vector<Ports::Handler> handlers;
   handlers.reserve(loops.size());
-  for (Context* context : loops) handlers.emplace_back(std::bind_front(serve, context));
+  for (Loop* loop : loops) handlers.emplace_back(std::bind_front(serve, loop));
   return handlers;
 }
 
@@ -44,12 +51,15 @@ Gateway::Gateway(Env& env, Options options, const std::vector<Env*>& extra_loops
   for (Env* extra : extra_loops) AddLoop(*extra);
   for (Context& extra : extra_contexts_) extra.loops = context_.loops;
   const auto pending_peers = std::make_shared<PendingPeers>(env, context_.options.max_connections);
+  std::vector<HdfsContext*> hdfs_loops;
   for (size_t i = 0; i < context_.loops.size(); ++i) {
     Context& context = *context_.loops[i];
     context.authenticator = std::make_shared<Authenticator>(context);
     context.pending_peers = pending_peers;
     context.connections = &ports_.loop(i);
+    hdfs_loops.push_back(&hdfs_.emplace_back(context));
   }
+  for (HdfsContext& hdfs : hdfs_) hdfs.loops = hdfs_loops;
 }
 
 void Gateway::AddLoop(Env& env) {
@@ -86,12 +96,13 @@ Status Gateway::Start() {
     PICKET_LOG(context_.env, kWarning, "{}", ciphers.error().ToString());
   }
   // On one loop, concurrent calls share their requests to the master.
-  const auto rpc = ports_.Listen(options.listen, /*accept_tls=*/false, std::bind_front(ServeRpc, &context_));
+  const auto rpc = ports_.Listen(options.listen, /*accept_tls=*/false, std::bind_front(ServeRpc, &hdfs_.front()));
   if (!rpc) return Fail(rpc.error());
   const auto data =
-      ports_.ListenOnEveryLoop(options.data, /*accept_tls=*/false, HandlerForEach(context_.loops, ServeData));
+      ports_.ListenOnEveryLoop(options.data, /*accept_tls=*/false, HandlerForEach(hdfs_.front().loops, &ServeData));
   if (!data) return Fail(data.error());
-  const auto http = ports_.ListenOnEveryLoop(options.http, options.secure(), HandlerForEach(context_.loops, ServeWeb));
+  const auto http = ports_.ListenOnEveryLoop(options.http, options.secure(),
+                                             HandlerForEach(context_.loops, std::bind_front(ServeHttp, WebSite())));
   if (!http) return Fail(http.error());
 
   proto::GatewayInfo self;

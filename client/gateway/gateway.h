@@ -9,6 +9,7 @@
 #include "client/gateway/auth/first_loop_acceptor.h"
 #include "client/gateway/base/context.h"
 #include "client/gateway/base/ports.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 #include "common/obs/metrics.h"
 
 namespace picket::gateway {
@@ -42,6 +43,7 @@ class Gateway {
   Context context_;  // of the first loop
   std::deque<FirstLoopAcceptor> extra_acceptors_;
   std::deque<Context> extra_contexts_;
+  std::deque<HdfsContext> hdfs_;  // one for each loop
   Ports ports_;
 };
 

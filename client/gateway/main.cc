@@ -7,6 +7,7 @@
 #include <array>
 #include <memory>
 
+#include "client/gateway/auth/kerberos/name_rules.h"
 #include "client/gateway/auth/kerberos/own_principal.h"
 #include "client/gateway/gateway.h"
 #include "common/daemon/daemon.h"
@@ -193,7 +194,7 @@ Status ResolveAuthentication(Settings* s, std::vector<std::string>* warnings) {
   PICKET_TRY(ResolveKerberos(s, warnings));
   const auto rules = NameRules::Parse(s->auth_to_local, s->gss.principal.realm);
   if (!rules) return Fail(rules.error());
-  o.auth_to_local = *rules;
+  o.auth_to_local = std::make_shared<const NameRules>(*rules);
   for (const Protection level : {Protection::kAuthentication, Protection::kIntegrity}) {
     if (ProtectionName(level) != s->hadoop_protection) continue;
     o.hadoop_protection = level;

@@ -4,6 +4,7 @@
 #include "client/gateway/base/context.h"
 #include "client/gateway/base/loops/loop_pipe.h"
 #include "client/gateway/base/ports.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 #include "common/env/posix/extra_loops.h"
 #include "tests/contract/posix_fixture.h"
 
@@ -30,6 +31,7 @@ class GatewayLoops : public testing::Test {
  public:
   void SetUp() override {
     first_.loops = second_.loops = {&first_, &second_};
+    first_hdfs_.loops = second_hdfs_.loops = {&first_hdfs_, &second_hdfs_};
     ports_.AddLoop(second_.env);
     ASSERT_TRUE(extra_.Start());
   }
@@ -65,10 +67,10 @@ class GatewayLoops : public testing::Test {
   }
 
   Task<> RememberReads() {
-    auto add = [second = &second_] { return second->unconfirmed().Add(&second->env, 7); };
-    EXPECT_TRUE(co_await first_.unconfirmed().Add(&first_.env, 7));
+    auto add = [second = &second_hdfs_] { return second->unconfirmed().Add(&second->context.env, 7); };
+    EXPECT_TRUE(co_await first_hdfs_.unconfirmed().Add(&first_.env, 7));
     EXPECT_FALSE(co_await RunOnLoop<bool>(&first_.env, &second_.env, add));
-    first_.unconfirmed().Confirm(&first_.env, 7);
+    first_hdfs_.unconfirmed().Confirm(&first_.env, 7);
     EXPECT_TRUE(co_await RunOnLoop<bool>(&first_.env, &second_.env, add));
   }
 
@@ -99,6 +101,8 @@ class GatewayLoops : public testing::Test {
   posix::ExtraLoops extra_{fixture_.posix().options(), 1};
   Context first_{fixture_.env(0), OneStream()};
   Context second_{*extra_.envs().front(), OneStream()};
+  HdfsContext first_hdfs_{first_};
+  HdfsContext second_hdfs_{second_};
   Ports ports_{first_.env, kMaxConnections};
 };
 

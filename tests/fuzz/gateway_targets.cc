@@ -2,8 +2,8 @@
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/wire.h"
 #include "client/gateway/http/conditions.h"
-#include "client/gateway/http/http_port.h"
-#include "client/gateway/webhdfs/json.h"
+#include "client/gateway/http/cross_site.h"
+#include "client/gateway/http/json.h"
 #include "common/base/check.h"
 #include "common/base/printable.h"
 #include "tests/fuzz/target.h"
@@ -92,7 +92,7 @@ void ParseHttp(std::string_view input) {
   auto url = gateway::Url::Parse(request.target);
   if (!url) return;
   PICKET_CHECK(gateway::Url::Parse(gateway::PercentEncoded(url->path()))->path() == url->path());
-  PICKET_CHECK(IsPrintable(gateway::JsonString(url->path())));
+  PICKET_CHECK(IsPrintable(gateway::JsonText(url->path())));
   PICKET_CHECK(url->Number("offset", 0, 0) >= 0);
   const proto::FileStatus status;
   if (const auto conditions = gateway::WebConditions::Of(request, *url)) conditions->Judge(&status, false);

@@ -105,6 +105,10 @@ FOLDERS = {
     "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding disaster ageing".split(),
 }
 
+# The gateway's folders that a front end for any protocol builds on. FOLDERS keeps hadoop/ and what follows out of them.
+_WITHOUT_HADOOP = ("client/gateway/base/", "client/gateway/http/")
+_HADOOP_HEADERS = re.compile(r"proto/hdfs/|.*/hadoop_|client/gateway/auth/authenticator\.h")
+
 
 def check_folders(source, exists):
     """Includes that run against the order of a component's folders."""
@@ -148,6 +152,8 @@ def check(source, exists):
             yield source.finding(line, "world", f"<{target}> reaches around the seam; go through Env")
         if layer == "client_api" and not exists(target) and ("/" in target or target.endswith((".h", ".hpp"))):
             yield source.finding(line, "public-header", f"{target} would become part of every user's build")
+        if source.path.startswith(_WITHOUT_HADOOP) and _HADOOP_HEADERS.match(target):
+            yield source.finding(line, "hadoop", f"{target} brings Hadoop into code that every front end uses")
         if allowed is None:
             continue
         to = layer_of(target) if "/" in target and exists(target) else None

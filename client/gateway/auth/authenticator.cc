@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/core/delegation.h"
+#include "client/gateway/auth/kerberos/name_rules.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/identity/cluster_secret.h"
@@ -171,6 +172,11 @@ Task<Result<VerifiedClient>> Authenticator::Admit(std::string user, std::string 
     caller.real_user = std::exchange(caller.user, std::move(do_as));
   }
   co_return co_await AskMaster({.caller = std::move(caller)});
+}
+
+Result<std::string> Authenticator::UserOf(std::string_view principal) const {
+  const auto& rules = context_.options.auth_to_local;
+  return rules ? rules->UserOf(principal) : NameRules().UserOf(principal);
 }
 
 Task<Result<CallContext>> Authenticator::VerifyToken(std::string identifier, std::string password,

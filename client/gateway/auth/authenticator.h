@@ -61,6 +61,9 @@ class Authenticator {
   Task<Result<VerifiedClient>> Admit(std::string user, std::string do_as, proto::Caller::Authentication method,
                                      std::string address);
 
+  // The user of a Kerberos principal, by the gateway's auth_to_local.
+  Result<std::string> UserOf(std::string_view principal) const;
+
   // Verify and Admit, for callers that issue nothing.
   Task<Result<CallContext>> VerifyToken(std::string identifier, std::string password, std::string address);
   Task<Result<CallContext>> VerifyUser(std::string user, std::string do_as, proto::Caller::Authentication method,

@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cctype>
 #include <map>
 
-#include "client/gateway/hadoop/checksums.h"
+#include "common/base/coding.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
 #include "common/identity/cluster_secret.h"
@@ -154,7 +155,7 @@ DigestLayer::DigestLayer(const std::string& session_key, std::string_view direct
 
 std::string DigestLayer::NextTrailer(std::string_view message) {
   std::string number;
-  AppendBigEndian32(sequence_, &number);
+  PutFixed<uint32_t>(&number, std::byteswap(sequence_));
   if (!PICKET_MUTANT(gateway_layer_sequence)) ++sequence_;
   std::string trailer = mac_.Of(number, message);
   trailer.resize(kDigestMacBytes);

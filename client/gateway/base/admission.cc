@@ -2,10 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "client/core/credentials/credential_keeper.h"
-#include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
 #include "common/security/security_view.h"
@@ -77,30 +74,6 @@ Status Admission::CheckCertificate(const PeerIdentity& peer, Role role) const {
 }
 
 bool Admission::IsRevoked(const PeerIdentity& peer) const { return view_ && !view_->CheckNotRevoked(peer); }
-
-Status Admission::CheckHadoopClient(const std::string& address) const {
-  const auto& networks = options_.hadoop_networks;
-  if (!options_.secure() || PICKET_MUTANT(gateway_hadoop_networks) ||
-      std::ranges::any_of(networks, [&](const Network& one) { return one.Contains(address); })) {
-    return {};
-  }
-  return NotAdmitted(
-      "SIMPLE authentication is not enabled: " +
-          (networks.empty() ? "the cluster is secure" : address + " is in none of this gateway's hadoop_networks"),
-      fmt::format("configure the client with picket gateway config{}, and {}set HADOOP_TOKEN_FILE_LOCATION to a file "
-                  "from picket token create",
-                  options_.kerberos != nullptr ? " --auth kerberos" : " --auth token",
-                  options_.kerberos != nullptr ? "run kinit or " : ""));
-}
-
-Status Admission::CheckHadoopUser(const std::string& name) const {
-  const auto& users = options_.hadoop_users;
-  if (!options_.secure() || std::ranges::find(users, name) != users.end()) {
-    return {};
-  }
-  return NotAdmitted(fmt::format("user '{}' is not among this gateway's hadoop_users", Printable(Abbreviated(name))),
-                     "use a token from picket token create, or have the operator add the user");
-}
 
 const proto::SecurityState* Admission::state() const { return view_ ? &view_->state() : nullptr; }
 

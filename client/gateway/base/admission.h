@@ -39,9 +39,6 @@ class Admission {
   // kPermissionDenied unless the peer has an unexpired, unrevoked certificate of that role.
   Status CheckCertificate(const PeerIdentity& peer, Role role) const;
   bool IsRevoked(const PeerIdentity& peer) const;
-  // For a client that does not authenticate: kPermissionDenied outside hadoop_networks, and outside hadoop_users.
-  Status CheckHadoopClient(const std::string& address) const;
-  Status CheckHadoopUser(const std::string& name) const;
 
   // Both are null without credentials, and a follower has no certificate.
   const proto::SecurityState* state() const;

@@ -17,10 +17,6 @@ void Counters::Add(const Counters& other) {
   streams += other.streams;
 }
 
-UnconfirmedReads& Context::unconfirmed() {
-  return PICKET_MUTANT(gateway_unconfirmed_of_all_loops) ? unconfirmed_reads : first().unconfirmed_reads;
-}
-
 void Context::StreamEnd::operator()(Context* context) const {
   --context->counters.streams;
   --context->first().all_streams;

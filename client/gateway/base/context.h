@@ -1,7 +1,7 @@
-// What the three servers of a gateway share on one event loop.
+// What the front ends of a gateway share on one event loop.
 //
-// Hadoop RPC is served by the first loop, and the other two ports by all. State that one connection leaves for another
-// is kept in the first loop's Context. The others reach it by a message (loops/other_loop.h), or are sent a copy.
+// State that one connection leaves for another is kept by the first loop. The others reach it by a message
+// (loops/other_loop.h), or are sent a copy.
 // I314  max_streams holds for all loops together.
 #pragma once
 
@@ -17,12 +17,10 @@
 #include "client/gateway/base/refusal_log.h"
 #include "client/gateway/base/roster.h"
 #include "client/gateway/base/users.h"
-#include "client/gateway/hdfs/unconfirmed_reads.h"
 
 namespace picket::gateway {
 
 class Authenticator;
-class BlockWriter;
 class Connections;
 class PendingPeers;
 
@@ -60,13 +58,6 @@ struct Context {
   Result<StreamSlot> BeginStream();
 
   Context& first() const { return *loops.front(); }
-  UnconfirmedReads& unconfirmed();
-
-  // A user whom an unauthenticated Hadoop client names, in a connection context or in a block's pool.
-  Task<Result<CallContext>> HadoopUser(std::string name) {
-    PICKET_CO_TRY(admission.CheckHadoopUser(name));
-    co_return co_await users.Get(std::move(name));
-  }
 
   Env& env;
   const Options options;
@@ -86,14 +77,10 @@ struct Context {
   Connections* connections = nullptr;
   Counters counters;
   RefusalLog refusals{env};
-  std::map<std::string, std::weak_ptr<BlockWriter>> block_writers;  // of the blocks that this loop is receiving
 
   // Used only in the first loop's Context.
   AuditLog audit{env, options.audit};
   std::atomic<size_t> all_streams = 0;
-  UnconfirmedReads unconfirmed_reads{env};
-  std::map<ClientId, Mono> renewed;  // when renewLease was last passed on, by holder
-  bool verifying = false;            // replicas that a client has reported
 };
 
 }  // namespace picket::gateway

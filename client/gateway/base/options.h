@@ -2,10 +2,10 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
-#include "client/gateway/auth/kerberos/name_rules.h"
 #include "client/gateway/base/protection.h"
 #include "common/env/gss.h"
 #include "common/env/net.h"
@@ -13,6 +13,8 @@
 #include "common/security/network.h"
 
 namespace picket::gateway {
+
+class NameRules;
 
 inline constexpr uint16_t kRpcPort = 8020;
 inline constexpr uint16_t kDataPort = 9866;
@@ -44,8 +46,8 @@ struct Options {
   bool hadoop_clear_requests = false;                   // admits clients that never wrap their requests
   bool secure() const { return !credentials.empty(); }
 
-  GssAcceptor* kerberos = nullptr;  // null without a keytab; outlives the gateway
-  NameRules auth_to_local;
+  GssAcceptor* kerberos = nullptr;                 // null without a keytab; outlives the gateway
+  std::shared_ptr<const NameRules> auth_to_local;  // null: no rules
 
   bool trash = true;
   bool sync_on_close = false;

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/base/request_info.h"
 #include "common/env/env.h"
 
 namespace picket::gateway {

@@ -6,9 +6,10 @@
 
 #include "client/gateway/console/assets.h"
 #include "client/gateway/console/queries.h"
-#include "client/gateway/http/http_port.h"
-#include "client/gateway/webhdfs/json.h"
-#include "client/gateway/webhdfs/web_call.h"
+#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/http/cross_site.h"
+#include "client/gateway/http/json.h"
+#include "client/gateway/webhdfs/front_end.h"
 #include "client/gateway/webhdfs/web_caller.h"
 
 namespace picket::gateway {
@@ -78,10 +79,10 @@ Task<Status> ServeConsoleApi(ConsoleViewer viewer, Exchange& http, Url url) {
   std::string name = url.path().substr(kConsoleApiPrefix.size());
   Result<std::string> json;
   if (name == "viewer") {
-    json = fmt::format(R"({{"user":{},"named_in_url":{}}})", JsonString(viewer.fs->call().user), viewer.named_in_url);
+    json = JsonText({{"user", viewer.fs->call().user}, {"named_in_url", viewer.named_in_url}});
   } else if (name == "download") {
     PICKET_CO_TRY(CheckPath(url.Text("path")));
-    json = fmt::format(R"({{"url":{}}})", JsonString(viewer.download_url(url.Text("path"))));
+    json = JsonText({{"url", viewer.download_url(url.Text("path"))}});
   } else {
     json = co_await RunConsoleQuery(viewer.fs, std::move(name), std::move(url));
   }
@@ -90,19 +91,19 @@ Task<Status> ServeConsoleApi(ConsoleViewer viewer, Exchange& http, Url url) {
   co_return Status();
 }
 
-void RespondWithConsoleError(Exchange& http, const Error& error) {
+void RespondWithConsoleError(Exchange& http, const Error& error, std::optional<unsigned> status) {
   if (http.begun()) return;
-  http.Respond(HttpStatusOf(error.code), kJsonType,
-               fmt::format(R"({{"code":"{}","message":{},"next_step":{}}})", CodeName(error.code),
-                           JsonString(error.message), JsonString(error.next_step)));
+  RespondWithJson(http, status.value_or(HttpStatusOf(error.code)),
+                  {{"code", CodeName(error.code)}, {"message", error.message}, {"next_step", error.next_step}});
 }
 
-Task<bool> ServeGatewayConsole(Context& context, Exchange& http, Url url) {
-  if (!url.path().starts_with(kConsoleApiPrefix)) co_return ServeConsoleAsset(http, url);
-  const Status served = co_await ServeGatewayConsoleApi(context, http, std::move(url));
+Task<bool> ServeGatewayConsole(RoutedRequest request) {
+  Exchange& http = request.http;
+  if (!request.url.path().starts_with(kConsoleApiPrefix)) co_return ServeConsoleAsset(http, request.url);
+  const Status served = co_await ServeGatewayConsoleApi(request.context, http, request.url);
   if (served) co_return true;
-  context.refusals.Add("console", {.operation = "query", .host = http.client_ip()}, served.error());
-  RespondWithConsoleError(http, served.error());
+  request.context.refusals.Add("console", {.operation = "query", .host = http.client_ip()}, served.error());
+  RespondWithConsoleError(http, served.error(), std::nullopt);
   co_return true;
 }
 

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "client/gateway/base/context.h"
 #include "client/gateway/http/exchange.h"
+#include "client/gateway/http/http_port.h"
 #include "client/gateway/http/url.h"
 
 namespace picket::gateway {
@@ -25,11 +27,10 @@ struct ConsoleViewer {
 bool ServeConsoleAsset(Exchange& http, const Url& url);
 // Responds to a request below kConsoleApiPrefix, unless it fails. REQUIRES: the viewer is authenticated.
 Task<Status> ServeConsoleApi(ConsoleViewer viewer, Exchange& http, Url url);
-// With an HTTP status and a JSON object that has `code`, `message` and `next_step`.
-void RespondWithConsoleError(Exchange& http, const Error& error);
+// An ErrorRenderer that responds with a JSON object that has `code`, `message` and `next_step`.
+void RespondWithConsoleError(Exchange& http, const Error& error, std::optional<unsigned> status);
 
-// The console on the gateway's HTTP port, where the user is the same as for WebHDFS. False if the request is not for
-// it.
-Task<bool> ServeGatewayConsole(Context& context, Exchange& http, Url url);
+// The console's route on the gateway's HTTP port, where the user is the same as for WebHDFS. It may be `cross_site`.
+Task<bool> ServeGatewayConsole(RoutedRequest request);
 
 }  // namespace picket::gateway

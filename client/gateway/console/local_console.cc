@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include "client/gateway/console/queries.h"
-#include "client/gateway/hadoop/actor.h"
-#include "client/gateway/http/http_port.h"
+#include "client/gateway/http/cross_site.h"
+#include "client/gateway/http/json.h"
+#include "client/gateway/http/request_loop.h"
 #include "common/base/hex.h"
 #include "common/identity/cluster_secret.h"
 
@@ -35,7 +36,9 @@ Task<Result<std::string>> LocalConsole::Start(uint16_t port) {
   const auto probe = co_await RunConsoleQuery(&fs_, "activity", Url());
   if (!probe && probe.error().code == Code::kUnsupported) co_return probe;
   const auto bound = ports_.Listen(Endpoint("127.0.0.1", port), false, [this](std::shared_ptr<ByteStream> stream) {
-    return ServeRequests(std::move(stream), options_.idle_timeout, [this](Exchange& http) { return Answer(http); }, {});
+    return ServeRequests(
+        std::move(stream), options_.idle_timeout, [this](Exchange& http) { return Route(http); },
+        RespondWithConsoleError);
   });
   if (!bound) co_return Fail(bound.error());
   // Browsers do not send the fragment, so a preview of the link does not use up the key.
@@ -44,12 +47,6 @@ Task<Result<std::string>> LocalConsole::Start(uint16_t port) {
 
 Task<Status> LocalConsole::Run() {
   co_await ports_.ExpireLoop();
-  co_return Status();
-}
-
-Task<Status> LocalConsole::Answer(Exchange& http) {
-  const Status served = co_await Route(http);
-  if (!served) RespondWithConsoleError(http, served.error());
   co_return Status();
 }
 
@@ -74,7 +71,7 @@ Status LocalConsole::LogIn(Exchange& http) {
     return RefuseViewer(key_.empty() ? "the console's one-time link has been used" : "this is not the console's link");
   }
   key_.clear();
-  http.Respond(200, kJsonType, fmt::format(R"({{"secret":"{}"}})", secret_));
+  RespondWithJson(http, 200, {{"secret", secret_}});
   return {};
 }
 

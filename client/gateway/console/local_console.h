@@ -24,7 +24,6 @@ class LocalConsole {
   Task<Status> Run();
 
  private:
-  Task<Status> Answer(Exchange& http);
   Task<Status> Route(Exchange& http);
   Status LogIn(Exchange& http);
   // Permits the download of one path. A browser cannot add a header to a download.

@@ -3,13 +3,13 @@
 
 #include <google/protobuf/message.h>
 
-#include <string>
+#include "client/gateway/http/json.h"
 
 namespace picket::gateway {
 
 // Members have the names of the fields, and all scalar fields are present. Ids and tokens (fixed64) are 16 hex digits,
 // enumerators are names, and bytes are escaped as by Printable. Signed tokens are left out.
 // An unset field is null if it is `optional` or has the type of its own message.
-std::string MessageJson(const google::protobuf::Message& message);
+Json MessageJson(const google::protobuf::Message& message);
 
 }  // namespace picket::gateway

@@ -24,35 +24,35 @@ class QueryBuilder {
 
   Task<Result<std::string>> Build(const std::string& name) {
     if (name == "activity") {
-      return Json(fs_->admin().Activity({.all_servers = url_->Boolean("all_servers", false),
-                                         .samples = url_->Boolean("samples", false),
-                                         .endangered = url_->Boolean("endangered", false)}));
+      return Run(fs_->admin().Activity({.all_servers = url_->Boolean("all_servers", false),
+                                        .samples = url_->Boolean("samples", false),
+                                        .endangered = url_->Boolean("endangered", false)}));
     }
     if (name == "events") {
-      return Json(fs_->admin().Events({.epoch = static_cast<uint32_t>(url_->Number("epoch", 0, 0, UINT32_MAX)),
-                                       .after = static_cast<uint64_t>(url_->Number("after", 0, 0)),
-                                       .newest = static_cast<uint32_t>(url_->Number("newest", 0, 0, UINT32_MAX)),
-                                       .without_grants = url_->Boolean("without_grants", false),
-                                       .under = Text("path")}));
+      return Run(fs_->admin().Events({.epoch = static_cast<uint32_t>(url_->Number("epoch", 0, 0, UINT32_MAX)),
+                                      .after = static_cast<uint64_t>(url_->Number("after", 0, 0)),
+                                      .newest = static_cast<uint32_t>(url_->Number("newest", 0, 0, UINT32_MAX)),
+                                      .without_grants = url_->Boolean("without_grants", false),
+                                      .under = Text("path")}));
     }
-    if (name == "leases") return Json(fs_->LeasePage(Text("path"), Id("after"), Limit()));
-    if (name == "disks") return Json(fs_->admin().Disks(DiskCommand{.server = Id("server")}));
-    if (name == "masters") return Json(fs_->admin().GroupStatus());
-    if (name == "status") return Json(fs_->admin().ClusterStatus(url_->Boolean("gateways", false)));
-    if (name == "quotas") return Json(fs_->ListQuotas(Text("path")));
-    if (name == "snapshots") return Json(snapshots::List(*fs_, Text("path")));
+    if (name == "leases") return Run(fs_->LeasePage(Text("path"), Id("after"), Limit()));
+    if (name == "disks") return Run(fs_->admin().Disks(DiskCommand{.server = Id("server")}));
+    if (name == "masters") return Run(fs_->admin().GroupStatus());
+    if (name == "status") return Run(fs_->admin().ClusterStatus(url_->Boolean("gateways", false)));
+    if (name == "quotas") return Run(fs_->ListQuotas(Text("path")));
+    if (name == "snapshots") return Run(snapshots::List(*fs_, Text("path")));
     if (name == "size") {
       const int64_t entries = url_->Number("entries", kMaxSizedEntries, 1, kMaxSizedEntries);
-      return Json(fs_->admin().BoundedSummary(Text("path"), static_cast<uint64_t>(entries)));
+      return Run(fs_->admin().BoundedSummary(Text("path"), static_cast<uint64_t>(entries)));
     }
-    if (name == "duties") return Json(fs_->admin().ServerAdmin({}));
-    if (name == "repair") return Json(fs_->admin().RepairStatus());
-    if (name == "stat") return Json(Stat(Text("path")));
-    if (name == "list") return Json(fs_->List(Text("path"), Text("after"), Limit()));
+    if (name == "duties") return Run(fs_->admin().ServerAdmin({}));
+    if (name == "repair") return Run(fs_->admin().RepairStatus());
+    if (name == "stat") return Run(Stat(Text("path")));
+    if (name == "list") return Run(fs_->List(Text("path"), Text("after"), Limit()));
     if (name == "chunks") {
-      return Json(fs_->ChunkPage(Text("path"), static_cast<uint64_t>(url_->Number("first", 0, 0)), Limit()));
+      return Run(fs_->ChunkPage(Text("path"), static_cast<uint64_t>(url_->Number("first", 0, 0)), Limit()));
     }
-    if (name == "attributes") return Json(fs_->GetXattrs(Text("path")));
+    if (name == "attributes") return Run(fs_->GetXattrs(Text("path")));
     return Unknown(name);
   }
 
@@ -85,12 +85,12 @@ class QueryBuilder {
 
   // Sends the request only if all parameters were valid.
   template <class Response>
-  Task<Result<std::string>> Json(Task<Result<Response>> call) {
+  Task<Result<std::string>> Run(Task<Result<Response>> call) {
     PICKET_CO_TRY(problem_);
     PICKET_CO_TRY(url_->problem());
     const auto response = co_await std::move(call);
     if (!response) co_return Fail(response.error());
-    co_return MessageJson(*response);
+    co_return JsonText(MessageJson(*response));
   }
 
   FileSystem* const fs_;

@@ -152,16 +152,6 @@ static_assert(std::ranges::none_of(kWordings,
 
 }  // namespace
 
-bool RequestInfo::IsOneOf(std::string_view operations) const {
-  const auto lower = [](unsigned char c) { return std::tolower(c); };
-  while (!operations.empty()) {
-    const std::string_view name = operations.substr(0, operations.find(' '));
-    if (std::ranges::equal(operation, name, {}, lower)) return true;
-    operations.remove_prefix(std::min(name.size() + 1, operations.size()));
-  }
-  return false;
-}
-
 JavaException ToJava(const Error& error, const RequestInfo& request) {
   JavaException exception{JavaClassOf(error), error.ToString()};
   const auto* const rule = std::ranges::find_if(kWordings, [&](const Wording& w) { return w.Fits(error, request); });

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/gateway/base/request_info.h"
 #include "common/base/error.h"
 
 namespace picket::gateway {
@@ -11,17 +12,6 @@ namespace picket::gateway {
 struct JavaException {
   std::string_view class_name;
   std::string message;  // printable and bounded; HDFS's first words, then Picket's code, tokens and next step
-};
-
-// What an exception says about its request. A part that is not known is empty.
-struct RequestInfo {
-  std::string_view operation = {};  // the RPC method or the WebHDFS operation; a literal
-  std::string user = {};
-  std::string path = {};  // as the client gave it
-  std::string host = {};  // the client's; known if the user is
-
-  // `operations`: in lower case, separated by spaces.
-  bool IsOneOf(std::string_view operations) const;
 };
 
 JavaException ToJava(const Error& error, const RequestInfo& request = {});

@@ -67,27 +67,28 @@ bool NamesAnotherGateway(const Context& context, const hadoop::WriteBlock& reque
   return !uuid.empty() && uuid != DataNode{&context.roster.self()}.Uuid() && !PICKET_MUTANT(gateway_forwards);
 }
 
-Context& WritingLoop(const Context& context, const hadoop::WriteBlock& request) {
+HdfsContext& WritingLoop(const HdfsContext& hdfs, const hadoop::WriteBlock& request) {
   const hadoop::Block& block = request.header().base().block();
   const size_t hash = std::hash<std::string>()(fmt::format("{}.{}", block.id(), block.pool()));
-  return *context.loops[hash % context.loops.size()];
+  return *hdfs.loops[hash % hdfs.loops.size()];
 }
 
 // `pipe` is the connection of `stream`.
-Task<> ReceivePipedBlock(Context* context, std::shared_ptr<ByteStream> stream, LoopPipe* pipe,
+Task<> ReceivePipedBlock(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream, LoopPipe* pipe,
                          hadoop::WriteBlock request) {
   stream->NeverExpire();
-  const Status received = co_await ReceiveBlock(*context, *stream, request);
+  const Status received = co_await ReceiveBlock(*hdfs, *stream, request);
   if (!received) pipe->CloseWith(received.error());
 }
 
-Task<Status> ForwardToLoop(Context& context, ByteStream& client, hadoop::WriteBlock request) {
-  Context* const other = &WritingLoop(context, request);
-  LoopPipe::Pair ends = LoopPipe::Make(context.env, other->env, client.conn().Peer());
-  other->env.Post(
+Task<Status> ForwardToLoop(HdfsContext& hdfs, ByteStream& client, hadoop::WriteBlock request) {
+  Context& context = hdfs.context;
+  HdfsContext* const other = &WritingLoop(hdfs, request);
+  LoopPipe::Pair ends = LoopPipe::Make(context.env, other->context.env, client.conn().Peer());
+  other->context.env.Post(
       [other, end = std::move(ends.second), encrypted = client.encrypted(), request = std::move(request)]() mutable {
         LoopPipe* const pipe = end.get();
-        other->connections->Serve(std::move(end), [&](std::shared_ptr<ByteStream> stream) {
+        other->context.connections->Serve(std::move(end), [&](std::shared_ptr<ByteStream> stream) {
           if (encrypted) stream->SetEncryptedElsewhere();
           return ReceivePipedBlock(other, std::move(stream), pipe, std::move(request));
         });
@@ -105,12 +106,13 @@ void SetWritingGateway(const proto::GatewayInfo& gateway, hadoop::LocatedBlock* 
   block->mutable_token()->set_service(DataNode{&gateway}.Uuid());
 }
 
-bool IsWrittenElsewhere(const Context& context, const hadoop::WriteBlock& request) {
-  return IsFanOut(request) && (NamesAnotherGateway(context, request) || &WritingLoop(context, request) != &context);
+bool IsWrittenElsewhere(const HdfsContext& hdfs, const hadoop::WriteBlock& request) {
+  return IsFanOut(request) && (NamesAnotherGateway(hdfs.context, request) || &WritingLoop(hdfs, request) != &hdfs);
 }
 
-Task<Status> ForwardBlock(Context& context, ByteStream& client, hadoop::WriteBlock request) {
-  if (!NamesAnotherGateway(context, request)) co_return co_await ForwardToLoop(context, client, std::move(request));
+Task<Status> ForwardBlock(HdfsContext& hdfs, ByteStream& client, hadoop::WriteBlock request) {
+  Context& context = hdfs.context;
+  if (!NamesAnotherGateway(context, request)) co_return co_await ForwardToLoop(hdfs, client, std::move(request));
   // Without the name, the request cannot be forwarded a second time.
   const std::string uuid =
       std::exchange(*request.mutable_header()->mutable_base()->mutable_token()->mutable_service(), {});

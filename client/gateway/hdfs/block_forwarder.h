@@ -7,16 +7,16 @@
 #pragma once
 
 #include "client/gateway/base/byte_stream.h"
-#include "client/gateway/base/context.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 #include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {
 
 void SetWritingGateway(const proto::GatewayInfo& gateway, hadoop::LocatedBlock* block);
 // By another gateway, or by another loop of this one.
-bool IsWrittenElsewhere(const Context& context, const hadoop::WriteBlock& request);
+bool IsWrittenElsewhere(const HdfsContext& hdfs, const hadoop::WriteBlock& request);
 // Copies bytes both ways until either side ends. Fails only before the first. Connects only to a gateway that the
 // master lists, whatever the token says. That connection is encrypted if the client's is.
-Task<Status> ForwardBlock(Context& context, ByteStream& client, hadoop::WriteBlock request);
+Task<Status> ForwardBlock(HdfsContext& hdfs, ByteStream& client, hadoop::WriteBlock request);
 
 }  // namespace picket::gateway

@@ -215,12 +215,13 @@ Status CheckWriteRequest(const hadoop::WriteBlock& request) {
 
 }  // namespace
 
-Task<Status> ReceiveBlock(Context& context, ByteStream& stream, const hadoop::WriteBlock& request) {
+Task<Status> ReceiveBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::WriteBlock& request) {
+  Context& context = hdfs.context;
   PICKET_CO_TRY(CheckWriteRequest(request));
   const auto access = co_await AuthorizeBlock(context, stream, request.header().base(), AccessMode::kWrite);
   if (!access) co_return Fail(access.error());
-  if (IsWrittenElsewhere(context, request)) co_return co_await ForwardBlock(context, stream, request);
-  const auto writer = co_await BlockWriter::Join(context, request, *access);
+  if (IsWrittenElsewhere(hdfs, request)) co_return co_await ForwardBlock(hdfs, stream, request);
+  const auto writer = co_await BlockWriter::Join(hdfs, request, *access);
   if (!writer) co_return Fail(writer.error());
   BlockReceiver receiver(context, stream, request, *writer);
   // The client does not send its last packet again, and that may have asked for a sync.

@@ -6,12 +6,12 @@
 #pragma once
 
 #include "client/gateway/base/byte_stream.h"
-#include "client/gateway/base/context.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 #include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {
 
 // kConnectionLost once the response has been sent, whatever the cause: the client was told in an acknowledgement.
-Task<Status> ReceiveBlock(Context& context, ByteStream& stream, const hadoop::WriteBlock& request);
+Task<Status> ReceiveBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::WriteBlock& request);
 
 }  // namespace picket::gateway

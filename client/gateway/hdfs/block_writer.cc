@@ -37,21 +37,21 @@ Status CheckFileEnd(const hadoop::WriteBlock& request, const proto::StreamState&
 
 }  // namespace
 
-Task<Result<std::shared_ptr<BlockWriter>>> BlockWriter::Join(Context& context, const hadoop::WriteBlock& request,
+Task<Result<std::shared_ptr<BlockWriter>>> BlockWriter::Join(HdfsContext& hdfs, const hadoop::WriteBlock& request,
                                                              const BlockAccess& access) {
-  auto writer = std::make_shared<BlockWriter>(context);
+  auto writer = std::make_shared<BlockWriter>(hdfs.context);
   if (IsFanOut(request) && !PICKET_MUTANT(gateway_shared_writer)) {
-    std::erase_if(context.block_writers, [](const auto& entry) {
+    std::erase_if(hdfs.block_writers, [](const auto& entry) {
       const auto other = entry.second.lock();
       return !other || other->connections_ == 0;
     });
-    writer = context.block_writers.try_emplace(WriterKey(request, access.pool), writer).first->second.lock();
+    writer = hdfs.block_writers.try_emplace(WriterKey(request, access.pool), writer).first->second.lock();
   }
   ++writer->connections_;
   Status adopted = co_await writer->Adopt(request, access);
   if (adopted) co_return writer;
   writer->Leave();
-  context.counters.fenced_writes += LosesSession(adopted.error().code) ? 1 : 0;
+  hdfs.context.counters.fenced_writes += LosesSession(adopted.error().code) ? 1 : 0;
   co_return Fail(std::move(adopted).error());
 }
 

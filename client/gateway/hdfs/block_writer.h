@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "client/core/write/write_session.h"
-#include "client/gateway/base/context.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 #include "client/gateway/hdfs/secure/block_tokens.h"
 #include "proto/hdfs/hadoop.pb.h"
 
@@ -25,7 +25,7 @@ inline bool IsFanOut(const hadoop::WriteBlock& request) {
 class BlockWriter {
  public:
   // The writer of the request's block. The caller must Leave it once.
-  static Task<Result<std::shared_ptr<BlockWriter>>> Join(Context& context, const hadoop::WriteBlock& request,
+  static Task<Result<std::shared_ptr<BlockWriter>>> Join(HdfsContext& hdfs, const hadoop::WriteBlock& request,
                                                          const BlockAccess& access);
   // When the last connection leaves, the session stops. That seals and closes nothing.
   void Leave();

@@ -5,25 +5,32 @@
 #include <string_view>
 
 #include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 #include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {
 
+struct RpcActor : Actor {
+  RpcActor(HdfsContext& shared, CallContext call) : Actor(shared.context, std::move(call)), hdfs(shared) {}
+
+  HdfsContext& hdfs;
+};
+
 struct Call {
   const Message* request = nullptr;  // prototypes
   const Message* response = nullptr;
-  Task<Status> (*run)(Actor& actor, const Message& request, Message* response) = nullptr;
+  Task<Status> (*run)(RpcActor& actor, const Message& request, Message* response) = nullptr;
   bool mutates = false;
 };
 using Calls = std::map<std::string_view, Call, std::less<>>;
 
 inline constexpr bool kMutates = true;
 
-// The entry for a function `Task<Status> (Actor&, const Request&, Response*)`.
+// The entry for a function `Task<Status> (Actor&, const Request&, Response*)`, which may take an RpcActor.
 template <auto kFunction>
 Call CallOf(bool mutates = false) {
-  return []<class Request, class Response>(Task<Status> (*)(Actor&, const Request&, Response*), bool changes) {
-    const auto run = [](Actor& actor, const Message& request, Message* response) {
+  return []<class Who, class Request, class Response>(Task<Status> (*)(Who&, const Request&, Response*), bool changes) {
+    const auto run = [](RpcActor& actor, const Message& request, Message* response) {
       return kFunction(actor, static_cast<const Request&>(request), static_cast<Response*>(response));
     };
     return Call{&Request::default_instance(), &Response::default_instance(), run, changes};

@@ -135,19 +135,19 @@ Task<Status> VisibleLengthCall(Actor& actor, const hadoop::BlockRequest& request
   co_return Status();
 }
 
-Task<> VerifyInBackground(Context* context, Task<> verification) {
+Task<> VerifyInBackground(HdfsContext* hdfs, Task<> verification) {
   co_await std::move(verification);
-  context->verifying = false;
+  hdfs->verifying = false;
 }
 
 // The chunkservers check the claim themselves (HDFS-1371), one chunk at a time. Scrubbing finds what is skipped.
-Task<Status> ReportBadBlocksCall(Actor& actor, const hadoop::BlockResponse& request, hadoop::Empty*) {
+Task<Status> ReportBadBlocksCall(RpcActor& actor, const hadoop::BlockResponse& request, hadoop::Empty*) {
   const hadoop::Block& block = request.block().block();
   const auto pool = Pool::Of(block);
   if (!pool) co_return Fail(pool.error());
-  if (std::exchange(actor.context.verifying, true)) co_return Status();
+  if (std::exchange(actor.hdfs.verifying, true)) co_return Status();
   actor.context.env.Spawn(VerifyInBackground(
-      &actor.context, ChunkReader::VerifyReplicas(actor.fs.chunks(), pool->file, block.id() / pool->chunk_size)));
+      &actor.hdfs, ChunkReader::VerifyReplicas(actor.fs.chunks(), pool->file, block.id() / pool->chunk_size)));
   co_return Status();
 }
 

@@ -197,12 +197,12 @@ Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, 
 }
 
 // The only renewal of these sessions: a gateway that renewed by itself would keep a paused writer's lease for ever.
-Task<Status> RenewLeaseCall(Actor& actor, const hadoop::Text& request, hadoop::Empty*) {
+Task<Status> RenewLeaseCall(RpcActor& actor, const hadoop::Text& request, hadoop::Empty*) {
   constexpr Nanos kAtMostEvery = 5s;  // Go renews every second
   constexpr size_t kMaxRemembered = 16384;
   const ClientId holder = HolderOf(actor.user(), request.value());
   const Mono now = actor.context.env.Now();
-  auto& renewed = actor.context.renewed;
+  auto& renewed = actor.hdfs.renewed;
   if (const auto last = renewed.find(holder); last != renewed.end() && now - last->second < kAtMostEvery) {
     co_return Status();
   }

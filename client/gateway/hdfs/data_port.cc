@@ -9,6 +9,7 @@
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/secure/block_tokens.h"
 #include "client/gateway/hdfs/secure/data_handshake.h"
+#include "client/gateway/hdfs/secure/simple_clients.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/block.h"
 #include "common/base/mutation.h"
@@ -53,15 +54,16 @@ Task<Result<RangeReader>> OpenRange(Context& context, const ByteStream& stream, 
 
 // A client's next read of a block is verified here unless it has confirmed the relayed one. So it gets good bytes when
 // it comes back after a bad checksum. Returns the key to confirm, or 0 if this read may not be relayed.
-Task<uint64_t> BeginRelay(Context& context, const hadoop::ClientHeader& header) {
+Task<uint64_t> BeginRelay(HdfsContext& hdfs, const hadoop::ClientHeader& header) {
   const hadoop::Block& block = header.base().block();
   const uint64_t key = HolderOf(fmt::format("{}.{}", block.id(), block.pool()), header.client()).value;
-  const bool added = co_await context.unconfirmed().Add(&context.env, key);
+  const bool added = co_await hdfs.unconfirmed().Add(&hdfs.context.env, key);
   co_return added || PICKET_MUTANT(gateway_relay_once) ? key : 0;
 }
 
 // Once the response has left, a failure can only end the connection; that is kConnectionLost.
-Task<Status> SendBlock(Context& context, ByteStream& stream, const hadoop::ReadBlock& request, uint64_t* relayed) {
+Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::ReadBlock& request, uint64_t* relayed) {
+  Context& context = hdfs.context;
   const bool stored_crcs = IsJavaClient(request.header().client()) && request.length() >= kLargeReadBytes;
   const uint32_t unit = stored_crcs ? kBlockSize : kCrcUnit;
   const uint64_t offset = request.offset() - request.offset() % unit;
@@ -97,7 +99,7 @@ Task<Status> SendBlock(Context& context, ByteStream& stream, const hadoop::ReadB
     const bool may_relay = stored_crcs && !context.options.secure();
     if (may_relay && header.sequence() == 1 && end - static_cast<uint64_t>(header.offset()) >= kMinRelayBytes) {
       const auto chunk = range->FirstChunk();
-      if (chunk) *relayed = co_await BeginRelay(context, request.header());
+      if (chunk) *relayed = co_await BeginRelay(hdfs, request.header());
       if (*relayed != 0) PICKET_CO_TRY(co_await RelayPackets(context, stream, *chunk, bytes.from, end, &header));
       range->SkipTo(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
     }
@@ -134,7 +136,8 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
 }
 
 // `name` is set to that of the operation.
-Task<Status> RunDataOp(Context& context, ByteStream& stream, std::string_view* name, uint64_t* relayed) {
+Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* name, uint64_t* relayed) {
+  Context& context = hdfs.context;
   const auto start = co_await stream.Read(3);
   if (!start) co_return Fail(start.error());
   if (start->view()[0] != 0 || start->view()[1] != kDataTransferVersion) {
@@ -151,13 +154,13 @@ Task<Status> RunDataOp(Context& context, ByteStream& stream, std::string_view* n
     *name = "writeBlock";
     hadoop::WriteBlock request;
     PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
-    co_return co_await ReceiveBlock(context, stream, request);
+    co_return co_await ReceiveBlock(hdfs, stream, request);
   }
   if (op == kReadBlock) {
     *name = "readBlock";
     hadoop::ReadBlock request;
     PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
-    co_return co_await SendBlock(context, stream, request, relayed);
+    co_return co_await SendBlock(hdfs, stream, request, relayed);
   }
   if (op == kBlockChecksum) {
     *name = "blockChecksum";
@@ -188,7 +191,7 @@ Task<bool> AdmitDataClient(Context& context, ByteStream& stream) {
   if (stream.buffered().front() == kDataSaslMagic.front()) {
     if (co_await AcceptDataHandshake(context, stream, peer)) co_return true;
   } else {
-    const Status admitted = context.admission.CheckHadoopClient(stream.peer_host());
+    const Status admitted = CheckHadoopClient(context.options, stream.peer_host());
     if (admitted) co_return true;
     context.authenticator->ReportFailure("data", stream.peer_host(), "", admitted.error(), "simple");
     SendFailure(stream, admitted.error());
@@ -200,13 +203,14 @@ Task<bool> AdmitDataClient(Context& context, ByteStream& stream) {
 
 }  // namespace
 
-Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream) {
+Task<> ServeData(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream) {
+  Context* const context = &hdfs->context;
   if (context->options.secure() && !co_await AdmitDataClient(*context, *stream)) co_return;
   const Nanos idle_timeout = context->options.idle_timeout;
   for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout); timeout = idle_timeout) {
     std::string_view name = "other";
     uint64_t relayed = 0;
-    const Status done = co_await RunDataOp(*context, *stream, &name, &relayed);
+    const Status done = co_await RunDataOp(*hdfs, *stream, &name, &relayed);
     context->counters.Count("data", name, done.has_value());
     if (!done) {
       if (done.error().code == Code::kConnectionLost) co_return;
@@ -223,7 +227,7 @@ Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream) {
     const auto said = co_await stream->ReadDelimited(kMaxStatusBytes);
     hadoop::Number status;
     if (!said || !ParseMessage("the status", said->view(), &status)) co_return;
-    if (status.value() == kChecksumsOk && relayed != 0) context->unconfirmed().Confirm(&context->env, relayed);
+    if (status.value() == kChecksumsOk && relayed != 0) hdfs->unconfirmed().Confirm(&context->env, relayed);
   }
 }
 

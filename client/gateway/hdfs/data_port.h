@@ -4,12 +4,12 @@
 #include <memory>
 
 #include "client/gateway/base/byte_stream.h"
-#include "client/gateway/base/context.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 
 namespace picket::gateway {
 
 inline constexpr size_t kMaxDataRequestBytes = 64 << 10;
 
-Task<> ServeData(Context* context, std::shared_ptr<ByteStream> stream);
+Task<> ServeData(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream);
 
 }  // namespace picket::gateway

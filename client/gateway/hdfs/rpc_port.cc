@@ -6,6 +6,7 @@
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/secure/rpc_login.h"
+#include "client/gateway/hdfs/secure/simple_clients.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
@@ -45,8 +46,8 @@ const Calls& AllCalls() {
 }
 
 struct RpcConnection {
-  RpcConnection(Context& shared, std::shared_ptr<ByteStream> bytes)
-      : context(shared), stream(std::move(bytes)), call_ended(shared.env) {}
+  RpcConnection(HdfsContext& shared, std::shared_ptr<ByteStream> bytes)
+      : hdfs(shared), stream(std::move(bytes)), call_ended(context.env) {}
 
   Task<> Throw(const hadoop::RequestHeader& request, Detail detail, const JavaException& exception) {
     hadoop::ResponseHeader header = ResponseHeaderFor(request);
@@ -62,7 +63,8 @@ struct RpcConnection {
                          error);
   }
 
-  Context& context;
+  HdfsContext& hdfs;
+  Context& context = hdfs.context;
   const std::shared_ptr<ByteStream> stream;
   RpcTransport transport{context.env, *stream};
   RpcLogin login{context, transport, stream->peer_host()};
@@ -74,7 +76,7 @@ struct RpcConnection {
 Task<Result<CallContext>> UnauthenticatedCaller(const RpcConnection& connection, const RpcFrame& frame) {
   // A client asks a DataNode under the name of a block, which must not displace real users from the cache.
   if (frame.method.protocol() == kDatanodeProtocol) return connection.context.users.Get("nobody");
-  return connection.context.HadoopUser(*connection.user);
+  return HadoopUser(connection.context, *connection.user);
 }
 
 Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame& frame, RequestInfo* info) {
@@ -92,7 +94,7 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
   if (call.mutates && !frame.header.client_id().empty())
     caller->mutation = MutationOf(frame.header, caller->user, frame.body);
   caller->client_address = connection.stream->peer_host();
-  Actor actor(connection.context, std::move(*caller));
+  RpcActor actor(connection.hdfs, std::move(*caller));
   actor.verified = std::move(verified);
   actor.request.operation = info->operation;
   const std::unique_ptr<Message> response(call.response->New());
@@ -254,7 +256,7 @@ Task<bool> AdmitRpcClient(RpcConnection& connection) {
     request.set_call_id(kSaslCallId);
     co_await RefuseClient(connection, request, negotiated.error());
   } else {
-    const Status admitted = context.admission.CheckHadoopClient(stream.peer_host());
+    const Status admitted = CheckHadoopClient(context.options, stream.peer_host());
     if (admitted) co_return true;
     co_await RefuseClient(connection, {}, admitted.error());
   }
@@ -264,13 +266,13 @@ Task<bool> AdmitRpcClient(RpcConnection& connection) {
 
 }  // namespace
 
-Task<> ServeRpc(Context* context, std::shared_ptr<ByteStream> stream) {
-  const auto connection = std::make_shared<RpcConnection>(*context, stream);
+Task<> ServeRpc(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream) {
+  const auto connection = std::make_shared<RpcConnection>(*hdfs, stream);
   if (!co_await AdmitRpcClient(*connection)) co_return;
   hadoop::RequestHeader failed;
   const Error ended = (co_await ReadFrames(connection, &failed)).error();
   if (ended.code == Code::kInvalidArgument) {
-    context->counters.Count("rpc", "malformed", false);
+    hdfs->context.counters.Count("rpc", "malformed", false);
     connection->LogRefusal("request", ended);
     co_await connection->Throw(failed, kBadHeader, {"org.apache.hadoop.ipc.RpcServerException", ended.message});
   } else if (ended.code != Code::kConnectionLost && connection->login.authenticated()) {

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "client/gateway/base/byte_stream.h"
-#include "client/gateway/base/context.h"
+#include "client/gateway/hdfs/hdfs_context.h"
 
 namespace picket::gateway {
 
@@ -13,6 +13,6 @@ namespace picket::gateway {
 inline constexpr size_t kMaxCallsInProgress = 64;
 inline constexpr size_t kMaxRpcBacklogBytes = 1 << 20;
 
-Task<> ServeRpc(Context* context, std::shared_ptr<ByteStream> stream);
+Task<> ServeRpc(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream);
 
 }  // namespace picket::gateway

@@ -1,29 +1,47 @@
-// The gateway's HTTP port: WebHDFS, the console, /metrics and /healthz. Runs on one executor.
+// An HTTP port of the gateway: the checks that every request passes, and the choice of its front end.
+// Runs on one executor.
 #pragma once
 
 #include <functional>
 #include <memory>
+#include <string_view>
+#include <vector>
 
-#include "client/gateway/base/byte_stream.h"
 #include "client/gateway/base/context.h"
-#include "client/gateway/http/exchange.h"
+#include "client/gateway/http/peer_limits.h"
+#include "client/gateway/http/request_loop.h"
 #include "client/gateway/http/url.h"
 
 namespace picket::gateway {
 
-// I190. A web page can make a browser send requests to any address, also under a name that the page's author controls
-// (DNS rebinding). kPermissionDenied for a Host that is not this gateway's, and for a request that another site caused.
-Status CheckNotFromWebPage(const HttpRequest& request, const Options& options);
-// Only the first of these two checks.
-Status CheckOwnHost(const HttpRequest& request, const Options& options);
+struct HttpSite;
 
-// Passes each request of a connection to `answer`, which responds unless it fails. `on_error`, if set, is called for
-// each failure, and for each request that does not parse.
-Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
-                     std::function<Task<Status>(Exchange&)> answer, std::function<void(const Error&)> on_error);
+// A request whose Host is the gateway's.
+struct RoutedRequest {
+  Context& context;
+  const HttpSite& site;
+  Exchange& http;
+  const Url& url;
+  HttpPeerLimits& limits;  // the front end lifts them once it has authenticated the client
+};
 
-// `console` is offered each request whose Host is the gateway's, and returns whether it has responded.
-using ConsoleHandler = Task<bool> (*)(Context& context, Exchange& http, Url url);
-Task<> ServeHttp(Context* context, std::shared_ptr<ByteStream> stream, ConsoleHandler console);
+struct HttpRoute {
+  std::string_view prefix;  // of the paths that it is offered
+  // Responds and returns true, or leaves the request to the later routes.
+  std::function<Task<bool>(RoutedRequest)> serve;
+  // It is also offered what CheckNotFromWebPage refuses, and must make that check before it shows any data.
+  bool cross_site = false;
+};
+
+// What one port serves. The texts are literals.
+struct HttpSite {
+  std::vector<HttpRoute> routes;  // tried in this order
+  std::string_view not_found;     // the answer if no route takes the request
+  // For the refusals of the port itself: their label in counters and logs, and their form.
+  std::string_view protocol;
+  ErrorRenderer render_error;
+};
+
+Task<> ServeHttp(HttpSite site, Context* context, std::shared_ptr<ByteStream> stream);
 
 }  // namespace picket::gateway

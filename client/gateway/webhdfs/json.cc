@@ -4,48 +4,44 @@
 
 #include "client/core/links.h"
 #include "client/gateway/hadoop/operations.h"
-#include "common/base/printable.h"
 
 namespace picket::gateway {
 
-std::string JsonString(std::string_view text) {
-  std::string escaped;
-  for (const char c : WithValidUtf8(text)) {
-    if (c == '"' || c == '\\') escaped += '\\';
-    if (c == '<' || c == '>') {
-      escaped += c == '<' ? "\\u003c" : "\\u003e";
-    } else {
-      escaped += c;
-    }
-  }
-  return '"' + WithUnicodeEscapes(escaped) + '"';
-}
+std::string PermissionText(const proto::FileStatus& status) { return fmt::format("{:o}", PermissionOf(status)); }
 
 // childrenNum is -1 for a directory, which in Hadoop means unknown: the master keeps no such count.
-std::string StatusJson(const proto::FileStatus& status, std::string_view path_suffix) {
+Json StatusJson(const proto::FileStatus& status, std::string_view path_suffix) {
   const bool symlink = links::IsSymlink(status);
   const bool directory = status.type() != proto::REGULAR;
   const bool file = !directory && !symlink;
-  const std::string target = symlink ? R"(,"symlink":)" + JsonString(status.special().target()) : "";
-  const auto mtime = static_cast<int64_t>(MillisOf(status));
-  return fmt::format(R"({{"accessTime":{},"blockSize":{},"childrenNum":{},"fileId":{},"group":{},"length":{},)"
-                     R"("modificationTime":{},"owner":{},"pathSuffix":{},"permission":"{:o}","replication":{},)"
-                     R"("resourceVersion":"{}",{}"storagePolicy":0,"type":"{}"{}{}}})",
-                     static_cast<int64_t>(AccessMillisOf(status)), file ? status.chunk_size() : 0, directory ? -1 : 0,
-                     status.inode(), JsonString(ShownName(status.group())), file ? ShownLength(status) : 0, mtime,
-                     JsonString(ShownName(status.owner())), JsonString(path_suffix), PermissionOf(status),
-                     file ? status.replication() : 0, status.mod_revision(),
-                     status.snapshottable() ? R"("snapshotEnabled":true,)" : "",
-                     file      ? "FILE"
-                     : symlink ? "SYMLINK"
-                               : "DIRECTORY",
-                     target, status.extended_acl() ? R"(,"aclBit":true)" : "");
+  Json json = {{"accessTime", static_cast<int64_t>(AccessMillisOf(status))},
+               {"blockSize", file ? status.chunk_size() : 0},
+               {"childrenNum", directory ? -1 : 0},
+               {"fileId", status.inode()},
+               {"group", ShownName(status.group())},
+               {"length", file ? ShownLength(status) : 0},
+               {"modificationTime", static_cast<int64_t>(MillisOf(status))},
+               {"owner", ShownName(status.owner())},
+               {"pathSuffix", path_suffix},
+               {"permission", PermissionText(status)},
+               {"replication", file ? status.replication() : 0},
+               {"resourceVersion", std::to_string(status.mod_revision())}};
+  if (status.snapshottable()) json["snapshotEnabled"] = true;
+  json["storagePolicy"] = 0;
+  json["type"] = file ? "FILE" : symlink ? "SYMLINK" : "DIRECTORY";
+  if (symlink) json["symlink"] = status.special().target();
+  if (status.extended_acl()) json["aclBit"] = true;
+  return json;
 }
 
-std::string ExceptionJson(const JavaException& exception, std::string_view more) {
-  const std::string_view name = exception.class_name.substr(exception.class_name.rfind('.') + 1);
-  return fmt::format(R"({{"RemoteException":{{"exception":"{0}","javaClassName":"{1}","message":{2}{3}}}{3}}})", name,
-                     exception.class_name, JsonString(exception.message), more);
+Json ExceptionJson(const JavaException& exception, const Json& more) {
+  Json remote = {{"exception", exception.class_name.substr(exception.class_name.rfind('.') + 1)},
+                 {"javaClassName", exception.class_name},
+                 {"message", exception.message}};
+  remote.update(more);
+  Json json = {{"RemoteException", std::move(remote)}};
+  json.update(more);
+  return json;
 }
 
 }  // namespace picket::gateway

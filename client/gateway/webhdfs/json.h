@@ -5,14 +5,15 @@
 #include <string_view>
 
 #include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/http/json.h"
 #include "proto/client_master.pb.h"
 
 namespace picket::gateway {
 
-// With its quotes. Control characters and the characters of markup are escaped; invalid UTF-8 is shown as \xNN.
-std::string JsonString(std::string_view text);
-std::string StatusJson(const proto::FileStatus& status, std::string_view path_suffix);
-// `more`: further members, each after a comma. They go beside the exception and into it.
-std::string ExceptionJson(const JavaException& exception, std::string_view more = "");
+Json StatusJson(const proto::FileStatus& status, std::string_view path_suffix);
+// In octal.
+std::string PermissionText(const proto::FileStatus& status);
+// The members of `more` go beside the exception and into it.
+Json ExceptionJson(const JavaException& exception, const Json& more = Json::object());
 
 }  // namespace picket::gateway

@@ -1,6 +1,4 @@
 // The WebHDFS operations on ACLs.
-#include <fmt/format.h>
-
 #include <utility>
 
 #include "client/gateway/hadoop/acls.h"
@@ -15,15 +13,14 @@ Task<Status> AclStatusOp(WebCall& call) {
   const auto found = co_await GetAclStatus(call.actor);
   if (!found) co_return Fail(found.error());
   const proto::FileStatus& status = found->status();
-  std::string entries;
-  for (const proto::AclEntry& entry : found->acl().entries()) {
-    if (!entries.empty()) entries += ',';
-    entries += JsonString(AclEntryText(entry));
-  }
-  co_return call.Json(
-      fmt::format(R"({{"AclStatus":{{"entries":[{}],"group":{},"owner":{},"permission":"{:o}","stickyBit":{}}}}})",
-                  entries, JsonString(ShownName(status.group())), JsonString(ShownName(status.owner())),
-                  PermissionOf(status), (status.mode() & kStickyBit) != 0));
+  Json entries = Json::array();
+  for (const proto::AclEntry& entry : found->acl().entries()) entries.push_back(AclEntryText(entry));
+  co_return call.Answer({{"AclStatus",
+                          {{"entries", std::move(entries)},
+                           {"group", ShownName(status.group())},
+                           {"owner", ShownName(status.owner())},
+                           {"permission", PermissionText(status)},
+                           {"stickyBit", (status.mode() & kStickyBit) != 0}}}});
 }
 
 template <proto::AclRequest::Action kAction>

@@ -1,11 +1,11 @@
 // The WebHDFS operations on attributes and quotas.
-#include <fmt/format.h>
-#include <openssl/evp.h>
+#include <utility>
 
 #include "client/gateway/hadoop/operations.h"
-#include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
+#include "common/base/base64.h"
 #include "common/base/hex.h"
+#include "common/base/text_input.h"
 
 namespace picket::gateway {
 namespace {
@@ -36,19 +36,19 @@ Task<Status> SetPolicyOp(WebCall& call) {
   co_return call.Done(co_await SetStoragePolicy(call.actor, name));
 }
 
-std::string HotPolicyJson() {
-  return fmt::format(R"({{"copyOnCreateFile":false,"creationFallbacks":[],"id":{},"name":"{}",)"
-                     R"("replicationFallbacks":[],"storageTypes":["DISK"]}})",
-                     kHotPolicyId, kHotPolicy);
+Json HotPolicyJson() {
+  return {
+      {"copyOnCreateFile", false}, {"creationFallbacks", Json::array()},    {"id", kHotPolicyId},
+      {"name", kHotPolicy},        {"replicationFallbacks", Json::array()}, {"storageTypes", Json::array({"DISK"})}};
 }
 
 Task<Status> GetPolicyOp(WebCall& call) {
   PICKET_CO_TRY(co_await CheckAccess(call.actor, kReadRight));
-  co_return call.Json(fmt::format(R"({{"BlockStoragePolicy":{}}})", HotPolicyJson()));
+  co_return call.Answer({{"BlockStoragePolicy", HotPolicyJson()}});
 }
 
 Task<Status> AllPoliciesOp(WebCall& call) {
-  co_return call.Json(fmt::format(R"({{"BlockStoragePolicies":{{"BlockStoragePolicy":[{}]}}}})", HotPolicyJson()));
+  co_return call.Answer({{"BlockStoragePolicies", {{"BlockStoragePolicy", Json::array({HotPolicyJson()})}}}});
 }
 
 Task<Status> CheckAccessOp(WebCall& call) {
@@ -64,22 +64,32 @@ Task<Status> CheckAccessOp(WebCall& call) {
   co_return call.Done(co_await CheckAccess(call.actor, rights));
 }
 
+Json SummaryCountsJson(const Usage& usage) {
+  const proto::SummaryResponse& sum = usage.summary;
+  Json json = {{"directoryCount", sum.directories()},
+               {"ecPolicy", usage.coding_policy},
+               {"fileCount", sum.files()},
+               {"length", sum.bytes()}};
+  if (const proto::SummaryResponse& past = sum.in_snapshots(); past.ByteSizeLong() > 0) {
+    json["snapshotDirectoryCount"] = past.directories();
+    json["snapshotFileCount"] = past.files();
+    json["snapshotLength"] = past.bytes();
+    json["snapshotSpaceConsumed"] = past.bytes_with_replicas();
+  }
+  return json;
+}
+
 template <bool kSummary>
 Task<Status> UsageOp(WebCall& call) {
   Usage usage;
   PICKET_CO_TRY(co_await GetUsage(call.actor, kSummary, &usage));
   const proto::SummaryResponse& sum = usage.summary;
-  std::string counts = kSummary ? fmt::format(R"("directoryCount":{},"ecPolicy":"{}","fileCount":{},"length":{})",
-                                              sum.directories(), usage.coding_policy, sum.files(), sum.bytes())
-                                : fmt::format(R"("fileAndDirectoryCount":{})", sum.directories() + sum.files());
-  if (const proto::SummaryResponse& past = sum.in_snapshots(); kSummary && past.ByteSizeLong() > 0) {
-    counts += fmt::format(
-        R"(,"snapshotDirectoryCount":{},"snapshotFileCount":{},"snapshotLength":{},"snapshotSpaceConsumed":{})",
-        past.directories(), past.files(), past.bytes(), past.bytes_with_replicas());
-  }
-  co_return call.Json(fmt::format(R"({{"{}":{{{},"quota":{},"spaceConsumed":{},"spaceQuota":{},"typeQuota":{{}}}}}})",
-                                  kSummary ? "ContentSummary" : "QuotaUsage", counts, usage.name_quota,
-                                  sum.bytes_with_replicas(), usage.space_quota));
+  Json json = kSummary ? SummaryCountsJson(usage) : Json{{"fileAndDirectoryCount", sum.directories() + sum.files()}};
+  json["quota"] = usage.name_quota;
+  json["spaceConsumed"] = sum.bytes_with_replicas();
+  json["spaceQuota"] = usage.space_quota;
+  json["typeQuota"] = Json::object();
+  co_return call.Answer({{kSummary ? "ContentSummary" : "QuotaUsage", std::move(json)}});
 }
 
 Task<Status> SetQuotaOp(WebCall& call) {
@@ -92,12 +102,7 @@ Task<Status> SetQuotaOp(WebCall& call) {
 // As getfattr writes values: "text", 0x and hex digits, or 0s and base64.
 std::string EncodedXattr(const std::string& value, std::string_view encoding) {
   if (encoding == "hex") return "0x" + BytesToHex(value);
-  if (encoding != "base64") return '"' + value + '"';
-  std::string text((value.size() + 2) / 3 * 4 + 1, '\0');
-  text.resize(static_cast<size_t>(EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                                  reinterpret_cast<const unsigned char*>(value.data()),
-                                                  static_cast<int>(value.size()))));
-  return "0s" + text;
+  return encoding == "base64" ? "0s" + ToBase64(value) : '"' + value + '"';
 }
 
 Result<std::string> DecodedXattr(const std::string& text) {
@@ -105,21 +110,9 @@ Result<std::string> DecodedXattr(const std::string& text) {
   const std::string prefix = Lowered(text.substr(0, 2));
   if (prefix != "0x" && prefix != "0s") return text;
   const std::string digits = text.substr(2);
-  const auto bad = [&] {
-    return Fail(Code::kInvalidArgument, "the attribute's value is not what its " + prefix + " says");
-  };
-  if (prefix == "0x") {
-    if (auto bytes = BytesFromHex(digits)) return std::move(*bytes);
-    return bad();
-  }
-  std::string value(digits.size(), '\0');
-  const int size =
-      EVP_DecodeBlock(reinterpret_cast<unsigned char*>(value.data()),
-                      reinterpret_cast<const unsigned char*>(digits.data()), static_cast<int>(digits.size()));
-  const int padding = digits.ends_with("==") ? 2 : digits.ends_with('=') ? 1 : 0;
-  if (size < padding) return bad();
-  value.resize(static_cast<size_t>(size - padding));
-  return value;
+  auto bytes = prefix == "0x" ? BytesFromHex(digits) : FromBase64(TrimSpace(digits));
+  if (!bytes) return Fail(Code::kInvalidArgument, "the attribute's value is not what its " + prefix + " says");
+  return std::move(*bytes);
 }
 
 Task<Status> GetXattrsOp(WebCall& call) {
@@ -129,21 +122,20 @@ Task<Status> GetXattrsOp(WebCall& call) {
   }
   proto::XattrResponse found;
   PICKET_CO_TRY(co_await GetXattrs(call.actor, call.url.All("xattr.name"), &found));
-  std::vector<std::string> items;
+  Json items = Json::array();
   for (const proto::Xattr& xattr : found.xattrs()) {
-    items.push_back(fmt::format(R"({{"name":{},"value":{}}})", JsonString(xattr.name()),
-                                JsonString(EncodedXattr(xattr.value(), encoding))));
+    items.push_back({{"name", xattr.name()}, {"value", EncodedXattr(xattr.value(), encoding)}});
   }
-  co_return call.Json(fmt::format(R"({{"XAttrs":[{}]}})", fmt::join(items, ",")));
+  co_return call.Answer({{"XAttrs", std::move(items)}});
 }
 
 // The names are a JSON array inside a JSON string.
 Task<Status> ListXattrsOp(WebCall& call) {
   proto::XattrResponse found;
   PICKET_CO_TRY(co_await GetXattrs(call.actor, {}, &found));
-  std::vector<std::string> names;
-  for (const proto::Xattr& xattr : found.xattrs()) names.push_back(JsonString(xattr.name()));
-  co_return call.Json(fmt::format(R"({{"XAttrNames":{}}})", JsonString(fmt::format("[{}]", fmt::join(names, ",")))));
+  Json names = Json::array();
+  for (const proto::Xattr& xattr : found.xattrs()) names.push_back(xattr.name());
+  co_return call.Answer({{"XAttrNames", JsonText(std::move(names))}});
 }
 
 Task<Status> SetXattrOp(WebCall& call) {

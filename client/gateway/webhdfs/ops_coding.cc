@@ -1,9 +1,6 @@
 // The WebHDFS operations on erasure coding policies.
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "client/gateway/hadoop/coding.h"
 #include "client/gateway/webhdfs/web_call.h"
@@ -11,18 +8,21 @@
 namespace picket::gateway {
 namespace {
 
-std::string CodingPolicyJson(const HadoopCodingPolicy& policy) {
-  const std::string schema = fmt::format(R"("codecName":"{}","numDataUnits":{},"numParityUnits":{})", policy.codec,
-                                         policy.code.data, policy.code.parity);
-  return fmt::format(R"({{"name":"{}","schema":{{{},"extraOptions":{{}}}},"cellSize":{},"id":{},{},)"
-                     R"("replicationPolicy":false,"systemPolicy":true}})",
-                     policy.name, schema, kHadoopCellBytes, policy.id, schema);
+Json CodingPolicyJson(const HadoopCodingPolicy& policy) {
+  const Json schema = {
+      {"codecName", policy.codec}, {"numDataUnits", policy.code.data}, {"numParityUnits", policy.code.parity}};
+  Json json = {{"name", policy.name}, {"schema", schema}, {"cellSize", kHadoopCellBytes}, {"id", policy.id}};
+  json["schema"]["extraOptions"] = Json::object();
+  json.update(schema);
+  json["replicationPolicy"] = false;
+  json["systemPolicy"] = true;
+  return json;
 }
 
 Task<Status> GetCodingPolicyOp(WebCall& call) {
   const auto policy = co_await GetHadoopPolicy(call.actor);
   if (!policy) co_return Fail(policy.error());
-  co_return call.Json(*policy == nullptr ? "null" : CodingPolicyJson(**policy));
+  co_return call.Answer(*policy == nullptr ? Json() : CodingPolicyJson(**policy));
 }
 
 Task<Status> SetCodingPolicyOp(WebCall& call) {
@@ -41,21 +41,21 @@ Task<Status> EnableCodingPolicyOp(WebCall& call) {
 }
 
 Task<Status> CodingPoliciesOp(WebCall& call) {
-  std::vector<std::string> all;
-  all.reserve(kHadoopCodingPolicies.size());
+  Json all = Json::array();
   for (const HadoopCodingPolicy& policy : kHadoopCodingPolicies) {
-    all.push_back(fmt::format(R"({{"policy":{},"state":"ENABLED","enabled":true,"disabled":false,"removed":false}})",
-                              CodingPolicyJson(policy)));
+    all.push_back({{"policy", CodingPolicyJson(policy)},
+                   {"state", "ENABLED"},
+                   {"enabled", true},
+                   {"disabled", false},
+                   {"removed", false}});
   }
-  co_return call.Json(
-      fmt::format(R"({{"ErasureCodingPolicies":{{"ErasureCodingPolicyInfo":[{}]}}}})", fmt::join(all, ",")));
+  co_return call.Answer({{"ErasureCodingPolicies", {{"ErasureCodingPolicyInfo", std::move(all)}}}});
 }
 
 Task<Status> CodecsOp(WebCall& call) {
-  std::vector<std::string> all;
-  all.reserve(kHadoopCodecs.size());
-  for (const std::string_view codec : kHadoopCodecs) all.push_back(fmt::format(R"("{}":"{}")", codec, kHadoopCoder));
-  co_return call.Json(fmt::format(R"({{"ErasureCodingCodecs":{{{}}}}})", fmt::join(all, ",")));
+  Json all = Json::object();
+  for (const std::string_view codec : kHadoopCodecs) all[std::string(codec)] = kHadoopCoder;
+  co_return call.Answer({{"ErasureCodingCodecs", std::move(all)}});
 }
 
 }  // namespace

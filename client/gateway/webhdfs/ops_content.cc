@@ -10,9 +10,9 @@
 #include "client/gateway/hadoop/operations.h"
 #include "client/gateway/http/byte_range.h"
 #include "client/gateway/http/client_origin.h"
-#include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 #include "client/gateway/webhdfs/web_credential.h"
+#include "common/base/hex.h"
 
 namespace picket::gateway {
 namespace {
@@ -55,7 +55,7 @@ Task<Status> Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) 
         "replication", "blocksize", "length", "offset"}) {
     add(name, call.url.Text(name));
   }
-  if (as_json) co_return call.Json(fmt::format(R"({{"Location":{}}})", JsonString(location)));
+  if (as_json) co_return call.Answer({{"Location", location}});
   call.http.AddHeader("Location", location);
   call.http.Respond(307, kBytesType, "");
   co_return Status();
@@ -190,11 +190,9 @@ Task<Status> ChecksumOp(WebCall& call) {
   // HDFS leaves both numbers at 0 where they make no difference.
   const uint32_t unit = file->length > 0 ? kCrcUnit : 0;
   const uint64_t units = file->length > size ? size / kCrcUnit : 0;
-  co_return call.Json(
-      fmt::format(R"({{"FileChecksum":{{"algorithm":"MD5-of-{}MD5-of-{}{}","bytes":"{:08x}{:016x}{:02x}",)"
-                  R"("length":28}}}})",
-                  units, unit, unit > 0 ? "CRC32C" : "CRC32", unit, units,
-                  fmt::join(std::vector<uint8_t>(md5->begin(), md5->end()), "")));
+  const std::string algorithm = fmt::format("MD5-of-{}MD5-of-{}{}", units, unit, unit > 0 ? "CRC32C" : "CRC32");
+  const std::string bytes = fmt::format("{:08x}{:016x}{}", unit, units, BytesToHex(*md5));
+  co_return call.Answer({{"FileChecksum", {{"algorithm", algorithm}, {"bytes", bytes}, {"length", 28}}}});
 }
 
 // Refuses a body that is not simply the bytes to store. RFC 9110 §14.5 requires 400 for a partial PUT.

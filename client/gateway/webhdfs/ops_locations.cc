@@ -1,9 +1,10 @@
 // The WebHDFS operations that say where a file's blocks are.
-#include <fmt/format.h>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "client/gateway/hadoop/file_blocks.h"
 #include "client/gateway/hadoop/operations.h"
-#include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 
 namespace picket::gateway {
@@ -26,60 +27,78 @@ std::string DataAddress(const DataNode& node) {
   return Endpoint(node.gateway->ip(), static_cast<uint16_t>(node.gateway->data_port())).ToString();
 }
 
-std::string StorageTypesJson(size_t nodes) {
-  return fmt::format("[{}]", fmt::join(std::vector<std::string_view>(nodes, R"("DISK")"), ","));
+Json StorageTypesJson(size_t nodes) { return std::vector<std::string>(nodes, "DISK"); }
+
+Json BlockLocationJson(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
+  std::vector<std::string> hosts, names, places;
+  for (const DataNode& node : NodesOf(actor, blocks, index)) {
+    hosts.push_back(node.gateway->host());
+    names.push_back(DataAddress(node));
+    places.push_back(RackPath(node.gateway->rack()) + "/" + DataAddress(node));
+  }
+  return {{"cachedHosts", Json::array()},
+          {"corrupt", false},
+          {"hosts", hosts},
+          {"length", blocks.LengthOf(index)},
+          {"names", names},
+          {"offset", blocks.OffsetOf(index)},
+          {"storageTypes", StorageTypesJson(hosts.size())},
+          {"topologyPaths", places}};
 }
 
 Task<Status> BlockLocationsOp(WebCall& call) {
   FileBlocks blocks;
   PICKET_CO_TRY(co_await LocateRange(call, &blocks));
-  std::vector<std::string> items;
-  for (uint64_t index = blocks.first; index < blocks.end; ++index) {
-    std::vector<std::string> hosts, names, places;
-    for (const DataNode& node : NodesOf(call.actor, blocks, index)) {
-      hosts.push_back(JsonString(node.gateway->host()));
-      names.push_back(JsonString(DataAddress(node)));
-      places.push_back(JsonString(RackPath(node.gateway->rack()) + "/" + DataAddress(node)));
-    }
-    items.push_back(
-        fmt::format(R"({{"cachedHosts":[],"corrupt":false,"hosts":[{}],"length":{},"names":[{}],"offset":{},)"
-                    R"("storageTypes":{},"topologyPaths":[{}]}})",
-                    fmt::join(hosts, ","), blocks.LengthOf(index), fmt::join(names, ","), blocks.OffsetOf(index),
-                    StorageTypesJson(hosts.size()), fmt::join(places, ",")));
-  }
-  co_return call.Json(fmt::format(R"({{"BlockLocations":{{"BlockLocation":[{}]}}}})", fmt::join(items, ",")));
+  Json items = Json::array();
+  for (uint64_t index = blocks.first; index < blocks.end; ++index)
+    items.push_back(BlockLocationJson(call.actor, blocks, index));
+  co_return call.Answer({{"BlockLocations", {{"BlockLocation", std::move(items)}}}});
+}
+
+Json DataNodeJson(const DataNode& node) {
+  const proto::GatewayInfo& gateway = *node.gateway;
+  return {{"adminState", "NORMAL"},
+          {"hostName", gateway.host()},
+          {"infoPort", gateway.http_port()},
+          {"ipAddr", gateway.ip()},
+          {"ipcPort", gateway.rpc_port()},
+          {"name", DataAddress(node)},
+          {"networkLocation", RackPath(gateway.rack())},
+          {"storageID", node.Uuid()},
+          {"xferPort", gateway.data_port()}};
 }
 
 // WebHDFS clients never read a block by its name, so it has no real pool and an empty token.
-std::string LocatedBlockJson(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
-  std::vector<std::string> nodes;
-  for (const DataNode& node : NodesOf(actor, blocks, index)) {
-    const proto::GatewayInfo& gateway = *node.gateway;
-    nodes.push_back(fmt::format(R"({{"adminState":"NORMAL","hostName":{},"infoPort":{},"ipAddr":{},"ipcPort":{},)"
-                                R"("name":{},"networkLocation":{},"storageID":{},"xferPort":{}}})",
-                                JsonString(gateway.host()), gateway.http_port(), JsonString(gateway.ip()),
-                                gateway.rpc_port(), JsonString(DataAddress(node)), JsonString(RackPath(gateway.rack())),
-                                JsonString(node.Uuid()), gateway.data_port()));
-  }
-  return fmt::format(R"({{"block":{{"blockId":{0},"blockPoolId":"picket","generationStamp":1,"numBytes":{1}}},)"
-                     R"("blockToken":{{"urlString":"AAAAAA"}},"cachedLocations":[],"isCorrupt":false,)"
-                     R"("locations":[{2}],"startOffset":{0},"storageTypes":{3}}})",
-                     blocks.OffsetOf(index), blocks.LengthOf(index), fmt::join(nodes, ","),
-                     StorageTypesJson(nodes.size()));
+Json LocatedBlockJson(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
+  Json nodes = Json::array();
+  for (const DataNode& node : NodesOf(actor, blocks, index)) nodes.push_back(DataNodeJson(node));
+  const size_t count = nodes.size();
+  const uint64_t offset = blocks.OffsetOf(index);
+  return {
+      {"block",
+       {{"blockId", offset}, {"blockPoolId", "picket"}, {"generationStamp", 1}, {"numBytes", blocks.LengthOf(index)}}},
+      {"blockToken", {{"urlString", "AAAAAA"}}},
+      {"cachedLocations", Json::array()},
+      {"isCorrupt", false},
+      {"locations", std::move(nodes)},
+      {"startOffset", offset},
+      {"storageTypes", StorageTypesJson(count)}};
 }
 
 // The form that Hadoop up to 3.3 asks for.
 Task<Status> LocatedBlocksOp(WebCall& call) {
   FileBlocks blocks;
   PICKET_CO_TRY(co_await LocateRange(call, &blocks));
-  std::vector<std::string> items;
+  Json items = Json::array();
   for (uint64_t index = blocks.first; index < blocks.end; ++index)
     items.push_back(LocatedBlockJson(call.actor, blocks, index));
-  const std::string last = blocks.count == 0 ? "null" : LocatedBlockJson(call.actor, blocks, blocks.count - 1);
-  co_return call.Json(
-      fmt::format(R"({{"LocatedBlocks":{{"fileLength":{},"isLastBlockComplete":{},"isUnderConstruction":{},)"
-                  R"("lastLocatedBlock":{},"locatedBlocks":[{}]}}}})",
-                  blocks.status.length(), !blocks.last_open, blocks.status.open(), last, fmt::join(items, ",")));
+  Json last = blocks.count == 0 ? Json() : LocatedBlockJson(call.actor, blocks, blocks.count - 1);
+  co_return call.Answer({{"LocatedBlocks",
+                          {{"fileLength", blocks.status.length()},
+                           {"isLastBlockComplete", !blocks.last_open},
+                           {"isUnderConstruction", blocks.status.open()},
+                           {"lastLocatedBlock", std::move(last)},
+                           {"locatedBlocks", std::move(items)}}}});
 }
 
 }  // namespace

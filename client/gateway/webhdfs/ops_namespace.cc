@@ -1,5 +1,7 @@
 // The WebHDFS operations on names, and those about the cluster.
-#include <fmt/format.h>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "client/gateway/hadoop/checksums.h"
 #include "client/gateway/hadoop/operations.h"
@@ -10,16 +12,21 @@ namespace picket::gateway {
 namespace {
 
 Status AnswerBoolean(const WebCall& call, const Result<bool>& result) {
-  return result ? call.Json(fmt::format(R"({{"boolean":{}}})", *result)) : Fail(result.error());
+  return result ? call.Answer({{"boolean", *result}}) : Fail(result.error());
 }
 
-std::string EntriesJson(const proto::ListResponse& page) {
-  std::string entries;
-  for (const proto::FileStatus& status : page.entries()) {
-    if (!entries.empty()) entries += ",\n";
-    entries += StatusJson(status, page.is_file() ? std::string_view() : status.name());
+Json EntryJson(const proto::ListResponse& page, const proto::FileStatus& entry) {
+  return StatusJson(entry, page.is_file() ? std::string_view() : entry.name());
+}
+
+// A part of a JSON array, without brackets.
+std::string EntryLines(const proto::ListResponse& page) {
+  std::string lines;
+  for (const proto::FileStatus& entry : page.entries()) {
+    if (!lines.empty()) lines += ",\n";
+    lines += JsonText(EntryJson(page, entry));
   }
-  return entries;
+  return lines;
 }
 
 Task<Status> GetFileStatusOp(WebCall& call) {
@@ -27,7 +34,7 @@ Task<Status> GetFileStatusOp(WebCall& call) {
   PICKET_CO_TRY(co_await Stat(call.actor, &status));
   if (call.Refused(&status)) co_return Status();
   call.AddETag(status);
-  co_return call.Json(fmt::format(R"({{"FileStatus":{}}})", StatusJson(status, "")));
+  co_return call.Answer({{"FileStatus", StatusJson(status, "")}});
 }
 
 // Page by page, so a directory of any size takes bounded memory.
@@ -36,12 +43,15 @@ Task<Status> ListStatusOp(WebCall& call) {
   const std::string tail = "]}}";
   proto::ListResponse page;
   PICKET_CO_TRY(co_await List(call.actor, "", &page));
-  if (!page.more()) co_return call.Json(head + EntriesJson(page) + tail);
+  if (!page.more()) {
+    call.http.Respond(200, kJsonType, head + EntryLines(page) + tail);
+    co_return Status();
+  }
   call.http.Begin(200, kJsonType, std::nullopt);
-  PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(head + EntriesJson(page))));
+  PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(head + EntryLines(page))));
   while (page.more() && !page.entries().empty() && !call.http.head_only()) {
     PICKET_CO_TRY(co_await List(call.actor, page.entries().rbegin()->name(), &page));
-    if (!page.entries().empty()) PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(",\n" + EntriesJson(page))));
+    if (!page.entries().empty()) PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(",\n" + EntryLines(page))));
   }
   PICKET_CO_TRY(co_await call.http.Send(Buffer::Copy(tail)));
   call.http.End();
@@ -51,9 +61,11 @@ Task<Status> ListStatusOp(WebCall& call) {
 Task<Status> ListBatchOp(WebCall& call) {
   proto::ListResponse page;
   PICKET_CO_TRY(co_await List(call.actor, call.url.Text("startafter"), &page));
-  co_return call.Json(fmt::format(
-      R"({{"DirectoryListing":{{"partialListing":{{"FileStatuses":{{"FileStatus":[{}]}}}},"remainingEntries":{}}}}})",
-      EntriesJson(page), page.more() ? 1 : 0));
+  Json entries = Json::array();
+  for (const proto::FileStatus& entry : page.entries()) entries.push_back(EntryJson(page, entry));
+  Json listing = {{"FileStatuses", {{"FileStatus", std::move(entries)}}}};
+  co_return call.Answer(
+      {{"DirectoryListing", {{"partialListing", std::move(listing)}, {"remainingEntries", page.more() ? 1 : 0}}}});
 }
 
 Task<Status> MkdirsOp(WebCall& call) {
@@ -74,7 +86,7 @@ Task<Status> CreateSymlinkOp(WebCall& call) {
 Task<Status> GetLinkTargetOp(WebCall& call) {
   std::string target;
   PICKET_CO_TRY(co_await GetLinkTarget(call.actor, &target));
-  co_return call.Json(fmt::format(R"({{"Path":{}}})", JsonString(target)));
+  co_return call.Answer({{"Path", target}});
 }
 
 Task<Status> RenameOp(WebCall& call) {
@@ -127,27 +139,29 @@ Task<Status> SetReplicationOp(WebCall& call) {
 // Hadoop's own trash is a directory into which the client renames; Picket's takes no renames.
 template <bool kTrash>
 Task<Status> HomeOp(WebCall& call) {
-  co_return call.Json(
-      fmt::format(R"({{"Path":{}}})", JsonString("/user/" + call.actor.user() + (kTrash ? "/.Trash" : ""))));
+  co_return call.Answer({{"Path", "/user/" + call.actor.user() + (kTrash ? "/.Trash" : "")}});
 }
 
 // Adds the user's trash directory, if it exists and the caller may see it.
-Task<Status> AddTrashRoot(Actor& actor, std::string user, std::vector<std::string>* roots) {
+Task<Status> AddTrashRoot(Actor& actor, std::string user, Json* roots) {
   PICKET_CO_TRY(actor.About("/user/" + user + "/.Trash"));
   proto::FileStatus status;
   const Status found = co_await Stat(actor, &status);
   if (!found) co_return IsAbsent(found.error()) || found.error().code == Code::kPermissionDenied ? Status() : found;
   if (status.type() != proto::DIRECTORY) co_return Status();
-  roots->push_back(fmt::format(R"({{"group":{},"isdir":true,"length":0,"modification_time":{},"owner":{},"path":{}}})",
-                               JsonString(ShownName(status.group())), MillisOf(status),
-                               JsonString(ShownName(status.owner())), JsonString(actor.path)));
+  roots->push_back({{"group", ShownName(status.group())},
+                    {"isdir", true},
+                    {"length", 0},
+                    {"modification_time", MillisOf(status)},
+                    {"owner", ShownName(status.owner())},
+                    {"path", actor.path}});
   co_return Status();
 }
 
 Task<Status> TrashRootsOp(WebCall& call) {
   const bool all_users = call.url.Boolean("allusers", false);
   PICKET_CO_TRY(call.url.problem());
-  std::vector<std::string> roots;
+  Json roots = Json::array();
   if (!all_users) PICKET_CO_TRY(co_await AddTrashRoot(call.actor, call.actor.user(), &roots));
   proto::ListResponse homes;
   for (bool more = all_users; more; more = homes.more() && !homes.entries().empty()) {
@@ -160,26 +174,31 @@ Task<Status> TrashRootsOp(WebCall& call) {
       PICKET_CO_TRY(co_await AddTrashRoot(call.actor, home.name(), &roots));
     }
   }
-  co_return call.Json(fmt::format(R"({{"Paths":[{}]}})", fmt::join(roots, ",")));
+  co_return call.Answer({{"Paths", std::move(roots)}});
 }
 
 Task<Status> ServerDefaultsOp(WebCall& call) {
   proto::GatewaysResponse cluster;
   PICKET_CO_TRY(co_await AsStatus(call.actor.fs.Gateways(/*defaults_only=*/true), &cluster));
-  co_return call.Json(fmt::format(
-      R"({{"FsServerDefaults":{{"blockSize":{},"bytesPerChecksum":{},"checksumType":{},"defaultStoragePolicyId":{},)"
-      R"("encryptDataTransfer":false,"fileBufferSize":{},"keyProviderUri":"","replication":{},"trashInterval":0,)"
-      R"("writePacketSize":{}}}}})",
-      cluster.default_chunk_size(), kCrcUnit, static_cast<uint32_t>(CrcType::kCrc32c), kHotPolicyId, kFileBufferBytes,
-      cluster.default_replication(), kWritePacketBytes));
+  co_return call.Answer({{"FsServerDefaults",
+                          {{"blockSize", cluster.default_chunk_size()},
+                           {"bytesPerChecksum", kCrcUnit},
+                           {"checksumType", static_cast<uint32_t>(CrcType::kCrc32c)},
+                           {"defaultStoragePolicyId", kHotPolicyId},
+                           {"encryptDataTransfer", false},
+                           {"fileBufferSize", kFileBufferBytes},
+                           {"keyProviderUri", ""},
+                           {"replication", cluster.default_replication()},
+                           {"trashInterval", 0},
+                           {"writePacketSize", kWritePacketBytes}}}});
 }
 
 Task<Status> FsStatusOp(WebCall& call) {
   const auto report = co_await call.actor.fs.ReportServers();
   if (!report) co_return Fail(report.error());
   const Capacity capacity = CapacityOf(*report);
-  co_return call.Json(fmt::format(R"({{"FsStatus":{{"capacity":{},"remaining":{},"used":{}}}}})", capacity.total,
-                                  capacity.remaining, capacity.used));
+  co_return call.Answer(
+      {{"FsStatus", {{"capacity", capacity.total}, {"remaining", capacity.remaining}, {"used", capacity.used}}}});
 }
 
 }  // namespace

@@ -1,6 +1,4 @@
 // The WebHDFS operations that take, list, compare, rename and delete snapshots.
-#include <fmt/format.h>
-
 #include <array>
 
 #include "client/core/snapshot_calls.h"
@@ -11,42 +9,46 @@
 namespace picket::gateway {
 namespace {
 
-std::string TargetMember(const std::string& target) {
-  return target.empty() ? "" : R"(,"targetPath":)" + JsonString(target);
-}
-
-std::string SnapshotJson(const proto::SnapshotChange& change) {
+Json SnapshotJson(const proto::SnapshotChange& change) {
   static constexpr std::array kTypes = {"MODIFY", "CREATE", "DELETE", "RENAME"};
-  return fmt::format(R"({{"sourcePath":{}{},"type":"{}"}})", JsonString(change.path()), TargetMember(change.target()),
-                     kTypes.at(change.kind()));
+  Json json = {{"sourcePath", change.path()}};
+  if (!change.target().empty()) json["targetPath"] = change.target();
+  json["type"] = kTypes.at(change.kind());
+  return json;
 }
 
-std::string SnapshotJson(const SnapshotDiffListing::Entry& entry) {
-  return fmt::format(R"({{"dirId":{},"fileId":{},"isReference":{},"sourcePath":{}{}}})", entry.directory_id,
-                     entry.file_id, entry.reference, JsonString(entry.path), TargetMember(entry.target));
+Json SnapshotJson(const SnapshotDiffListing::Entry& entry) {
+  Json json = {{"dirId", entry.directory_id},
+               {"fileId", entry.file_id},
+               {"isReference", entry.reference},
+               {"sourcePath", entry.path}};
+  if (!entry.target.empty()) json["targetPath"] = entry.target;
+  return json;
 }
 
-std::string SnapshotJson(const proto::SnapshotInfo& snapshot) {
-  return fmt::format(R"({{"deletionStatus":"ACTIVE","dirStatus":{},"fullPath":{},"snapshotID":{}}})",
-                     StatusJson(snapshot.status(), snapshot.name()), JsonString(snapshot.content()),
-                     SnapshotIdOf(snapshot));
+Json SnapshotJson(const proto::SnapshotInfo& snapshot) {
+  return {{"deletionStatus", "ACTIVE"},
+          {"dirStatus", StatusJson(snapshot.status(), snapshot.name())},
+          {"fullPath", snapshot.content()},
+          {"snapshotID", SnapshotIdOf(snapshot)}};
 }
 
-std::string SnapshotJson(const proto::SnapshottableDirectory& directory) {
-  return fmt::format(R"({{"dirStatus":{},"parentFullPath":{},"snapshotNumber":{},"snapshotQuota":{}}})",
-                     StatusJson(directory.status(), directory.status().name()), JsonString(ParentPathOf(directory)),
-                     directory.snapshots(), kSnapshotQuota);
+Json SnapshotJson(const proto::SnapshottableDirectory& directory) {
+  return {{"dirStatus", StatusJson(directory.status(), directory.status().name())},
+          {"parentFullPath", ParentPathOf(directory)},
+          {"snapshotNumber", directory.snapshots()},
+          {"snapshotQuota", kSnapshotQuota}};
 }
 
-std::string SnapshotArray(const auto& items) {
-  std::string text;
-  for (const auto& item : items) text += (text.empty() ? "" : ",") + SnapshotJson(item);
-  return "[" + text + "]";
+Json SnapshotArray(const auto& items) {
+  Json array = Json::array();
+  for (const auto& item : items) array.push_back(SnapshotJson(item));
+  return array;
 }
 
 Task<Status> CreateSnapshotOp(WebCall& call) {
   const auto path = co_await CreateSnapshot(call.actor, call.url.Text("snapshotname"));
-  co_return path ? call.Json(fmt::format(R"({{"Path":{}}})", JsonString(*path))) : Fail(path.error());
+  co_return path ? call.Answer({{"Path", *path}}) : Fail(path.error());
 }
 
 Task<Status> DeleteSnapshotOp(WebCall& call) {
@@ -72,31 +74,36 @@ Task<Status> SnapshotDiffOp(WebCall& call) {
   const std::string to = call.url.Text("snapshotname");
   const auto changes = co_await WholeSnapshotDiff(call.actor, from, to);
   if (!changes) co_return Fail(changes.error());
-  co_return call.Json(
-      fmt::format(R"({{"SnapshotDiffReport":{{"diffList":{},"fromSnapshot":{},"snapshotRoot":{},"toSnapshot":{}}}}})",
-                  SnapshotArray(*changes), JsonString(from), JsonString(call.actor.request.path), JsonString(to)));
+  co_return call.Answer({{"SnapshotDiffReport",
+                          {{"diffList", SnapshotArray(*changes)},
+                           {"fromSnapshot", from},
+                           {"snapshotRoot", call.actor.request.path},
+                           {"toSnapshot", to}}}});
 }
 
 Task<Status> SnapshotDiffPageOp(WebCall& call) {
   const auto page = co_await ListSnapshotDiff(call.actor, call.url.Text("oldsnapshotname"),
                                               call.url.Text("snapshotname"), call.url.Text("snapshotdiffstartpath"));
   if (!page) co_return Fail(page.error());
-  co_return call.Json(fmt::format(R"({{"SnapshotDiffReportListing":{{"createList":{},"deleteList":{},)"
-                                  R"("isFromEarlier":{},"lastIndex":-1,"lastPath":{},"modifyList":{}}}}})",
-                                  SnapshotArray(page->created), SnapshotArray(page->deleted), page->from_is_earlier,
-                                  JsonString(page->cursor), SnapshotArray(page->modified)));
+  co_return call.Answer({{"SnapshotDiffReportListing",
+                          {{"createList", SnapshotArray(page->created)},
+                           {"deleteList", SnapshotArray(page->deleted)},
+                           {"isFromEarlier", page->from_is_earlier},
+                           {"lastIndex", -1},
+                           {"lastPath", page->cursor},
+                           {"modifyList", SnapshotArray(page->modified)}}}});
 }
 
 Task<Status> SnapshotsOp(WebCall& call) {
   const auto found = co_await snapshots::ListOwn(call.actor.fs, call.actor.path);
   if (!found) co_return Fail(found.error());
-  co_return call.Json(fmt::format(R"({{"SnapshotList":{}}})", SnapshotArray(found->snapshots())));
+  co_return call.Answer({{"SnapshotList", SnapshotArray(found->snapshots())}});
 }
 
 Task<Status> SnapshottableOp(WebCall& call) {
   const auto found = co_await snapshots::ListDirectories(call.actor.fs);
   if (!found) co_return Fail(found.error());
-  co_return call.Json(fmt::format(R"({{"SnapshottableDirectoryList":{}}})", SnapshotArray(found->directories())));
+  co_return call.Answer({{"SnapshottableDirectoryList", SnapshotArray(found->directories())}});
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "client/core/delegation.h"
+#include "client/gateway/auth/authenticator.h"
 #include "client/gateway/webhdfs/web_call.h"
 #include "common/obs/log.h"
 
@@ -12,16 +13,16 @@ constexpr size_t kMaxTokenLabelBytes = 300;  // a host name and a port fit
 
 Task<Result<HadoopToken>> IssueWebToken(WebCall& call) {
   Result<std::string> renewer = call.actor.user();
-  if (call.url.Has("renewer")) renewer = call.actor.context.options.auth_to_local.UserOf(call.url.Text("renewer"));
+  if (call.url.Has("renewer")) renewer = call.actor.context.authenticator->UserOf(call.url.Text("renewer"));
   if (!renewer) co_return Fail(renewer.error());
   PICKET_CO_TRY(CheckText("the renewer", *renewer));
   co_return co_await IssueDelegationToken(&call.actor.fs, *renewer);
 }
 
 Task<Status> GetTokenOp(WebCall& call) {
-  constexpr char kNoToken[] = R"({"Token":null})";  // as HDFS answers without Kerberos
+  const Json no_token = {{"Token", nullptr}};  // as HDFS answers without Kerberos
   const Context& context = call.actor.context;
-  if (!context.options.secure()) co_return call.Json(kNoToken);
+  if (!context.options.secure()) co_return call.Answer(no_token);
   const proto::GatewayInfo& self = context.roster.self();
   std::string kind = call.url.Text("kind", kWebHdfsTokenKind);
   std::string service =
@@ -36,13 +37,13 @@ Task<Status> GetTokenOp(WebCall& call) {
   if (!token && by_certificate && !IsRetryable(token.error().code)) {
     PICKET_LOG(context.env, kInfo, "user '{}' gets no delegation token: {}", call.actor.user(),
                token.error().ToString());
-    co_return call.Json(kNoToken);
+    co_return call.Answer(no_token);
   }
   if (!token) co_return Fail(token.error());
   token->kind = std::move(kind);
   token->service = std::move(service);
   call.http.AddHeader("Cache-Control", "no-store");
-  co_return call.Json(fmt::format(R"({{"Token":{{"urlString":"{}"}}}})", EncodeTokenUrl(*token)));
+  co_return call.Answer({{"Token", {{"urlString", EncodeTokenUrl(*token)}}}});
 }
 
 Result<HadoopToken> TokenParameter(WebCall& call) {
@@ -59,7 +60,7 @@ Task<Status> RenewTokenOp(WebCall& call) {
   if (!token) co_return Fail(token.error());
   const auto expires_ms = co_await RenewDelegationToken(&call.actor.fs, token->identifier);
   if (!expires_ms) co_return Fail(expires_ms.error());
-  co_return call.Json(fmt::format(R"({{"long":{}}})", *expires_ms));
+  co_return call.Answer({{"long", *expires_ms}});
 }
 
 Task<Status> CancelTokenOp(WebCall& call) {

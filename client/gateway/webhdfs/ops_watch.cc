@@ -1,9 +1,7 @@
 // op=WATCH: a long poll for changes of the namespace. WebHDFS has no such operation.
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <utility>
 
-#include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 #include "proto/watch.pb.h"
 
@@ -12,15 +10,18 @@ namespace {
 
 constexpr int64_t kLongestWatchSeconds = 10;  // the master's limit
 
-std::string WatchEventJson(const proto::WatchEvent& event) {
+Json WatchEventJson(const proto::WatchEvent& event) {
   using Event = proto::WatchEvent;
-  return fmt::format(
-      R"({{"kind":"{}","path":{}{},"type":"{}","fileId":{},"length":{},"overwrite":{},"time":{},"revision":{},"cursor":{}}})",
-      Lowered(Event::Kind_Name(event.kind())), JsonString(event.path()),
-      event.kind() == Event::RENAME ? R"(,"to":)" + JsonString(event.to()) : "",
-      (event.flags() & Event::IS_DIRECTORY) != 0 ? "DIRECTORY" : "FILE", event.inode(), event.length(),
-      (event.flags() & Event::OVERWRITE) != 0, event.time_ns() / 1'000'000, event.revision(),
-      JsonString(event.cursor()));
+  Json json = {{"kind", Lowered(Event::Kind_Name(event.kind()))}, {"path", event.path()}};
+  if (event.kind() == Event::RENAME) json["to"] = event.to();
+  json["type"] = (event.flags() & Event::IS_DIRECTORY) != 0 ? "DIRECTORY" : "FILE";
+  json["fileId"] = event.inode();
+  json["length"] = event.length();
+  json["overwrite"] = (event.flags() & Event::OVERWRITE) != 0;
+  json["time"] = event.time_ns() / 1'000'000;
+  json["revision"] = event.revision();
+  json["cursor"] = event.cursor();
+  return json;
 }
 
 Task<Status> WatchOp(WebCall& call) {
@@ -39,15 +40,14 @@ Task<Status> WatchOp(WebCall& call) {
   proto::WatchResponse page;
   const Status asked = co_await AsStatus(call.actor.fs.Watch(request), &page);
   if (!asked && (asked.error().code == Code::kCompacted || asked.error().code == Code::kHistoryLost)) {
-    const std::string code = fmt::format(R"(,"code":"{}")", CodeName(asked.error().code));
-    call.Refuse(410, asked.error(), code);
+    call.Refuse(410, asked.error(), {{"code", CodeName(asked.error().code)}});
   }
   if (!asked) co_return call.http.begun() ? Status() : asked;
-  std::string events;
-  for (const proto::WatchEvent& event : page.events()) events += (events.empty() ? "" : ",\n") + WatchEventJson(event);
+  Json events = Json::array();
+  for (const proto::WatchEvent& event : page.events()) events.push_back(WatchEventJson(event));
   call.http.AddHeader("Cache-Control", "no-store");
-  co_return call.Json(fmt::format(R"({{"events":[{}],"cursor":{},"more":{}}})", events, JsonString(page.cursor()),
-                                  page.revision() < page.newest_revision()));
+  co_return call.Answer(
+      {{"events", std::move(events)}, {"cursor", page.cursor()}, {"more", page.revision() < page.newest_revision()}});
 }
 
 }  // namespace

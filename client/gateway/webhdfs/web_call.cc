@@ -123,13 +123,13 @@ bool WebCall::Refused(const proto::FileStatus* present) const {
   const Error error =
       Error(Code::kConflict, fmt::format("the condition does not hold: '{}' {}", SubjectPath(*this), state))
           .WithNextStep("read it again, and repeat the change on what is there now");
-  Refuse(status, error, fmt::format(R"(,"resourceVersion":"{}")", version));
+  Refuse(status, error, {{"resourceVersion", std::to_string(version)}});
   return true;
 }
 
-void WebCall::Refuse(unsigned status, const Error& error, std::string_view more) const {
+void WebCall::Refuse(unsigned status, const Error& error, const Json& more) const {
   actor.context.refusals.Add("webhdfs", actor.request, error);
-  http.Respond(status, kJsonType, ExceptionJson(ToJava(error), more));
+  RespondWithJson(http, status, ExceptionJson(ToJava(error), more));
 }
 
 void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request) {
@@ -140,10 +140,10 @@ void RespondWithError(Exchange& http, const Error& error, const RequestInfo& req
   const bool bad_request = bad_argument || error.code == Code::kUnsupported;
   const bool no_path = error.code == Code::kNotFound && error.detail != ErrorDetail::kNoXattr;
   const unsigned status = no_path ? 404 : bad_request ? 400 : error.code == Code::kInternal ? 500 : 403;
-  http.Respond(status, kJsonType, ExceptionJson(exception));
+  RespondWithJson(http, status, ExceptionJson(exception));
 }
 
-Task<> ServeWebHdfs(Context& context, Exchange& http, Url url, CallContext caller) {
+Task<> RunWebCall(Context& context, Exchange& http, Url url, CallContext caller) {
   RequestInfo info{.operation = "unsupported", .path = WebPathOf(url)};
   const Status done = co_await Dispatch(context, http, std::move(url), std::move(caller), &info);
   context.counters.Count("webhdfs", info.operation, done.has_value());

@@ -7,11 +7,11 @@
 #include "client/gateway/hadoop/actor.h"
 #include "client/gateway/http/conditions.h"
 #include "client/gateway/http/exchange.h"
+#include "client/gateway/http/json.h"
 #include "client/gateway/http/url.h"
+#include "client/gateway/webhdfs/front_end.h"
 
 namespace picket::gateway {
-
-inline constexpr std::string_view kWebHdfsPrefix = "/webhdfs/v1";
 
 struct WebCall {
   Actor actor;
@@ -19,8 +19,8 @@ struct WebCall {
   Url url;
   WebConditions conditions;
 
-  Status Json(const std::string& body) const {
-    http.Respond(200, kJsonType, body);
+  Status Answer(Json body) const {
+    RespondWithJson(http, 200, std::move(body));
     return {};
   }
   // An empty 200 if it succeeded.
@@ -31,7 +31,7 @@ struct WebCall {
   // Answers 304, 409 or 412 with the present version, and returns true, if the conditions do not hold.
   bool Refused(const proto::FileStatus* present) const;
   // Responds with a status that RespondWithError does not give. `more` is as for ExceptionJson.
-  void Refuse(unsigned status, const Error& error, std::string_view more = {}) const;
+  void Refuse(unsigned status, const Error& error, const Json& more = Json::object()) const;
   void AddETag(const proto::FileStatus& status) const;
 };
 
@@ -54,12 +54,12 @@ void AddCodingOperations(WebOperations* operations);     // ops_coding.cc
 void AddContentOperations(WebOperations* operations);    // ops_content.cc
 void AddLocationOperations(WebOperations* operations);   // ops_locations.cc
 void AddSnapshotOperations(WebOperations* operations);   // ops_snapshots.cc
-void AddTokenOperations(WebOperations* operations);      // auth/ops_tokens.cc
+void AddTokenOperations(WebOperations* operations);      // ops_tokens.cc
 void AddWatchOperations(WebOperations* operations);      // ops_watch.cc
 
-// The path in the file system. REQUIRES, also for ServeWebHdfs: the URL's path begins with kWebHdfsPrefix.
+// The path in the file system. REQUIRES, also for RunWebCall: the URL's path begins with kWebHdfsPrefix.
 std::string WebPathOf(const Url& url);
-Task<> ServeWebHdfs(Context& context, Exchange& http, Url url, CallContext caller);
+Task<> RunWebCall(Context& context, Exchange& http, Url url, CallContext caller);
 // With the status and the exception that WebHDFS has for it. Does nothing if the response has begun.
 void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request = {});
 

@@ -28,7 +28,7 @@ Task<Result<CallContext>> VerifySpnego(Context& context, Exchange& http, const U
   if (!client) co_return Fail(client.error());
   credential->user = client->principal;
   if (!client->reply.empty()) http.AddHeader("WWW-Authenticate", "Negotiate " + ToBase64(client->reply));
-  const auto user = context.options.auth_to_local.UserOf(client->principal);
+  const auto user = context.authenticator->UserOf(client->principal);
   if (!user) co_return Fail(user.error());
   co_return co_await context.authenticator->VerifyUser(*user, url.Text("doas"), credential->method, http.client_ip());
 }
@@ -87,7 +87,7 @@ Task<Result<CallContext>> SecureWebCaller(Context& context, Exchange& http, cons
   if (caller) co_return caller;
   if (credential->method == proto::Caller::SIMPLE && context.options.kerberos != nullptr) {
     http.AddHeader("WWW-Authenticate", "Negotiate");
-    http.Respond(401, kJsonType, ExceptionJson(ToJava(caller.error())));
+    RespondWithJson(http, 401, ExceptionJson(ToJava(caller.error())));
   } else {
     context.authenticator->ReportFailure("webhdfs", http.client_ip(), credential->user, caller.error(),
                                          Lowered(proto::Caller::Authentication_Name(credential->method)));
@@ -101,7 +101,7 @@ void RespondWithRefusal(Exchange& http, const Error& error) {
   const JavaException cause = ToJava(error);
   const std::string message =
       fmt::format("Failed to obtain user group information: {}: {}", cause.class_name, cause.message);
-  http.Respond(403, kJsonType, ExceptionJson({"java.lang.SecurityException", message}));
+  RespondWithJson(http, 403, ExceptionJson({"java.lang.SecurityException", message}));
 }
 
 }  // namespace

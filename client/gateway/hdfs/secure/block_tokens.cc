@@ -1,12 +1,13 @@
 #include "client/gateway/hdfs/secure/block_tokens.h"
 
+#include "client/gateway/hdfs/secure/simple_clients.h"
 #include "common/base/coding.h"
 
 namespace picket::gateway {
 namespace {
 
 Task<Result<BlockAccess>> AccessAsNamed(Context& context, Pool pool, std::string address, uint64_t revision) {
-  auto caller = co_await context.HadoopUser(pool.user);
+  auto caller = co_await HadoopUser(context, pool.user);
   if (!caller) co_return Fail(std::move(caller).error());
   caller->client_address = std::move(address);
   co_return BlockAccess{std::move(pool), std::move(*caller), revision};

@@ -18,7 +18,7 @@ Task<Status> GetTokenCall(Actor& actor, const hadoop::Text& request, hadoop::Tok
   if (!actor.verified) co_return Status();
   PICKET_CO_TRY(CheckText("the renewer", request.value()));
   Result<std::string> renewer;
-  if (!request.value().empty()) renewer = actor.context.options.auth_to_local.UserOf(request.value());
+  if (!request.value().empty()) renewer = actor.context.authenticator->UserOf(request.value());
   if (!renewer) co_return Fail(std::move(renewer).error());
   const auto issued = co_await IssueDelegationToken(&actor.fs, std::move(*renewer));
   if (!issued) co_return Fail(issued.error());

@@ -4,6 +4,7 @@
 
 #include "client/gateway/auth/gssapi_mechanism.h"
 #include "client/gateway/auth/token_mechanism.h"
+#include "client/gateway/hdfs/secure/simple_clients.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 
@@ -60,7 +61,7 @@ hadoop::Sasl RpcLogin::Offer(std::string challenge) const {
   if (const GssAcceptor* kerberos = context_.options.kerberos) {
     add("KERBEROS", "GSSAPI", kerberos->principal().name, kerberos->principal().host);
   }
-  if (context_.admission.CheckHadoopClient(address_)) add("SIMPLE", "", "", "");
+  if (CheckHadoopClient(context_.options, address_)) add("SIMPLE", "", "", "");
   return offer;
 }
 
@@ -113,7 +114,7 @@ Task<Status> RpcLogin::Negotiate(PendingPeer& peer) {
   }
   if (chosen == "SIMPLE") {
     method_ = "simple";
-    co_return context_.admission.CheckHadoopClient(address_);
+    co_return CheckHadoopClient(context_.options, address_);
   }
   co_return Fail(Error(Code::kPermissionDenied, "the client chose an authentication method that was not offered")
                      .WithNextStep("use a token from picket token create; Kerberos needs a keytab at the gateway"));
@@ -128,14 +129,14 @@ Task<Result<VerifiedClient>> RpcLogin::VerifyToken(std::string named_user) {
 }
 
 Task<Result<VerifiedClient>> RpcLogin::VerifyPrincipal(std::string named_user) {
-  const NameRules& rules = context_.options.auth_to_local;
-  const auto user = rules.UserOf(outcome_->name);
+  Authenticator& authenticator = *context_.authenticator;
+  const auto user = authenticator.UserOf(outcome_->name);
   if (!user) co_return Fail(user.error());
   // Go names its own principal without the realm.
   const bool itself = named_user.empty() || (outcome_->clear_requests && outcome_->name.starts_with(named_user + "@"));
-  const auto do_as = itself ? user : rules.UserOf(named_user);
+  const auto do_as = itself ? user : authenticator.UserOf(named_user);
   if (!do_as) co_return Fail(do_as.error());
-  co_return co_await context_.authenticator->Admit(*user, *do_as, proto::Caller::KERBEROS, address_);
+  co_return co_await authenticator.Admit(*user, *do_as, proto::Caller::KERBEROS, address_);
 }
 
 bool RpcLogin::NeedsCheck() const {

@@ -1,0 +1,20 @@
+// What an error message or a log line says about its request. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace picket::gateway {
+
+// A part that is not known is empty.
+struct RequestInfo {
+  std::string_view operation = {};  // the protocol's name for it; a literal
+  std::string user = {};
+  std::string path = {};  // as the client gave it
+  std::string host = {};  // the client's; known if the user is
+
+  // `operations`: in lower case, separated by spaces.
+  bool IsOneOf(std::string_view operations) const;
+};
+
+}  // namespace picket::gateway
