@@ -328,7 +328,9 @@ struct Master::Parts {
         conversion(env, store, serving, names, sessions, chunks, locations.attention(), copier, fragment_builder),
         conversion_pool(env, servers, view, conversion, copier, conversions,
                         ConversionOptions(o, &serving, &safe_mode, &clones)),
-        policy_walker(env, store, names, servers, conversion, conversion_pool, conversions, o.coding_interval),
+        data_changes(store),
+        policy_walker(env, store, data_changes, names, servers, conversion, conversion_pool, conversions,
+                      o.coding_interval),
         coding_service(store, Changes(store, answers, serving), names, files, servers, policy_walker),
         file_service(env, store, serving, answers, names, sessions, files, purge, trash, goals,
                      FileOptions(o, &env, &servers, &reserved, &chunks)),
@@ -404,7 +406,7 @@ struct Master::Parts {
         server(env),
         peers(env, security, server, ServerKind::kMaster),
         callers(env, security, principals, secret, server),
-        census(env, store, chunks, servers, safe_mode, health),
+        census(env, data_changes, chunks, servers, safe_mode, health),
         restore(env, {store, serving, secret, advertised, names, sessions, attachments, servers, known, adopt, census}),
         server_admin(env, Changes(store, answers, serving), store, servers, known, duties, departures, repair_view,
                      repairer, census, AdminOptions(o)),
@@ -517,6 +519,7 @@ struct Master::Parts {
   FragmentBuilder fragment_builder;
   Conversion conversion;
   ConversionPool conversion_pool;
+  DataChanges data_changes;
   PolicyWalker policy_walker;
   // Calls.
   CodingService coding_service;

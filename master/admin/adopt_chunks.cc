@@ -38,7 +38,43 @@ Result<std::vector<proto::AdoptResponse::Item>> ChunkAdopter::Describe(ChunkId c
   return items;
 }
 
-Result<bool> ChunkAdopter::Adopt(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+std::optional<record::Chunk> ChunkAdopter::IfShorter(ChunkId chunk, record::Chunk planned) const {
+  if (planned.inode() == kKeptInode.value) return std::nullopt;
+  const ChunkRow place =
+      t_.chunks.At(InodeId(planned.inode()), planned.index()).value_or(std::nullopt).value_or(ChunkRow());
+  if (place.id != chunk || planned.length() >= place.record.length()) return std::nullopt;
+  return planned;
+}
+
+Task<Status> ChunkAdopter::ShortenTail(std::function<std::optional<record::Chunk>()> last) {
+  while (const std::optional<record::Chunk> end = last()) {
+    PICKET_CO_TRY(t_.store.CheckWritable());
+    auto file = t_.names.Get(InodeId(end->inode()));
+    if (!file) co_return Fail(file.error());
+    Batch batch;
+    const auto cut = t_.chunks.CutLastChunks(&batch, file->id, &file->inode, end->index() + 1);
+    if (!cut) co_return Fail(cut.error());
+    if (!*cut) break;
+    t_.names.PutInode(&batch, &*file);
+    PICKET_CO_TRY(co_await t_.store.Commit(std::move(batch)));
+  }
+  co_return Status();
+}
+
+Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+  const auto last = [this, chunk]() -> std::optional<record::Chunk> {
+    const std::optional<record::Chunk> stored = t_.chunks.Get(chunk).value_or(std::nullopt);
+    if (!stored) return std::nullopt;
+    const std::vector<Replica> ahead = AheadOf(chunk, &*stored);
+    if (ahead.empty()) return std::nullopt;
+    Adoption plan = PlanAdoption(&*stored, ahead, t_.store.epoch().number);
+    return plan.possible ? IfShorter(chunk, std::move(plan.record)) : std::nullopt;
+  };
+  if (!dry_run) PICKET_CO_TRY(co_await ShortenTail(last));
+  co_return AdoptNow(chunk, dry_run, response);
+}
+
+Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
   const auto found = t_.chunks.Get(chunk);
   if (!found) return Fail(found.error());
   const std::optional<record::Chunk>& stored = *found;

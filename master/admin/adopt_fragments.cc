@@ -8,12 +8,12 @@
 
 #include "common/base/erasure/code.h"
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
 #include "master/admin/adopt_plan.h"
 #include "master/chunks/coded_chunk.h"
 #include "master/fragments/fragment_placement.h"
-#include "master/health/step_pacer.h"
 #include "master/txn/history.h"
 
 namespace picket {
@@ -168,6 +168,11 @@ Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, bool dry_
 }
 
 Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, record::Chunk verified) {
+  const auto last = [this, &of] {
+    auto planned = Plan(of);
+    return planned ? t_.adopter.IfShorter(planned->id, std::move(planned->record)) : std::nullopt;
+  };
+  PICKET_CO_TRY(co_await t_.adopter.ShortenTail(last));
   // From here to Stage without a wait.
   auto chunk = Plan(of);
   if (!chunk) co_return Fail(chunk.error());

@@ -201,10 +201,13 @@ Task<Status> LeftoverAdopter::Unquarantine(Work* work, std::vector<ChunkRow> mis
     work->report->set_unquarantined_chunks(work->report->unquarantined_chunks() + 1);
     NameReverted(InodeId(chunk->record.inode()), work->report);
     proto::AdoptResponse ignored;
-    PICKET_CO_TRY(in_.adopter.Adopt(id, work->dry_run, &ignored));
+    PICKET_CO_TRY(co_await in_.adopter.Adopt(id, work->dry_run, &ignored));
     work->found.insert(id);
   }
-  for (const auto& [id, chunk] : returned) PICKET_CO_TRY(EndIfTruncated(work, *chunk));
+  for (const auto& [id, chunk] : returned) {
+    co_await pacer.Pace();
+    PICKET_CO_TRY(co_await EndIfTruncated(work, *chunk));
+  }
   co_return Status();
 }
 
@@ -216,16 +219,25 @@ void LeftoverAdopter::NameReverted(InodeId file, proto::RestoreReport* report) c
   }
 }
 
-Status LeftoverAdopter::EndIfTruncated(Work* work, const ChunkRow& deleted) {
+Result<bool> LeftoverAdopter::EndBefore(const Work& work, const ChunkRow& deleted, bool dry_run) {
   const InodeId file(deleted.record.inode());
-  if (deleted.record.index() == 0 || file == kKeptInode) return {};
+  if (deleted.record.index() == 0 || file == kKeptInode) return false;
   const auto rows = in_.chunks.OfFile(file, deleted.record.index() - 1, 2);
   if (!rows) return Fail(rows.error());
-  if (rows->size() < 2 || rows->back().id != deleted.id || work->found.contains(rows->front().id)) return {};
-  const auto ended = in_.adopter.EndBefore(deleted, rows->front(), work->dry_run);
-  if (!ended) return Fail(ended.error());
+  if (rows->size() < 2 || rows->back().id != deleted.id || work.found.contains(rows->front().id)) return false;
+  return in_.adopter.EndBefore(deleted, rows->front(), dry_run);
+}
+
+Task<Status> LeftoverAdopter::EndIfTruncated(Work* work, ChunkRow deleted) {
+  // The deleted chunk itself stays to the end, since it is the evidence.
+  const auto last = [this, work, &deleted] {
+    return EndBefore(*work, deleted, /*dry_run=*/true).value_or(false) ? std::optional(deleted.record) : std::nullopt;
+  };
+  if (!work->dry_run) PICKET_CO_TRY(co_await in_.adopter.ShortenTail(last));
+  const auto ended = EndBefore(*work, deleted, work->dry_run);
+  if (!ended) co_return Fail(ended.error());
   if (*ended) AddLine(work, deleted.id, deleted.record, "end the file before this chunk, where it was truncated");
-  return {};
+  co_return Status();
 }
 
 Task<Status> LeftoverAdopter::FillLostAndFound(Work* work) {

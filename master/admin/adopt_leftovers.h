@@ -60,7 +60,8 @@ class LeftoverAdopter {
   Task<Result<bool>> ReplaceBySuccessor(Work* work, ChunkRow missing, std::vector<ChunkId> candidates);
   Task<Status> Unquarantine(Work* work, std::vector<ChunkRow> missing);
   void NameReverted(InodeId file, proto::RestoreReport* report) const;
-  Status EndIfTruncated(Work* work, const ChunkRow& deleted);
+  Result<bool> EndBefore(const Work& work, const ChunkRow& deleted, bool dry_run);
+  Task<Status> EndIfTruncated(Work* work, ChunkRow deleted);
   Task<Status> FillLostAndFound(Work* work);
   bool IsMissing(const ChunkRow& chunk) const;
   void AddLine(Work* work, ChunkId chunk, const record::Chunk& record, std::string action) const;

@@ -4,10 +4,11 @@
 #include <set>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
-#include "master/admin/hide_paths.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 #include "master/store/timeline.h"
 #include "master/txn/history.h"
@@ -283,7 +284,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::MakePage(proto::AdoptRequest re
         break;
       }
     } else {
-      const auto adopted = adopter_.Adopt(chunk, request.dry_run(), &response);
+      const auto adopted = co_await adopter_.Adopt(chunk, request.dry_run(), &response);
       if (!adopted) co_return Fail(adopted.error());
       if (*adopted) report->set_adopted_chunks(report->adopted_chunks() + 1);
     }
@@ -317,7 +318,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   StepPacer pacer(env_);
   if (!serving_.Check()) {
     auto adopted = co_await AdoptHistory(request);
-    if (adopted) co_await HidePathsInSteps(&pacer, &names_, request.caller(), adopted->mutable_replicas());
+    if (adopted) co_await HidePaths(&pacer, &names_, request.caller(), adopted->mutable_replicas());
     co_return adopted;
   }
   if (request.discard() && !request.dry_run() && !deletes_.Allowed()) {
@@ -338,7 +339,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
   if (!page) co_return page;
   proto::AdoptResponse response = std::move(*page);
   if (request.dry_run()) {
-    co_await HidePathsInSteps(&pacer, &names_, request.caller(), response.mutable_replicas());
+    co_await HidePaths(&pacer, &names_, request.caller(), response.mutable_replicas());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;

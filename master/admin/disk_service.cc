@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "master/health/step_pacer.h"
+#include "common/env/step_pacer.h"
 #include "master/namespace/access.h"
 #include "master/servers/named_server.h"
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "common/env/step_pacer.h"
 #include "master/admin/recordless_chunks.h"
-#include "master/health/step_pacer.h"
 
 namespace picket {
 

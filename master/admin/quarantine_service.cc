@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <set>
 
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
-#include "master/admin/hide_paths.h"
 #include "master/chunks/consent.h"
 #include "master/health/quarantine_page.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 
 namespace picket {
 
@@ -104,7 +105,7 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
     }
     proto::QuarantineResponse response = std::move(*page);
     StepPacer pacer(env_);
-    co_await HidePathsInSteps(&pacer, &names_, request.caller(), response.mutable_entries());
+    co_await HidePaths(&pacer, &names_, request.caller(), response.mutable_entries());
     response.set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     co_return response;

@@ -1,6 +1,6 @@
 #include "master/admin/repair_service.h"
 
-#include "master/health/step_pacer.h"
+#include "common/env/step_pacer.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
@@ -64,12 +64,13 @@ Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller call
   response.set_excess_removed(excess_.removed());
   response.set_state(repairer_.State());
   response.set_starts_in_ms(static_cast<uint64_t>(repairer_.StartsIn() / 1ms));
-  HidePaths(view_.names(), caller, response.mutable_blocked());
   StepPacer pacer(env_);
   for (auto& clone : *response.mutable_clones()) {
     co_await pacer.Pace();
-    clone.set_path(VisiblePath(view_.names(), caller, PathOf(ChunkId(clone.chunk()))));
+    clone.set_path(PathOf(ChunkId(clone.chunk())));
   }
+  co_await HidePaths(&pacer, &view_.names(), caller, response.mutable_clones());
+  co_await HidePaths(&pacer, &view_.names(), caller, response.mutable_blocked());
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "common/env/step_pacer.h"
 #include "master/chunks/coded_chunk.h"
-#include "master/health/step_pacer.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
 
@@ -85,8 +85,8 @@ Task<Result<proto::ScrubResponse>> ScrubService::Serve(proto::ScrubRequest reque
     for (auto& finding : *findings) {
       co_await pacer.Pace();
       PICKET_CO_TRY(Annotate(&finding));
-      finding.set_path(VisiblePath(names_, request.caller(), finding.path()));
     }
+    co_await HidePaths(&pacer, &names_, request.caller(), findings);
     *response.add_servers() = std::move(server);
   }
   co_return response;

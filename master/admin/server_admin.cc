@@ -8,10 +8,11 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
-#include "master/admin/hide_paths.h"
 #include "master/health/snapshot_finder.h"
 #include "master/namespace/access.h"
+#include "master/namespace/visibility.h"
 #include "master/servers/named_server.h"
 
 namespace picket {
@@ -63,7 +64,7 @@ Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
   }
   PICKET_CO_TRY(co_await AddSnapshotPaths(&response));
   for (auto& server : *response.mutable_servers()) {
-    co_await HidePathsInSteps(&pacer, &view_.names(), request.caller(), server.mutable_held());
+    co_await HidePaths(&pacer, &view_.names(), request.caller(), server.mutable_held());
   }
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "master/namespace/visibility.h"
 
 namespace picket {
@@ -35,11 +36,9 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
   const ReadGrace grace(env_, names_);
   std::set<InodeId> ordinary;
   proto::OpenFileReportResponse response;
-  for (int examined = 0; const proto::OpenFileReportRequest::File& known : report.files()) {
-    if (++examined % kFilesPerStep == 0) {
-      co_await env_.Sleep(0ns);
-      ordinary.clear();  // they may have been deleted meanwhile
-    }
+  StepPacer pacer(env_, [&ordinary] { ordinary.clear(); });  // they may have been deleted meanwhile
+  for (const proto::OpenFileReportRequest::File& known : report.files()) {
+    if (pacer.Spend()) co_await pacer.Yield();
     const auto file = names_.Get(InodeId(known.inode()));
     if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
     if (!file || !file->is_file()) continue;

@@ -12,7 +12,6 @@ namespace picket {
 class OpenFileReports {
  public:
   static constexpr int kMaxFiles = 1024;
-  static constexpr int kFilesPerStep = 256;
   // A report prolongs a grace to kProlongedTo if less than kProlongedBelow is left.
   static constexpr Nanos kProlongedTo = 2min;
   static constexpr Nanos kProlongedBelow = 90s;

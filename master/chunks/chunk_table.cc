@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <tuple>
 
 #include "common/base/check.h"
 #include "common/base/erasure/code.h"
@@ -14,6 +13,8 @@
 
 namespace picket {
 namespace {
+
+constexpr size_t kChunksCutAtOnce = 256;
 
 Error Dangling(uint64_t inode, uint64_t index) {
   return Error(Code::kCorrupt, "the place " + std::to_string(index) + " of inode " + ToHex(inode) +
@@ -167,10 +168,10 @@ Result<uint64_t> ChunkTable::References(ChunkId id) const {
 }
 
 Result<std::vector<ChunkRow>> ChunkTable::SharedOf(InodeId file, uint64_t first_index, uint64_t* rest) const {
-  auto page = OfFile(file, first_index, kMaxSharedChunks + 1);
+  auto page = OfFile(file, first_index, kChunksSearchedAtOnce + 1);
   if (!page) return page;
-  const bool more = page->size() > kMaxSharedChunks;
-  if (rest != nullptr) *rest = more ? page->back().record.index() : 0;
+  const bool more = page->size() > kChunksSearchedAtOnce;
+  *rest = more ? page->back().record.index() : 0;
   if (more) page->pop_back();
   std::vector<ChunkRow> shared;
   for (ChunkRow& chunk : *page) {
@@ -179,20 +180,6 @@ Result<std::vector<ChunkRow>> ChunkTable::SharedOf(InodeId file, uint64_t first_
     if (*references > 0) shared.push_back(std::move(chunk));
   }
   return shared;
-}
-
-Task<> ChunkTable::ReadAhead(Env* env, InodeId file, uint64_t count) const {
-  for (uint64_t from = 0; count > 0;) {
-    const auto page = OfFile(file, from, std::min(count, kChunksReadAhead));
-    if (!page) co_return;
-    for (const ChunkRow& chunk : *page) {
-      from = chunk.record.index() + 1;
-      std::ignore = References(chunk.id);
-    }
-    if (page->size() < kChunksReadAhead) co_return;
-    count -= page->size();
-    co_await env->Sleep(0ns);
-  }
 }
 
 Status ChunkTable::CheckOwn(ChunkId id, const record::Chunk& record) const {
@@ -252,6 +239,27 @@ void ChunkTable::TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) c
   record.clear_members();
   batch->Put(keys::Chunk(id), record);
   batch->Put(keys::Garbage(id), std::string());
+}
+
+Result<bool> ChunkTable::CutLastChunks(Batch* batch, InodeId id, record::Inode* file, uint64_t first_gone) const {
+  const size_t step = StepSize(kChunksCutAtOnce);
+  if (file->chunk_count() <= first_gone + step) return false;
+  const auto left = OfFile(id, first_gone, step + 1);
+  if (!left) return Fail(left.error());
+  if (left->size() <= step) return false;  // the rest is holes
+
+  const uint64_t from = file->chunk_count() - step;
+  auto last = OfFile(id, from, step);
+  if (!last) return Fail(last.error());
+  const auto count = CountBelow(id, from);
+  if (!count) return Fail(count.error());
+  for (ChunkRow& chunk : *last) {
+    file->set_stored_bytes(file->stored_bytes() - chunk.record.length());
+    TurnToGarbage(batch, chunk.id, std::move(chunk.record));
+  }
+  file->set_chunk_count(*count);
+  file->set_length(std::min(file->length(), from * file->chunk_size()));
+  return true;
 }
 
 void ChunkTable::ReleaseFragments(Batch* batch, ChunkId id, const record::Chunk& chunk) const {

@@ -52,6 +52,10 @@ class ChunkTable {
   // Without snapshots: there are none.
   explicit ChunkTable(MetaStore& store, const Snapshots* snapshots = nullptr) : store_(store), snapshots_(snapshots) {}
 
+  MetaStore& store() const { return store_; }
+  // Snapshots::StepSize.
+  size_t StepSize(size_t rows) const { return snapshots_ == nullptr ? rows : snapshots_->StepSize(rows); }
+
   // A chunk handle never used before: epoch << 32 | counter. REQUIRES: the store is active.
   ChunkId NewId();
   // Held while replicas are made of a chunk that has no record yet: nobody is told meanwhile that it is gone (F21).
@@ -83,16 +87,12 @@ class ChunkTable {
   // Of a chunk that is coded or that copies share (shared_chunks.h); 0 for any other.
   // At and OfFile give it as that file's.
   Result<uint64_t> References(ChunkId id) const;
-  // Such chunks among the file's next kMaxSharedChunks, from `first_index` on. `rest`: the index of the first chunk
-  // that was not examined; 0 if all were.
-  Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index, uint64_t* rest = nullptr) const;
+  // Such chunks among the file's next kChunksSearchedAtOnce, from `first_index` on. `rest`: the index of the first
+  // chunk that was not examined; 0 if all were.
+  Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index, uint64_t* rest) const;
+  static constexpr size_t kChunksSearchedAtOnce = 1024;
   // COPY_FILE declines a source with more chunks, so only a coded chunk of one file can have a higher index.
   static constexpr size_t kMaxSharedChunks = 4096;
-
-  // Brings the rows of the file's first `count` chunks into the caches, so that a change that must read them in one
-  // step does not wait for the disk. Yields after every kChunksReadAhead, and leaves errors to that change.
-  Task<> ReadAhead(Env* env, InodeId file, uint64_t count) const;
-  static constexpr uint64_t kChunksReadAhead = 256;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
   Status CheckOwn(ChunkId id, const record::Chunk& record) const;
@@ -116,6 +116,9 @@ class ChunkTable {
   // the chunk, one in kKeptInode. Ends every
   // attempt on it (F8). `record` is the present one, or of a chunk that never got into a file.
   void TurnToGarbage(Batch* batch, ChunkId id, record::Chunk record) const;
+  // A step of a long truncation. If many chunks lie at or beyond `first_gone`, it turns the last of them into garbage,
+  // shortens `file` to match and returns true. The caller stores the inode.
+  Result<bool> CutLastChunks(Batch* batch, InodeId id, record::Inode* file, uint64_t first_gone) const;
   // Turns the fragments that `chunk` lists into garbage. REQUIRES: no stored chunk will need them.
   void ReleaseFragments(Batch* batch, ChunkId id, const record::Chunk& chunk) const;
   // Forgets garbage for good, and turns its fragments into garbage. REQUIRES: no server reports a replica.

@@ -29,8 +29,9 @@ namespace picket {
 class PolicyWalker {
  public:
   // `interval`: the shortest pause between two passes.
-  PolicyWalker(Env& env, MetaStore& store, const Namespace& names, const ServerTable& servers,
-               const Conversion& conversion, ConversionPool& pool, ConversionStatus& status, Nanos interval)
+  PolicyWalker(Env& env, MetaStore& store, const DataChanges& changes, const Namespace& names,
+               const ServerTable& servers, const Conversion& conversion, ConversionPool& pool, ConversionStatus& status,
+               Nanos interval)
       : env_(env),
         store_(store),
         names_(names),
@@ -39,7 +40,7 @@ class PolicyWalker {
         pool_(pool),
         status_(status),
         interval_(interval),
-        changes_(store),
+        changes_(changes),
         closed_(env, store),
         changed_(env) {}
 
@@ -80,7 +81,7 @@ class PolicyWalker {
   ConversionPool& pool_;
   ConversionStatus& status_;
   const Nanos interval_;
-  DataChanges changes_;
+  const DataChanges& changes_;
   ClosedFiles closed_;
   std::set<InodeId> to_walk_;
   Signal changed_;

@@ -50,6 +50,7 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
   if (!rows) co_return Fail(rows.error());
   if (rows->empty() && after_.empty()) co_return Step::kNothing;
   Work work;
+  work.chunks_left = chunks_.StepSize(kMaxChunksPerStep);
   for (const MetaRow& row : *rows) {
     if (work.chunks_left == 0) break;
     after_ = row.key;
@@ -81,7 +82,7 @@ Status GoalChanges::TakeFile(const MetaRow& row, Work* work) {
   uint64_t next = resumed ? resumed.mapped() : stored;
   auto chunks = chunks_.OfFile(id, next, work->chunks_left);
   if (!chunks) return Fail(chunks.error());
-  const bool last = chunks->size() < work->chunks_left;
+  bool last = chunks->size() < work->chunks_left;
   work->chunks_left -= chunks->size();
   std::optional<uint64_t> first_left;
   if (resumed) first_left = stored;
@@ -91,6 +92,10 @@ Status GoalChanges::TakeFile(const MetaRow& row, Work* work) {
     const auto taken = TakeChunk(*file, std::move(chunk), work);
     if (!taken) return Fail(taken.error());
     if (!*taken && !first_left) first_left = index;
+    if (work->sharers_read < kMaxSharersPerStep) continue;
+    work->chunks_left = 0;
+    last = last && &chunk == &chunks->back();
+    break;
   }
   if (!last) again_ = true;
   if (!first_left) sharing_.Forget(id);
@@ -129,7 +134,7 @@ Result<bool> GoalChanges::TakeChunk(const Entry& file, ChunkRow chunk, Work* wor
     if (!record) return Fail(record.error());
     chunk.record = std::move(**record);
   } else if (*references > 0) {
-    const auto agreed = sharing_.Agree(file.id, chunk, *references);
+    const auto agreed = sharing_.Agree(file.id, wanted, chunk, *references, &work->sharers_read);
     if (!agreed) return Fail(agreed.error());
     if (*agreed == chunk.record.replication()) return false;
     goal = *agreed;

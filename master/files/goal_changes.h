@@ -47,12 +47,14 @@ class GoalChanges {
 
   static constexpr size_t kMaxChunksPerStep = 512;
   static constexpr size_t kMaxFilesPerStep = 64;
+  static constexpr size_t kMaxSharersPerStep = 2048;
 
  private:
   struct Work {
     Batch batch;
     std::map<ChunkId, uint32_t> goals;  // that the batch sets
-    size_t chunks_left = kMaxChunksPerStep;
+    size_t chunks_left = 0;
+    size_t sharers_read = 0;  // see SharingFiles::Agree
   };
   Status TakeFile(const MetaRow& row, Work* work);
   // False if the chunk keeps another goal, for the other files that share it.

@@ -7,10 +7,8 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 #include "master/namespace/namespace.h"
 #include "master/store/keys.h"
-#include "master/txn/load_rows.h"
 
 namespace picket {
 namespace {
@@ -101,40 +99,13 @@ record::Session ToRecord(const SessionTable::Session& s) {
 
 SessionTable::SessionTable(Env& env, MetaStore& store, Options options, FencingLog* log)
     : env_(env), store_(store), options_(options), log_(log) {
-  store_.OnFailure([this] {
-    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "write sessions: {}", loaded.error().ToString());
-  });
+  store_.OnFailure([this] { RereadChanged(); });
 }
 
-Status SessionTable::Load() { return LoadAtOnce(this); }
-
-Result<bool> SessionTable::LoadPage(std::string* after) {
-  if (after->empty()) {
-    sessions_.clear();
-    of_replaced_.clear();
-    of_first_generation_.clear();
-    of_holder_.clear();
-    of_attachment_.clear();
-    under_lock_.clear();
-    under_path_.clear();
-    of_locked_path_.clear();
-    delays_.clear();
-  }
-  const Mono now = env_.Now();
-  const auto keep_session = [this, now](std::string_view key, const record::Session& row) {
-    Session session = FromRecord(InodeId(keys::LastNumber(key)), row, now);
-    if (session.created && !row.writer_id().empty()) session.replaces = ReadReplaced(session.inode);
-    Keep(session);
-  };
-  const auto keep_delay = [this, now](std::string_view key, const record::LockDelay& row) {
-    delays_[InodeId(keys::LastNumber(key))] = Delayed{Millis(row.delay_ms()), now};
-  };
-  if (!after->starts_with(keys::kLockDelays)) {
-    auto more = LoadRows<record::Session>(store_, keys::kSessions, "write sessions", after, keep_session);
-    if (!more || *more) return more;
-    *after = keys::kLockDelays;
-  }
-  return LoadRows<record::LockDelay>(store_, keys::kLockDelays, "lock-delays", after, keep_delay);
+void SessionTable::KeepRow(InodeId inode, const record::Session& row) {
+  Session session = FromRecord(inode, row, env_.Now());
+  if (session.created && !row.writer_id().empty()) session.replaces = ReadReplaced(inode);
+  Keep(session);
 }
 
 // An unreadable inode fails the requests that need it, and not the master's start.
@@ -224,6 +195,7 @@ void SessionTable::RecordGrant(const Session& session, ClientId holder) const {
 
 void SessionTable::Put(Batch* batch, const Session& session) {
   batch->Put(keys::Session(session.inode), ToRecord(session));
+  NoteChanged(session.inode);
   Keep(session);
 }
 
@@ -426,6 +398,7 @@ void SessionTable::Drop(Batch* batch, InodeId inode, bool delayed) {
   EndSilentAttachment(batch, it->second);
   if (delayed) Delay(batch, it->second);
   Erase(inode);
+  NoteChanged(inode);
   batch->Remove(keys::Session(inode));
 }
 
@@ -451,12 +424,15 @@ void SessionTable::Delay(Batch* batch, const Session& session) {
   r.set_delay_ms(InMillis(session.lock_delay));
   r.set_generation(session.generation.value);
   batch->Put(keys::LockDelay(session.inode), r);
+  NoteChanged(session.inode);
   delays_[session.inode] = Delayed{session.lock_delay, env_.Now()};
 }
 
 void SessionTable::Forget(Batch* batch, InodeId inode) {
   Drop(batch, inode);
-  if (delays_.erase(inode) > 0) batch->Remove(keys::LockDelay(inode));
+  if (delays_.erase(inode) == 0) return;
+  NoteChanged(inode);
+  batch->Remove(keys::LockDelay(inode));
 }
 
 InodeId SessionTable::RemoveEndedDelays(Batch* batch, InodeId after) {
@@ -465,6 +441,7 @@ InodeId SessionTable::RemoveEndedDelays(Batch* batch, InodeId after) {
     after = (it++)->first;
     if (LockDelayLeft(after) > Nanos(0)) continue;
     delays_.erase(after);
+    NoteChanged(after);
     batch->Remove(keys::LockDelay(after));
   }
   return it == delays_.end() ? InodeId() : after;

@@ -10,7 +10,7 @@
 //    each other (D20).
 // 5. While the master recovers the file it is the holder itself, durably (HDFS-1149).
 // 6. Every chunk of the file that is unsealed or between two committed sets is among its `open_chunks`.
-// 7. What is in memory is what is staged; when the store fails, it is read anew (HDFS-17861).
+// 7. What is in memory is what is staged; when the store fails, what may not be durable is read anew (HDFS-17861).
 // 8. A mount's session names its attachment until its recovery has finished, and has the attachment's limits.
 // 9. A session names the locks under which it was opened until its recovery has finished (I391).
 // Runs on the master's executor.
@@ -258,6 +258,11 @@ class SessionTable {
   Status JudgeWriter(InodeId inode, Generation generation, ClientId holder) const;
   void RecordGrant(const Session& session, ClientId holder) const;
   std::string ReadReplaced(InodeId inode) const;
+  void KeepRow(InodeId inode, const record::Session& row);
+  // For every change to a session or lock-delay. REQUIRES: its batch is staged in the same step.
+  void NoteChanged(InodeId inode);
+  Status Reread(InodeId inode);
+  void RereadChanged();
   void Put(Batch* batch, const Session& session);
   void Keep(const Session& session);
   void Erase(InodeId inode);
@@ -279,6 +284,10 @@ class SessionTable {
   std::set<std::pair<std::string, InodeId>> under_path_;
   std::set<std::pair<std::string, InodeId>> of_locked_path_;
   std::map<InodeId, Delayed> delays_;
+  // Two generations of changed files. All earlier changes are durable.
+  std::vector<InodeId> changed_;
+  std::vector<InodeId> changed_before_;
+  uint64_t changed_before_revision_ = 0;  // no batch of those has a higher one
   Overdue past_soft_limit_;
   Overdue past_hard_limit_;
   EndReasons ends_;

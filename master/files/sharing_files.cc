@@ -1,33 +1,74 @@
 #include "master/files/sharing_files.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/base/mutation.h"
+#include "master/store/keys.h"
 
 namespace picket {
+namespace {
 
-Result<uint32_t> SharingFiles::Agree(InodeId file, const ChunkRow& chunk, uint64_t references) {
-  files_[file].chunks.insert(chunk.id);
-  std::set<InodeId>& known = files_of_[chunk.id];
-  known.insert(file);
-  if (PICKET_MUTANT(shared_goal_agreed)) references = 1;
-  const uint32_t present = chunk.record.replication();
-  uint32_t highest = 0;
-  for (auto it = known.begin(); it != known.end() && known.size() >= references;) {
-    const auto place = chunks_.At(*it, chunk.record.index());
+constexpr size_t kSharersAlwaysRead = 256;
+constexpr size_t kSharersPerRead = 16;  // so many in memory cost as much as reading one
+
+}  // namespace
+
+SharingFiles::SharingFiles(Env& env, const Namespace& names, const ChunkTable& chunks, MakeWritableFn make_writable)
+    : env_(env), names_(names), chunks_(chunks), make_writable_(std::move(make_writable)) {
+  chunks.store().AddHook(BatchHook::kObserver, [this](const Batch* batch) {
+    if (!files_of_.empty()) Observe(*batch);
+  });
+  chunks.store().OnFailure([this] {
+    for (auto& [chunk, sharers] : files_of_) sharers.current = false;
+  });
+}
+
+// SharedChunks writes the count whenever a file lets go of a chunk, even if a snapshot inherits the reference.
+void SharingFiles::Observe(const Batch& batch) {
+  for (const Batch::Row& row : batch.rows()) {
+    if (!row.key.starts_with(keys::kShares)) continue;
+    const auto found = files_of_.find(ChunkId(keys::LastNumber(row.key)));
+    if (found != files_of_.end()) found->second.current = false;
+  }
+}
+
+Status SharingFiles::Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const {
+  for (auto it = sharers->wanted.begin(); it != sharers->wanted.end();) {
+    if (sharers->wanted.size() < references) return {};
+    const auto place = chunks_.At(it->first, chunk.record.index());
     if (!place) return Fail(place.error());
-    if (!*place || (*place)->id != chunk.id) {
-      it = known.erase(it);
+    const ChunkRow there = place->value_or(ChunkRow());
+    if (there.id != chunk.id) {
+      it = sharers->wanted.erase(it);
       continue;
     }
-    const auto entry = names_.Get(*it++);
+    const auto entry = names_.Get(it->first);
     if (!entry) return Fail(entry.error());
-    const auto wanted = chunks_.WantedReplication(**place, entry->inode.replication());
+    const auto wanted = chunks_.WantedReplication(there, entry->inode.replication());
     if (!wanted) return Fail(wanted.error());
-    highest = std::max(highest, *wanted);
+    (it++)->second = *wanted;
   }
-  if (known.size() < references || highest == present) return present;
-  for (const InodeId id : known) {
+  sharers->current = true;
+  return {};
+}
+
+Result<uint32_t> SharingFiles::Agree(InodeId file, uint32_t wanted, const ChunkRow& chunk, uint64_t references,
+                                     size_t* cost) {
+  files_[file].chunks.insert(chunk.id);
+  Sharers& sharers = files_of_[chunk.id];
+  std::map<InodeId, uint32_t>& known = sharers.wanted;
+  known[file] = wanted;
+  if (PICKET_MUTANT(shared_goal_agreed)) references = 1;
+  const uint32_t present = chunk.record.replication();
+  if (known.size() < references) return present;
+  const bool reread = known.size() <= kSharersAlwaysRead || !sharers.current;
+  *cost += reread ? known.size() : known.size() / kSharersPerRead;
+  if (reread) PICKET_TRY(Reread(chunk, references, &sharers));
+  if (known.size() < references) return present;
+  const uint32_t highest = std::ranges::max(std::views::values(known));
+  if (highest == present) return present;
+  for (const InodeId id : std::views::keys(known)) {
     Waiting& waiting = files_.at(id);
     queue_.erase({waiting.attempts, id});
     waiting.deferred_until = Mono::min();
@@ -58,9 +99,21 @@ void SharingFiles::Forget(InodeId file) {
   if (!gone) return;
   queue_.erase({gone.mapped().attempts, file});
   for (const ChunkId chunk : gone.mapped().chunks) {
-    std::set<InodeId>& known = files_of_[chunk];
+    std::map<InodeId, uint32_t>& known = files_of_[chunk].wanted;
     known.erase(file);
     if (known.empty()) files_of_.erase(chunk);
+  }
+}
+
+Task<Result<std::vector<ChunkRow>>> SharingFiles::SharedWithCopies(InodeId file) const {
+  std::vector<ChunkRow> shared;
+  for (uint64_t from = 0;; co_await env_.Sleep(0ns)) {
+    auto page = chunks_.SharedOf(file, from, &from);
+    if (!page) co_return Fail(page.error());
+    for (ChunkRow& chunk : *page) {
+      if (!chunk.record.has_coding()) shared.push_back(std::move(chunk));
+    }
+    if (from == 0 || from >= ChunkTable::kMaxSharedChunks) co_return shared;  // only coded ones can follow these
   }
 }
 
@@ -70,9 +123,8 @@ Task<> SharingFiles::UnshareQueued() {
     if (queue_.empty()) break;
     const InodeId file = queue_.extract(queue_.begin()).value().second;
     const unsigned attempts = ++files_.at(file).attempts;
-    auto shared = chunks_.SharedOf(file, 0);  // only coded ones can follow these
+    auto shared = co_await SharedWithCopies(file);
     Status copied = shared ? Status() : Fail(shared.error());
-    if (shared) std::erase_if(*shared, [](const ChunkRow& chunk) { return chunk.record.has_coding(); });
     if (shared) copied = co_await make_writable_(file, std::move(*shared), env_.Now() + kUnshareTime);
     const auto found = files_.find(file);
     if (found == files_.end() || queue_.contains({found->second.attempts, file})) continue;

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "master/chunks/chunk_table.h"
 #include "master/namespace/namespace.h"
@@ -17,12 +18,13 @@ namespace picket {
 
 class SharingFiles {
  public:
-  SharingFiles(Env& env, const Namespace& names, const ChunkTable& chunks, MakeWritableFn make_writable)
-      : env_(env), names_(names), chunks_(chunks), make_writable_(std::move(make_writable)) {}
+  SharingFiles(Env& env, const Namespace& names, const ChunkTable& chunks, MakeWritableFn make_writable);
+  SharingFiles(const SharingFiles&) = delete;
 
-  // Notes that `file` wants another factor for the chunk. Returns the factor that the chunk is to have now: the highest
-  // of its files if all of its references are known, and else its present one.
-  Result<uint32_t> Agree(InodeId file, const ChunkRow& chunk, uint64_t references);
+  // Notes that `file` wants another factor, `wanted`, for the chunk. Returns the factor that the chunk is to have now:
+  // the highest of its files if all of its references are known, and else its present one. Adds what it cost, in files
+  // read, to `*cost`.
+  Result<uint32_t> Agree(InodeId file, uint32_t wanted, const ChunkRow& chunk, uint64_t references, size_t* cost);
   // All chunks of the file were examined, and some still have another factor.
   void Defer(InodeId file);
   bool IsDeferred(InodeId file) const;
@@ -41,6 +43,14 @@ class SharingFiles {
     bool gathered = false;
     unsigned attempts = 0;
   };
+  struct Sharers {
+    std::map<InodeId, uint32_t> wanted;  // the factor of each file
+    bool current = true;                 // no file has let go of the chunk since it was noted or read
+  };
+  void Observe(const Batch& batch);
+  // Drops the files that no longer have the chunk. Stops when fewer than `references` are left.
+  Status Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const;
+  Task<Result<std::vector<ChunkRow>>> SharedWithCopies(InodeId file) const;
   Task<> UnshareQueued();
 
   Env& env_;
@@ -48,7 +58,7 @@ class SharingFiles {
   const ChunkTable& chunks_;
   const MakeWritableFn make_writable_;  // without: no file shares a chunk
   std::map<InodeId, Waiting> files_;
-  std::map<ChunkId, std::set<InodeId>> files_of_;
+  std::map<ChunkId, Sharers> files_of_;
   std::set<std::pair<unsigned, InodeId>> queue_;  // to be unshared, those with the fewest attempts first
   size_t unsharing_ = 0;
 };

@@ -69,7 +69,7 @@ Result<Path> Trash::Move(Batch* batch, Resolved from, std::string_view user) {
     purge_.AddUnreadable(batch, std::move(entry));
     return Path();
   }
-  auto defaults = DefaultsIn(names_, *from.directory);
+  auto defaults = PolicyAt(names_, *from.directory);
   if (!defaults) return Fail(defaults.error());
   PICKET_TRY(RecordParents(names_, *from.directory, &entry.inode));
   auto root = names_.Get(kRootInode);
@@ -90,9 +90,9 @@ Result<Path> Trash::Move(Batch* batch, Resolved from, std::string_view user) {
   entry.inode.set_trashed_at_ns(env_.WallNanos());
   const bool parents_recorded = std::cmp_equal(entry.inode.trashed_parents_size() + 1, from.path.names().size());
   if (parents_recorded) entry.inode.set_readable_until_ns(env_.WallNanos() + purge_.read_grace().count());
-  if (defaults->trash_retention_ms) {
+  if (defaults->trash_retention_ms.source) {
     entry.inode.set_trash_expires_ns(entry.inode.trashed_at_ns() +
-                                     static_cast<int64_t>(*defaults->trash_retention_ms) * 1'000'000);
+                                     static_cast<int64_t>(defaults->trash_retention_ms.value) * 1'000'000);
   }
   entry.inode.set_trashed_from(from.path.ToString());
   batch->Put(RowOf(entry), std::string());
@@ -136,12 +136,15 @@ Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
 Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vector<Entry>* expired, Batch* batch,
                              size_t* count) {
   std::string& after = expired_until_[index.front()];
-  auto rows = store_.Scan(index, after, kMaxExpiredAtOnce - *count);
+  auto rows = store_.Scan(index, after, names_.snapshots().StepSize(kMaxExpiredAtOnce - *count));
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {
     if (static_cast<int64_t>(keys::NumberBeforeLast(row.key)) > until_ns) break;
     auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+    const auto ready = entry ? names_.quotas().CanLeaveTrash(*entry) : Result<bool>(true);
+    if (!ready) return Fail(ready.error());
+    if (!*ready) break;  // until the next period
     ++*count;
     after = row.key;
     if (entry && entry->inode.trashed() && RowOf(*entry) == row.key) {

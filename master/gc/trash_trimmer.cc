@@ -14,7 +14,6 @@ constexpr Nanos kTrimPause = 100ms;
 constexpr Nanos kTrimRetry = 10s;
 constexpr Nanos kLongestTrimDelay = 10s;
 constexpr size_t kTreesPerSync = 256;
-constexpr size_t kQuotasPerTrimStep = 128;
 
 }  // namespace
 
@@ -28,7 +27,7 @@ Task<> TrashTrimmer::Run(BackgroundTasks::Reporter reporter) {
     }
     const Status passed = serving_.quiet() ? Status() : co_await reporter.Step(Pass());
     with_trash_.clear();
-    looked_ = 0;
+    pacer_.Reset();
     if (!passed) {
       PICKET_LOG(env_, kWarning, "trimming the trash: {}", passed.error().ToString());
       scanned_ = false;
@@ -52,20 +51,16 @@ Task<Status> TrashTrimmer::Pass() {
   // Inner quotas first: what they give up makes room in the outer ones too.
   std::multimap<size_t, InodeId, std::greater<>> by_depth;
   for (const auto& [quota, since] : grown_) {
-    co_await Pace();
+    co_await pacer_.Pace();
     const auto covering = quotas_.Covering(quota);
     if (!covering) co_return Fail(covering.error());
     by_depth.emplace(covering->size(), quota);
   }
   for (const auto& [depth, quota] : by_depth) {
-    co_await Pace();
+    co_await pacer_.Pace();
     PICKET_CO_TRY(co_await Trim(quota));
   }
   co_return co_await store_.ReadBarrier();
-}
-
-Task<> TrashTrimmer::Pace() {
-  if (++looked_ % kQuotasPerTrimStep == 0) co_await env_.Sleep(Nanos(0));
 }
 
 Task<Status> TrashTrimmer::ReleaseAll(std::string_view index) {
@@ -83,6 +78,7 @@ Task<Status> TrashTrimmer::Release(InodeId tree) {
   co_await env_.Sleep(Nanos(0));
   auto entry = names_.Get(tree);
   if (!entry) co_return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  PICKET_CO_TRY(quotas_.CanLeaveTrash(*entry));  // asks for the account long before a purge needs it
   if (!entry->inode.trashed() || entry->inode.released()) co_return Status();
   PICKET_CO_TRY(CheckMayChange());
   const bool counts = entry->inode.charged() != 0 || quotas_.all().contains(kRootInode);
@@ -118,7 +114,7 @@ Result<bool> TrashTrimmer::IsOverfull(InodeId quota) const {
 
 Task<Status> TrashTrimmer::FindQuotasWithTrash() {
   for (InodeId after;;) {
-    co_await Pace();
+    co_await pacer_.Pace();
     const auto next = quotas_.all().upper_bound(after);
     if (next == quotas_.all().end()) co_return Status();
     after = next->first;
@@ -133,7 +129,7 @@ Task<Status> TrashTrimmer::FindQuotasWithTrash() {
 Task<Status> TrashTrimmer::FindOldest(InodeId quota, std::set<Oldest>* oldest) {
   if (with_trash_.empty()) PICKET_CO_TRY(co_await FindQuotasWithTrash());
   for (const InodeId charged : with_trash_[quota]) {
-    co_await Pace();
+    co_await pacer_.Pace();
     PICKET_CO_TRY(AddOldest(charged, oldest));
   }
   co_return Status();
@@ -156,6 +152,12 @@ Status TrashTrimmer::DeleteFirst(InodeId quota, std::set<Oldest>* oldest) {
   auto entry = names_.Get(tree);
   if (!entry) return Fail(entry.error());
   PICKET_TRY(CheckMayChange());
+  const auto ready = quotas_.CanLeaveTrash(*entry);
+  if (!ready) return Fail(ready.error());
+  if (!*ready) {
+    oldest->clear();  // the next pass goes on
+    return {};
+  }
   Batch batch;
   PICKET_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, *entry));
   purge_.Add(&batch, std::move(*entry), "it was deleted, and left the trash because its quota needed the room");

@@ -13,6 +13,7 @@
 #include <tuple>
 #include <vector>
 
+#include "common/env/step_pacer.h"
 #include "common/obs/background_tasks.h"
 #include "master/files/purge_queue.h"
 #include "master/namespace/namespace.h"
@@ -29,6 +30,8 @@ class TrashTrimmer {
   Task<> Run(BackgroundTasks::Reporter reporter = {});
 
  private:
+  static constexpr uint64_t kQuotasPerStep = 128;
+
   // The oldest tree that is charged to a quota: when it was trashed, its inode, and that quota.
   using Oldest = std::tuple<uint64_t, InodeId, InodeId>;
 
@@ -38,8 +41,6 @@ class TrashTrimmer {
   Task<Status> Release(InodeId tree);
   Task<Status> Trim(InodeId quota);
   Result<bool> IsOverfull(InodeId quota) const;
-  // Call it for each quota that is looked at. It yields after every so many.
-  Task<> Pace();
   Task<Status> FindQuotasWithTrash();
   // Adds one for the quota and for each below it. They may be outdated on return.
   Task<Status> FindOldest(InodeId quota, std::set<Oldest>* oldest);
@@ -55,7 +56,7 @@ class TrashTrimmer {
   PurgeQueue& purge_;
   bool scanned_ = false;           // the whole trash, for trees to release
   std::map<InodeId, Mono> grown_;  // the quotas to trim, and since when
-  size_t looked_ = 0;              // quotas, in this pass
+  StepPacer pacer_{env_, kQuotasPerStep};
   // For each quota, those at or below it that have trash. Empty until a pass first needs it.
   std::map<InodeId, std::vector<InodeId>> with_trash_;
 };

@@ -77,10 +77,10 @@ class ChunkCensus {
     Mono ended;
   };
 
-  ChunkCensus(Env& env, MetaStore& store, const ChunkTable& chunks, const ServerTable& servers,
+  ChunkCensus(Env& env, const DataChanges& changes, const ChunkTable& chunks, const ServerTable& servers,
               const SafeMode& safe_mode, const HealthView& health)
       : env_(env),
-        changes_(store),
+        changes_(changes),
         chunks_(chunks),
         safe_mode_(safe_mode),
         health_(health),
@@ -124,7 +124,7 @@ class ChunkCensus {
   Nanos IdlePause() const { return std::max(kRecent, kIdleRests * took_); }
 
   Env& env_;
-  DataChanges changes_;
+  const DataChanges& changes_;
   const ChunkTable& chunks_;
   const SafeMode& safe_mode_;
   const HealthView& health_;

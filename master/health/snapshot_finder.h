@@ -12,7 +12,7 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
-#include "master/health/step_pacer.h"
+#include "common/env/step_pacer.h"
 #include "master/namespace/namespace.h"
 
 namespace picket {

@@ -201,6 +201,14 @@ Result<std::optional<Quotas::Tally>> Quotas::BelowOrAsk(InodeId directory,
   return below;
 }
 
+Result<bool> Quotas::CanLeaveTrash(const Entry& tree) const {
+  if (!tree.is_directory() || !tree.inode.released() || tree.inode.charged() == 0) return true;
+  if (quotas_.empty() || quotas_.contains(tree.id)) return true;
+  const auto below = BelowOrAsk(tree.id);
+  if (!below) return Fail(below.error());
+  return below->has_value();
+}
+
 Error Quotas::BeingCounted(const record::Inode& directory) {
   Error error(Code::kWaitingFor, fmt::format("the names below the directory {} are being counted for a quota",
                                              Quoted(directory.name().empty() ? "/" : directory.name())));

@@ -154,7 +154,10 @@ class Quotas {
   // Below with kCountedAtOnce. For a larger tree it returns nothing, and asks for an account.
   Result<std::optional<Tally>> BelowOrAsk(InodeId directory,
                                           const std::function<Status(const Entry&)>& visit = {}) const;
-  // The refusal for that case. Clients wait for as long as they get it.
+  // Whether a tree can leave the trash in a short step. If not, it is given an account. Release 0.3.0 released trees of
+  // up to 100,000 names without one.
+  Result<bool> CanLeaveTrash(const Entry& tree) const;
+  // The refusal for a tree that waits for its account. Clients wait for as long as they get it.
   static Error BeingCounted(const record::Inode& directory);
   // The directories that wait for one. The keeper erases them.
   std::set<InodeId>& wanted_accounts() { return wanted_accounts_; }

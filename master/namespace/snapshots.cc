@@ -16,6 +16,7 @@ namespace picket {
 namespace {
 
 constexpr size_t kImagesPage = 256;
+constexpr size_t kPlacesKeptSingly = 8;  // of one file in a batch; then one look at the whole file pays
 constexpr size_t kMaxLinks = 16'384;
 
 bool IsOfTree(std::string_view key) {
@@ -256,13 +257,27 @@ void Snapshots::Keep(Batch* batch) const {
   for (const Batch::Row& row : batch->rows()) {
     if (IsOfTree(row.key)) changed[row.key] = row.value;
   }
+  InodeId file;
+  size_t places = 0;  // of that file so far
+  bool unseen = false;
   for (const auto& [key, after] : changed) {
+    if (key.starts_with(keys::kFileChunks)) {
+      const InodeId owner(keys::NumberBeforeLast(key));
+      places = std::exchange(file, owner) == owner ? places + 1 : 1;
+      if (places == kPlacesKeptSingly) unseen = AreUnseen(file);
+      if (places >= kPlacesKeptSingly && unseen) continue;
+    }
     // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
     if (auto kept = KeepRow(batch, key, after); !kept) {
       PICKET_LOG(env_, kError, "a snapshot may be wrong from now on, a change was not kept from it: {}",
                  kept.error().ToString());
     }
   }
+}
+
+bool Snapshots::AreUnseen(InodeId file) const {
+  const auto images = store_.Scan(std::string(keys::kImages) + keys::FileChunks(file), "", 1);
+  return images && images->empty() && !Shows(keys::FileChunk(file, 0), 0, kNoEnd).value_or(true);
 }
 
 Status Snapshots::KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const {

@@ -110,6 +110,8 @@ class Snapshots {
 
   void FindSnapshottable();
   void Keep(Batch* batch) const;
+  // Whether no snapshot shows any place of the file, and none has an image. False if that cannot be read.
+  bool AreUnseen(InodeId file) const;
   Status KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const;
   Status DropAbsenceImage(Batch* batch, const std::string& key) const;
   Status KeepChunk(Batch* batch, ChunkId chunk) const;

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/env/step_pacer.h"
 #include "master/namespace/namespace.h"
 #include "proto/client_master.pb.h"
 
@@ -31,6 +32,13 @@ std::string VisiblePath(const Namespace& names, const proto::Caller& caller, std
 template <class Messages>
 void HidePaths(const Namespace& names, const proto::Caller& caller, Messages* messages) {
   for (auto& message : *messages) message.set_path(VisiblePath(names, caller, message.path()));
+}
+template <class Messages>
+Task<> HidePaths(StepPacer* pacer, const Namespace* names, proto::Caller caller, Messages* messages) {
+  for (auto& message : *messages) {
+    co_await pacer->Pace();
+    message.set_path(VisiblePath(*names, caller, message.path()));
+  }
 }
 
 // The refusal of an inode whose path is not visible.

@@ -11,7 +11,6 @@ namespace picket {
 namespace {
 
 constexpr size_t kChunksPage = 1000;
-constexpr size_t kChunksCutAtOnce = 256;
 
 // The index of the first chunk that lies wholly beyond the length of the truncation.
 uint64_t FirstChunkCutOff(const record::Inode& file) {
@@ -108,23 +107,10 @@ Status Recoverer::RemoveLastChunks(Batch* batch, InodeId inode) {
   auto entry = names_.Get(inode);
   if (!entry) return Fail(entry.error());
   record::Inode& file = entry->inode;
-  if (!file.has_truncate_to() || file.chunk_count() <= FirstChunkCutOff(file) + kChunksCutAtOnce) return {};
-  const auto left = chunks_.OfFile(inode, FirstChunkCutOff(file), kChunksCutAtOnce + 1);
-  if (!left) return Fail(left.error());
-  if (left->size() <= kChunksCutAtOnce) return {};  // the rest is holes
-
-  const uint64_t from = file.chunk_count() - kChunksCutAtOnce;
-  auto last = chunks_.OfFile(inode, from, kChunksCutAtOnce);
-  if (!last) return Fail(last.error());
-  const auto count = chunks_.CountBelow(inode, from);
-  if (!count) return Fail(count.error());
-  for (ChunkRow& chunk : *last) {
-    file.set_stored_bytes(file.stored_bytes() - chunk.record.length());
-    chunks_.TurnToGarbage(batch, chunk.id, std::move(chunk.record));
-  }
-  file.set_chunk_count(*count);
-  file.set_length(std::min(file.length(), from * file.chunk_size()));
-  names_.PutInode(batch, &*entry);
+  if (!file.has_truncate_to()) return {};
+  const auto cut = chunks_.CutLastChunks(batch, inode, &file, FirstChunkCutOff(file));
+  if (!cut) return Fail(cut.error());
+  if (*cut) names_.PutInode(batch, &*entry);
   return {};
 }
 

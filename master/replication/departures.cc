@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "master/replication/departure_plan.h"
 #include "master/store/keys.h"
@@ -184,12 +185,11 @@ Task<Result<Departures::Progress>> Departures::Count(ServerId server) {
 Task<> Departures::VisitOpenChunks(std::function<bool(ChunkId)> visit) {
   for (InodeId last;;) {
     const auto open = sessions_.List(last, kStep);
-    size_t visited = 0;
+    StepPacer pacer(env_, kStep);
     for (const SessionTable::Session& session : open) {
       last = session.inode;
       for (const ChunkId chunk : session.open_chunks) {
-        if (visited > 0 && visited % kStep == 0) co_await env_.Sleep(Nanos(0));
-        ++visited;
+        co_await pacer.Pace();
         ++looked_at_;
         if (!visit(chunk)) co_return;
       }

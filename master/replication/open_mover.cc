@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 
 namespace picket {
@@ -54,11 +55,10 @@ Task<> OpenMover::Replenish(const Serving* serving) {
     std::set<ChunkId> found;
     for (auto page = sessions_.List(InodeId(), kSessionsPerStep); !page.empty();
          page = sessions_.List(page.back().inode, kSessionsPerStep)) {
-      size_t looked = 0;
+      StepPacer pacer(env_);
       for (const SessionTable::Session& session : page) {
         for (const ChunkId chunk : session.open_chunks) {
-          if (looked > 0 && looked % kSessionsPerStep == 0) co_await env_.Sleep(Nanos(0));  // a file may have many
-          ++looked;
+          co_await pacer.Pace();  // a file may have many
           const auto record = chunks_.Get(chunk);
           if (!record || !*record || !CanGainReplica(**record)) continue;
           found.insert(chunk);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "master/replication/salvage_plan.h"
 
@@ -47,9 +48,9 @@ Task<> Repairer::Run() {
   for (;;) {
     if (!std::exchange(go_on, false)) co_await wake_.WaitFor(options_.tick);
     if (!MayRepair()) {
-      for (size_t ended = 1; !clones_.under_way().empty() && !MayRepair(); ++ended) {
+      for (StepPacer pacer(env_, kStep); !clones_.under_way().empty() && !MayRepair();) {
         GiveUp(clones_.under_way().begin()->first, State());
-        if (ended % kStep == 0) co_await env_.Sleep(Nanos(0));
+        if (pacer.Spend()) co_await pacer.Yield();
       }
       if (store_.failed() || !serving_.Check()) co_return;
       continue;

@@ -45,7 +45,7 @@ DelegationService::DelegationService(Env& env, MetaStore& store, Changes changes
       secret_(secret),
       principals_(principals),
       options_(options),
-      table_(env, store) {}
+      table_(env, store, principals) {}
 
 void DelegationService::Register(RpcServer* server) {
   server->HandleWhole<proto::DELEGATION>([this](RpcRequest request) { return Serve(std::move(request)); });

@@ -14,6 +14,7 @@ namespace picket {
 namespace {
 
 constexpr size_t kUserSaltBytes = 32;
+constexpr uint32_t kSaltRetryMs = 100;
 constexpr std::string_view kLastTokenNumber = "delegation_token";
 
 std::string SaltRowKey(const std::string& user) { return std::string(keys::kSecurity) + 'k' + user; }
@@ -56,6 +57,11 @@ Result<proto::UserSalt> DelegationTable::CurrentSalt(const std::string& user) {
 Result<proto::UserSalt> DelegationTable::EnsureSalt(const std::string& user) {
   auto salt = CurrentSalt(user);
   if (!salt || salt->key_id() != 0) return salt;
+  if (principals_.salts_paused()) {
+    Error error(Code::kWaitingFor, "the keys of a host's users are being replaced");
+    error.retry_after_ms = kSaltRetryMs;
+    return Fail(std::move(error).WithNextStep("try again"));
+  }
   salt->set_salt(env_.RandomBytes(kUserSaltBytes));
   salt->set_key_id(static_cast<uint32_t>(env_.Random() % INT32_MAX + 1));
   Batch batch;
@@ -66,18 +72,20 @@ Result<proto::UserSalt> DelegationTable::EnsureSalt(const std::string& user) {
 
 void DelegationTable::RemoveSalt(Batch* batch, const std::string& user) { batch->Remove(SaltRowKey(user)); }
 
-Status DelegationTable::RemoveSalts(const std::function<bool(const std::string& user)>& selected) {
+Task<Status> DelegationTable::RemoveSalts(std::function<bool(const std::string& user)> selected) {
   const std::string prefix = SaltRowKey("");
   for (std::string after;;) {
     const auto rows = store_.Scan(prefix, after, kPageRows);
-    if (!rows) return Fail(rows.error());
+    if (!rows) co_return Fail(rows.error());
     Batch batch;
     for (const MetaRow& row : *rows) {
       if (selected(row.key.substr(prefix.size()))) batch.Remove(row.key);
     }
-    if (!batch.empty()) PICKET_TRY(store_.Stage(std::move(batch)));
-    if (rows->size() < kPageRows) return {};
+    if (!batch.empty()) PICKET_CO_TRY(store_.Stage(std::move(batch)));
+    if (rows->size() < kPageRows) co_return Status();
     after = rows->back().key;
+    PICKET_CO_TRY(co_await store_.ReadBarrier());  // a failed commit would bring the salts back
+    co_await env_.Sleep(0ns);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "master/security/principals.h"
 #include "master/store/meta_store.h"
 #include "proto/delegation.pb.h"
 
@@ -18,15 +19,16 @@ class DelegationTable {
  public:
   static constexpr size_t kPageRows = 500;
 
-  DelegationTable(Env& env, MetaStore& store) : env_(env), store_(store) {}
+  DelegationTable(Env& env, MetaStore& store, const Principals& principals)
+      : env_(env), store_(store), principals_(principals) {}
 
   int64_t NowMs() const { return env_.WallNanos() / 1'000'000; }
 
-  // The user's salt. Stages a new one if there is none.
+  // The user's salt. Stages a new one if there is none; kWaitingFor while Principals::salts_paused.
   Result<proto::UserSalt> EnsureSalt(const std::string& user);
   static void RemoveSalt(Batch* batch, const std::string& user);
-  // Stages the removal of the selected users' salts.
-  Status RemoveSalts(const std::function<bool(const std::string& user)>& selected);
+  // Removes the selected users' salts in steps. The last page is only staged, and nothing waits after that.
+  Task<Status> RemoveSalts(std::function<bool(const std::string& user)> selected);
 
   // A token in force, or else InvalidToken.
   Result<proto::DelegationToken> FindByIdentifier(std::string_view identifier);
@@ -53,6 +55,7 @@ class DelegationTable {
 
   Env& env_;
   MetaStore& store_;
+  const Principals& principals_;
 };
 
 }  // namespace picket

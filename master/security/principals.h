@@ -42,6 +42,10 @@ class Principals {
   Result<uint64_t> Stage(Batch batch, const std::vector<proto::Principal>& principals,
                          std::optional<proto::SecurityState> state);
 
+  // Set while the salts that a host knows are removed in steps: it could learn one that is made meanwhile (I284).
+  void PauseNewSalts(bool paused) { salts_paused_ = paused; }
+  bool salts_paused() const { return salts_paused_; }
+
   // Who has used a connection without TLS, in memory only. For the gate, in the modes ENROLLING and OFFERED.
   void NotePlaintext(std::string user, const std::string& peer, Mono now);
   using PlaintextUses = std::map<std::pair<std::string, std::string>, Mono>;  // by claimed user and host
@@ -54,6 +58,7 @@ class Principals {
   proto::SecurityState state_;
   uint32_t last_state_ = 0;  // of this epoch
   PlaintextUses plaintext_;
+  bool salts_paused_ = false;
 };
 
 }  // namespace picket

@@ -64,8 +64,8 @@ class SecurityAdmin {
   Status CheckSuperuserRemains(const Request& request, const PeerIdentity& caller) const;
   void KeepKnownFacts(const proto::SecurityState& state, proto::Principal* user) const;
   Task<Status> ImportSuperuserGrant();
-  Status PrepareAttributes(const proto::Principal& wanted, bool keep_tokens);
-  Status EndKeysLostByHost(const proto::Principal& before, const proto::Principal* after);
+  Task<Status> PrepareAttributes(proto::Principal wanted, bool keep_tokens);
+  Task<Status> EndKeysLostByHost(proto::Principal before, const proto::Principal* after);
   static bool InvitesSelf(const Request& request, const PeerIdentity* caller);
   Task<Status> Invite(Request request, bool self_made, Response* response);
   Task<Status> Modify(Request request, Response* response);

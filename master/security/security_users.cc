@@ -117,23 +117,31 @@ Task<Status> SecurityAdmin::ImportSuperuserGrant() {
   co_return Status();
 }
 
-// I284. The caller stages the host's row without a suspension, so the host cannot get the new keys. `after` is null if
-// the host loses all its users.
-Status SecurityAdmin::EndKeysLostByHost(const proto::Principal& before, const proto::Principal* after) {
-  if (before.role() != proto::Principal::HOST || before.revoked() || PICKET_MUTANT(delegation_host_reset)) return {};
-  return DelegationTable(env_, store_).RemoveSalts([&](const std::string& name) {
+// I284. No salt is made meanwhile, and the caller stages the host's row without a further suspension, so the host
+// cannot get the new keys. `after` is null if the host loses all its users.
+Task<Status> SecurityAdmin::EndKeysLostByHost(proto::Principal before, const proto::Principal* after) {
+  if (before.role() != proto::Principal::HOST || before.revoked() || PICKET_MUTANT(delegation_host_reset)) {
+    co_return Status();
+  }
+  const auto is_lost = [&](const std::string& name) {
     const proto::Principal* const user = principals_.Find(Role::kUser, name);
     return user != nullptr && CheckHostActsFor(before, *user) && (after == nullptr || !CheckHostActsFor(*after, *user));
-  });
+  };
+  DelegationTable table(env_, store_, principals_);
+  principals_.PauseNewSalts(true);
+  Status removed = co_await table.RemoveSalts(is_lost);
+  principals_.PauseNewSalts(false);
+  co_return removed;
 }
 
 // The last step before `wanted` is committed.
-Status SecurityAdmin::PrepareAttributes(const proto::Principal& wanted, bool keep_tokens) {
-  PICKET_TRY(CheckTypedAddresses(wanted));
-  PICKET_TRY(CheckProxyNetworks(wanted));
-  PICKET_TRY(authority_.CheckNames(wanted));
+Task<Status> SecurityAdmin::PrepareAttributes(proto::Principal wanted, bool keep_tokens) {
+  PICKET_CO_TRY(CheckTypedAddresses(wanted));
+  PICKET_CO_TRY(CheckProxyNetworks(wanted));
+  PICKET_CO_TRY(authority_.CheckNames(wanted));
   const proto::Principal* const known = principals_.Find(RoleOf(wanted.role()), wanted.name());
-  return known == nullptr || keep_tokens ? Status() : EndKeysLostByHost(*known, &wanted);
+  if (known == nullptr || keep_tokens) co_return Status();
+  co_return co_await EndKeysLostByHost(*known, &wanted);
 }
 
 Task<Status> SecurityAdmin::Modify(Request request, Response* response) {
@@ -146,7 +154,7 @@ Task<Status> SecurityAdmin::Modify(Request request, Response* response) {
   const auto wanted = ModifiedPrincipal(*known, request.change());
   if (!wanted) co_return Fail(wanted.error());
   PICKET_CO_TRY(CheckPrincipal(*wanted));
-  PICKET_CO_TRY(PrepareAttributes(*wanted, request.keep_tokens()));
+  PICKET_CO_TRY(co_await PrepareAttributes(*wanted, request.keep_tokens()));
   *response->add_principals() = *wanted;
   co_return co_await Commit(Batch(), std::vector{*wanted}, std::nullopt);
 }
@@ -236,7 +244,8 @@ Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* re
   Batch batch;
   const int64_t expires_ns = env_.WallNanos() + kInvitationLifetime.count();
   PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, expires_ns, self_made, &batch));
-  if (!chunkserver && request.action() == Request::ADD) PICKET_CO_TRY(PrepareAttributes(wanted, request.keep_tokens()));
+  if (!chunkserver && request.action() == Request::ADD)
+    PICKET_CO_TRY(co_await PrepareAttributes(wanted, request.keep_tokens()));
   PICKET_CO_TRY(co_await Commit(std::move(batch), changed, std::nullopt));
   response->set_invitation(FormatInvitation(*invitation));
   if (const auto* const now = principals_.Find(RoleOf(wanted.role()), wanted.name()))
@@ -306,7 +315,7 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
             .WithNextStep("wait until some of the certificates have expired"));
   }
   *revoked.Add() = std::move(revocation);
-  if (!request.keep_tokens()) PICKET_CO_TRY(EndKeysLostByHost(*known, nullptr));
+  if (!request.keep_tokens()) PICKET_CO_TRY(co_await EndKeysLostByHost(*known, nullptr));
   PICKET_CO_TRY(co_await Commit(std::move(batch), std::vector{std::move(principal)}, std::move(state)));
   // It must get no new chunk while it is not yet silent for long enough to be suspect.
   if (uint64_t id = 0; role == Role::kChunkserver && FromHex(request.principal().name(), &id)) {

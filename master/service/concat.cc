@@ -38,6 +38,14 @@ bool MovesCoded(const Namespace& names, const ChunkTable& chunks, const ChunkRow
          names.snapshots().CheckOwn(chunk.id, chunk.record);
 }
 
+// False if a copy shares the chunk or a snapshot shows it.
+Result<bool> MayMoveChunk(const Namespace& names, const ChunkTable& chunks, const ChunkRow& chunk) {
+  const Status own = chunks.CheckOwn(chunk.id, chunk.record);
+  if (own || PICKET_MUTANT(concat_snapshot) || MovesCoded(names, chunks, chunk)) return true;
+  if (own.error().code == Code::kWaitingFor || own.error().code == Code::kSuperseded) return false;
+  return Fail(own.error());
+}
+
 }  // namespace
 
 void Concat::Register(RpcServer* server) {
@@ -45,12 +53,13 @@ void Concat::Register(RpcServer* server) {
 }
 
 Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mono deadline) {
-  co_await ReadAhead(request);
+  const auto reading = watch_.Begin([this](const ChunkRow& chunk) { return MayMoveChunk(names_, chunks_, chunk); });
+  co_await ReadSources(request, reading.get());
   Sharing sharing;
   Status unshared;
   const std::function<Result<proto::ConcatResponse>(const proto::ConcatRequest&, Batch*)> change =
-      [this, &sharing, &unshared](const proto::ConcatRequest& r, Batch* batch) {
-        return unshared ? Change(r, batch, &sharing) : Fail(unshared.error());
+      [this, &reading, &sharing, &unshared](const proto::ConcatRequest& r, Batch* batch) {
+        return unshared ? Change(r, reading.get(), batch, &sharing) : Fail(unshared.error());
       };
   auto response = co_await changes_.Run(request, proto::CONCAT, change);
   if (sharing.empty()) co_return response;
@@ -58,23 +67,18 @@ Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mo
   for (const auto& [file, shared] : sharing) {
     if (unshared) unshared = co_await make_writable_(file, shared, deadline);
   }
+  if (unshared) co_await ReadSources(request, reading.get());
   co_return co_await changes_.Run(std::move(request), proto::CONCAT, change);
 }
 
-Task<> Concat::ReadAhead(const proto::ConcatRequest& request) const {
+Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* reading) const {
   if (static_cast<size_t>(request.sources_size()) > kMaxSources) co_return;
-  uint64_t left = kMaxChunks;
-  uint64_t since_yield = 0;  // sources and chunks
+  size_t left = kMaxChunks + 1;  // one more shows that they are too many
+  StepPacer pacer(env_);
   for (const std::string& path : request.sources()) {
     const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
-    if (!source) co_return;
-    const uint64_t count = std::min(source->inode.chunk_count(), left);
-    left -= count;
-    co_await chunks_.ReadAhead(&env_, source->id, count);
-    since_yield += 1 + count;
-    if (since_yield < ChunkTable::kChunksReadAhead) continue;
-    since_yield = 0;
-    co_await env_.Sleep(0ns);
+    if (!source || left == 0) co_return;
+    left -= co_await reading->Prepare(&pacer, source->id, left);
   }
 }
 
@@ -111,7 +115,7 @@ Status Concat::CheckSource(const Path& path, const Entry& source, const Path& ta
   return {};
 }
 
-Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
+Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request, ChunkReading* reading) const {
   if (static_cast<size_t>(request.sources_size()) > kMaxSources) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} sources at once; the limit is {}", request.sources_size(), kMaxSources));
@@ -138,36 +142,40 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request) const {
     PICKET_TRY(CheckSource(at.path, *file, into.path, *target));
     PICKET_TRY(sources.empty() ? CheckFull(into.path, *target) : CheckFull(sources.back().path, sources.back().entry));
     bytes_from[at.directory->id] += file->inode.stored_bytes() * file->inode.replication();
-    auto chunks = chunks_.OfFile(file->id, 0, kMaxChunks - moved + 1);
+    const auto chunks = reading->Of(file->id, kMaxChunks - moved + 1);
     if (!chunks) return Fail(chunks.error());
-    for (const ChunkRow& chunk : *chunks) {
-      const Status own = chunks_.CheckOwn(chunk.id, chunk.record);
-      if (own || PICKET_MUTANT(concat_snapshot) || MovesCoded(names_, chunks_, chunk)) continue;
-      if (own.error().code == Code::kWaitingFor) {
-        sharing[file->id].push_back(chunk);
-        unshared = own;
+    std::vector<ChunkRow> rows;
+    rows.reserve(chunks->size());
+    for (const CheckedChunk& chunk : *chunks) {
+      rows.push_back(chunk.row);
+      if (chunk.passed) continue;
+      if (chunk.references > 0) {
+        sharing[file->id].push_back(chunk.row);
         continue;
       }
-      if (own.error().code != Code::kSuperseded) return Fail(own.error());
       return Fail(Error(Code::kConflict, fmt::format("{} is in a snapshot: its chunks stay in their file", at.path.Quoted()))
                       .WithNextStep("copy its content instead, or remove the snapshot (picket snapshot ls)"));
     }
-    moved += chunks->size();
+    if (const auto shared = sharing.find(file->id); shared != sharing.end()) {
+      unshared = chunks_.CheckOwn(shared->second.back().id, shared->second.back().record);
+    }
+    moved += rows.size();
     if (moved > kMaxChunks) {
       return Fail(Error(Code::kInvalidArgument, fmt::format("up to {} there are more than {} chunks to move at once",
                                                             at.path.Quoted(), kMaxChunks))
                       .WithNextStep("concatenate fewer sources at a time"));
     }
     if (directories.empty() || directories.back().id != at.directory->id) directories.push_back(*at.directory);
-    sources.push_back(Source{std::move(at.path), std::move(*file), std::move(*chunks)});
+    sources.push_back(Source{std::move(at.path), std::move(*file), std::move(rows)});
   }
   PICKET_TRY(QuotaLimits(names_).CheckRoomForAll(into.directory->id, bytes_from));
   return Plan{std::move(into.path), std::move(*target), std::move(sources),
               std::move(directories),  std::move(sharing), std::move(unshared)};
 }
 
-Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request, Batch* batch, Sharing* sharing) {
-  auto plan = Check(request);
+Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request, ChunkReading* reading, Batch* batch,
+                                             Sharing* sharing) {
+  auto plan = Check(request, reading);
   if (!plan) return Fail(plan.error());
   *sharing = std::move(plan->sharing);
   PICKET_TRY(plan->unshared);

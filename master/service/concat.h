@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/rpc/server.h"
+#include "master/chunks/chunk_reading.h"
 #include "master/chunks/chunk_table.h"
 #include "master/files/open_files.h"
 #include "master/files/purge_queue.h"
@@ -32,7 +33,8 @@ class Concat {
         files_(files),
         purge_(purge),
         chunks_(chunks),
-        make_writable_(std::move(make_writable)) {}
+        make_writable_(std::move(make_writable)),
+        watch_(chunks) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -59,10 +61,11 @@ class Concat {
   // A source that shares chunks with copies gets its own first, unless the request is refused for another reason.
   Task<Result<proto::ConcatResponse>> Run(proto::ConcatRequest request, Mono deadline);
   // The request must outlive the call.
-  Task<> ReadAhead(const proto::ConcatRequest& request) const;
-  Result<Plan> Check(const proto::ConcatRequest& request) const;
+  Task<> ReadSources(const proto::ConcatRequest& request, ChunkReading* reading) const;
+  Result<Plan> Check(const proto::ConcatRequest& request, ChunkReading* reading) const;
   // Fills `sharing` if only that is in the way.
-  Result<proto::ConcatResponse> Change(const proto::ConcatRequest& request, Batch* batch, Sharing* sharing);
+  Result<proto::ConcatResponse> Change(const proto::ConcatRequest& request, ChunkReading* reading, Batch* batch,
+                                       Sharing* sharing);
   // A closed file outside the trash.
   Result<Entry> File(const Resolved& at) const;
   Status CheckSource(const Path& path, const Entry& source, const Path& target_path, const Entry& target) const;
@@ -75,6 +78,7 @@ class Concat {
   PurgeQueue& purge_;
   ChunkTable& chunks_;
   const MakeWritableFn make_writable_;  // without: no file shares a chunk
+  ChunkWatch watch_;
 };
 
 }  // namespace picket

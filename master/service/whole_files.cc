@@ -18,9 +18,9 @@ Error GoTheOrdinaryWay(std::string why) {
 }
 
 // Whether every coded chunk is coded as the copy's directory asks.
-bool FitsPolicy(const std::vector<ChunkRow>& chunks, const std::optional<AppliedPolicy>& applied) {
-  return std::ranges::all_of(chunks, [&applied](const ChunkRow& chunk) {
-    return !chunk.record.has_coding() || (applied && Satisfies(chunk.record.coding(), applied->policy));
+bool FitsPolicy(const std::vector<CheckedChunk>& chunks, const std::optional<AppliedPolicy>& applied) {
+  return std::ranges::all_of(chunks, [&applied](const CheckedChunk& chunk) {
+    return !chunk.row.record.has_coding() || (applied && Satisfies(chunk.row.record.coding(), applied->policy));
   });
 }
 
@@ -86,19 +86,22 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
   return Link(batch, *plan, &*at, std::move(file));
 }
 
-Result<bool> WholeFiles::MayShare(const ChunkRow& chunk, const record::Inode& source) const {
-  const record::Chunk& record = chunk.record;
+Result<bool> WholeFiles::IsSynced(ChunkId chunk) const {
+  const auto unsynced = store_.View(keys::Unsynced(chunk));
+  if (!unsynced) return Fail(unsynced.error());
+  return !unsynced->has_value() || PICKET_MUTANT(copy_synced);
+}
+
+bool WholeFiles::MayShare(const CheckedChunk& chunk, const record::Inode& source) const {
+  const record::Chunk& record = chunk.row.record;
   if (!record.sealed() || record.minted() != record.current() || record.integrity()) return false;
   if (record.replication() != source.replication() && !record.has_coding()) return false;
   // A copy is as durable, and has as many replicas, as one that was written.
-  const auto unsynced = store_.Get(keys::Unsynced(chunk.id));
-  if (!unsynced) return Fail(unsynced.error());
-  if (*unsynced && !PICKET_MUTANT(copy_synced)) return false;
-  return view_.RedundancyOf(chunk.id, record).MeetsGoal(&Redundancy::live);
+  return chunk.passed && view_.RedundancyOf(chunk.row.id, record).MeetsGoal(&Redundancy::live);
 }
 
-Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest& request, CopyBudget* budget) const {
-  const std::vector<ChunkRow> none;
+Result<std::vector<CheckedChunk>> WholeFiles::Shareable(const proto::CopyFileRequest& request, CopyBudget* budget) {
+  const std::vector<CheckedChunk> none;
   proto::GetFileRequest read;
   read.set_path(request.source());
   *read.mutable_caller() = request.caller();
@@ -113,24 +116,21 @@ Result<std::vector<ChunkRow>> WholeFiles::Shareable(const proto::CopyFileRequest
       (create.chunk_size() != 0 && create.chunk_size() != file.chunk_size())) {
     return none;
   }
+  if (!budget->reading) budget->reading = watch_.Begin([this](const ChunkRow& chunk) { return IsSynced(chunk.id); });
   if (file.chunk_count() > budget->chunks) {
     budget->postponed = source->id;
     return Fail(Code::kWaitingFor, "the source is being read");
   }
   budget->chunks -= file.chunk_count();
-  std::vector<ChunkRow> chunks;
+  const auto checked = budget->reading->Of(source->id, file.chunk_count());
+  if (!checked) return Fail(checked.error());
+  if (checked->size() != file.chunk_count()) return none;
+  std::vector<CheckedChunk> chunks(checked->begin(), checked->end());
   uint64_t stored = 0;
-  for (uint64_t index = 0; index < file.chunk_count(); ++index) {
-    auto place = chunks_.At(source->id, index);
-    if (!place) return Fail(place.error());
-    std::optional<ChunkRow>& chunk = *place;
-    if (!chunk) return none;
-    const auto may = MayShare(*chunk, file);
-    if (!may) return Fail(may.error());
-    if (!*may) return none;
-    chunk->record.set_replication(file.replication());  // a coded chunk may have another file's
-    stored += chunk->record.length();
-    chunks.push_back(std::move(*chunk));
+  for (uint64_t index = 0; CheckedChunk & chunk : chunks) {
+    if (chunk.row.record.index() != index++ || !MayShare(chunk, file)) return none;
+    chunk.row.record.set_replication(file.replication());  // a coded chunk may have another file's
+    stored += chunk.row.record.length();
   }
   if (stored != file.length()) return none;  // it has holes
   return chunks;
@@ -143,7 +143,8 @@ Task<Result<proto::CommitFileResponse>> WholeFiles::CopyOne(proto::CopyFileReque
   auto response = co_await changes_.Run(request, proto::COPY_FILE, copy);
   if (!budget.postponed) co_return response;
   budget.chunks = ChunkTable::kMaxSharedChunks;
-  co_await chunks_.ReadAhead(&shared_.env(), budget.postponed, budget.chunks);
+  StepPacer pacer(shared_.env());
+  co_await budget.reading->Prepare(&pacer, budget.postponed, budget.chunks);
   co_return co_await changes_.Run(std::move(request), proto::COPY_FILE, copy);
 }
 
@@ -157,7 +158,7 @@ Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest&
   if (!shareable) return Fail(shareable.error());
   // No refusal but a response, which is remembered: the client goes another way, so a late duplicate must do nothing.
   if (shareable->empty()) return proto::CommitFileResponse();
-  const record::Chunk& last = shareable->back().record;
+  const record::Chunk& last = shareable->back().row.record;
   const uint64_t length = last.index() * last.chunk_size() + last.length();
   create.set_replication(last.replication());
   create.set_chunk_size(last.chunk_size());
@@ -165,13 +166,13 @@ Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest&
   auto plan = Judge(create, &*at);
   if (!plan && plan.error().code == Code::kSuperseded) return proto::CommitFileResponse();
   if (!plan) return Fail(plan.error());
-  const auto applied = CodingPolicyOf(names_, *at->directory);
+  const auto applied = PolicyAt(names_, *at->directory);
   if (!applied) return Fail(applied.error());
-  if (!FitsPolicy(*shareable, *applied)) return proto::CommitFileResponse();
+  if (!FitsPolicy(*shareable, applied->coding)) return proto::CommitFileResponse();
   const InodeId id = names_.NewId();
-  PICKET_TRY(shared_.Share(batch, *shareable, id));
 
   // Nothing can fail from here on.
+  SharedChunks::Share(batch, *shareable, id);
   Entry file = files_.NewFile(batch, *at->directory, plan->spec, id);
   file.inode.set_generation(sessions_.NewGeneration(id).value);
   file.inode.set_replication(last.replication());

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "common/rpc/server.h"
+#include "master/chunks/chunk_reading.h"
 #include "master/chunks/chunk_view.h"
 #include "master/service/file_service.h"
 #include "master/txn/change.h"
@@ -37,9 +38,9 @@ class WholeFiles {
         reserved_(reserved),
         seals_(seals),
         sessions_(sessions),
-        chunks_(chunks),
         shared_(shared),
-        view_(view) {}
+        view_(view),
+        watch_(chunks) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -74,12 +75,14 @@ class WholeFiles {
   struct CopyBudget {
     uint64_t chunks = 512;
     InodeId postponed;  // the source of that copy
+    std::shared_ptr<ChunkReading> reading;  // of the sources; begun by the first copy
   };
   // The chunks of the source, if the caller may read it and a copy may share all of them; else none.
-  Result<std::vector<ChunkRow>> Shareable(const proto::CopyFileRequest& request, CopyBudget* budget) const;
-  Result<bool> MayShare(const ChunkRow& chunk, const record::Inode& source) const;
+  Result<std::vector<CheckedChunk>> Shareable(const proto::CopyFileRequest& request, CopyBudget* budget);
+  Result<bool> IsSynced(ChunkId chunk) const;
+  bool MayShare(const CheckedChunk& chunk, const record::Inode& source) const;
   Result<proto::CommitFileResponse> Copy(const proto::CopyFileRequest& request, Batch* batch, CopyBudget* budget);
-  // A large source is read ahead, and then copied in a step of its own.
+  // A large source is read in steps, and then copied in a step of its own.
   Task<Result<proto::CommitFileResponse>> CopyOne(proto::CopyFileRequest request);
   // Gives the new file, which has its content, its time and its name.
   proto::CommitFileResponse Link(Batch* batch, const Plan& plan, Resolved* at, Entry file);
@@ -93,9 +96,9 @@ class WholeFiles {
   ReservedChunks& reserved_;
   CommitSeal& seals_;
   SessionTable& sessions_;
-  const ChunkTable& chunks_;
   const SharedChunks& shared_;
   const ChunkView& view_;
+  ChunkWatch watch_;
 };
 
 }  // namespace picket

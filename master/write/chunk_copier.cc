@@ -17,7 +17,6 @@ namespace picket {
 namespace {
 
 constexpr int kMaxSpareRounds = 3;
-constexpr size_t kSubjectsPerStep = 256;
 
 std::string_view WhyCopied(bool shared, bool coded) {
   if (coded) return "erasure-coded";
@@ -59,19 +58,35 @@ Result<std::optional<record::Chunk>> ChunkCopier::Original(Subject subject) cons
   return std::optional(std::move(record));
 }
 
-Status ChunkCopier::CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const {
+Status ChunkCopier::CheckQuota(InodeId file, const std::function<Status(const Entry&)>& check) const {
   if (names_.quotas().all().empty() || PICKET_MUTANT(quota_unshare)) return {};
   const auto entry = names_.Get(file);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
   // A truncation was checked when it began, and cannot be refused any more.
-  return entry->inode.has_truncate_to() ? Status() : QuotaLimits(names_).CheckCopyOnWrite(*entry, indexes);
+  return entry->inode.has_truncate_to() ? Status() : check(*entry);
+}
+
+Status ChunkCopier::CheckQuota(InodeId file, uint64_t index) const {
+  return CheckQuota(file, [&](const Entry& entry) { return QuotaLimits(names_).CheckCopyOnWrite(entry, index); });
+}
+
+Task<Status> ChunkCopier::CheckQuotaInSteps(InodeId file, std::span<const Subject> subjects, StepPacer* pacer) const {
+  if (names_.quotas().all().empty()) co_return Status();
+  const QuotaLimits limits(names_);
+  QuotaLimits::Retained retained;
+  for (const Subject& subject : subjects) {
+    co_await pacer->Pace();
+    const auto add = [&](const Entry& entry) { return limits.AddCopyOnWrite(entry, subject.index, &retained); };
+    PICKET_CO_TRY(CheckQuota(file, add));
+  }
+  co_return CheckQuota(file, [&](const Entry& entry) { return limits.CheckRetained(entry, retained); });
 }
 
 Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunks, Mono deadline) {
   std::vector<Subject> subjects;
-  std::vector<uint64_t> indexes;
-  for (size_t examined = 0; const ChunkRow& chunk : chunks) {
-    if (++examined % kSubjectsPerStep == 0) co_await env_.Sleep(0ns);  // Copy checks each subject again
+  StepPacer pacer(env_, chunks_.StepSize(StepPacer::kItems));
+  for (const ChunkRow& chunk : chunks) {
+    co_await pacer.Pace();  // Copy checks each subject again
     const auto references = chunks_.References(chunk.id);
     if (!references) co_return Fail(references.error());
     const Subject subject{chunk.id, file, chunk.record.index(), *references > 0,
@@ -80,11 +95,10 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
     if (!original) co_return Fail(original.error());
     if (!*original) continue;
     subjects.push_back(subject);
-    indexes.push_back(subject.index);
   }
   if (subjects.empty()) co_return Status();
   if (serving_.quiet()) co_return Fail(Code::kSafeMode, "chunks cannot be copied in safe mode");
-  PICKET_CO_TRY(CheckQuota(file, indexes));
+  PICKET_CO_TRY(co_await CheckQuotaInSteps(file, subjects, &pacer));
   NoteAwaited(file);
   Status all;
   size_t left = subjects.size();
@@ -97,7 +111,7 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
 }
 
 Task<Status> ChunkCopier::Decode(InodeId file, ChunkRow chunk) {
-  PICKET_CO_TRY(CheckQuota(file, {chunk.record.index()}));
+  PICKET_CO_TRY(CheckQuota(file, chunk.record.index()));
   const std::shared_ptr<Job> job = JobFor({chunk.id, file, chunk.record.index(), true, true});
   while (!job->result) co_await job->ended.Wait();
   co_return *job->result;
@@ -302,7 +316,7 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   auto now = Original(subject);
   const bool same = now && *now && HoldsTheSame(**original, **now);
   Status room;
-  if (same) room = CheckQuota(subject.file, {subject.index});
+  if (same) room = CheckQuota(subject.file, subject.index);
   if (subject.coded && serving_.quiet()) {
     room = Fail(Error(Code::kSafeMode, "the decoded chunk is dropped, because the metadata is read-only now")
                     .WithDetail(ErrorDetail::kCodingOutdated));
@@ -422,7 +436,7 @@ Task<Status> ChunkCopier::CopyAt(JobPtr job, Holder holder, ChunkId from, Versio
                                  record::Chunk copy) {
   const Server* server = servers_.Find(holder.source ? holder.source : holder.server);
   if (server == nullptr) co_return Fail(Code::kUnavailable, "the chunkserver is no longer registered");
-  proto::CloneReplicaRequest request = Orders::Request(to, copy, *server);
+  proto::CloneReplicaRequest request = Orders::Request(to, copy, servers_.HopOf(*server));
   if (from != to) {
     request.set_of_chunk(from.value);
     request.set_of_version(version.value);

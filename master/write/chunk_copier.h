@@ -17,14 +17,17 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/env/env.h"
+#include "common/env/step_pacer.h"
 #include "common/env/sync.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
@@ -123,7 +126,11 @@ class ChunkCopier {
   };
   void NoteAwaited(InodeId file);
   std::shared_ptr<Job> JobFor(Subject subject);
-  Status CheckQuota(InodeId file, const std::vector<uint64_t>& indexes) const;
+  // Calls `check`, unless no quota may refuse a copy for the file.
+  Status CheckQuota(InodeId file, const std::function<Status(const Entry&)>& check) const;
+  Status CheckQuota(InodeId file, uint64_t index) const;
+  // For all of them together, so that none is copied in vain. The subjects must outlive the call.
+  Task<Status> CheckQuotaInSteps(InodeId file, std::span<const Subject> subjects, StepPacer* pacer) const;
   // Does nothing if `*all` is an error already. Counts `*left` down when the copy is made.
   Task<> AwaitJob(Subject subject, Mono end, Status* all, size_t* left);
   // The record, if the copy is needed. For a shared chunk it has the file's goal.

@@ -34,18 +34,11 @@ SharedChunks::SharedChunks(Env& env, MetaStore& store, const ChunkTable& chunks)
   store_.AddHook(BatchHook::kSharedChunks, [this](Batch* batch) { Settle(batch); });
 }
 
-Status SharedChunks::Share(Batch* batch, const std::vector<ChunkRow>& chunks, InodeId file) const {
-  std::vector<uint64_t> counts;
-  for (const ChunkRow& chunk : chunks) {
-    const auto references = chunks_.References(chunk.id);
-    if (!references) return Fail(references.error());
-    counts.push_back(std::max<uint64_t>(*references, 1) + 1);
+void SharedChunks::Share(Batch* batch, const std::vector<CheckedChunk>& chunks, InodeId file) {
+  for (const CheckedChunk& chunk : chunks) {
+    batch->Put(keys::Shares(chunk.row.id), keys::EncodeU64(std::max<uint64_t>(chunk.references, 1) + 1));
+    batch->Put(keys::FileChunk(file, chunk.row.record.index()), keys::EncodeU64(chunk.row.id.value));
   }
-  for (size_t i = 0; i < chunks.size(); ++i) {
-    batch->Put(keys::Shares(chunks[i].id), keys::EncodeU64(counts[i]));
-    batch->Put(keys::FileChunk(file, chunks[i].record.index()), keys::EncodeU64(chunks[i].id.value));
-  }
-  return {};
 }
 
 void SharedChunks::Settle(Batch* batch) const {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "common/env/env.h"
+#include "master/chunks/chunk_reading.h"
 #include "master/chunks/chunk_table.h"
 #include "master/store/meta_store.h"
 
@@ -25,8 +26,8 @@ class SharedChunks {
   SharedChunks(Env& env, MetaStore& store, const ChunkTable& chunks);
   SharedChunks(const SharedChunks&) = delete;
 
-  // Makes them the chunks of the new file too. At most once a batch; on failure the batch is unchanged.
-  Status Share(Batch* batch, const std::vector<ChunkRow>& chunks, InodeId file) const;
+  // Makes them the chunks of the new file too. At most once a batch.
+  static void Share(Batch* batch, const std::vector<CheckedChunk>& chunks, InodeId file);
   Env& env() const { return env_; }
 
  private:

@@ -293,20 +293,31 @@ Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
 }
 
 Status QuotaLimits::CheckCopyOnWrite(const Entry& file, uint64_t index) const {
-  return CheckCopyOnWrite(file, std::span(&index, 1));
+  Retained retained;
+  PICKET_TRY(AddCopyOnWrite(file, index, &retained));
+  return CheckRetained(file, retained);
 }
 
-Status QuotaLimits::CheckCopyOnWrite(const Entry& file, std::span<const uint64_t> indexes) const {
+Status QuotaLimits::AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const {
+  if (quotas_.all().empty()) return {};
+  auto chain = quotas_.ChainOf(file.id);
+  if (!chain) return Fail(chain.error());
+  chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
+  for (const InodeId quota : chain->use) {
+    if (!Quotas::HasLimits(quotas_.all().at(quota))) continue;
+    const auto copied = names_.retained().RetainedByChange(file.id, index, quota);
+    if (!copied) return Fail(copied.error());
+    (*retained)[quota] += *copied;
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckRetained(const Entry& file, const Retained& retained) const {
   const auto limits = LimitsOf(file.id);
   if (!limits) return Fail(limits.error());
   for (const Limit& limit : *limits) {
-    QuotaUse more;
-    for (const uint64_t index : indexes) {
-      const auto copied = names_.retained().RetainedByChange(file.id, index, limit.directory);
-      if (!copied) return Fail(copied.error());
-      more.bytes += *copied;
-    }
-    PICKET_TRY(CheckWithOpen(limit, more, {}));
+    const auto more = retained.find(limit.directory);
+    PICKET_TRY(CheckWithOpen(limit, {.bytes = more == retained.end() ? 0 : more->second}, {}));
   }
   return {};
 }

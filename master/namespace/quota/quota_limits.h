@@ -42,7 +42,10 @@ class QuotaLimits {
   Status CheckRewrite(const Entry& file) const { return CheckWrite(file, 0); }
   // A sealed chunk is about to change, and snapshots keep a copy if they show it.
   Status CheckCopyOnWrite(const Entry& file, uint64_t index) const;
-  Status CheckCopyOnWrite(const Entry& file, std::span<const uint64_t> indexes) const;
+  // The same for many chunks: add each, and then check the sums.
+  using Retained = std::map<InodeId, uint64_t>;  // bytes, by quota
+  Status AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const;
+  Status CheckRetained(const Entry& file, const Retained& retained) const;
   // The file's replication factor is raised to `goal`.
   Status CheckGoal(const Entry& file, uint32_t goal) const;
   Status CheckTruncation(const Entry& file, uint64_t length) const;

@@ -89,6 +89,30 @@ TEST_F(PacedCommands, AdoptTakesOverAPageInSteps) {
   EXPECT_EQ(adopted.value().replicas_size(), 1200);
 }
 
+TEST_F(PacedCommands, AdoptRemovesALongTailInSteps) {
+  WriteChunks("/f", 1000);
+  uint64_t first = UINT64_MAX;
+  for (size_t i = 0; i < disks.size(); ++i) {
+    Kill(i);
+    for (const auto& [chunk, replica] : disk(i).replicas) first = std::min(first, chunk);
+  }
+  for (size_t i = 0; i < disks.size(); ++i) {
+    if (!disk(i).replicas.contains(first)) continue;
+    disk(i).replicas.at(first).version += 5;
+    disk(i).replicas.at(first).bytes = "da";
+  }
+  RestartMaster();
+  for (size_t i = 0; i < disks.size(); ++i) StartServer(i);
+  world.RunFor(10s);
+  world.AllowRowsPerStep(4000);
+  const auto adopted = Change<proto::AdoptResponse>(proto::ADOPT, proto::AdoptRequest());
+  ASSERT_FALSE(world.failed()) << world.violation()->detail;
+  ASSERT_TRUE(adopted);
+  proto::StatRequest stat;
+  stat.set_path("/f");
+  EXPECT_EQ(Call<proto::StatResponse>(proto::STAT, stat).value().status().length(), 2U);
+}
+
 TEST_F(PacedCommands, TheLocationsOfAForgottenServerGoAndReturnWithIt) {
   const uint64_t chunk = Sealed();
   const size_t victim = holders[0];

@@ -282,6 +282,23 @@ TEST_F(QuotaTest, ALargeTreeInTheTrashIsReleasedInTheBackground) {
   EXPECT_EQ(half().names.quotas().all().size(), 2u) << "the tree has an account, which stays in the trash";
 }
 
+TEST_F(QuotaTest, ALargeTreeThatAnEarlierReleaseReleasedGetsAnAccount) {
+  ASSERT_TRUE(Limit("/", 1'000'000, std::nullopt));
+  const size_t made = MakeBig();
+  background = false;
+  Restart();
+  Entry old = *half().names.Resolve(*Path::Parse(Delete("/big", true)->trash_path()));
+  old.inode.set_released(true);
+  Batch batch;
+  half().names.PutUnchanged(&batch, old);
+  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_FALSE(half().names.quotas().all().contains(old.id));
+  background = true;
+  Restart();
+  EXPECT_TRUE(world.RunUntil([&] { return half().names.quotas().all().contains(old.id); }, 10s));
+  EXPECT_EQ(Use("/").in_trash().names(), made);
+}
+
 TEST_F(QuotaTest, AnAccountGoesWhenNothingIsChargedToIt) {
   MakeBig();
   ASSERT_TRUE(Limit("/big", 1'000'000, std::nullopt));
