@@ -37,6 +37,8 @@ Task<> ServerMetrics::Measure(MetricsPage* page) {
   page->Gauge("picket_put_log_garbage_bytes", "Bytes in those segments that compaction can free.", Number(log.garbage));
   page->Gauge("picket_put_log_segments", "Number of those segments.", Number(log.segments));
   page->Counter("picket_put_log_compacted_bytes_total", "Bytes that compaction has copied.", Number(log.compacted));
+  page->Gauge("picket_tombstones", "Deleted replicas whose versions are still kept.",
+              Number(store_.inventory().totals().tombstones));
   const auto set_aside = co_await store_.quarantine().Count();
   if (set_aside) page->Gauge("picket_quarantined_replicas", "Replicas in quarantine.", Number(*set_aside));
 }

@@ -46,7 +46,9 @@ void Tombstones::Agreed(ChunkId chunk, uint64_t revision) {
 }
 
 bool Tombstones::AnyDue() const {
-  return !due_.empty() || (!waiting_.empty() && env_.Now() - waiting_.front().since >= kOrdersEnd);
+  if (!due_.empty() || waiting_.empty()) return !due_.empty();
+  const Waiting& oldest = waiting_.front();
+  return oldest.epoch.number < state_.mark().epoch.number || env_.Now() - oldest.since >= kOrdersEnd;
 }
 
 Task<Removals> Tombstones::ForgetDue() {

@@ -194,6 +194,18 @@ TEST_F(TombstoneTest, OfTheRunningSessionGoesWhenEveryOrderOfItsTimeIsRefused) {
   EXPECT_EQ(state_->oldest_order(), 0u);
 }
 
+TEST_F(TombstoneTest, ThatWaitsForItsHourGoesWhenANewerEpochIsMarked) {
+  ASSERT_TRUE(*Run(state_->RaiseEpoch(kEpochThen)));
+  KeysAre({100});
+  DeletedReplica(1);
+  KeysAre({101});
+  ASSERT_TRUE(*Run(Agree(tombstones_.get(), ChunkId(1), 50)));
+  EXPECT_FALSE(tombstones_->AnyDue());
+  ASSERT_TRUE(*Run(state_->RaiseEpoch(kEpochNow)));
+  ASSERT_TRUE(Run(tombstones_->ForgetDue())->status);
+  EXPECT_FALSE(store_->Find(ChunkId(1)));
+}
+
 // The replica was in use in this boot: its place among those with open files goes with it.
 TEST_F(TombstoneTest, LeavesNothingBehindAmongTheLoaded) {
   ASSERT_TRUE(*Run(state_->RaiseEpoch(kEpochThen)));
