@@ -155,7 +155,7 @@ Status Master::Serve() {
   RegisterHandlers();
   if (base_->member == nullptr) {  // a member of a group has a hook of its own
     p.chunk_service.SetLocationHook([&p](const ChunkRow& chunk, proto::ChunkLocation* location) -> Status {
-      const auto reporting = [&p](const auto& s) { return !s.second.reported && p.servers.LivenessOf(s.second) == Liveness::kLive; };
+      const auto reporting = [&p](const auto& s) { return p.servers.IsReporting(s.second); };
       if (!location->replicas().empty() || std::ranges::none_of(p.servers.all(), reporting)) return {};
       Error error(Code::kWaitingFor, "chunkservers are still reporting their replicas, and chunk " + ToString(chunk.id) +
                                          " has not been reported yet");

@@ -9,7 +9,6 @@
 #include "chunkserver/coding/fragment_locator.h"
 #include "chunkserver/coding/local_fragments.h"
 #include "chunkserver/coding/piece_fetcher.h"
-#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
 

@@ -1,6 +1,7 @@
 #include "chunkserver/control/prefetcher.h"
 
 #include "chunkserver/data/mutation.h"
+#include "common/identity/cluster_secret.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -38,7 +39,7 @@ Task<Status> Prefetcher::CatchUp(proto::PrefetchReplicaRequest request, uint64_t
     }
     cached = Owned(chunk, number);
     if (cached == nullptr || reply->payload.size() < kPieceBytes) break;
-    cached->pieces.push_back(reply->payload.buffer());
+    cached->pieces.push_back({reply->payload.buffer(), Sha256(reply->payload.buffer().view())});
     ++pieces_;
     progress();
   }
@@ -50,7 +51,7 @@ Prefetcher::Cached* Prefetcher::Owned(ChunkId chunk, uint64_t request) {
   return found != cached_.end() && found->second.request == request ? &found->second : nullptr;
 }
 
-std::vector<Buffer> Prefetcher::Take(ChunkId chunk) {
+std::vector<Prefetcher::Piece> Prefetcher::Take(ChunkId chunk) {
   const auto taken = cached_.extract(chunk);
   if (taken.empty()) return {};
   pieces_ -= taken.mapped().pieces.size();

@@ -21,16 +21,21 @@ class Prefetcher {
   static constexpr size_t kMaxPieces = 256;  // of all chunks; the fill itself fetches the rest
   static constexpr Nanos kKeptFor = 2min;
 
+  struct Piece {
+    Buffer bytes;
+    std::string sha256;  // computed on arrival, when no writer waits for it
+  };
+
   Prefetcher(Env& env, OrderGate& gate, ChannelPool& channels) : env_(env), gate_(gate), channels_(channels) {}
 
   // Ends when it has caught up with the source. A repeated request continues where the last one ended.
   Task<Result<proto::PrefetchReplicaResponse>> Prefetch(proto::PrefetchReplicaRequest request, Deadline deadline);
   // The whole pieces from the start of the chunk, which leave the cache.
-  std::vector<Buffer> Take(ChunkId chunk);
+  std::vector<Piece> Take(ChunkId chunk);
 
  private:
   struct Cached {
-    std::vector<Buffer> pieces;
+    std::vector<Piece> pieces;
     uint64_t request = 0;  // only the newest one may add or expire pieces
   };
   Cached* Owned(ChunkId chunk, uint64_t request);

@@ -1,13 +1,11 @@
 #include "chunkserver/control/replica_copy.h"
 
-#include "chunkserver/control/prefetcher.h"
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
 #include "common/env/compute.h"
-#include "common/identity/cluster_secret.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -26,7 +24,7 @@ struct Fetched {
   std::vector<uint32_t> crcs;
 };
 Task<Result<Fetched>> Fetch(Env* env, Channel* channel, ChunkId chunk, const proto::ReconcileSet* set, uint64_t at,
-                            uint64_t end, Nanos left, ProgressReport progress, Buffer known) {
+                            uint64_t end, Nanos left, ProgressReport progress, Prefetcher::Piece known) {
   if (left <= 0ns) co_return Fail(Code::kDeadlineExceeded, "no time is left to fill the replica");
   const uint64_t size = end - at;
   proto::ReadReplicaRequest request;
@@ -35,12 +33,12 @@ Task<Result<Fetched>> Fetch(Env* env, Channel* channel, ChunkId chunk, const pro
   request.set_offset(at);
   request.set_length(static_cast<uint32_t>(size));
   // Equal CRCs would not do: blocks that end with their own CRC32C all have the same one.
-  if (known.size() == size) request.set_known_sha256(Sha256(known.view()));
+  if (known.bytes.size() == size) request.set_known_sha256(known.sha256);
   auto reply = co_await channel->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), left, progress);
   if (!reply) co_return Fail(SourceFailed(std::move(reply).error(), set->source()));
   Fetched out;
   proto::ReadReplicaResponse response;
-  out.bytes = response.ParseFromString(reply->body) && response.unchanged() ? known : reply->payload.buffer();
+  out.bytes = response.ParseFromString(reply->body) && response.unchanged() ? known.bytes : reply->payload.buffer();
   if (out.bytes.size() != size) {
     co_return Fail(
         SourceFailed(Error(Code::kShort, "the replica ends before " + std::to_string(at + size)), set->source()));
@@ -98,7 +96,7 @@ Status CheckSet(ChunkId chunk, const proto::ReconcileSet& set, uint64_t chunk_si
 }
 
 Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shared_ptr<ReplicaFile> file,
-                       proto::ReconcileSet set, Deadline deadline, std::vector<Buffer> prefetched) {
+                       proto::ReconcileSet set, Deadline deadline, std::vector<Prefetcher::Piece> prefetched) {
   const ChunkId chunk = file->slot().chunk;
   const std::vector<uint32_t> crcs(set.block_crcs().begin(), set.block_crcs().end());
   auto equal = co_await file->EqualPrefix(set.length(), crcs);
@@ -119,7 +117,7 @@ Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shar
     const uint64_t end = sealed ? std::min<uint64_t>(at + kMaxFramePayload, set.length())
                                 : DifferenceEnd(*file, crcs, at, set.length());
     const uint64_t piece = at / Prefetcher::kPieceBytes;
-    Buffer known = piece < prefetched.size() ? std::exchange(prefetched[piece], {}) : Buffer();
+    auto known = piece < prefetched.size() ? std::exchange(prefetched[piece], {}) : Prefetcher::Piece();
     auto fetched = co_await Fetch(env, channel.get(), chunk, &set, at, end, NextHopTime(deadline.Left(env->Now())),
                                   deadline.progress, std::move(known));
     if (!fetched) co_return Fail(std::move(fetched).error());

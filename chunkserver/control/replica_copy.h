@@ -3,6 +3,7 @@
 // written is what was ordered, whoever sent it.
 #pragma once
 
+#include "chunkserver/control/prefetcher.h"
 #include "chunkserver/replica/replica_file.h"
 #include "common/rpc/client.h"
 #include "common/rpc/deadline.h"
@@ -24,6 +25,6 @@ Status CheckSet(ChunkId chunk, const proto::ReconcileSet& set, uint64_t chunk_si
 // Each piece restarts `deadline`. `prefetched`: see Prefetcher.
 // REQUIRES: the chunk's lock, CheckSet, and no slices of the replica being sent.
 Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shared_ptr<ReplicaFile> file,
-                       proto::ReconcileSet set, Deadline deadline, std::vector<Buffer> prefetched = {});
+                       proto::ReconcileSet set, Deadline deadline, std::vector<Prefetcher::Piece> prefetched = {});
 
 }  // namespace picket::cs

@@ -5,6 +5,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
+#include "common/env/step_pacer.h"
 #include "common/identity/cluster_secret.h"
 
 namespace picket::cs {
@@ -203,10 +204,10 @@ Task<Result<proto::VerifyReplicaResponse>> ReadService::VerifyStored(proto::Veri
   const uint64_t first = r.offset() / kBlockSize;
   const uint64_t step = kMaxRead / kBlockSize;
   proto::VerifyReplicaResponse response;
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(env_, kBytesPerStep);
   // Step by step, so that a long range does not hold the writers up.
   for (uint64_t block = first;; block += step) {
-    if (budget.Spend(kMaxRead)) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend(kMaxRead)) co_await pacer.Yield();
     if (env_.Now() >= deadline) co_return Fail(Blame(Error(Code::kDeadlineExceeded, "verification was not finished")));
     LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
     Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version()));

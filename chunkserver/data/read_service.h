@@ -16,7 +16,6 @@
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
-#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
 

@@ -1,4 +1,5 @@
 #include "chunkserver/data/write_pace.h"
+#include "common/rpc/peer_policy.h"
 
 #include <algorithm>
 
@@ -8,7 +9,7 @@ void WritePace::Took(ServerId server, bool sync, Mono begun, Nanos time, Nanos u
   const std::pair key(server, sync);
   const auto before = late_.find(key);
   if (before != late_.end() && begun < before->second.ended && begun + time < before->second.ended + kFelt) return;
-  if (time >= usual * kMuchSlower && time >= usual + kFelt) {
+  if (time >= usual * peer_policy::kMuchSlower && time >= usual + kFelt) {
     Late& late = late_[key];
     late.ended = begun + time;
     if (++late.times < kInARow) return;
@@ -38,7 +39,7 @@ void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun) {
     // Puts that queued behind each other on one connection show a single burst, however far apart they end.
     const auto before = late_.find({member.server, sync});
     if (before == late_.end() || begun >= before->second.ended) Took(member.server, sync, begun, time, quickest);
-    if (time >= kFarBehind && time >= quickest * kMuchSlower * 2) Found(member.server);
+    if (time >= kFarBehind && time >= quickest * peer_policy::kMuchSlower * 2) Found(member.server);
   }
 }
 

@@ -20,7 +20,6 @@ namespace picket::cs {
 
 class WritePace {
  public:
-  static constexpr int kMuchSlower = 4;
   static constexpr Nanos kFelt = 100ms;
   static constexpr int kInARow = 3;
   static constexpr Nanos kFarBehind = 2s;  // one such put is enough: writers would wait too long for three

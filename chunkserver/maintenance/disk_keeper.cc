@@ -4,6 +4,7 @@
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 
@@ -272,10 +273,10 @@ Task<Status> DiskKeeper::Add(std::string path, IfEmpty if_empty) {
   row.failed.clear();
   StartProbe(path);
   removed_.erase(path);
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   for (const ChunkId chunk : *came) {
     changes_.Changed(chunk);
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
   }
   changed_();
   PICKET_LOG(env_, kInfo, "{} serves too, with {} replicas", path, came->size());

@@ -3,6 +3,7 @@
 #include "chunkserver/disk/step_budget.h"
 #include "chunkserver/fence/blame.h"
 #include "chunkserver/store/removal_batches.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "proto/quarantine.pb.h"
 
@@ -56,9 +57,9 @@ Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQ
   if (!page) co_return Refusal(page.error());
   proto::ListQuarantineResponse response;
   response.set_next(page->next);
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   for (const Quarantined& entry : page->entries) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     proto::QuarantinedReplica* out = response.add_replicas();
     out->set_name(entry.name);
     out->set_chunk(entry.chunk.value);

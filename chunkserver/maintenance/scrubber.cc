@@ -51,10 +51,10 @@ Task<> Scrubber::Run() {
     const Mono due = DueAt();
     if (env_.Now() >= due) {
       co_await Step();
-      if (budget_.Spend(kPage / kStepsAtOnce)) co_await env_.Sleep(Nanos(0));
+      if (pacer_.Spend(kPage / kStepsAtOnce)) co_await pacer_.Yield();
       continue;
     }
-    budget_ = StepBudget(kPage);
+    pacer_.Reset();
     const Mono next = log_.Open().empty() ? look_at : std::min(look_at, env_.Now() + kHealEvery);
     (void)co_await wake_.WaitFor(std::min(due, next) - env_.Now());
   }
@@ -120,9 +120,9 @@ Task<> Scrubber::Step() {
   ChunkId after(now.after());
   std::vector<ListedReplica> next;
   while ((next = store_.List(&after, 1)).empty() && after) {
-    if (!budget_.Spend()) continue;
+    if (!pacer_.Spend()) continue;
     now.set_after(after.value);  // a long run of tombstones
-    co_return co_await env_.Sleep(Nanos(0));
+    co_return co_await pacer_.Yield();
   }
   if (next.empty()) {
     PICKET_LOG(env_, kInfo, "scrubbed {} replicas, {} bytes; {} are corrupt and not healed yet", now.replicas(),

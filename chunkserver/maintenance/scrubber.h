@@ -14,10 +14,10 @@
 
 #include <string>
 
-#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/maintenance/scrub_log.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
+#include "common/env/step_pacer.h"
 #include "common/env/sync.h"
 
 namespace picket::cs {
@@ -86,7 +86,7 @@ class Scrubber {
   uint64_t replicas_ = 0;  // here, at the last look
   Mono last_step_ = Mono::min();
   uint64_t last_bytes_ = 0;
-  StepBudget budget_{kPage};  // since the last pause
+  StepPacer pacer_{env_, kPage};  // since the last pause
 };
 
 }  // namespace picket::cs

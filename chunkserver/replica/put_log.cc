@@ -6,6 +6,7 @@
 #include "chunkserver/disk/write_again.h"
 #include "common/base/coding.h"
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/env/volume.h"
 #include "common/obs/log.h"
 
@@ -380,15 +381,15 @@ void PutLog::Close() {
 Task<> PutLog::DropRecords(std::shared_ptr<PutLog> self) {
   // Every later turn fails before it adds or removes a segment, or looks at a segment's records.
   co_await self->Idle();
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(self->env_, kItemsPerStep);
   while (const auto id = self->quarantined_.From({})) {
     self->quarantined_.Erase(*id);
-    if (budget.Spend()) co_await self->env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
   }
   for (const auto& [number, segment] : self->segments_) {
     while (!segment->records.empty()) {
       segment->records.pop_back();
-      if (budget.Spend()) co_await self->env_.Sleep(Nanos(0));
+      if (pacer.Spend()) co_await pacer.Yield();
     }
   }
 }

@@ -6,6 +6,7 @@
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_log.h"
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/env/volume.h"
 #include "common/obs/log.h"
 
@@ -21,13 +22,13 @@ Task<Status> SettleLast(Env* env, File* file, PutScan* scan) {
   const auto last = [scan](const PutScan::Found& f) { return f.data_at >= scan->durable; };
   const auto unsure = [&last](const PutScan::Found& f) { return last(f) || f.record.changed(); };
   Status done;
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(*env, kBytesPerStep);
   // One by one: what lies between them may not be readable.
   for (const PutScan::Found& f : scan->found) {
     if (!done || !unsure(f)) continue;
     const uint64_t end = f.data_at + (f.whole && last(f) ? f.record.size : 0);
     done = co_await WriteAgain(env, file, f.at, end);
-    if (budget.Spend(std::max(end - f.at, kBytesPerStep / kItemsPerStep))) co_await env->Sleep(Nanos(0));
+    if (pacer.Spend(std::max(end - f.at, kBytesPerStep / kItemsPerStep))) co_await pacer.Yield();
   }
   if (done) done = co_await file->Sync();
   if (!done) std::erase_if(scan->found, unsure);
@@ -56,11 +57,11 @@ Task<Result<std::vector<PackedPtr>>> PutLog::Load() {
     }
   }
   std::vector<PackedPtr> needed;
-  StepBudget budget(kRecordsPerTurn);
+  StepPacer pacer(env_, kRecordsPerTurn);
   for (const auto& [number, segment] : segments_) {
     for (const PackedPtr& packed : segment->records) {
       if (packed->record().needed()) needed.push_back(packed);
-      if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+      if (pacer.Spend()) co_await pacer.Yield();
     }
   }
   co_return needed;
@@ -122,9 +123,9 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
   segment->records.reserve(scan.found.size());
   segment->end = scan.end;
   segment->durable = scan.damaged_end ? scan.durable : scan.end;
-  StepBudget budget(kRecordsPerTurn);
+  StepPacer pacer(env_, kRecordsPerTurn);
   for (PutScan::Found& found : scan.found) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     if (found.record.slot.cluster != cluster_) {
       PICKET_LOG(env_, kWarning, "{}: chunk {} belongs to cluster {}, and is left out", segment->path,
                  ToString(found.record.slot.chunk), found.record.slot.cluster);
@@ -150,7 +151,7 @@ Task<Result<Buffer>> PutLog::ReadAll(SegmentPtr segment, File* file, uint64_t si
   constexpr uint64_t kLargest = uint64_t{256} << 20;
   if (size > kLargest) segment->kept = true;
   Buffer bytes = Buffer::Allocate(std::min(size, kLargest));
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(env_, kBytesPerStep);
   for (size_t at = 0, careful_until = 0; at < bytes.size();) {
     const bool careful = at < careful_until;
     const Buffer step = bytes.Slice(at, std::min(careful ? kReadPage : kMaxTransfer, bytes.size() - at));
@@ -165,7 +166,7 @@ Task<Result<Buffer>> PutLog::ReadAll(SegmentPtr segment, File* file, uint64_t si
       segment->kept = true;
     }
     at += step.size();
-    if (budget.Spend(step.size())) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend(step.size())) co_await pacer.Yield();
   }
   co_return bytes;
 }

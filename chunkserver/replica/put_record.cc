@@ -89,12 +89,6 @@ std::string EncodeEndMark(uint64_t log, uint64_t at, uint64_t durable) {
   return out;
 }
 
-PutScan ScanPuts(std::string_view bytes, uint64_t log) {
-  PutScanner scanner(bytes, log);
-  scanner.Advance(bytes.size());
-  return scanner.Finish();
-}
-
 bool PutScanner::Advance(uint64_t size) {
   for (const uint64_t stop = std::min<uint64_t>(at_ + size, bytes_.size()); at_ < stop;) {
     if (const std::string_view mark = bytes_.substr(at_, kEndMarkSize);
@@ -124,6 +118,7 @@ bool PutScanner::Advance(uint64_t size) {
 }
 
 PutScan PutScanner::Finish() {
+  Advance(bytes_.size());
   // A power cut tears what was being written, and nobody was told of that. A changed head has marks that must stay.
   const auto torn = std::erase_if(scan_.found, [&](const PutScan::Found& f) {
     return !f.whole && f.data_at >= scan_.durable && !f.record.changed();

@@ -82,17 +82,15 @@ struct PutScan {
   uint64_t end = 0;      // where the end mark is, or belongs
   bool marked = false;   // there is one
 };
-// Every record that counts.
-PutScan ScanPuts(std::string_view bytes, uint64_t log);
 
-// ScanPuts in steps. The bytes must outlive it.
+// Finds every record that counts, in steps. The bytes must outlive it.
 class PutScanner {
  public:
   PutScanner(std::string_view bytes, uint64_t log) : bytes_(bytes), log_(log) {}
 
   // Reads about `size` more bytes. False at the end of the log.
   bool Advance(uint64_t size);
-  // REQUIRES: Advance has returned false.
+  // Reads the rest first.
   PutScan Finish();
 
  private:

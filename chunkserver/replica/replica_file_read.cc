@@ -6,6 +6,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
+#include "common/env/step_pacer.h"
 
 namespace picket::cs {
 namespace {
@@ -114,7 +115,7 @@ Task<Result<uint64_t>> ReplicaFile::VerifiedEnd(Progress promised, Progress targ
   const uint64_t durable = promised.length;
   const uint64_t first = durable / kBlockSize;
   uint64_t end = durable;
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(env_, kBytesPerStep);
   for (uint64_t at = first * kBlockSize; at < target.length || at < durable;) {
     const uint64_t want = std::min(std::max(target.length, durable) - at, kReadStep);
     Buffer bytes = env_.Allocate(want);
@@ -139,7 +140,7 @@ Task<Result<uint64_t>> ReplicaFile::VerifiedEnd(Progress promised, Progress targ
       end = stop;
     }
     at += want;
-    if (budget.Spend(want)) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend(want)) co_await pacer.Yield();
   }
   co_return end;
 }
@@ -195,7 +196,7 @@ Task<Result<uint64_t>> ReplicaFile::EqualPrefix(uint64_t length, std::vector<uin
 
 Task<Result<bool>> ReplicaFile::VerifyBlocks(uint64_t first, uint64_t count) {
   const uint64_t last = std::min(first + count, BlocksIn(length_));
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(env_, kBytesPerStep);
   for (uint64_t at = first * kBlockSize; at < std::min(last * kBlockSize, length_); at += kReadStep) {
     const uint64_t stop = std::min({at + kReadStep, last * kBlockSize, length_});
     auto bytes = co_await Read(at, stop - at);
@@ -207,7 +208,7 @@ Task<Result<bool>> ReplicaFile::VerifyBlocks(uint64_t first, uint64_t count) {
     for (size_t i = 0; i < crcs.size(); ++i) {
       if (crcs[i] != open_->table[at / kBlockSize + i]) co_return false;
     }
-    if (budget.Spend(stop - at)) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend(stop - at)) co_await pacer.Yield();
   }
   co_return true;
 }

@@ -12,6 +12,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -107,7 +108,7 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
   auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadOnly);
   if (!data) co_return Fail(data.error());
   std::vector<uint32_t> crcs;
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(env_, kBytesPerStep);
   for (uint64_t at = 0; at < slot_.length; at += kMaxFramePayload) {
     const size_t size = std::min<uint64_t>(kMaxFramePayload, slot_.length - at);
     const Buffer bytes = env_.Allocate(size).Slice(0, size);
@@ -116,7 +117,7 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
     if (*read < size) co_return StaysCorrupt(slot_.chunk, "its data file is cut short");
     const std::vector<uint32_t> part = co_await ComputePieceCrcs(&env_, at, bytes);
     crcs.insert(crcs.end(), part.begin(), part.end());
-    if (budget.Spend(size)) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend(size)) co_await pacer.Yield();
   }
   co_return crcs;
 }

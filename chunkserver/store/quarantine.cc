@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "chunkserver/disk/step_budget.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -120,9 +121,9 @@ Task<Result<std::set<std::string>>> Quarantine::FileNames(QuarantineQuery query)
   auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
   std::set<std::string> names;
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   for (const std::string& file : *files) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     const std::string_view name = EntryNameOf(file);
     ChunkId chunk;
     if (name <= query.after || !ParseName(name, &chunk)) continue;
@@ -154,10 +155,10 @@ Task<Result<Quarantined>> Quarantine::Read(std::string name) {
 template <class Item>
 Task<> Quarantine::AddNames(const QuarantineIndex<Item>* index, const QuarantineQuery* query,
                             std::set<std::string>* names) {
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   size_t left = query->limit;
   for (std::optional<QuarantineId> id = index->From(IdOf(query->after)); id && left > 0;) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     if (!query->chunks.empty() && !query->chunks.contains(id->chunk)) {
       const auto next = query->chunks.upper_bound(id->chunk);
       if (next == query->chunks.end()) break;
@@ -246,10 +247,10 @@ void Quarantine::Note(QuarantineId id, int64_t since_ns, uint64_t bytes) {
 Task<Status> Quarantine::Look() {
   const auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   std::string name;
   for (const std::string& file : *files) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     if (EntryNameOf(file) == name) continue;  // the listing is sorted, so this is the entry's other file
     name = EntryNameOf(file);
     if (ChunkId chunk; !ParseName(name, &chunk) || Knows(IdOf(name))) continue;

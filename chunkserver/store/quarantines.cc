@@ -4,6 +4,7 @@
 
 #include "chunkserver/disk/step_budget.h"
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 
 namespace picket::cs {
 
@@ -11,14 +12,14 @@ Task<Result<Quarantines::Page>> Quarantines::List(QuarantineQuery query, Mono un
   const size_t limit = std::min(query.limit, kMaxListed);
   query.limit = limit + 1;  // shows whether another page follows
   std::map<std::string, DiskPtr> found;
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   for (const DiskPtr& disk : std::vector(disks_)) {
     const auto names = co_await disk->quarantine.Names(query);
     if (!names) co_return Fail(names.error());
     for (const std::string& name : *names) {
       found.emplace_hint(found.end(), name, disk);
       if (found.size() > query.limit) found.erase(std::prev(found.end()));
-      if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+      if (pacer.Spend()) co_await pacer.Yield();
     }
   }
   Page page;
@@ -30,7 +31,7 @@ Task<Result<Quarantines::Page>> Quarantines::List(QuarantineQuery query, Mono un
     auto entry = co_await disk->quarantine.Read(name);
     if (!entry) co_return Fail(entry.error());
     page.entries.push_back(std::move(*entry));
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
   }
   co_return page;
 }

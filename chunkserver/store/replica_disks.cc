@@ -1,9 +1,9 @@
 // ReplicaStore: its data directories: what a start finds in them, and how they come and go.
-#include "chunkserver/disk/step_budget.h"
 #include "chunkserver/store/first_slot.h"
 #include "chunkserver/store/replica_store.h"
 #include "chunkserver/store/room.h"
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -36,9 +36,9 @@ Task<Status> ReplicaStore::ReadNames(ReadingPtr reading) {
   if (!names) co_return Fail(names.error());
   std::vector<Found>& found = reading->found;  // the names are sorted
   found.reserve(names->size() / 2);
-  StepBudget budget(kPlacedAtOnce);
+  StepPacer pacer(env_, kPlacedAtOnce);
   for (std::string& listed : *names) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     const std::string name = std::move(listed);  // so that they are not all freed in one step
     ChunkId chunk;
     const bool meta = name.ends_with(".meta");
@@ -72,7 +72,7 @@ Task<Status> ReplicaStore::ReadDisk(ReadingPtr reading) {
 
 Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
   constexpr uint64_t kCostOfLoading = 32;  // compared with a replica that stays at rest
-  StepBudget budget(kPlacedAtOnce);
+  StepPacer pacer(self->env_, kPlacedAtOnce);
   while (reading->next < reading->found.size() && reading->shortage) {
     Found found = std::move(reading->found[reading->next++]);
     if (found.resting && !reading->serving && !self->replicas_.Contains(found.chunk)) {
@@ -81,12 +81,12 @@ Task<bool> ReplicaStore::Worker(ReplicaStore* self, ReadingPtr reading) {
       reading->state->SeeRevision(replica.slot.epoch, replica.slot.revision);
       Inventory::Share share;
       self->inventory_.Update(&share, &replica.slot, replica.length);
-      if (budget.Spend()) co_await self->env_.Sleep(Nanos(0));
+      if (pacer.Spend()) co_await pacer.Yield();
       continue;
     }
     if (found.resting) found.file = self->replicas_.FileOf(*std::exchange(found.resting, std::nullopt), *reading->disk);
     co_await self->LoadOne(reading, std::move(found));
-    if (budget.Spend(kCostOfLoading)) co_await self->env_.Sleep(Nanos(0));
+    if (pacer.Spend(kCostOfLoading)) co_await pacer.Yield();
   }
   co_return true;
 }

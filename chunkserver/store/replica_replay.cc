@@ -11,6 +11,7 @@
 #include "chunkserver/store/first_slot.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -30,10 +31,10 @@ bool RanksAbove(const PackedPtr& a, const PackedPtr& b) {
 Task<std::vector<std::pair<ChunkId, size_t>>> OrderByChunk(Env* env, const std::vector<PackedPtr>* records) {
   std::vector<std::pair<ChunkId, size_t>> order;
   order.reserve(records->size());
-  StepBudget budget(PutLog::kRecordsPerTurn);
+  StepPacer pacer(*env, PutLog::kRecordsPerTurn);
   for (const PackedPtr& packed : *records) {
     order.emplace_back(packed->record().slot.chunk, order.size());
-    if (budget.Spend()) co_await env->Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
   }
   co_await SortInSteps(env, std::span(order));
   co_return order;
@@ -52,9 +53,9 @@ Task<Status> ReplicaStore::Replay(ReadingPtr reading) {
   auto files = reading->found.begin();
   std::vector<PackedPtr> records;
   size_t served = 0;
-  StepBudget budget(kItemsPerStep);
+  StepPacer pacer(env_, kItemsPerStep);
   for (auto next = order.begin(); next != order.end() || files != reading->found.end();) {
-    if (budget.Spend()) co_await env_.Sleep(Nanos(0));
+    if (pacer.Spend()) co_await pacer.Yield();
     if (files != reading->found.end() && (next == order.end() || files->chunk < next->first)) {
       all.push_back(std::move(*files++));
       continue;

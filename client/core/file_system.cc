@@ -42,7 +42,7 @@ struct FileSystem::Shared {
   std::shared_ptr<MasterConnection> master = std::make_shared<MasterConnection>(env, options.master, options.connect_timeout);
   std::shared_ptr<SessionKeeper> sessions = std::make_shared<SessionKeeper>(env);
   std::shared_ptr<ChunkReader::Shared> reads = std::make_shared<ChunkReader::Shared>(env);
-  ChunkPuts puts{env, sessions->channels()};
+  ChunkPuts puts{env, sessions->channels(), master->peers};
   // By serialised caller. With one client ID for all, a user's slow mutation would hold up the others' (MutationIds).
   std::map<std::string, std::tuple<decltype(master_), decltype(records_), decltype(chunks_)>> users;
 };
@@ -296,6 +296,7 @@ Task<Result<std::unique_ptr<RandomWriter>>> FileSystem::OpenForWrite(std::string
 Result<std::unique_ptr<RandomWriter>> FileSystem::StartRandomWriter(OpenedSession opened, WriteSessionOptions options,
                                                                     bool waits_for_servers) {
   if (opened.status.chunk_size() < kMaxPacketSize) return Fail(BadChunkSize(options.path, opened.status));
+  options.preferred_host = options_.local_host;
   auto session = std::make_shared<RandomWriteSession>(env_, master_, shared_->sessions, *puts_, std::move(opened),
                                                       std::move(options), waits_for_servers);
   session->Start();

@@ -165,7 +165,7 @@ class FileSystem {
   Task<Result<proto::OpenResponse>> AppendFor(ClientId holder, std::string path);
   // Goes on at the end of a file that is open; see WriteSessionOptions::adopted_for.
   Result<std::shared_ptr<WriteSession>> StartSession(OpenedSession opened, WriteSessionOptions options);
-  // The same for bytes at any offset. The client must outlive the writer. See RandomWriteFile::waits_for_servers.
+  // The same for bytes at any offset. The client must outlive the writer. See RandomWriteSession for the flag.
   Result<std::unique_ptr<RandomWriter>> StartRandomWriter(OpenedSession opened, WriteSessionOptions options,
                                                           bool waits_for_servers);
 

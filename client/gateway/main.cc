@@ -107,7 +107,8 @@ void Bind(Config* config, Settings* s) {
                    "A connection is closed if its client neither sends nor receives for this long.");
   config->Duration("operation_timeout", &o.operation_timeout, 1s, 1h,
                    "How long a request waits for the master or the chunkservers. Keep it below the client's RPC "
-                   "timeout, which is 2 minutes in Hadoop.");
+                   "timeout, which is 2 minutes in Hadoop. Counting a tree can take longer, for as long as the "
+                   "master makes progress.");
 }
 
 Status CheckHost(std::string_view setting, const std::string& host) {

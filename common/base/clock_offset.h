@@ -7,6 +7,9 @@
 
 namespace picket {
 
+// `cluster join` and `cluster status` warn of a larger offset.
+inline constexpr int64_t kMaxClockOffsetMs = 10'000;
+
 // How far the local clock is certainly ahead of a peer's; negative if it is behind. The peer read `peer_ns` at some
 // moment of a round trip that ended at `local_ns`, so a delay can hide an offset but never produce one.
 // 0 if the peer did not tell its time.

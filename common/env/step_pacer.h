@@ -14,8 +14,6 @@ class StepPacer {
  public:
   // The master's step. An item is about as much work as a chunk's record with its file's path.
   static constexpr uint64_t kItems = 256;
-  // What it costs to plan with that many servers.
-  static constexpr size_t ItemsOfPlan(size_t servers) { return servers / 32; }
 
   // `resumed` is called after each yield.
   explicit StepPacer(Env& env, std::function<void()> resumed = {}) : env_(env), resumed_(std::move(resumed)) {}

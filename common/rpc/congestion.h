@@ -44,7 +44,8 @@ class Congestion {
   Nanos Allowance(Mono now) const { return everywhere_.At(now); }
   Nanos Allowance(const Endpoint& peer, Mono now) const {
     const auto found = peers_.find(peer);
-    return std::max(Confirmed(peer, now), found == peers_.end() ? 0ns : found->second.suspected.At(now));
+    if (found == peers_.end()) return Allowance(now);
+    return std::max({Allowance(now), found->second.confirmed.At(now), found->second.suspected.At(now)});
   }
   // The same without slow handshakes: what is passed on to others, and keeps a server from being blamed.
   Nanos Confirmed(const Endpoint& peer, Mono now) const {

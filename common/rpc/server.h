@@ -13,6 +13,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "common/rpc/client.h"
+#include "common/rpc/deadline.h"
 #include "common/rpc/methods.h"
 #include "common/rpc/stats.h"
 #include "proto/rpc.pb.h"
@@ -24,10 +25,9 @@ struct RpcRequest {
   std::string body;
   std::unique_ptr<google::protobuf::Message> message;  // `body`, parsed; null before the gate and for a raw handler
   Payload payload;       // always a buffer or empty
-  Mono deadline;         // on this node's clock: receipt + what was left; nested calls get the rest
+  Deadline deadline;
   std::string peer;      // for messages only
   std::shared_ptr<const PeerIdentity> identity;  // of the connection; null without TLS
-  ProgressReport progress;  // restarts the caller's timeout; empty if the caller does not accept that
   RpcRequest() = default;
   // REQUIRES: it is the request type of the method.
   template <class Request>
@@ -36,7 +36,6 @@ struct RpcRequest {
     PICKET_CHECK(typed != nullptr);
     return *typed;
   }
-  Nanos Left(Env& env) const { return deadline > env.Now() ? deadline - env.Now() : Nanos(0); }
 };
 
 // Decides whether a response may leave, at the moment at which it would.
@@ -109,8 +108,8 @@ class RpcServer {
   // The request is parsed as `type` first (kInvalidArgument when it does not parse). Without one the handler is raw.
   void Handle(proto::Method method, Handler handler, const google::protobuf::Message* type = nullptr);
   void HandleOrdered(proto::Method method, OrderedHandler handler, const google::protobuf::Message* type = nullptr);
-  // With the messages of the method's row. `fn` takes the request, its deadline and optionally a ProgressReport, and
-  // returns a task for the response:
+  // With the messages of the method's row. `fn` takes the request and its Deadline, and returns a task for the
+  // response. One that takes a Mono instead gets Deadline::answer_by:
   //   server.Handle<proto::STAT>([this](auto request, Mono deadline) {...});
   template <proto::Method M, ServerKind At = ServerKind::kMaster, class Function>
   void Handle(Function fn) {
@@ -169,12 +168,12 @@ class RpcServer {
 
  private:
   template <class Types, class Function>
-  static auto Invoke(const Function& fn, const RpcRequest& r) {
+  static auto Invoke(const Function& fn, RpcRequest& r) {
     using Request = typename Types::Request;
-    if constexpr (std::is_invocable_v<const Function&, Request, Mono, ProgressReport>) {
-      return fn(std::move(r.As<Request>()), r.deadline, r.progress);
+    if constexpr (std::is_invocable_v<const Function&, Request, Deadline>) {
+      return fn(std::move(r.As<Request>()), std::move(r.deadline));
     } else {
-      return fn(std::move(r.As<Request>()), r.deadline);
+      return fn(std::move(r.As<Request>()), r.deadline.answer_by());
     }
   }
   template <class Response>

@@ -3,9 +3,9 @@
 #include <bit>
 #include <utility>
 
+#include "common/base/base64.h"
 #include "common/base/printable.h"
 #include "common/identity/cluster_secret.h"
-#include "common/identity/sequencer_text.h"
 
 namespace picket {
 namespace {

@@ -7,13 +7,13 @@
 #include <optional>
 #include <set>
 
+#include "common/base/base64.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/quiet_parse.h"
 #include "common/base/text_input.h"
 #include "common/identity/cluster_secret.h"
-#include "common/identity/sequencer_text.h"
 #include "proto/security.pb.h"
 
 namespace picket {

@@ -30,8 +30,8 @@ Task<> KeepCallerWaiting(Env* env, std::weak_ptr<void> work, ProgressReport prog
 }  // namespace
 
 void AdoptService::Register(RpcServer* server) {
-  server->Handle<proto::ADOPT>([this](proto::AdoptRequest request, Mono, ProgressReport progress) {
-    return Serve(std::move(request), std::move(progress));
+  server->Handle<proto::ADOPT>([this](proto::AdoptRequest request, Deadline deadline) {
+    return Serve(std::move(request), std::move(deadline.progress));
   });
 }
 

@@ -50,7 +50,8 @@ Result<proto::SafeModeResponse> SafeModeService::Change(const proto::SafeModeReq
   return Describe(request.caller());
 }
 
-Status SafeModeService::AddMissing(const SafeModeCount& count, proto::SafeModeResponse* response) const {
+Status SafeModeService::AddMissing(const SafeModeCount& count, const proto::Caller& caller,
+                                   proto::SafeModeResponse* response) const {
   response->set_missing_count(count.missing_count());
   for (ChunkId chunk : count.missing) {
     auto record = chunks_.Get(chunk);
@@ -60,7 +61,7 @@ Status SafeModeService::AddMissing(const SafeModeCount& count, proto::SafeModeRe
     if (!path) return Fail(path.error());
     auto* missing = response->add_missing();
     missing->set_chunk(chunk.value);
-    if (*path) missing->set_path((*path)->ToString());
+    if (*path) missing->set_path(VisiblePath(names_, caller, (*path)->ToString()));
     for (const Replica& replica : locations_.Of(chunk)) missing->add_last_on(replica.server.value);
     for (const proto::Coding::Fragment& fragment : (*record)->coding().fragments()) {
       for (const Replica& replica : locations_.Of(ChunkId(fragment.id()))) {
@@ -126,8 +127,7 @@ Result<proto::SafeModeResponse> SafeModeService::Describe(const proto::Caller& c
       response.set_chunks(count->chunks);
       response.set_reported(count->reported);
       response.set_needed(EnoughChunks(count->chunks, safe_mode_.options().threshold));
-      PICKET_TRY(AddMissing(*count, &response));
-      HidePaths(names_, caller, response.mutable_missing());
+      PICKET_TRY(AddMissing(*count, caller, &response));
     }
     response.set_extension_left_ms(static_cast<uint32_t>(safe_mode_.extension_left() / 1ms));
     AddAbsent(&response);

@@ -37,7 +37,7 @@ class SafeModeService {
   Task<Result<proto::SafeModeResponse>> Serve(proto::SafeModeRequest request);
   Result<proto::SafeModeResponse> Change(const proto::SafeModeRequest& request, Batch* batch);
   Result<proto::SafeModeResponse> Describe(const proto::Caller& caller) const;
-  Status AddMissing(const SafeModeCount& count, proto::SafeModeResponse* response) const;
+  Status AddMissing(const SafeModeCount& count, const proto::Caller& caller, proto::SafeModeResponse* response) const;
   // Whoever might have what is missing.
   void AddAbsent(proto::SafeModeResponse* response) const;
   static std::string Reason(const proto::SafeModeResponse& response, std::string state);

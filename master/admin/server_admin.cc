@@ -13,6 +13,7 @@
 #include "master/health/snapshot_finder.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
+#include "master/replication/repair_plan.h"
 #include "master/servers/named_server.h"
 
 namespace picket {
@@ -53,7 +54,7 @@ Task<Result<proto::ServerAdminResponse>> ServerAdmin::Serve(Request request) {
     for (auto next = duties_.all().begin(); next != duties_.all().end();) {
       const ServerId id = next->first;
       const auto& state = *response.add_servers() = Describe(id);
-      pacer.Count(1 + static_cast<size_t>(state.held_size()) + StepPacer::ItemsOfPlan(servers_.all().size()));
+      pacer.Count(1 + static_cast<size_t>(state.held_size()) + ItemsOfPlan(servers_.all().size()));
       if (pacer.full()) co_await pacer.Yield();
       next = duties_.all().upper_bound(id);
     }

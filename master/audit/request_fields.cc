@@ -22,7 +22,7 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     "recursive", "skip_trash", "overwrite", "lock", "create", "force", "dry_run", "discard", "now", "give_up", "as_of",
     // New values.
     "mode", "owner", "group", "acl", "xattr", "length", "replication", "max_names", "max_bytes", "clear_names",
-    "clear_bytes", "trash_retention_ms", "from_directory", "policy", "schedule",
+    "clear_bytes", "trash_retention_ms", "from_directory", "policy", "defaults", "schedule",
     // Security.
     "principal", "change", "serial", "renewer", "lifetime_ms", "all_users", "clear_payloads", "host", "roles", "count",
     "keep_tokens", "preview_import",
@@ -135,7 +135,7 @@ RequestFields::RequestFields(const google::protobuf::Descriptor& type) {
     const std::string_view key = AuditKeyOf(field);
     if (key.empty()) continue;
     fields_.push_back({&field, key});
-    if (field.message_type() != nullptr && (key == "create" || key == "xattr" || key == "name")) {
+    if (field.message_type() != nullptr && (key == "create" || key == "xattr" || key == "name" || key == "defaults")) {
       fields_.back().inner = RequestFields(*field.message_type()).fields_;
     }
   }

@@ -11,16 +11,15 @@
 namespace picket {
 
 Worth ChunkView::Judge(const record::Chunk* record, const Replica& replica) const {
-  const Server* server = servers_.Find(replica.server);
-  const Incarnation incarnation = server == nullptr ? Incarnation() : server->incarnation;
-  return JudgeReplica(record, store_.activations(), FactsOf(replica, incarnation));
+  return Judged(record, replica).worth;
 }
 
 JudgedReplica ChunkView::Judged(const record::Chunk* record, const Replica& replica) const {
   const Server* server = servers_.Find(replica.server);
   const bool in_session = server != nullptr && replica.session == server->session;
-  JudgedReplica judged{replica, Judge(record, replica), in_session, in_session && replica.instance};
-  judged.damaged = IsSalvageSource(record, FactsOf(replica, Incarnation()), judged.worth);
+  const ReplicaFacts facts = FactsOf(replica, server == nullptr ? Incarnation() : server->incarnation);
+  JudgedReplica judged{replica, JudgeReplica(record, store_.activations(), facts), in_session, in_session && replica.instance};
+  judged.damaged = IsSalvageSource(record, facts, judged.worth);
   return judged;
 }
 

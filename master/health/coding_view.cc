@@ -18,10 +18,10 @@ Status CodingView::LookUp(InodeId file) {
   file_.id = file;
   auto entry = in_.names.Get(file);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
-  auto policy = CodingPolicyOf(in_.names, *entry);
+  auto policy = PolicyAt(in_.names, *entry);
   if (!policy) return Fail(policy.error());
   file_ = std::move(*entry);
-  policy_ = std::move(*policy);
+  policy_ = std::move(policy->coding);
   return {};
 }
 

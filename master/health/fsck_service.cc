@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access.h"
 #include "master/namespace/visibility.h"
+#include "master/replication/repair_plan.h"
 
 namespace picket {
 namespace {
@@ -233,7 +234,7 @@ Status FsckService::LookAtChunk(Page* page, proto::FsckFile* file, const ChunkRo
   chunk->set_reason(health_.Reason(row, finding));
   page->bytes += chunk->ByteSizeLong();
   // The reason comes from a plan of the repair.
-  if (!chunk->reason().empty()) page->pacer.Count(StepPacer::ItemsOfPlan(page->servers.all.size()));
+  if (!chunk->reason().empty()) page->pacer.Count(ItemsOfPlan(page->servers.all.size()));
   return {};
 }
 

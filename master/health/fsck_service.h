@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "common/env/env.h"
-#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/safe_mode.h"

@@ -30,10 +30,6 @@ std::string VisiblePath(const Namespace& names, const proto::Caller& caller, std
 
 // The same for the `path` field of each message.
 template <class Messages>
-void HidePaths(const Namespace& names, const proto::Caller& caller, Messages* messages) {
-  for (auto& message : *messages) message.set_path(VisiblePath(names, caller, message.path()));
-}
-template <class Messages>
 Task<> HidePaths(StepPacer* pacer, const Namespace* names, proto::Caller caller, Messages* messages) {
   for (auto& message : *messages) {
     co_await pacer->Pace();

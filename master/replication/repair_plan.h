@@ -34,6 +34,9 @@
 
 namespace picket {
 
+// What a plan with that many servers costs a StepPacer.
+constexpr size_t ItemsOfPlan(size_t servers) { return servers / 32; }
+
 struct RepairServer : ServerAvailability {
   std::string rack;
   std::string host;       // of its advertised address

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "common/env/env.h"
-#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"

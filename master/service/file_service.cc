@@ -98,8 +98,8 @@ void FileService::Register(RpcServer* server) {
   HandleRead<proto::ACCESS>(server, &FileService::Access);
   HandleRead<proto::LIST>(server, &FileService::List);
   HandleRead<proto::RENEW>(server, &FileService::Renew);
-  server->Handle<proto::SUMMARY>([this](proto::SummaryRequest request, Mono deadline, ProgressReport progress) {
-    return Summary(std::move(request), deadline, std::move(progress));
+  server->Handle<proto::SUMMARY>([this](proto::SummaryRequest request, Deadline deadline) {
+    return Summary(std::move(request), std::move(deadline));
   });
 }
 
@@ -195,7 +195,7 @@ void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService
     }
     if constexpr (method == proto::LIST) {
       if (request.path().contains(kSnapshotsName)) {
-        return env_.Spawn(ListInSteps(std::move(request), std::move(responder)));
+        return env_.Spawn(ListInSteps(std::move(request), std::move(rpc.deadline), std::move(responder)));
       }
     }
     if constexpr (method == proto::RENEW) {
@@ -540,14 +540,14 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
   return ListOf(names_.List(*entry, request.start_after(), limit + 1), limit);
 }
 
-Task<> FileService::ListInSteps(proto::ListRequest request, Responder responder) {
+Task<> FileService::ListInSteps(proto::ListRequest request, Deadline deadline, Responder responder) {
   const auto entry = TargetOf(CheckAccess(names_, request));
   if (!entry || entry->is_file() || entry->as_of == kNow) {
     AnswerRead(List(request), std::move(responder));
     co_return;
   }
   const size_t limit = PageSizeOf(request);
-  auto entries = co_await names_.ListInSteps(*entry, request.start_after(), limit + 1);
+  auto entries = co_await names_.ListInSteps(*entry, request.start_after(), limit + 1, &deadline);
   AnswerRead(ListOf(std::move(entries), limit), std::move(responder));
 }
 

@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 
-#include "common/rpc/deadline.h"
 #include "common/rpc/server.h"
 #include "master/files/file_statuses.h"
 #include "master/files/goal_changes.h"
@@ -114,9 +113,8 @@ class FileService {
 
   // Keeps a file that has lost its last name for the caller's attachment, if it has one. Returns the file's ID, or 0.
   uint64_t Keep(Batch* batch, const proto::Caller& caller, Entry* entry, InodeId directory);
-  // Of SetAttributes: a file's goal; a directory's defaults.
+  // Of SetAttributes: a file's goal.
   Status SetGoal(const proto::SetAttributesRequest& request, Entry* file, Batch* batch);
-  static Status SetDefaults(const proto::SetAttributesRequest& request, const Path& path, Entry* entry);
 
   Env& env_;
   MetaStore& store_;

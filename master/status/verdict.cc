@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/clock_offset.h"
 #include "common/base/mutation.h"
 #include "common/obs/units.h"
 #include "master/admin/gateway_list.h"
@@ -16,7 +17,6 @@ namespace picket {
 namespace {
 
 constexpr uint64_t kMinMetadataFreeBytes = uint64_t{2} << 30;
-constexpr int64_t kMaxClockOffsetMs = 10'000;
 constexpr Nanos kCaNotice = 24h * 180;
 constexpr Nanos kMaxBackupAge = 24h * 7;
 constexpr Nanos kBackupAllowance = 10min;  // for taking one

@@ -9,7 +9,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
-#include "common/base/rows_read.h"
+#include "common/base/rows_touched.h"
 #include "common/env/one_shot.h"
 #include "common/obs/log.h"
 #include "master/store/keys.h"
@@ -282,7 +282,7 @@ std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) c
 Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
-  ++rows_read;
+  ++rows_touched;
   if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.ReadRow(key);
   if (!row) return Fail(row.error());
@@ -300,7 +300,7 @@ Result<std::optional<std::string>> MetaStore::Get(std::string_view key) {
 Status MetaStore::GetEach(std::string_view table, std::span<const uint64_t> numbers, const RowVisitor& visit) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
-  rows_read += numbers.size();
+  rows_touched += numbers.size();
   NumberedKey key(table);
   std::vector<RowCache::Value> values(numbers.size());
   std::vector<WantedRow> wanted;
@@ -349,7 +349,7 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
       break;
     }
   }
-  rows_read += steps + 1;
+  rows_touched += steps + 1;
   if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow) {
     CompactSoon(from, disk.valid() ? std::string(disk.key()) : "\xff");
   }
@@ -428,7 +428,7 @@ Result<uint64_t> MetaStore::Stage(Batch batch) {
   }
   CommitGroup& group = m.pending.back();
   group.last_revision = ++m.staged;
-  rows_read += batch.rows().size();
+  rows_touched += batch.rows().size();
   if (!batch.events().empty()) batch.events().AppendTo(&group, m.env.WallNanos());
   for (auto& [key, value] : std::move(batch).TakeRows()) {
     if (!IsReadSeldom(key)) m.Note(key, value);

@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
+#include "common/rpc/peer_policy.h"
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
 #include "master/namespace/access.h"
@@ -311,7 +312,8 @@ void AddChunk::NoteSlow(const std::vector<ServerId>& targets, const std::vector<
     const Nanos time = results[i] ? results[i]->received - begun : Nanos(0);
     // On the full link of a server with other writes, one lost TCP segment causes such a delay.
     const bool busy = servers_.writes().Of(targets[i]) > 1;
-    if (silent || (!busy && time >= usual * kMuchSlower && time >= usual + kFelt)) servers_.NoteSlow(targets[i]);
+    const bool late = time >= usual * peer_policy::kMuchSlower && time >= usual + kFelt;
+    if (silent || (!busy && late)) servers_.NoteSlow(targets[i]);
   }
 }
 

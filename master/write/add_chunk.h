@@ -61,8 +61,7 @@ class AddChunk {
   Task<Result<proto::WriteGrant>> Run(proto::AddChunkRequest request, Deadline deadline);
 
   static constexpr uint64_t kMaxFileBytes = uint64_t{1} << 60;
-  static constexpr int kMuchSlower = 4;   // times the one in the middle,
-  static constexpr Nanos kFelt = 200ms;   // and so much longer
+  static constexpr Nanos kFelt = 200ms;   // a slow server takes at least so much longer than the median
 
  private:
   struct Created {

@@ -11,7 +11,6 @@
 #include "master/leases/attempt.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
-#include "master/txn/answer_time.h"
 
 namespace picket {
 namespace {
@@ -103,7 +102,7 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
   Status all;
   size_t left = subjects.size();
   // A caller's last attempt has little time, and should still learn why a copy fails at once.
-  const Mono end = std::max(AnswerBy(env_.Now(), deadline), env_.Now() + 1ms);
+  const Mono end = std::max(deadline, env_.Now() + 1ms);
   const auto copy = [&](size_t i) { return AwaitJob(subjects[i], end, &all, &left); };
   co_await InLanes(&env_, kCopiedAtOnce, subjects.size(), copy);
   NoteAwaited(file);

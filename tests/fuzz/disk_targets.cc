@@ -138,11 +138,11 @@ void DecodePuts(std::string_view input) {
     StoreFixed(fixed.data() + 44, Crc32c(std::string_view(fixed).substr(48, slot), Crc32c(fixed.data(), 44)));
   }
   for (const std::string_view bytes : {input, std::string_view(fixed)}) {
-    for (const auto& found : cs::ScanPuts(bytes, kPutLogNumber).found) {
+    for (const auto& found : cs::PutScanner(bytes, kPutLogNumber).Finish().found) {
       if (!found.whole) continue;
       PICKET_CHECK(found.data_at + found.record.size <= bytes.size());
       const auto again =
-          cs::ScanPuts(OnePut(found.record, bytes.substr(found.data_at, found.record.size)), kPutLogNumber);
+          cs::PutScanner(OnePut(found.record, bytes.substr(found.data_at, found.record.size)), kPutLogNumber).Finish();
       PICKET_CHECK(again.found.size() == 1 && again.found[0].whole && again.found[0].record.slot == found.record.slot);
     }
   }

@@ -1,7 +1,7 @@
 // Delegation tokens, and the account files of `picket user import`.
 #include "client/cli/security/account_files.h"
+#include "common/base/base64.h"
 #include "common/base/check.h"
-#include "common/identity/sequencer_text.h"
 #include "common/security/hadoop_token.h"
 #include "tests/fuzz/target.h"
 

@@ -49,7 +49,7 @@ _BANS = [(rule, re.compile(pattern, re.M), instead) for rule, pattern, instead i
 
 # What implements the rule's replacement, or meets a library that knows no other way.
 _EXEMPT = {
-    ("client/gateway/base/kerberos/name_rules.cc", "exception"),
+    ("client/gateway/auth/kerberos/name_rules.cc", "exception"),
     ("common/base/check.cc", "exit"),
     ("common/base/mutation.cc", "environment"),
     ("common/env/env.cc", "exception"),

@@ -101,7 +101,7 @@ FOLDERS = {
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth http hadoop hdfs webhdfs console".split(),
-    "client/cli/": "output shell copy tree sync transfer fs locks security admin hdfs dev mirror mount cluster demo".split(),
+    "client/cli/": "output shell copy tree sync transfer fs locks security admin hdfs launch dev mirror mount cluster demo".split(),
     "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding disaster ageing".split(),
 }
 

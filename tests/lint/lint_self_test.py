@@ -21,6 +21,7 @@ _FILES = {
     "client/core/session/packet.h": "",
     "client/blocking/convert.h": "",
     "client/cli/output/text.h": "",
+    "client/gateway/hadoop/actor.h": "",
     "tests/sim/world/world.h": "",
 }
 
@@ -36,6 +37,8 @@ BAD = [
     ("chunkserver/disk/x.cc", '#include "chunkserver/fence/fence.h"', "folder"),
     ("master/store/x.cc", '#include "master/master.h"', "folder"),
     ("master/misc/x.cc", "", "folder"),
+    ("client/gateway/http/x.cc", '#include "client/gateway/hadoop/actor.h"', "folder"),
+    ("client/gateway/base/x.cc", '#include "proto/hdfs/hadoop.pb.h"', "hadoop"),
     # layers
     ("common/base/x.h", '#include "common/env/env.h"', "layer"),
     ("common/base/x.h", '#include "proto/common.pb.h"', "layer"),

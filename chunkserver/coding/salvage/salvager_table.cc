@@ -8,6 +8,7 @@
 #include "chunkserver/disk/step_budget.h"
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
+#include "common/env/step_pacer.h"
 
 namespace picket::cs {
 
@@ -37,14 +38,14 @@ Task<> Salvager::AddClaims(Copy* copy, std::vector<CrcClaim>* claims, InputOptio
                        .crcs = std::vector(stored->table.begin() + skipped, stored->table.end()),
                        .computed = false});
   }
-  StepBudget budget(kBytesPerStep);
+  StepPacer pacer(reader_.env(), kBytesPerStep);
   for (uint64_t at = extent.begin; at < extent.end; at += FragmentLayout::kPieceSize) {
     const uint64_t size = std::min(FragmentLayout::kPieceSize, extent.end - at);
     const auto found = co_await ReadCopy(copy, extent.position + at - extent.begin, size, options);
     if (!found) co_return;
     std::vector<uint32_t> crcs = co_await ComputePieceCrcs(&reader_.env(), at, found->bytes);
     claims->push_back({.first_block = at / kBlockSize, .crcs = std::move(crcs), .computed = true});
-    if (budget.Spend(size)) co_await reader_.env().Sleep(Nanos(0));
+    if (pacer.Spend(size)) co_await pacer.Yield();
   }
 }
 

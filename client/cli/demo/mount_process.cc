@@ -15,7 +15,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 #include "client/cli/shell/interrupt.h"
 
 namespace picket::cli::demo {

@@ -4,7 +4,7 @@
 
 #include "client/cli/demo/delayed_order.h"
 #include "client/cli/demo/scenes.h"
-#include "client/cli/dev/etcd.h"
+#include "client/cli/launch/etcd_program.h"
 #include "client/cli/output/text.h"
 
 namespace picket::cli::demo {

@@ -10,7 +10,7 @@
 #include <cstring>
 
 #include "client/cli/demo/stage.h"
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 #include "client/cli/shell/interrupt.h"
 
 namespace picket::cli::demo {

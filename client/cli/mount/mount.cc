@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "client/cli/dev/process.h"
+#include "client/cli/launch/process.h"
 #include "client/cli/output/table.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"

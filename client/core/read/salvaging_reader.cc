@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/core/read/open_file.h"
+#include "client/core/read/piece_stream.h"
 
 namespace picket {
 
@@ -16,7 +16,7 @@ Task<Result<SalvagedPiece>> SalvagingReader::Next() {
     length_ = length.value_or(file_->status().length());
   }
   SalvagedPiece piece;
-  const uint64_t size = std::min(OpenFile::kPieceSize, *length_ - position_);
+  const uint64_t size = std::min(PieceStream::kPieceSize, *length_ - position_);
   if (size == 0) co_return piece;
   const uint64_t chunk_size = file_->status().chunk_size();
   const uint64_t index = position_ / chunk_size;

@@ -78,7 +78,7 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
   const auto admitted = co_await self->Admit(1, bytes.size());
   if (!admitted) co_return Fail(admitted.error());
   auto offset = co_await Deliver(self, self->NewRecord(std::move(bytes), sync));
-  self->Answered(*admitted);
+  self->Answered(1, *admitted);
   co_return offset;
 }
 
@@ -89,13 +89,13 @@ Task<Result<SendWindow::Request>> RecordSession::Admit(size_t records, uint64_t 
   const FifoLock::Ticket turn = co_await sending_.Lock();
   while (in_flight_ + records > RecordAppender::kMaxInFlight || !flow_.HasRoom()) co_await news_.Wait();
   in_flight_ += records;
-  co_return flow_.Sent(records, bytes, env_.Now());
+  co_return flow_.Sent(bytes, env_.Now());
 }
 
-void RecordSession::Answered(const SendWindow::Request& request) {
+void RecordSession::Answered(size_t records, const SendWindow::Request& request) {
   flow_.Answered(request, env_.Now());
-  in_flight_ -= request.items;
-  unanswered_ -= request.items;
+  in_flight_ -= records;
+  unanswered_ -= records;
   news_.NotifyAll();
 }
 

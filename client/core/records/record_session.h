@@ -110,7 +110,7 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // ---- one record (record_session.cc)
   // Returns when so many more may be on their way; they are, until they are Answered.
   Task<Result<SendWindow::Request>> Admit(size_t records, uint64_t bytes);
-  void Answered(const SendWindow::Request& request);
+  void Answered(size_t records, const SendWindow::Request& request);
   Record NewRecord(Buffer bytes, bool sync);
   static Task<Result<uint64_t>> Deliver(std::shared_ptr<RecordSession> self, Record record);
   // Without what only this record has.

@@ -60,7 +60,7 @@ Task<> RecordSession::AppendRun(std::shared_ptr<RecordSession> self, Records rec
     co_return;
   }
   auto answers = co_await DeliverRun(self, self->MakeRun(records, bytes, sync));
-  self->Answered(*admitted);
+  self->Answered(records.size(), *admitted);
   for (size_t i = 0; i < records.size(); ++i) offsets[i] = answers ? std::move((*answers)[i]) : Fail(answers.error());
 }
 

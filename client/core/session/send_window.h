@@ -17,14 +17,13 @@ class SendWindow {
   explicit SendWindow(Nanos target_latency) : target_latency_(target_latency) {}
 
   struct Request {
-    size_t items = 0;
     uint64_t bytes = 0;
     uint64_t in_flight = 0;  // with this one
     Mono sent;
   };
 
   bool HasRoom() const { return in_flight_ < window_; }
-  Request Sent(size_t items, uint64_t bytes, Mono now) { return {items, bytes, in_flight_ += bytes, now}; }
+  Request Sent(uint64_t bytes, Mono now) { return {bytes, in_flight_ += bytes, now}; }
   void Answered(const Request& request, Mono now) {
     in_flight_ -= request.bytes;
     const Nanos latency = std::max<Nanos>(now - request.sent, 1us);

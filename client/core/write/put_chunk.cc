@@ -92,7 +92,7 @@ Task<Result<proto::SealResponse>> ChunkPuts::Put(ReservedPut put) {
 
 Task<SendWindow::Request> ChunkPuts::Admit(uint64_t bytes) {
   while (!window_.HasRoom()) co_await room_.Wait();
-  co_return window_.Sent(1, bytes, env_.Now());
+  co_return window_.Sent(bytes, env_.Now());
 }
 
 void ChunkPuts::Ended(const SendWindow::Request& request, bool written) {

@@ -10,6 +10,7 @@
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/rpc/congestion.h"
 
 namespace picket::gateway {
 namespace {
@@ -23,8 +24,9 @@ Task<Result<std::unique_ptr<FrameConn>>> ConnectToGateway(Context& context, std:
   while (context.roster.Find(uuid) == nullptr && context.env.Now() < end) co_await context.env.Sleep(100ms);
   const proto::GatewayInfo* gateway = context.roster.Find(uuid);
   if (gateway == nullptr) co_return Fail(Code::kUnavailable, "the master does not list it");
-  co_return co_await context.env.net().ConnectForBytes({gateway->ip(), static_cast<uint16_t>(gateway->data_port())},
-                                                       kForwardConnectTimeout);
+  const Endpoint to(gateway->ip(), static_cast<uint16_t>(gateway->data_port()));
+  const Nanos allowance = Congestion::Of(context.env).Allowance(to, context.env.Now());
+  co_return co_await context.env.net().ConnectForBytes(to, kForwardConnectTimeout + allowance);
 }
 
 class Tunnel {

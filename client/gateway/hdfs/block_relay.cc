@@ -7,6 +7,7 @@
 #include "common/base/block.h"
 #include "common/env/payload_relay.h"
 #include "common/rpc/congestion.h"
+#include "common/rpc/peer_policy.h"
 #include "proto/data.pb.h"
 
 namespace picket::gateway {
@@ -26,7 +27,7 @@ Frame ReadFrame(const ChunkPlace& chunk, const ReplicaPlace& replica, uint64_t o
   proto::RpcHeader header;
   header.set_id(offset + 1);
   header.set_method(proto::READ);
-  header.set_timeout_ms(ChunkReader::kReadTimeout / 1ms);
+  header.set_timeout_ms(peer_policy::kReadTimeout / 1ms);
   header.set_body(read.SerializeAsString());
   return {header.SerializeAsString(), Payload()};
 }
@@ -51,7 +52,7 @@ Task<Status> RelayFrom(Context& context, ByteStream& stream, const ChunkPlace& c
   if (Congestion::Of(context.env).Allowance(replica->endpoint, context.env.Now()) > 0ns) co_return Status();
   end = std::min(end, chunk.length);
   end -= end % kRelayedPacketBytes;
-  const auto conn = co_await context.env.net().Connect(replica->endpoint, ChunkReader::kHedgeAfter);
+  const auto conn = co_await context.env.net().Connect(replica->endpoint, peer_policy::kSilence);
   auto* const relay = conn ? dynamic_cast<PayloadRelay*>(conn->get()) : nullptr;
   if (relay == nullptr) co_return Status();
   auto offset = static_cast<uint64_t>(packet->offset());
@@ -61,21 +62,21 @@ Task<Status> RelayFrom(Context& context, ByteStream& stream, const ChunkPlace& c
     for (; refill && asked < std::min(end, offset + kRelayAheadBytes); asked += kRelayedPacketBytes) {
       (*conn)->Send(ReadFrame(chunk, *replica, asked));
     }
-    const auto head = co_await relay->RecvHead(ChunkReader::kHedgeAfter);
+    const auto head = co_await relay->RecvHead(peer_policy::kSilence);
     const auto crcs = head ? CrcsOfAnswer(*head, offset) : std::nullopt;
     if (!crcs) break;
     packet->set_length(kRelayedPacketBytes);
     stream.Send(PacketHead(*packet, *crcs));
     stream.ExpireAfter(context.options.idle_timeout);
     const Mono begun = context.env.Now();
-    const Status relayed = co_await relay->RelayPayload(stream.conn(), ChunkReader::kReadTimeout);
+    const Status relayed = co_await relay->RelayPayload(stream.conn(), peer_policy::kReadTimeout);
     if (!relayed) co_return Fail(Code::kConnectionLost, relayed.error().message);
     stream.NeverExpire();
     packet->set_offset(static_cast<int64_t>(offset + kRelayedPacketBytes));
     packet->set_sequence(packet->sequence() + 1);
     context.counters.bytes_read += kRelayedPacketBytes;
     context.counters.bytes_relayed += kRelayedPacketBytes;
-    if (context.env.Now() - begun >= ChunkReader::kHedgeAfter) break;
+    if (context.env.Now() - begun >= peer_policy::kSilence) break;
   }
   co_return Status();
 }

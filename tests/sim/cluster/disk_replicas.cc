@@ -39,7 +39,7 @@ std::map<ChunkId, DiskReplica> ReplicasOn(const SimDisk& disk, const std::string
   for (const std::string& path : disk.Files()) {
     uint64_t log = 0;
     if (!path.starts_with(puts) || !FromHex(path.substr(puts.size()), &log)) continue;
-    for (const cs::PutScan::Found& found : cs::ScanPuts(*disk.Contents(path), log).found) {
+    for (const cs::PutScan::Found& found : cs::PutScanner(*disk.Contents(path), log).Finish().found) {
       if (!found.record.has_marks()) continue;
       const cs::Slot& slot = found.record.slot;
       const bool deleted = slot.state == cs::ReplicaState::kTombstone;

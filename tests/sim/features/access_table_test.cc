@@ -114,6 +114,7 @@ const AccessRow kAccessRows[] = {
     {proto::CODING, "Coding", "action: SET path: '$D/sub' policy { code { data: 6 parity: 3 } }", kOwnerOnly},
     {proto::CODING, "Coding", "action: SET path: '$D/sub' policy { code { data: 2 parity: 1 } }", kSuperuserOnly},
     {proto::CODING, "Coding", "action: UNSET path: '$D/sub'", kOwnerOnly},
+    {proto::CODING, "Coding", "action: SET_WITH_DEFAULTS path: '$D/sub' defaults { replication: 1 }", kOwnerOnly},
     {proto::GET_FILE, "GetFile", "path: '$D/secret'", kNeedsR},
     {proto::GET_FILE, "GetFile", "inode: $I", kNeedsR},
     {proto::GET_FILE, "GetFile", "path: 'at:$I'", kNeedsR},

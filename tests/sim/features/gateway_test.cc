@@ -1,7 +1,7 @@
 // The rules of the HDFS gateway (docs/protocol/gateway.md), with two gateways and a client that speaks their protocols.
 #include <gmock/gmock.h>
 
-#include "client/gateway/http/http_port.h"
+#include "client/gateway/http/cross_site.h"
 #include "tests/sim/features/gateway_scene.h"
 
 namespace picket::sim {

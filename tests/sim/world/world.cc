@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "common/base/crc32c.h"
-#include "common/base/rows_read.h"
+#include "common/base/rows_touched.h"
 #include "tests/sim/world/event_text.h"
 #include "tests/sim/world/node.h"
 
@@ -128,10 +128,10 @@ void World::RunReady() {
   Mix(node.index());
   Mix(task.sequence);
   node.running_ = true;
-  const uint64_t rows_before = rows_read;
+  const uint64_t rows_before = rows_touched;
   task.fn();
   task.fn = nullptr;
-  if (const uint64_t rows = rows_read - rows_before; rows > max_rows_per_step_) {
+  if (const uint64_t rows = rows_touched - rows_before; rows > max_rows_per_step_) {
     Fail("I462", "one step of " + node.name() + " has read " + std::to_string(rows) + " metadata rows");
   }
   node.running_ = false;

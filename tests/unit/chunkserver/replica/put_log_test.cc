@@ -38,7 +38,7 @@ std::string LogOf(const std::vector<std::string>& contents) {
 TEST(PutRecordTest, WhatIsWrittenIsFoundAmongZeros) {
   const std::vector<std::string> contents = {RandomBytes(1, 1), RandomBytes(2, 4096), RandomBytes(3, kMaxPutData)};
   const std::string log = LogOf(contents) + std::string(5000, '\0');
-  const PutScan scan = ScanPuts(log, kLog);
+  const PutScan scan = PutScanner(log, kLog).Finish();
   EXPECT_EQ(scan.lost, 0u);
   ASSERT_EQ(scan.found.size(), contents.size());
   for (size_t i = 0; i < contents.size(); ++i) {
@@ -46,7 +46,7 @@ TEST(PutRecordTest, WhatIsWrittenIsFoundAmongZeros) {
     EXPECT_TRUE(log.substr(scan.found[i].data_at, scan.found[i].record.size) == contents[i]);
     EXPECT_EQ(scan.found[i].record.slot.cluster, "c1");
   }
-  EXPECT_TRUE(ScanPuts(log, kLog + 1).found.empty()) << "records of another log";
+  EXPECT_TRUE(PutScanner(log, kLog + 1).Finish().found.empty()) << "records of another log";
 }
 
 TEST(PutRecordTest, ATornEndIsNothingAndRotBeforeItIsNamed) {
@@ -55,14 +55,14 @@ TEST(PutRecordTest, ATornEndIsNothingAndRotBeforeItIsNamed) {
   for (const size_t broken : {0u, 1u, 2u}) {
     std::string bad = log;
     bad[broken * record + record / 2] ^= 1;  // in the data
-    PutScan scan = ScanPuts(bad, kLog);
+    PutScan scan = PutScanner(bad, kLog).Finish();
     ASSERT_EQ(scan.found.size(), broken == 2 ? 2u : 3u);
     for (size_t i = 0; i < scan.found.size(); ++i) EXPECT_EQ(scan.found[i].whole, i != broken);
     EXPECT_EQ(scan.lost, 0u);
 
     bad = log;
     bad[broken * record + 60] ^= 1;  // in the marks
-    scan = ScanPuts(bad, kLog);
+    scan = PutScanner(bad, kLog).Finish();
     EXPECT_EQ(scan.found.size(), 2u);
     EXPECT_EQ(scan.lost, broken == 2 ? 0 : record);
   }

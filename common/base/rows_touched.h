@@ -6,6 +6,6 @@
 
 namespace picket {
 
-inline uint64_t rows_read = 0;
+inline uint64_t rows_touched = 0;
 
 }  // namespace picket
