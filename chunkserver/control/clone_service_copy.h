@@ -50,9 +50,9 @@ struct CloneService::Copy final : ProgressSink {
   const BuildPtr build;                // null: the frames are those of the order's source
   std::shared_ptr<Salvager> salvager;  // of an order with `salvage`: the frames come from it
   Deadline deadline;                   // of the last order that waits for it
-  RateLimiter limit;    // the order's own
-  InstanceId instance;  // none: no replica was made for it
-  uint64_t length = 0;  // put so far
+  RateLimiter limit;                   // the order's own
+  InstanceId instance;                 // none: no replica was made for it
+  uint64_t length = 0;                 // put so far
   proto::CloneReplicaResponse response;
 
   std::optional<Error> stopped;

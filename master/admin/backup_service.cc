@@ -10,7 +10,7 @@
 #include "common/env/sync.h"
 #include "common/obs/log.h"
 #include "master/database/meta_database.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/store/backup_format.h"
 #include "master/store/keys.h"
 

@@ -4,7 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "common/env/step_pacer.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/servers/named_server.h"
 
 namespace picket {

@@ -7,7 +7,7 @@
 
 #include "common/base/printable.h"
 #include "common/obs/log.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/store/keys.h"
 
 namespace picket {

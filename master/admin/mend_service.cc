@@ -6,7 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 
 namespace picket {
 namespace {

@@ -7,8 +7,8 @@
 #include "common/obs/log.h"
 #include "master/chunks/consent.h"
 #include "master/health/quarantine_page.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 

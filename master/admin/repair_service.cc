@@ -1,7 +1,7 @@
 #include "master/admin/repair_service.h"
 
 #include "common/env/step_pacer.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 

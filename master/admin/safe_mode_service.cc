@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "master/health/cluster_report.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "common/env/step_pacer.h"
 #include "master/chunks/coded_chunk.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 

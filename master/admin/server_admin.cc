@@ -11,8 +11,8 @@
 #include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "master/health/snapshot_finder.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/replication/repair_plan.h"
 #include "master/servers/named_server.h"
 

@@ -6,7 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "master/files/session_access.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "proto/quota.pb.h"
 
 namespace picket {

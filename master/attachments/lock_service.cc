@@ -6,8 +6,8 @@
 
 #include "common/base/mutation.h"
 #include "master/files/read_grace.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "common/env/step_pacer.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 

@@ -7,7 +7,7 @@
 #include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/base/mutation.h"
-#include "master/namespace/snapshot_replication.h"
+#include "master/namespace/snapshots/snapshot_replication.h"
 #include "master/store/keys.h"
 #include "master/txn/history.h"
 

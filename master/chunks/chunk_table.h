@@ -24,7 +24,7 @@
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
-#include "master/namespace/snapshots.h"
+#include "master/namespace/snapshots/snapshots.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
 

@@ -11,7 +11,7 @@
 #include "common/obs/units.h"
 #include "master/files/file_limits.h"
 #include "master/fragments/fragment_placement.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/namespace/events.h"
 
 namespace picket {

@@ -10,7 +10,7 @@
 #include "common/obs/log.h"
 #include "common/rpc/methods.h"
 #include "master/disaster/chunkserver_survey.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/servers/announce.h"
 #include "master/store/keys.h"
 

@@ -11,10 +11,10 @@
 #include "master/chunks/chunk_table.h"
 #include "master/files/describe_holder.h"
 #include "master/files/directory_defaults.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {

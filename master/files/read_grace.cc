@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
-#include "master/namespace/acl.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/acl.h"
 #include "master/store/keys.h"
 
 namespace picket {

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 namespace {

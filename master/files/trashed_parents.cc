@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
-#include "master/namespace/acl.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/acl.h"
 
 namespace picket {
 namespace {

@@ -8,7 +8,7 @@
 #include "common/rpc/error_proto.h"
 #include "master/group/group_service.h"
 #include "master/group/member.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/txn/history.h"
 
 namespace picket {

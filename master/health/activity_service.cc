@@ -5,8 +5,8 @@
 #include "common/base/printable.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/servers/named_server.h"
 #include "proto/events.pb.h"
 

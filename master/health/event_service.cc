@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "common/base/printable.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "proto/events.pb.h"
 #include "proto/group.pb.h"
 

@@ -8,7 +8,7 @@
 #include "master/coding/coding_totals.h"
 #include "master/health/explain_service.h"
 #include "master/health/explanation.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 

@@ -10,8 +10,8 @@
 #include "master/files/describe_holder.h"
 #include "master/health/explanation.h"
 #include "master/health/snapshot_finder.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "proto/repair.pb.h"
 
 namespace picket {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/replication/repair_plan.h"
 
 namespace picket {

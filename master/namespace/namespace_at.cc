@@ -5,8 +5,8 @@
 
 #include "common/base/inode_path.h"
 #include "common/base/mutation.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/namespace.h"
-#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {

@@ -1,8 +1,8 @@
 // The part of a Namespace that decides what a new inode takes from its directory: the group and the ACL (I251).
 #include "common/base/mutation.h"
-#include "master/namespace/acl.h"
+#include "master/namespace/access/acl.h"
+#include "master/namespace/access/set_id.h"
 #include "master/namespace/namespace.h"
-#include "master/namespace/set_id.h"
 #include "master/store/keys.h"
 
 namespace picket {

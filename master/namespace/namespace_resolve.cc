@@ -5,9 +5,9 @@
 
 #include "common/base/inode_path.h"
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/namespace.h"
-#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {

@@ -7,7 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/obs/log.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 namespace {

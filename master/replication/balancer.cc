@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/obs/log.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 
 namespace picket {
 

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "master/namespace/access.h"
-#include "master/namespace/acl_change.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/acl_change.h"
+#include "master/namespace/access/set_id.h"
 #include "master/namespace/events.h"
-#include "master/namespace/set_id.h"
 
 namespace picket {
 

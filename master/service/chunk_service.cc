@@ -6,10 +6,10 @@
 #include "master/files/open_files.h"
 #include "master/files/read_grace.h"
 #include "master/files/session_access.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/special_files.h"
-#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {

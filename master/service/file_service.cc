@@ -13,11 +13,11 @@
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
 #include "master/files/trashed_parents.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/set_id.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/set_id.h"
-#include "master/namespace/visibility.h"
 #include "master/service/kept_attributes.h"
 
 namespace picket {

@@ -6,8 +6,8 @@
 
 #include "master/coding/coding_totals.h"
 #include "master/coding/policy.h"
-#include "master/namespace/access.h"
-#include "master/namespace/departed_entries.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/snapshots/departed_entries.h"
 #include "master/service/file_service.h"
 
 namespace picket {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/store/keys.h"
 
 namespace picket {

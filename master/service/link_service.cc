@@ -8,7 +8,7 @@
 #include "common/base/mutation.h"
 #include "master/files/directory_defaults.h"
 #include "master/files/file_limits.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/special_files.h"

@@ -9,10 +9,10 @@
 #include "common/base/mutation.h"
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/set_id.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/set_id.h"
 
 namespace picket {
 namespace {

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "master/files/file_limits.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/ancestors.h"
-#include "master/namespace/visibility.h"
 
 namespace picket {
 namespace {

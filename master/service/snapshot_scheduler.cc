@@ -9,8 +9,8 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/files/file_limits.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {

@@ -10,11 +10,11 @@
 #include "common/base/mutation.h"
 #include "common/base/utc_time.h"
 #include "master/files/file_limits.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/events.h"
-#include "master/namespace/snapshot_diff.h"
-#include "master/namespace/snapshottable.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/snapshots/snapshot_diff.h"
+#include "master/namespace/snapshots/snapshottable.h"
 #include "master/service/open_service.h"
 
 namespace picket {

@@ -9,9 +9,9 @@
 #include "common/rpc/error_proto.h"
 #include "master/files/session_access.h"
 #include "master/files/trash.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/visibility.h"
 #include "master/service/open_service.h"
 
 namespace picket {

@@ -3,7 +3,7 @@
 #include "common/base/mutation.h"
 #include "master/files/held_locks.h"
 #include "master/files/session_access.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 
 namespace picket {
 

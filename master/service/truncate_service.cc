@@ -8,9 +8,9 @@
 #include "master/files/file_limits.h"
 #include "master/files/session_access.h"
 #include "master/files/session_claim.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/set_id.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/set_id.h"
 #include "master/service/open_service.h"
 #include "master/write/add_chunk.h"
 

@@ -6,7 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "master/coding/policy.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/namespace/events.h"
 #include "master/store/keys.h"
 

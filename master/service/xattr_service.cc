@@ -7,7 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/utf8.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/namespace/events.h"
 #include "master/store/keys.h"
 

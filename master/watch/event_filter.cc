@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/access.h"
+#include "master/namespace/access/visibility.h"
 
 namespace picket {
 namespace {

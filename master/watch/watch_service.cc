@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/store/keys.h"
 #include "master/watch/cursor.h"
 #include "master/watch/event_filter.h"

@@ -8,7 +8,7 @@
 #include "common/rpc/peer_policy.h"
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
-#include "master/namespace/access.h"
+#include "master/namespace/access/access.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/servers/cluster_full.h"
 #include "master/store/keys.h"

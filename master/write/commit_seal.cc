@@ -6,8 +6,8 @@
 #include "common/base/mutation.h"
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/namespace/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {

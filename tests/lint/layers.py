@@ -101,7 +101,8 @@ FOLDERS = {
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth http hadoop hdfs webhdfs console".split(),
-    "client/cli/": "output shell copy tree sync transfer fs locks security admin hdfs launch dev mirror mount cluster demo".split(),
+    "client/cli/": "output shell engine transfer fs locks security admin hdfs launch dev mirror mount cluster demo".split(),
+    "client/cli/engine/": "copy tree sync".split(),
     "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding disaster ageing".split(),
 }
 
@@ -112,9 +113,12 @@ _HADOOP_HEADERS = re.compile(r"proto/hdfs/|.*/hadoop_|client/gateway/auth/authen
 
 def check_folders(source, exists):
     """Includes that run against the order of a component's folders."""
-    component = next((prefix for prefix in FOLDERS if source.path.startswith(prefix)), None)
-    if component is None:
-        return
+    for component in FOLDERS:
+        if source.path.startswith(component):
+            yield from _check_order(source, exists, component)
+
+
+def _check_order(source, exists, component):
     order = [*FOLDERS[component], ""]
 
     def folder_of(path):

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "client/cli/engine/tree/mend.h"
 #include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
@@ -7,7 +8,6 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
-#include "client/cli/tree/mend.h"
 
 namespace picket::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "client/cli/admin/hadoop_config.h"
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/identity_text.h"

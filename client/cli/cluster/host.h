@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/cli/cluster/result.h"
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 
 namespace picket::cli::setup {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/cli/copy/local_file.h"
 #include "client/cli/demo/stage.h"
+#include "client/cli/engine/copy/local_file.h"
 
 namespace picket::cli::demo {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 #include "common/base/error.h"
 
 namespace picket::cli::demo {

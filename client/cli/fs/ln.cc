@@ -1,5 +1,5 @@
 // ln and readlink.
-#include "client/cli/copy/destination.h"
+#include "client/cli/engine/copy/destination.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/shell/arguments.h"

@@ -1,4 +1,4 @@
-#include "client/cli/copy/acl_rules.h"
+#include "client/cli/engine/copy/acl_rules.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"

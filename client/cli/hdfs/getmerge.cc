@@ -1,10 +1,10 @@
 #include <filesystem>
 #include <optional>
 
-#include "client/cli/copy/copy_rules.h"
-#include "client/cli/copy/destination.h"
-#include "client/cli/copy/local_target.h"
-#include "client/cli/copy/remote_tree.h"
+#include "client/cli/engine/copy/copy_rules.h"
+#include "client/cli/engine/copy/destination.h"
+#include "client/cli/engine/copy/local_target.h"
+#include "client/cli/engine/copy/remote_tree.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/shell/arguments.h"

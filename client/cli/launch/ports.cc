@@ -16,7 +16,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 
 namespace picket::cli::dev {
 namespace {

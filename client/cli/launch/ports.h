@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 #include "client/cli/launch/result.h"
 
 namespace picket::cli::dev {

@@ -18,7 +18,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 
 namespace picket::cli::dev {
 namespace {

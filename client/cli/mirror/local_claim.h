@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 
 namespace picket::cli {
 

@@ -4,11 +4,11 @@
 #include <chrono>
 
 #include "client/cli/dev/state.h"
+#include "client/cli/engine/sync/rate_option.h"
 #include "client/cli/mirror/round.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
-#include "client/cli/sync/rate_option.h"
 #include "common/base/printable.h"
 
 namespace picket::cli {

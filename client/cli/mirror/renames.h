@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/sync/path_set.h"
+#include "client/cli/engine/sync/path_set.h"
 #include "picket/client.h"
 
 namespace picket::cli {

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/engine/sync/tree_sync.h"
 #include "client/cli/mirror/local_claim.h"
 #include "client/cli/mirror/renames.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
-#include "client/cli/sync/tree_sync.h"
 #include "common/base/hex.h"
 #include "common/identity/cluster_secret.h"
 #include "picket/protection.h"

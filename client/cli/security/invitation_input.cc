@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <array>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 #include "common/security/invitation.h"
 
 namespace picket::cli {

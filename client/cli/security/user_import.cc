@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <map>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 #include "client/cli/security/account_files.h"
 #include "common/base/printable.h"
 #include "common/base/text_input.h"

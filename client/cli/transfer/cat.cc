@@ -1,4 +1,4 @@
-#include "client/cli/copy/remote_source.h"
+#include "client/cli/engine/copy/remote_source.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"

@@ -2,17 +2,17 @@
 
 #include <algorithm>
 
-#include "client/cli/copy/destination.h"
-#include "client/cli/copy/plan.h"
-#include "client/cli/copy/quota_check.h"
-#include "client/cli/copy/remote_tree.h"
+#include "client/cli/engine/copy/destination.h"
+#include "client/cli/engine/copy/plan.h"
+#include "client/cli/engine/copy/quota_check.h"
+#include "client/cli/engine/copy/remote_tree.h"
+#include "client/cli/engine/tree/cp_steps.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/cluster_pair.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/uri.h"
 #include "client/cli/shell/write_options.h"
-#include "client/cli/tree/cp_steps.h"
 
 namespace picket::cli {
 namespace {

@@ -2,15 +2,15 @@
 
 #include <algorithm>
 
-#include "client/cli/copy/destination.h"
-#include "client/cli/copy/plan.h"
-#include "client/cli/copy/remote_tree.h"
+#include "client/cli/engine/copy/destination.h"
+#include "client/cli/engine/copy/plan.h"
+#include "client/cli/engine/copy/remote_tree.h"
+#include "client/cli/engine/tree/get_steps.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/write_options.h"
 #include "client/cli/transfer/cat_file.h"
-#include "client/cli/tree/get_steps.h"
 
 namespace picket::cli {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "client/cli/copy/destination.h"
+#include "client/cli/engine/copy/destination.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"

@@ -2,19 +2,19 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "client/cli/copy/destination.h"
-#include "client/cli/copy/local_file.h"
-#include "client/cli/copy/local_source.h"
-#include "client/cli/copy/plan.h"
-#include "client/cli/copy/quota_check.h"
-#include "client/cli/copy/remote_target.h"
-#include "client/cli/copy/upload.h"
+#include "client/cli/engine/copy/destination.h"
+#include "client/cli/engine/copy/local_file.h"
+#include "client/cli/engine/copy/local_source.h"
+#include "client/cli/engine/copy/plan.h"
+#include "client/cli/engine/copy/quota_check.h"
+#include "client/cli/engine/copy/remote_target.h"
+#include "client/cli/engine/copy/upload.h"
+#include "client/cli/engine/tree/local_tree.h"
+#include "client/cli/engine/tree/put_steps.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/write_options.h"
-#include "client/cli/tree/local_tree.h"
-#include "client/cli/tree/put_steps.h"
 
 namespace picket::cli {
 namespace {

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "client/cli/copy/local_source.h"
-#include "client/cli/copy/quota_check.h"
+#include "client/cli/engine/copy/local_source.h"
+#include "client/cli/engine/copy/quota_check.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"

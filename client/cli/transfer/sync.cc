@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <optional>
 
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
+#include "client/cli/engine/sync/rate_option.h"
+#include "client/cli/engine/sync/tree_sync.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/uri.h"
 #include "client/cli/shell/write_options.h"
-#include "client/cli/sync/rate_option.h"
-#include "client/cli/sync/tree_sync.h"
 
 namespace picket::cli {
 namespace {

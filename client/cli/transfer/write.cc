@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
-#include "client/cli/copy/local_source.h"
-#include "client/cli/copy/quota_check.h"
+#include "client/cli/engine/copy/local_source.h"
+#include "client/cli/engine/copy/quota_check.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/progress.h"
 #include "client/cli/output/text.h"

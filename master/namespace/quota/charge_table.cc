@@ -1,6 +1,6 @@
 #include "master/namespace/quota/charge_table.h"
 
-#include "master/namespace/quotas.h"
+#include "master/namespace/quota/quotas.h"
 
 namespace picket {
 

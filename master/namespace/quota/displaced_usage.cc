@@ -5,7 +5,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/namespace.h"
-#include "master/namespace/snapshot_replication.h"
+#include "master/namespace/snapshots/snapshot_replication.h"
 #include "master/store/keys.h"
 
 namespace picket {

@@ -8,7 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
-#include "master/namespace/visibility.h"
+#include "master/namespace/access/visibility.h"
 #include "master/store/keys.h"
 
 namespace picket {

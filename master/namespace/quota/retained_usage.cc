@@ -7,7 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/namespace/namespace.h"
-#include "master/namespace/snapshot_replication.h"
+#include "master/namespace/snapshots/snapshot_replication.h"
 #include "master/store/keys.h"
 
 namespace picket {

@@ -15,8 +15,8 @@
 #include <string>
 #include <string_view>
 
-#include "master/namespace/quotas.h"
-#include "master/namespace/snapshots.h"
+#include "master/namespace/quota/quotas.h"
+#include "master/namespace/snapshots/snapshots.h"
 
 namespace picket {
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "master/namespace/quotas.h"
+#include "master/namespace/quota/quotas.h"
 
 namespace picket {
 

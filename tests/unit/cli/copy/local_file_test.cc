@@ -1,4 +1,4 @@
-#include "client/cli/copy/local_file.h"
+#include "client/cli/engine/copy/local_file.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "client/cli/copy/local_target.h"
+#include "client/cli/engine/copy/local_target.h"
 
 namespace picket::cli {
 namespace {

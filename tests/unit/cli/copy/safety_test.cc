@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "client/cli/copy/attributes.h"
+#include "client/cli/engine/copy/attributes.h"
+#include "client/cli/engine/tree/deferred_removals.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/tree/deferred_removals.h"
 
 namespace picket::cli {
 namespace {

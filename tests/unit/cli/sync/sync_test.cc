@@ -3,11 +3,11 @@
 
 #include <map>
 
+#include "client/cli/engine/sync/filter.h"
+#include "client/cli/engine/sync/obsolete.h"
+#include "client/cli/engine/sync/rate_limit.h"
+#include "client/cli/engine/tree/stored_writes.h"
 #include "client/cli/shell/commands.h"
-#include "client/cli/sync/filter.h"
-#include "client/cli/sync/obsolete.h"
-#include "client/cli/sync/rate_limit.h"
-#include "client/cli/tree/stored_writes.h"
 
 namespace picket::cli {
 namespace {

@@ -1,5 +1,5 @@
 // Quotas: limits, and a use that is right whatever happens. CheckMetadata counts it anew (metadata_check.h).
-#include "master/namespace/quotas.h"
+#include "master/namespace/quota/quotas.h"
 
 #include "common/base/rng.h"
 #include "master/namespace/quota/quota_limits.h"

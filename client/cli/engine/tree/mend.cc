@@ -1,0 +1,122 @@
+#include "client/cli/engine/tree/mend.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <span>
+#include <tuple>
+#include <utility>
+
+#include "client/cli/engine/copy/local_source.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/interrupt.h"
+#include "picket/salvage.h"
+
+namespace picket::cli {
+namespace {
+
+// Spares the master a question about each chunk of a large file.
+bool LooksReadable(const client::ChunkInfo& chunk) {
+  std::set<uint32_t> fragments;
+  for (const client::ReplicaInfo& replica : chunk.replicas) {
+    if (replica.readable && replica.fragment == 0) return true;
+    if (replica.readable) fragments.insert(replica.fragment_index);
+  }
+  return chunk.coding && fragments.size() >= chunk.coding->data;
+}
+
+client::Result<> WriteRange(LocalSource& source, uint64_t offset, uint64_t length, client::Writer& writer) {
+  if (auto moved = source.Seek(offset); !moved) return moved;
+  while (length > 0) {
+    const std::span<char> space = writer.Space();
+    const auto read = source.Read(space.data(), std::min<uint64_t>(space.size(), length));
+    if (!read) return std::unexpected(read.error());
+    if (*read == 0) break;
+    if (auto taken = writer.Advance(*read); !taken) return taken;
+    length -= *read;
+  }
+  return {};
+}
+
+// Returns the ID of the new file's chunk.
+client::Result<uint64_t> UploadChunk(client::Client& client, LocalSource& source, const client::FileStatus& file,
+                                     const client::ChunkInfo& chunk, const std::string& path) {
+  const uint64_t offset = chunk.index * file.chunk_size;
+  const client::Error too_short{.kind = client::ErrorKind::kConflict,
+                                .code = "CONFLICT",
+                                .message = fmt::format("chunk {} ends at byte {}, but the copy is shorter",
+                                                       HexId(chunk.id), offset + chunk.length),
+                                .next_step = "use a copy of exactly this version of the file"};
+  if (source.known_bytes() < offset + chunk.length) return std::unexpected(too_short);
+  // The writer ID lets this take over from a run that was killed.
+  auto writer = client.Create(path, {.overwrite = true,
+                                     .replication = file.replication,
+                                     .chunk_size = file.chunk_size,
+                                     .mode = 0600,
+                                     .writer_id = "picket chunk mend"});
+  if (!writer) return std::unexpected(writer.error());
+  if (auto written = WriteRange(source, offset, chunk.length, **writer); !written) {
+    std::ignore = (*writer)->Abandon();
+    return std::unexpected(written.error());
+  }
+  if (auto closed = (*writer)->Close(); !closed) return std::unexpected(closed.error());
+  const auto chunks = client.Chunks(path);
+  if (!chunks) return std::unexpected(chunks.error());
+  if (chunks->empty()) return std::unexpected(too_short);
+  return chunks->front().id;
+}
+
+client::Result<> MendOneChunk(Context& context, client::Client& client, LocalSource& source,
+                              const client::FileStatus& file, const client::ChunkInfo& chunk) {
+  const Deferral deferral;
+  const std::string path = "/.mend-" + HexId(chunk.id);
+  const auto uploaded = UploadChunk(client, source, file, chunk, path);
+  auto mended =
+      uploaded ? client::MendChunk(context.ClientOptions(), chunk.id, *uploaded) : std::unexpected(uploaded.error());
+  const auto removed = client.Remove(path, /*recursive=*/false, /*skip_trash=*/true);
+  if (!removed && removed.error().kind != client::ErrorKind::kNotFound) {
+    context.Warn(path, "this temporary file could not be removed: " + removed.error().message);
+  }
+  return mended;
+}
+
+}  // namespace
+
+client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
+                                                                 const client::FileStatus& file) {
+  if (!file.open) return std::nullopt;
+  const auto chunks = client.Chunks(file.path);
+  if (!chunks) return std::unexpected(chunks.error());
+  bool recovering = false;
+  for (const client::ChunkInfo& chunk : *chunks) {
+    if (chunk.sealed || LooksReadable(chunk)) continue;
+    const auto begun = client::RecoverDamagedChunk(context.ClientOptions(), chunk.id);
+    if (!begun) return std::unexpected(begun.error());
+    recovering = recovering || *begun;
+  }
+  if (!recovering) return std::nullopt;
+  const auto recovered = client.RecoverLease(file.path, /*wait=*/true);
+  if (!recovered) return std::unexpected(recovered.error());
+  return recovered->status;
+}
+
+client::Result<std::vector<MendOutcome>> MendFile(Context& context, client::Client& client,
+                                                  const client::FileStatus& file, const std::string& local) {
+  auto source = LocalSource::Open(local);
+  if (!source) return std::unexpected(source.error());
+  auto chunks = client.Chunks(file.path);
+  if (!chunks) return std::unexpected(chunks.error());
+  std::vector<MendOutcome> outcomes;
+  for (client::ChunkInfo& chunk : *chunks) {
+    if (!chunk.sealed || LooksReadable(chunk) || Interrupted()) continue;
+    const auto needed = client::ChunkNeedsMending(context.ClientOptions(), chunk.id);
+    if (!needed) return std::unexpected(needed.error());
+    if (!*needed) continue;
+    auto result = MendOneChunk(context, client, *source, file, chunk);
+    outcomes.push_back({.chunk = std::move(chunk), .result = std::move(result)});
+  }
+  return outcomes;
+}
+
+}  // namespace picket::cli
