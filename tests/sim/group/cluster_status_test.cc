@@ -166,7 +166,7 @@ TEST(ClusterVerdict, TheRemediesInSafeModeFollowItsCause) {
   using Cause = ClusterFacts::SafeModeCause;
   ClusterFacts facts = BarelyHealthyFacts();
   facts.safe_mode = "safe mode";
-  facts.census.emplace().highest_unmet_goal = 2;
+  facts.census->highest_unmet_goal = 2;
   facts.repair_starts_in = 80s;
   const auto remedy = [&facts](Cause cause, checks::Id check) {
     facts.safe_mode_cause = cause;
