@@ -112,7 +112,8 @@ inline constexpr auto kAll = std::to_array<Definition>({
     {"versions", kInfo, "PicketMixedVersions", "Finish the upgrade.", "picket cluster status"},
     {"ca", kInfo, "PicketCaExpiring", "Replace the CA.", "picket admin security rotate-ca"},
     {"space_headroom", kInfo, "PicketSpaceLow", "Add a server or a disk, or delete files.", "picket df -h"},
-    {"coding", kInfo, "PicketCodingBlocked", "Start or add chunkservers, or choose a code with fewer fragments.",
+    {"coding", kInfo, "PicketCodingBlocked",
+     "Start or add chunkservers, free space on full ones, or choose a code with fewer fragments.",
      "picket admin repair status"},
 });
 

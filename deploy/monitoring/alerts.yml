@@ -402,7 +402,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: '{{ $labels.job }} is too small for an erasure coding policy, so {{ $value }} chunks stay replicated.'
-          remedy: Start or add chunkservers, or choose a code with fewer fragments.
+          remedy: Start or add chunkservers, free space on full ones, or choose a code with fewer fragments.
           action: Run `picket admin repair status`.
 
       # The margin has fallen to nothing. Files that are kept without redundancy on purpose fail neither check.

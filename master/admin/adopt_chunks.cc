@@ -145,7 +145,7 @@ Status ChunkAdopter::Place(ChunkId chunk, const record::Chunk& record) {
   }
   t_.chunks.Put(&batch, chunk, record);
   t_.leases.Void(chunk);
-  PICKET_LOG(env_, kWarning, "chunk {}: version {}, from after the restored metadata, is adopted", ToString(chunk),
+  PICKET_LOG(env_, kWarning, "chunk {}: version {}, which the restored metadata lacks, is adopted", ToString(chunk),
              Version(record.current()).ToString());
   PICKET_TRY(t_.store.Stage(std::move(batch)));
   t_.locations.attention().Add(chunk);

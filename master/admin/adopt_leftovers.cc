@@ -263,8 +263,10 @@ Task<Status> LeftoverAdopter::FillLostAndFound(Work* work) {
       const auto path = co_await in_.lost_and_found.MakeFile(ids, &work->recordless, &pacer);
       if (path) {
         if (owner && work->report->warnings_size() < kMaxWarnings) {
-          work->report->add_warnings(fmt::format("{} lacks content that was written to it later, and that is in {}",
-                                                 owner->Quoted(), path->ToString()));
+          work->report->add_warnings(fmt::format(
+              "{} may lack newer content that is in {}. Compare the two before you replace anything, because that can "
+              "also be an unfinished copy of older content.",
+              owner->Quoted(), path->ToString()));
         }
         line.set_path(path->ToString());
         work->report->set_found_in(path->Parent().ToString());

@@ -327,6 +327,12 @@ Result<bool> DiffWalk::IsModified(const Entry& earlier, const Entry& later) {
     if (before->value != after->value) return true;
   }
   if (earlier.is_directory()) return false;
+  // Only a writer that is still at work changes bytes and leaves the inode alone. A conversion replaces chunks too.
+  if (!touched) {
+    const auto session = store_.Get(keys::Session(later.id));
+    if (!session) return Fail(session.error());
+    if (!session->has_value()) return false;
+  }
   // A chunk leaves an image before it is written in place.
   const auto images = store_.Scan(std::string(keys::kImages) + keys::FileChunks(earlier.id), "", kDiffChunkImages);
   if (!images) return Fail(images.error());

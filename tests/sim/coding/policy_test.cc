@@ -162,6 +162,22 @@ TEST_F(CodingPolicies, AnotherCodeRecodesAndNoneConvertsBackUnderAReader) {
   EXPECT_FALSE(PatternDiffers(1, 0, bytes->span()));
 }
 
+// A mirror would take it for somebody's change of its destination.
+TEST_F(CodingPolicies, AConversionIsNoChangeInASnapshotDiff) {
+  CodedFile(kRs21, 3 * kMiB);
+  ChangeSnapshot(proto::SnapshotRequest::CREATE);
+  SetPolicy(kNoCode);
+  ASSERT_TRUE(Eventually([&] { return !IsCoded(); }));
+  proto::SnapshotRequest request;
+  request.set_action(proto::SnapshotRequest::DIFF);
+  request.set_path(kDirectory);
+  request.set_name("s");
+  request.set_exact(true);
+  const auto diff = Do(fs_->Snapshot(request));
+  ASSERT_TRUE(diff) << diff.error().ToString();
+  for (const proto::SnapshotChange& change : diff->changes()) EXPECT_TRUE(change.directory()) << change.path();
+}
+
 TEST_F(CodingPolicies, ASmallClusterWarnsAndChangesNothing) {
   CodedFile(kRs21, 6 * kMiB, kFile, 8 * kMiB);
   const auto set = TrySetPolicy(PolicyOf(kRs63));
