@@ -28,6 +28,7 @@ std::vector<Result<FileContent>> Client::ReadFiles(const std::vector<std::string
     return FileContent{true, std::move(*bytes), std::move(*status)};
   };
   std::vector<Result<FileContent>> results;
+  results.reserve(paths.size());
   for (const std::string& path : paths) results.push_back(read(path));
   return results;
 }

@@ -8,7 +8,8 @@
 namespace picket {
 
 Task<Status> RandomWriteSession::WriteWhole(std::shared_ptr<RandomWriteSession> self, Buffer content, bool close) {
-  return InTurn(self, self->Whole(std::move(content), close));
+  Task<Status> whole = self->Whole(std::move(content), close);
+  return InTurn(std::move(self), std::move(whole));
 }
 
 Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
