@@ -1,14 +1,15 @@
 #include "chunkserver/data/write_pace.h"
-#include "common/rpc/peer_policy.h"
 
 #include <algorithm>
 
+#include "common/rpc/peer_policy.h"
+
 namespace picket::cs {
 
-void WritePace::Took(ServerId server, bool sync, Mono begun, Nanos time, Nanos usual) {
+void WritePace::Took(ServerId server, bool sync, Mono begun, Nanos time, Nanos usual, Nanos apart) {
   const std::pair key(server, sync);
   const auto before = late_.find(key);
-  if (before != late_.end() && begun < before->second.ended && begun + time < before->second.ended + kFelt) return;
+  if (before != late_.end() && begun < before->second.ended && begun + time - before->second.ended < apart) return;
   if (time >= usual * peer_policy::kMuchSlower && time >= usual + kFelt) {
     Late& late = late_[key];
     late.ended = begun + time;
@@ -37,8 +38,7 @@ void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun) {
   for (const Done& member : members) {
     const Nanos time = member.ended - begun;
     // Puts that queued behind each other on one connection show a single burst, however far apart they end.
-    const auto before = late_.find({member.server, sync});
-    if (before == late_.end() || begun >= before->second.ended) Took(member.server, sync, begun, time, quickest);
+    Took(member.server, sync, begun, time, quickest, /*apart=*/Nanos::max());
     if (time >= kFarBehind && time >= quickest * peer_policy::kMuchSlower * 2) Found(member.server);
   }
 }

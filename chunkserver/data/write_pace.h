@@ -24,8 +24,9 @@ class WritePace {
   static constexpr int kInARow = 3;
   static constexpr Nanos kFarBehind = 2s;  // one such put is enough: writers would wait too long for three
 
-  // From `begun` on, `server` took `time` for what another member did in `usual`.
-  void Took(ServerId server, bool sync, Mono begun, Nanos time, Nanos usual);
+  // From `begun` on, `server` took `time` for what another member did in `usual`. A write that overlaps the
+  // last late one counts only if it ends `apart` later.
+  void Took(ServerId server, bool sync, Mono begun, Nanos time, Nanos usual, Nanos apart = kFelt);
   struct Done {
     ServerId server;
     Mono ended;

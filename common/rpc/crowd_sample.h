@@ -2,8 +2,8 @@
 // One slow connection would only show that its client is slow. Pure.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "common/rpc/transfer_watch.h"
 
@@ -15,19 +15,13 @@ class CrowdSample {
   static constexpr Nanos kPeriod = 1s;
   static constexpr size_t kMinConnections = 8;
 
-  struct Counters {
-    uint64_t sent = 0;
+  struct Counters : TransferCounts {
     uint64_t received_at_frame_end = 0;
-    uint64_t delivered = 0;  // at the last sample, as are the next two
-    uint64_t received = 0;
     bool waiting = false;
   };
 
   void Add(Counters* connection, uint64_t unacknowledged, uint64_t received) {
-    const uint64_t delivered =
-        std::max(connection->delivered, connection->sent - std::min(connection->sent, unacknowledged));
-    const uint64_t moved = delivered - std::exchange(connection->delivered, delivered) + received -
-                           std::exchange(connection->received, received);
+    const uint64_t moved = connection->Advance(unacknowledged, received);
     const bool waiting = unacknowledged >= TransferWatch::kBacklogBytes || received > connection->received_at_frame_end;
     bytes_ += moved;
     waiting_ += waiting ? 1 : 0;

@@ -16,6 +16,21 @@
 
 namespace picket {
 
+// The bytes of one connection.
+struct TransferCounts {
+  // Takes a sample, and returns how many bytes have moved in both directions since the last one.
+  uint64_t Advance(uint64_t unacknowledged_bytes, uint64_t received_bytes) {
+    const uint64_t before = delivered + std::exchange(received, received_bytes);
+    // Framing and TLS count as unacknowledged but not as sent.
+    delivered = std::max(delivered, sent - std::min(sent, unacknowledged_bytes));
+    return delivered + received - before;
+  }
+
+  uint64_t sent = 0;
+  uint64_t delivered = 0;  // at the last sample, as is the next
+  uint64_t received = 0;
+};
+
 class TransferWatch {
  public:
   // Less than the time by which a forwarded call's timeout is shorter than its caller's.
@@ -34,10 +49,9 @@ class TransferWatch {
 
   void Sample(Mono now, uint64_t unacknowledged_bytes, uint64_t received_bytes) {
     previous_ = latest_;
-    // Framing and TLS count as unacknowledged but not as sent.
-    latest_ = {now, std::max(previous_.delivered, sent_ - std::min(sent_, unacknowledged_bytes)), received_bytes,
-               sent_};
-    UpdatePace();
+    latest_.at = now;
+    latest_.sent = sent_;
+    UpdatePace(latest_.Advance(unacknowledged_bytes, received_bytes));
   }
   // How long a call may be without progress before its timeout begins to count.
   Nanos ExcusedPause() const { return pace_; }
@@ -58,14 +72,11 @@ class TransferWatch {
   }
 
  private:
-  struct Counts {
+  struct Counts : TransferCounts {
     Mono at;
-    uint64_t delivered = 0;
-    uint64_t received = 0;
-    uint64_t sent = 0;
   };
   // Only the time in which bytes wait for the network counts. A peer that is idle or waits for its disk is not slow.
-  void UpdatePace() {
+  void UpdatePace(uint64_t moved) {
     const Nanos interval = latest_.at - previous_.at;
     const bool sending = latest_.delivered + kBacklogBytes <= previous_.sent;
     const bool receiving = previous_.received > received_at_frame_end_;
@@ -74,7 +85,6 @@ class TransferWatch {
     } else {
       pace_ -= std::min(pace_, interval / 4);
     }
-    const uint64_t moved = latest_.delivered - previous_.delivered + latest_.received - previous_.received;
     if (moved == 0) return;
     trickles_ = waited_ > 0ns && moved < kPaceBytes ? trickles_ + 1 : 0;
     const auto total_us = static_cast<uint64_t>(std::min(pace_ + std::exchange(waited_, 0ns), kMaxPause) / 1us);

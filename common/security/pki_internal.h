@@ -1,7 +1,6 @@
 // OpenSSL's objects and their conversions, for the implementation of pki.h.
 #pragma once
 
-#include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -13,6 +12,7 @@
 
 #include "common/base/check.h"
 #include "common/base/error.h"
+#include "common/base/hex.h"
 
 namespace picket::pki {
 
@@ -80,9 +80,7 @@ inline std::string KeyId(const Certificate& certificate) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
   PICKET_CHECK(X509_pubkey_digest(certificate.get(), EVP_sha256(), digest.data(), &size) == 1);
-  std::string id;
-  for (unsigned i = 0; i < size; ++i) id += fmt::format("{:02x}", digest[i]);
-  return id;
+  return BytesToHex(std::string(digest.begin(), digest.begin() + size));
 }
 
 inline int64_t WallNanosOf(const ASN1_TIME* time) {

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import json
 import os
 import random
 import select
@@ -146,6 +147,14 @@ class Malformed(InputTest):
             time.sleep(0.001)
         self.assertEqual(http_response(connection).status, 201)
         self.assertEqual(self.read(f"{self.dir}/file"), b"abc")
+
+    def test_http_1_0_is_answered_and_closed_without_a_reset(self):
+        self.put("file")
+        line = f"GET {target('LISTSTATUS', self.dir)} HTTP/1.0"
+        connection = self.connect(self.gateway.http, f"{line}\r\nConnection: keep-alive\r\n\r\n".encode())
+        head, _, body = connection.input.read().partition(b"\r\n\r\n")
+        self.assertIn(b"Connection: close", head)
+        self.assertEqual([entry["pathSuffix"] for entry in json.loads(body)["FileStatuses"]["FileStatus"]], ["file"])
 
     def test_host_and_origin(self):
         gateway, path = self.another_gateway(allowed_hosts="lb.example"), self.put("file")

@@ -1,4 +1,5 @@
 // Whole files: stored first, and made in one commit; and whatever comes between the two.
+#include "common/rpc/congestion.h"
 #include "master/write/reserved_chunks.h"
 #include "proto/whole_file.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
@@ -165,6 +166,17 @@ TEST_F(WholeFile, ItsBytesAreSparedWhileItsReservationStands) {
   const auto commit = StoredOnly();
   world_.RunFor(ReservedChunks::kWholeStands - 10s);
   EXPECT_EQ(CodeOf(Do(fs_->Stat("/f"))), Code::kNotFound);
+  EXPECT_EQ(ReplicasOf(commit), 3u);
+  EXPECT_EQ(Commit(commit), Code::kOk);
+  ExpectFile(kSize);
+}
+
+TEST_F(WholeFile, AReservationLastsLongerWhileItsMembersAreCongested) {
+  const auto commit = StoredOnly();
+  for (Nanos waited{}; waited < 2 * ReservedChunks::kWholeStands; waited += 10s) {
+    Congestion::Of(master()).Note(10s, master().Now());
+    world_.RunFor(10s);
+  }
   EXPECT_EQ(ReplicasOf(commit), 3u);
   EXPECT_EQ(Commit(commit), Code::kOk);
   ExpectFile(kSize);

@@ -9,6 +9,7 @@
 #include <ctime>
 
 #include "common/base/check.h"
+#include "common/base/hex.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 
@@ -21,9 +22,7 @@ std::string PublicKeyId(const X509* certificate) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
   PICKET_CHECK(X509_pubkey_digest(certificate, EVP_sha256(), digest.data(), &size) == 1);
-  std::string id;
-  for (unsigned i = 0; i < size; ++i) id += fmt::format("{:02x}", digest[i]);
-  return id;
+  return BytesToHex(std::string(digest.begin(), digest.begin() + size));
 }
 
 int64_t ExpiryOf(const X509* certificate) {

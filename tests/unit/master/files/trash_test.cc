@@ -1,4 +1,5 @@
 // Deleting: the trash, its expiry, and the reclaimer.
+#include "master/files/read_grace.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -136,6 +137,23 @@ TEST_F(TrashTest, TheTrashExpiresAfterThreeDays) {
   WaitForReclaim();
   EXPECT_EQ(half().chunks.Garbage(ChunkId(), 10)->size(), 1u);
   EXPECT_TRUE(half().store.Scan(keys::kTrash, "", 10)->empty());
+}
+
+TEST_F(TrashTest, AGraceRowFlattensTheAclsThatDoNotFit) {
+  MetadataHalf& m = half();
+  ASSERT_TRUE(Mkdir("/a/b/c"));
+  const auto at = [&m](const char* path) { return m.names.Resolve(Path::Parse(path).value()).value(); };
+  Batch batch;
+  for (Entry directory : {at("/a"), at("/a/b")}) {
+    directory.inode.mutable_acl()->add_entries()->set_name(std::string(3000, 'u'));  // a user without rights
+    m.names.PutInode(&batch, &directory);
+  }
+  ASSERT_TRUE(m.store.Stage(std::move(batch)));
+  const record::Inode row = ReadGrace(node, m.names).Begin(at("/a/b/c"), at("/a/b").id, 1min);
+  ASSERT_EQ(row.trashed_parents_size(), 2);
+  EXPECT_TRUE(row.trashed_parents(0).has_acl());
+  EXPECT_FALSE(row.trashed_parents(1).has_acl());
+  EXPECT_EQ(row.trashed_parents(1).mode(), 0700u);
 }
 
 TEST_F(TrashTest, MoreThanOneBatchExpires) {
