@@ -73,6 +73,7 @@ bool ChunkReading::DependsOn(const Batch::Row& row) const {
 void ChunkReading::Drop() {
   files_.clear();
   ids_.clear();
+  ++drops_;
 }
 
 ChunkWatch::ChunkWatch(const ChunkTable& chunks) : chunks_(chunks) {

@@ -35,6 +35,8 @@ class ChunkReading {
   Result<std::span<const CheckedChunk>> Of(InodeId file, size_t limit);
   // Reads them in steps, and returns how many it has. Errors are left to Of.
   Task<size_t> Prepare(StepPacer* pacer, InodeId file, size_t limit);
+  // How often it has been dropped.
+  uint64_t drops() const { return drops_; }
 
  private:
   friend class ChunkWatch;
@@ -51,6 +53,7 @@ class ChunkReading {
   const Check check_;
   std::map<InodeId, File> files_;
   std::set<ChunkId> ids_;  // of all chunks in `files_`
+  uint64_t drops_ = 0;
 };
 
 // Shows each batch to the readings. It must live as long as the store is used.

@@ -57,6 +57,8 @@ class Reclaimer {
   Result<std::optional<Nanos>> QueueExpired();
   Result<Part> Read(Entry entry, size_t limit) const;
   void MoveHints(const Part& part);
+  // Adds `rows` to `*removed`. Once those are many, has the range compacted in which they were.
+  void CompactIfMany(size_t* removed, size_t rows, std::string begin, std::string end);
   void Take(Batch* batch, Part part);
 
   Env& env_;
@@ -72,6 +74,8 @@ class Reclaimer {
   // anything is called empty, so these are hints only.
   std::string queue_after_;
   std::string grace_after_;
+  size_t removed_queued_ = 0;  // since the queue was last compacted
+  size_t removed_graces_ = 0;  // likewise
   InodeId directory_;
   std::string child_after_;
   size_t removed_names_ = 0;  // of directory_, since it was last compacted

@@ -14,7 +14,6 @@ namespace picket {
 namespace {
 
 constexpr size_t kUserSaltBytes = 32;
-constexpr uint32_t kSaltRetryMs = 100;
 constexpr std::string_view kLastTokenNumber = "delegation_token";
 
 std::string SaltRowKey(const std::string& user) { return std::string(keys::kSecurity) + 'k' + user; }
@@ -57,11 +56,7 @@ Result<proto::UserSalt> DelegationTable::CurrentSalt(const std::string& user) {
 Result<proto::UserSalt> DelegationTable::EnsureSalt(const std::string& user) {
   auto salt = CurrentSalt(user);
   if (!salt || salt->key_id() != 0) return salt;
-  if (principals_.salts_paused()) {
-    Error error(Code::kWaitingFor, "the keys of a host's users are being replaced");
-    error.retry_after_ms = kSaltRetryMs;
-    return Fail(std::move(error).WithNextStep("try again"));
-  }
+  PICKET_TRY(principals_.CheckNoHostChanging());
   salt->set_salt(env_.RandomBytes(kUserSaltBytes));
   salt->set_key_id(static_cast<uint32_t>(env_.Random() % INT32_MAX + 1));
   Batch batch;

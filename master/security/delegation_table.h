@@ -24,7 +24,7 @@ class DelegationTable {
 
   int64_t NowMs() const { return env_.WallNanos() / 1'000'000; }
 
-  // The user's salt. Stages a new one if there is none; kWaitingFor while Principals::salts_paused.
+  // The user's salt. Stages a new one if there is none; kWaitingFor while a host is changing (principals.h).
   Result<proto::UserSalt> EnsureSalt(const std::string& user);
   static void RemoveSalt(Batch* batch, const std::string& user);
   // Removes the selected users' salts in steps. The last page is only staged, and nothing waits after that.

@@ -46,6 +46,14 @@ const proto::Principal* Principals::Find(Role role, const std::string& name) con
   return found == all_.end() ? nullptr : &found->second;
 }
 
+Status Principals::CheckNoHostChanging() const {
+  if (!host_changing_) return {};
+  constexpr uint32_t kRetryMs = 100;
+  Error error(Code::kWaitingFor, "the keys of a host's users are being replaced");
+  error.retry_after_ms = kRetryMs;
+  return Fail(std::move(error).WithNextStep("try again"));
+}
+
 Result<uint64_t> Principals::Stage(Batch batch, const std::vector<proto::Principal>& principals,
                                    std::optional<proto::SecurityState> state) {
   for (const proto::Principal& principal : principals) {

@@ -42,9 +42,11 @@ class Principals {
   Result<uint64_t> Stage(Batch batch, const std::vector<proto::Principal>& principals,
                          std::optional<proto::SecurityState> state);
 
-  // Set while the salts that a host knows are removed in steps: it could learn one that is made meanwhile (I284).
-  void PauseNewSalts(bool paused) { salts_paused_ = paused; }
-  bool salts_paused() const { return salts_paused_; }
+  // Set while the salts that a host knows are removed in steps. No salt may be made meanwhile, since the host could
+  // learn it (I284), and no host may get a certificate.
+  void SetHostChanging(bool changing) { host_changing_ = changing; }
+  // kWaitingFor while that is set.
+  Status CheckNoHostChanging() const;
 
   // Who has used a connection without TLS, in memory only. For the gate, in the modes ENROLLING and OFFERED.
   void NotePlaintext(std::string user, const std::string& peer, Mono now);
@@ -58,7 +60,7 @@ class Principals {
   proto::SecurityState state_;
   uint32_t last_state_ = 0;  // of this epoch
   PlaintextUses plaintext_;
-  bool salts_paused_ = false;
+  bool host_changing_ = false;
 };
 
 }  // namespace picket

@@ -128,9 +128,9 @@ Task<Status> SecurityAdmin::EndKeysLostByHost(proto::Principal before, const pro
     return user != nullptr && CheckHostActsFor(before, *user) && (after == nullptr || !CheckHostActsFor(*after, *user));
   };
   DelegationTable table(env_, store_, principals_);
-  principals_.PauseNewSalts(true);
+  principals_.SetHostChanging(true);
   Status removed = co_await table.RemoveSalts(is_lost);
-  principals_.PauseNewSalts(false);
+  principals_.SetHostChanging(false);
   co_return removed;
 }
 

@@ -1,6 +1,8 @@
 #include "master/service/chunk_service.h"
 
 #include <algorithm>
+#include <functional>
+#include <tuple>
 
 #include "common/base/mutation.h"
 #include "master/files/open_files.h"
@@ -24,6 +26,12 @@ Result<std::vector<ChunkRow>> ChunksOf(const ChunkTable& table, const Entry& fil
   std::vector<ChunkRow> chunks;
   if (*only) chunks.push_back(std::move(**only));
   return chunks;
+}
+
+// Brings the rows of a file's path into the cache, and those of its chunk if it has only one.
+void LoadRowsOf(const Namespace& names, const ChunkTable& table, const proto::GetFileRequest& request) {
+  const auto file = TargetOf(CheckAccess(names, request));
+  if (file && file->inode.chunk_count() == 1 && file->as_of == kNow) std::ignore = table.At(file->id, 0);
 }
 
 template <class Response>
@@ -157,6 +165,10 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
 }
 
 Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest request) {
+  if (!request.path().empty() && store_.ReadsAreSlow()) {
+    const std::function<void()> load = [this, &request] { LoadRowsOf(names_, chunks_, request); };
+    co_await store_.ReadWithoutWaiting(load);
+  }
   Result<Entry> file = Fail(Code::kInvalidArgument, "a path or an inode is needed");
   if (!request.path().empty()) {
     file = TargetOf(CheckAccess(names_, request));

@@ -73,12 +73,17 @@ Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mo
 
 Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* reading) const {
   if (static_cast<size_t>(request.sources_size()) > kMaxSources) co_return;
-  size_t left = kMaxChunks + 1;  // one more shows that they are too many
+  constexpr int kMaxPasses = 4;  // then the commit reads what is missing
   StepPacer pacer(env_);
-  for (const std::string& path : request.sources()) {
-    const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
-    if (!source || left == 0) co_return;
-    left -= co_await reading->Prepare(&pacer, source->id, left);
+  for (int pass = 0; pass < kMaxPasses; ++pass) {
+    const uint64_t drops = reading->drops();
+    size_t left = kMaxChunks + 1;  // one more shows that they are too many
+    for (const std::string& path : request.sources()) {
+      const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
+      if (!source || left == 0) break;
+      left -= co_await reading->Prepare(&pacer, source->id, left);
+    }
+    if (reading->drops() == drops) co_return;  // a drop takes the earlier sources too
   }
 }
 

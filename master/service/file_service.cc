@@ -61,6 +61,12 @@ Status CheckType(const Resolved& at, proto::FileType wanted) {
   return {};
 }
 
+Status CheckCountedIfTrashed(const Namespace& names, const Entry& entry) {
+  const auto ready = names.quotas().CanLeaveTrash(entry);
+  if (!ready) return Fail(ready.error());
+  return *ready ? Status() : Fail(Quotas::BeingCounted(entry.inode));
+}
+
 }  // namespace
 
 FileService::FileService(Env& env, MetaStore& store, const Serving& serving, AnswerTable& answers, Namespace& names,
@@ -329,6 +335,7 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
   if (posix && request.overwrite() && from.target && from.target->is_file() && to.target) {
     PICKET_TRY(CheckType(to, proto::REGULAR));
   }
+  if (from.target) PICKET_TRY(CheckCountedIfTrashed(names_, *from.target));
   if (to.target && !same_file) PICKET_TRY(names_.DropPurgedNames(batch, &*to.target));
   Result<std::vector<record::Inode>> parents;
   if (request.restore_parents()) parents = ParentsToRestore(names_, request.caller(), from, to);
@@ -381,6 +388,7 @@ Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& re
     }
   }
   PICKET_TRY(names_.CheckNoSnapshots(at->path, *entry));
+  PICKET_TRY(CheckCountedIfTrashed(names_, *entry));
   PICKET_TRY(names_.DropPurgedNames(batch, &*entry));
   proto::DeleteResponse response;
   const bool keeps = request.keep() && request.caller().attachment() != 0 && entry->is_file();

@@ -185,7 +185,12 @@ void RetainedUsage::Account(Batch* batch) {
       if (leaving.contains(keys::Inode(InodeId(keys::LastNumber(row.key))))) RequestRecount();
     } else if (row.value && row.key.starts_with(keys::kImages) &&
                keys::ImageOf(row.key).starts_with(keys::kFileChunks)) {
-      leaving.emplace(keys::ImageOf(row.key));
+      std::string place(keys::ImageOf(row.key));
+      if (record::Row image; image.ParseFromString(*row.value) && image.remove()) {
+        quotas_.displaced().Drop(place);  // it retains no bytes, so nothing needs to be read
+      } else {
+        leaving.insert(std::move(place));
+      }
     }
   }
   Table added;

@@ -16,12 +16,18 @@ namespace picket {
 namespace {
 
 constexpr size_t kImagesPage = 256;
-constexpr size_t kPlacesKeptSingly = 8;  // of one file in a batch; then one look at the whole file pays
+constexpr size_t kPlacesKeptSingly = 8;  // of one file in a batch; then one look at the rest pays
 constexpr size_t kMaxLinks = 16'384;
 
 bool IsOfTree(std::string_view key) {
   return key.starts_with(keys::kDentries) || key.starts_with(keys::kInodes) || key.starts_with(keys::kFileChunks) ||
          key.starts_with(keys::kXattrs);
+}
+
+record::Row AbsenceImage() {
+  record::Row image;
+  image.set_remove(true);
+  return image;
 }
 
 }  // namespace
@@ -94,9 +100,7 @@ void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
 // The image says that the chunk was added just after the snapshot.
 void Snapshots::HideChunk(Batch* batch, InodeId file, uint64_t index) const {
   if (PICKET_MUTANT(empty_hidden)) return;
-  record::Row image;
-  image.set_remove(true);
-  batch->Put(keys::Image(keys::FileChunk(file, index), store_.next_revision() + 1), image);
+  batch->Put(keys::Image(keys::FileChunk(file, index), store_.next_revision() + 1), AbsenceImage());
 }
 
 void Snapshots::Rename(Batch* batch, uint64_t as_of, std::string name) {
@@ -259,13 +263,16 @@ void Snapshots::Keep(Batch* batch) const {
   }
   InodeId file;
   size_t places = 0;  // of that file so far
-  bool unseen = false;
+  Places rest = Places::kUnknown;
   for (const auto& [key, after] : changed) {
     if (key.starts_with(keys::kFileChunks)) {
       const InodeId owner(keys::NumberBeforeLast(key));
       places = std::exchange(file, owner) == owner ? places + 1 : 1;
-      if (places == kPlacesKeptSingly) unseen = AreUnseen(file);
-      if (places >= kPlacesKeptSingly && unseen) continue;
+      if (places == kPlacesKeptSingly) rest = PlacesFrom(key);
+      if (places >= kPlacesKeptSingly && rest != Places::kUnknown) {
+        if (rest == Places::kShownAbsent && after) batch->Put(keys::Image(key, store_.next_revision()), AbsenceImage());
+        continue;
+      }
     }
     // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
     if (auto kept = KeepRow(batch, key, after); !kept) {
@@ -275,9 +282,17 @@ void Snapshots::Keep(Batch* batch) const {
   }
 }
 
-bool Snapshots::AreUnseen(InodeId file) const {
-  const auto images = store_.Scan(std::string(keys::kImages) + keys::FileChunks(file), "", 1);
-  return images && images->empty() && !Shows(keys::FileChunk(file, 0), 0, kNoEnd).value_or(true);
+Snapshots::Places Snapshots::PlacesFrom(const std::string& first) const {
+  const std::string of_file = keys::FileChunks(InodeId(keys::NumberBeforeLast(first)));
+  const auto images = store_.Scan(std::string(keys::kImages) + of_file, keys::Images(first), 1);
+  if (!images || !images->empty()) return Places::kUnknown;
+  const auto shown = Shows(first, 0, kNoEnd);
+  if (!shown) return Places::kUnknown;
+  if (!*shown) return Places::kUnseen;
+  const auto own = store_.Get(first);
+  if (!own || *own) return Places::kUnknown;
+  const auto later = store_.Scan(of_file, first, 1);
+  return later && later->empty() ? Places::kShownAbsent : Places::kUnknown;
 }
 
 Status Snapshots::KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const {

@@ -110,8 +110,9 @@ class Snapshots {
 
   void FindSnapshottable();
   void Keep(Batch* batch) const;
-  // Whether no snapshot shows any place of the file, and none has an image. False if that cannot be read.
-  bool AreUnseen(InodeId file) const;
+  // What holds for all places of a file from `first` on. kUnseen and kShownAbsent imply that none has an image.
+  enum class Places : uint8_t { kUnknown, kUnseen, kShownAbsent };
+  Places PlacesFrom(const std::string& first) const;
   Status KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const;
   Status DropAbsenceImage(Batch* batch, const std::string& key) const;
   Status KeepChunk(Batch* batch, ChunkId chunk) const;
