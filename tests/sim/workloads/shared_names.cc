@@ -26,6 +26,7 @@ class SharedNames final : public Workload {
   struct Tree {
     Tree(std::string r, Ticks* ticks) : root(std::move(r)), history(ticks) {}
     std::string root;
+    bool made = false;  // acknowledged; its maker may be killed before
     History<NameOp> history;
     std::map<std::string, uint64_t> versions;  // as somebody saw them last
   };
@@ -137,6 +138,7 @@ Task<> SharedNames::Work(Env* env, FileSystem* fs, size_t client) {
       Tree* next = &trees_.back();
       auto made = co_await fs->Mkdir(next->root, true, 0755);
       if (made) at_[client] = next;
+      if (made) next->made = true;
     } else {
       co_await Call(fs, at_[client], DrawOp(*at_[client]));
     }
@@ -162,6 +164,7 @@ void SharedNames::Judge(const Tree& tree) {
 
 Task<> SharedNames::Verify(Env*, FileSystem* fs) {
   for (Tree& tree : trees_) {
+    if (!tree.made) continue;
     NameOp list{.kind = NameOp::Kind::kList, .path = ""};
     co_await Call(fs, &tree, list);
     for (const std::string path : {"/a", "/b", "/c"}) {
