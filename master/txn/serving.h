@@ -24,6 +24,7 @@ class Serving {
   }
   // Work in the background that changes something is not begun.
   bool quiet() const { return quiet_ || full_ || lapsed_; }
+  bool lapsed() const { return lapsed_; }
   void SetQuiet(bool quiet) { quiet_ = quiet; }
   void SetFull(bool full) { full_ = full; }
   void SetLapsed(bool lapsed) { lapsed_ = lapsed; }  // the tenure of a group's active master

@@ -81,6 +81,13 @@ Task<Status> ChunkCopier::CheckQuotaInSteps(InodeId file, std::span<const Subjec
   co_return CheckQuota(file, [&](const Entry& entry) { return limits.CheckRetained(entry, retained); });
 }
 
+Status ChunkCopier::CheckNotQuiet() const {
+  if (!serving_.quiet()) return {};
+  PICKET_TRY(store_.CheckWritable());
+  if (serving_.lapsed()) return Fail(Code::kUnavailable, "chunks cannot be copied while this master has no lease");
+  return Fail(Code::kSafeMode, "chunks cannot be copied in safe mode");
+}
+
 Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunks, Mono deadline) {
   std::vector<Subject> subjects;
   StepPacer pacer(env_, chunks_.StepSize(StepPacer::kItems));
@@ -96,7 +103,7 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
     subjects.push_back(subject);
   }
   if (subjects.empty()) co_return Status();
-  if (serving_.quiet()) co_return Fail(Code::kSafeMode, "chunks cannot be copied in safe mode");
+  PICKET_CO_TRY(CheckNotQuiet());
   PICKET_CO_TRY(co_await CheckQuotaInSteps(file, subjects, &pacer));
   NoteAwaited(file);
   Status all;
@@ -316,9 +323,8 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   const bool same = now && *now && HoldsTheSame(**original, **now);
   Status room;
   if (same) room = CheckQuota(subject.file, subject.index);
-  if (subject.coded && serving_.quiet()) {
-    room = Fail(Error(Code::kSafeMode, "the decoded chunk is dropped, because the metadata is read-only now")
-                    .WithDetail(ErrorDetail::kCodingOutdated));
+  if (Status may = CheckNotQuiet(); subject.coded && !may) {
+    room = Fail(std::move(may.error()).WithDetail(ErrorDetail::kCodingOutdated));
   }
   if (made < wanted || !same || !room || !serving_.Check()) {
     co_await Discard(id, std::move(copy));

@@ -127,6 +127,8 @@ class ChunkCopier {
   void NoteAwaited(InodeId file);
   std::shared_ptr<Job> JobFor(Subject subject);
   // Calls `check`, unless no quota may refuse a copy for the file.
+  // Fails with the cause of Serving::quiet.
+  Status CheckNotQuiet() const;
   Status CheckQuota(InodeId file, const std::function<Status(const Entry&)>& check) const;
   Status CheckQuota(InodeId file, uint64_t index) const;
   // For all of them together, so that none is copied in vain. The subjects must outlive the call.
