@@ -184,7 +184,7 @@ bool SafeMode::EveryServerReported() const {
 
 bool SafeMode::HasHeardAll() const {
   const auto registered = [this](const auto& known) { return servers_.Find(known.first) != nullptr; };
-  return serving_.Check() && !servers_.all().empty() && std::ranges::all_of(known_.all(), registered) &&
+  return serving_.Check() && !known_.all().empty() && std::ranges::all_of(known_.all(), registered) &&
          EveryServerReported();
 }
 
@@ -203,13 +203,14 @@ void SafeMode::Judge(const SafeModeCount& count) {
     known_.StopExpectingAbsent();
     return EndStart("all replicas of all chunks are reported");
   }
-  if (HasHeardAll() && IsFirstStartAfterRestore()) return EndStart("every chunkserver has reported since the restore");
-  if (count.reported < EnoughChunks(count.chunks, options_.threshold) && !PICKET_MUTANT(start_threshold)) {
+  const bool enough = count.reported >= EnoughChunks(count.chunks, options_.threshold) || PICKET_MUTANT(start_threshold);
+  // After a restore, chunks may be missing for good.
+  if ((enough || IsFirstStartAfterRestore()) && HasHeardAll()) return EndStart("every chunkserver has reported");
+  if (!enough) {
     if (enough_since_) env_.Reached("safe_mode_lost_ground");
     enough_since_.reset();
     return;
   }
-  if (!known_.all().empty() && HasHeardAll()) return EndStart("every chunkserver has reported");
   if (!enough_since_) enough_since_ = env_.Now();
   if (extension_left() > Nanos(0) && !PICKET_MUTANT(start_extension)) return;
   if (reports_.Update()) return;
