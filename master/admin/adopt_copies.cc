@@ -21,7 +21,7 @@ bool CopyAdopter::IsMissing(const ChunkRow& chunk) const {
 Task<Status> CopyAdopter::Prepare(std::vector<ChunkId> ids, bool first_page) {
   if (first_page) scanned_ = false;
   if (scanned_ || ids.empty()) co_return Status();
-  std::multimap<Content, ChunkId> missing;
+  std::multimap<ChunkContent, ChunkId> missing;
   for (ChunkId after;;) {
     const auto rows = chunks_.Scan(after, kStep);
     if (!rows) co_return Fail(rows.error());

@@ -1,8 +1,7 @@
 // The part of ADOPT that concerns copies. Decoding gives a file a chunk with a new ID, and the old chunk is then
 // deleted. A write gives a snapshot such a copy. A backup from before that names only the old chunk.
 //
-// 1. A chunk without a record is taken for a copy of a missing chunk if generation, length and digest are equal. The
-//    digest alone has too few bits for the chunks of a whole cluster.
+// 1. A chunk without a record is taken for a copy of a missing chunk if generation, length and digest are equal.
 // 2. The missing chunk gets replicas from that copy, under its own ID, so no metadata changes. Repair rebuilds its
 //    fragments if it is coded.
 // 3. If several missing chunks match, only those that the operator names are restored.
@@ -15,11 +14,11 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "common/env/env.h"
 #include "master/admin/adopt_chunks.h"
+#include "master/chunks/chunk_content.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/chunks/location_map.h"
@@ -52,10 +51,6 @@ class CopyAdopter {
   static constexpr size_t kStep = 256;
 
  private:
-  using Content = std::tuple<uint64_t, uint64_t, uint32_t>;  // generation, length, digest
-  static Content ContentOf(const record::Chunk& record) {
-    return {record.generation(), record.length(), record.digest()};
-  }
   bool IsMissing(const ChunkRow& chunk) const;
   std::optional<ChunkRow> CopyIn(ChunkId id, const Result<proto::CodedChunk>* header) const;
 
@@ -65,8 +60,8 @@ class CopyAdopter {
   const ChunkView& view_;
   ChunkCopier& copier_;
   ChunkAdopter& adopter_;
-  std::multimap<Content, ChunkId> missing_;  // as of the last scan; smaller than the locations that they lack
-  bool scanned_ = false;                     // since the last first page
+  std::multimap<ChunkContent, ChunkId> missing_;  // as of the last scan; smaller than the locations that they lack
+  bool scanned_ = false;                          // since the last first page
 };
 
 }  // namespace picket

@@ -38,8 +38,19 @@ Task<Status> LeftoverAdopter::Run(bool dry_run, proto::AdoptResponse* response, 
   PICKET_CO_TRY(co_await ReleaseNeedless(&work));
   PICKET_CO_TRY(co_await RestoreFromCopies(&work));
   PICKET_CO_TRY(co_await RestoreMissing(&work));
+  PICKET_CO_TRY(co_await ReleaseDecodedCopies(&work));
   if (!PICKET_MUTANT(adopt_lost_and_found)) PICKET_CO_TRY(co_await FillLostAndFound(&work));
   co_return co_await in_.store.ReadBarrier();
+}
+
+// A record that covers the version of every replica.
+record::Chunk LeftoverAdopter::GarbageFor(ChunkId chunk) const {
+  record::Chunk record;
+  for (const Replica& replica : in_.adopter.AheadOf(chunk, nullptr)) {
+    record.set_minted(std::max(record.minted(), replica.version.value));
+  }
+  record.set_current(record.minted());
+  return record;
 }
 
 // Also takes the chunks that have a record, or that no server has described, off the list.
@@ -56,10 +67,7 @@ Task<Status> LeftoverAdopter::ReleaseNeedless(Work* work) {
       needless.set_length(chunk.coded->length());
       *needless.mutable_coding() = chunk.coded->coding();
     } else if (!stored && chunk.length == 0 && chunk.chunk_size != 0) {
-      for (const Replica& replica : in_.adopter.AheadOf(id, nullptr)) {
-        needless.set_minted(std::max(needless.minted(), replica.version.value));
-      }
-      needless.set_current(needless.minted());
+      needless = GarbageFor(id);
     }
     const bool release = needless.has_coding() || needless.minted() != 0;
     // The chunk may have got these very fragments since the survey.
@@ -237,6 +245,47 @@ Task<Status> LeftoverAdopter::EndIfTruncated(Work* work, ChunkRow deleted) {
   const auto ended = EndBefore(*work, deleted, work->dry_run);
   if (!ended) co_return Fail(ended.error());
   if (*ended) AddLine(work, deleted.id, deleted.record, "end the file before this chunk, where it was truncated");
+  co_return Status();
+}
+
+Status LeftoverAdopter::ReleaseCopyOf(Work* work, const ChunkRow& chunk, ChunkId copy) {
+  // One session can write several equal chunks. But the session of a coded chunk had ended, and a chunk that was
+  // written before a recorded one would have a record too.
+  const bool is_copy = chunk.record.has_coding() || copy < chunk.id || PICKET_MUTANT(adopt_keeps_equal_chunks);
+  if (!is_copy || !chunk.record.sealed() || !work->recordless.contains(copy) ||
+      !in_.view.RedundancyOf(chunk.id, chunk.record).CanBeRead(&Redundancy::confirmed)) {
+    return {};
+  }
+  work->recordless.erase(copy);
+  return work->dry_run ? Status() : in_.adopter.Release(copy, GarbageFor(copy));
+}
+
+Task<Status> LeftoverAdopter::ReleaseDecodedCopies(Work* work) {
+  std::map<InodeId, std::multimap<ChunkContent, ChunkId>> by_file;
+  StepPacer pacer(env_);
+  for (const auto& [id, chunk] : work->recordless) {
+    co_await pacer.Pace();
+    if (!chunk.inode || chunk.inode == kKeptInode || chunk.coded || !chunk.digest) continue;
+    by_file[chunk.inode].emplace(ChunkContent(chunk.generation.value, chunk.length, *chunk.digest), id);
+  }
+  for (auto& [file, copies] : by_file) {
+    for (uint64_t index = 0; !copies.empty();) {
+      co_await env_.Sleep(0ns);
+      PICKET_CO_TRY(in_.serving.Check());
+      const auto rows = in_.chunks.OfFile(file, index, kSearchedAtOnce);
+      if (!rows) co_return Fail(rows.error());
+      for (const ChunkRow& row : *rows) {
+        // A decoded copy was made before later chunks of the same content, so the lowest IDs are the candidates.
+        auto [copy, end] = copies.equal_range(ContentOf(row.record));
+        for (size_t tried = 0; copy != end && tried < kMaxCandidates; ++tried) {
+          PICKET_CO_TRY(ReleaseCopyOf(work, row, copy->second));
+          copy = work->recordless.contains(copy->second) ? std::next(copy) : copies.erase(copy);
+        }
+      }
+      if (rows->size() < kSearchedAtOnce) break;
+      index = rows->back().record.index() + 1;
+    }
+  }
   co_return Status();
 }
 

@@ -4,8 +4,8 @@
 // 1. A missing chunk is copied from a chunk with the same content (adopt_copies.h).
 // 2. It is replaced by a newer chunk of its file that begins with its content, as after an append to a coded chunk.
 // 3. It comes back from quarantine.
-// 4. What is left without a record goes to /lost+found. Only empty chunks, and the fragments of a conversion that the
-//    readable chunk did not need, are given up (I458).
+// 4. What is left without a record goes to /lost+found. Only empty chunks, and the fragments or decoded copy that a
+//    conversion made of a readable chunk, are given up (I458).
 // Runs on the master's executor.
 #pragma once
 
@@ -54,6 +54,7 @@ class LeftoverAdopter {
     RecordlessChunks recordless = {};
     std::set<ChunkId> found = {};  // missing chunks that an earlier step has, or would have, made readable
   };
+  record::Chunk GarbageFor(ChunkId chunk) const;
   Task<Status> ReleaseNeedless(Work* work);
   Task<Status> RestoreFromCopies(Work* work);
   Task<Status> RestoreMissing(Work* work);
@@ -62,6 +63,8 @@ class LeftoverAdopter {
   void NameReverted(InodeId file, proto::RestoreReport* report) const;
   Result<bool> EndBefore(const Work& work, const ChunkRow& deleted, bool dry_run);
   Task<Status> EndIfTruncated(Work* work, ChunkRow deleted);
+  Task<Status> ReleaseDecodedCopies(Work* work);
+  Status ReleaseCopyOf(Work* work, const ChunkRow& chunk, ChunkId copy);
   Task<Status> FillLostAndFound(Work* work);
   bool IsMissing(const ChunkRow& chunk) const;
   void AddLine(Work* work, ChunkId chunk, const record::Chunk& record, std::string action) const;

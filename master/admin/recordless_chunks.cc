@@ -46,6 +46,7 @@ Task<Status> RecordlessSurvey::AddPage(std::vector<ChunkId> ids, RecordlessChunk
     if (header == headers->end()) {
       (*found)[id].generation = replica->generation;
       (*found)[id].length = replica->length;
+      if (replica->state == proto::SEALED) (*found)[id].digest = replica->digest;
       whole[replica->server].push_back(id);
       continue;
     }

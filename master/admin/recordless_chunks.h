@@ -14,8 +14,9 @@ namespace picket {
 struct RecordlessChunk {
   Generation generation;  // the chunks that one write session made have the same
   uint64_t length = 0;
-  InodeId inode;            // none for a chunk of which there are only fragments
-  uint64_t chunk_size = 0;  // 0: no server has described it
+  std::optional<uint32_t> digest;  // of a sealed whole chunk
+  InodeId inode;                   // none for a chunk of which there are only fragments
+  uint64_t chunk_size = 0;         // 0: no server has described it
   std::optional<proto::CodedChunk> coded;
   std::vector<ChunkId> fragments;  // that are there
 };

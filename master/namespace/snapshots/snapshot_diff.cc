@@ -10,6 +10,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "master/chunks/chunk_content.h"
 #include "master/namespace/access/access.h"
 #include "master/store/keys.h"
 
@@ -103,6 +104,8 @@ class DiffWalk {
   // The inode as it is in the state of `top`, and the directories above it without `top`. Empty: it is not below `top`.
   Result<std::vector<Entry>> Locate(InodeId id, const Entry& top);
   Result<bool> IsModified(const Entry& earlier, const Entry& later);
+  Result<bool> WasWritten(const Entry& earlier, const Entry& later, bool touched);
+  Result<std::optional<record::Chunk>> ChunkShown(const Entry& file, std::string_view place);
   void Report(SnapshotChange::Kind kind, const Entry& entry, std::string path, std::string target = {});
 
   MetaStore& store_;
@@ -327,7 +330,19 @@ Result<bool> DiffWalk::IsModified(const Entry& earlier, const Entry& later) {
     if (before->value != after->value) return true;
   }
   if (earlier.is_directory()) return false;
-  // Only a writer that is still at work changes bytes and leaves the inode alone. A conversion replaces chunks too.
+  return WasWritten(earlier, later, touched);
+}
+
+Result<std::optional<record::Chunk>> DiffWalk::ChunkShown(const Entry& file, std::string_view place) {
+  reads_ += 2;
+  const auto id = GetAt(store_, place, file.as_of);
+  if (!id) return Fail(id.error());
+  if (!id->value) return std::nullopt;
+  return store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(*id->value))));
+}
+
+Result<bool> DiffWalk::WasWritten(const Entry& earlier, const Entry& later, bool touched) {
+  // Only a writer that is still at work changes bytes and leaves the inode alone.
   if (!touched) {
     const auto session = store_.Get(keys::Session(later.id));
     if (!session) return Fail(session.error());
@@ -337,10 +352,19 @@ Result<bool> DiffWalk::IsModified(const Entry& earlier, const Entry& later) {
   const auto images = store_.Scan(std::string(keys::kImages) + keys::FileChunks(earlier.id), "", kDiffChunkImages);
   if (!images) return Fail(images.error());
   reads_ += images->size();
-  return (touched && images->size() == kDiffChunkImages) || std::ranges::any_of(*images, [&](const MetaRow& image) {
-           const uint64_t revision = keys::LastNumber(image.key);
-           return revision > RevisionShown(earlier) && revision <= RevisionShown(later);
-         });
+  if (touched && images->size() == kDiffChunkImages) return true;
+  for (const MetaRow& image : *images) {
+    const uint64_t revision = keys::LastNumber(image.key);
+    if (revision <= RevisionShown(earlier) || revision > RevisionShown(later)) continue;
+    // So does a coded chunk that is converted. Its session has ended, so a write would bring another generation.
+    const auto before = ChunkShown(earlier, keys::ImageOf(image.key));
+    if (!before) return Fail(before.error());
+    if (!*before || !(*before)->has_coding()) return true;
+    const auto after = ChunkShown(later, keys::ImageOf(image.key));
+    if (!after) return Fail(after.error());
+    if (!*after || !(*after)->sealed() || ContentOf(**after) != ContentOf(**before)) return true;
+  }
+  return false;
 }
 
 void DiffWalk::Report(SnapshotChange::Kind kind, const Entry& entry, std::string path, std::string target) {

@@ -176,6 +176,19 @@ TEST_F(CodingPolicies, AConversionIsNoChangeInASnapshotDiff) {
   const auto diff = Do(fs_->Snapshot(request));
   ASSERT_TRUE(diff) << diff.error().ToString();
   for (const proto::SnapshotChange& change : diff->changes()) EXPECT_TRUE(change.directory()) << change.path();
+
+  // Nor is it in a file whose inode was touched. A write that leaves the same bytes is one.
+  const auto is_reported = [&] {
+    request.set_exact(false);
+    return std::ranges::any_of(Do(fs_->Snapshot(request)).value().changes(),
+                               [](const proto::SnapshotChange& change) { return !change.directory(); });
+  };
+  const uint32_t mode = Do(fs_->Stat(kFile)).value().mode();
+  ASSERT_TRUE(Do(fs_->SetMode(kFile, 0600, {})) && Do(fs_->SetMode(kFile, mode, {})));
+  EXPECT_FALSE(is_reported());
+  const auto writer = Do(fs_->OpenForWrite(kFile, {}));
+  ASSERT_TRUE(writer && Do((*writer)->WriteAt(0, PatternBuffer(1, 0, 100))) && Do((*writer)->Close()));
+  EXPECT_TRUE(is_reported());
 }
 
 TEST_F(CodingPolicies, ASmallClusterWarnsAndChangesNothing) {

@@ -297,6 +297,74 @@ TEST_F(OlderBackup, AnOverwrittenCodedChunkIsNotGuessedIntoItsFile) {
   ExpectHealthy();
 }
 
+// The master dies when a chunk of /d/f has been decoded, but before the copy is recorded.
+class AbandonedDecoding : public OlderBackup {
+ protected:
+  AbandonedDecoding() {
+    CodeDirectory("/d");
+    Put("/d/f", 2 * kMiB);
+    AwaitConversion();
+    CodeDirectory("/d", 1h / 1ms);
+    options_.gc_settle = 1h;
+    StartMaster(0);
+    world_.RunFor(15s);
+  }
+  size_t WholeReplicas() {
+    size_t count = 0;
+    for (Node* server : servers_) {
+      count += std::ranges::count_if(server->disk().Files(), [&](const std::string& path) {
+        return path.ends_with(".data") && server->disk().Find(path)->size() == 2 * kMiB;
+      });
+    }
+    return count;
+  }
+  void Abandon() {
+    const size_t before = WholeReplicas();
+    proto::CodingRequest request;
+    request.set_path("/d");
+    request.set_action(proto::CodingRequest::SET);
+    ErasureCode{}.CopyTo(request.mutable_policy()->mutable_code());
+    ASSERT_TRUE(Do(fs_->Change<proto::CodingResponse>(proto::CODING, request)));
+    ASSERT_TRUE(world_.RunUntil([&] { return WholeReplicas() > before + 1; }, 2min));
+    Kill(m(0));
+    ASSERT_EQ(Marks("coded_chunk_decoded"), 0U);
+    world_.RunFor(5s);
+  }
+  void ExpectNothingFound() {
+    EXPECT_EQ(Differs("/d/f", 2 * kMiB), "");
+    EXPECT_THAT(Found(), SizeIs(0));
+    EXPECT_THAT(report_.warnings(), testing::Each(testing::Not(HasSubstr("/d/f"))));
+    ExpectHealthy();
+  }
+};
+
+TEST_F(AbandonedDecoding, TheCopyOfACodedChunkIsNoNewerContent) {
+  BackUp();
+  ASSERT_NO_FATAL_FAILURE(Abandon());
+  Restore(FromBackup());
+  ExpectNothingFound();
+}
+
+TEST_F(AbandonedDecoding, NorIsItAfterAnotherMasterHasDecodedTheChunk) {
+  ASSERT_NO_FATAL_FAILURE(Abandon());
+  StartMaster(0);
+  ASSERT_TRUE(Eventually([this] { return Marks("coded_chunk_decoded") == 1; }));
+  BackUp();
+  Restore(FromBackup());
+  ExpectNothingFound();
+}
+
+TEST_F(OlderBackup, ALaterChunkWithEqualBytesIsNoCopy) {
+  Put("/equal", 0);
+  const auto writer = BeginAppend("/equal", 0, 2 * kMiB);
+  ASSERT_TRUE(writer && Do(writer->Write(PatternBuffer(2, 0, 2 * kMiB))) && Do(writer->Flush()));
+  BackUp();
+  ASSERT_TRUE(Do(writer->Write(PatternBuffer(1, 0, 2 * kMiB))) && Do(writer->Close()));
+  Restore(FromBackup());
+  ASSERT_THAT(Found(), SizeIs(1));
+  EXPECT_EQ(Differs(Found()[0], 2 * kMiB), "");
+}
+
 TEST_F(OlderBackup, NewCodedFilesAreFoundWhole) {
   CodeDirectory("/d");
   AwaitConversion();
