@@ -37,7 +37,7 @@ Task<Status> RecordAppender::Close() {
 }
 
 uint64_t RecordAppender::max_record() const { return session_->max_record(); }
-const proto::FileStatus& RecordAppender::status() const { return session_->status(); }
-const std::vector<std::string>& RecordAppender::warnings() const { return session_->warnings(); }
+const proto::FileStatus& RecordAppender::status() const { return session_->file().opened.status; }
+const std::vector<std::string>& RecordAppender::warnings() const { return session_->file().warnings; }
 
 }  // namespace picket

@@ -14,57 +14,34 @@ std::shared_ptr<RecordSession> RecordSessions::Of(proto::OpenResponse opened, Wr
   std::erase_if(open_, [](const auto& entry) { return entry.second.expired(); });
   auto& known = open_[InodeId(opened.status().inode())];
   auto session = known.lock();
-  if (session && session->usable() && session->generation() == Generation(opened.generation())) return session;
+  if (session && session->usable() && session->file().generation() == Generation(opened.generation())) return session;
   session = std::make_shared<RecordSession>(env_, master_, keeper_, shared_from_this(), std::move(opened),
                                             std::move(options));
-  session->Start();
+  session->file().StartRenewing(session);
   known = session;
   return session;
 }
 
-bool RecordSessions::Current(const RecordSession& session) const {
-  const auto known = open_.find(InodeId(session.status().inode()));
-  return known == open_.end() || known->second.expired() || known->second.lock().get() == &session;
+bool RecordSessions::Current(const SessionFile& file) const {
+  const auto known = open_.find(file.inode());
+  return known == open_.end() || known->second.expired() || &known->second.lock()->file() == &file;
 }
 
 RecordSession::RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                              std::shared_ptr<RecordSessions> all, proto::OpenResponse opened,
                              WriteSessionOptions options)
     : env_(env),
-      file_{env, std::move(master), std::move(keeper), OpenedSession::Of(std::move(opened)), std::move(options)},
+      file_{env, std::move(master), std::move(keeper), OpenedSession::Of(std::move(opened)), std::move(options),
+            [this] { news_.NotifyAll(); }, {.next_step = "open the file again; it contains every acknowledged record"}},
       all_(std::move(all)),
       channels_(env),
       news_(env),
       moving_(env) {}
 
-void RecordSession::Start() {
-  file_.StartRenewing([&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
-}
-
-Task<> RecordSession::Lost(std::weak_ptr<RecordSession> weak) {
-  auto self = weak.lock();
-  if (!self || self->closing_) co_return;
-  Error error(Code::kStaleGeneration, "the write lease was lost");
-  auto explained = co_await self->Explained(std::move(error));
-  if (!self->closing_) self->GiveUp(std::move(explained));
-}
-
 void RecordSession::Leave() {
-  if (--appenders_ > 0 || closing_) return;
-  GiveUp(Error(Code::kInvalidArgument, "the appender was abandoned"));
-  if (all_->Current(*this)) file_.StopRenewing();
-}
-
-void RecordSession::GiveUp(Error error) {
-  if (file_.error) return;
-  file_.GiveUp(std::move(error));
-  news_.NotifyAll();
-}
-
-Task<Error> RecordSession::Explained(Error error) {
-  if (file_.error || !LosesSession(error.code)) co_return error;
-  LossText text{.next_step = "open the file again; it contains every acknowledged record"};
-  co_return co_await file_.Explained(std::move(error), std::move(text));
+  if (--appenders_ > 0 || file_.finishing) return;
+  file_.GiveUp(Error(Code::kInvalidArgument, "the appender was abandoned"));
+  if (all_->Current(file_)) file_.StopRenewing();
 }
 
 // ---- one record ------------------------------------------------------------------------------------
@@ -84,7 +61,7 @@ Task<Result<uint64_t>> RecordSession::Append(std::shared_ptr<RecordSession> self
 
 Task<Result<SendWindow::Request>> RecordSession::Admit(size_t records, uint64_t bytes) {
   PICKET_CO_TRY(Usable());
-  if (closing_) co_return Fail(Code::kInvalidArgument, file_.options.path + ": the appender is closed");
+  if (file_.finishing) co_return Fail(Code::kInvalidArgument, file_.options.path + ": the appender is closed");
   unanswered_ += records;
   const FifoLock::Ticket turn = co_await sending_.Lock();
   while (in_flight_ + records > RecordAppender::kMaxInFlight || !flow_.HasRoom()) co_await news_.Wait();
@@ -117,8 +94,7 @@ Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> sel
       auto found = co_await self->Lookup(record);
       if (!found) {
         if (found.error().code == Code::kDedupWindowExceeded) co_return Fail(std::move(found).error());
-        auto explained = co_await self->Explained(std::move(found).error());
-        self->GiveUp(std::move(explained));
+        self->file_.GiveUp(co_await self->file_.Explained(std::move(found).error()));
         co_return Fail(*self->file_.error);
       }
       if (*found) co_return self->Acknowledged(record, nullptr, **found);
@@ -128,10 +104,7 @@ Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> sel
     if (!record.home || record.home->chunk != place->chunk()) {
       record.home = {place->index, place->chunk(), place->known_end};
     }
-    proto::AppendRecordRequest request = RequestFor(*place, record);
-    request.set_sequence(record.sequence);
-    request.set_crc(record.crc);
-    auto answer = co_await self->Send(place, proto::APPEND_RECORD, std::move(request), record.bytes);
+    auto answer = co_await self->Send(place, proto::APPEND_RECORD, &record, record.bytes);
     if (answer) co_return self->Acknowledged(record, place, answer->offset());
     Error error = std::move(answer).error();
     if (IsOwnFault(error.code)) co_return Fail(error);
@@ -140,19 +113,20 @@ Task<Result<uint64_t>> RecordSession::Deliver(std::shared_ptr<RecordSession> sel
   }
 }
 
-proto::AppendRecordRequest RecordSession::RequestFor(const Place& place, const Record& record) {
-  proto::AppendRecordRequest request;
-  *request.mutable_token() = place.grant.token();
-  request.set_known_end(record.home->known_end);
-  request.set_sync(record.sync);
-  request.set_target_incarnation(place.grant.chain(0).incarnation());
-  return request;
-}
-
 Task<Result<proto::AppendRecordResponse>> RecordSession::Send(PlacePtr place, proto::Method method,
-                                                              proto::AppendRecordRequest request, Buffer payload) {
+                                                              const Record* record, Buffer payload) {
+  if (auto cause = recovery_.LeaveSlowMember(*place)) co_return Fail(std::move(*cause));
+  proto::AppendRecordRequest request;
+  place->Sign(&request);
+  request.set_known_end(record->home->known_end);
+  request.set_sync(record->sync);
+  if (method == proto::APPEND_RECORD) {  // a run has these in its frames
+    request.set_sequence(record->sequence);
+    request.set_crc(record->crc);
+  }
   auto channel = channels_.Get(place->endpoint());
-  auto reply = co_await channel->Call(method, request.SerializeAsString(), Payload(std::move(payload)),
+  const Mono sent = env_.Now();
+  auto reply = co_await channel->Call(method, request.SerializeAsString(), Payload(payload),
                                       request.sync() ? ChunkStream::kSyncTimeout : ChunkStream::kPacketTimeout);
   if (!reply) co_return Fail(std::move(reply).error());
   proto::AppendRecordResponse response;
@@ -161,28 +135,23 @@ Task<Result<proto::AppendRecordResponse>> RecordSession::Send(PlacePtr place, pr
                    "the answer of the chunkserver at " + place->endpoint().ToString() + " does not parse");
   }
   place->known_end = std::max(place->known_end, response.length());
+  const Mono now = env_.Now();
+  place->Observe({payload.size(), now - sent, channel->local()}, response.members(), now);
   co_return response;
-}
-
-Task<Status> RecordSession::Tell(PlacePtr place) {
-  proto::WritePacketRequest request;
-  *request.mutable_token() = place->grant.token();
-  request.set_target_incarnation(place->grant.chain(0).incarnation());
-  auto channel = channels_.Get(place->endpoint());
-  auto told = co_await channel->Call<proto::WritePacketResponse>(proto::WRITE_PACKET, request,
-                                                                 ChunkStream::kPacketTimeout);
-  if (!told) co_return Fail(std::move(told).error());
-  co_return Status();
 }
 
 Task<Status> RecordSession::Flush(std::shared_ptr<RecordSession> self) {
   PICKET_CO_TRY(self->Usable());
-  if (self->closing_) co_return Fail(Code::kInvalidArgument, self->file_.options.path + ": the appender is closed");
+  if (!self->usable()) co_return Fail(Code::kInvalidArgument, self->file_.options.path + ": the appender is closed");
   // A chunk that is not the present one is sealed, or was never answered for.
   const PlacePtr first = self->place_;
   for (PlacePtr place = first; place && place->chunk() == first->chunk(); place = self->place_) {
-    if (place->grant.chain_size() == 1) break;
-    Status told = co_await self->Tell(place);
+    if (place->grant().chain_size() == 1) break;
+    proto::WritePacketRequest request;
+    place->Sign(&request);
+    auto channel = self->channels_.Get(place->endpoint());
+    auto told =
+        co_await channel->Call<proto::WritePacketResponse>(proto::WRITE_PACKET, request, ChunkStream::kPacketTimeout);
     if (told) {
       self->Progressed();
       break;
@@ -197,10 +166,10 @@ uint64_t RecordSession::Acknowledged(const Record& record, const PlacePtr& by, u
   ProtocolEvent e{};
   e.kind = ProtocolEvent::Kind::kRecordAcknowledged;
   e.chunk = record.home->chunk;
-  e.generation = generation();
+  e.generation = file_.generation();
   if (by) {
     e.server = by->primary();
-    e.version = Version(by->grant.token().version());
+    e.version = by->version();
   }
   e.length = offset;
   e.value = record.sequence;
@@ -244,7 +213,7 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
         request.set_known_end(home.known_end);
         if (location.has_token()) *request.mutable_token() = location.token();
         if (!write_token.signature().empty()) *request.mutable_write_token() = write_token;
-        auto channel = channels_.Get(Endpoint(replica.hop().host(), static_cast<uint16_t>(replica.hop().port())));
+        auto channel = channels_.Get(EndpointOf(replica.hop()));
         auto answer =
             co_await channel->Call<proto::LookupRecordResponse>(proto::LOOKUP_RECORD, request, kLookupTimeout);
         if (!answer) {
@@ -268,19 +237,16 @@ Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self) {
   while (self->unanswered_ > 0) co_await self->news_.Wait();
   if (--self->appenders_ > 0) co_return self->Usable();
   // This client may have opened the file again under the same generation: then the session is the new one's.
-  if (self->file_.error && !self->all_->Current(*self)) co_return Fail(*self->file_.error);
+  if (self->file_.error && !self->all_->Current(self->file_)) co_return Fail(*self->file_.error);
   self->file_.StopRenewing();
   // After a failure too: whoever wants the file otherwise shall not wait for this lease.
   if (self->file_.error && LosesSession(self->file_.error->code)) co_return Fail(*self->file_.error);
-  self->closing_ = true;
+  self->file_.finishing = true;
   proto::ReleaseRequest request;
   self->file_.Sign(&request);
   auto released =
       co_await self->file_.master->Mutate<proto::ReleaseResponse>(proto::RELEASE, std::move(request), self->Patience());
-  if (!released) {
-    auto explained = co_await self->Explained(std::move(released).error());
-    self->GiveUp(std::move(explained));
-  }
+  if (!released) self->file_.GiveUp(co_await self->file_.Explained(std::move(released).error()));
   co_return self->Usable();
 }
 

@@ -11,11 +11,9 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -42,7 +40,7 @@ class RecordSessions : public std::enable_shared_from_this<RecordSessions> {
   // The session that the master's answer is about, known already or new.
   std::shared_ptr<RecordSession> Of(proto::OpenResponse opened, WriteSessionOptions options);
   // No later session of this client is about the same file.
-  bool Current(const RecordSession& session) const;
+  bool Current(const SessionFile& file) const;
   uint64_t NextSequence() { return ++last_sequence_; }
 
  private:
@@ -53,7 +51,7 @@ class RecordSessions : public std::enable_shared_from_this<RecordSessions> {
   std::map<InodeId, std::weak_ptr<RecordSession>> open_;
 };
 
-class RecordSession : public std::enable_shared_from_this<RecordSession> {
+class RecordSession {
  public:
   static constexpr Nanos kLookupTimeout = 5s;
   static constexpr int kMaxConflicts = 3;          // in a row, at one version of a chunk that is not sealed
@@ -61,8 +59,6 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                 std::shared_ptr<RecordSessions> all, proto::OpenResponse opened, WriteSessionOptions options);
 
-  // Begins renewals.
-  void Start();
   // One appender more; one less: with the last one renewals end, and a session not closed is left to run out.
   void Join() { ++appenders_; }
   void Leave();
@@ -75,22 +71,17 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   // One appender less, in order; with the last one the session is released.
   static Task<Status> Close(std::shared_ptr<RecordSession> self);
 
-  bool usable() const { return !file_.error && !closing_; }
-  Generation generation() const { return file_.generation(); }
+  bool usable() const { return !file_.error && !file_.finishing; }
   uint64_t max_record() const { return MaxRecord(file_.chunk_size()); }
-  const proto::FileStatus& status() const { return file_.opened.status; }
-  const std::vector<std::string>& warnings() const { return file_.warnings; }
+  SessionFile& file() { return file_; }
 
  private:
-  // One chunk under one grant.
-  struct Place {
+  static constexpr uint32_t kLookChunks = 4;
+
+  struct Place : Pipeline {
     uint64_t index = 0;
-    proto::WriteGrant grant;
     uint64_t known_end = 0;  // every byte below is acknowledged
     bool takes_runs = true;  // as far as is known: its primary may be of an older release
-    ChunkId chunk() const { return ChunkId(grant.token().chunk()); }
-    ServerId primary() const { return ServerId(grant.chain(0).server()); }
-    Endpoint endpoint() const { return {grant.chain(0).host(), static_cast<uint16_t>(grant.chain(0).port())}; }
   };
   using PlacePtr = std::shared_ptr<Place>;
   struct Record {
@@ -113,22 +104,16 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   void Answered(size_t records, const SendWindow::Request& request);
   Record NewRecord(Buffer bytes, bool sync);
   static Task<Result<uint64_t>> Deliver(std::shared_ptr<RecordSession> self, Record record);
-  // Without what only this record has.
-  static proto::AppendRecordRequest RequestFor(const Place& place, const Record& record);
-  Task<Result<proto::AppendRecordResponse>> Send(PlacePtr place, proto::Method method, proto::AppendRecordRequest request,
+  // One attempt for `record`, or for the run that it begins. Fails without sending if a slow member is to be replaced.
+  Task<Result<proto::AppendRecordResponse>> Send(PlacePtr place, proto::Method method, const Record* record,
                                                  Buffer payload);
   // It fails alone, and the place is as good as before.
   static bool IsOwnFault(Code code) { return code == Code::kInvalidArgument || code == Code::kDedupWindowExceeded; }
-  Task<Status> Tell(PlacePtr place);
   // The record's offset in its home chunk, which is sealed; none: it was not applied there and never will be.
   Task<Result<std::optional<uint64_t>>> Lookup(Record record);
   // `by`: the grant that its primary answered under; none: a sealed replica said so.
   uint64_t Acknowledged(const Record& record, const PlacePtr& by, uint64_t offset);
   Status Usable() const { return file_.Usable(); }
-  void GiveUp(Error error);
-  // Who has the file now, where a refusal does not say it.
-  Task<Error> Explained(Error error);
-  static Task<> Lost(std::weak_ptr<RecordSession> weak);
 
   // ---- several in one request (record_session_run.cc)
   struct Run {
@@ -150,10 +135,8 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   Task<Result<PlacePtr>> Repair(PlacePtr place, Error cause);
   Task<Result<PlacePtr>> Finish(PlacePtr place, uint64_t length);
   Task<Status> Seal(PlacePtr place, uint64_t length);
-  Task<Result<PlacePtr>> Refresh(PlacePtr place);
   Task<Status> Blame(PlacePtr place, const Error& cause);
-  // The file's chunks from `index` on, a few.
-  Task<Result<proto::GetFileResponse>> Look(uint64_t index);
+  auto Look(uint64_t index) const { return file_.Locate(index, kLookChunks, file_.options.patience); }
   Task<Result<bool>> IsSealed(PlacePtr place);
   Result<PlacePtr> PlaceOf(uint64_t index, proto::WriteGrant grant, uint64_t known_end) const;
 
@@ -178,7 +161,6 @@ class RecordSession : public std::enable_shared_from_this<RecordSession> {
   size_t in_flight_ = 0;     // of them
   SendWindow flow_{200ms};   // short, because what is in flight when a chunk fills up is sent again
   FifoLock sending_{env_};   // the others wait here, in the order of their calls
-  bool closing_ = false;
 };
 
 }  // namespace picket

@@ -14,7 +14,6 @@
 namespace picket {
 namespace {
 
-constexpr uint32_t kLookChunks = 4;
 constexpr int kMaxReconnects = 2;
 
 }  // namespace
@@ -43,8 +42,7 @@ Task<Status> RecordSession::Move(std::shared_ptr<RecordSession> self, PlacePtr p
     next = co_await self->Repair(place, *cause);
   }
   if (!next) {
-    auto explained = co_await self->Explained(std::move(next).error());
-    self->GiveUp(std::move(explained));
+    self->file_.GiveUp(co_await self->file_.Explained(std::move(next).error()));
     co_return self->Usable();
   }
   self->place_ = std::move(*next);
@@ -56,19 +54,8 @@ Result<RecordSession::PlacePtr> RecordSession::PlaceOf(uint64_t index, proto::Wr
   if (grant.chain_size() == 0) {
     return Fail(Code::kInternal, "the master's grant of chunk " + ToHex(grant.token().chunk()) + " has no replicas");
   }
-  auto place = std::make_shared<Place>();
-  place->index = index;
-  place->known_end = std::max<uint64_t>(known_end, grant.length());
-  place->grant = std::move(grant);
-  return place;
-}
-
-Task<Result<proto::GetFileResponse>> RecordSession::Look(uint64_t index) {
-  proto::GetFileRequest request;
-  request.set_inode(status().inode());
-  request.set_first_index(index);
-  request.set_limit(kLookChunks);
-  co_return co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, request, Patience());
+  known_end = std::max<uint64_t>(known_end, grant.length());
+  return std::make_shared<Place>(Pipeline(std::move(grant)), index, known_end);
 }
 
 Task<Result<bool>> RecordSession::IsSealed(PlacePtr place) {
@@ -118,45 +105,39 @@ Task<Result<proto::WriteGrant>> RecordSession::JoinOthers(uint64_t index, Error 
 
 // Who failed, as D18 has it; the cause itself when it is final.
 Task<Status> RecordSession::Blame(PlacePtr place, const Error& cause) {
-  WriteFailure failure = recovery_.Classify(cause, place->grant);
+  WriteFailure failure = recovery_.Classify(cause, *place);
   if (cause.code == Code::kConflict) {
     // Under another version it is another seal that is on its way, after one that failed.
-    const Version version(place->grant.token().version());
-    if (std::exchange(conflict_version_, version) != version) conflicts_ = 0;
+    if (std::exchange(conflict_version_, place->version()) != place->version()) conflicts_ = 0;
     if (++conflicts_ < kMaxConflicts) failure = {WriteVerdict::kAskAgain, {}};
   }
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
-  co_await recovery_.Blame(failure, place->grant.chain(0));
+  co_await recovery_.Blame(failure, place.get());
   co_return Status();
-}
-
-// The same token under the master's present key.
-Task<Result<RecordSession::PlacePtr>> RecordSession::Refresh(PlacePtr place) {
-  auto fresh = co_await RefreshToken(file_.master, place->grant.token(), Patience());
-  if (!fresh) co_return Fail(std::move(fresh).error());
-  proto::WriteGrant grant = place->grant;
-  *grant.mutable_token() = std::move(*fresh);
-  co_return PlaceOf(place->index, std::move(grant), place->known_end);
 }
 
 // The same chunk under a grant that works, or the one behind it when somebody has sealed it.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Error cause) {
   // A new version would make all appenders send their records again over a link that is full already.
   const bool own_connection = cause.server == 0 && (cause.code == Code::kConnectionLost || cause.code == Code::kDeadlineExceeded);
-  if (own_connection && patience_.failures() < kMaxReconnects && IsCongested(env_, place->grant) &&
+  if (own_connection && patience_.failures() < kMaxReconnects && IsCongested(env_, place->grant()) &&
       !PICKET_MUTANT(appender_reconnects)) {
     patience_.Failed();
     channels_.Get(place->endpoint())->Disconnect();
-    co_return PlaceOf(place->index, place->grant, place->known_end);
+    co_return PlaceOf(place->index, place->grant(), place->known_end);
   }
   if (cause.code != Code::kConflict) {  // another appender has sealed the full chunk
     PICKET_LOG(env_, kWarning, "appending to {}: chunk {} at version {}: {}", file_.options.path,
-               ToString(place->chunk()), Version(place->grant.token().version()).ToString(), cause.ToString());
+               ToString(place->chunk()), place->version().ToString(), cause.ToString());
   }
   if (cause.code == Code::kTokenExpired && patience_.failures() == 0) {
     patience_.Failed();
-    auto refreshed = co_await Refresh(place);
-    if (refreshed) co_return refreshed;
+    if (auto fresh = co_await RefreshToken(file_.master, place->grant().token(), Patience())) {
+      // A new place, so that the other records that failed at the old one just look again.
+      const auto refreshed = std::make_shared<Place>(*place);
+      refreshed->set_token(std::move(*fresh));
+      co_return refreshed;
+    }
   }
   PICKET_CO_TRY(co_await Blame(place, cause));
   uint64_t known_end = 0;
@@ -166,22 +147,18 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Erro
                                     request->set_acked_length(known_end);
                                   },
                                   [this, place] { return IsSealed(place); }};
-  auto grant = co_await recovery_.Regrant(place->grant, cause, std::move(writer));
+  auto grant = co_await recovery_.Regrant(place.get(), cause, std::move(writer));
   if (!grant) co_return Fail(std::move(grant).error());
   if (!*grant) co_return co_await Enter(place->index + 1);
   co_return PlaceOf(place->index, std::move(**grant), known_end);
 }
 
 Task<Status> RecordSession::Seal(PlacePtr place, uint64_t length) {
-  proto::SealRequest request;
-  *request.mutable_token() = place->grant.token();
-  request.set_length(length);
-  request.set_sync(file_.options.sync);
-  request.set_target_incarnation(place->grant.chain(0).incarnation());
+  const proto::SealRequest request = place->SealRequest(length, file_.options.sync);
   auto channel = channels_.Get(place->endpoint());
   auto sealed = co_await channel->Call<proto::SealResponse>(proto::SEAL, request, ChunkStream::kSyncTimeout);
   if (!sealed) co_return Fail(std::move(sealed).error());
-  PICKET_CO_TRY(co_await file_.CommitSeal(SealedRequest(place->grant, length, *sealed, file_.options.sync), false));
+  PICKET_CO_TRY(co_await file_.CommitSeal(place->CommitRequest(length, *sealed, file_.options.sync), false));
   Progressed();
   co_return Status();
 }
@@ -199,8 +176,7 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Finish(PlacePtr place, uint
     auto repaired = co_await Repair(place, std::move(sealed).error());
     if (!repaired || (*repaired)->chunk() != chunk) co_return repaired;
     // A power failure has taken the padding, so the chunk has room again. The next record that does not fit pads it.
-    const proto::WriteGrant& grant = (*repaired)->grant;
-    if (grant.token().version() != place->grant.token().version() && grant.length() < length) co_return repaired;
+    if ((*repaired)->version() != place->version() && (*repaired)->grant().length() < length) co_return repaired;
     place = std::move(*repaired);
   }
 }

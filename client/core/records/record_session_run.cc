@@ -37,7 +37,7 @@ Task<std::vector<Result<uint64_t>>> RecordSession::AppendAll(std::shared_ptr<Rec
   if (records.empty()) co_return offsets;
   std::vector<Records> runs;
   for (Records rest = records; !rest.empty(); rest = rest.subspan(runs.back().size())) {
-    runs.push_back(rest.first(RunLength(rest, self->status().chunk_size())));
+    runs.push_back(rest.first(RunLength(rest, self->file_.chunk_size())));
   }
   // No more wait for their turn than it takes: other callers queue behind them.
   const size_t lanes = (RecordAppender::kMaxInFlight * runs.size() + records.size() - 1) / records.size();
@@ -102,8 +102,7 @@ Task<Result<std::vector<Result<uint64_t>>>> RecordSession::DeliverRun(std::share
     }
     if (!place->takes_runs) break;
     for (Record& record : run.records) record.home = {place->index, place->chunk(), place->known_end};
-    proto::AppendRecordRequest request = RequestFor(*place, run.records.front());
-    auto answer = co_await self->Send(place, proto::APPEND_RECORDS, std::move(request), run.frames);
+    auto answer = co_await self->Send(place, proto::APPEND_RECORDS, &run.records.front(), run.frames);
     if (answer && !answer->singly()) co_return self->Acknowledged(run, place, answer->offset());
     if (answer || IsOwnFault(answer.error().code)) break;
     if (answer.error().code == Code::kUnsupported) {

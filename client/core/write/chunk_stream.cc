@@ -8,17 +8,17 @@
 
 namespace picket {
 
-ChunkStream::ChunkStream(Env& env, proto::WriteGrant grant, bool sync_at_seal, std::shared_ptr<Signal> news,
+ChunkStream::ChunkStream(Env& env, proto::WriteGrant granted, bool sync_at_seal, std::shared_ptr<Signal> news,
                          std::shared_ptr<SpareChannels> spares)
-    : env_(env),
-      grant_(std::move(grant)),
+    : Pipeline(std::move(granted)),
+      env_(env),
       sync_at_seal_(sync_at_seal),
       news_(std::move(news)),
       spares_(std::move(spares)),
-      channel_(spares_->Take(grant_.chain(0))),
-      end_(grant_.length()),
-      acked_(grant_.length()) {
-  if (!channel_) channel_ = std::make_unique<Channel>(env, primary_endpoint());
+      channel_(spares_->Take(grant().chain(0))),
+      end_(grant().length()),
+      acked_(grant().length()) {
+  if (!channel_) channel_ = std::make_unique<Channel>(env, endpoint());
 }
 
 Task<> ChunkStream::Connect(std::shared_ptr<ChunkStream> self, Nanos timeout) {
@@ -41,13 +41,12 @@ void ChunkStream::Send(const Packet& packet, bool sync, bool flush) {
   TransmitNext(std::move(request), Payload(packet.data));
 }
 
-void ChunkStream::Overwrite(const Packet& packet, bool sync) {
+void ChunkStream::Overwrite(const Packet& packet) {
   PICKET_CHECK(packet.end() <= end_);
   proto::WritePacketRequest request;
   request.mutable_piece_crcs()->Assign(packet.crcs.begin(), packet.crcs.end());
   request.set_offset(packet.offset);
   request.set_overwrite(true);
-  request.set_sync(sync);
   TransmitNext(std::move(request), Payload(packet.data));
 }
 
@@ -74,9 +73,8 @@ void ChunkStream::TransmitNext(proto::WritePacketRequest request, Payload payloa
 
 void ChunkStream::Transmit(proto::WritePacketRequest request, Payload payload, Sent sent) {
   if (broken_ || !channel_) return;
-  *request.mutable_token() = grant_.token();
+  Sign(&request);
   request.set_acked_length(acked_);
-  request.set_target_incarnation(grant_.chain(0).incarnation());
   request.set_unsynced_seal(!sync_at_seal_);
   sent.bytes = payload.size();
   sent.at = env_.Now();
@@ -100,12 +98,9 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
   if (proto::WritePacketResponse response; sent.serial != 0 && response.ParseFromString(answer->body)) {
     self->congested_ = response.congested();
     if (response.visible()) self->told_ = std::max(self->told_, sent.end);
-    if (sent.bytes == kMaxPacketSize && !sent.sync) self->window_.Acknowledged(self->env_.Now() - sent.at);
-    if (response.members_size() == self->grant_.chain_size()) {
-      const Mono now = self->env_.Now();
-      const auto slow = self->detector_.Observe({sent.bytes, now - sent.at, self->channel_->local()}, response, now);
-      if (slow) self->slow_member_ = ServerId(self->grant_.chain(*slow).server());
-    }
+    const Mono now = self->env_.Now();
+    if (sent.bytes == kMaxPacketSize && !sent.sync) self->window_.Acknowledged(now - sent.at);
+    self->Observe({sent.bytes, now - sent.at, self->channel_->local()}, response.members(), now);
   }
   self->told_ = std::max(self->told_, sent.acked);
   self->acked_ = std::max(self->acked_, sent.end);
@@ -119,16 +114,12 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
 
 Task<Result<proto::SealResponse>> ChunkStream::Seal(std::shared_ptr<ChunkStream> self, bool sync) {
   PICKET_CHECK(self->in_flight_ == 0);
-  proto::SealRequest request;
-  *request.mutable_token() = self->grant_.token();
-  request.set_length(self->end_);
-  request.set_sync(sync);
-  request.set_target_incarnation(self->grant_.chain(0).incarnation());
+  const proto::SealRequest request = self->SealRequest(self->end_, sync);
   for (bool repeated = false;; repeated = true) {
     if (!self->channel_) co_return Fail(Code::kConnectionLost, "the stream was stopped");
     auto answer = co_await self->channel_->Call<proto::SealResponse>(proto::SEAL, request, kSyncTimeout);
     if (answer) {
-      for (const auto& hop : self->grant_.chain()) {
+      for (const auto& hop : self->grant().chain()) {
         const bool named = std::ranges::find(answer->sealed_servers(), hop.server()) != answer->sealed_servers().end();
         if (!named && !PICKET_MUTANT(client_seal_every_member)) {
           co_return Fail(Code::kOutOfOrder, "server " + ToHex(hop.server()) + " is not among those that sealed");
@@ -141,16 +132,6 @@ Task<Result<proto::SealResponse>> ChunkStream::Seal(std::shared_ptr<ChunkStream>
   }
 }
 
-void ChunkStream::TraceAcknowledged() const {
-  const proto::WriteToken& token = grant_.token();
-  env_.Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
-              .server = primary(),
-              .chunk = ChunkId(token.chunk()),
-              .version = Version(token.version()),
-              .generation = Generation(token.generation()),
-              .length = acked_});
-}
-
 void ChunkStream::Break(Error cause) {
   if (broken_ && !(expired() && cause.code != Code::kTokenExpired)) return;
   broken_ = std::move(cause);
@@ -158,7 +139,7 @@ void ChunkStream::Break(Error cause) {
 }
 
 void ChunkStream::MemberIsSilent(ServerId server) {
-  if (std::ranges::find(grant_.chain(), server.value, &proto::Hop::server) == grant_.chain().end()) return;
+  if (std::ranges::find(grant().chain(), server.value, &proto::Hop::server) == grant().chain().end()) return;
   Error error(Code::kDeadlineExceeded, "chunkserver " + ToString(server) + " did not answer for another chunk of the file");
   error.server = server.value;
   Break(std::move(error));
@@ -166,7 +147,7 @@ void ChunkStream::MemberIsSilent(ServerId server) {
 
 void ChunkStream::Renew(proto::WriteToken token) {
   PICKET_CHECK(expired() && in_flight_ == 0);
-  *grant_.mutable_token() = std::move(token);
+  set_token(std::move(token));
   broken_.reset();
   serial_ = acked_serial_;
   end_ = acked_;
@@ -176,7 +157,7 @@ void ChunkStream::Renew(proto::WriteToken token) {
 void ChunkStream::Stop() { channel_.reset(); }
 
 void ChunkStream::Leave() {
-  if (channel_ && in_flight_ == 0 && !broken_ && reusable_) spares_->Keep(grant_.chain(0), std::move(channel_));
+  if (channel_ && in_flight_ == 0 && !broken_ && reusable_) spares_->Keep(grant().chain(0), std::move(channel_));
   Stop();
 }
 

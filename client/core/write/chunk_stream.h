@@ -15,7 +15,7 @@
 
 #include "client/core/session/packet.h"
 #include "client/core/session/spare_channels.h"
-#include "client/core/write/slow_member.h"
+#include "client/core/write/pipeline.h"
 #include "client/core/write/write_window.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
@@ -27,15 +27,14 @@
 
 namespace picket {
 
-class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
+class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkStream> {
  public:
   static constexpr Nanos kPacketTimeout = 15s;
   static constexpr Nanos kSyncTimeout = 40s;       // a packet or seal that waits for disks
 
   // sync_at_seal: what the writer means to do, for the replicas' disks to begin early.
   // `news` is notified whenever acked, synced or broken changed.
-  // REQUIRES: grant.chain is not empty.
-  ChunkStream(Env& env, proto::WriteGrant grant, bool sync_at_seal, std::shared_ptr<Signal> news,
+  ChunkStream(Env& env, proto::WriteGrant granted, bool sync_at_seal, std::shared_ptr<Signal> news,
               std::shared_ptr<SpareChannels> spares);
 
   // Connects to the primary; breaks when that fails. `timeout` also applies to later liveness probes.
@@ -43,8 +42,8 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   // The packet must begin at end(). With sync: it is acknowledged when all is durable.
   // With flush: told() may reach its end together with acked().
   void Send(const Packet& packet, bool sync, bool flush = false);
-  // Replaces bytes: the packet must end at or below end(). With sync: as Send.
-  void Overwrite(const Packet& packet, bool sync);
+  // Replaces bytes: the packet must end at or below end().
+  void Overwrite(const Packet& packet);
   // No bytes: all that was sent so far is made durable.
   void SendSync();
   // No bytes, and outside the sequence: every member is told what is acknowledged.
@@ -61,20 +60,13 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   void Stop();
   // The same after a good end: the connection is left to the next stream, if it can be.
   void Leave();
-  // The writer relies on acked() from now on.
-  void TraceAcknowledged() const;
 
-  const proto::WriteGrant& grant() const { return grant_; }
-  ServerId primary() const { return ServerId(grant_.chain(0).server()); }
-  Endpoint primary_endpoint() const {
-    return Endpoint(grant_.chain(0).host(), static_cast<uint16_t>(grant_.chain(0).port()));
-  }
   size_t in_flight() const { return in_flight_; }
   size_t window() const { return window_.packets(); }
   bool room() const { return in_flight_ < window(); }
   uint64_t end() const { return end_; }
   uint64_t acked() const { return acked_; }
-  uint64_t told() const { return grant_.chain_size() > 1 ? told_ : acked_; }
+  uint64_t told() const { return grant().chain_size() > 1 ? told_ : acked_; }
   uint64_t synced() const { return synced_; }            // durable on every member, by a sync on this stream
   uint64_t sync_asked() const { return sync_asked_; }    // a sync that covers it is on the wire
   // The same by packets: overwrites do not move the end.
@@ -83,13 +75,6 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   uint64_t synced_serial() const { return synced_serial_; }
   // What the last answer to a packet said; nothing before the first.
   std::optional<bool> congested() const { return congested_; }
-  // The member whose link holds the pipeline back, if one was found.
-  ServerId slow_member() const { return slow_member_; }
-  // The same, also for a chunk that was too short for a regular judgement.
-  ServerId SlowMemberAtEnd() const {
-    const auto slow = detector_.AtEnd();
-    return slow ? ServerId(grant_.chain(*slow).server()) : slow_member_;
-  }
   const std::optional<Error>& broken() const { return broken_; }
   // Broken because the primary does not honour the token's key: nothing that was refused so was applied.
   bool expired() const { return broken_ && broken_->code == Code::kTokenExpired; }
@@ -109,7 +94,6 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   static Task<> AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_ptr<PendingCall> call, Sent sent);
 
   Env& env_;
-  proto::WriteGrant grant_;
   const bool sync_at_seal_;
   const std::shared_ptr<Signal> news_;
   const std::shared_ptr<SpareChannels> spares_;
@@ -126,8 +110,6 @@ class ChunkStream : public std::enable_shared_from_this<ChunkStream> {
   bool reusable_ = true;  // the channel has the usual probe time-out
   std::optional<bool> congested_;
   WriteWindow window_;
-  SlowMemberDetector detector_;
-  ServerId slow_member_;
   std::optional<Error> broken_;
 };
 

@@ -1,20 +1,31 @@
 #include "client/core/write/pipeline_recovery.h"
 
-#include "client/core/session/session_requests.h"
+#include "common/base/mutation.h"
 
 namespace picket {
 
-WriteFailure PipelineRecovery::Classify(const Error& cause, const proto::WriteGrant& pipeline) {
-  patience_.Broke(cause);
-  // The master leaves out a member that does not answer it either.
-  if (patience_.failures() == 0 && IsExcusedTimeout(env_, cause, pipeline)) return {WriteVerdict::kAskAgain, {}};
-  return JudgeWriteFailure(cause, ServerId(pipeline.chain(0).server()), patience_.failures() > 0);
+std::optional<Error> PipelineRecovery::LeaveSlowMember(const Pipeline& pipeline) {
+  constexpr Nanos kBetweenReplacements = 60s;  // in case it does not help
+  if (!pipeline.slow_member() || PICKET_MUTANT(client_leaves_slow_member)) return std::nullopt;
+  const bool spare = static_cast<int>(file_.opened.live_servers) > pipeline.grant().chain_size();
+  if (!spare || env_.Now() < file_.keep_members_until) return std::nullopt;
+  file_.keep_members_until = env_.Now() + kBetweenReplacements;
+  return Error(Code::kUnavailable, "the link of chunkserver " + ToString(pipeline.slow_member()) +
+                                       " is much slower than those of the other replicas");
 }
 
-Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, proto::Hop primary) {
+WriteFailure PipelineRecovery::Classify(const Error& cause, const Pipeline& pipeline) {
+  patience_.Broke(cause);
+  // The master leaves out a member that does not answer it either.
+  const bool excused = patience_.failures() == 0 && IsExcusedTimeout(env_, cause, pipeline.grant());
+  if (excused) return {WriteVerdict::kAskAgain, {}};
+  return JudgeWriteFailure(cause, pipeline.primary(), patience_.failures() > 0);
+}
+
+Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, const Pipeline* broken) {
   if (failure.verdict == WriteVerdict::kProbe) {
-    const bool alive = co_await Answers(&env_, Endpoint(primary.host(), static_cast<uint16_t>(primary.port())));
-    if (!alive) failure = {WriteVerdict::kBlame, ServerId(primary.server())};
+    const bool alive = co_await Answers(&env_, broken->endpoint());
+    if (!alive) failure = {WriteVerdict::kBlame, broken->primary()};
   }
   if (failure.verdict != WriteVerdict::kBlame) co_return std::nullopt;
   failed_.insert(failure.blamed);
@@ -22,7 +33,7 @@ Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, prot
   co_return failure.blamed;
 }
 
-Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(proto::WriteGrant broken, Error cause,
+Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(const Pipeline* broken, Error cause,
                                                                          Writer writer) {
   const bool shared = writer.sealed_by_another != nullptr;
   Error last = cause;
@@ -39,7 +50,8 @@ Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(proto::
     // At the master, a request for a shared chunk first waits for those of the other writers.
     const Mono deadline = shared ? env_.Now() + patience_.limit() : end;
     if (env_.Now() >= deadline) break;
-    proto::GrantRequest request = GoOnRequest(broken, failed_, cause);
+    proto::GrantRequest request = GoOnRequest(broken->grant(), failed_, cause);
+    request.set_slow_server(broken->slow_member().value);
     writer.complete(&request);
     file_.Sign(&request);
     const Mono asked = env_.Now();

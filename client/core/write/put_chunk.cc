@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/core/write/write_patience.h"
+#include "common/rpc/hop.h"
 #include "common/rpc/put_call.h"
 
 namespace picket {
@@ -29,7 +30,7 @@ std::shared_ptr<SpareChannels::Shared> WayIn(Env* env, SpareChannels* spares, co
   const proto::Hop& first = *std::ranges::min_element(reserved.chain(), {}, busy);
   if (auto joined = small ? spares->Join(first) : nullptr) return joined;
   auto channel = spares->Take(first);
-  if (!channel) channel = std::make_unique<Channel>(*env, Endpoint(first.host(), static_cast<uint16_t>(first.port())));
+  if (!channel) channel = std::make_unique<Channel>(*env, EndpointOf(first));
   auto own = std::make_shared<SpareChannels::Shared>(first, std::move(channel));
   if (small) spares->Offer(own);
   return own;
@@ -137,10 +138,10 @@ Task<std::vector<Result<proto::SealResponse>>> ChunkPuts::Send(Route, std::vecto
                                                      std::make_move_iterator(sealed.end()));
 }
 
-void TracePut(Env* env, const proto::WriteGrant& reserved, uint64_t length) {
-  const proto::WriteToken& token = reserved.token();
+void TraceAcknowledged(Env* env, const proto::WriteGrant& grant, uint64_t length) {
+  const proto::WriteToken& token = grant.token();
   env->Trace({.kind = ProtocolEvent::Kind::kAcknowledged,
-              .server = ServerId(reserved.chain(0).server()),
+              .server = ServerId(grant.chain(0).server()),
               .chunk = ChunkId(token.chunk()),
               .version = Version(token.version()),
               .generation = Generation(token.generation()),

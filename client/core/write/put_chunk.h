@@ -65,7 +65,7 @@ class ChunkPuts {
 // healthy server; a dead one refuses the next connection.
 inline ServerId FailedMember(const Error& error) { return ServerId(error.code == Code::kConnectionLost ? 0 : error.server); }
 
-// Tells the watchers of the protocol that it is committed.
-void TracePut(Env* env, const proto::WriteGrant& reserved, uint64_t length);
+// Tells the watchers of the protocol that the writer relies on so many bytes of the chunk from now on.
+void TraceAcknowledged(Env* env, const proto::WriteGrant& grant, uint64_t length);
 
 }  // namespace picket

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "client/core/write/put_chunk.h"
 #include "client/core/write/random_write_chunk.h"
 #include "common/base/mutation.h"
 
@@ -17,7 +18,7 @@ void RandomWriteChunk::Absorb() {
   }
   if (stream_->acked() > acked_) {
     acked_ = stream_->acked();
-    stream_->TraceAcknowledged();
+    TraceAcknowledged(&env_, stream_->grant(), acked_);
   }
   if (sync_serial_ != 0 && stream_->synced_serial() >= sync_serial_) {
     sync_serial_ = 0;
@@ -52,7 +53,7 @@ Status RandomWriteChunk::Rewind() {
 void RandomWriteChunk::SendNext() {
   Op& op = ops_[sent_];
   if (op.overwrite) {
-    stream_->Overwrite(op.packet, false);
+    stream_->Overwrite(op.packet);
   } else {
     stream_->Send(op.packet, false);
   }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "client/core/write/write_failure.h"
 #include "common/base/mutation.h"
 
 namespace picket {
@@ -12,52 +11,28 @@ RandomWriteSession::RandomWriteSession(Env& env, std::shared_ptr<MasterClient> m
                                        WriteSessionOptions options, bool waits_for_servers)
     : env_(env),
       puts_(puts),
-      file_{env, std::move(master), std::move(keeper), std::move(opened), std::move(options)},
+      file_{env, std::move(master), std::move(keeper), std::move(opened), std::move(options), [this] { Stop(); }},
       waits_for_servers_(waits_for_servers) {}
-
-void RandomWriteSession::Start() {
-  file_.StartRenewing([&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
-}
-
-void RandomWriteSession::Detach() {
-  if (file_.closed) return;
-  // Of a writer that had failed too: nobody is left who could end the session.
-  if (!file_.error) file_.error = Error(Code::kInvalidArgument, file_.options.path + ": the writer was abandoned");
-  file_.StopRenewing();
-  for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
-}
 
 // ---- endings ---------------------------------------------------------------------------------------
 
-void RandomWriteSession::GiveUp(Error error) {
-  if (file_.ended()) return;
-  file_.GiveUp(std::move(error));
+void RandomWriteSession::Stop() {
   for (RandomWriteChunk& chunk : chunks_) chunk.Stop();
 }
 
 Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step) {
-  const SessionFile& file = self->file_;
+  SessionFile& file = self->file_;
   const auto turn = co_await self->turn_.Lock();
   PICKET_CO_TRY(file.Usable());
   Status outcome = co_await std::move(step);
   if (outcome) co_return outcome;
-  Error error = std::move(outcome).error();
-  if (!file.error && LosesSession(error.code)) error = co_await file.Explained(std::move(error));
+  Error error = co_await file.Explained(std::move(outcome).error());
   if (!file.error && error.code == Code::kQuotaExceeded && co_await self->Finish()) {
     // What was written stays, and the next writer does not have to wait for the lease.
-    self->file_.closed.reset();
+    file.closed.reset();
   }
-  self->GiveUp(std::move(error));
+  file.GiveUp(std::move(error));
   co_return Fail(*file.error);
-}
-
-Task<> RandomWriteSession::Lost(std::weak_ptr<RandomWriteSession> weak) {
-  auto self = weak.lock();
-  // A session that the closing request has just ended is not known any more either.
-  if (!self || self->file_.ended() || self->file_.finishing) co_return;
-  Error error(Code::kStaleGeneration, "the write lease was lost");
-  auto explained = co_await self->file_.Explained(std::move(error));
-  if (!self->file_.finishing) self->GiveUp(std::move(explained));
 }
 
 // ---- which chunks are open -------------------------------------------------------------------------
@@ -77,17 +52,9 @@ Task<Status> RandomWriteSession::Reach(uint64_t offset) {
   co_return Status();
 }
 
-Task<Result<proto::GetFileResponse>> RandomWriteSession::Locate(uint64_t index, Nanos patience) {
-  proto::GetFileRequest look;
-  look.set_inode(file_.inode().value);
-  look.set_first_index(index);
-  look.set_limit(1);
-  co_return co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, look, env_.Now() + patience);
-}
-
 Task<Status> RandomWriteSession::Open(uint64_t index) {
   if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
-  auto found = co_await Locate(index, file_.options.patience);
+  auto found = co_await file_.Locate(index, 1, file_.options.patience);
   if (!found) co_return Fail(std::move(found).error());
   std::optional<proto::ChunkLocation> there;
   if (found->chunks_size() > 0 && found->chunks(0).index() == index) there = found->chunks(0);
@@ -128,7 +95,7 @@ Task<> RandomWriteSession::WatchAges(Env* env, std::weak_ptr<RandomWriteSession>
     if (!self || !self->file_.Usable()) co_return;
     if (self->chunks_.size() < 2) continue;
     // A seal that finds no master would hold up, and then end, a writer that has not asked for it.
-    if (co_await self->Locate(0, kProbeTimeout)) (void)co_await InTurn(self, self->SealOld());
+    if (co_await self->file_.Locate(0, 1, kProbeTimeout)) (void)co_await InTurn(self, self->SealOld());
   }
 }
 
@@ -174,14 +141,10 @@ Task<Status> RandomWriteSession::Write(uint64_t offset, Buffer data) {
   co_return Status();
 }
 
-Task<Status> RandomWriteSession::Flush(std::shared_ptr<RandomWriteSession> self) { return InTurn(self, self->FlushLast()); }
-
 Task<Status> RandomWriteSession::FlushLast() {
   if (chunks_.empty()) co_return Status();
   co_return co_await chunks_.back().Flush();
 }
-
-Task<Status> RandomWriteSession::Sync(std::shared_ptr<RandomWriteSession> self) { return InTurn(self, self->SyncAll()); }
 
 Task<Status> RandomWriteSession::SyncAll() {
   std::vector<Task<Status>> syncs;

@@ -13,8 +13,6 @@
 #include <cstdint>
 #include <list>
 #include <memory>
-#include <string>
-#include <vector>
 
 #include "client/core/write/random_write_chunk.h"
 
@@ -35,42 +33,33 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
                      ChunkPuts& puts, OpenedSession opened, WriteSessionOptions options, bool waits_for_servers);
 
   // Begins renewals.
-  void Start();
-  // The writer has gone: everything stops, the session is left to its lease.
-  void Detach();
+  void Start() { file_.StartRenewing(weak_from_this()); }
 
   static Task<Status> WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data);
-  static Task<Status> Flush(std::shared_ptr<RandomWriteSession> self);
-  static Task<Status> Sync(std::shared_ptr<RandomWriteSession> self);
   static Task<Result<proto::FileStatus>> Close(std::shared_ptr<RandomWriteSession> self);
-  static Task<Status> WriteWhole(std::shared_ptr<RandomWriteSession> self, Buffer content, bool close);
-  void set_mtime_ns(int64_t mtime_ns) { file_.mtime_ns = mtime_ns; }
-
-  const SessionFile& file() const { return file_; }
-  std::optional<uint64_t> OpenLength(uint64_t index) const;
-  uint64_t written() const { return written_; }
-  const proto::FileStatus& status() const { return file_.opened.status; }
-  const std::vector<std::string>& warnings() const { return file_.warnings; }
-
- private:
   // Runs `step` when nothing else does. Its failure ends the session, and a lost one is explained.
   static Task<Status> InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step);
-  static Task<> Lost(std::weak_ptr<RandomWriteSession> weak);
+  // Steps for InTurn.
+  Task<Status> FlushLast();
+  Task<Status> SyncAll();
+  Task<Status> Whole(Buffer content, bool close);
+
+  SessionFile& file() { return file_; }
+  std::optional<uint64_t> OpenLength(uint64_t index) const;
+  uint64_t written() const { return written_; }
+
+ private:
   static Task<> WatchAges(Env* env, std::weak_ptr<RandomWriteSession> weak);
-  void GiveUp(Error error);
+  void Stop();
 
   // ---- steps
   Task<Status> Write(uint64_t offset, Buffer data);
-  Task<Status> FlushLast();
-  Task<Status> SyncAll();
   Task<Status> SealOld();
   Task<Status> Finish();
-  Task<Status> Whole(Buffer content, bool close);
   Task<std::optional<proto::WriteGrant>> Reservation();
 
   // The chunk of that byte is open, and the last of chunks_.
   Task<Status> Reach(uint64_t offset);
-  Task<Result<proto::GetFileResponse>> Locate(uint64_t index, Nanos patience);
   Task<Status> Open(uint64_t index);
   Task<Status> SealFirst(size_t count);
 

@@ -7,11 +7,6 @@
 
 namespace picket {
 
-Task<Status> RandomWriteSession::WriteWhole(std::shared_ptr<RandomWriteSession> self, Buffer content, bool close) {
-  Task<Status> whole = self->Whole(std::move(content), close);
-  return InTurn(std::move(self), std::move(whole));
-}
-
 Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
   const auto reserved = co_await Reservation();
   PICKET_CO_TRY(file_.Usable());

@@ -5,25 +5,25 @@
 namespace picket {
 
 RandomWriter::RandomWriter(std::shared_ptr<RandomWriteSession> session) : session_(std::move(session)) {}
-RandomWriter::~RandomWriter() { session_->Detach(); }
+RandomWriter::~RandomWriter() { session_->file().Detach(); }
 
 Task<Status> RandomWriter::WriteAt(uint64_t offset, Buffer data) {
   return RandomWriteSession::WriteAt(session_, offset, std::move(data));
 }
-Task<Status> RandomWriter::Flush() { return RandomWriteSession::Flush(session_); }
-Task<Status> RandomWriter::Sync() { return RandomWriteSession::Sync(session_); }
+Task<Status> RandomWriter::Flush() { return RandomWriteSession::InTurn(session_, session_->FlushLast()); }
+Task<Status> RandomWriter::Sync() { return RandomWriteSession::InTurn(session_, session_->SyncAll()); }
 Task<Result<proto::FileStatus>> RandomWriter::Close() { return RandomWriteSession::Close(session_); }
 Task<Status> RandomWriter::WriteWhole(Buffer content, bool close) {
-  return RandomWriteSession::WriteWhole(session_, std::move(content), close);
+  return RandomWriteSession::InTurn(session_, session_->Whole(std::move(content), close));
 }
-void RandomWriter::Abandon() { session_->Detach(); }
-void RandomWriter::set_mtime_ns(int64_t mtime_ns) { session_->set_mtime_ns(mtime_ns); }
+void RandomWriter::Abandon() { session_->file().Detach(); }
+void RandomWriter::set_mtime_ns(int64_t mtime_ns) { session_->file().mtime_ns = mtime_ns; }
 
 const std::optional<Error>& RandomWriter::failure() const { return session_->file().error; }
 uint64_t RandomWriter::revision() const { return session_->file().revision; }
 std::optional<uint64_t> RandomWriter::OpenLength(uint64_t index) const { return session_->OpenLength(index); }
 uint64_t RandomWriter::bytes_written() const { return session_->written(); }
-const proto::FileStatus& RandomWriter::status() const { return session_->status(); }
-const std::vector<std::string>& RandomWriter::warnings() const { return session_->warnings(); }
+const proto::FileStatus& RandomWriter::status() const { return session_->file().opened.status; }
+const std::vector<std::string>& RandomWriter::warnings() const { return session_->file().warnings; }
 
 }  // namespace picket

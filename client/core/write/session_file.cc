@@ -8,6 +8,17 @@
 #include "common/obs/log.h"
 
 namespace picket {
+namespace {
+
+Task<> LoseLease(SessionFile* file, std::weak_ptr<void> owner) {
+  const auto alive = owner.lock();
+  // A session that the closing request has just ended is not known any more either.
+  if (!alive || file->ended() || file->finishing) co_return;
+  Error lost = co_await file->Explained(Error(Code::kStaleGeneration, "the write lease was lost"));
+  if (!file->finishing) file->GiveUp(std::move(lost));
+}
+
+}  // namespace
 
 OpenedSession OpenedSession::Of(proto::CreateResponse created) {
   OpenedSession opened;
@@ -38,7 +49,8 @@ Status SessionFile::Usable() const {
   return {};
 }
 
-void SessionFile::StartRenewing(std::function<void()> lost) const {
+void SessionFile::StartRenewing(std::weak_ptr<void> owner) {
+  auto lost = [executor = &env, this, owner = std::move(owner)] { executor->Spawn(LoseLease(this, owner)); };
   keeper->Add(master, inode(), generation(), std::chrono::milliseconds(opened.soft_limit_ms), std::move(lost));
 }
 
@@ -47,10 +59,26 @@ void SessionFile::GiveUp(Error cause) {
   if (LosesSession(cause.code)) StopRenewing();
   cause.message = options.path + ": " + cause.message;
   error = std::move(cause);
+  on_error();
 }
 
-Task<Error> SessionFile::Explained(Error loss, LossText text) const {
-  return ExplainLoss(&env, master, inode(), generation(), std::move(loss), std::move(text));
+void SessionFile::Detach() {
+  if (closed) return;
+  StopRenewing();  // after a failure too: nobody is left who could end the session
+  GiveUp(Error(Code::kInvalidArgument, "the writer was abandoned"));
+}
+
+Task<Error> SessionFile::Explained(Error cause) const {
+  if (error || !LosesSession(cause.code)) co_return cause;
+  co_return co_await ExplainLoss(&env, master, inode(), generation(), std::move(cause), loss_text);
+}
+
+Task<Result<proto::GetFileResponse>> SessionFile::Locate(uint64_t index, uint32_t limit, Nanos timeout) const {
+  proto::GetFileRequest request;
+  request.set_inode(inode().value);
+  request.set_first_index(index);
+  request.set_limit(limit);
+  co_return co_await master->Read<proto::GetFileResponse>(proto::GET_FILE, request, env.Now() + timeout);
 }
 
 Task<Status> SessionFile::CommitSeal(proto::CommitSealRequest request, bool close) {
@@ -88,7 +116,7 @@ Task<Result<bool>> SessionFile::PutAndCommit(Task<Result<proto::SealResponse>> p
     env.Reached("put_not_committed");
     co_return false;
   }
-  TracePut(&env, *reserved, length);
+  TraceAcknowledged(&env, *reserved, length);
   co_return true;
 }
 

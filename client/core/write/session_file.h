@@ -53,6 +53,8 @@ struct SessionFile {
   const std::shared_ptr<SessionKeeper> keeper;
   const OpenedSession opened;
   const WriteSessionOptions options;
+  const std::function<void()> on_error;  // stops the writer's streams and wakes whoever waits
+  const LossText loss_text = {};
   std::vector<std::string> warnings = ReplicationWarnings(opened.live_servers, opened.status.replication());
   int64_t mtime_ns = options.mtime_ns;
   uint64_t revision = 0;  // of the last grant or seal
@@ -75,12 +77,17 @@ struct SessionFile {
     request->set_holder(options.adopted_for ? options.adopted_for.value : master->client().value);
   }
 
-  void StartRenewing(std::function<void()> lost) const;
+  // A lost lease ends the session, if `owner`, which holds this object, is still there.
+  void StartRenewing(std::weak_ptr<void> owner);
   void StopRenewing() const { keeper->Remove(*master, inode(), generation()); }
   // Sets `error`, unless the session has ended.
   void GiveUp(Error cause);
-  // Says who has the file now, where a refusal does not.
-  Task<Error> Explained(Error loss, LossText text = {}) const;
+  // The writer has gone: everything stops, and the session is left to its lease.
+  void Detach();
+  // Adds who has the file now to an error that loses the session.
+  Task<Error> Explained(Error cause) const;
+  // Up to `limit` of the file's chunks, from `index` on.
+  Task<Result<proto::GetFileResponse>> Locate(uint64_t index, uint32_t limit, Nanos timeout) const;
 
   // With `close`, the file is closed in the same batch.
   Task<Status> CommitSeal(proto::CommitSealRequest request, bool close);

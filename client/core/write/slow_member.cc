@@ -11,11 +11,10 @@ double BytesPerSecond(uint64_t bytes, Nanos time) {
 
 }  // namespace
 
-std::optional<int> SlowMemberDetector::Observe(const Acknowledgement& packet,
-                                               const proto::WritePacketResponse& response, Mono now) {
+std::optional<int> SlowMemberDetector::Observe(const Acknowledgement& packet, const MemberTimings& timings, Mono now) {
   const bool first = packets_++ == 0;
   if (first) {
-    members_.assign(response.members_size(), {});
+    members_.assign(timings.size(), {});
     begun_ = now;
     own_bytes_ = 0;
   }
@@ -23,7 +22,7 @@ std::optional<int> SlowMemberDetector::Observe(const Acknowledgement& packet,
   latest_ = now;
   Nanos round_trip = packet.round_trip;
   bool local = packet.primary_is_local;
-  auto timing = response.members().rbegin();
+  auto timing = timings.rbegin();
   for (Member& member : members_) {
     if (const Nanos hop = round_trip - timing->held_us() * 1us; hop > 0ns) {
       member.quickest = std::min(member.quickest, hop);

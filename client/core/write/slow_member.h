@@ -12,6 +12,8 @@
 
 namespace picket {
 
+using MemberTimings = google::protobuf::RepeatedPtrField<proto::MemberTiming>;
+
 class SlowMemberDetector {
  public:
   // One judgement covers at least this much.
@@ -28,8 +30,8 @@ class SlowMemberDetector {
     Nanos round_trip{};
     bool primary_is_local = false;
   };
-  // Returns the slow member's position in the pipeline. REQUIRES: `response` has a timing for each member.
-  std::optional<int> Observe(const Acknowledgement& packet, const proto::WritePacketResponse& response, Mono now);
+  // Returns the slow member's position in the pipeline. REQUIRES: a timing for each member.
+  std::optional<int> Observe(const Acknowledgement& packet, const MemberTimings& timings, Mono now);
   // The same for the packets since the last judgement, when no more follow.
   std::optional<int> AtEnd() const;
 

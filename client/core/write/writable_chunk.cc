@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "client/core/session/refresh_token.h"
-#include "client/core/session/session_requests.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -48,13 +47,8 @@ Task<Status> WritableChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) 
 }
 
 void WritableChunk::LeaveSlowMember() {
-  constexpr Nanos kBetweenReplacements = 60s;  // in case it does not help
-  if (!stream_->slow_member() || stream_->broken() || PICKET_MUTANT(client_leaves_slow_member)) return;
-  const bool spare = static_cast<int>(file_.opened.live_servers) > stream_->grant().chain_size();
-  if (!spare || env_.Now() < file_.keep_members_until) return;
-  file_.keep_members_until = env_.Now() + kBetweenReplacements;
-  stream_->Break(Error(Code::kUnavailable, "the link of chunkserver " + ToString(stream_->slow_member()) +
-                                               " is much slower than those of the other replicas"));
+  if (stream_->broken()) return;
+  if (auto cause = recovery_.LeaveSlowMember(*stream_)) stream_->Break(std::move(*cause));
 }
 
 void WritableChunk::LeaveSilentMember() {
@@ -79,25 +73,20 @@ Task<Status> WritableChunk::Recover() {
   const Error cause = old->broken().value_or(Error());
   sent_end_ = std::max(sent_end_, old->end());
   if (old->expired()) co_return co_await Refresh(cause);
-  const WriteFailure failure = recovery_.Classify(cause, old->grant());
+  const WriteFailure failure = recovery_.Classify(cause, *old);
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
   old->Stop();
   patience_.NoteFailure(cause);
-  const auto blamed = co_await recovery_.Blame(failure, old->grant().chain(0));
+  const auto blamed = co_await recovery_.Blame(failure, old.get());
   if (blamed && cause.code == Code::kDeadlineExceeded && SilentMember() != blamed) {
     file_.master->peers().NoteUnreachable(*blamed, env_.Now());
   }
   PICKET_CO_TRY(file_.Usable());
-  const proto::WriteToken& token = old->grant().token();
   PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke at {} bytes acknowledged: {}",
-             file_.options.path, ToHex(token.chunk()), Version(token.version()).ToString(), old->acked(),
-             cause.ToString());
-  const auto complete = [old](proto::GrantRequest* request) {
-    request->set_acked_length(old->acked());
-    request->set_slow_server(old->slow_member().value);
-  };
-  PipelineRecovery::Writer writer{[this] { return MayRecover(); }, complete};
-  auto grant = co_await recovery_.Regrant(old->grant(), cause, std::move(writer));
+             file_.options.path, ToHex(old->chunk().value), old->version().ToString(), old->acked(), cause.ToString());
+  PipelineRecovery::Writer writer{[this] { return MayRecover(); },
+                                  [old](proto::GrantRequest* request) { request->set_acked_length(old->acked()); }};
+  auto grant = co_await recovery_.Regrant(old.get(), cause, std::move(writer));
   if (!grant) co_return Fail(std::move(grant).error());
   env_.Reached("writer_goes_on");
   co_return co_await OpenStream(grant->value_or(proto::WriteGrant()), old->acked());
@@ -128,9 +117,7 @@ Task<Status> WritableChunk::Seal(bool sync, bool close) {
     stream_->Break(std::move(sealed).error());
     co_return Status();
   }
-  proto::CommitSealRequest request = SealedRequest(stream_->grant(), stream_->end(), *sealed, sync);
-  request.set_slow_server(stream_->SlowMemberAtEnd().value);
-  Status committed = co_await file_.CommitSeal(std::move(request), close);
+  Status committed = co_await file_.CommitSeal(stream_->CommitRequest(stream_->end(), *sealed, sync), close);
   if (!committed) {
     if (file_.ended() || !NeedsNewToken(committed.error().code)) co_return committed;
     stream_->Break(std::move(committed).error());

@@ -3,6 +3,7 @@
 #include "client/core/write/write_failure.h"
 #include "common/rpc/client.h"
 #include "common/rpc/congestion.h"
+#include "common/rpc/hop.h"
 #include "common/rpc/liveness.h"
 #include "common/rpc/retry.h"
 #include "proto/rpc.pb.h"
@@ -71,7 +72,7 @@ bool PlacementPatience::Exhausted(const Error& refusal, Mono asked, Mono now) {
 
 bool IsCongested(Env& env, const proto::WriteGrant& pipeline) {
   return std::ranges::any_of(pipeline.chain(), [&](const proto::Hop& hop) {
-    return Congestion::Of(env).Confirmed(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), env.Now()) > 0ns;
+    return Congestion::Of(env).Confirmed(EndpointOf(hop), env.Now()) > 0ns;
   });
 }
 

@@ -11,7 +11,7 @@ namespace picket {
 WriteSession::WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                            OpenedSession opened, WriteSessionOptions options)
     : env_(env),
-      file_{env, std::move(master), std::move(keeper), std::move(opened), std::move(options)},
+      file_{env, std::move(master), std::move(keeper), std::move(opened), std::move(options), [this] { Stop(); }},
       chunk_size_(file_.opened.status.chunk_size()),
       begin_(file_.opened.status.length()),
       news_(std::make_shared<Signal>(env)),
@@ -28,33 +28,13 @@ WriteSession::WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::
 }
 
 void WriteSession::Start() {
-  if (!adopted()) file_.StartRenewing([&env = env_, weak = weak_from_this()] { env.Spawn(Lost(weak)); });
+  if (!adopted()) file_.StartRenewing(weak_from_this());
   env_.Spawn(Move(shared_from_this()));
 }
 
-void WriteSession::Detach() {
-  if (!file_.ended()) file_.error = Error(Code::kInvalidArgument, file_.options.path + ": the writer was abandoned");
-  file_.StopRenewing();
+void WriteSession::Stop() {
   if (stream_) stream_->Stop();
   news_->NotifyAll();
-}
-
-// ---- endings ---------------------------------------------------------------------------------------
-
-void WriteSession::GiveUp(Error error) {
-  if (file_.ended()) return;
-  file_.GiveUp(std::move(error));
-  if (stream_) stream_->Stop();
-  news_->NotifyAll();
-}
-
-Task<> WriteSession::Lost(std::weak_ptr<WriteSession> weak) {
-  auto self = weak.lock();
-  // A session that the closing request has just ended is not known any more either.
-  if (!self || self->file_.ended() || self->file_.finishing) co_return;
-  Error error(Code::kStaleGeneration, "the write lease was lost");
-  auto explained = co_await self->file_.Explained(std::move(error));
-  if (!self->file_.finishing) self->GiveUp(std::move(explained));
 }
 
 // ---- the caller's side -----------------------------------------------------------------------------

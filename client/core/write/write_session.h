@@ -40,7 +40,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   // Begins renewals and the moving task.
   void Start();
   // The writer has gone: everything stops, the session is left to its lease.
-  void Detach();
+  void Detach() { file_.Detach(); }
 
   static Task<Status> Write(std::shared_ptr<WriteSession> self, Buffer data);
   static Task<Status> Flush(std::shared_ptr<WriteSession> self);
@@ -106,14 +106,11 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
 
   // ---- a sync that reaches back (write_session_sync.cc)
   Task<Status> SyncSealed();
-  // The file's chunk at that index or the next one after it; none if there are only holes.
-  Task<Result<std::optional<proto::ChunkLocation>>> ChunkFrom(uint64_t index);
   Task<Status> SealAgain(proto::ChunkLocation chunk);
   bool HasUnsynced() const { return unsynced_from_ < unsynced_to_; }
 
   // ---- endings (write_session.cc)
-  void GiveUp(Error error);
-  static Task<> Lost(std::weak_ptr<WriteSession> weak);
+  void Stop();
   uint64_t ChunkStart() const { return index_ * chunk_size_; }
   bool ChunkFull() const { return stream_ && stream_->acked() == chunk_size_; }
   bool MoreToSend() const { return stream_ && stream_->end() < chunk_size_ && !(closing_ && sent_ == queue_.size()); }

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "client/core/session/session_requests.h"
-#include "client/core/write/write_failure.h"
+#include "client/core/write/put_chunk.h"
 #include "client/core/write/write_session.h"
 #include "common/base/mutation.h"
 
@@ -23,14 +23,14 @@ Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
 }
 
 Task<> WriteSession::Failed(Step step, Error error) {
-  if (LosesSession(error.code)) error = co_await file_.Explained(std::move(error));
+  error = co_await file_.Explained(std::move(error));
   if (error.code == Code::kQuotaExceeded && !file_.ended() && !file_.opened.created && !adopted()) {
     // What was appended stays, and the next writer does not have to wait for the lease.
     (void)co_await file_.SendClose(/*mtime=*/0, file_.options.patience);
   } else if (step == Step::kBegin && !stream_ && acked_ <= begin_ && !adopted()) {
     co_await file_.ReleaseUnused(error.code);
   }
-  GiveUp(std::move(error));
+  file_.GiveUp(std::move(error));
 }
 
 WriteSession::Step WriteSession::NextStep() const {
@@ -83,7 +83,7 @@ void WriteSession::Absorb() {
   if (ChunkStart() + acked > acked_) {
     acked_ = ChunkStart() + acked;
     file_.keeper->congested() = congested_ = stream_->congested().value_or(congested_);
-    stream_->TraceAcknowledged();
+    TraceAcknowledged(&env_, stream_->grant(), acked);
     chunk_.Progressed();
     news = true;
   }

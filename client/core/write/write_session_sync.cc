@@ -5,18 +5,6 @@
 
 namespace picket {
 
-Task<Result<std::optional<proto::ChunkLocation>>> WriteSession::ChunkFrom(uint64_t index) {
-  proto::GetFileRequest request;
-  request.set_inode(file_.opened.status.inode());
-  request.set_first_index(index);
-  request.set_limit(1);
-  const Mono deadline = env_.Now() + file_.options.patience;
-  auto file = co_await file_.master->Read<proto::GetFileResponse>(proto::GET_FILE, request, deadline);
-  if (!file) co_return Fail(std::move(file).error());
-  if (file->chunks().empty()) co_return std::nullopt;
-  co_return std::move(*file->mutable_chunks(0));
-}
-
 Task<Status> WriteSession::SealAgain(proto::ChunkLocation chunk) {
   WritableChunk again(file_, news_, [] { return Status(); });
   WantedChunk wanted{.reopen = ReopenRequest(chunk, "sync"), .waits_out_safe_mode = true, .waits_for_servers = true};
@@ -28,10 +16,10 @@ Task<Status> WriteSession::SealAgain(proto::ChunkLocation chunk) {
 }
 
 Task<Status> WriteSession::SyncSealed() {
-  auto chunk = co_await ChunkFrom(unsynced_from_);
-  if (!chunk) co_return Fail(std::move(chunk).error());
-  const uint64_t index = *chunk ? (*chunk)->index() : unsynced_to_;
-  if (index < unsynced_to_) PICKET_CO_TRY(co_await SealAgain(std::move(**chunk)));
+  auto next = co_await file_.Locate(unsynced_from_, 1, file_.options.patience);  // skips holes
+  if (!next) co_return Fail(std::move(next).error());
+  const uint64_t index = next->chunks().empty() ? unsynced_to_ : next->chunks(0).index();
+  if (index < unsynced_to_) PICKET_CO_TRY(co_await SealAgain(next->chunks(0)));
   unsynced_from_ = index + 1;
   if (!HasUnsynced()) {
     synced_ = std::max(synced_, told_);

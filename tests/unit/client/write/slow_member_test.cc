@@ -23,7 +23,7 @@ std::optional<int> SlowMemberOf(std::array<uint32_t, 3> hop_ms, std::array<uint6
       timing->set_traffic_bytes((packet * (1 + other_mib[member])) << 20);
       round_trip_us = timing->held_us() + hop_ms[member] * 1000;
     }
-    if (const auto slow = detector.Observe({1 << 20, round_trip_us * 1us, primary_is_local}, response, now))
+    if (const auto slow = detector.Observe({1 << 20, round_trip_us * 1us, primary_is_local}, response.members(), now))
       return slow;
   }
   return std::nullopt;
