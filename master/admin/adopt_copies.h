@@ -18,10 +18,10 @@
 
 #include "common/env/env.h"
 #include "master/admin/adopt_chunks.h"
-#include "master/chunks/chunk_content.h"
 #include "master/chunks/chunk_table.h"
 #include "master/chunks/chunk_view.h"
 #include "master/chunks/location_map.h"
+#include "master/store/chunk_content.h"
 #include "master/write/chunk_copier.h"
 #include "proto/fragments.pb.h"
 

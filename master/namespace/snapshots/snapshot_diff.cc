@@ -10,8 +10,8 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
-#include "master/chunks/chunk_content.h"
 #include "master/namespace/access/access.h"
+#include "master/store/chunk_content.h"
 #include "master/store/keys.h"
 
 namespace picket {
