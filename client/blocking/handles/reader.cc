@@ -64,17 +64,11 @@ Result<std::string_view> BlockingReader::Next() {
   return given_.empty() ? std::string_view() : given_.view();
 }
 
-Result<PlacedBytes> BlockingReader::NextStriped(size_t chunks) {
-  given_ = Buffer();
+Result<PlacedBuffer> BlockingReader::NextStriped(size_t chunks) {
   auto piece = loop_->RunPiece<picket::Result<PlacedBuffer>>(
       &fetched_at_, [this, chunks](FileSystem&) { return file_->ReadStriped(chunks); });
   if (!piece) return PublicFailure(WithPathOfCodedFile(piece.error(), status_.path));
-  given_ = std::move(piece->bytes);
-  return PlacedBytes{piece->offset, given_.empty() ? std::string_view() : given_.view()};
-}
-
-Result<PlacedBytes> NextStriped(Reader& reader, size_t chunks) {
-  return static_cast<BlockingReader&>(reader).NextStriped(chunks);
+  return std::move(*piece);
 }
 
 Result<> BlockingReader::Seek(uint64_t offset) {

@@ -4,7 +4,6 @@
 #include <memory>
 #include <string>
 
-#include "client/blocking/handles/striped_read.h"
 #include "client/blocking/loop_thread.h"
 #include "picket/client.h"
 
@@ -21,7 +20,8 @@ class BlockingReader final : public Reader {
   Result<> Seek(uint64_t offset) override;
   Result<uint64_t> Length() override;
   const FileStatus& status() const override { return status_; }
-  Result<PlacedBytes> NextStriped(size_t chunks);
+  // FileReader::ReadStriped, for `picket get`. REQUIRES: Read has left no part of a piece.
+  Result<PlacedBuffer> NextStriped(size_t chunks);
 
  private:
   // One request of ReadAt to the loop: bounds the memory of a large one.

@@ -30,6 +30,18 @@ proto::GetFileRequest LocateRequest(FileView file, uint64_t first_index, uint32_
   return request;
 }
 
+proto::VerifyReplicaRequest VerifyRequest(const ChunkPlace& place, const ReplicaPlace& replica, uint64_t offset,
+                                          uint64_t size) {
+  proto::VerifyReplicaRequest request;
+  request.set_chunk(place.chunk.value);
+  request.set_version(place.version.value);
+  if (place.token) *request.mutable_token() = *place.token;
+  request.set_fragment(place.StoredAs(replica).value);
+  request.set_offset(offset);
+  request.set_length(static_cast<uint32_t>(size));
+  return request;
+}
+
 // On a full link several connections in a row can fail, each after a long pause.
 Nanos TimeForCongestion(Env& env, const ChunkPlace& place) {
   Nanos allowance{};
@@ -249,13 +261,7 @@ Result<ChunkBytes> ChunkReader::Judge(const Race& race, ServerId from, Result<Rp
 }
 
 Task<> ChunkReader::Complain(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica) {
-  proto::VerifyReplicaRequest request;
-  request.set_chunk(race->place.chunk.value);
-  request.set_version(race->place.version.value);
-  if (race->place.token) *request.mutable_token() = *race->place.token;
-  request.set_fragment(race->place.StoredAs(replica).value);
-  request.set_offset(race->offset);
-  request.set_length(static_cast<uint32_t>(race->size));
+  const auto request = VerifyRequest(race->place, replica, race->offset, race->size);
   auto channel = self->channels_.Get(replica.endpoint);
   auto verdict = co_await channel->Call<proto::VerifyReplicaResponse>(proto::VERIFY_REPLICA, request,
                                                                       peer_policy::kReadTimeout);
@@ -271,13 +277,8 @@ Task<> ChunkReader::VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView f
   bool cached = false;
   const auto place = co_await Find(self, file, index, self->env_.Now() + peer_policy::kReadTimeout, &cached);
   if (!place) co_return;
-  proto::VerifyReplicaRequest request;
-  request.set_chunk(place->chunk.value);
-  request.set_version(place->version.value);
-  if (place->token) *request.mutable_token() = *place->token;
-  request.set_length(static_cast<uint32_t>(place->length));
   for (const ReplicaPlace& replica : place->replicas) {
-    request.set_fragment(place->StoredAs(replica).value);
+    const auto request = VerifyRequest(*place, replica, 0, place->length);
     const auto channel = self->channels_.Get(replica.endpoint);
     const auto verdict = co_await channel->Call<proto::VerifyReplicaResponse>(proto::VERIFY_REPLICA, request, kVerifyTimeout);
     if (!verdict || !verdict->corrupt()) continue;

@@ -2,24 +2,18 @@
 // readable later. Every byte returned was verified against its block's CRC32C.
 //
 // Chunk bytes come from readable replicas; a bad, slow, stale or dead one costs a try at another, never
-// an error while one can serve. Bounded: Read is at most PieceStream::kMaxWindow pieces ahead.
-// ReadAt and Length may run at once; Read and Seek are for one caller.
+// an error while one can serve. Bounded: Read is at most PieceStream::kMaxBytes ahead.
+// ReadAt and Length may run at once; Read and Seek are for one caller. The reader must outlive their tasks.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "common/base/error.h"
-#include "common/env/buffer.h"
-#include "common/env/task.h"
-#include "proto/client_master.pb.h"
+#include "client/core/read/piece_stream.h"
 
 namespace picket {
-
-class OpenFile;
 
 struct PlacedBuffer {
   uint64_t offset = 0;
@@ -28,8 +22,7 @@ struct PlacedBuffer {
 
 class FileReader {
  public:
-  explicit FileReader(std::shared_ptr<OpenFile> file);
-  ~FileReader();
+  FileReader(Env& env, std::shared_ptr<ChunkReader> chunks, proto::FileStatus status);
   FileReader(const FileReader&) = delete;
 
   // `size` bytes at `offset`, fewer only where the file ends.
@@ -39,18 +32,40 @@ class FileReader {
   // The next piece, at most 1 MiB, with read-ahead behind it; empty at the end of the file (of a file
   // that is being written: at what is readable now).
   Task<Result<Buffer>> Read();
-  // Read, from so many chunks in turn and so not in file order, with up to kMaxPieces ahead. Seek before the next Read.
+  // Read, from so many chunks in turn (1: as many as help), and so not in file order. Seek before the next Read.
   Task<Result<PlacedBuffer>> ReadStriped(size_t chunks);
   void Seek(uint64_t offset);
   // Readable bytes now; asks the master and a replica while the file is being written.
   Task<Result<uint64_t>> Length();
   // As at Open.
-  const proto::FileStatus& status() const;
+  const proto::FileStatus& status() const { return status_; }
 
   static constexpr size_t kMaxPieces = 32;  // in flight, with those of concurrent ReadAt calls
 
  private:
-  std::shared_ptr<OpenFile> file_;
+  // Shared with the pieces in flight, which may outlive the reader.
+  struct Slots {
+    explicit Slots(Env& env) : freed(env) {}
+    Signal freed;
+    size_t in_flight = 0;
+  };
+
+  // Learns how much is readable by now, while the file is being written.
+  Task<Status> LookAgain();
+  static Task<Result<ChunkBytes>> InSlot(std::shared_ptr<Slots> slots, Task<Result<ChunkBytes>> read);
+  // Fewer bytes before a hole.
+  Task<Result<ChunkBytes>> ReadPiece(uint64_t offset, uint64_t size, uint64_t lane = 0) const;
+  PieceStream& Stream();
+
+  Env& env_;
+  const std::shared_ptr<ChunkReader> chunks_;
+  const proto::FileStatus status_;
+  bool growing_;
+  uint64_t length_;        // readable, as far as known; never falls
+  uint64_t open_end_ = 0;  // how far the newest open chunk was seen to be readable
+  const std::shared_ptr<Slots> slots_;
+  uint64_t run_begin_ = 0;             // reading has been sequential from there on
+  std::optional<PieceStream> stream_;  // of that run, once it has been read from
 };
 
 }  // namespace picket

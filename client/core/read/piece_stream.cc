@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstring>
+#include <iterator>
+#include <utility>
 
 #include "common/rpc/peer_policy.h"
 
@@ -43,17 +45,56 @@ uint64_t PieceStream::PieceEnd(uint64_t offset, uint64_t end, uint64_t chunk_siz
 
 uint64_t PieceStream::position() const { return ahead_.empty() ? NextToRequest() : ahead_.front()->range.begin; }
 
-void PieceStream::RequestPiece() {
+void PieceStream::OpenChunks() {
   while (chunks_.size() < width_ && rest_.begin < rest_.end) {
     chunks_.push_back({rest_.begin, std::min(rest_.end, NextMultipleOf(chunk_size_, rest_.begin))});
     rest_.begin = chunks_.back().end;
   }
-  const auto [begin, chunk_end] = chunks_.front();
-  const uint64_t end = PieceEnd(begin, chunk_end, chunk_size_);
+}
+
+std::shared_ptr<PieceStream::Piece> PieceStream::Request(Range* from) {
+  const Range range{from->begin, PieceEnd(from->begin, from->end, chunk_size_)};
+  from->begin = range.end;
+  auto piece = std::make_shared<Piece>(env_, range, budget_.used);
+  env_.Spawn(ReceivePiece(&env_, piece, fetch_(range.begin, range.end - range.begin)));
+  return piece;
+}
+
+void PieceStream::RequestPiece() {
+  OpenChunks();
+  Range chunk = chunks_.front();
   chunks_.erase(chunks_.begin());
-  if (end < chunk_end) chunks_.push_back({end, chunk_end});
-  ahead_.push_back(std::make_shared<Piece>(env_, Range{begin, end}, budget_.used));
-  env_.Spawn(ReceivePiece(&env_, ahead_.back(), fetch_(begin, end - begin)));
+  ahead_.push_back(Request(&chunk));
+  if (chunk.begin < chunk.end) chunks_.push_back(chunk);
+  if (chunks_.empty()) std::ranges::move(std::exchange(later_, {}), std::back_inserter(ahead_));
+}
+
+void PieceStream::PopPiece() {
+  const Nanos latency = ahead_.front()->latency;
+  ahead_.pop_front();
+  if (++taken_ <= kTrialPieces) trial_latency_ += latency / kTrialPieces;
+  slow_path_ = latency >= peer_policy::kWorthChanging;
+  if (latency < kLongLatency / 2) window_ *= 2;
+  if (latency > kLongLatency) --window_;
+  window_ = std::clamp<size_t>(window_, 2, kMaxWindow);
+}
+
+bool PieceStream::WantsMoreServers() const {
+  return taken_ >= kTrialPieces && trial_latency_ > peer_policy::kLatencyNoise && trial_latency_ < kLongLatency / 2;
+}
+
+void PieceStream::FetchNextChunk() {
+  constexpr int kRequests = 3;  // one for each replica, as a rule
+  if (width_ > 1 || window_ < kMaxWindow || !WantsMoreServers()) return;
+  OpenChunks();
+  // A reader that stops wastes at most half of what it has read.
+  const uint64_t limit = std::min(std::min(budget_.bytes, kMaxBytes) / kPieceSize, taken_ / 2);
+  while (rest_.begin < rest_.end && std::max(ahead_.size(), kMaxWindow) + later_.size() < limit) {
+    // The windows of the other streams come first.
+    if (budget_.used != nullptr && *budget_.used > budget_.bytes / 2) return;
+    if (std::ranges::count_if(later_, [](const auto& piece) { return !piece->bytes; }) >= kRequests) return;
+    later_.push_back(Request(&rest_));
+  }
 }
 
 void PieceStream::Fill() {
@@ -73,6 +114,8 @@ Task<Result<ChunkBytes>> PieceStream::Next() {
     OneShot<> turn(env_);
     turn.Set();
     co_await turn.Wait();
+  } else {
+    FetchNextChunk();
   }
   while (!piece->bytes) co_await piece->arrived.Wait();
   Result<ChunkBytes> bytes = std::move(*piece->bytes);
@@ -80,22 +123,19 @@ Task<Result<ChunkBytes>> PieceStream::Next() {
     Rewind();
     co_return bytes;
   }
-  ahead_.pop_front();
-  slow_path_ = piece->latency >= peer_policy::kWorthChanging;
-  if (piece->latency < kLongLatency / 2) window_ *= 2;
-  if (piece->latency > kLongLatency) --window_;
-  window_ = std::clamp<size_t>(window_, 2, kMaxWindow);
+  PopPiece();
   co_return bytes;
 }
 
 void PieceStream::Seek(uint64_t offset) {
   ahead_.clear();
   chunks_.clear();
+  later_.clear();
   rest_.begin = offset;
 }
 
 void PieceStream::Rewind() {
-  uint64_t first = rest_.begin;
+  uint64_t first = later_.empty() ? rest_.begin : later_.front()->range.begin;
   for (const auto& piece : ahead_) first = std::min(first, piece->range.begin);
   for (const Range& chunk : chunks_) first = std::min(first, chunk.begin);
   Seek(first);
@@ -118,7 +158,7 @@ std::shared_ptr<PieceStream::Piece> PieceStream::Find(uint64_t offset) const {
 }
 
 void PieceStream::DropBefore(uint64_t offset) {
-  while (!ahead_.empty() && ahead_.front()->range.end <= offset) ahead_.pop_front();
+  while (!ahead_.empty() && ahead_.front()->range.end <= offset) PopPiece();
 }
 
 }  // namespace picket

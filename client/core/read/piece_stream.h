@@ -1,5 +1,6 @@
 // The read-ahead of every front end: a range of a file, fetched in pieces before the reader needs them. Holes read as
-// zeros. A fetch runs to its end even if its piece is dropped or the stream is destroyed. Runs on one executor.
+// zeros. A long read from slow servers uses several chunks at once, and so more servers. A fetch runs to its end even
+// if its piece is dropped or the stream is destroyed. Runs on one executor.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,8 @@ Buffer PadHole(Env& env, Buffer bytes, uint64_t size);
 class PieceStream {
  public:
   static constexpr uint64_t kPieceSize = 1 << 20;
-  static constexpr size_t kMaxWindow = 8;  // pieces
+  static constexpr size_t kMaxWindow = 8;          // pieces
+  static constexpr uint64_t kMaxBytes = 32 << 20;  // of the window and the later chunks together
 
   struct Range {
     uint64_t begin = 0;
@@ -50,6 +52,12 @@ class PieceStream {
 
   PieceStream(Env& env, Range range, uint64_t chunk_size, Budget budget, Fetch fetch)
       : env_(env), chunk_size_(chunk_size), budget_(budget), fetch_(std::move(fetch)), rest_(range) {}
+  PieceStream(Env& env, Range range, uint64_t chunk_size, Budget budget, std::shared_ptr<ChunkReader> chunks,
+              FileView file)
+      : PieceStream(env, range, chunk_size, budget,
+                    [chunks = std::move(chunks), file, chunk_size](uint64_t at, uint64_t size) {
+                      return ChunkReader::Read(chunks, file, at / chunk_size, at % chunk_size, size);
+                    }) {}
 
   // For a file that has grown.
   void set_end(uint64_t end) { rest_.end = end; }
@@ -68,6 +76,9 @@ class PieceStream {
   // with little memory: to return the same pieces in file order, the stream would have to hold whole chunks.
   void set_width(size_t chunks) { width_ = chunks; }
   size_t width() const { return width_; }
+  // Whether the first pieces took so long that their servers may be the bottleneck. Behind a very slow link they are
+  // not.
+  bool WantsMoreServers() const;
 
   // ---- for concurrent reads of parts of pieces, which arrive only roughly in order. REQUIRES: width() == 1.
   // Requests the pieces that begin before `offset`. False if the budget is used up first.
@@ -75,25 +86,34 @@ class PieceStream {
   // The requested piece that has this byte, or null.
   std::shared_ptr<Piece> Find(uint64_t offset) const;
   void DropBefore(uint64_t offset);
+  // For a reader that has to wait: fetches the start of the next chunk meanwhile, if that may help. Next calls it.
+  void FetchNextChunk();
 
  private:
   // The window shrinks, down to two pieces, while pieces take longer than this. More would only lengthen queues.
   static constexpr Nanos kLongLatency = 2s;
+  static constexpr int kTrialPieces = 4;
 
   uint64_t NextToRequest() const { return chunks_.empty() ? rest_.begin : chunks_.front().begin; }
+  void OpenChunks();
+  std::shared_ptr<Piece> Request(Range* from);
   void RequestPiece();
+  void PopPiece();
   void Rewind();
 
   Env& env_;
   const uint64_t chunk_size_;
   const Budget budget_;
   Fetch fetch_;
-  // What has not been returned is in exactly one of these three.
-  std::deque<std::shared_ptr<Piece>> ahead_;  // requested, in that order
-  std::vector<Range> chunks_;                 // the remainders of the chunks that take turns; none is empty
+  // What has not been returned is in exactly one of these four.
+  std::deque<std::shared_ptr<Piece>> ahead_;   // requested, in that order
+  std::vector<Range> chunks_;                  // the remainders of the chunks that take turns; none is empty
+  std::vector<std::shared_ptr<Piece>> later_;  // requested, and behind chunks_; empty if that is
   Range rest_;
   size_t width_ = 1;
   size_t window_ = 1;
+  uint64_t taken_ = 0;      // pieces
+  Nanos trial_latency_{};   // the mean of the first ones
   bool slow_path_ = false;  // the last piece took long compared with waking a server
 };
 

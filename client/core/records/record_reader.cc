@@ -9,15 +9,20 @@
 namespace picket {
 
 RecordReader::RecordReader(Env& env, std::shared_ptr<ChunkReader> chunks, const proto::FileStatus& status)
-    : env_(env), chunks_(std::move(chunks)), status_(status) {}
+    : env_(env),
+      chunks_(std::move(chunks)),
+      status_(status),
+      pieces_(env, {}, status.chunk_size(), {2 * PieceStream::kPieceSize}, [this](uint64_t at, uint64_t size) {
+        // All of it is known to be there, so a replica that has less lags. It is no hole.
+        return ChunkReader::Read(chunks_, FileView(status_), index_, at % status_.chunk_size(), size, size);
+      }) {}
 
 void RecordReader::Seek(uint64_t offset) {
   index_ = offset / status_.chunk_size();
   position_ = offset % status_.chunk_size();
   length_ = 0;
   sealed_ = false;
-  piece_ = Buffer();
-  ahead_.reset();
+  pieces_.Seek(offset);
 }
 
 Error RecordReader::Corrupt(std::string why) const {
@@ -79,11 +84,7 @@ Task<Result<std::optional<RecordReader::Record>>> RecordReader::Next() {
     if (step == Step::kNextChunk) {
       // Sealed: the chunk is read to its end. Open: as far as is known, once more is asked.
       if (sealed_) {
-        ++index_;
-        position_ = length_ = 0;
-        sealed_ = false;
-        piece_ = Buffer();
-        ahead_.reset();
+        Seek((index_ + 1) * status_.chunk_size());
       } else if (looked) {
         co_return std::nullopt;
       }
@@ -112,45 +113,23 @@ Task<Result<std::optional<RecordReader::Record>>> RecordReader::Next() {
   }
 }
 
-// ---- bytes -----------------------------------------------------------------------------------------
-
-Task<> RecordReader::Fetch(std::shared_ptr<ChunkReader> chunks, std::shared_ptr<Piece> piece, FileView view,
-                           uint64_t index) {
-  auto bytes = co_await ChunkReader::Read(chunks, view, index, piece->start, piece->end - piece->start);
-  if (bytes) {
-    piece->arrived.Set(std::move(bytes->data));
-  } else {
-    piece->arrived.Set(Fail(std::move(bytes).error()));
-  }
-}
-
-std::shared_ptr<RecordReader::Piece> RecordReader::Begin(uint64_t start) {
-  auto piece = std::make_shared<Piece>(env_, start, std::min(start + kPieceSize, length_));
-  env_.Spawn(Fetch(chunks_, piece, FileView(status_), index_));
-  return piece;
-}
-
-Task<Status> RecordReader::NeedPiece(uint64_t at, uint64_t end) {
-  if (at >= piece_start_ && end <= piece_start_ + piece_.size()) co_return Status();
-  const uint64_t start = at - at % kPieceSize;
-  std::shared_ptr<Piece> piece = std::move(ahead_);
-  ahead_.reset();
-  if (!piece || piece->start != start || piece->end < end) piece = Begin(start);
-  if (piece->end == start + kPieceSize && piece->end < length_) ahead_ = Begin(piece->end);
-  auto bytes = co_await piece->arrived.Wait();
-  if (!bytes) co_return Fail(std::move(bytes).error());
-  piece_ = std::move(*bytes);
-  piece_start_ = start;
-  co_return Status();
-}
-
 Task<Result<Buffer>> RecordReader::Bytes(uint64_t at, uint64_t size) {
+  const uint64_t chunk_begin = index_ * status_.chunk_size();
+  pieces_.set_end(chunk_begin + length_);
   Buffer whole;
   for (uint64_t done = 0; done < size;) {
-    const uint64_t from = at + done;
-    const uint64_t part = std::min(size - done, kPieceSize - from % kPieceSize);
-    PICKET_CO_TRY(co_await NeedPiece(from, from + part));
-    const Buffer bytes = piece_.Slice(from - piece_start_, part);
+    const uint64_t from = chunk_begin + at + done;
+    if (!pieces_.Find(from)) pieces_.Seek(from);
+    pieces_.DropBefore(from);
+    pieces_.FetchTo(chunk_begin + length_);
+    const auto piece = pieces_.Find(from);
+    while (!piece->bytes) co_await piece->arrived.Wait();
+    if (!*piece->bytes) {
+      pieces_.Seek(from);
+      co_return Fail(piece->bytes->error());
+    }
+    const uint64_t part = std::min(size - done, piece->range.end - from);
+    const Buffer bytes = (*piece->bytes)->data.Slice(from - piece->range.begin, part);
     if (part == size) co_return bytes;
     if (done == 0) whole = env_.Allocate(size);
     std::memcpy(whole.data() + done, bytes.data(), part);

@@ -10,9 +10,8 @@
 #include <memory>
 #include <optional>
 
-#include "client/core/read/chunk_reader.h"
+#include "client/core/read/piece_stream.h"
 #include "common/base/record_frame.h"
-#include "common/env/one_shot.h"
 
 namespace picket {
 
@@ -35,15 +34,7 @@ class RecordReader {
 
   const proto::FileStatus& status() const { return status_; }
 
-  static constexpr uint64_t kPieceSize = 1 << 20;
-
  private:
-  struct Piece {
-    Piece(Env& env, uint64_t s, uint64_t e) : arrived(env), start(s), end(e) {}
-    OneShot<Result<Buffer>> arrived;
-    uint64_t start;
-    uint64_t end;
-  };
   enum class Step { kFrame, kNextChunk, kEnd };
 
   // Learns how long the present chunk is by now. kEnd: there is none.
@@ -52,9 +43,6 @@ class RecordReader {
   Task<Result<Step>> FindFrame(RecordHeader* header);
   // Bytes of the present chunk; `at` never falls but by Seek.
   Task<Result<Buffer>> Bytes(uint64_t at, uint64_t size);
-  Task<Status> NeedPiece(uint64_t at, uint64_t end);
-  std::shared_ptr<Piece> Begin(uint64_t start);
-  static Task<> Fetch(std::shared_ptr<ChunkReader> chunks, std::shared_ptr<Piece> piece, FileView view, uint64_t index);
   Error Corrupt(std::string why) const;
 
   Env& env_;
@@ -64,9 +52,7 @@ class RecordReader {
   uint64_t position_ = 0;  // in it
   uint64_t length_ = 0;    // of it: readable, as far as known
   bool sealed_ = false;
-  Buffer piece_;  // bytes of it, at piece_start_
-  uint64_t piece_start_ = 0;
-  std::shared_ptr<Piece> ahead_;
+  PieceStream pieces_;  // of the present chunk
 };
 
 }  // namespace picket

@@ -86,6 +86,7 @@ Task<Result<std::vector<Buffer>>> Reads::Stored(HandleRef handle, uint64_t begin
   std::vector<Buffer> pieces;
   for (uint64_t at = begin; at < end; at += pieces.back().size()) {
     if (const auto piece = PieceAhead(*handle, at)) {
+      if (!piece->bytes) handle->ahead->FetchNextChunk();
       while (!piece->bytes) co_await piece->arrived.Wait();
       if (!*piece->bytes) {
         handle->ahead.reset();

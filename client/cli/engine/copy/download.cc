@@ -1,9 +1,8 @@
 #include "client/cli/engine/copy/download.h"
 
-#include <chrono>
 #include <vector>
 
-#include "client/blocking/handles/striped_read.h"
+#include "client/blocking/handles/reader.h"
 #include "client/cli/engine/copy/local_file.h"
 #include "client/cli/engine/copy/remote_source.h"
 #include "client/cli/shell/interrupt.h"
@@ -12,23 +11,13 @@ namespace picket::cli {
 namespace {
 
 using client::Error;
-using client::ErrorKind;
 using client::Reader;
 using client::Result;
 
 constexpr size_t kBlockBytes = 4 << 20;
 
-Error MadeError(ErrorKind kind, std::string code, std::string message, std::string next_step) {
-  Error error;
-  error.kind = kind;
-  error.code = std::move(code);
-  error.message = std::move(message);
-  error.next_step = std::move(next_step);
-  return error;
-}
-
 Error InterruptedError() {
-  return MadeError(ErrorKind::kInternal, "INTERRUPTED", "stopped by a signal", "nothing was left behind");
+  return {.code = "INTERRUPTED", .message = "stopped by a signal", .next_step = "nothing was left behind"};
 }
 
 struct LocalOutput {
@@ -63,28 +52,14 @@ Result<uint64_t> CopyRanges(Reader& reader, LocalOutput output, Progress& progre
   return copied + holes;
 }
 
-// Reading in order uses only the servers of one chunk at a time. If the first pieces show that these may be the
-// bottleneck, the rest is read from several chunks at once. That gains nothing behind a very slow link.
+// A local file can be written in any order, so the pieces may come from several chunks in turn.
 Result<uint64_t> CopyPieces(Reader& reader, LocalOutput output, Progress& progress, uint32_t chunks) {
-  constexpr uint64_t kTrialBytes = 4 << 20;
-  constexpr std::chrono::milliseconds kFastTrial(25);
-  constexpr std::chrono::seconds kSlowTrial(2);
-  constexpr uint32_t kChunksAtOnce = 6;
-  const client::FileStatus& status = reader.status();
-  const bool divisible = !status.open && status.length >= 2 * status.chunk_size;
-  std::chrono::nanoseconds waited{};
-  uint64_t copied = 0;
-  while (true) {
+  for (uint64_t copied = 0;;) {
     if (Interrupted()) return std::unexpected(InterruptedError());
-    if (chunks == 1 && divisible && copied == kTrialBytes && waited > kFastTrial && waited < kSlowTrial) {
-      chunks = kChunksAtOnce;
-    }
-    const auto asked = std::chrono::steady_clock::now();
-    const auto piece = client::NextStriped(reader, chunks);
-    waited += std::chrono::steady_clock::now() - asked;
+    const auto piece = static_cast<client::BlockingReader&>(reader).NextStriped(chunks);
     if (!piece) return std::unexpected(piece.error());
     if (piece->bytes.empty()) return copied;
-    if (auto written = output.Write(piece->offset, piece->bytes); !written) return std::unexpected(written.error());
+    if (auto written = output.Write(piece->offset, piece->bytes.view()); !written) return std::unexpected(written.error());
     copied += piece->bytes.size();
     progress.AddTransferred(piece->bytes.size());
   }
@@ -100,7 +75,7 @@ Result<uint64_t> ReadAll(client::Client& client, Reader& reader, LocalOutput out
   }
   // Read-ahead would come in bursts.
   if (progress.is_paced()) return CopyRanges(reader, output, progress, {{0, status.length}});
-  return CopyPieces(reader, output, progress, status.length > status.chunk_size ? std::max(streams, 1U) : 1);
+  return CopyPieces(reader, output, progress, streams);
 }
 
 }  // namespace

@@ -87,6 +87,24 @@ TEST_F(PieceStreamTest, ChunksTakeTurns) {
   EXPECT_THAT(Take(stream), testing::ElementsAre(1, 4, 2, 5, 3, 6, 8, 7, 9));
 }
 
+TEST_F(PieceStreamTest, LaterChunksAreFetchedEarlyAndReturnedInOrder) {
+  failing_ = {60 * kMiB};
+  PieceStream stream = StreamOver({0, 80 * kMiB}, {12 * kMiB});
+  EXPECT_TRUE(std::ranges::is_sorted(Take(stream, 60)));
+  EXPECT_GT(most_ahead_, PieceStream::kMaxWindow);
+  EXPECT_LE(most_ahead_, 12U);
+  EXPECT_FALSE(Run(stream.Next()));
+  EXPECT_EQ(stream.position(), 60 * kMiB);
+  EXPECT_EQ(Take(stream).size(), 20U);
+}
+
+TEST_F(PieceStreamTest, QuickServersGetOnlyTheWindow) {
+  latency_ = 1ms;
+  PieceStream stream = StreamOver({0, 80 * kMiB});
+  Take(stream);
+  EXPECT_EQ(most_ahead_, PieceStream::kMaxWindow);
+}
+
 TEST_F(PieceStreamTest, NoPieceIsSkippedAfterAnError) {
   failing_ = {4 * kMiB};
   PieceStream stream = StreamOver({0, 8 * kMiB});
