@@ -1,6 +1,7 @@
 """The checks of tests/upgrade, on two existing builds: upgrade.py OLD_BUILD NEW_BUILD."""
 
 import contextlib
+import json
 import pathlib
 import shutil
 import subprocess
@@ -92,6 +93,34 @@ def check_access(cluster: LocalCluster, old: Programs, new: Programs) -> None:
         raise RuntimeError(f"setfacl did not name the old master as the cause: {done!r}")
 
 
+def check_attributes(cluster: LocalCluster, old: Programs, new: Programs) -> None:
+    """A new client sets the defaults of directories on an old master, and finds where each one is inherited from."""
+    def expect_below(*expected: tuple[object, str | None]) -> None:
+        for client in (new, old) if old.release().has("coding") else (new,):
+            entry, = json.loads(cluster.run("attr", "get", "--json", "/attr/a/b", client=client))["entries"]
+            names = ("replication", "chunk_size", "trash_retention_ms", "coding")
+            expect(tuple((entry[name]["value"], entry[name]["from"]) for name in names), expected,
+                   f"the attributes of /attr/a/b that {client.picket} shows")
+
+    unset, size = (None, None), (4 << 20, "/attr")
+    cluster.run("mkdir", "-p", "/attr/a/b")
+    cluster.run("attr", "set", "--replication=2", "--chunk-size=4M", "/attr", client=new)
+    cluster.run("attr", "set", "--replication=1", "--trash=0s", "/attr/a", client=new)
+    expect_below((1, "/attr/a"), size, (0, "/attr/a"), unset)
+
+    # The master takes the defaults and then refuses the policy, so the client must undo the defaults.
+    change = ("attr", "set", "--replication=inherit", "--trash=inherit", "--coding=rs-2-1")
+    refused = cluster.attempt(*change, "--coding-after=9999d", "/attr/a", client=new)
+    cause = b"at most 3650d" if old.release().has("coding") else b"upgrade"
+    expect((refused.returncode != 0, cause in refused.stderr), (True, True), repr(refused))
+    expect_below((1, "/attr/a"), size, (0, "/attr/a"), unset)
+
+    if old.release().has("coding"):
+        cluster.run(*change, "/attr/a", client=new)
+        expect_below((2, "/attr"), size, unset, ("rs-2-1", "/attr/a"))
+    cluster.run("rm", "-r", "-skipTrash", "/attr")
+
+
 def upgrade_chunkservers(cluster: LocalCluster, load: Load, new: Programs) -> None:
     for name in CHUNKSERVERS:
         say(f"upgrading {name} under load")
@@ -117,6 +146,7 @@ def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> No
     with LocalCluster(directory, old, *master_flags(old)) as cluster:
         cluster.create(old, CHUNKSERVERS)
         check_access(cluster, old, new)
+        check_attributes(cluster, old, new)
         with load_of(old, cluster, with_gateway=True) as load:
             upgrade_chunkservers(cluster, load, new)
             upgrade_master(cluster, load, MASTER, new)
