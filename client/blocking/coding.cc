@@ -28,18 +28,13 @@ picket::Result<std::optional<proto::CodingPolicy>> WirePolicy(const std::optiona
   return wire;
 }
 
-proto::DefaultsChange WireDefaults(const DirectoryDefaults& defaults) {
-  proto::DefaultsChange wire;
+proto::SetAttributesRequest WireDefaults(const DirectoryDefaults& defaults) {
+  proto::SetAttributesRequest wire;
   if (defaults.replication) wire.set_replication(*defaults.replication);
   if (defaults.chunk_size) wire.set_chunk_size(*defaults.chunk_size);
   if (defaults.trash_retention_ms) wire.set_trash_retention_ms(*defaults.trash_retention_ms);
   wire.set_inherit_trash_retention(defaults.inherit_trash_retention);
   return wire;
-}
-
-std::optional<DirectoryPolicy::Inherited> PublicInherited(bool is_set, const proto::InheritedDefaults::Value& wire) {
-  if (!is_set) return std::nullopt;
-  return DirectoryPolicy::Inherited{wire.value(), wire.source()};
 }
 
 Result<CodingInfo> PublicCodingInfo(const picket::Result<proto::CodingResponse>& response) {
@@ -122,15 +117,13 @@ Result<CodingInfo> NameCalls::GetCoding(std::string_view path) {
 }
 
 Result<CodingInfo> NameCalls::SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy) {
-  const auto wire = WirePolicy(policy);
-  if (!wire) return PublicFailure(wire.error());
-  return PublicCodingInfo(Run<proto::CodingResponse>(
-      path, [&](FileSystem& files) { return SetCodingPolicy(&files, std::string(path), *wire); }));
+  return SetPolicy(path, {}, policy);
 }
 
 Result<FileStatus> NameCalls::SetDefaults(std::string_view path, const DirectoryDefaults& defaults) {
-  return StatusFrom(
-      path, [&](FileSystem& files) { return SetDirectoryDefaults(&files, std::string(path), WireDefaults(defaults)); });
+  proto::SetAttributesRequest request = WireDefaults(defaults);
+  request.set_path(std::string(path));
+  return StatusFrom(path, [&](FileSystem& files) { return files.SetAttributes(request); });
 }
 
 Result<DirectoryPolicy> NameCalls::GetPolicy(std::string_view path) {
@@ -138,12 +131,9 @@ Result<DirectoryPolicy> NameCalls::GetPolicy(std::string_view path) {
       path, [&](FileSystem& files) { return GetDirectoryPolicy(&files, std::string(path)); });
   auto coding = PublicCodingInfo(response);
   if (!coding) return std::unexpected(coding.error());
-  const proto::InheritedDefaults& wire = response->defaults();
-  return DirectoryPolicy{
-      .replication = PublicInherited(wire.has_replication(), wire.replication()),
-      .chunk_size = PublicInherited(wire.has_chunk_size(), wire.chunk_size()),
-      .trash_retention_ms = PublicInherited(wire.has_trash_retention_ms(), wire.trash_retention_ms()),
-      .coding = std::move(*coding)};
+  DirectoryPolicy policy{.defaults = {}, .coding = std::move(*coding)};
+  for (const auto& wire : response->defaults()) policy.defaults[wire.name()] = {wire.value(), wire.source()};
+  return policy;
 }
 
 Result<CodingInfo> NameCalls::SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
@@ -151,7 +141,7 @@ Result<CodingInfo> NameCalls::SetPolicy(std::string_view path, const DirectoryDe
   const auto wire = WirePolicy(coding);
   if (!wire) return PublicFailure(wire.error());
   return PublicCodingInfo(Run<proto::CodingResponse>(path, [&](FileSystem& files) {
-    return SetDirectoryPolicy(&files, std::string(path), WireDefaults(defaults), *wire);
+    return SetCodingPolicy(&files, std::string(path), *wire, WireDefaults(defaults));
   }));
 }
 

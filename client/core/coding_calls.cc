@@ -14,19 +14,21 @@ Task<Result<proto::CodingResponse>> CallCoding(FileSystem* files, proto::CodingR
                      .WithNextStep("upgrade the chunkservers and the master"));
 }
 
-// For masters up to release 0.3.0.
-Task<Status> StatAncestors(FileSystem* files, std::string path, proto::InheritedDefaults* defaults) {
+// For masters up to release 0.3.0, which have no other defaults than these.
+Task<Status> StatAncestors(FileSystem* files, std::string path, proto::CodingResponse* response) {
   while (true) {
     const auto status = co_await files->Stat(path);
     if (!status) co_return Fail(status.error());
-    const auto take = [&path](uint64_t value, proto::InheritedDefaults::Value* to) {
-      if (!to->source().empty()) return;
-      to->set_value(value);
-      to->set_source(path);
+    const auto take = [&](const std::string& name, uint64_t value) {
+      if (std::ranges::count(response->defaults(), name, &proto::InheritedDefault::name) > 0) return;
+      proto::InheritedDefault* const listed = response->add_defaults();
+      listed->set_name(name);
+      listed->set_value(value);
+      listed->set_source(path);
     };
-    if (status->replication() != 0) take(status->replication(), defaults->mutable_replication());
-    if (status->chunk_size() != 0) take(status->chunk_size(), defaults->mutable_chunk_size());
-    if (status->has_trash_retention_ms()) take(status->trash_retention_ms(), defaults->mutable_trash_retention_ms());
+    if (status->replication() != 0) take("replication", status->replication());
+    if (status->chunk_size() != 0) take("chunk_size", status->chunk_size());
+    if (status->has_trash_retention_ms()) take("trash_retention_ms", status->trash_retention_ms());
     const size_t slash = path.rfind('/');
     if (path == "/" || slash == std::string::npos) co_return Status();
     path.resize(std::max<size_t>(slash, 1));
@@ -34,8 +36,9 @@ Task<Status> StatAncestors(FileSystem* files, std::string path, proto::Inherited
 }
 
 // The change that undoes `change` for a directory that was as `before`.
-proto::DefaultsChange UndoingDefaults(const proto::DefaultsChange& change, const proto::FileStatus& before) {
-  proto::DefaultsChange undo;
+proto::SetAttributesRequest UndoOf(const proto::SetAttributesRequest& change, const proto::FileStatus& before) {
+  proto::SetAttributesRequest undo;
+  undo.set_path(change.path());
   if (change.has_replication()) undo.set_replication(before.replication());
   if (change.has_chunk_size()) undo.set_chunk_size(before.chunk_size());
   if (!change.has_trash_retention_ms() && !change.inherit_trash_retention()) return undo;
@@ -44,16 +47,22 @@ proto::DefaultsChange UndoingDefaults(const proto::DefaultsChange& change, const
   return undo;
 }
 
-// For masters up to release 0.3.0. The policy comes last, because conversions begin at once and cannot be taken back.
-Task<Result<proto::CodingResponse>> SetPolicyInTwoChanges(FileSystem* files, std::string path,
-                                                          proto::DefaultsChange defaults,
-                                                          std::optional<proto::CodingPolicy> policy) {
-  const auto before = co_await files->Stat(path);
+Task<Result<proto::CodingResponse>> CallWithDefaults(FileSystem* files, proto::CodingRequest coding,
+                                                     proto::SetAttributesRequest defaults) {
+  proto::CodingRequest both = coding;
+  both.set_action(proto::CodingRequest::SET_WITH_DEFAULTS);
+  *both.mutable_defaults() = defaults;
+  auto response = co_await CallCoding(files, std::move(both));
+  if (response || response.error().code != Code::kUnsupported) co_return response;
+
+  // For masters up to release 0.3.0. The policy comes last, because conversions begin at once and cannot be taken back.
+  defaults.set_path(coding.path());
+  const auto before = co_await files->Stat(coding.path());
   if (!before) co_return Fail(before.error());
-  PICKET_CO_TRY(co_await SetDirectoryDefaults(files, path, defaults));
-  auto response = co_await SetCodingPolicy(files, path, std::move(policy));
+  PICKET_CO_TRY(co_await files->SetAttributes(defaults));
+  response = co_await CallCoding(files, std::move(coding));
   if (response) co_return response;
-  const auto undone = co_await SetDirectoryDefaults(files, path, UndoingDefaults(defaults, *before));
+  const auto undone = co_await files->SetAttributes(UndoOf(defaults, *before));
   if (!undone) response.error().message += "; the other attributes remain set: " + undone.error().message;
   co_return response;
 }
@@ -67,12 +76,14 @@ Task<Result<proto::CodingResponse>> GetCodingPolicy(FileSystem* files, std::stri
 }
 
 Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::string path,
-                                                    std::optional<proto::CodingPolicy> policy) {
+                                                    std::optional<proto::CodingPolicy> policy,
+                                                    proto::SetAttributesRequest defaults) {
   proto::CodingRequest request;
   request.set_path(std::move(path));
   request.set_action(policy ? proto::CodingRequest::SET : proto::CodingRequest::UNSET);
   if (policy) *request.mutable_policy() = std::move(*policy);
-  return CallCoding(files, std::move(request));
+  if (defaults.ByteSizeLong() == 0) return CallCoding(files, std::move(request));
+  return CallWithDefaults(files, std::move(request), std::move(defaults));
 }
 
 Task<Result<proto::CodingResponse>> RemoveCodingPolicy(FileSystem* files, std::string path) {
@@ -84,35 +95,10 @@ Task<Result<proto::CodingResponse>> RemoveCodingPolicy(FileSystem* files, std::s
 }
 
 Task<Result<proto::CodingResponse>> GetDirectoryPolicy(FileSystem* files, std::string path) {
-  proto::CodingRequest request;
-  request.set_path(path);
-  request.set_with_defaults(true);
-  auto response = co_await CallCoding(files, std::move(request));
+  auto response = co_await GetCodingPolicy(files, path);
   if (!response && response.error().code == Code::kUnsupported) response = proto::CodingResponse();
-  if (!response || response->has_defaults()) co_return response;
-  PICKET_CO_TRY(co_await StatAncestors(files, std::move(path), response->mutable_defaults()));
+  if (response && !response->lists_defaults()) PICKET_CO_TRY(co_await StatAncestors(files, path, &*response));
   co_return response;
-}
-
-Task<Result<proto::FileStatus>> SetDirectoryDefaults(FileSystem* files, std::string path,
-                                                     const proto::DefaultsChange& defaults) {
-  proto::SetAttributesRequest request;
-  PICKET_CHECK(request.ParseFromString(defaults.SerializeAsString()));  // the fields have the same numbers
-  request.set_path(std::move(path));
-  return files->SetAttributes(std::move(request));
-}
-
-Task<Result<proto::CodingResponse>> SetDirectoryPolicy(FileSystem* files, std::string path,
-                                                       proto::DefaultsChange defaults,
-                                                       std::optional<proto::CodingPolicy> policy) {
-  proto::CodingRequest request;
-  request.set_path(path);
-  request.set_action(proto::CodingRequest::SET_WITH_DEFAULTS);
-  *request.mutable_defaults() = defaults;
-  if (policy) *request.mutable_policy() = *policy;
-  auto response = co_await CallCoding(files, std::move(request));
-  if (response || response.error().code != Code::kUnsupported) co_return response;
-  co_return co_await SetPolicyInTwoChanges(files, std::move(path), std::move(defaults), std::move(policy));
 }
 
 Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy) {

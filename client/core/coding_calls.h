@@ -12,21 +12,15 @@ namespace picket {
 
 // The policy that applies to a file or a directory.
 Task<Result<proto::CodingResponse>> GetCodingPolicy(FileSystem* files, std::string path);
-// Without a policy, the directory inherits again. The response has the policy that applies afterwards.
+// The same, but `defaults` is filled in with every master: an older one is asked for each ancestor.
+Task<Result<proto::CodingResponse>> GetDirectoryPolicy(FileSystem* files, std::string path);
+// Without a policy, the directory inherits again. The response has the policy that applies afterwards. `defaults` are
+// set atomically with it; a master of release 0.3.0 gets them first, and they are undone if it refuses the policy.
 Task<Result<proto::CodingResponse>> SetCodingPolicy(FileSystem* files, std::string path,
-                                                    std::optional<proto::CodingPolicy> policy);
+                                                    std::optional<proto::CodingPolicy> policy,
+                                                    proto::SetAttributesRequest defaults = {});
 // The same without a policy, but kConflict if the directory has none of its own.
 Task<Result<proto::CodingResponse>> RemoveCodingPolicy(FileSystem* files, std::string path);
-// GetCodingPolicy with the defaults that apply. It works with every master; an older one is asked for each ancestor.
-Task<Result<proto::CodingResponse>> GetDirectoryPolicy(FileSystem* files, std::string path);
-// Works with every master.
-Task<Result<proto::FileStatus>> SetDirectoryDefaults(FileSystem* files, std::string path,
-                                                     const proto::DefaultsChange& defaults);
-// SetDirectoryDefaults and SetCodingPolicy as one atomic change. With a master of release 0.3.0 they are two changes,
-// and the first is undone if the second fails.
-Task<Result<proto::CodingResponse>> SetDirectoryPolicy(FileSystem* files, std::string path,
-                                                       proto::DefaultsChange defaults,
-                                                       std::optional<proto::CodingPolicy> policy);
 // What the cluster lacks for a policy, with the next step; empty if nothing. Changes nothing.
 Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolicy policy);
 // As FileSystem::Summary, with `coded` and `code`. An older master leaves these out.

@@ -57,22 +57,23 @@ Result<std::string> PathIfAbove(const Namespace& names, InodeId directory, const
   return above && path.IsWithin(*above) ? above->Absolute() : "";
 }
 
-Status DescribeDefaults(const Namespace& names, const Path& path, const DirectoryPolicy& policy,
-                        proto::InheritedDefaults* out) {
-  const auto describe = [&](const auto& applied, proto::InheritedDefaults::Value* value) -> Status {
+Status ListDefaults(const Namespace& names, const Path& path, const Entry& entry, proto::CodingResponse* response) {
+  const auto policy = PolicyAt(names, entry);
+  if (!policy) return Fail(policy.error());
+  for (const AppliedDefault& applied : policy->defaults()) {
+    if (!applied.source) continue;
     const Path source = path.Prefix(path.names().size() - std::min(applied.distance, path.names().size()));
     // Above the top of a snapshot, the names of the path no longer match the levels of the tree.
     const bool above_top = applied.distance > 0 && path.IsInSnapshot() && !source.Parent().IsInSnapshot();
     const Result<std::string> text = above_top ? PathIfAbove(names, applied.source, path) : source.Absolute();
     if (!text) return Fail(text.error());
-    value->set_value(applied.value);
-    value->set_source(*text);
-    return {};
-  };
-  if (policy.replication.source) PICKET_TRY(describe(policy.replication, out->mutable_replication()));
-  if (policy.chunk_size.source) PICKET_TRY(describe(policy.chunk_size, out->mutable_chunk_size()));
-  if (!policy.trash_retention_ms.source) return {};
-  return describe(policy.trash_retention_ms, out->mutable_trash_retention_ms());
+    proto::InheritedDefault* const listed = response->add_defaults();
+    listed->set_name(std::string(applied.name));
+    listed->set_value(applied.value);
+    listed->set_source(*text);
+  }
+  response->set_lists_defaults(true);
+  return {};
 }
 
 }  // namespace
@@ -98,13 +99,11 @@ std::string CodingService::WarningFor(const proto::CodingPolicy& policy) const {
   return DescribeLack(FragmentRules::From(policy), servers_.Candidates(), servers_.Layout());
 }
 
-Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry, bool with_defaults) const {
-  const auto found = PolicyAt(names_, entry);
-  if (!found) return Fail(found.error());
+Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry) const {
+  const auto applied = CodingPolicyOf(names_, entry);
+  if (!applied) return Fail(applied.error());
   proto::CodingResponse response;
-  if (with_defaults) PICKET_TRY(DescribeDefaults(names_, path, *found, response.mutable_defaults()));
-  const std::optional<AppliedPolicy>& applied = found->coding;
-  if (!applied) return response;
+  if (!applied->exists()) return response;
   *response.mutable_policy() = applied->policy;
   response.set_inherited(applied->directory != entry.id);
   response.set_warning(WarningFor(applied->policy));
@@ -118,7 +117,8 @@ Result<proto::CodingResponse> CodingService::Get(const proto::CodingRequest& req
   const auto at = CheckAccess(names_, request);
   const auto entry = TargetOf(at);
   if (!entry) return Fail(entry.error());
-  auto response = Describe(at->path, *entry, request.with_defaults());
+  auto response = Describe(at->path, *entry);
+  if (response) PICKET_TRY(ListDefaults(names_, at->path, *entry, &*response));
   if (!response || !request.has_policy()) return response;
   const auto policy = ValidPolicy(request.policy());
   if (!policy) return Fail(policy.error());
@@ -153,7 +153,7 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
     PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at->path, *policy));
     *directory->inode.mutable_coding() = std::move(*policy);
   }
-  auto response = Describe(at->path, *directory, request.with_defaults());
+  auto response = Describe(at->path, *directory);
   if (!response) return response;
 
   // Nothing can fail from here on.

@@ -28,7 +28,7 @@ class CodingService {
   Task<Result<proto::CodingResponse>> Serve(proto::CodingRequest request);
   Result<proto::CodingResponse> Get(const proto::CodingRequest& request) const;
   Result<proto::CodingResponse> Change(const proto::CodingRequest& request, Batch* batch);
-  Result<proto::CodingResponse> Describe(const Path& path, const Entry& entry, bool with_defaults) const;
+  Result<proto::CodingResponse> Describe(const Path& path, const Entry& entry) const;
   std::string WarningFor(const proto::CodingPolicy& policy) const;
 
   MetaStore& store_;

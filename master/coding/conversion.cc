@@ -26,7 +26,7 @@ bool HasCodedContent(const record::Chunk& now, const record::Chunk& coded) {
 }
 
 bool AsksFor(const AppliedPolicy& applied, const proto::Coding& coding) {
-  return !applied.in_trash && applied.code() == ErasureCode::From(coding.code()) &&
+  return applied.in_force() && applied.code() == ErasureCode::From(coding.code()) &&
          applied.policy.share_hosts() == coding.share_hosts() && applied.policy.ignore_racks() == coding.ignore_racks();
 }
 
@@ -38,10 +38,9 @@ Result<std::vector<Conversion::Subject>> Conversion::SubjectsOf(InodeId file, ui
   const auto entry = names_.Get(file);
   if (!entry && entry.error().code == Code::kNotFound) return subjects;
   if (!entry) return Fail(entry.error());
-  const auto found = PolicyAt(names_, *entry);
-  if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = found->coding;
-  if (!applied) return subjects;
+  const auto applied = CodingPolicyOf(names_, *entry);
+  if (!applied) return Fail(applied.error());
+  if (!applied->exists()) return subjects;
   auto chunks = chunks_.OfFile(file, first_index, limit);
   if (!chunks) return Fail(chunks.error());
   const bool has_writer = sessions_.IsOpen(file) || copier_.IsAwaited(*entry);
@@ -80,10 +79,9 @@ Result<record::Chunk> Conversion::CheckCurrent(const ChunkRow& planned) const {
   const auto references = chunks_.References(planned.id);
   if (!references) return Fail(references.error());
   if (*references > 1 && !PICKET_MUTANT(coding_one_file)) return outdated("its file was copied");
-  const auto found = PolicyAt(names_, *file);
-  if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = found->coding;
-  if (!applied || !AsksFor(*applied, planned.record.coding())) return outdated("the policy no longer applies");
+  const auto applied = CodingPolicyOf(names_, *file);
+  if (!applied) return Fail(applied.error());
+  if (!AsksFor(*applied, planned.record.coding())) return outdated("the policy no longer applies");
   return std::move(now->record);
 }
 

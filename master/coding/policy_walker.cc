@@ -92,10 +92,9 @@ Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
   const auto entry = names_.Get(file);
   if (!entry && entry.error().code == Code::kNotFound) return false;
   if (!entry) return Fail(entry.error());
-  const auto found = PolicyAt(names_, *entry);
-  if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = found->coding;
-  if (!applied || applied->in_trash || !entry->is_file()) return false;
+  const auto applied = CodingPolicyOf(names_, *entry);
+  if (!applied) return Fail(applied.error());
+  if (!applied->in_force() || !entry->is_file()) return false;
   const int64_t wait_ns = applied->replicates() ? 0 : applied->after().count();
   const int64_t mtime_ns = entry->inode.mtime_ns();
   if (wait_ns == 0 || mtime_ns <= env_.WallNanos() - wait_ns)
@@ -133,10 +132,9 @@ Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* ta
   if (!path) return std::nullopt;
   auto entry = names_.Get(directory);
   if (!entry) return Fail(entry.error());
-  const auto found = PolicyAt(names_, *entry);
-  if (!found) return Fail(found.error());
-  const std::optional<AppliedPolicy>& applied = found->coding;
-  if (!applied || applied->in_trash) return std::nullopt;
+  const auto applied = CodingPolicyOf(names_, *entry);
+  if (!applied) return Fail(applied.error());
+  if (!applied->in_force()) return std::nullopt;
   if (const std::string& lack = tally->lacks.For(applied->policy, servers_); !lack.empty()) {
     tally->lack = lack;
     return std::nullopt;

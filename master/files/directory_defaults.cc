@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "master/files/file_limits.h"
-#include "proto/coding.pb.h"
 
 namespace picket {
 namespace {
@@ -13,16 +12,18 @@ namespace {
 // Takes from `entry` what no nearer one has set.
 void InheritFrom(const Entry& entry, size_t distance, DirectoryPolicy* policy) {
   const record::Inode& inode = entry.inode;
-  const auto take = [&](bool is_set, auto value, auto* applied) {
-    if (is_set && !applied->source) *applied = {value, entry.id, distance};
+  const auto take = [&](std::string_view name, bool is_set, uint64_t value, AppliedDefault* applied) {
+    if (is_set && !applied->source) *applied = {name, value, entry.id, distance};
   };
-  take(inode.replication() != 0, inode.replication(), &policy->replication);
-  take(inode.chunk_size() != 0, inode.chunk_size(), &policy->chunk_size);
-  take(inode.has_trash_retention_ms(), inode.trash_retention_ms(), &policy->trash_retention_ms);
-  if (inode.has_coding() && !policy->coding) policy->coding = {.policy = inode.coding(), .directory = entry.id};
+  take("replication", inode.replication() != 0, inode.replication(), &policy->replication);
+  take("chunk_size", inode.chunk_size() != 0, inode.chunk_size(), &policy->chunk_size);
+  take("trash_retention_ms", inode.has_trash_retention_ms(), inode.trash_retention_ms(), &policy->trash_retention_ms);
+  if (inode.has_coding() && !policy->coding.exists()) policy->coding = {inode.coding(), entry.id};
 }
 
-Result<DirectoryPolicy> PolicyAlongName(const Namespace& names, Entry entry) {
+}  // namespace
+
+Result<DirectoryPolicy> PolicyAt(const Namespace& names, Entry entry) {
   DirectoryPolicy policy;
   bool trashed = false;
   for (size_t distance = 0;; ++distance) {
@@ -36,25 +37,18 @@ Result<DirectoryPolicy> PolicyAlongName(const Namespace& names, Entry entry) {
     if (!above) break;
     entry = std::move(*above);
   }
-  if (policy.coding) policy.coding->in_trash = trashed || entry.id != kRootInode;
+  policy.coding.in_trash = trashed || entry.id != kRootInode;
   return policy;
 }
 
-}  // namespace
-
-Result<DirectoryPolicy> PolicyAt(const Namespace& names, Entry entry) {
-  if (entry.name_index == 0) return PolicyAlongName(names, std::move(entry));
-  auto policy = PolicyAlongName(names, entry);
-  if (!policy) return policy;
-  Namespace::SelectName(&entry, 0);
-  auto of_first_name = PolicyAlongName(names, std::move(entry));
-  if (!of_first_name) return of_first_name;
-  policy->coding = std::move(of_first_name->coding);
-  return policy;
+Result<AppliedPolicy> CodingPolicyOf(const Namespace& names, Entry entry) {
+  if (entry.name_index != 0) Namespace::SelectName(&entry, 0);
+  auto policy = PolicyAt(names, std::move(entry));
+  if (!policy) return Fail(policy.error());
+  return std::move(policy->coding);
 }
 
-template <class Change>
-Status ChangeDefaults(const Change& change, const Path& path, Entry* entry) {
+Status ChangeDefaults(const proto::SetAttributesRequest& change, const Path& path, Entry* entry) {
   record::Inode& inode = entry->inode;
   const bool retention = change.has_trash_retention_ms() || change.inherit_trash_retention();
   if (entry->is_file()) {
@@ -75,7 +69,5 @@ Status ChangeDefaults(const Change& change, const Path& path, Entry* entry) {
   if (change.has_trash_retention_ms()) inode.set_trash_retention_ms(change.trash_retention_ms());
   return {};
 }
-template Status ChangeDefaults(const proto::DefaultsChange&, const Path&, Entry*);
-template Status ChangeDefaults(const proto::SetAttributesRequest&, const Path&, Entry*);
 
 }  // namespace picket

@@ -2,14 +2,15 @@
 // files, how long the trash keeps what is deleted, and the erasure coding policy. Pure, but that it reads the tree.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstdint>
-#include <optional>
+#include <string_view>
 
 #include "common/base/erasure/code.h"
 #include "common/base/error.h"
 #include "master/namespace/namespace.h"
-#include "proto/common.pb.h"
+#include "proto/client_master.pb.h"
 
 namespace picket {
 
@@ -17,9 +18,11 @@ inline constexpr uint64_t kDefaultCodingAfterMs = uint64_t{3600} * 1000;
 
 struct AppliedPolicy {
   proto::CodingPolicy policy;
-  InodeId directory;      // that has it
+  InodeId directory;      // that has it; 0: none has
   bool in_trash = false;  // the entry is deleted, so the policy is not acted on
 
+  bool exists() const { return static_cast<bool>(directory); }
+  bool in_force() const { return exists() && !in_trash; }
   ErasureCode code() const { return ErasureCode::From(policy.code()); }
   // How long a file must be unmodified.
   std::chrono::nanoseconds after() const {
@@ -29,29 +32,30 @@ struct AppliedPolicy {
   bool replicates() const { return policy.code().data() == 0; }
 };
 
-template <class T>
 struct AppliedDefault {
-  T value = 0;
+  std::string_view name;  // see proto::InheritedDefault
+  uint64_t value = 0;
   InodeId source;       // 0: nothing sets it
   size_t distance = 0;  // of the source, in levels above the entry
 
-  T value_or(T otherwise) const { return source ? value : otherwise; }
+  auto value_or(auto otherwise) const { return source ? static_cast<decltype(otherwise)>(value) : otherwise; }
 };
 
 struct DirectoryPolicy {
-  AppliedDefault<uint32_t> replication;
-  AppliedDefault<uint64_t> chunk_size;
-  AppliedDefault<uint64_t> trash_retention_ms;
-  std::optional<AppliedPolicy> coding;
+  AppliedDefault replication;
+  AppliedDefault chunk_size;
+  AppliedDefault trash_retention_ms;
+  AppliedPolicy coding;
+
+  auto defaults() const { return std::array{replication, chunk_size, trash_retention_ms}; }
 };
 
-// Each value from the nearest inode that has one, the entry itself included. For a file with several names, the first
-// name decides the coding policy, and the selected one the rest.
+// Each value from the nearest inode that has one, the entry itself included, along the entry's selected name.
 Result<DirectoryPolicy> PolicyAt(const Namespace& names, Entry entry);
+// A file with several names is coded as its first name says.
+Result<AppliedPolicy> CodingPolicyOf(const Namespace& names, Entry entry);
 
-// Applies a proto::DefaultsChange, or those fields of a proto::SetAttributesRequest, to the entry in memory.
-// It leaves the replication factor of a file to the caller. kInvalidArgument.
-template <class Change>
-Status ChangeDefaults(const Change& change, const Path& path, Entry* entry);
+// Changes the entry in memory. It leaves the replication factor of a file to the caller. kInvalidArgument.
+Status ChangeDefaults(const proto::SetAttributesRequest& change, const Path& path, Entry* entry);
 
 }  // namespace picket

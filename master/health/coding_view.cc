@@ -14,14 +14,14 @@ Status CodingView::LookUp(InodeId file) {
     any_policy_ = !first->empty();
   }
   if (!*any_policy_ || file_.id == file) return {};
-  policy_.reset();
+  policy_ = {};
   file_.id = file;
   auto entry = in_.names.Get(file);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
-  auto policy = PolicyAt(in_.names, *entry);
+  auto policy = CodingPolicyOf(in_.names, *entry);
   if (!policy) return Fail(policy.error());
   file_ = std::move(*entry);
-  policy_ = std::move(policy->coding);
+  policy_ = std::move(*policy);
   return {};
 }
 
@@ -29,16 +29,16 @@ Result<CodingPlan> CodingView::PlanFor(const ChunkRow& chunk) {
   const InodeId file(chunk.record.inode());
   if (file == kKeptInode) return CodingPlan();
   PICKET_TRY(LookUp(file));
-  if (!policy_) return CodingPlan();
+  if (!policy_.exists()) return CodingPlan();
   const auto references = in_.chunks.References(chunk.id);
   if (!references) return Fail(references.error());
-  CodingPlan plan = PlanCoding(*policy_, {.file = file_.inode,
-                                          .chunk = chunk.record,
-                                          .references = *references,
-                                          .has_session = in_.sessions.IsOpen(file),
-                                          .now_ns = in_.env.WallNanos()});
+  CodingPlan plan = PlanCoding(policy_, {.file = file_.inode,
+                                         .chunk = chunk.record,
+                                         .references = *references,
+                                         .has_session = in_.sessions.IsOpen(file),
+                                         .now_ns = in_.env.WallNanos()});
   if (plan.step == CodingPlan::Step::kKeep) return plan;
-  if (const std::string& lack = LackFor(policy_->policy); !lack.empty()) plan = {CodingPlan::Step::kWait, lack};
+  if (const std::string& lack = LackFor(policy_.policy); !lack.empty()) plan = {CodingPlan::Step::kWait, lack};
   return plan;
 }
 
@@ -57,15 +57,15 @@ Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bo
   if (in_snapshot) return {};
   auto plan = PlanFor(chunk);
   if (!plan) return Fail(plan.error());
-  if (plan->step == CodingPlan::Step::kKeep || !policy_) return {};
-  if (policy_->replicates()) {
+  if (plan->step == CodingPlan::Step::kKeep) return {};
+  if (policy_.replicates()) {
     progress->set_chunks_to_decode(progress->chunks_to_decode() + 1);
     progress->set_bytes_to_decode(progress->bytes_to_decode() + length);
   } else {
     progress->set_chunks_to_encode(progress->chunks_to_encode() + 1);
     progress->set_bytes_to_encode(progress->bytes_to_encode() + length);
   }
-  if (const std::string& lack = LackFor(policy_->policy); !lack.empty()) {
+  if (const std::string& lack = LackFor(policy_.policy); !lack.empty()) {
     ++blocked_;
     last_lack_ = lack;
   }

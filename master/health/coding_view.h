@@ -48,7 +48,7 @@ class CodingView {
   const Tables& in_;
   std::optional<bool> any_policy_;
   Entry file_;
-  std::optional<AppliedPolicy> policy_;  // of `file_`
+  AppliedPolicy policy_;  // of `file_`
   CodingLacks lacks_;
   uint64_t blocked_ = 0;
   std::string last_lack_;

@@ -13,10 +13,10 @@
 namespace picket {
 
 Status ExplainService::AddPolicy(const Entry& entry, const proto::Caller& caller, Page* page) const {
-  const auto applied = PolicyAt(names_, entry);
+  const auto applied = CodingPolicyOf(names_, entry);
   if (!applied) return Fail(applied.error());
-  if (!applied->coding) return {};
-  const AppliedPolicy& policy = *applied->coding;
+  if (!applied->exists()) return {};
+  const AppliedPolicy& policy = *applied;
   std::string text = "none";
   if (!policy.replicates()) {
     text = fmt::format("{} after {}", policy.code().Name(), FormatDuration(policy.after()));

@@ -31,9 +31,9 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
   proto::SummaryResponse sum;
   const bool with_coding = request.with_coding() && options_.chunks != nullptr;
   if (with_coding) {
-    const auto applied = PolicyAt(names_, *top);
+    const auto applied = CodingPolicyOf(names_, *top);
     if (!applied) co_return Fail(applied.error());
-    if (applied->coding) *sum.mutable_code() = applied->coding->policy.code();
+    if (applied->exists()) *sum.mutable_code() = applied->policy.code();
   }
   const Result<bool> any_coded = with_coding ? options_.chunks->HasEverCoded() : false;
   if (!any_coded) co_return Fail(any_coded.error());

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,15 +46,13 @@ struct DirectoryDefaults {
   bool inherit_trash_retention = false;        // leaves it to the directory above
 };
 
-// What applies to a path. An unset value is the cluster's; a file has a replication factor and chunk size of its own.
+// What applies to a path. An absent value is the cluster's; a file has a replication factor and chunk size of its own.
 struct DirectoryPolicy {
   struct Inherited {
     uint64_t value = 0;
     std::string source;  // the path that sets it; empty if that is no longer above the snapshot
   };
-  std::optional<Inherited> replication;
-  std::optional<Inherited> chunk_size;
-  std::optional<Inherited> trash_retention_ms;
+  std::map<std::string, Inherited> defaults;  // by the name of the member of DirectoryDefaults
   CodingInfo coding;
 };
 

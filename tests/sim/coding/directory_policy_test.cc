@@ -1,5 +1,7 @@
 // A directory's defaults and coding policy, read with one request and changed with one.
+#include <algorithm>
 #include <string>
+#include <utility>
 
 #include "client/core/coding_calls.h"
 #include "proto/links.pb.h"
@@ -10,40 +12,44 @@ namespace {
 
 class DirectoryPolicies : public ConversionScene {
  protected:
-  static proto::DefaultsChange Replicated(uint32_t replication) {
-    proto::DefaultsChange change;
+  static proto::SetAttributesRequest Replicated(uint32_t replication) {
+    proto::SetAttributesRequest change;
     change.set_replication(replication);
     return change;
   }
-  static proto::DefaultsChange Trashed(uint64_t retention_ms) {
-    proto::DefaultsChange change;
+  static proto::SetAttributesRequest Trashed(uint64_t retention_ms) {
+    proto::SetAttributesRequest change;
     change.set_trash_retention_ms(retention_ms);
     return change;
+  }
+  Result<proto::FileStatus> SetDefaults(const std::string& path, proto::SetAttributesRequest change) {
+    change.set_path(path);
+    return Do(fs_->SetAttributes(std::move(change)));
   }
   // "VALUE SOURCE" of the replication factor, chunk size and trash retention, and the source of the coding policy.
   std::string Applied(const std::string& path) {
     const auto response = Do(GetDirectoryPolicy(fs_.get(), path));
     if (!response) return response.error().ToString();
-    const proto::InheritedDefaults& defaults = response->defaults();
     std::string text;
-    for (const auto* one : {&defaults.replication(), &defaults.chunk_size(), &defaults.trash_retention_ms()}) {
-      text += one->source().empty() ? "-, " : std::to_string(one->value()) + " " + one->source() + ", ";
+    for (const std::string name : {"replication", "chunk_size", "trash_retention_ms"}) {
+      const auto one = std::ranges::find(response->defaults(), name, &proto::InheritedDefault::name);
+      text += one == response->defaults().end() ? "-, " : std::to_string(one->value()) + " " + one->source() + ", ";
     }
     return text + (response->has_policy() ? response->directory() : "-");
   }
   void MakeTree() {
     ASSERT_TRUE(Do(fs_->Mkdir("/cold/a/b", true, 0755)));
-    ASSERT_TRUE(Do(SetDirectoryDefaults(fs_.get(), "/", Trashed(0))));
-    ASSERT_TRUE(Do(SetDirectoryPolicy(fs_.get(), kDirectory, Replicated(4), PolicyOf(kRs21))));
-    ASSERT_TRUE(Do(SetDirectoryDefaults(fs_.get(), "/cold/a", Replicated(2))));
+    ASSERT_TRUE(SetDefaults("/", Trashed(0)));
+    ASSERT_TRUE(Do(SetCodingPolicy(fs_.get(), kDirectory, PolicyOf(kRs21), Replicated(4))));
+    ASSERT_TRUE(SetDefaults("/cold/a", Replicated(2)));
   }
   void ExpectRefusalsToChangeNothing() {
     proto::CodingPolicy too_late = PolicyOf(kRs32);
     too_late.set_after_ms(UINT64_MAX);
-    proto::DefaultsChange both = Trashed(5);
+    proto::SetAttributesRequest both = Trashed(5);
     both.set_replication(1);
-    EXPECT_EQ(CodeOf(Do(SetDirectoryPolicy(fs_.get(), "/cold/a", both, too_late))), Code::kInvalidArgument);
-    EXPECT_EQ(CodeOf(Do(SetDirectoryPolicy(fs_.get(), "/cold/a", Replicated(99), PolicyOf(kRs32)))),
+    EXPECT_EQ(CodeOf(Do(SetCodingPolicy(fs_.get(), "/cold/a", too_late, both))), Code::kInvalidArgument);
+    EXPECT_EQ(CodeOf(Do(SetCodingPolicy(fs_.get(), "/cold/a", PolicyOf(kRs32), Replicated(99)))),
               Code::kInvalidArgument);
     EXPECT_EQ(Applied("/cold/a/b"), "2 /cold/a, -, 0 /, /cold");
   }
@@ -62,7 +68,7 @@ TEST_F(DirectoryPolicies, OneRequestGivesEachValueWithItsSource) {
 TEST_F(DirectoryPolicies, ASnapshotKeepsItsValues) {
   MakeTree();
   ChangeSnapshot(proto::SnapshotRequest::CREATE);
-  ASSERT_TRUE(Do(SetDirectoryDefaults(fs_.get(), "/cold/a", Replicated(1))));
+  ASSERT_TRUE(SetDefaults("/cold/a", Replicated(1)));
   EXPECT_EQ(Applied("/cold/.snapshot/s/a/b"), "2 /cold/.snapshot/s/a, -, 0 /, /cold");
   EXPECT_EQ(Applied("/cold/.snapshot/s"), "4 /cold/.snapshot/s, -, 0 /, /cold");
 }
@@ -71,7 +77,7 @@ TEST_F(DirectoryPolicies, AHardLinkHasTheCodingOfItsFirstNameAndTheTrashOfItsOwn
   MakeTree();
   PutFile(10);
   ASSERT_TRUE(Do(fs_->Mkdir("/other", false, 0755)));
-  ASSERT_TRUE(Do(SetDirectoryPolicy(fs_.get(), "/other", Trashed(7), PolicyOf(kNoCode))));
+  ASSERT_TRUE(Do(SetCodingPolicy(fs_.get(), "/other", PolicyOf(kNoCode), Trashed(7))));
   proto::LinkRequest link;
   link.set_existing(kFile);
   link.set_path("/other/f");
@@ -84,20 +90,22 @@ TEST_F(DirectoryPolicies, BothChangeOrNeither) {
   Capture(proto::SET_ATTRIBUTES);
   ExpectRefusalsToChangeNothing();
   FileSystem stranger = fs_->As({.user = "otto", .group = "staff", .groups = {"staff"}});
-  EXPECT_EQ(CodeOf(Do(SetDirectoryPolicy(&stranger, kDirectory, Replicated(1), std::nullopt))),
-            Code::kPermissionDenied);
+  EXPECT_EQ(CodeOf(Do(SetCodingPolicy(&stranger, kDirectory, std::nullopt, Replicated(1)))), Code::kPermissionDenied);
 
   LoseAnswers(proto::CODING, "");
-  ASSERT_TRUE(Do(SetDirectoryPolicy(fs_.get(), kDirectory, Trashed(9), std::nullopt)));
+  ASSERT_TRUE(Do(SetCodingPolicy(fs_.get(), kDirectory, std::nullopt, Trashed(9))));
   Reboot(master(), Node::Death::kPower);
   EXPECT_EQ(Applied(kDirectory), "4 /cold, -, 9 /cold, -");
   EXPECT_TRUE(TakeCaptured(proto::SET_ATTRIBUTES).empty());
 }
 
 TEST_F(DirectoryPolicies, AnOldMasterIsAskedStepByStep) {
-  // Release 0.3.0 ignores the new field, and refuses the new action as unknown.
+  // Release 0.3.0 lists no defaults, and refuses the new action as unknown.
+  AlterAnswers<proto::CodingResponse>(proto::CODING, [](proto::CodingResponse& response, Message&) {
+    response.clear_defaults();
+    response.clear_lists_defaults();
+  });
   AlterRequests<proto::CodingRequest>(proto::CODING, [](proto::CodingRequest& request, Message&) {
-    request.clear_with_defaults();
     if (request.action() != proto::CodingRequest::SET_WITH_DEFAULTS) return;
     request.set_action(static_cast<proto::CodingRequest::Action>(proto::CodingRequest::Action_ARRAYSIZE));
   });
