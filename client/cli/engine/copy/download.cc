@@ -59,7 +59,8 @@ Result<uint64_t> CopyPieces(Reader& reader, LocalOutput output, Progress& progre
     const auto piece = static_cast<client::BlockingReader&>(reader).NextStriped(chunks);
     if (!piece) return std::unexpected(piece.error());
     if (piece->bytes.empty()) return copied;
-    if (auto written = output.Write(piece->offset, piece->bytes.view()); !written) return std::unexpected(written.error());
+    const auto written = output.Write(piece->offset, piece->bytes.view());
+    if (!written) return std::unexpected(written.error());
     copied += piece->bytes.size();
     progress.AddTransferred(piece->bytes.size());
   }
