@@ -19,19 +19,23 @@ void EscapeInvalidUtf8(Json* json) {
 }  // namespace
 
 std::string JsonText(Json json) {
+  constexpr std::string_view kShortEscapes = "bfnrt";
+  constexpr std::string_view kControls = "\b\f\n\r\t";
   EscapeInvalidUtf8(&json);
   // The characters that are escaped here can occur only inside strings.
-  std::string text = WithUnicodeEscapes(json.dump(-1, ' ', false, Json::error_handler_t::replace));
-  if (!text.contains('<') && !text.contains('>')) return text;
-  std::string escaped;
-  for (const char c : text) {
-    if (c == '<' || c == '>') {
-      escaped += c == '<' ? "\\u003c" : "\\u003e";
+  std::string text;
+  bool in_escape = false;
+  for (const char c : json.dump(-1, ' ', false, Json::error_handler_t::replace)) {
+    if (in_escape && kShortEscapes.contains(c)) {
+      text.back() = kControls[kShortEscapes.find(c)];  // gets its long escape below
+    } else if (c == '<' || c == '>') {
+      text += c == '<' ? "\\u003c" : "\\u003e";
     } else {
-      escaped += c;
+      text += c;
     }
+    in_escape = !in_escape && c == '\\';
   }
-  return escaped;
+  return WithUnicodeEscapes(text);
 }
 
 void RespondWithJson(Exchange& http, unsigned status, Json json) {
