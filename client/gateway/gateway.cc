@@ -10,7 +10,6 @@
 #include "client/gateway/hdfs/data_port.h"
 #include "client/gateway/hdfs/rpc_port.h"
 #include "client/gateway/http/http_port.h"
-#include "client/gateway/http/monitor.h"
 #include "client/gateway/webhdfs/front_end.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"

@@ -33,12 +33,6 @@ Error FailedCheck(Error error) {
 // Has a fixed size, so that a long path does not appear in a URL twice.
 std::string TicketObject(std::string_view path) { return HmacSha256("path", path); }
 
-Task<Result<CallContext>> OnlyCaller(Task<Result<VerifiedClient>> verifying) {
-  auto client = co_await std::move(verifying);
-  if (!client) co_return Fail(std::move(client).error());
-  co_return std::move(client->caller);
-}
-
 }  // namespace
 
 Error WrongPassword(TokenPurpose purpose) {
@@ -179,17 +173,6 @@ Result<std::string> Authenticator::UserOf(std::string_view principal) const {
   return rules ? rules->UserOf(principal) : NameRules().UserOf(principal);
 }
 
-Task<Result<CallContext>> Authenticator::VerifyToken(std::string identifier, std::string password,
-                                                     std::string address) {
-  return OnlyCaller(
-      Verify({TokenPurpose::kDelegation, std::move(identifier), std::move(password)}, std::move(address)));
-}
-
-Task<Result<CallContext>> Authenticator::VerifyUser(std::string user, std::string do_as,
-                                                    proto::Caller::Authentication method, std::string address) {
-  return OnlyCaller(Admit(std::move(user), std::move(do_as), method, std::move(address)));
-}
-
 Task<Result<std::string>> Authenticator::IssueTicket(CallContext caller, std::string path, AccessMode mode) {
   const auto client = co_await AskMaster({.caller = std::move(caller)});
   if (!client) co_return Fail(client.error());
@@ -200,13 +183,12 @@ Task<Result<std::string>> Authenticator::IssueTicket(CallContext caller, std::st
   co_return EncodeTokenUrl({ticket.identifier, ticket.password});
 }
 
-Task<Result<CallContext>> Authenticator::VerifyTicket(std::string ticket, std::string path, AccessMode mode,
-                                                      std::string address) {
+Task<Result<VerifiedClient>> Authenticator::VerifyTicket(std::string ticket, std::string path, AccessMode mode,
+                                                         std::string address) {
   const HadoopToken token = ParseTokenUrl(ticket).value_or(HadoopToken{});
   auto client = co_await Verify({TokenPurpose::kRedirect, token.identifier, token.password}, std::move(address));
-  if (!client) co_return Fail(std::move(client).error());
-  PICKET_CO_TRY(client->CheckOpens(TicketObject(path), mode));
-  co_return std::move(client->caller);
+  if (client) PICKET_CO_TRY(client->CheckOpens(TicketObject(path), mode));
+  co_return client;
 }
 
 void Authenticator::ReportFailure(std::string_view protocol, const std::string& address,

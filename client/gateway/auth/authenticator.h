@@ -64,14 +64,9 @@ class Authenticator {
   // The user of a Kerberos principal, by the gateway's auth_to_local.
   Result<std::string> UserOf(std::string_view principal) const;
 
-  // Verify and Admit, for callers that issue nothing.
-  Task<Result<CallContext>> VerifyToken(std::string identifier, std::string password, std::string address);
-  Task<Result<CallContext>> VerifyUser(std::string user, std::string do_as, proto::Caller::Authentication method,
-                                       std::string address);
-
   // A ticket for a WebHDFS redirect needs no escapes in a URL.
   Task<Result<std::string>> IssueTicket(CallContext caller, std::string path, AccessMode mode);
-  Task<Result<CallContext>> VerifyTicket(std::string ticket, std::string path, AccessMode mode, std::string address);
+  Task<Result<VerifiedClient>> VerifyTicket(std::string ticket, std::string path, AccessMode mode, std::string address);
 
   // Logs, audits and counts a refusal. An error that the client should retry is only logged. `protocol` is a literal.
   // The first loop does this for all.

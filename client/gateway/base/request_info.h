@@ -12,9 +12,6 @@ struct RequestInfo {
   std::string user = {};
   std::string path = {};  // as the client gave it
   std::string host = {};  // the client's; known if the user is
-
-  // `operations`: in lower case, separated by spaces.
-  bool IsOneOf(std::string_view operations) const;
 };
 
 }  // namespace picket::gateway

@@ -10,7 +10,6 @@
 #include "client/gateway/http/cross_site.h"
 #include "client/gateway/http/json.h"
 #include "client/gateway/webhdfs/front_end.h"
-#include "client/gateway/webhdfs/web_caller.h"
 
 namespace picket::gateway {
 namespace {

@@ -5,7 +5,6 @@
 #include "client/gateway/console/queries.h"
 #include "client/gateway/http/cross_site.h"
 #include "client/gateway/http/json.h"
-#include "client/gateway/http/request_loop.h"
 #include "common/base/hex.h"
 #include "common/identity/cluster_secret.h"
 

@@ -59,11 +59,9 @@ class QueryBuilder {
  private:
   // The whole response, because the route also shows its revision.
   Task<Result<proto::StatResponse>> Stat(std::string path) {
-    const auto bytes = co_await fs_->StatBytes(std::move(path));
-    if (!bytes) co_return Fail(bytes.error());
-    proto::StatResponse response;
-    if (!response.ParseFromString(*bytes)) co_return Fail(Code::kCorrupt, "the master's response does not parse");
-    co_return response;
+    proto::StatRequest request;
+    request.set_path(std::move(path));
+    co_return co_await fs_->Ask<proto::StatResponse>(proto::STAT, request);
   }
   static Task<Result<std::string>> Unknown(std::string name) {
     co_return Fail(Code::kNotFound, fmt::format("the console has no query '{}'", Printable(Abbreviated(name))));

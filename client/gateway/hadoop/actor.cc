@@ -26,8 +26,8 @@ Status Actor::About(const std::string& text) {
   PICKET_TRY(CheckPath(text));
   path = MasterPath(text);
   // As in HDFS, other operations simply find nothing there.
-  return request.IsOneOf("create mkdirs rename rename2 delete setpermission setowner") ? CheckNotReserved(path)
-                                                                                       : Status();
+  const bool changes = IsOneOf(request.operation, "create mkdirs rename rename2 delete setpermission setowner");
+  return changes ? CheckNotReserved(path) : Status();
 }
 
 }  // namespace picket::gateway

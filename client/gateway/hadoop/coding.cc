@@ -1,7 +1,9 @@
 #include "client/gateway/hadoop/coding.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "client/core/coding_calls.h"
@@ -21,27 +23,21 @@ Task<Result<proto::CodingResponse>> PolicyOrNone(Actor& actor, std::string path)
   co_return response;
 }
 
+// "replication" has no data fragments. kInvalidArgument for a name that is no policy's.
 Result<proto::CodingPolicy> PolicyNamed(std::string_view name) {
-  const auto code = CodeOfHadoopPolicy(name);
-  if (!code) return Fail(code.error());
+  const auto* const known = std::ranges::find(kHadoopCodingPolicies, name, &HadoopCodingPolicy::name);
+  if (known == kHadoopCodingPolicies.end() && name != kHadoopReplicationPolicy) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("Policy '{}' does not match any enabled erasure coding policies: [{}]",
+                            Printable(Abbreviated(name)),
+                            fmt::join(std::views::transform(kHadoopCodingPolicies, &HadoopCodingPolicy::name), ", ")));
+  }
   proto::CodingPolicy policy;
-  code->CopyTo(policy.mutable_code());
+  (known == kHadoopCodingPolicies.end() ? ErasureCode() : known->code).CopyTo(policy.mutable_code());
   return policy;
 }
 
 }  // namespace
-
-Result<ErasureCode> CodeOfHadoopPolicy(std::string_view name) {
-  if (name == kHadoopReplicationPolicy) return ErasureCode();
-  std::string names;
-  for (const HadoopCodingPolicy& policy : kHadoopCodingPolicies) {
-    if (policy.name == name) return policy.code;
-    names += fmt::format("{}{}", names.empty() ? "" : ", ", policy.name);
-  }
-  return Fail(Code::kInvalidArgument,
-              fmt::format("Policy '{}' does not match any enabled erasure coding policies: [{}]",
-                          Printable(Abbreviated(name)), names));
-}
 
 Task<Result<const HadoopCodingPolicy*>> GetHadoopPolicy(Actor& actor) {
   const auto response = co_await PolicyOrNone(actor, actor.path);
@@ -63,8 +59,8 @@ Task<Status> UnsetHadoopPolicy(Actor& actor) {
 
 Task<Status> CheckPolicyOfNewFile(Actor& actor, std::string name) {
   if (name.empty()) co_return Status();
-  const auto code = CodeOfHadoopPolicy(name);
-  if (!code) co_return Fail(code.error());
+  const auto policy = PolicyNamed(name);
+  if (!policy) co_return Fail(policy.error());
   // Missing parents may be made with the file.
   for (std::string directory = actor.path;;) {
     const size_t slash = directory.rfind('/');
@@ -73,11 +69,16 @@ Task<Status> CheckPolicyOfNewFile(Actor& actor, std::string name) {
     const auto response = co_await PolicyOrNone(actor, directory);
     if (!response && response.error().code == Code::kNotFound && !last) continue;
     if (!response) co_return Fail(response.error());
-    if (ErasureCode::From(response->policy().code()) == *code) co_return Status();
+    if (ErasureCode::From(response->policy().code()) == ErasureCode::From(policy->code())) co_return Status();
     co_return Fail(Error(Code::kUnsupported,
                          fmt::format("a file has the erasure coding policy of its directory, which is not {}", name))
                        .WithNextStep("set that policy on the directory with 'hdfs ec -setPolicy'"));
   }
+}
+
+Task<Status> EnableHadoopPolicy(Actor&, std::string name) {
+  PICKET_CO_TRY(PolicyNamed(name));
+  co_return Status();
 }
 
 Task<Result<std::string>> WhatPolicyLacks(Actor& actor, std::string name) {

@@ -18,9 +18,6 @@ inline constexpr uint32_t kHadoopCellBytes = 1 << 20;
 inline constexpr std::array<std::string_view, 2> kHadoopCodecs = {"rs", "xor"};
 inline constexpr std::string_view kHadoopCoder = "picket";
 
-// The code of a policy's name; "replication" has no data fragments. kInvalidArgument for any other name.
-Result<ErasureCode> CodeOfHadoopPolicy(std::string_view name);
-
 // These are about the actor's path.
 // nullptr: no policy applies, or it is replication.
 Task<Result<const HadoopCodingPolicy*>> GetHadoopPolicy(Actor& actor);
@@ -31,6 +28,8 @@ Task<Status> UnsetHadoopPolicy(Actor& actor);
 // A new file cannot have a policy of its own, so the one that `create` names must be that of its directory.
 Task<Status> CheckPolicyOfNewFile(Actor& actor, std::string name);
 
+// Only checks the name: every known policy is always enabled.
+Task<Status> EnableHadoopPolicy(Actor& actor, std::string name);
 // What the cluster lacks for a policy; empty if nothing.
 Task<Result<std::string>> WhatPolicyLacks(Actor& actor, std::string name);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <ranges>
 
 #include "common/base/printable.h"
 
@@ -74,8 +75,8 @@ struct Wording {
 
   bool Fits(const Error& error, const RequestInfo& request) const {
     return code == error.code && (detail == ErrorDetail::kNone || detail == error.detail) &&
-           (operations.empty() || request.IsOneOf(operations)) && !(words.contains("{user}") && request.user.empty()) &&
-           !(words.contains("{path}") && request.path.empty());
+           (operations.empty() || IsOneOf(request.operation, operations)) &&
+           !(words.contains("{user}") && request.user.empty()) && !(words.contains("{path}") && request.path.empty());
   }
 };
 constexpr ErrorDetail kAnyDetail = ErrorDetail::kNone;
@@ -151,6 +152,12 @@ static_assert(std::ranges::none_of(kWordings,
               "IsOneOf takes names in lower case");
 
 }  // namespace
+
+bool IsOneOf(std::string_view operation, std::string_view names) {
+  const auto lower = [](unsigned char c) { return std::tolower(c); };
+  return std::ranges::any_of(std::views::split(names, ' '),
+                             [&](const auto& name) { return std::ranges::equal(operation, name, {}, lower); });
+}
 
 JavaException ToJava(const Error& error, const RequestInfo& request) {
   JavaException exception{JavaClassOf(error), error.ToString()};

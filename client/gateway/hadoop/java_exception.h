@@ -14,6 +14,9 @@ struct JavaException {
   std::string message;  // printable and bounded; HDFS's first words, then Picket's code, tokens and next step
 };
 
+// Whether `operation`, in any case, is among `names`, which are in lower case and separated by spaces.
+bool IsOneOf(std::string_view operation, std::string_view names);
+
 JavaException ToJava(const Error& error, const RequestInfo& request = {});
 
 // kIsDirectory as HDFS reports it to a request for a file's content or lease. Other results pass.

@@ -78,12 +78,11 @@ Task<Status> CreateSymlink(Actor& actor, std::string target, bool parents) {
   co_return co_await AsStatus(links::MakeNode(&actor.fs, actor.path, std::move(link), {.parents = parents}));
 }
 
-Task<Status> GetLinkTarget(Actor& actor, std::string* target) {
+Task<Result<std::string>> GetLinkTarget(Actor& actor) {
   proto::FileStatus status;
   PICKET_CO_TRY(co_await Stat(actor, &status));
   if (!links::IsSymlink(status)) co_return Fail(links::NotASymlink(actor.request.path));
-  *target = status.special().target();
-  co_return Status();
+  co_return status.special().target();
 }
 
 Task<Result<bool>> Rename(Actor& actor, std::string to) {

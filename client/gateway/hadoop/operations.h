@@ -2,7 +2,6 @@
 // gives them. Each acts on `actor.path`, under `actor.conditions` if it changes something. Runs on one executor.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,7 +40,7 @@ Task<Status> Stat(Actor& actor, proto::FileStatus* status);
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page);
 Task<Status> MakeDirectories(Actor& actor, uint32_t mode, uint32_t unmasked, bool parents);
 Task<Status> CreateSymlink(Actor& actor, std::string target, bool parents);
-Task<Status> GetLinkTarget(Actor& actor, std::string* target);
+Task<Result<std::string>> GetLinkTarget(Actor& actor);
 // FileSystem.rename: false where HDFS answers false.
 Task<Result<bool>> Rename(Actor& actor, std::string to);
 // FileContext.rename: the exact name, and errors.

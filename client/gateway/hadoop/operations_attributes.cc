@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "client/gateway/hadoop/java_exception.h"
 #include "client/gateway/hadoop/operations.h"
@@ -41,7 +40,7 @@ Result<std::optional<int64_t>> NanosOf(int64_t time_ms) {
 
 Task<Status> SetPermission(Actor& actor, uint64_t mode) {
   const auto bits = static_cast<uint32_t>(std::min<uint64_t>(mode, UINT32_MAX));
-  return AsStatus(actor.fs.SetMode(actor.path, bits, actor.conditions));
+  co_return co_await AsStatus(actor.fs.SetMode(actor.path, bits, actor.conditions));
 }
 
 Task<Status> SetOwner(Actor& actor, std::string owner, std::string group) {
@@ -60,8 +59,7 @@ Task<Status> SetTimes(Actor& actor, int64_t mtime_ms, int64_t atime_ms) {
 }
 
 Status CheckStoragePolicy(std::string_view name) {
-  const auto upper = [](unsigned char c) { return std::toupper(c); };
-  if (name.empty() || std::ranges::equal(name, kHotPolicy, {}, upper)) return {};
+  if (name.empty() || IsOneOf(name, "hot")) return {};
   return Fail(Error(Code::kUnsupported,
                     fmt::format("'{}': storage policies other than HOT are not supported", Abbreviated(name)))
                   .WithNextStep("use HOT, or set no policy"));

@@ -7,8 +7,6 @@
 #include <tuple>
 #include <utility>
 
-#include "client/core/snapshot_calls.h"
-
 namespace picket::gateway {
 namespace {
 
@@ -86,20 +84,21 @@ Task<Result<SnapshotDiffListing>> ListSnapshotDiff(Actor& actor, std::string fro
   const auto page = co_await DiffPage(actor, from, to, std::move(cursor));
   if (!page) co_return Fail(page.error());
   SnapshotDiffListing listing;
-  listing.from_is_earlier = !page->reversed();
-  listing.cursor = page->cursor();
+  listing.set_from_is_earlier(!page->reversed());
+  listing.mutable_cursor()->set_path(page->cursor());
+  listing.mutable_cursor()->set_index(-1);
   for (const SnapshotChange& change : page->changes()) {
-    SnapshotDiffListing::Entry entry{change.path(), change.target(), GroupOf(change), change.inode()};
-    if (change.kind() == SnapshotChange::MODIFIED) {
-      entry.reference = change.directory();
-      listing.modified.push_back(std::move(entry));
-    } else if (change.kind() == (page->reversed() ? SnapshotChange::DELETED : SnapshotChange::CREATED)) {
-      listing.created.push_back(std::move(entry));
-    } else {
-      entry.reference = change.kind() == SnapshotChange::RENAMED;
-      if (entry.reference && page->reversed()) std::swap(entry.path, entry.target);
-      listing.deleted.push_back(std::move(entry));
-    }
+    const bool modified = change.kind() == SnapshotChange::MODIFIED;
+    const bool renamed = change.kind() == SnapshotChange::RENAMED;
+    const bool created = change.kind() == (page->reversed() ? SnapshotChange::DELETED : SnapshotChange::CREATED);
+    auto* entry = modified ? listing.add_modified() : created ? listing.add_created() : listing.add_deleted();
+    const bool swapped = renamed && page->reversed();
+    entry->set_path(swapped ? change.target() : change.path());
+    if (const std::string& target = swapped ? change.path() : change.target(); !target.empty())
+      entry->set_target(target);
+    entry->set_directory_id(GroupOf(change));
+    entry->set_file_id(change.inode());
+    entry->set_reference(modified ? change.directory() : renamed);
   }
   co_return listing;
 }

@@ -5,12 +5,18 @@
 #include <string>
 #include <vector>
 
+#include "client/core/snapshot_calls.h"
 #include "client/gateway/hadoop/actor.h"
+#include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {
 
 inline constexpr uint32_t kSnapshotQuota = 1000;  // the master's limit, which is for the whole cluster
 
+template <bool kAllow>
+Task<Status> AllowSnapshots(Actor& actor) {
+  return AsStatus(snapshots::Mark(actor.fs, actor.path, kAllow));
+}
 // Returns the snapshot's path. An empty name is made from the time.
 Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name);
 Task<Status> DeleteSnapshot(Actor& actor, std::string name);
@@ -21,18 +27,7 @@ Task<Status> RenameSnapshot(Actor& actor, std::string name, std::string new_name
 Task<Result<std::vector<proto::SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::string from, std::string to);
 
 // A page from which Hadoop's client assembles the report. It always leads from the earlier state to the later one.
-struct SnapshotDiffListing {
-  struct Entry {
-    std::string path;
-    std::string target;
-    uint64_t directory_id = 0;
-    uint64_t file_id = 0;
-    bool reference = false;  // a modified directory, or a rename among the deleted entries
-  };
-  std::vector<Entry> modified, created, deleted;
-  bool from_is_earlier = true;
-  std::string cursor;
-};
+using SnapshotDiffListing = hadoop::SnapshotDiffPageResponse::Page;
 Task<Result<SnapshotDiffListing>> ListSnapshotDiff(Actor& actor, std::string from, std::string to, std::string cursor);
 
 // Hadoop's IDs have 31 bits.

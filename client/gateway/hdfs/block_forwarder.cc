@@ -131,9 +131,7 @@ Task<Status> ForwardBlock(HdfsContext& hdfs, ByteStream& client, hadoop::WriteBl
     const Status secured = co_await StartDataHandshake(context.env, writer, request.header().base().token());
     if (!secured) co_return unreachable(secured.error());
   }
-  std::string head{0, kDataTransferVersion, static_cast<char>(kWriteBlock)};
-  AppendDelimited(request, &head);
-  writer.Send(std::move(head));
+  writer.Send(std::string{0, kDataTransferVersion, static_cast<char>(kWriteBlock)} + Delimited(request));
   Tunnel tunnel(context, client, writer);
   co_await tunnel.Run();
   co_return Status();

@@ -57,7 +57,7 @@ class BlockReceiver {
   bool Covered(const Unacknowledged& packet) const;
   // Flushes if the client seems to wait. Returns when to look again.
   Nanos FlushIfIdle();
-  void AppendAck(int64_t sequence, OpStatus status, std::string* out) const;
+  hadoop::Ack AckOf(int64_t sequence, OpStatus status) const;
   void SendAck(int64_t sequence, OpStatus status);
   void Abort(const Error& error);
 
@@ -78,18 +78,16 @@ class BlockReceiver {
   OneShot<> acknowledging_ended_{env_};
 };
 
-void BlockReceiver::AppendAck(int64_t sequence, OpStatus status, std::string* out) const {
+hadoop::Ack BlockReceiver::AckOf(int64_t sequence, OpStatus status) const {
   hadoop::Ack ack;
   ack.set_sequence(sequence);
   ack.add_replies(status);
   for (int i = 0; i < request_.targets_size(); ++i) ack.add_replies(kOpSuccess);
-  AppendDelimited(ack, out);
+  return ack;
 }
 
 void BlockReceiver::SendAck(int64_t sequence, OpStatus status) {
-  std::string ack;
-  AppendAck(sequence, status, &ack);
-  stream_.Send(std::move(ack));
+  stream_.Send(Delimited(AckOf(sequence, status)));
   last_ack_ = env_.Now();
 }
 
@@ -126,7 +124,7 @@ Task<> BlockReceiver::AcknowledgeLoop() {
     const bool was_full = unacknowledged_.size() >= kMaxUnacknowledged;
     std::string acks;
     for (; !unacknowledged_.empty() && Covered(unacknowledged_.front()); unacknowledged_.pop_front()) {
-      AppendAck(unacknowledged_.front().sequence, kOpSuccess, &acks);
+      AppendDelimited(AckOf(unacknowledged_.front().sequence, kOpSuccess), &acks);
       ended_ = unacknowledged_.front().last;
     }
     if (!acks.empty()) {
@@ -230,9 +228,7 @@ Task<Status> ReceiveBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::W
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);
   response.mutable_first_bad_link();
-  std::string bytes;
-  AppendDelimited(response, &bytes);
-  stream.Send(std::move(bytes));
+  stream.Send(Delimited(response));
   if (request.stage() == kCloseRecovery) co_return Status();  // the takeover has sealed the block; no packets follow
   co_return co_await receiver.Run();
 }

@@ -1,8 +1,10 @@
 // The calls of ClientProtocol and ClientDatanodeProtocol that the gateway serves. Runs on one executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string_view>
+#include <type_traits>
 
 #include "client/gateway/hadoop/actor.h"
 #include "client/gateway/hdfs/hdfs_context.h"
@@ -19,22 +21,55 @@ struct RpcActor : Actor {
 struct Call {
   const Message* request = nullptr;  // prototypes
   const Message* response = nullptr;
-  Task<Status> (*run)(RpcActor& actor, const Message& request, Message* response) = nullptr;
+  Status (*about)(Actor& actor, const Message& request) = nullptr;  // `run` follows only if this succeeds
+  std::function<Task<Status>(RpcActor& actor, const Message& request, Message* response)> run;
   bool mutates = false;
 };
 using Calls = std::map<std::string_view, Call, std::less<>>;
 
 inline constexpr bool kMutates = true;
+using PathRequest = hadoop::PathAndNumbers;
 
-// The entry for a function `Task<Status> (Actor&, const Request&, Response*)`, which may take an RpcActor.
-template <auto kFunction>
-Call CallOf(bool mutates = false) {
-  return []<class Who, class Request, class Response>(Task<Status> (*)(Who&, const Request&, Response*), bool changes) {
-    const auto run = [](RpcActor& actor, const Message& request, Message* response) {
-      return kFunction(actor, static_cast<const Request&>(request), static_cast<Response*>(response));
-    };
-    return Call{&Request::default_instance(), &Response::default_instance(), run, changes};
-  }(kFunction, mutates);
+// A call is about the `path` of its request, if that has such a field.
+template <class Request>
+Status AboutRequest(Actor& actor, const Message& message) {
+  const auto& request = static_cast<const Request&>(message);
+  if constexpr (std::is_same_v<Request, hadoop::OpenFilesRequest>) {
+    if (request.path().empty()) return actor.About("/");
+  }
+  if constexpr (requires { request.path(); }) return actor.About(request.path());
+  return {};
+}
+
+template <class Request, class Response>
+Call TypedCall(bool mutates, auto function) {
+  const auto run = [function](RpcActor& actor, const Message& request, Message* response) {
+    return function(actor, static_cast<const Request&>(request), static_cast<Response*>(response));
+  };
+  return {&Request::default_instance(), &Response::default_instance(), AboutRequest<Request>, run, mutates};
+}
+
+// `Who` is Actor or RpcActor.
+template <class Who, class Request, class Response>
+Call CallOf(Task<Status> (*function)(Who&, const Request&, Response*), bool mutates = false) {
+  return TypedCall<Request, Response>(mutates, function);
+}
+
+template <class T, class Response>
+Task<Status> StoreResult(Task<Result<T>> operation, [[maybe_unused]] Response* response) {
+  const auto result = co_await std::move(operation);
+  if (!result) co_return Fail(result.error());
+  if constexpr (!std::is_void_v<T>) response->set_value(*result);
+  co_return Status();
+}
+
+// Passes fields of the request to an operation of hadoop/, and responds with its result: nothing, a boolean or a text.
+template <class T, class... Parameters, class Request = PathRequest, class... Fields>
+Call CallTo(Task<Result<T>> (*operation)(Actor&, Parameters...), bool mutates, Fields (Request::*... fields)() const) {
+  using Response = std::conditional_t<std::is_same_v<T, std::string>, hadoop::Text, hadoop::Number>;
+  return TypedCall<Request, Response>(mutates, [=](Actor& actor, const Request& request, Response* response) {
+    return StoreResult(operation(actor, static_cast<Parameters>((request.*fields)())...), response);
+  });
 }
 
 void AddAclCalls(Calls* calls);        // calls_acl.cc

@@ -9,8 +9,7 @@
 namespace picket::gateway {
 namespace {
 
-Task<Status> GetAclStatusCall(Actor& actor, const hadoop::Text& request, hadoop::AclResponse* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> GetAclStatusCall(Actor& actor, const PathRequest&, hadoop::AclResponse* response) {
   const auto found = co_await GetAclStatus(actor);
   if (!found) co_return Fail(found.error());
   const proto::FileStatus& status = found->status();
@@ -25,7 +24,6 @@ Task<Status> GetAclStatusCall(Actor& actor, const hadoop::Text& request, hadoop:
 
 template <proto::AclRequest::Action kAction>
 Task<Status> ChangeAclCall(Actor& actor, const hadoop::AclRequest& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
   proto::Acl acl;
   for (const hadoop::AclEntry& given : request.entries()) {
     proto::AclEntry* entry = acl.add_entries();
@@ -41,12 +39,12 @@ Task<Status> ChangeAclCall(Actor& actor, const hadoop::AclRequest& request, hado
 
 void AddAclCalls(Calls* calls) {
   calls->insert({
-      {"getAclStatus", CallOf<GetAclStatusCall>()},
-      {"setAcl", CallOf<ChangeAclCall<proto::AclRequest::SET>>(kMutates)},
-      {"modifyAclEntries", CallOf<ChangeAclCall<proto::AclRequest::MODIFY>>(kMutates)},
-      {"removeAclEntries", CallOf<ChangeAclCall<proto::AclRequest::REMOVE_ENTRIES>>(kMutates)},
-      {"removeDefaultAcl", CallOf<ChangeAclCall<proto::AclRequest::REMOVE_DEFAULT>>(kMutates)},
-      {"removeAcl", CallOf<ChangeAclCall<proto::AclRequest::REMOVE_ALL>>(kMutates)},
+      {"getAclStatus", CallOf(GetAclStatusCall)},
+      {"setAcl", CallOf(ChangeAclCall<proto::AclRequest::SET>, kMutates)},
+      {"modifyAclEntries", CallOf(ChangeAclCall<proto::AclRequest::MODIFY>, kMutates)},
+      {"removeAclEntries", CallOf(ChangeAclCall<proto::AclRequest::REMOVE_ENTRIES>, kMutates)},
+      {"removeDefaultAcl", CallOf(ChangeAclCall<proto::AclRequest::REMOVE_DEFAULT>, kMutates)},
+      {"removeAcl", CallOf(ChangeAclCall<proto::AclRequest::REMOVE_ALL>, kMutates)},
   });
 }
 

@@ -62,7 +62,6 @@ Task<Status> BlockStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbe
 Task<Status> CorruptFilesCall(Actor& actor, const hadoop::PathAndText& request,
                               hadoop::CorruptFilesResponse* response) {
   constexpr char kLastCookie[] = "end";
-  PICKET_CO_TRY(actor.About(request.path()));
   hadoop::CorruptFilesResponse::Page* out = response->mutable_page();
   out->set_cookie(kLastCookie);
   if (request.text() == kLastCookie) co_return Status();
@@ -139,7 +138,6 @@ Task<Status> SafeModeCall(Actor& actor, const hadoop::Number& request, hadoop::N
 }
 
 Task<Status> OpenFilesCall(Actor& actor, const hadoop::OpenFilesRequest& request, hadoop::OpenFilesResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path().empty() ? "/" : request.path()));
   response->set_more(false);
   // No open file blocks a decommissioning: the master moves open chunks.
   if (!request.types().empty() && std::ranges::count(request.types(), 1) == 0) co_return Status();
@@ -201,24 +199,24 @@ std::string_view RefusedFeature(std::string_view method) {
 
 void AddClusterCalls(Calls* calls) {
   calls->insert({
-      {"getServerDefaults", CallOf<ServerDefaultsCall>()},
-      {"getFsStats", CallOf<FsStatsCall>()},
-      {"getFsReplicatedBlockStats", CallOf<BlockStatsCall<true>>()},
-      {"getFsECBlockGroupStats", CallOf<BlockStatsCall<false>>()},
-      {"listCorruptFileBlocks", CallOf<CorruptFilesCall>()},
-      {"getDatanodeReport", CallOf<DatanodeReportCall>()},
-      {"setSafeMode", CallOf<SafeModeCall>(kMutates)},
-      {"listOpenFiles", CallOf<OpenFilesCall>()},
-      {"getHAServiceState", CallOf<ActiveCall>()},
-      {"getEnclosingRoot", CallOf<EnclosingRootCall>()},
+      {"getServerDefaults", CallOf(ServerDefaultsCall)},
+      {"getFsStats", CallOf(FsStatsCall)},
+      {"getFsReplicatedBlockStats", CallOf(BlockStatsCall<true>)},
+      {"getFsECBlockGroupStats", CallOf(BlockStatsCall<false>)},
+      {"listCorruptFileBlocks", CallOf(CorruptFilesCall)},
+      {"getDatanodeReport", CallOf(DatanodeReportCall)},
+      {"setSafeMode", CallOf(SafeModeCall, kMutates)},
+      {"listOpenFiles", CallOf(OpenFilesCall)},
+      {"getHAServiceState", CallOf(ActiveCall)},
+      {"getEnclosingRoot", CallOf(EnclosingRootCall)},
       // Every read is up to date, and no path has a zone.
-      {"msync", CallOf<EmptyCall>()},
-      {"getEZForPath", CallOf<EmptyCall>()},
-      {"listEncryptionZones", CallOf<EmptyListCall>()},
+      {"msync", CallOf(EmptyCall)},
+      {"getEZForPath", CallOf(EmptyCall)},
+      {"listEncryptionZones", CallOf(EmptyListCall)},
       // As HDFS answers when these features are not in use.
-      {"getSlowDatanodeReport", CallOf<EmptyCall>()},
-      {"listCachePools", CallOf<EmptyListCall>()},
-      {"listCacheDirectives", CallOf<EmptyListCall>()},
+      {"getSlowDatanodeReport", CallOf(EmptyCall)},
+      {"listCachePools", CallOf(EmptyListCall)},
+      {"listCacheDirectives", CallOf(EmptyListCall)},
   });
 }
 

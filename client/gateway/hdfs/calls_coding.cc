@@ -25,22 +25,11 @@ void DescribeCodingPolicy(const HadoopCodingPolicy& policy, hadoop::CodingPolicy
   out->mutable_schema()->set_parity(policy.code.parity);
 }
 
-Task<Status> GetCodingPolicyCall(Actor& actor, const hadoop::Text& request, hadoop::CodingPolicies* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> GetCodingPolicyCall(Actor& actor, const PathRequest&, hadoop::CodingPolicies* response) {
   const auto policy = co_await GetHadoopPolicy(actor);
   if (!policy) co_return Fail(policy.error());
   if (*policy != nullptr) DescribeCodingPolicy(**policy, response->add_policies());
   co_return Status();
-}
-
-Task<Status> SetCodingPolicyCall(Actor& actor, const hadoop::PathAndText& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await SetHadoopPolicy(actor, request.text());
-}
-
-Task<Status> UnsetCodingPolicyCall(Actor& actor, const hadoop::Text& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.value()));
-  co_return co_await UnsetHadoopPolicy(actor);
 }
 
 Task<Status> CodingPoliciesCall(Actor&, const hadoop::Empty&, hadoop::CodingPolicies* response) {
@@ -54,12 +43,6 @@ Task<Status> CodecsCall(Actor&, const hadoop::Empty&, hadoop::Codecs* response) 
     codec->set_first(std::string(name));
     codec->set_second(std::string(kHadoopCoder));
   }
-  co_return Status();
-}
-
-// Every known policy is always enabled.
-Task<Status> EnableCodingPolicyCall(Actor&, const hadoop::Text& request, hadoop::Empty*) {
-  PICKET_CO_TRY(CodeOfHadoopPolicy(request.value()));
   co_return Status();
 }
 
@@ -90,13 +73,13 @@ Task<Status> VerifyClusterCall(Actor& actor, const hadoop::CodingPolicyNames& re
 
 void AddCodingCalls(Calls* calls) {
   calls->insert({
-      {"getErasureCodingPolicy", CallOf<GetCodingPolicyCall>()},
-      {"setErasureCodingPolicy", CallOf<SetCodingPolicyCall>(kMutates)},
-      {"unsetErasureCodingPolicy", CallOf<UnsetCodingPolicyCall>(kMutates)},
-      {"getErasureCodingPolicies", CallOf<CodingPoliciesCall>()},
-      {"getErasureCodingCodecs", CallOf<CodecsCall>()},
-      {"enableErasureCodingPolicy", CallOf<EnableCodingPolicyCall>()},
-      {"getECTopologyResultForPolicies", CallOf<VerifyClusterCall>()},
+      {"getErasureCodingPolicy", CallOf(GetCodingPolicyCall)},
+      {"setErasureCodingPolicy", CallTo(SetHadoopPolicy, kMutates, &hadoop::PathAndText::text)},
+      {"unsetErasureCodingPolicy", CallTo(UnsetHadoopPolicy, kMutates)},
+      {"getErasureCodingPolicies", CallOf(CodingPoliciesCall)},
+      {"getErasureCodingCodecs", CallOf(CodecsCall)},
+      {"enableErasureCodingPolicy", CallTo(EnableHadoopPolicy, !kMutates, &hadoop::Text::value)},
+      {"getECTopologyResultForPolicies", CallOf(VerifyClusterCall)},
   });
 }
 

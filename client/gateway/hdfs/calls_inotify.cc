@@ -168,8 +168,8 @@ Task<Status> EditsCall(Actor& actor, const hadoop::Number& txid, hadoop::EditsRe
 
 void AddInotifyCalls(Calls* calls) {
   calls->insert({
-      {"getCurrentEditLogTxid", CallOf<CurrentTxidCall>()},
-      {"getEditsFromTxid", CallOf<EditsCall>()},
+      {"getCurrentEditLogTxid", CallOf(CurrentTxidCall)},
+      {"getEditsFromTxid", CallOf(EditsCall)},
   });
 }
 

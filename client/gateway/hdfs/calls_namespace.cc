@@ -1,5 +1,4 @@
 // The calls that change names and attributes, or read attributes.
-#include "client/gateway/hadoop/java_exception.h"
 #include "client/gateway/hadoop/operations.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
@@ -11,48 +10,14 @@ using hadoop::Empty;
 using hadoop::Number;
 using hadoop::PathAndNumbers;
 using hadoop::PathAndText;
-using hadoop::Text;
-
-Status SetBoolean(const Result<bool>& result, Number* response) {
-  if (!result) return Fail(result.error());
-  response->set_value(*result ? 1 : 0);
-  return {};
-}
 
 Task<Status> MkdirsCall(Actor& actor, const hadoop::PermissionRequest& request, Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   response->set_value(1);
   co_return co_await MakeDirectories(actor, ModeOf(request.permission()), ModeOf(request.unmasked()),
                                      request.parents());
 }
 
-Task<Status> CreateSymlinkCall(Actor& actor, const hadoop::SymlinkRequest& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await CreateSymlink(actor, request.target(), request.parents());
-}
-
-Task<Status> GetLinkTargetCall(Actor& actor, const Text& request, Text* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
-  co_return co_await GetLinkTarget(actor, response->mutable_value());
-}
-
-Task<Status> RenameCall(Actor& actor, const PathAndText& request, Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return SetBoolean(co_await Rename(actor, request.text()), response);
-}
-
-Task<Status> Rename2Call(Actor& actor, const PathAndText& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await RenameExactly(actor, request.text(), request.flag() != 0);
-}
-
-Task<Status> DeleteCall(Actor& actor, const PathAndNumbers& request, Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return SetBoolean(co_await Delete(actor, request.first() != 0), response);
-}
-
 Task<Status> TruncateCall(Actor& actor, const hadoop::TruncateRequest& request, Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   response->set_value(1);
   co_return co_await Truncate(actor, request.length(), HolderOf(actor.user(), request.client()));
 }
@@ -63,31 +28,12 @@ Task<Status> ConcatCall(Actor& actor, const hadoop::ConcatRequest& request, Empt
 }
 
 Task<Status> SetPermissionCall(Actor& actor, const hadoop::PermissionRequest& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
   co_return co_await SetPermission(actor, ModeOf(request.permission()));
 }
 
-Task<Status> SetOwnerCall(Actor& actor, const hadoop::OwnerRequest& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await SetOwner(actor, request.owner(), request.group());
-}
-
-Task<Status> SetTimesCall(Actor& actor, const PathAndNumbers& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await SetTimes(actor, static_cast<int64_t>(request.first()), static_cast<int64_t>(request.second()));
-}
-
-Task<Status> SetPolicyCall(Actor& actor, const PathAndText& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await SetStoragePolicy(actor, request.text());
-}
-
-template <bool kOfPath>
-Task<Status> GetPolicyCall(Actor& actor, const Text& request, hadoop::PolicyResponse* response) {
-  if (kOfPath) {
-    PICKET_CO_TRY(actor.About(request.value()));
-    PICKET_CO_TRY(co_await CheckAccess(actor, kReadRight));
-  }
+template <class Request>
+Task<Status> GetPolicyCall(Actor& actor, const Request&, hadoop::PolicyResponse* response) {
+  if (std::is_same_v<Request, PathRequest>) PICKET_CO_TRY(co_await CheckAccess(actor, kReadRight));
   hadoop::PolicyResponse::Policy* policy = response->mutable_policy();
   policy->set_id(kHotPolicyId);
   policy->set_name(std::string(kHotPolicy));
@@ -95,18 +41,7 @@ Task<Status> GetPolicyCall(Actor& actor, const Text& request, hadoop::PolicyResp
   co_return Status();
 }
 
-Task<Status> SetReplicationCall(Actor& actor, const PathAndNumbers& request, Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return SetBoolean(co_await SetReplication(actor, request.first()), response);
-}
-
-Task<Status> CheckAccessCall(Actor& actor, const PathAndNumbers& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await CheckAccess(actor, static_cast<uint32_t>(request.first()));
-}
-
-Task<Status> ContentSummaryCall(Actor& actor, const Text& request, hadoop::ContentSummaryResponse* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> ContentSummaryCall(Actor& actor, const PathRequest&, hadoop::ContentSummaryResponse* response) {
   Usage usage;
   PICKET_CO_TRY(co_await GetUsage(actor, /*itemised=*/true, &usage));
   const proto::SummaryResponse& sum = usage.summary;
@@ -125,8 +60,7 @@ Task<Status> ContentSummaryCall(Actor& actor, const Text& request, hadoop::Conte
   co_return Status();
 }
 
-Task<Status> QuotaUsageCall(Actor& actor, const Text& request, hadoop::UsageResponse* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> QuotaUsageCall(Actor& actor, const PathRequest&, hadoop::UsageResponse* response) {
   Usage usage;
   PICKET_CO_TRY(co_await GetUsage(actor, /*itemised=*/false, &usage));
   hadoop::SixNumbers* out = response->mutable_usage();
@@ -138,14 +72,12 @@ Task<Status> QuotaUsageCall(Actor& actor, const Text& request, hadoop::UsageResp
 }
 
 Task<Status> SetQuotaCall(Actor& actor, const PathAndNumbers& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
   if (request.has_third()) co_return Fail(Code::kUnsupported, "quotas by storage type are not supported");
   co_return co_await SetQuota(actor, static_cast<int64_t>(request.first()), static_cast<int64_t>(request.second()));
 }
 
 template <bool kWithValues>
 Task<Status> GetXattrsCall(Actor& actor, const hadoop::XattrRequest& request, hadoop::XattrResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   std::vector<std::string> names;
   for (const hadoop::Xattr& xattr : request.xattrs()) names.push_back(FullName(xattr));
   proto::XattrResponse found;
@@ -160,7 +92,6 @@ Task<Status> GetXattrsCall(Actor& actor, const hadoop::XattrRequest& request, ha
 
 template <bool kSet>
 Task<Status> ChangeXattrCall(Actor& actor, const hadoop::XattrRequest& request, Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
   if (request.xattrs_size() != 1) co_return Fail(Code::kInvalidArgument, "the request must name one attribute");
   const hadoop::Xattr& xattr = request.xattrs(0);
   const uint32_t flags = request.flags() == 0 ? 3 : request.flags();
@@ -172,31 +103,32 @@ Task<Status> ChangeXattrCall(Actor& actor, const hadoop::XattrRequest& request, 
 
 void AddNamespaceCalls(Calls* calls) {
   calls->insert({
-      {"mkdirs", CallOf<MkdirsCall>(kMutates)},
-      {"createSymlink", CallOf<CreateSymlinkCall>(kMutates)},
-      {"getLinkTarget", CallOf<GetLinkTargetCall>()},
-      {"rename", CallOf<RenameCall>(kMutates)},
-      {"rename2", CallOf<Rename2Call>(kMutates)},
-      {"delete", CallOf<DeleteCall>(kMutates)},
-      {"truncate", CallOf<TruncateCall>(kMutates)},
-      {"concat", CallOf<ConcatCall>(kMutates)},
-      {"setPermission", CallOf<SetPermissionCall>(kMutates)},
-      {"setOwner", CallOf<SetOwnerCall>(kMutates)},
-      {"setTimes", CallOf<SetTimesCall>(kMutates)},
-      {"setStoragePolicy", CallOf<SetPolicyCall>()},
-      {"unsetStoragePolicy", CallOf<SetPolicyCall>()},
-      {"satisfyStoragePolicy", CallOf<SetPolicyCall>()},
-      {"getStoragePolicy", CallOf<GetPolicyCall<true>>()},
-      {"getStoragePolicies", CallOf<GetPolicyCall<false>>()},
-      {"setReplication", CallOf<SetReplicationCall>(kMutates)},
-      {"checkAccess", CallOf<CheckAccessCall>()},
-      {"getContentSummary", CallOf<ContentSummaryCall>()},
-      {"getQuotaUsage", CallOf<QuotaUsageCall>()},
-      {"setQuota", CallOf<SetQuotaCall>(kMutates)},
-      {"getXAttrs", CallOf<GetXattrsCall<true>>()},
-      {"listXAttrs", CallOf<GetXattrsCall<false>>()},
-      {"setXAttr", CallOf<ChangeXattrCall<true>>(kMutates)},
-      {"removeXAttr", CallOf<ChangeXattrCall<false>>(kMutates)},
+      {"mkdirs", CallOf(MkdirsCall, kMutates)},
+      {"createSymlink",
+       CallTo(CreateSymlink, kMutates, &hadoop::SymlinkRequest::target, &hadoop::SymlinkRequest::parents)},
+      {"getLinkTarget", CallTo(GetLinkTarget, !kMutates)},
+      {"rename", CallTo(Rename, kMutates, &PathAndText::text)},
+      {"rename2", CallTo(RenameExactly, kMutates, &PathAndText::text, &PathAndText::flag)},
+      {"delete", CallTo(Delete, kMutates, &PathAndNumbers::first)},
+      {"truncate", CallOf(TruncateCall, kMutates)},
+      {"concat", CallOf(ConcatCall, kMutates)},
+      {"setPermission", CallOf(SetPermissionCall, kMutates)},
+      {"setOwner", CallTo(SetOwner, kMutates, &hadoop::OwnerRequest::owner, &hadoop::OwnerRequest::group)},
+      {"setTimes", CallTo(SetTimes, kMutates, &PathAndNumbers::first, &PathAndNumbers::second)},
+      {"setStoragePolicy", CallTo(SetStoragePolicy, !kMutates, &PathAndText::text)},
+      {"unsetStoragePolicy", CallTo(SetStoragePolicy, !kMutates, &PathAndText::text)},
+      {"satisfyStoragePolicy", CallTo(SetStoragePolicy, !kMutates, &PathAndText::text)},
+      {"getStoragePolicy", CallOf(GetPolicyCall<PathRequest>)},
+      {"getStoragePolicies", CallOf(GetPolicyCall<Empty>)},
+      {"setReplication", CallTo(SetReplication, kMutates, &PathAndNumbers::first)},
+      {"checkAccess", CallTo(CheckAccess, !kMutates, &PathAndNumbers::first)},
+      {"getContentSummary", CallOf(ContentSummaryCall)},
+      {"getQuotaUsage", CallOf(QuotaUsageCall)},
+      {"setQuota", CallOf(SetQuotaCall, kMutates)},
+      {"getXAttrs", CallOf(GetXattrsCall<true>)},
+      {"listXAttrs", CallOf(GetXattrsCall<false>)},
+      {"setXAttr", CallOf(ChangeXattrCall<true>, kMutates)},
+      {"removeXAttr", CallOf(ChangeXattrCall<false>, kMutates)},
   });
 }
 

@@ -49,15 +49,12 @@ Task<Status> DescribeLocations(Actor& actor, std::string path, uint64_t offset, 
 
 Task<Status> GetBlockLocationsCall(Actor& actor, const hadoop::PathAndNumbers& request,
                                    hadoop::LocationsResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await DescribeLocations(actor, actor.path, request.first(), request.second(),
-                                       response->mutable_locations());
+  return DescribeLocations(actor, actor.path, request.first(), request.second(), response->mutable_locations());
 }
 
 // A missing path is an empty response.
 template <bool kLocated>
-Task<Status> GetFileInfoCall(Actor& actor, const hadoop::Text& request, hadoop::StatusResponse* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> GetFileInfoCall(Actor& actor, const PathRequest&, hadoop::StatusResponse* response) {
   proto::FileStatus status;
   const Status found = co_await Stat(actor, &status);
   if (!found) co_return IsAbsent(found.error()) ? Status() : found;
@@ -84,7 +81,6 @@ Task<> LocateEntry(Actor* actor, hadoop::FileStatus* entry, Status* outcome) {
 }
 
 Task<Status> GetListingCall(Actor& actor, const hadoop::PathAndText& request, hadoop::ListingResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   const bool located = request.flag() != 0;
   proto::ListResponse page;
   const Status listed = co_await List(actor, request.text(), &page);
@@ -109,8 +105,7 @@ Task<Status> GetListingCall(Actor& actor, const hadoop::PathAndText& request, ha
 }
 
 template <bool kChunkSize>
-Task<Status> FileFactCall(Actor& actor, const hadoop::Text& request, hadoop::Number* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> FileFactCall(Actor& actor, const PathRequest&, hadoop::Number* response) {
   proto::FileStatus status;
   PICKET_CO_TRY(co_await Stat(actor, &status));
   if (status.type() != proto::REGULAR) co_return AsFileRequest(Fail(Code::kIsDirectory, ""), actor.path);
@@ -155,15 +150,15 @@ Task<Status> ReportBadBlocksCall(RpcActor& actor, const hadoop::BlockResponse& r
 
 void AddReadCalls(Calls* calls) {
   calls->insert({
-      {"getBlockLocations", CallOf<GetBlockLocationsCall>()},
-      {"getFileInfo", CallOf<GetFileInfoCall<false>>()},
-      {"getFileLinkInfo", CallOf<GetFileInfoCall<false>>()},
-      {"getLocatedFileInfo", CallOf<GetFileInfoCall<true>>()},
-      {"getListing", CallOf<GetListingCall>()},
-      {"getPreferredBlockSize", CallOf<FileFactCall<true>>()},
-      {"isFileClosed", CallOf<FileFactCall<false>>()},
-      {"reportBadBlocks", CallOf<ReportBadBlocksCall>()},
-      {"getReplicaVisibleLength", CallOf<VisibleLengthCall>()},
+      {"getBlockLocations", CallOf(GetBlockLocationsCall)},
+      {"getFileInfo", CallOf(GetFileInfoCall<false>)},
+      {"getFileLinkInfo", CallOf(GetFileInfoCall<false>)},
+      {"getLocatedFileInfo", CallOf(GetFileInfoCall<true>)},
+      {"getListing", CallOf(GetListingCall)},
+      {"getPreferredBlockSize", CallOf(FileFactCall<true>)},
+      {"isFileClosed", CallOf(FileFactCall<false>)},
+      {"reportBadBlocks", CallOf(ReportBadBlocksCall)},
+      {"getReplicaVisibleLength", CallOf(VisibleLengthCall)},
   });
 }
 

@@ -1,7 +1,6 @@
 // The calls that take, list, compare, rename and delete snapshots.
 #include <array>
 
-#include "client/core/snapshot_calls.h"
 #include "client/gateway/hadoop/snapshots.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
@@ -9,31 +8,9 @@
 namespace picket::gateway {
 namespace {
 
-Task<Status> CreateSnapshotCall(Actor& actor, const hadoop::PathAndText& request, hadoop::Text* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await AsStatus(CreateSnapshot(actor, request.text()), response->mutable_value());
-}
-
-Task<Status> DeleteSnapshotCall(Actor& actor, const hadoop::PathAndText& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await DeleteSnapshot(actor, request.text());
-}
-
-Task<Status> RenameSnapshotCall(Actor& actor, const hadoop::TwoSnapshots& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  co_return co_await RenameSnapshot(actor, request.from(), request.to());
-}
-
-template <bool kAllow>
-Task<Status> AllowSnapshotCall(Actor& actor, const hadoop::Text& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.value()));
-  co_return co_await AsStatus(snapshots::Mark(actor.fs, actor.path, kAllow));
-}
-
 Task<Status> SnapshotDiffCall(Actor& actor, const hadoop::TwoSnapshots& request,
                               hadoop::SnapshotDiffResponse* response) {
   static constexpr std::array kLabels = {"M", "+", "-", "R"};
-  PICKET_CO_TRY(actor.About(request.path()));
   const auto changes = co_await WholeSnapshotDiff(actor, request.from(), request.to());
   if (!changes) co_return Fail(changes.error());
   auto* report = response->mutable_report();
@@ -49,31 +26,13 @@ Task<Status> SnapshotDiffCall(Actor& actor, const hadoop::TwoSnapshots& request,
   co_return Status();
 }
 
-void DescribeDiffEntry(const SnapshotDiffListing::Entry& entry, hadoop::SnapshotDiffPageResponse::Entry* out) {
-  out->set_path(entry.path);
-  out->set_directory_id(entry.directory_id);
-  out->set_file_id(entry.file_id);
-  out->set_reference(entry.reference);
-  if (!entry.target.empty()) out->set_target(entry.target);
-}
-
 Task<Status> SnapshotDiffPageCall(Actor& actor, const hadoop::TwoSnapshots& request,
                                   hadoop::SnapshotDiffPageResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
-  const auto listing = co_await ListSnapshotDiff(actor, request.from(), request.to(), request.cursor().path());
-  if (!listing) co_return Fail(listing.error());
-  auto* page = response->mutable_page();
-  for (const auto& entry : listing->modified) DescribeDiffEntry(entry, page->add_modified());
-  for (const auto& entry : listing->created) DescribeDiffEntry(entry, page->add_created());
-  for (const auto& entry : listing->deleted) DescribeDiffEntry(entry, page->add_deleted());
-  page->set_from_is_earlier(listing->from_is_earlier);
-  page->mutable_cursor()->set_path(listing->cursor);
-  page->mutable_cursor()->set_index(-1);
-  co_return Status();
+  return AsStatus(ListSnapshotDiff(actor, request.from(), request.to(), request.cursor().path()),
+                  response->mutable_page());
 }
 
-Task<Status> SnapshotsCall(Actor& actor, const hadoop::Text& request, hadoop::SnapshotsResponse* response) {
-  PICKET_CO_TRY(actor.About(request.value()));
+Task<Status> SnapshotsCall(Actor& actor, const PathRequest&, hadoop::SnapshotsResponse* response) {
   const auto found = co_await snapshots::ListOwn(actor.fs, actor.path);
   if (!found) co_return Fail(found.error());
   auto* list = response->mutable_list();
@@ -106,15 +65,15 @@ Task<Status> SnapshottableCall(Actor& actor, const hadoop::Empty&, hadoop::Snaps
 
 void AddSnapshotCalls(Calls* calls) {
   calls->insert({
-      {"createSnapshot", CallOf<CreateSnapshotCall>(kMutates)},
-      {"deleteSnapshot", CallOf<DeleteSnapshotCall>(kMutates)},
-      {"renameSnapshot", CallOf<RenameSnapshotCall>(kMutates)},
-      {"allowSnapshot", CallOf<AllowSnapshotCall<true>>(kMutates)},
-      {"disallowSnapshot", CallOf<AllowSnapshotCall<false>>(kMutates)},
-      {"getSnapshotDiffReport", CallOf<SnapshotDiffCall>()},
-      {"getSnapshotDiffReportListing", CallOf<SnapshotDiffPageCall>()},
-      {"getSnapshotListing", CallOf<SnapshotsCall>()},
-      {"getSnapshottableDirListing", CallOf<SnapshottableCall>()},
+      {"createSnapshot", CallTo(CreateSnapshot, kMutates, &hadoop::PathAndText::text)},
+      {"deleteSnapshot", CallTo(DeleteSnapshot, kMutates, &hadoop::PathAndText::text)},
+      {"renameSnapshot", CallTo(RenameSnapshot, kMutates, &hadoop::TwoSnapshots::from, &hadoop::TwoSnapshots::to)},
+      {"allowSnapshot", CallTo(AllowSnapshots<true>, kMutates)},
+      {"disallowSnapshot", CallTo(AllowSnapshots<false>, kMutates)},
+      {"getSnapshotDiffReport", CallOf(SnapshotDiffCall)},
+      {"getSnapshotDiffReportListing", CallOf(SnapshotDiffPageCall)},
+      {"getSnapshotListing", CallOf(SnapshotsCall)},
+      {"getSnapshottableDirListing", CallOf(SnapshottableCall)},
   });
 }
 

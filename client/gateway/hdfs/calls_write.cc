@@ -58,13 +58,15 @@ std::set<std::string> UuidsOf(const google::protobuf::RepeatedPtrField<hadoop::N
 }
 
 // The client echoes the file id, so the session's first generation there tells its streams apart.
-void DescribeOpened(const proto::FileStatus& status, uint64_t generation, hadoop::FileStatus* out) {
-  Describe(status, out);
-  out->set_file_id(generation);
+Task<Status> DescribeOpened(Actor& actor, const std::string& client, const auto& opened, uint64_t block_size,
+                            hadoop::FileStatus* out) {
+  Describe(opened.status(), out);
+  out->set_file_id(opened.generation());
+  out->set_block_size(co_await WriterBlockSize(actor, client, opened.status(), block_size));
+  co_return Status();
 }
 
 Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hadoop::StatusResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   PICKET_CO_TRY(co_await CheckPolicyOfNewFile(actor, request.erasure_coding()));
   PICKET_CO_TRY(CheckStoragePolicy(request.storage_policy()));
   if ((request.flags() & kCreateFlag) == 0) {
@@ -79,27 +81,19 @@ Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hado
                                   .chunk_size = ChunkSizeFor(request.block_size())};
   const auto created = co_await actor.fs.CreateFor(HolderOf(actor.user(), request.client()), actor.path, options);
   if (!created) co_return Fail(created.error());
-  DescribeOpened(created->status(), created->generation(), response->mutable_status());
-  const uint64_t block_size =
-      co_await WriterBlockSize(actor, request.client(), created->status(), request.block_size());
-  response->mutable_status()->set_block_size(block_size);
-  co_return Status();
+  co_return co_await DescribeOpened(actor, request.client(), *created, request.block_size(),
+                                    response->mutable_status());
 }
 
 // Answered without a block, so the client starts one at the end of the file.
 Task<Status> AppendCall(Actor& actor, const hadoop::PathAndText& request, hadoop::AppendResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   const auto opened = co_await actor.fs.AppendFor(HolderOf(actor.user(), request.text()), actor.path);
   if (!opened) co_return AsFileRequest(Fail(opened.error()), actor.path);
-  const proto::FileStatus& file = opened->status();
-  DescribeOpened(file, opened->generation(), response->mutable_status());
-  const uint64_t block_size = co_await WriterBlockSize(actor, request.text(), file, file.chunk_size());
-  response->mutable_status()->set_block_size(block_size);
-  co_return Status();
+  const uint64_t chunk_size = opened->status().chunk_size();
+  co_return co_await DescribeOpened(actor, request.text(), *opened, chunk_size, response->mutable_status());
 }
 
 Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, hadoop::BlockResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   const hadoop::Block& previous = request.previous();
   proto::StreamState state;
   PICKET_CO_TRY(co_await FindStream(actor, NameOf(actor, request.client(), previous, request.file_id()), true, &state));
@@ -121,7 +115,6 @@ Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, 
 
 Task<Status> AdditionalNodeCall(Actor& actor, const hadoop::AdditionalNodeRequest& request,
                                 hadoop::BlockResponse* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   if (static_cast<size_t>(request.existing_size()) + request.count() > kMaxNamedNodes) {
     co_return Fail(Code::kInvalidArgument, fmt::format("a pipeline has at most {} nodes", kMaxNamedNodes));
   }
@@ -172,14 +165,12 @@ Task<Status> AbandonBlockCall(Actor& actor, const hadoop::BlockRequest& request,
 
 // Java calls this for hsync(UPDATE_LENGTH), and after the first flush of each block.
 Task<Status> FsyncCall(Actor& actor, const hadoop::FsyncRequest& request, hadoop::Empty*) {
-  PICKET_CO_TRY(actor.About(request.path()));
   const auto name = NameOf(actor, request.client(), {}, request.file_id());
   if (!name || request.last_block_length() <= 0) co_return co_await FindStream(actor, name, false, nullptr);
   co_return co_await streams::PublishLength(&actor.fs, *name, static_cast<uint64_t>(request.last_block_length()));
 }
 
 Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, hadoop::Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   auto name = NameOf(actor, request.client(), request.last(), request.file_id());
   if (!name) co_return Fail(std::move(name).error());
   std::optional<uint64_t> length;
@@ -213,7 +204,6 @@ Task<Status> RenewLeaseCall(RpcActor& actor, const hadoop::Text& request, hadoop
 }
 
 Task<Status> RecoverLeaseCall(Actor& actor, const hadoop::PathAndText& request, hadoop::Number* response) {
-  PICKET_CO_TRY(actor.About(request.path()));
   const auto recovered = co_await actor.fs.RecoverLease(actor.path, /*wait=*/false);
   if (!recovered && recovered.error().code == Code::kPermissionDenied) {
     // As in HDFS, asking about a closed file needs no write permission.
@@ -238,17 +228,17 @@ Task<Status> RecoverLeaseCall(Actor& actor, const hadoop::PathAndText& request, 
 
 void AddWriteCalls(Calls* calls) {
   calls->insert({
-      {"create", CallOf<CreateCall>(kMutates)},
-      {"append", CallOf<AppendCall>(kMutates)},
-      {"addBlock", CallOf<AddBlockCall>()},
-      {"getAdditionalDatanode", CallOf<AdditionalNodeCall>()},
-      {"updateBlockForPipeline", CallOf<UpdateBlockCall>(kMutates)},
-      {"updatePipeline", CallOf<UpdatePipelineCall>()},
-      {"abandonBlock", CallOf<AbandonBlockCall>()},
-      {"fsync", CallOf<FsyncCall>()},
-      {"complete", CallOf<CompleteCall>(kMutates)},
-      {"renewLease", CallOf<RenewLeaseCall>()},
-      {"recoverLease", CallOf<RecoverLeaseCall>(kMutates)},
+      {"create", CallOf(CreateCall, kMutates)},
+      {"append", CallOf(AppendCall, kMutates)},
+      {"addBlock", CallOf(AddBlockCall)},
+      {"getAdditionalDatanode", CallOf(AdditionalNodeCall)},
+      {"updateBlockForPipeline", CallOf(UpdateBlockCall, kMutates)},
+      {"updatePipeline", CallOf(UpdatePipelineCall)},
+      {"abandonBlock", CallOf(AbandonBlockCall)},
+      {"fsync", CallOf(FsyncCall)},
+      {"complete", CallOf(CompleteCall, kMutates)},
+      {"renewLease", CallOf(RenewLeaseCall)},
+      {"recoverLease", CallOf(RecoverLeaseCall, kMutates)},
   });
 }
 

@@ -20,19 +20,13 @@ namespace {
 // From this size on, a Java reader gets Picket's stored checksums as they are. Go's client needs units of 512 bytes.
 constexpr uint64_t kLargeReadBytes = 256 << 10;
 
-void SendResponse(ByteStream& stream, const hadoop::BlockOpResponse& response) {
-  std::string bytes;
-  AppendDelimited(response, &bytes);
-  stream.Send(std::move(bytes));
-}
-
 void SendFailure(ByteStream& stream, const Error& error) {
   hadoop::BlockOpResponse response;
   response.set_status(error.code == Code::kUnsupported ? kOpUnsupported : kOpError);
   if (error.detail == ErrorDetail::kInvalidToken) response.set_status(kOpBadToken);  // Java then gets a new one
   response.mutable_first_bad_link();
   response.set_message(ToJava(error, {.path = "the block's file"}).message);
-  SendResponse(stream, response);
+  stream.Send(Delimited(response));
 }
 
 // [begin, end) of a block that a reader was shown.
@@ -79,7 +73,7 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
   response.mutable_read_info()->mutable_checksum()->set_type(static_cast<uint32_t>(CrcType::kCrc32c));
   response.mutable_read_info()->mutable_checksum()->set_unit(unit);
   response.mutable_read_info()->set_offset(offset);
-  SendResponse(stream, response);
+  stream.Send(Delimited(response));
 
   hadoop::PacketHeader header;
   header.set_offset(static_cast<int64_t>(offset));
@@ -131,7 +125,7 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
   out->set_checksum(std::move(*checksum));
   out->set_type(static_cast<uint32_t>(CrcType::kCrc32c));
   *out->mutable_options() = request.options();
-  SendResponse(stream, response);
+  stream.Send(Delimited(response));
   co_return Status();
 }
 
@@ -180,7 +174,7 @@ Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* 
   }
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);
-  SendResponse(stream, response);
+  stream.Send(Delimited(response));
   co_return Status();
 }
 

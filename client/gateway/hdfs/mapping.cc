@@ -1,7 +1,6 @@
 #include "client/gateway/hdfs/mapping.h"
 
 #include <fmt/format.h>
-#include <openssl/sha.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +10,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/printable.h"
+#include "common/identity/cluster_secret.h"
 
 namespace picket::gateway {
 namespace {
@@ -20,11 +20,7 @@ constexpr uint32_t kSnapshottableFlag = 8;
 constexpr std::array<std::string_view, 5> kXattrSpaces = {"user", "trusted", "security", "system", "raw"};
 
 // 0 means no client, and 1 the master.
-uint64_t ClientIdOf(const std::string& text) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return LoadFixed<uint64_t>(digest.data()) | 2;
-}
+uint64_t ClientIdOf(const std::string& text) { return LoadFixed<uint64_t>(Sha256(text).data()) | 2; }
 
 bool TakeHex(std::string_view* text, uint64_t* value) {
   const size_t dot = text->find('.');

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "client/core/session/location_cache.h"
 #include "client/gateway/base/roster.h"

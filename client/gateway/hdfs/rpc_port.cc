@@ -31,15 +31,10 @@ enum Detail : uint32_t {
 const Calls& AllCalls() {
   static const Calls kCalls = [] {
     Calls calls;
-    AddAclCalls(&calls);
-    AddNamespaceCalls(&calls);
-    AddReadCalls(&calls);
-    AddWriteCalls(&calls);
-    AddClusterCalls(&calls);
-    AddCodingCalls(&calls);
-    AddSnapshotCalls(&calls);
-    AddInotifyCalls(&calls);
-    AddTokenCalls(&calls);
+    for (const auto add : {AddAclCalls, AddNamespaceCalls, AddReadCalls, AddWriteCalls, AddClusterCalls, AddCodingCalls,
+                           AddSnapshotCalls, AddInotifyCalls, AddTokenCalls}) {
+      add(&calls);
+    }
     return calls;
   }();
   return kCalls;
@@ -98,7 +93,8 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
   actor.verified = std::move(verified);
   actor.request.operation = info->operation;
   const std::unique_ptr<Message> response(call.response->New());
-  Status done = co_await call.run(actor, *request, response.get());
+  Status done = call.about(actor, *request);
+  if (done) done = co_await call.run(actor, *request, response.get());
   if (done) co_await connection.transport.Send(RpcResponseFrame(ResponseHeaderFor(frame.header), response.get()));
   *info = std::move(actor.request);
   co_return done;

@@ -42,6 +42,12 @@ void AppendDelimited(const google::protobuf::MessageLite& message, std::string* 
   message.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out->data() + out->size() - size));
 }
 
+std::string Delimited(const google::protobuf::MessageLite& message) {
+  std::string bytes;
+  AppendDelimited(message, &bytes);
+  return bytes;
+}
+
 Status ParseMessage(std::string_view what, std::string_view bytes, google::protobuf::MessageLite* message) {
   if (message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return {};
   return Fail(Code::kInvalidArgument, fmt::format("{} does not parse", what));

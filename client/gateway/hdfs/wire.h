@@ -13,6 +13,7 @@
 namespace picket::gateway {
 
 void AppendDelimited(const google::protobuf::MessageLite& message, std::string* out);
+std::string Delimited(const google::protobuf::MessageLite& message);
 // kInvalidArgument, naming `what`.
 Status ParseMessage(std::string_view what, std::string_view bytes, google::protobuf::MessageLite* message);
 
@@ -49,14 +50,7 @@ inline constexpr size_t kMaxPacketBytes = 16 << 20;  // of checksums and data, a
 inline constexpr size_t kMaxPacketHeaderBytes = 256;
 inline constexpr int64_t kHeartbeat = -1;  // as a sequence number
 
-enum OpStatus : uint32_t {
-  kOpSuccess = 0,
-  kOpError = 1,
-  kOpChecksumError = 2,
-  kOpInvalid = 3,
-  kOpBadToken = 5,
-  kOpUnsupported = 7
-};
+enum OpStatus : uint32_t { kOpSuccess = 0, kOpError = 1, kOpChecksumError = 2, kOpBadToken = 5, kOpUnsupported = 7 };
 
 // How many bytes follow the prefix. REQUIRES: prefix.size() == kPacketPrefixBytes.
 Result<size_t> PacketSize(std::string_view prefix);

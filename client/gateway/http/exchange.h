@@ -1,7 +1,8 @@
-// One HTTP request and its response, both with streamed bodies. Runs on one executor.
+// The requests of one HTTP connection and their responses, all with streamed bodies. Runs on one executor.
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -65,5 +66,14 @@ class Exchange {
   bool chunked_ = false;
   bool keep_alive_ = false;
 };
+
+// Responds with `error` in the form of its protocol, unless the response has begun. `status` is set if HTTP prescribes
+// one. The request may be incomplete.
+using ErrorRenderer = std::function<void(Exchange& http, const Error& error, std::optional<unsigned> status)>;
+
+// Passes each request to `answer`, which responds unless it fails. `render_error` is called for each failure, and for
+// each request that does not parse.
+Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
+                     std::function<Task<Status>(Exchange&)> answer, ErrorRenderer render_error);
 
 }  // namespace picket::gateway

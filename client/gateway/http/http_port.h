@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "client/gateway/base/context.h"
+#include "client/gateway/http/exchange.h"
 #include "client/gateway/http/peer_limits.h"
-#include "client/gateway/http/request_loop.h"
 #include "client/gateway/http/url.h"
 
 namespace picket::gateway {
@@ -41,6 +41,9 @@ struct HttpSite {
   std::string_view protocol;
   ErrorRenderer render_error;
 };
+
+// The route for /metrics and /healthz.
+Task<bool> ServeMonitor(RoutedRequest request);
 
 Task<> ServeHttp(HttpSite site, Context* context, std::shared_ptr<ByteStream> stream);
 

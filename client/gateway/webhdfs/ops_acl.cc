@@ -13,10 +13,8 @@ Task<Status> AclStatusOp(WebCall& call) {
   const auto found = co_await GetAclStatus(call.actor);
   if (!found) co_return Fail(found.error());
   const proto::FileStatus& status = found->status();
-  Json entries = Json::array();
-  for (const proto::AclEntry& entry : found->acl().entries()) entries.push_back(AclEntryText(entry));
   co_return call.Answer({{"AclStatus",
-                          {{"entries", std::move(entries)},
+                          {{"entries", JsonArray(found->acl().entries(), AclEntryText)},
                            {"group", ShownName(status.group())},
                            {"owner", ShownName(status.owner())},
                            {"permission", PermissionText(status)},
@@ -29,12 +27,7 @@ Task<Status> AclEntriesOp(WebCall& call) {
   PICKET_CO_TRY(call.url.problem());
   auto entries = ParseAclText(text, kAction != proto::AclRequest::REMOVE_ENTRIES);
   if (!entries) co_return Fail(entries.error());
-  co_return call.Done(co_await ChangeAcl(call.actor, kAction, std::move(*entries)));
-}
-
-template <proto::AclRequest::Action kAction>
-Task<Status> RemoveAclOp(WebCall& call) {
-  co_return call.Done(co_await ChangeAcl(call.actor, kAction, {}));
+  co_return co_await call.Run(ChangeAcl(call.actor, kAction, std::move(*entries)));
 }
 
 }  // namespace
@@ -45,8 +38,9 @@ void AddAclOperations(WebOperations* operations) {
       {"setacl", {"PUT", AclEntriesOp<proto::AclRequest::SET>}},
       {"modifyaclentries", {"PUT", AclEntriesOp<proto::AclRequest::MODIFY>}},
       {"removeaclentries", {"PUT", AclEntriesOp<proto::AclRequest::REMOVE_ENTRIES>}},
-      {"removedefaultacl", {"PUT", RemoveAclOp<proto::AclRequest::REMOVE_DEFAULT>}},
-      {"removeacl", {"PUT", RemoveAclOp<proto::AclRequest::REMOVE_ALL>}},
+      {"removedefaultacl",
+       {"PUT", OpTo([](Actor& actor) { return ChangeAcl(actor, proto::AclRequest::REMOVE_DEFAULT, {}); })}},
+      {"removeacl", {"PUT", OpTo([](Actor& actor) { return ChangeAcl(actor, proto::AclRequest::REMOVE_ALL, {}); })}},
   });
 }
 

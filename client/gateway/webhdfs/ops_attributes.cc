@@ -12,28 +12,19 @@ namespace {
 
 Task<Status> SetPermissionOp(WebCall& call) {
   const int64_t mode = call.url.Number("permission", 0755, 0, 01777, 8);
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await SetPermission(call.actor, static_cast<uint64_t>(mode)));
+  co_return co_await call.Run(SetPermission(call.actor, static_cast<uint64_t>(mode)));
 }
 
 Task<Status> SetOwnerOp(WebCall& call) {
   if (!call.url.Has("owner") && !call.url.Has("group"))
     co_return Fail(Code::kInvalidArgument, "owner and group are both empty");
-  co_return call.Done(co_await SetOwner(call.actor, call.url.Text("owner"), call.url.Text("group")));
+  co_return co_await call.Run(SetOwner(call.actor, call.url.Text("owner"), call.url.Text("group")));
 }
 
 Task<Status> SetTimesOp(WebCall& call) {
   const int64_t mtime = call.url.Number("modificationtime", -1, -1);
   const int64_t atime = call.url.Number("accesstime", -1, -1);
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await SetTimes(call.actor, mtime, atime));
-}
-
-template <bool kNamed>
-Task<Status> SetPolicyOp(WebCall& call) {
-  const std::string name = kNamed ? call.url.Required("storagepolicy") : "";
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await SetStoragePolicy(call.actor, name));
+  co_return co_await call.Run(SetTimes(call.actor, mtime, atime));
 }
 
 Json HotPolicyJson() {
@@ -61,22 +52,7 @@ Task<Status> CheckAccessOp(WebCall& call) {
     }
     rights = rights << 1 | (action[i] != '-' ? 1 : 0);
   }
-  co_return call.Done(co_await CheckAccess(call.actor, rights));
-}
-
-Json SummaryCountsJson(const Usage& usage) {
-  const proto::SummaryResponse& sum = usage.summary;
-  Json json = {{"directoryCount", sum.directories()},
-               {"ecPolicy", usage.coding_policy},
-               {"fileCount", sum.files()},
-               {"length", sum.bytes()}};
-  if (const proto::SummaryResponse& past = sum.in_snapshots(); past.ByteSizeLong() > 0) {
-    json["snapshotDirectoryCount"] = past.directories();
-    json["snapshotFileCount"] = past.files();
-    json["snapshotLength"] = past.bytes();
-    json["snapshotSpaceConsumed"] = past.bytes_with_replicas();
-  }
-  return json;
+  co_return co_await call.Run(CheckAccess(call.actor, rights));
 }
 
 template <bool kSummary>
@@ -84,7 +60,17 @@ Task<Status> UsageOp(WebCall& call) {
   Usage usage;
   PICKET_CO_TRY(co_await GetUsage(call.actor, kSummary, &usage));
   const proto::SummaryResponse& sum = usage.summary;
-  Json json = kSummary ? SummaryCountsJson(usage) : Json{{"fileAndDirectoryCount", sum.directories() + sum.files()}};
+  Json json = kSummary ? Json{{"directoryCount", sum.directories()},
+                              {"ecPolicy", usage.coding_policy},
+                              {"fileCount", sum.files()},
+                              {"length", sum.bytes()}}
+                       : Json{{"fileAndDirectoryCount", sum.directories() + sum.files()}};
+  if (const proto::SummaryResponse& past = sum.in_snapshots(); kSummary && past.ByteSizeLong() > 0) {
+    json["snapshotDirectoryCount"] = past.directories();
+    json["snapshotFileCount"] = past.files();
+    json["snapshotLength"] = past.bytes();
+    json["snapshotSpaceConsumed"] = past.bytes_with_replicas();
+  }
   json["quota"] = usage.name_quota;
   json["spaceConsumed"] = sum.bytes_with_replicas();
   json["spaceQuota"] = usage.space_quota;
@@ -95,8 +81,7 @@ Task<Status> UsageOp(WebCall& call) {
 Task<Status> SetQuotaOp(WebCall& call) {
   const int64_t names = call.url.Number("namespacequota", kQuotaUnchanged, -1);
   const int64_t bytes = call.url.Number("storagespacequota", kQuotaUnchanged, -1);
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await SetQuota(call.actor, names, bytes));
+  co_return co_await call.Run(SetQuota(call.actor, names, bytes));
 }
 
 // As getfattr writes values: "text", 0x and hex digits, or 0s and base64.
@@ -133,9 +118,7 @@ Task<Status> GetXattrsOp(WebCall& call) {
 Task<Status> ListXattrsOp(WebCall& call) {
   proto::XattrResponse found;
   PICKET_CO_TRY(co_await GetXattrs(call.actor, {}, &found));
-  Json names = Json::array();
-  for (const proto::Xattr& xattr : found.xattrs()) names.push_back(xattr.name());
-  co_return call.Answer({{"XAttrNames", JsonText(std::move(names))}});
+  co_return call.Answer({{"XAttrNames", JsonText(JsonArray(found.xattrs(), &proto::Xattr::name))}});
 }
 
 Task<Status> SetXattrOp(WebCall& call) {
@@ -147,26 +130,20 @@ Task<Status> SetXattrOp(WebCall& call) {
   if (!flags.contains("create") && !flags.contains("replace")) {
     co_return Fail(Code::kInvalidArgument, "the parameter \"flag\" must be CREATE, REPLACE or both");
   }
-  co_return call.Done(co_await SetXattr(call.actor, name, *value, flags.contains("create"), flags.contains("replace")));
-}
-
-Task<Status> RemoveXattrOp(WebCall& call) {
-  const std::string name = call.url.Required("xattr.name");
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await RemoveXattr(call.actor, name));
+  co_return co_await call.Run(SetXattr(call.actor, name, *value, flags.contains("create"), flags.contains("replace")));
 }
 
 }  // namespace
 
 void AddAttributeOperations(WebOperations* operations) {
-  using enum WebOperation::Conditions;
+  const auto default_policy = OpTo([](Actor& actor) { return SetStoragePolicy(actor, ""); });
   operations->insert({
       {"setpermission", {"PUT", SetPermissionOp}},
       {"setowner", {"PUT", SetOwnerOp}},
       {"settimes", {"PUT", SetTimesOp}},
-      {"setstoragepolicy", {"PUT", SetPolicyOp<true>}},
-      {"unsetstoragepolicy", {"POST", SetPolicyOp<false>}},
-      {"satisfystoragepolicy", {"PUT", SetPolicyOp<false>}},
+      {"setstoragepolicy", {"PUT", OpTo(SetStoragePolicy, "storagepolicy")}},
+      {"unsetstoragepolicy", {"POST", default_policy}},
+      {"satisfystoragepolicy", {"PUT", default_policy}},
       {"getstoragepolicy", {"GET", GetPolicyOp}},
       {"getallstoragepolicy", {"GET", AllPoliciesOp, kRefused}},
       {"checkaccess", {"GET", CheckAccessOp, kRefused}},
@@ -176,7 +153,7 @@ void AddAttributeOperations(WebOperations* operations) {
       {"getxattrs", {"GET", GetXattrsOp}},
       {"listxattrs", {"GET", ListXattrsOp}},
       {"setxattr", {"PUT", SetXattrOp}},
-      {"removexattr", {"PUT", RemoveXattrOp}},
+      {"removexattr", {"PUT", OpTo(RemoveXattr, "xattr.name")}},
   });
 }
 

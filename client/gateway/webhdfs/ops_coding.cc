@@ -25,21 +25,6 @@ Task<Status> GetCodingPolicyOp(WebCall& call) {
   co_return call.Answer(*policy == nullptr ? Json() : CodingPolicyJson(**policy));
 }
 
-Task<Status> SetCodingPolicyOp(WebCall& call) {
-  const std::string name = call.url.Required("ecpolicy");
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await SetHadoopPolicy(call.actor, name));
-}
-
-Task<Status> UnsetCodingPolicyOp(WebCall& call) { co_return call.Done(co_await UnsetHadoopPolicy(call.actor)); }
-
-Task<Status> EnableCodingPolicyOp(WebCall& call) {
-  const std::string name = call.url.Required("ecpolicy");
-  PICKET_CO_TRY(call.url.problem());
-  PICKET_CO_TRY(CodeOfHadoopPolicy(name));
-  co_return call.Done({});
-}
-
 Task<Status> CodingPoliciesOp(WebCall& call) {
   Json all = Json::array();
   for (const HadoopCodingPolicy& policy : kHadoopCodingPolicies) {
@@ -61,12 +46,11 @@ Task<Status> CodecsOp(WebCall& call) {
 }  // namespace
 
 void AddCodingOperations(WebOperations* operations) {
-  constexpr auto kRefused = WebOperation::Conditions::kRefused;
   operations->insert({
       {"getecpolicy", {"GET", GetCodingPolicyOp, kRefused}},
-      {"setecpolicy", {"PUT", SetCodingPolicyOp, kRefused}},
-      {"unsetecpolicy", {"POST", UnsetCodingPolicyOp, kRefused}},
-      {"enableecpolicy", {"PUT", EnableCodingPolicyOp, kRefused}},
+      {"setecpolicy", {"PUT", OpTo(SetHadoopPolicy, "ecpolicy"), kRefused}},
+      {"unsetecpolicy", {"POST", OpTo(UnsetHadoopPolicy), kRefused}},
+      {"enableecpolicy", {"PUT", OpTo(EnableHadoopPolicy, "ecpolicy"), kRefused}},
       {"getecpolicies", {"GET", CodingPoliciesOp, kRefused}},
       {"geteccodecs", {"GET", CodecsOp, kRefused}},
   });

@@ -308,13 +308,12 @@ Task<Status> AppendOp(WebCall& call) {
   PICKET_CO_TRY(copied);
   if (!closed) co_return Fail(closed.error());
   call.AddETag(*closed);
-  co_return call.Done({});
+  co_return call.Done();
 }
 
 }  // namespace
 
 void AddContentOperations(WebOperations* operations) {
-  using enum WebOperation::Conditions;
   operations->insert({
       {"open", {"GET", OpenOp, kOwn}},
       {"getfilechecksum", {"GET", ChecksumOp, kOwn}},

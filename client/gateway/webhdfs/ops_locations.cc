@@ -10,15 +10,6 @@
 namespace picket::gateway {
 namespace {
 
-Task<Status> LocateRange(WebCall& call, FileBlocks* blocks) {
-  const auto offset = static_cast<uint64_t>(call.url.Number("offset", 0, 0));
-  const auto length = static_cast<uint64_t>(call.url.Number("length", INT64_MAX, 0));
-  PICKET_CO_TRY(call.url.problem());
-  Status located = co_await LocateBlocks(call.actor, call.actor.path, offset, length, blocks);
-  // Java asks this for each entry of a listing with locations, which a special file must not end.
-  co_return !located && located.error().detail == ErrorDetail::kSpecialFile ? Status() : located;
-}
-
 std::vector<DataNode> NodesOf(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
   return actor.context.roster.ForRead(actor.client_address(), blocks.ChunkAt(index), blocks.status.replication());
 }
@@ -46,15 +37,6 @@ Json BlockLocationJson(const Actor& actor, const FileBlocks& blocks, uint64_t in
           {"topologyPaths", places}};
 }
 
-Task<Status> BlockLocationsOp(WebCall& call) {
-  FileBlocks blocks;
-  PICKET_CO_TRY(co_await LocateRange(call, &blocks));
-  Json items = Json::array();
-  for (uint64_t index = blocks.first; index < blocks.end; ++index)
-    items.push_back(BlockLocationJson(call.actor, blocks, index));
-  co_return call.Answer({{"BlockLocations", {{"BlockLocation", std::move(items)}}}});
-}
-
 Json DataNodeJson(const DataNode& node) {
   const proto::GatewayInfo& gateway = *node.gateway;
   return {{"adminState", "NORMAL"},
@@ -70,8 +52,7 @@ Json DataNodeJson(const DataNode& node) {
 
 // WebHDFS clients never read a block by its name, so it has no real pool and an empty token.
 Json LocatedBlockJson(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
-  Json nodes = Json::array();
-  for (const DataNode& node : NodesOf(actor, blocks, index)) nodes.push_back(DataNodeJson(node));
+  Json nodes = JsonArray(NodesOf(actor, blocks, index), DataNodeJson);
   const size_t count = nodes.size();
   const uint64_t offset = blocks.OffsetOf(index);
   return {
@@ -85,29 +66,35 @@ Json LocatedBlockJson(const Actor& actor, const FileBlocks& blocks, uint64_t ind
       {"storageTypes", StorageTypesJson(count)}};
 }
 
-// The form that Hadoop up to 3.3 asks for.
-Task<Status> LocatedBlocksOp(WebCall& call) {
+// kLocated: in the form that Hadoop up to 3.3 asks for.
+template <bool kLocated>
+Task<Status> LocationsOp(WebCall& call) {
+  const auto offset = static_cast<uint64_t>(call.url.Number("offset", 0, 0));
+  const auto length = static_cast<uint64_t>(call.url.Number("length", INT64_MAX, 0));
+  PICKET_CO_TRY(call.url.problem());
   FileBlocks blocks;
-  PICKET_CO_TRY(co_await LocateRange(call, &blocks));
+  const Status located = co_await LocateBlocks(call.actor, call.actor.path, offset, length, &blocks);
+  // Java asks this for each entry of a listing with locations, which a special file must not end.
+  if (!located && located.error().detail != ErrorDetail::kSpecialFile) co_return located;
+  const auto block =
+      std::bind_front(kLocated ? LocatedBlockJson : BlockLocationJson, std::cref(call.actor), std::cref(blocks));
   Json items = Json::array();
-  for (uint64_t index = blocks.first; index < blocks.end; ++index)
-    items.push_back(LocatedBlockJson(call.actor, blocks, index));
-  Json last = blocks.count == 0 ? Json() : LocatedBlockJson(call.actor, blocks, blocks.count - 1);
+  for (uint64_t index = blocks.first; index < blocks.end; ++index) items.push_back(block(index));
+  if (!kLocated) co_return call.Answer({{"BlockLocations", {{"BlockLocation", std::move(items)}}}});
   co_return call.Answer({{"LocatedBlocks",
                           {{"fileLength", blocks.status.length()},
                            {"isLastBlockComplete", !blocks.last_open},
                            {"isUnderConstruction", blocks.status.open()},
-                           {"lastLocatedBlock", std::move(last)},
+                           {"lastLocatedBlock", blocks.count == 0 ? Json() : block(blocks.count - 1)},
                            {"locatedBlocks", std::move(items)}}}});
 }
 
 }  // namespace
 
 void AddLocationOperations(WebOperations* operations) {
-  using enum WebOperation::Conditions;
   operations->insert({
-      {"getfileblocklocations", {"GET", BlockLocationsOp, kRefused}},
-      {"get_block_locations", {"GET", LocatedBlocksOp, kRefused}},
+      {"getfileblocklocations", {"GET", LocationsOp<false>, kRefused}},
+      {"get_block_locations", {"GET", LocationsOp<true>, kRefused}},
   });
 }
 

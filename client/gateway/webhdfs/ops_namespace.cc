@@ -1,4 +1,5 @@
 // The WebHDFS operations on names, and those about the cluster.
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,22 +12,10 @@
 namespace picket::gateway {
 namespace {
 
-Status AnswerBoolean(const WebCall& call, const Result<bool>& result) {
-  return result ? call.Answer({{"boolean", *result}}) : Fail(result.error());
-}
-
-Json EntryJson(const proto::ListResponse& page, const proto::FileStatus& entry) {
-  return StatusJson(entry, page.is_file() ? std::string_view() : entry.name());
-}
-
-// A part of a JSON array, without brackets.
 std::string EntryLines(const proto::ListResponse& page) {
-  std::string lines;
-  for (const proto::FileStatus& entry : page.entries()) {
-    if (!lines.empty()) lines += ",\n";
-    lines += JsonText(EntryJson(page, entry));
-  }
-  return lines;
+  return JsonLines(page.entries(), [&page](const proto::FileStatus& entry) {
+    return StatusJson(entry, page.is_file() ? std::string_view() : entry.name());
+  });
 }
 
 Task<Status> GetFileStatusOp(WebCall& call) {
@@ -61,11 +50,10 @@ Task<Status> ListStatusOp(WebCall& call) {
 Task<Status> ListBatchOp(WebCall& call) {
   proto::ListResponse page;
   PICKET_CO_TRY(co_await List(call.actor, call.url.Text("startafter"), &page));
-  Json entries = Json::array();
-  for (const proto::FileStatus& entry : page.entries()) entries.push_back(EntryJson(page, entry));
-  Json listing = {{"FileStatuses", {{"FileStatus", std::move(entries)}}}};
-  co_return call.Answer(
-      {{"DirectoryListing", {{"partialListing", std::move(listing)}, {"remainingEntries", page.more() ? 1 : 0}}}});
+  const Json listing = {{"FileStatuses", {{"FileStatus", Json::array()}}}};
+  co_return call.AnswerInLines(
+      {{"DirectoryListing", {{"partialListing", listing}, {"remainingEntries", page.more() ? 1 : 0}}}},
+      EntryLines(page));
 }
 
 Task<Status> MkdirsOp(WebCall& call) {
@@ -73,34 +61,25 @@ Task<Status> MkdirsOp(WebCall& call) {
   const auto unmasked = static_cast<uint32_t>(call.url.Number("unmaskedpermission", 0, 0, 01777, 8));
   PICKET_CO_TRY(call.url.problem());
   PICKET_CO_TRY(co_await MakeDirectories(call.actor, mode, unmasked, true));
-  co_return AnswerBoolean(call, true);
+  co_return call.Answer({{"boolean", true}});
 }
 
 Task<Status> CreateSymlinkOp(WebCall& call) {
   const std::string target = call.url.Required("destination");
   const bool parents = call.url.Boolean("createparent", true);
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await CreateSymlink(call.actor, target, parents));
-}
-
-Task<Status> GetLinkTargetOp(WebCall& call) {
-  std::string target;
-  PICKET_CO_TRY(co_await GetLinkTarget(call.actor, &target));
-  co_return call.Answer({{"Path", target}});
+  co_return co_await call.Run(CreateSymlink(call.actor, target, parents));
 }
 
 Task<Status> RenameOp(WebCall& call) {
   const std::string to = call.url.Required("destination");
-  PICKET_CO_TRY(call.url.problem());
   const std::string options = Lowered(call.url.Text("renameoptions"));
-  if (options.empty()) co_return AnswerBoolean(call, co_await Rename(call.actor, to));
-  co_return call.Done(co_await RenameExactly(call.actor, to, options.contains("overwrite")));
+  if (options.empty()) co_return co_await call.Run(Rename(call.actor, to));
+  co_return co_await call.Run(RenameExactly(call.actor, to, options.contains("overwrite")));
 }
 
 Task<Status> DeleteOp(WebCall& call) {
   const bool recursive = call.url.Boolean("recursive", false);
-  PICKET_CO_TRY(call.url.problem());
-  co_return AnswerBoolean(call, co_await Delete(call.actor, recursive));
+  co_return co_await call.Run(Delete(call.actor, recursive));
 }
 
 Task<Status> TruncateOp(WebCall& call) {
@@ -108,21 +87,14 @@ Task<Status> TruncateOp(WebCall& call) {
   const int64_t length = call.url.Number("newlength", -1, 0);
   PICKET_CO_TRY(call.url.problem());
   PICKET_CO_TRY(co_await Truncate(call.actor, static_cast<uint64_t>(length), call.actor.fs.id()));
-  co_return AnswerBoolean(call, true);
+  co_return call.Answer({{"boolean", true}});
 }
 
 Task<Status> ConcatOp(WebCall& call) {
   const std::string list = call.url.Required("sources");
-  PICKET_CO_TRY(call.url.problem());
-  std::vector<std::string> sources(1);
-  for (const char c : list) {
-    if (c == ',') {
-      sources.emplace_back();
-    } else {
-      sources.back() += c;
-    }
-  }
-  co_return call.Done(co_await Concat(call.actor, std::move(sources)));
+  std::vector<std::string> sources;
+  for (const auto source : std::views::split(list, ',')) sources.emplace_back(source.begin(), source.end());
+  co_return co_await call.Run(Concat(call.actor, std::move(sources)));
 }
 
 Task<Status> SetReplicationOp(WebCall& call) {
@@ -133,7 +105,7 @@ Task<Status> SetReplicationOp(WebCall& call) {
     if (!cluster) co_return Fail(cluster.error());
     replication = cluster->default_replication();
   }
-  co_return AnswerBoolean(call, co_await SetReplication(call.actor, static_cast<uint64_t>(replication)));
+  co_return co_await call.Run(SetReplication(call.actor, static_cast<uint64_t>(replication)));
 }
 
 // Hadoop's own trash is a directory into which the client renames; Picket's takes no renames.
@@ -204,7 +176,6 @@ Task<Status> FsStatusOp(WebCall& call) {
 }  // namespace
 
 void AddNamespaceOperations(WebOperations* operations) {
-  using enum WebOperation::Conditions;
   operations->insert({
       {"getfilestatus", {"GET", GetFileStatusOp, kOwn}},
       {"getfilelinkstatus", {"GET", GetFileStatusOp, kOwn}},
@@ -212,7 +183,7 @@ void AddNamespaceOperations(WebOperations* operations) {
       {"liststatus_batch", {"GET", ListBatchOp, kRefused}},
       {"mkdirs", {"PUT", MkdirsOp}},
       {"createsymlink", {"PUT", CreateSymlinkOp, kRefused}},
-      {"getlinktarget", {"GET", GetLinkTargetOp, kRefused}},
+      {"getlinktarget", {"GET", OpTo(GetLinkTarget), kRefused}},
       {"rename", {"PUT", RenameOp}},
       {"delete", {"DELETE", DeleteOp}},
       {"truncate", {"POST", TruncateOp}},

@@ -1,7 +1,6 @@
 // The WebHDFS operations that take, list, compare, rename and delete snapshots.
 #include <array>
 
-#include "client/core/snapshot_calls.h"
 #include "client/gateway/hadoop/snapshots.h"
 #include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
@@ -17,12 +16,12 @@ Json SnapshotJson(const proto::SnapshotChange& change) {
   return json;
 }
 
-Json SnapshotJson(const SnapshotDiffListing::Entry& entry) {
-  Json json = {{"dirId", entry.directory_id},
-               {"fileId", entry.file_id},
-               {"isReference", entry.reference},
-               {"sourcePath", entry.path}};
-  if (!entry.target.empty()) json["targetPath"] = entry.target;
+Json SnapshotJson(const hadoop::SnapshotDiffPageResponse::Entry& entry) {
+  Json json = {{"dirId", entry.directory_id()},
+               {"fileId", entry.file_id()},
+               {"isReference", entry.reference()},
+               {"sourcePath", entry.path()}};
+  if (entry.has_target()) json["targetPath"] = entry.target();
   return json;
 }
 
@@ -41,32 +40,11 @@ Json SnapshotJson(const proto::SnapshottableDirectory& directory) {
 }
 
 Json SnapshotArray(const auto& items) {
-  Json array = Json::array();
-  for (const auto& item : items) array.push_back(SnapshotJson(item));
-  return array;
+  return JsonArray(items, [](const auto& item) { return SnapshotJson(item); });
 }
 
 Task<Status> CreateSnapshotOp(WebCall& call) {
-  const auto path = co_await CreateSnapshot(call.actor, call.url.Text("snapshotname"));
-  co_return path ? call.Answer({{"Path", *path}}) : Fail(path.error());
-}
-
-Task<Status> DeleteSnapshotOp(WebCall& call) {
-  const std::string name = call.url.Required("snapshotname");
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await DeleteSnapshot(call.actor, name));
-}
-
-Task<Status> RenameSnapshotOp(WebCall& call) {
-  const std::string name = call.url.Required("oldsnapshotname");
-  const std::string new_name = call.url.Required("snapshotname");
-  PICKET_CO_TRY(call.url.problem());
-  co_return call.Done(co_await RenameSnapshot(call.actor, name, new_name));
-}
-
-template <bool kAllow>
-Task<Status> AllowSnapshotOp(WebCall& call) {
-  co_return call.Done(co_await AsStatus(snapshots::Mark(call.actor.fs, call.actor.path, kAllow)));
+  return call.Run(CreateSnapshot(call.actor, call.url.Text("snapshotname")));
 }
 
 Task<Status> SnapshotDiffOp(WebCall& call) {
@@ -86,12 +64,12 @@ Task<Status> SnapshotDiffPageOp(WebCall& call) {
                                               call.url.Text("snapshotname"), call.url.Text("snapshotdiffstartpath"));
   if (!page) co_return Fail(page.error());
   co_return call.Answer({{"SnapshotDiffReportListing",
-                          {{"createList", SnapshotArray(page->created)},
-                           {"deleteList", SnapshotArray(page->deleted)},
-                           {"isFromEarlier", page->from_is_earlier},
-                           {"lastIndex", -1},
-                           {"lastPath", page->cursor},
-                           {"modifyList", SnapshotArray(page->modified)}}}});
+                          {{"createList", SnapshotArray(page->created())},
+                           {"deleteList", SnapshotArray(page->deleted())},
+                           {"isFromEarlier", page->from_is_earlier()},
+                           {"lastIndex", page->cursor().index()},
+                           {"lastPath", page->cursor().path()},
+                           {"modifyList", SnapshotArray(page->modified())}}}});
 }
 
 Task<Status> SnapshotsOp(WebCall& call) {
@@ -109,13 +87,12 @@ Task<Status> SnapshottableOp(WebCall& call) {
 }  // namespace
 
 void AddSnapshotOperations(WebOperations* operations) {
-  using enum WebOperation::Conditions;
   operations->insert({
       {"createsnapshot", {"PUT", CreateSnapshotOp, kRefused}},
-      {"deletesnapshot", {"DELETE", DeleteSnapshotOp, kRefused}},
-      {"renamesnapshot", {"PUT", RenameSnapshotOp, kRefused}},
-      {"allowsnapshot", {"PUT", AllowSnapshotOp<true>}},
-      {"disallowsnapshot", {"PUT", AllowSnapshotOp<false>, kRefused}},
+      {"deletesnapshot", {"DELETE", OpTo(DeleteSnapshot, "snapshotname"), kRefused}},
+      {"renamesnapshot", {"PUT", OpTo(RenameSnapshot, "oldsnapshotname", "snapshotname"), kRefused}},
+      {"allowsnapshot", {"PUT", OpTo(AllowSnapshots<true>)}},
+      {"disallowsnapshot", {"PUT", OpTo(AllowSnapshots<false>), kRefused}},
       {"getsnapshotdiff", {"GET", SnapshotDiffOp, kRefused}},
       {"getsnapshotdifflisting", {"GET", SnapshotDiffPageOp, kRefused}},
       {"getsnapshotlist", {"GET", SnapshotsOp, kRefused}},

@@ -66,13 +66,12 @@ Task<Status> RenewTokenOp(WebCall& call) {
 Task<Status> CancelTokenOp(WebCall& call) {
   const auto token = TokenParameter(call);
   if (!token) co_return Fail(token.error());
-  co_return call.Done(co_await CancelDelegationToken(&call.actor.fs, token->identifier));
+  co_return co_await call.Run(CancelDelegationToken(&call.actor.fs, token->identifier));
 }
 
 }  // namespace
 
 void AddTokenOperations(WebOperations* operations) {
-  using enum WebOperation::Conditions;
   operations->insert({
       {"getdelegationtoken", {"GET", GetTokenOp, kRefused}},
       {"renewdelegationtoken", {"PUT", RenewTokenOp, kRefused}},

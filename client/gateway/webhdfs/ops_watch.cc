@@ -1,6 +1,5 @@
 // op=WATCH: a long poll for changes of the namespace. WebHDFS has no such operation.
 #include <algorithm>
-#include <utility>
 
 #include "client/gateway/webhdfs/web_call.h"
 #include "proto/watch.pb.h"
@@ -43,17 +42,14 @@ Task<Status> WatchOp(WebCall& call) {
     call.Refuse(410, asked.error(), {{"code", CodeName(asked.error().code)}});
   }
   if (!asked) co_return call.http.begun() ? Status() : asked;
-  Json events = Json::array();
-  for (const proto::WatchEvent& event : page.events()) events.push_back(WatchEventJson(event));
   call.http.AddHeader("Cache-Control", "no-store");
-  co_return call.Answer(
-      {{"events", std::move(events)}, {"cursor", page.cursor()}, {"more", page.revision() < page.newest_revision()}});
+  co_return call.AnswerInLines(
+      {{"events", Json::array()}, {"cursor", page.cursor()}, {"more", page.revision() < page.newest_revision()}},
+      JsonLines(page.events(), WatchEventJson));
 }
 
 }  // namespace
 
-void AddWatchOperations(WebOperations* operations) {
-  operations->insert({"watch", {"GET", WatchOp, WebOperation::Conditions::kRefused}});
-}
+void AddWatchOperations(WebOperations* operations) { operations->insert({"watch", {"GET", WatchOp, kRefused}}); }
 
 }  // namespace picket::gateway

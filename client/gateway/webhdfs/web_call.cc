@@ -12,15 +12,11 @@ namespace {
 const WebOperations& AllWebOperations() {
   static const WebOperations kOperations = [] {
     WebOperations operations;
-    AddAclOperations(&operations);
-    AddNamespaceOperations(&operations);
-    AddAttributeOperations(&operations);
-    AddCodingOperations(&operations);
-    AddContentOperations(&operations);
-    AddLocationOperations(&operations);
-    AddSnapshotOperations(&operations);
-    AddTokenOperations(&operations);
-    AddWatchOperations(&operations);
+    for (const auto add :
+         {AddAclOperations, AddNamespaceOperations, AddAttributeOperations, AddCodingOperations, AddContentOperations,
+          AddLocationOperations, AddSnapshotOperations, AddTokenOperations, AddWatchOperations}) {
+      add(&operations);
+    }
     return operations;
   }();
   return kOperations;
@@ -44,10 +40,10 @@ Task<Result<std::optional<proto::FileStatus>>> SubjectOf(WebCall& call) {
 }
 
 Task<Status> RunWithConditions(WebCall& call, const WebOperation& operation) {
-  if (call.conditions.empty() || operation.conditions == WebOperation::Conditions::kOwn) {
+  if (call.conditions.empty() || operation.conditions == kOwn) {
     co_return co_await operation.run(call);
   }
-  if (operation.conditions == WebOperation::Conditions::kRefused) {
+  if (operation.conditions == kRefused) {
     co_return Fail(Code::kUnsupported, fmt::format("op={} takes no conditions", call.url.Text("op")));
   }
   auto subject = co_await SubjectOf(call);

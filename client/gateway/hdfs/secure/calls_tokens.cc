@@ -61,10 +61,10 @@ Task<Status> DataKeyCall(Actor& actor, const hadoop::Empty&, hadoop::DataKeyResp
 
 void AddTokenCalls(Calls* calls) {
   calls->insert({
-      {"getDelegationToken", CallOf<GetTokenCall>(kMutates)},
-      {"renewDelegationToken", CallOf<RenewTokenCall>(kMutates)},
-      {"cancelDelegationToken", CallOf<CancelTokenCall>(kMutates)},
-      {"getDataEncryptionKey", CallOf<DataKeyCall>()},
+      {"getDelegationToken", CallOf(GetTokenCall, kMutates)},
+      {"renewDelegationToken", CallOf(RenewTokenCall, kMutates)},
+      {"cancelDelegationToken", CallOf(CancelTokenCall, kMutates)},
+      {"getDataEncryptionKey", CallOf(DataKeyCall)},
   });
 }
 

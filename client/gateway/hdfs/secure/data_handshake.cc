@@ -20,12 +20,6 @@ hadoop::DataSasl DataSaslOf(std::string payload) {
   return message;
 }
 
-void SendDataSasl(ByteStream& stream, const hadoop::DataSasl& message, std::string_view prefix = {}) {
-  std::string bytes(prefix);
-  AppendDelimited(message, &bytes);
-  stream.Send(std::move(bytes));
-}
-
 Task<Status> ReadDataSasl(ByteStream& stream, hadoop::DataSasl* message, PendingPeer* peer = nullptr) {
   const auto bytes = co_await stream.ReadDelimited(kMaxDataSaslBytes);
   if (!bytes) co_return Fail(bytes.error());
@@ -45,7 +39,7 @@ Task<Status> AgreeOnCipher(Env& env, ByteStream& stream, PendingPeer& peer, Toke
   }
   hadoop::DataSasl message;
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message, &peer));
-  SendDataSasl(stream, DataSaslOf(mechanism.Challenge()));
+  stream.Send(Delimited(DataSaslOf(mechanism.Challenge())));
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message, &peer));
   const auto step = co_await peer.Step(mechanism, message.payload());
   if (!step) co_return Fail(step.error());
@@ -59,7 +53,7 @@ Task<Status> AgreeOnCipher(Env& env, ByteStream& stream, PendingPeer& peer, Toke
   cipher->set_out_key((co_await mechanism.Wrap(out_key)).value());
   cipher->set_in_iv(env.RandomBytes(kCipherKeyBytes));
   cipher->set_out_iv(env.RandomBytes(kCipherKeyBytes));
-  SendDataSasl(stream, message);
+  stream.Send(Delimited(message));
   stream.Encrypt(NewAesCtr(in_key, cipher->in_iv()), NewAesCtr(out_key, cipher->out_iv()));
   co_return Status();
 }
@@ -80,7 +74,7 @@ Task<Status> AcceptDataHandshake(Context& context, ByteStream& stream, PendingPe
   refusal.set_status(replaceable && by_key ? kDataSaslUnknownKey : kDataSaslError);
   refusal.set_bad_block_token(replaceable && !by_key);
   refusal.set_message(Printable(error.ToString()));
-  SendDataSasl(stream, refusal);
+  stream.Send(Delimited(refusal));
   co_return agreed;
 }
 
@@ -88,11 +82,11 @@ Task<Status> StartDataHandshake(Env& env, ByteStream& stream, const hadoop::Toke
   PICKET_CO_TRY(CheckHadoopCiphers());
   DigestExchange exchange = TokenExchange(env, kDataDigest, block_token);
   hadoop::DataSasl message;
-  SendDataSasl(stream, DataSaslOf(""), kDataSaslMagic);
+  stream.Send(std::string(kDataSaslMagic) + Delimited(DataSaslOf("")));
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message));
   const auto response = exchange.Respond(message.payload());
   if (!response) co_return Fail(response.error());
-  SendDataSasl(stream, DataSaslOf(*response));
+  stream.Send(Delimited(DataSaslOf(*response)));
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message));
 
   const hadoop::DataSasl::Cipher& cipher = message.cipher();
