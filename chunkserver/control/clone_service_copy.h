@@ -33,7 +33,7 @@ struct CloneService::Copy final : ProgressSink {
   // Bytes have arrived. Now and then, both the copy and the master start their timeouts again.
   void OnProgress(uint64_t) override {
     constexpr Nanos kReportEvery = 5s;  // a client may be waiting for the master's word that the copy progresses
-    if (!deadline.Expired(env.Now())) deadline.Progress(env.Now(), kReportEvery);
+    if (!deadline.Expired(env.Now())) deadline.Restart(env.Now(), kReportEvery);
   }
   ChunkId chunk() const { return ChunkId(order.chunk()); }
   Version version() const { return Version(order.version()); }

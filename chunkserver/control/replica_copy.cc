@@ -126,7 +126,7 @@ Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shar
     auto next = co_await file->EqualPrefix(set.length(), crcs, end);
     if (!next) co_return Fail(next.error());
     at = *next;
-    if (at != set.length() && !PICKET_MUTANT(fill_follows_progress)) deadline.Progress(env->Now());
+    if (at != set.length() && !PICKET_MUTANT(fill_follows_progress)) deadline.Restart(env->Now());
   }
   co_return Status();
 }

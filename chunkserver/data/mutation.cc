@@ -29,18 +29,13 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
 Task<> MutationService::Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder) {
   const size_t size = packet.bytes.size();
   bytes_in_progress_ += size;
-  const Mono arrived = size >= kTimedPacketBytes ? env_.Now() : Mono();
+  if (size >= kTimedPacketBytes) packet.arrived = env_.Now();
   // The ticket keeps its place meanwhile, and the fence is checked afterwards.
   if (env_.WorthAThread(size)) packet.crcs = co_await ComputePieceCrcs(&env_, packet.request.offset(), packet.bytes);
   co_await ticket.Wait();
   auto result = co_await Process(std::move(replica), std::move(ticket), std::move(packet));
   if (result && bytes_in_progress_ > kCongestedBytes) result->set_congested(true);
   bytes_in_progress_ -= size;
-  if (result && result->members_size() > 0) {
-    proto::MemberTiming& own = *result->mutable_members()->rbegin();
-    own.set_held_us(static_cast<uint32_t>((env_.Now() - arrived) / 1us));
-    own.set_traffic_bytes(traffic_.TotalBytes());
-  }
   responder.Reply(result);
 }
 
@@ -236,7 +231,6 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   ticket.Release();
   Appended last;
   if (r.sync() && !r.overwrite() && packet.bytes.size() < ReplicaFile::kTailSyncMax) last = {r.offset(), packet.bytes};
-  const bool timed = !packet.own && packet.bytes.size() >= kTimedPacketBytes;
   packet.bytes = Buffer();  // serves the next packet while the answers are awaited
 
   if (r.sync() && !PICKET_MUTANT(sync_packet)) {
@@ -255,7 +249,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     proto::WritePacketResponse of_hop;
     if (!of_hop.ParseFromString(answered->body)) continue;
     NotePace(packet, r.chain(hop), of_hop, begun, done - begun);
-    if (timed) response.mutable_members()->Swap(of_hop.mutable_members());
+    if (packet.arrived) response.mutable_members()->Swap(of_hop.mutable_members());
     if (of_hop.congested()) response.set_congested(true);
     showing += of_hop.visible() || PICKET_MUTANT(flush_every_member) ? 1 : 0;
   }
@@ -273,8 +267,10 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   const Nanos waited = env_.Now() - done;
   response.set_waited_ms(static_cast<uint32_t>(waited / 1ms));
   response.set_disk_ms(static_cast<uint32_t>((done - begun) / 1ms));
-  if (timed) {
+  if (packet.arrived) {
     proto::MemberTiming* const own = response.add_members();
+    own->set_held_us(static_cast<uint32_t>((env_.Now() - *packet.arrived) / 1us));
+    own->set_traffic_bytes(traffic_.TotalBytes());
     // After a shorter wait, the response may have lain here while this server's disk worked.
     if (!onward.empty() && waited > (done - begun) / 4) {
       own->set_forward_us(static_cast<uint32_t>((done - begun + waited) / 1us));

@@ -19,6 +19,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "chunkserver/data/acked_announcer.h"
 #include "chunkserver/data/route_choice.h"
@@ -57,6 +58,7 @@ class MutationService {
     Buffer bytes;
     std::vector<uint32_t> crcs;  // of `bytes` as received, if an I/O thread has computed them
     Mono deadline;
+    std::optional<Mono> arrived;  // set if the response is to carry MemberTiming
     ProgressReport progress;  // of forwarding it
     bool own = false;  // made by this server, as primary, in a client's name: a record, padding
     bool small = false;  // records whose appenders wait for each hop more than for the bytes

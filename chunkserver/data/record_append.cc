@@ -69,6 +69,7 @@ void RecordAppendService::OnAppend(RpcRequest request, Responder responder) {
   append.run = request.method == proto::APPEND_RECORDS;
   // Names nobody, as VerifyRecords.
   if (Status read = ReadHeaders(&append); !read) return responder.Reply(Result<RpcReply>(Fail(read.error())));
+  if (append.size() >= MutationService::kTimedPacketBytes) append.arrived = env_.Now();
   append.deadline = request.deadline.at;
   append.progress = std::move(request.deadline.progress);
   const ChunkId chunk(append.request.token().chunk());
@@ -253,6 +254,7 @@ Task<> RecordAppendService::Write(ReplicaPtr replica, FifoLock::Ticket ticket, P
   size_t count = 0;
   for (const Append& append : group) count += append.headers.size();
   packet.small = size / count <= kSmallFrame;
+  if (group.size() == 1) packet.arrived = group[0].arrived;  // an appender knows only its own request's size
   const auto progress = group.size() > 1 ? std::make_shared<GroupProgress>() : nullptr;
   if (progress) {
     progress->reports.reserve(group.size());
@@ -269,6 +271,7 @@ Task<> RecordAppendService::Write(ReplicaPtr replica, FifoLock::Ticket ticket, P
   answer->set_length(packet.request.offset() + size);
   const auto written = co_await mutations_.Process(std::move(replica), std::move(ticket), std::move(packet));
   if (!written) answer = Fail(written.error());
+  if (written) *answer->mutable_members() = written->members();
   for (Append& append : group) {
     append.responder.Reply(answer);
     if (answer) answer->set_offset(answer->offset() + append.size());

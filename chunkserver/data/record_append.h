@@ -53,6 +53,7 @@ class RecordAppendService {
     bool run = false;  // the payload is frames; else it is the bytes of the one record
     boost::container::small_vector<RecordHeader, 1> headers;  // by rising sequence
     Mono deadline;
+    std::optional<Mono> arrived;  // as of a packet
     ProgressReport progress;
     Responder responder;
     uint64_t size() const { return payload.size() + (run ? 0 : kRecordHeaderSize); }  // of the frames

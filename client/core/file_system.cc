@@ -1,7 +1,6 @@
 #include "client/core/file_system.h"
 
 #include "client/core/read/chunk_reader.h"
-#include "client/core/read/open_file.h"
 #include "client/core/records/record_reader.h"
 #include "client/core/records/record_session.h"
 #include "client/core/session/session_keeper.h"
@@ -341,7 +340,7 @@ Task<Result<std::unique_ptr<FileReader>>> FileSystem::Open(std::string path) {
   auto file = co_await chunks_->Open(path, Deadline());
   if (!file) co_return Fail(std::move(file).error());
   if (file->type() != proto::REGULAR) co_return Fail(Code::kIsDirectory, path + " is a directory");
-  co_return std::make_unique<FileReader>(std::make_shared<OpenFile>(env_, chunks_, std::move(*file)));
+  co_return std::make_unique<FileReader>(env_, chunks_, std::move(*file));
 }
 
 }  // namespace picket

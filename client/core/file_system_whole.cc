@@ -170,7 +170,7 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
     env_.Reached("whole_not_committed");
     co_return std::nullopt;
   }
-  TracePut(&env_, reserved, length);
+  TraceAcknowledged(&env_, reserved, length);
   if (answer->missing_replicas() > 0 && warnings != nullptr) {
     *warnings = ReplicationWarnings(reserved.chain_size(), reserved.chain_size() + answer->missing_replicas());
   }

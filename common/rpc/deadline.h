@@ -20,7 +20,7 @@ struct Deadline {
   bool Abandoned(Mono now) const { return accepts_progress ? progress.sink.expired() : Expired(now); }
 
   // Restarts the timeout here and at the caller, unless that was done within `every` and half of it is left.
-  void Progress(Mono now, Nanos every = 0ns) {
+  void Restart(Mono now, Nanos every = 0ns) {
     if (progress.sink.expired() || timeout - Left(now) < std::min(timeout / 2, every)) return;
     at = now + timeout;
     progress();
@@ -28,7 +28,7 @@ struct Deadline {
   // Between the steps of long work: keeps the caller waiting. False if it has left.
   bool Renew(Mono now) {
     if (Expired(now) || Abandoned(now)) return false;
-    Progress(now, 1s);
+    Restart(now, 1s);
     return true;
   }
 

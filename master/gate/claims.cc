@@ -4,6 +4,7 @@
 #include <concepts>
 
 #include "proto/acl.pb.h"
+#include "proto/archive.pb.h"
 #include "proto/attachments.pb.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/cluster_status.pb.h"
@@ -71,6 +72,8 @@ struct CallerSetter {
       SetOwner(request->mutable_user());  // of the trash
     } else if constexpr (AnyOf<Request, proto::FsckRequest>) {
       if (request->has_give_up()) SetOwner(request->mutable_give_up()->mutable_user());
+    } else if constexpr (AnyOf<Request, proto::CodingRequest>) {
+      if (request->defaults().has_caller()) Set(request->mutable_defaults());
     } else if constexpr (AnyOf<Request, proto::CopyFileRequest>) {
       Set(request->mutable_create());
     } else if constexpr (AnyOf<Request, proto::CommitFileRequest>) {

@@ -18,9 +18,9 @@ Error GoTheOrdinaryWay(std::string why) {
 }
 
 // Whether every coded chunk is coded as the copy's directory asks.
-bool FitsPolicy(const std::vector<CheckedChunk>& chunks, const std::optional<AppliedPolicy>& applied) {
+bool FitsPolicy(const std::vector<CheckedChunk>& chunks, const AppliedPolicy& applied) {
   return std::ranges::all_of(chunks, [&applied](const CheckedChunk& chunk) {
-    return !chunk.row.record.has_coding() || (applied && Satisfies(chunk.row.record.coding(), applied->policy));
+    return !chunk.row.record.has_coding() || Satisfies(chunk.row.record.coding(), applied.policy);
   });
 }
 

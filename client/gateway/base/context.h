@@ -56,6 +56,7 @@ struct Context {
   };
   using StreamSlot = std::unique_ptr<Context, StreamEnd>;
   Result<StreamSlot> BeginStream();
+  static constexpr uint64_t kReadAheadBytes = 4 << 20;  // of a stream
 
   Context& first() const { return *loops.front(); }
 

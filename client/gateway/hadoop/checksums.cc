@@ -54,7 +54,7 @@ bool CrcsMatch(CrcType type, size_t unit, std::string_view crcs, std::string_vie
   return true;
 }
 
-Task<Result<std::string>> BlockChecksum(RangeReader* range, bool composite) {
+Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite) {
   Md5 md5;
   uint32_t whole = 0;
   std::string crcs;

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/gateway/base/range_reader.h"
+#include "client/core/read/piece_stream.h"
 
 namespace picket::gateway {
 
@@ -24,7 +24,7 @@ bool CrcsMatch(CrcType type, size_t unit, std::string_view crcs, std::string_vie
 
 // The MD5 of the CRC32Cs of each 512 bytes (16 bytes), or the CRC32C of all bytes (4 bytes).
 // REQUIRES: the range begins at a multiple of 512.
-Task<Result<std::string>> BlockChecksum(RangeReader* range, bool composite);
+Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite);
 // The MD5 of the blocks' MD5s, which Hadoop pads with zeros to a power of two of at least 32 bytes.
 Result<std::string> FileMd5(std::string block_md5s);
 

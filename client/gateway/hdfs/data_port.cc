@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/gateway/base/range_reader.h"
+#include "client/core/read/piece_stream.h"
 #include "client/gateway/hadoop/java_exception.h"
 #include "client/gateway/hdfs/block_receiver.h"
 #include "client/gateway/hdfs/block_relay.h"
@@ -29,9 +29,15 @@ void SendFailure(ByteStream& stream, const Error& error) {
   stream.Send(Delimited(response));
 }
 
+struct BlockRange : PieceStream {
+  std::shared_ptr<ChunkReader> chunks;
+  FileView file;
+  uint64_t index = 0;
+};
+
 // [begin, end) of a block that a reader was shown.
-Task<Result<RangeReader>> OpenRange(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
-                                    uint64_t begin, uint64_t end) {
+Task<Result<BlockRange>> OpenRange(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
+                                   uint64_t begin, uint64_t end) {
   const auto access = co_await AuthorizeBlock(context, stream, header, AccessMode::kRead);
   if (!access) co_return Fail(access.error());
   const Pool& pool = access->pool;
@@ -43,7 +49,9 @@ Task<Result<RangeReader>> OpenRange(Context& context, const ByteStream& stream, 
   if (!PICKET_MUTANT(gateway_fresh_locations)) {
     chunks->ForgetOlder(pool.file, start / pool.chunk_size, access->revision);
   }
-  co_return RangeReader(context.env, chunks, {pool.file, pool.chunk_size, start + begin, start + end});
+  PieceStream pieces(context.env, {start + begin, start + end}, pool.chunk_size, {Context::kReadAheadBytes}, chunks,
+                     pool.file);
+  co_return BlockRange{std::move(pieces), chunks, pool.file, start / pool.chunk_size};
 }
 
 // A client's next read of a block is verified here unless it has confirmed the relayed one. So it gets good bytes when
@@ -92,10 +100,10 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
     // The first piece was verified, and has chosen the replica. Nothing can be spliced out of TLS.
     const bool may_relay = stored_crcs && !context.options.secure();
     if (may_relay && header.sequence() == 1 && end - static_cast<uint64_t>(header.offset()) >= kMinRelayBytes) {
-      const auto chunk = range->FirstChunk();
+      const auto chunk = range->chunks->Cached(range->file, range->index);
       if (chunk) *relayed = co_await BeginRelay(hdfs, request.header());
       if (*relayed != 0) PICKET_CO_TRY(co_await RelayPackets(context, stream, *chunk, bytes.from, end, &header));
-      range->SkipTo(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
+      range->Seek(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
     }
     if (range->done()) continue;
     stream.ExpireAfter(context.options.idle_timeout);

@@ -100,8 +100,13 @@ Task<Result<Opened>> OpenForReading(WebCall& call) {
   co_return Opened{(*reader)->status(), *length};
 }
 
-RangeReader ReaderOf(WebCall& call, const proto::FileStatus& file, uint64_t begin, uint64_t end) {
-  return {call.actor.context.env, call.actor.fs.chunks(), {FileView(file), file.chunk_size(), begin, end}};
+PieceStream ReaderOf(WebCall& call, const proto::FileStatus& file, uint64_t begin, uint64_t end) {
+  // So many streams at most have the memory for a second chunk.
+  constexpr size_t kWideStreams = 8;
+  const Context& context = call.actor.context;
+  const bool wide = end - begin > file.chunk_size() && context.first().all_streams <= kWideStreams;
+  const PieceStream::Budget budget{wide ? PieceStream::kMaxBytes : Context::kReadAheadBytes};
+  return {context.env, {begin, end}, file.chunk_size(), budget, call.actor.fs.chunks(), FileView(file)};
 }
 
 Status RefuseRange(const WebCall& call, uint64_t length) {
@@ -140,7 +145,7 @@ Task<Status> OpenOp(WebCall& call) {
     const auto part = RequestedRange(call.http.request(), length, ETagOf(file->status));
     const auto [begin, end] = part.value_or(HttpRange{0, length});
     if (part && begin == end) co_return RefuseRange(call, length);
-    RangeReader range = ReaderOf(call, file->status, offset + begin, offset + (call.http.head_only() ? begin : end));
+    PieceStream range = ReaderOf(call, file->status, offset + begin, offset + (call.http.head_only() ? begin : end));
     Result<ChunkBytes> piece;
     if (!range.done()) piece = co_await range.Next();
     if (!piece && piece.error().code == Code::kNotFound && attempt < kOpenAttempts) continue;  // it was just replaced
@@ -180,7 +185,7 @@ Task<Status> ChecksumOp(WebCall& call) {
   }
   std::string block_md5s;
   for (uint64_t begin = 0; begin < file->length; begin += size) {
-    RangeReader range = ReaderOf(call, file->status, begin, std::min(begin + size, file->length));
+    PieceStream range = ReaderOf(call, file->status, begin, std::min(begin + size, file->length));
     const auto md5 = co_await BlockChecksum(&range, false);
     if (!md5) co_return Fail(WhileReading(call, md5.error()));
     block_md5s += *md5;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/core/read/open_file.h"
+#include "client/core/read/file_reader.h"
 #include "common/base/mutation.h"
 
 namespace picket::mount {
@@ -36,8 +36,8 @@ Task<Result<proto::GetFileResponse>> Revalidation::AskByInode(UserRef user, Node
 
 Task<> Revalidation::Measure(UserRef user, NodeRef node) {
   const uint64_t generation = node->status.generation();
-  const auto file = std::make_shared<OpenFile>(env_, attachment_.As(user)->chunks(), node->status);
-  const auto length = co_await OpenFile::Length(file);
+  FileReader file(env_, attachment_.As(user)->chunks(), node->status);
+  const auto length = co_await file.Length();
   if (length && node->status.generation() == generation)
     node->readable_length = std::max(node->readable_length, *length);
 }
