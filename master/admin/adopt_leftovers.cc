@@ -37,8 +37,9 @@ Task<Status> LeftoverAdopter::Run(bool dry_run, proto::AdoptResponse* response, 
   Work work{dry_run, response, report, std::move(*recordless)};
   PICKET_CO_TRY(co_await ReleaseNeedless(&work));
   PICKET_CO_TRY(co_await RestoreFromCopies(&work));
-  PICKET_CO_TRY(co_await RestoreMissing(&work));
+  // Before such a copy is taken for the successor of its chunk, which may have more redundancy.
   PICKET_CO_TRY(co_await ReleaseDecodedCopies(&work));
+  PICKET_CO_TRY(co_await RestoreMissing(&work));
   if (!PICKET_MUTANT(adopt_lost_and_found)) PICKET_CO_TRY(co_await FillLostAndFound(&work));
   co_return co_await in_.store.ReadBarrier();
 }

@@ -25,7 +25,7 @@ std::string_view WhyCopied(bool shared, bool coded) {
 Error TooFew(ChunkId chunk, std::string_view kind, size_t servers, size_t wanted, const std::string& why) {
   Error error(Code::kUnavailable,
               fmt::format("chunk {} is {} and must be copied before it is changed, but only {} of the required {} "
-                          "servers (min_write_replicas) can copy it{}",
+                          "servers are up and have room for it{}",
                           ToString(chunk), kind, servers, wanted, why));
   error.retry_after_ms = 1000;
   return std::move(error).WithNextStep("see which servers are missing with: picket admin report");
@@ -118,7 +118,9 @@ Task<Status> ChunkCopier::MakeWritable(InodeId file, std::vector<ChunkRow> chunk
 
 Task<Status> ChunkCopier::Decode(InodeId file, ChunkRow chunk) {
   PICKET_CO_TRY(CheckQuota(file, chunk.record.index()));
-  const std::shared_ptr<Job> job = JobFor({chunk.id, file, chunk.record.index(), true, true});
+  const size_t as_safe = PICKET_MUTANT(decode_keeps_margin) ? 0 : CodeOf(chunk.record).parity + 1;
+  const std::shared_ptr<Job> job =
+      JobFor({chunk.id, file, chunk.record.index(), true, true}, std::max<size_t>(min_write_replicas_, as_safe));
   while (!job->result) co_await job->ended.Wait();
   co_return *job->result;
 }
@@ -183,10 +185,10 @@ bool ChunkCopier::WorksForOthers(ServerId server, const Job& job) const {
   });
 }
 
-std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject) {
+std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject, size_t min_replicas) {
   std::shared_ptr<Job> job = jobs_[subject];
   if (!job) {
-    job = jobs_[subject] = std::make_shared<Job>(this, subject.file);
+    job = jobs_[subject] = std::make_shared<Job>(this, subject.file, min_replicas);
     env_.Spawn(Run(this, subject, job));
   }
   return job;
@@ -194,7 +196,7 @@ std::shared_ptr<ChunkCopier::Job> ChunkCopier::JobFor(Subject subject) {
 
 Task<> ChunkCopier::AwaitJob(Subject subject, Mono end, Status* all, size_t* left) {
   if (!*all) co_return;
-  const std::shared_ptr<Job> job = JobFor(subject);
+  const std::shared_ptr<Job> job = JobFor(subject, min_write_replicas_);
   while (!job->result && env_.Now() < end) co_await job->ended.WaitFor(end - env_.Now());
   if (job->result && *job->result) --*left;
   NoteAwaited(subject.file);
@@ -291,7 +293,7 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   if (!*original) co_return Status();
   PICKET_CO_TRY(check_not_lost_(chunk));
   // No fewer than a writer needs: the snapshot is no worse off than the file.
-  const size_t wanted = std::min(min_write_replicas_, std::max((*original)->replication(), 1U));
+  const size_t wanted = std::min<size_t>(job->min_replicas, std::max((*original)->replication(), 1U));
   std::string dead;
   for (const ServerId server : view_.RedundancyOf(chunk, **original).offline) {
     dead += fmt::format("; {} is dead", NameOf(server));

@@ -63,7 +63,8 @@ class ChunkCopier {
   // with kInProgress if IsProgressing; kUnavailable: too few servers made one; kSafeMode.
   Task<Status> MakeWritable(InodeId file, std::vector<ChunkRow> chunks, Mono deadline);
 
-  // The same for one coded chunk, when no client waits for it.
+  // The same for one coded chunk, when no client waits for it. The chunk stays coded unless its replicas survive as many
+  // losses as the code, or are as many as the file asks for.
   Task<Status> Decode(InodeId file, ChunkRow chunk);
   // Gives a missing chunk whole replicas from `same`, a chunk with the same content that need not have a stored record.
   // Changes no metadata.
@@ -84,12 +85,13 @@ class ChunkCopier {
 
  private:
   struct Job final : ProgressSink {
-    Job(ChunkCopier* c, InodeId f) : copier(c), file(f), ended(c->env_) {}
+    Job(ChunkCopier* c, InodeId f, size_t least = 1) : copier(c), file(f), min_replicas(least), ended(c->env_) {}
     void OnProgress(uint64_t server) override;
     void OnExcusedPause(uint64_t /*server*/) override {}
 
     ChunkCopier* const copier;
     const InodeId file;              // none: no client waits
+    const size_t min_replicas;       // unless the chunk's factor is lower
     std::map<ServerId, Mono> moved;  // when its command on that server last progressed
     std::optional<Status> result;
     Signal ended;
@@ -125,10 +127,10 @@ class ChunkCopier {
     uint64_t revision = 0;  // of the last request
   };
   void NoteAwaited(InodeId file);
-  std::shared_ptr<Job> JobFor(Subject subject);
-  // Calls `check`, unless no quota may refuse a copy for the file.
+  std::shared_ptr<Job> JobFor(Subject subject, size_t min_replicas);
   // Fails with the cause of Serving::quiet.
   Status CheckNotQuiet() const;
+  // Calls `check`, unless no quota may refuse a copy for the file.
   Status CheckQuota(InodeId file, const std::function<Status(const Entry&)>& check) const;
   Status CheckQuota(InodeId file, uint64_t index) const;
   // For all of them together, so that none is copied in vain. The subjects must outlive the call.

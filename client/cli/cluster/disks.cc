@@ -46,7 +46,8 @@ void CheckFileSystem(Machine& machine, const std::string& directory, bool is_new
   struct statvfs disk{};
   if (!is_new || statvfs(existing.c_str(), &disk) != 0) return;
   const uint64_t free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
-  const std::string low = fmt::format("has only {} free; make room, or use a larger disk", HumanBytes(free_bytes));
+  const std::string low = fmt::format("has only {} free; make room, or use a larger disk ({} is the minimum)",
+                                      HumanBytes(free_bytes), HumanBytes(kMinFreeBytes));
   if ((disk.f_flag & ST_RDONLY) != 0) {
     machine.plan.Refuse(kExitFailure, existing, "is on a read-only file system; mount it for writing");
   } else if (free_bytes < kMinFreeBytes) {

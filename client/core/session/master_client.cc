@@ -97,6 +97,7 @@ Task<MasterClient::Mutation> MasterClient::NewMutation() {
 
 Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, std::string body, Mono deadline) {
   if (!connection_->reached) PICKET_CO_TRY(co_await FirstContact(deadline));
+  std::optional<Error> refusal;  // the master's answer to the previous attempt
   for (int failures = 1;; ++failures) {
     const Nanos timeout = std::min(deadline - env_.Now(), kAttemptTimeout);
     if (timeout <= 0ns) co_return Fail(Code::kDeadlineExceeded, "the operation timed out before the request was sent to the master");
@@ -112,10 +113,15 @@ Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, std::str
     const Nanos asked = std::chrono::milliseconds(error.retry_after_ms);
     if (channel_.found() != found) failures = 1;  // another master
     const Nanos delay = NextDelay(kBackoff, failures, env_.Random(), asked);
+    const bool answered = error.code != Code::kNotActive && SaidByMaster(error);
     if (env_.Now() + delay >= deadline) {
-      if (error.code != Code::kNotActive && SaidByMaster(error)) co_return Fail(std::move(error));
-      co_return Fail(NoMaster(error));
+      if (answered) co_return Fail(std::move(error));
+      if (!refusal || error.code != Code::kDeadlineExceeded || timeout == kAttemptTimeout) co_return Fail(NoMaster(error));
+      // The last attempt had too little time to show that the master is gone.
+      co_return Fail(Error(Code::kUnavailable, refusal->message + "; the last attempt then timed out")
+                         .WithNextStep(refusal->next_step));
     }
+    refusal = answered ? std::optional(std::move(error)) : std::nullopt;
     co_await channel_.Pause(delay, found);
   }
 }

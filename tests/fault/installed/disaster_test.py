@@ -132,7 +132,7 @@ class SecureGroup(SetupCase):
         errors = writer.communicate(b"after\n", timeout=180)[1]
         self.assertNotEqual(writer.returncode, 0, errors)
         self.assertEqual(picket.ok("cat", "/data/log").out, "before\n")
-        self.assertEqual(old.ok("cat", f"--master={new.address}", "/data/7").out, "7")
+        self.assertEqual(old.ok("cat", f"--master={new.address}", "/data/0").out, "0")
         self.assertIn("is active", picket.ok("admin", "failover").out)
         await_healthy(picket)
 

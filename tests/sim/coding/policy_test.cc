@@ -191,6 +191,19 @@ TEST_F(CodingPolicies, AConversionIsNoChangeInASnapshotDiff) {
   EXPECT_TRUE(is_reported());
 }
 
+TEST_F(CodingPolicies, AChunkStaysCodedUntilItsReplicasAreAsSafe) {
+  CodedFile(kRs32, 3 * kMiB);
+  for (size_t i = 2; i < cluster_.servers().size(); ++i) {
+    server(i).disk().foreign_bytes = world_.config().disk_capacity_bytes - (16 * kMiB);
+  }
+  world_.RunFor(30s);
+  SetPolicy(kNoCode);
+  world_.RunFor(2min);
+  EXPECT_TRUE(IsCoded());
+  server(2).disk().foreign_bytes = 0;
+  EXPECT_TRUE(Eventually([&] { return !IsCoded(); }, 30min));
+}
+
 TEST_F(CodingPolicies, ASmallClusterWarnsAndChangesNothing) {
   CodedFile(kRs21, 6 * kMiB, kFile, 8 * kMiB);
   const auto set = TrySetPolicy(PolicyOf(kRs63));

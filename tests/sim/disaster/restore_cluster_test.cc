@@ -302,7 +302,10 @@ class AbandonedDecoding : public OlderBackup {
  protected:
   AbandonedDecoding() {
     CodeDirectory("/d");
-    Put("/d/f", 2 * kMiB);
+    CreateFileOptions options;
+    options.overwrite = true;
+    options.chunk_size = 4 * kMiB;  // so that an append could have continued the chunk
+    EXPECT_TRUE(Do(fs_->WriteFile("/d/f", PatternBuffer(1, 0, 3 * kMiB), options)));
     AwaitConversion();
     CodeDirectory("/d", 1h / 1ms);
     options_.gc_settle = 1h;
@@ -313,7 +316,7 @@ class AbandonedDecoding : public OlderBackup {
     size_t count = 0;
     for (Node* server : servers_) {
       count += std::ranges::count_if(server->disk().Files(), [&](const std::string& path) {
-        return path.ends_with(".data") && server->disk().Find(path)->size() == 2 * kMiB;
+        return path.ends_with(".data") && server->disk().Find(path)->size() == 3 * kMiB;
       });
     }
     return count;
@@ -331,8 +334,9 @@ class AbandonedDecoding : public OlderBackup {
     world_.RunFor(5s);
   }
   void ExpectNothingFound() {
-    EXPECT_EQ(Differs("/d/f", 2 * kMiB), "");
+    EXPECT_EQ(Differs("/d/f", 3 * kMiB), "");
     EXPECT_THAT(Found(), SizeIs(0));
+    EXPECT_EQ(report_.adopted_chunks(), 0U);
     EXPECT_THAT(report_.warnings(), testing::Each(testing::Not(HasSubstr("/d/f"))));
     ExpectHealthy();
   }

@@ -120,6 +120,17 @@ TEST_F(MasterTest, AMasterThatAnswersIsNotCalledSilent) {
   EXPECT_EQ(made.error().next_step, "restart the master when its disk is well");
 }
 
+TEST_F(MasterTest, AShortLastAttemptDoesNotHideTheMastersAnswer) {
+  Error busy(Code::kWaitingFor, "the tree is being counted");
+  busy.retry_after_ms = 10'000;
+  master.twists[proto::MKDIR].assign(8, Twist::Refuse(busy));
+  master.twists[proto::MKDIR].push_back(Twist::Silence());
+  auto made = Run(files().Mkdir("/d", false, 0755));
+  ASSERT_FALSE(made);
+  EXPECT_EQ(made.error().code, Code::kUnavailable);
+  EXPECT_THAT(made.error().message, AllOf(HasSubstr("being counted"), HasSubstr("timed out")));
+}
+
 TEST_F(MasterTest, FirstUnackedFollowsTheAnswers) {
   master.twists[proto::MKDIR] = {Twist::Delay(5s), std::nullopt, std::nullopt};
   auto slow = Begin(files().Mkdir("/a", false, 0755));
