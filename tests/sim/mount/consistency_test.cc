@@ -1,6 +1,8 @@
 // What a mount's programs see of their own writes and of those of other mounts (I350 to I352, I357).
 #include "tests/sim/mount/mount_scene.h"
 
+#include <array>
+
 namespace picket::sim {
 namespace {
 
@@ -75,13 +77,16 @@ TEST_F(MountConsistency, ReadsSeeBufferedAndUnflushedWrites) {
   for (const size_t offset : {size_t{100}, 2 * kMiB - 5, 3 * kMiB - 1000, 5 * kMiB}) {
     const std::string bytes = Pattern(offset, offset == 100 ? 3000 : kMiB);
     Must(a_, a_->Write(file, offset, bytes));
-    world_.RunFor(1s);  // a large write has left the buffer now
     content.resize(std::max(content.size(), offset + bytes.size()));
     content.replace(offset, bytes.size(), bytes);
-    const auto pieces = Must(a_, a_.mount().Read({}, file.opened.handle, offset - 50, 2 * kMiB));
-    std::string read;
-    for (const Buffer& piece : pieces) read += piece.view();
-    EXPECT_TRUE(read == content.substr(offset - 50, 2 * kMiB)) << offset;
+    // A large write is first in the buffer, then on its way, and then flushed.
+    for (const Nanos pause : std::array<Nanos, 5>{0ms, 1ms, 10ms, 100ms, 1s}) {
+      world_.RunFor(pause);
+      const auto pieces = Must(a_, a_.mount().Read({}, file.opened.handle, offset - 50, 2 * kMiB));
+      std::string read;
+      for (const Buffer& piece : pieces) read += piece.view();
+      EXPECT_TRUE(read == content.substr(offset - 50, 2 * kMiB)) << offset;
+    }
   }
   Must(a_, a_->Close(file));
   EXPECT_TRUE(Stored("f") == content);
@@ -177,6 +182,7 @@ TEST_F(MountConsistency, UnlockingCommitsAndLockingRevalidates) {
             LockType::kExclusive);
   const auto waiting = Begin(b_, b_->Lock(theirs, LockType::kShared, /*wait=*/true));
   Must(a_, a_->Lock(mine, LockType::kUnlock));
+  EXPECT_EQ(Stored("f"), "two");
   EXPECT_EQ(Outcome(Await(waiting)), "ok");
   EXPECT_EQ(Must(b_, b_->Read(theirs, 0, 3)), "two");
 }
