@@ -78,7 +78,7 @@ Result<record::Chunk> PlanCodingAdoption(const record::Chunk* record, const prot
   const auto refuse = [&of](const std::string& why) {
     return Fail(Code::kConflict, "it is a fragment of chunk " + ToString(ChunkId(of.chunk())) + ", " + why);
   };
-  if (record == nullptr) return refuse("of which the master has no record; it goes to /lost+found");
+  if (record == nullptr) return refuse("of which the master has no record; it goes to /lost+found if enough fragments are there, and can otherwise be discarded");
   if (record->inode() == 0) return refuse("whose file was deleted; it can be discarded");
   if (record->has_coding() || record->fragment_of() != 0) return refuse("which has other fragments");
   if (std::max(Version(of.version()), Version(of.coding().version())).epoch() >= epoch) {

@@ -88,22 +88,24 @@ class Load:
         self._overwritten[offset:offset + len(patch)] = patch
         self._expect(f"{self._prefix}/overwritten", bytes(self._overwritten))
 
-    def _feed(self, writer: subprocess.Popen[bytes], data: bytes, *read: str) -> None:
-        """Gives a running writer more input, and waits until a reader sees it."""
+    def _feed(self, writer: subprocess.Popen[bytes], data: bytes, *read: str, shown: bytes = b"") -> None:
+        """Gives a running writer more input, and waits until a reader sees it, or the end `shown` just before it."""
         assert writer.stdin
         writer.stdin.write(data)
 
         def visible() -> bool:
             if writer.poll() is not None:
                 raise RuntimeError(f"the writer of {read[-1]} exited with code {writer.returncode}")
-            return self._cluster.attempt(*read).stdout.endswith(data)
+            return self._cluster.attempt(*read).stdout.endswith((data, shown or data))
         eventually(visible, f"{read[-1]} shows the new data", STALL_SECONDS_MAX)
 
     def _append(self, number: int) -> None:
         self._feed(self._stream, content(f"stream {number}", 4000), "cat", f"{self._prefix}/stream")
 
     def _append_record(self, number: int) -> None:
-        self._feed(self._records, f"record {number}\n".encode(), "records", "cat", f"{self._prefix}/records")
+        # The newest record is not flushed. If its primary stops, only the next append makes it visible.
+        self._feed(self._records, f"record {number}\n".encode(), "records", "cat", f"{self._prefix}/records",
+                   shown=f"record {number - 1}\n".encode())
 
     def _store_coded_files(self) -> None:
         directory = f"{self._prefix}/coded"

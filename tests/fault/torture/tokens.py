@@ -71,7 +71,9 @@ class Watch:
         if report is None or "HISTORY_LOST" in report["state"] or self._world.foreign_master:
             return None
         chunks = {}
-        for path in cluster.open_paths()[:PATHS_A_LOOK]:
+        # A restore can find the stale replica of a chunk that was deleted, and makes a new file of it.
+        paths = [path for path in cluster.open_paths() if not path.startswith("/lost+found")]
+        for path in paths[:PATHS_A_LOOK]:
             for chunk in cluster.chunks(path, seconds=5):
                 chunks[chunk["id"]] = [chunk["version"], chunk["generation"]]
             if self._world.foreign_master:  # it was started after the report

@@ -53,6 +53,9 @@ class DestroyMasters(Fault):
             world.violation("recovers", f"after the restore, {problem}")
         if not world.eventually(lambda: cluster.picket("cluster", "restore-report")[0] == 0, RESTORE_S):
             world.violation("recovers", f"the restore was not finished within {RESTORE_S} s")
+        # As the manual says: what is left are fragments that make no chunk, such as those of deleted files.
+        elif not world.eventually(lambda: cluster.picket("admin", "discard")[0] == 0, RESTORE_S):
+            world.violation("recovers", "the replicas that the restore left over cannot be discarded")
         return {"report": cluster.ask("cluster", "restore-report")}
 
     def heal(self, world: Any, _targets: list[Node]) -> None:
