@@ -57,8 +57,8 @@ class _WrongMetadata(Fault):
             world.cluster.master.start()
 
     def cut_off(self, world):
-        return [node.name for node in [*world.cluster.workers, world.cluster.final, *world.cluster.gateways,
-                                       *world.cluster.coding_clients]]
+        cluster = world.cluster
+        return [node.name for node in [*cluster.clients, cluster.final, *cluster.gateways, *cluster.mounts.nodes]]
 
     def try_other(self, world, master, meta, rng):
         raise NotImplementedError
