@@ -96,7 +96,10 @@ class ChunkReader {
   };
   struct Race final : ProgressSink {
     explicit Race(Env& e) : env(e), news(e) {}
-    void OnProgress(uint64_t) override { excused = progressed = env.Now(); }
+    void OnProgress(uint64_t server) override {
+      excused = progressed = env.Now();
+      if (ServerId(server) == was_silent) resumed = progressed;
+    }
     // It is no reason to keep from asking another replica.
     void OnExcusedPause(uint64_t) override { excused = env.Now(); }
     bool large() const { return size > peer_policy::kSmallRead; }
@@ -107,11 +110,15 @@ class ChunkReader {
     Mono Extended(Mono deadline) const { return excused ? std::max(deadline, *excused + kGiveUpAfter) : deadline; }
     // The deadline for the next attempt, after this one has failed.
     Mono NextDeadline(Mono deadline) const;
-    ServerId newest() const { return order[asked_at.size() - 1].server; }
+    // The server that was asked last and not withdrawn.
+    ServerId newest() const { return withdrawn ? running.back() : order[asked_at.size() - 1].server; }
     Env& env;
     std::optional<Mono> progressed;
     std::optional<Mono> excused;  // the same, or the last excused pause
     std::optional<Mono> alive;  // when it last waited for a server that answers probes
+    ServerId was_silent;          // so that another one was asked too
+    std::optional<Mono> resumed;  // when its answer last made progress after all
+    ServerId withdrawn;           // that other one, once its request is cancelled
     ChunkPlace place;
     uint64_t offset = 0;
     uint64_t size = 0;
@@ -140,6 +147,7 @@ class ChunkReader {
   RaceFacts FactsOf(const Race& race, Mono end) const;
   // Records what that reason says about the newest server. False if the budget allows no further request.
   bool PrepareToAsk(Race* race, RaceStep::Action reason, Mono now);
+  void WithdrawNeedless(Race* race);
   void CancelLosers(const Race& race);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);
   static Task<> Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica);

@@ -115,6 +115,7 @@ bool ChunkReader::PrepareToAsk(Race* race, RaceStep::Action reason, Mono now) {
   if (reason == RaceStep::kAskNext) return true;
   if (reason == RaceStep::kAskSilent) {
     peers_.NoteFailed(race->newest(), now);
+    if (race->asked_at.size() == 1) race->was_silent = race->newest();
     return true;
   }
   // Its latency is at least this, and later reads should know that before it answers.
@@ -132,6 +133,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
   race->order = self->Order(*race);
   if (self->shared_->hedge_debt > 0) --self->shared_->hedge_debt;
   while (!race->won) {
+    self->WithdrawNeedless(race.get());
     const RaceFacts facts = self->FactsOf(*race, end);
     const RaceStep step = NextRaceStep(facts);
     if (step.action == RaceStep::kGiveUp) co_return;
@@ -195,7 +197,7 @@ Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race>
       race->degraded = !race->Direct(replica);
       self->CancelLosers(*race);
     }
-  } else {
+  } else if (replica.server != race->withdrawn) {
     Error error = std::move(bytes).error();
     const bool cancelled = lost_race && error.code == Code::kConnectionLost;
     if (IsServerFailure(error) && !cancelled) self->peers_.NoteFailed(replica.server, now);
@@ -203,6 +205,19 @@ Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race>
     race->refusals.push_back({replica, std::move(error)});
   }
   race->news.NotifyAll();
+}
+
+// The first server was only busy, and the second is no quicker. Both would send the whole piece over full links.
+void ChunkReader::WithdrawNeedless(Race* race) {
+  if (!race->resumed || !race->large() || race->withdrawn || race->asked_at.size() != 2 || race->running.size() != 2)
+    return;
+  const Mono now = env_.Now();
+  const ReplicaPlace& second = race->order[1];
+  if (now - *race->resumed >= peer_policy::kSilence || now - race->asked_at[1] < 2 * peer_policy::kSilence) return;
+  if (peers_.Outstanding(second.server) > 1) return;
+  race->withdrawn = second.server;
+  peers_.ClearFailed(race->was_silent, now);
+  channels_.Disconnect(second.endpoint);
 }
 
 // A response that is already in the server's socket can be stopped only by closing the connection. That is worth a

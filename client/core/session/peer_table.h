@@ -45,6 +45,7 @@ class PeerTable {
     bool abandoned = false;
   };
   void Ended(ServerId server, bool large, Outcome outcome, Mono now);
+  size_t Outstanding(ServerId server) const { return Find(server).outstanding(); }
 
   // The latency of one more read behind the outstanding ones, if the server has been measured lately.
   std::optional<Nanos> Predicted(ServerId server, bool large, Mono now) const;

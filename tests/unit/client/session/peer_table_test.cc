@@ -44,7 +44,7 @@ TEST(PeerTable, IsBoundedAndKeepsOutstandingReads) {
   for (uint64_t i = 1; i < 5000; ++i) excluded.Add(ServerId(i), Mono(1s));
   EXPECT_LE(excluded.All(Mono(1s)).size(), PeerTable::kMaxServers);
   EXPECT_TRUE(excluded.Contains(ServerId(4999), Mono(1s)));
-  EXPECT_TRUE(peers.Abandon(ServerId(1))) << "it has exactly one read";
+  EXPECT_EQ(peers.Outstanding(ServerId(1)), 1U);
 }
 
 TEST(PeerTable, AWriterExcludesOnlyWhatFailedWritesSinceItBegan) {
