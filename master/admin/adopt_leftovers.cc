@@ -38,7 +38,7 @@ Task<Status> LeftoverAdopter::Run(bool dry_run, proto::AdoptResponse* response, 
   PICKET_CO_TRY(co_await ReleaseNeedless(&work));
   PICKET_CO_TRY(co_await RestoreFromCopies(&work));
   // Before such a copy is taken for the successor of its chunk, which may have more redundancy.
-  PICKET_CO_TRY(co_await ReleaseDecodedCopies(&work));
+  if (!PICKET_MUTANT(adopt_drops_decoded_copies)) PICKET_CO_TRY(co_await ReleaseDecodedCopies(&work));
   PICKET_CO_TRY(co_await RestoreMissing(&work));
   if (!PICKET_MUTANT(adopt_lost_and_found)) PICKET_CO_TRY(co_await FillLostAndFound(&work));
   co_return co_await in_.store.ReadBarrier();
@@ -277,10 +277,11 @@ Task<Status> LeftoverAdopter::ReleaseDecodedCopies(Work* work) {
       if (!rows) co_return Fail(rows.error());
       for (const ChunkRow& row : *rows) {
         // A decoded copy was made before later chunks of the same content, so the lowest IDs are the candidates.
-        auto [copy, end] = copies.equal_range(ContentOf(row.record));
-        for (size_t tried = 0; copy != end && tried < kMaxCandidates; ++tried) {
+        for (auto [copy, end] = copies.equal_range(ContentOf(row.record)); copy != end; copy = copies.erase(copy)) {
           PICKET_CO_TRY(ReleaseCopyOf(work, row, copy->second));
-          copy = work->recordless.contains(copy->second) ? std::next(copy) : copies.erase(copy);
+          if (work->recordless.contains(copy->second)) break;
+          co_await pacer.Pace();
+          PICKET_CO_TRY(in_.serving.Check());
         }
       }
       if (rows->size() < kSearchedAtOnce) break;

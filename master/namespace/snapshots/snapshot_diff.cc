@@ -11,7 +11,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "master/namespace/access/access.h"
-#include "master/store/chunk_content.h"
+#include "master/namespace/snapshots/write_search.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -21,11 +21,15 @@ using proto::SnapshotChange;
 
 constexpr size_t kDiffReadsPerPage = 1024;
 constexpr size_t kDiffReadAhead = 32;
-constexpr size_t kDiffChunkImages = 1024;  // a touched file with more counts as modified
 
 uint64_t RevisionShown(const Entry& entry) { return entry.as_of == kNow ? kNoEnd : entry.as_of; }
 
 std::string Below(const std::string& path, const std::string& name) { return path.empty() ? name : path + "/" + name; }
+
+Error ForeignCursor() {
+  return Error(Code::kConflict, "the cursor is not of these snapshots; one may have been renamed or replaced")
+      .WithNextStep("compare them again without a cursor");
+}
 
 // What moves into the trash counts as deleted.
 bool IsTrashEntry(const Entry& entry) { return Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName); }
@@ -52,6 +56,12 @@ Result<Entry> StateIn(const Namespace& names, const proto::Caller& caller, const
   return TargetOf(names.Resolve(&caller, kRootInode, *nearest, Purpose::kRead));
 }
 
+// A file that a page reports as modified, although the search for a write has not ended.
+struct UndecidedChange {
+  int index;  // in the page
+  WriteSearch search;
+};
+
 class DiffWalk {
  public:
   DiffWalk(MetaStore& store, const Namespace& names, const proto::SnapshotRequest& request, const Entry& from,
@@ -72,6 +82,8 @@ class DiffWalk {
     if (earlier_.id != later_.id || !earlier_.is_directory() || earlier_.as_of == later_.as_of) return std::nullopt;
     return std::pair(earlier_.as_of, later_.as_of);
   }
+  std::pair<uint64_t, uint64_t> states() const { return {earlier_.as_of, later_.as_of}; }
+  std::vector<UndecidedChange> TakeUndecided() { return std::move(undecided_); }
 
  private:
   // A directory in one state.
@@ -105,7 +117,6 @@ class DiffWalk {
   Result<std::vector<Entry>> Locate(InodeId id, const Entry& top);
   Result<bool> IsModified(const Entry& earlier, const Entry& later);
   Result<bool> WasWritten(const Entry& earlier, const Entry& later, bool touched);
-  Result<std::optional<record::Chunk>> ChunkShown(const Entry& file, std::string_view place);
   void Report(SnapshotChange::Kind kind, const Entry& entry, std::string path, std::string target = {});
 
   MetaStore& store_;
@@ -116,6 +127,7 @@ class DiffWalk {
   const Entry later_;
   std::deque<Level> levels_;
   proto::SnapshotResponse page_;
+  std::vector<UndecidedChange> undecided_;
   size_t reads_ = 0;
   size_t bytes_ = 0;
   bool passing_ = false;
@@ -128,6 +140,7 @@ Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed,
   page_.set_exact(request_.exact());
   if (earlier_.as_of == later_.as_of) {
     page_.clear_changes();
+    undecided_.clear();
     return std::move(page_);
   }
   reads_ = 0;
@@ -143,22 +156,18 @@ Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed,
 }
 
 Status DiffWalk::Resume(std::string_view cursor) {
-  const auto foreign = [] {
-    return Fail(Error(Code::kConflict, "the cursor is not of these snapshots; one may have been renamed or replaced")
-                    .WithNextStep("compare them again without a cursor"));
-  };
   const std::string prefix = CursorPrefix() + "/";
-  if (!cursor.starts_with(prefix) || cursor == prefix) return foreign();
+  if (!cursor.starts_with(prefix) || cursor == prefix) return Fail(ForeignCursor());
   for (const auto piece : std::views::split(cursor.substr(prefix.size()), '/')) {
     const std::string_view text(piece.begin(), piece.end());
-    if (text.empty()) return foreign();
+    if (text.empty()) return Fail(ForeignCursor());
     if (levels_.empty()) {
       PICKET_TRY(Enter(earlier_, later_, "", text[0] == '+'));
     } else {
       const Level& above = levels_.back();
       const auto earlier = names_.Lookup(above.earlier.directory, above.after);
       if (!earlier) return Fail(earlier.error());
-      if (!*earlier || !(*earlier)->is_directory()) return foreign();
+      if (!*earlier || !(*earlier)->is_directory()) return Fail(ForeignCursor());
       auto later = Locate((*earlier)->id, above.later.directory);
       if (later && later->empty()) later = Locate((*earlier)->id, later_);
       if (!later) return Fail(later.error());
@@ -333,14 +342,6 @@ Result<bool> DiffWalk::IsModified(const Entry& earlier, const Entry& later) {
   return WasWritten(earlier, later, touched);
 }
 
-Result<std::optional<record::Chunk>> DiffWalk::ChunkShown(const Entry& file, std::string_view place) {
-  reads_ += 2;
-  const auto id = GetAt(store_, place, file.as_of);
-  if (!id) return Fail(id.error());
-  if (!id->value) return std::nullopt;
-  return store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(*id->value))));
-}
-
 Result<bool> DiffWalk::WasWritten(const Entry& earlier, const Entry& later, bool touched) {
   // Only a writer that is still at work changes bytes and leaves the inode alone.
   if (!touched) {
@@ -348,23 +349,11 @@ Result<bool> DiffWalk::WasWritten(const Entry& earlier, const Entry& later, bool
     if (!session) return Fail(session.error());
     if (!session->has_value()) return false;
   }
-  // A chunk leaves an image before it is written in place.
-  const auto images = store_.Scan(std::string(keys::kImages) + keys::FileChunks(earlier.id), "", kDiffChunkImages);
-  if (!images) return Fail(images.error());
-  reads_ += images->size();
-  if (touched && images->size() == kDiffChunkImages) return true;
-  for (const MetaRow& image : *images) {
-    const uint64_t revision = keys::LastNumber(image.key);
-    if (revision <= RevisionShown(earlier) || revision > RevisionShown(later)) continue;
-    // So does a coded chunk that is converted. Its session has ended, so a write would bring another generation.
-    const auto before = ChunkShown(earlier, keys::ImageOf(image.key));
-    if (!before) return Fail(before.error());
-    if (!*before || !(*before)->has_coding()) return true;
-    const auto after = ChunkShown(later, keys::ImageOf(image.key));
-    if (!after) return Fail(after.error());
-    if (!*after || !(*after)->sealed() || ContentOf(**after) != ContentOf(**before)) return true;
-  }
-  return false;
+  WriteSearch search(earlier.id, RevisionShown(earlier), later.as_of);
+  const auto found = search.Step(store_, &reads_);
+  if (!found) return Fail(found.error());
+  if (*found == WriteSearch::Finding::kUndecided) undecided_.push_back({page_.changes_size(), std::move(search)});
+  return *found != WriteSearch::Finding::kNotWritten;
 }
 
 void DiffWalk::Report(SnapshotChange::Kind kind, const Entry& entry, std::string path, std::string target) {
@@ -397,6 +386,20 @@ Result<DiffWalk> BeginDiff(MetaStore& store, const Namespace& names, const proto
   return DiffWalk(store, names, request, *from, *to);
 }
 
+// Ends the searches, and takes the files that were not written off the page.
+Task<Status> DropUnwritten(Env* env, MetaStore* store, std::vector<UndecidedChange> undecided,
+                           proto::SnapshotResponse* page) {
+  for (; !undecided.empty(); co_await env->Sleep(Nanos(0))) {
+    size_t reads = 0;
+    const auto found = undecided.back().search.Step(*store, &reads);
+    if (!found) co_return Fail(found.error());
+    if (*found == WriteSearch::Finding::kUndecided) continue;
+    if (*found == WriteSearch::Finding::kNotWritten) page->mutable_changes()->DeleteSubrange(undecided.back().index, 1);
+    undecided.pop_back();
+  }
+  co_return Status();
+}
+
 }  // namespace
 
 Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, const Namespace* names,
@@ -412,7 +415,15 @@ Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, 
     auto walk = BeginDiff(*store, *names, request);
     if (!walk) co_return Fail(walk.error());
     auto page = walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr, std::exchange(begun, {}));
-    if (!page || !walk->passing()) co_return page;
+    if (!page) co_return page;
+    if (auto undecided = walk->TakeUndecided(); !undecided.empty()) {
+      PICKET_CO_TRY(co_await DropUnwritten(env, store, std::move(undecided), &*page));
+      // The images of a snapshot that was removed meanwhile may have been swept.
+      const auto after = BeginDiff(*store, *names, request);
+      if (!after) co_return Fail(after.error());
+      if (after->states() != walk->states()) co_return Fail(ForeignCursor());
+    }
+    if (!walk->passing()) co_return page;
     request.set_cursor(page->cursor());
     begun = std::move(*page);
   }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "client/core/coding_calls.h"
+#include "master/namespace/snapshots/write_search.h"
 #include "proto/fsck.pb.h"
 #include "proto/links.pb.h"
 #include "tests/sim/coding/conversion_scene.h"
@@ -188,6 +189,30 @@ TEST_F(CodingPolicies, AConversionIsNoChangeInASnapshotDiff) {
   EXPECT_FALSE(is_reported());
   const auto writer = Do(fs_->OpenForWrite(kFile, {}));
   ASSERT_TRUE(writer && Do((*writer)->WriteAt(0, PatternBuffer(1, 0, 100))) && Do((*writer)->Close()));
+  EXPECT_TRUE(is_reported());
+}
+
+TEST_F(CodingPolicies, ASnapshotDiffExaminesEveryConvertedChunkOfAFile) {
+  constexpr uint64_t kChunks = WriteSearch::kImagesPerStep + 2;
+  constexpr uint64_t kChunk = 2 * kMiB;
+  CodedFile(kRs21, kChunks * kChunk, kFile, kChunk);
+  for (uint64_t index = 0; index < kChunks; ++index) ASSERT_TRUE(AwaitCoded(kFile, index));
+  ChangeSnapshot(proto::SnapshotRequest::CREATE);
+  SetPolicy(kNoCode);
+  ASSERT_TRUE(Eventually([&] { return Marks("coded_chunk_decoded") == kChunks; }));
+  const auto is_reported = [&] {
+    proto::SnapshotRequest request;
+    request.set_action(proto::SnapshotRequest::DIFF);
+    request.set_path(kDirectory);
+    request.set_name("s");
+    return std::ranges::any_of(Do(fs_->Snapshot(request)).value().changes(),
+                               [](const proto::SnapshotChange& change) { return !change.directory(); });
+  };
+  const uint32_t mode = Do(fs_->Stat(kFile)).value().mode();
+  ASSERT_TRUE(Do(fs_->SetMode(kFile, 0600, {})) && Do(fs_->SetMode(kFile, mode, {})));
+  EXPECT_FALSE(is_reported());
+  const auto writer = Do(fs_->OpenForWrite(kFile, {}));
+  ASSERT_TRUE(writer && Do((*writer)->WriteAt((kChunks - 1) * kChunk, Buffer::Zeros(100))) && Do((*writer)->Close()));
   EXPECT_TRUE(is_reported());
 }
 
