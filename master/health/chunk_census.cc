@@ -74,7 +74,10 @@ void ChunkCensus::BeginIfRested() {
   if (running_ || env_.Now() < next_) return;
   const size_t fingerprint = Fingerprint();
   const bool unchanged = last_ && failure_.empty() && fingerprint == fingerprint_;
-  if (unchanged && env_.Now() < last_->ended + kUnchangedRests * took_) return;
+  if (unchanged && env_.Now() < last_->ended + kUnchangedRests * took_) {
+    confirmed_ = env_.Now();
+    return;
+  }
   fingerprint_ = fingerprint;
   running_ = true;
   begun_ = env_.Now();
@@ -89,7 +92,7 @@ std::string ChunkCensus::Problem() const {
   if (!failure_.empty()) return "the chunks cannot be counted: " + failure_;
   if (!last_) return "the chunks are still being counted, so the state of the data is not known yet";
   const Nanos age = env_.Now() - last_->ended;
-  if (age < 10min + 3 * IdlePause()) return "";
+  if (std::min(age, env_.Now() - confirmed_) < 10min + 3 * IdlePause()) return "";
   return fmt::format("the last count of the chunks is {} min old, and the next one has not ended", age / 1min);
 }
 

@@ -109,7 +109,7 @@ class ChunkCensus {
   static constexpr Nanos kFresh = 5s;   // a count is given out that long, at least
   static constexpr Nanos kReportPause = 200ms;
   static constexpr int kRests = 4;      // times as long as a step, or a walk, took
-  static constexpr int kUnchangedRests = 25;  // the same, while nothing changes
+  static constexpr int kUnchangedRests = 100;  // the same, while nothing changes
 
  private:
   static Task<> Run(ChunkCensus* self);
@@ -133,6 +133,7 @@ class ChunkCensus {
   Mono next_;            // no walk begins before
   Mono begun_;           // the latest walk
   size_t fingerprint_ = 0;  // at that time
+  Mono confirmed_;          // when the fingerprint last showed that the count still holds
   Nanos took_{};         // the last walk that ended
   std::string failure_;  // of that walk
   bool running_ = false;
