@@ -60,8 +60,8 @@ Status ChangeDefaults(const proto::SetAttributesRequest& change, const Path& pat
   }
   PICKET_TRY(CheckWishes(change.replication(), change.chunk_size()));
   if (change.trash_retention_ms() > kMaxTrashRetentionMs) {
-    return Fail(Code::kInvalidArgument, fmt::format("the trash cannot keep anything for {} ms; the limit is {}",
-                                                    change.trash_retention_ms(), kMaxTrashRetentionMs));
+    return Fail(Code::kInvalidArgument, fmt::format("the trash keeps files for at most {} days",
+                                                    kMaxTrashRetentionMs / (24h / 1ms)));
   }
   if (change.has_replication()) inode.set_replication(change.replication());
   if (change.has_chunk_size()) inode.set_chunk_size(change.chunk_size());

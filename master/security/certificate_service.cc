@@ -239,7 +239,9 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
   PICKET_CO_TRY(CheckPrincipal(principal));
   const Role role = RoleOf(principal.role());
   // A host's new row and its revocation have been prepared, and would not cover this certificate.
-  if (role == Role::kHost) PICKET_CO_TRY(principals_.CheckNoHostChanging());
+  if (role == Role::kHost && !PICKET_MUTANT(host_change_certifies_none)) {
+    PICKET_CO_TRY(principals_.CheckNoHostChanging());
+  }
   if (principals_.all().size() >= Principals::kMax && principals_.Find(role, principal.name()) == nullptr) {
     co_return Fail(Code::kQuotaExceeded,
                    fmt::format("this cluster has {} users and servers, which is its limit", Principals::kMax));

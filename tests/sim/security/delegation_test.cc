@@ -7,6 +7,7 @@
 
 #include "client/core/metadata_backup.h"
 #include "common/base/printable.h"
+#include "master/security/delegation_table.h"
 #include "tests/sim/security/secure_scene.h"
 
 namespace picket::sim {
@@ -71,6 +72,14 @@ class Delegation : public SecureScene {
   Result<proto::FileStatus> StatThroughGateway(CallContext call) {
     FileSystem fs = gateway_.fs->As(std::move(call));
     return Do(gateway_, fs.Stat("/"));
+  }
+
+  // Renews until it is told to wait, or 500 times.
+  static Task<> RenewCertificate(Client* host, Endpoint master, std::string* last_answer) {
+    const auto channel = host->channels.Get(master);
+    for (int attempt = 0; attempt < 500 && !last_answer->starts_with("WAITING_FOR"); ++attempt) {
+      *last_answer = Said(co_await channel->Call(proto::RENEW_CERTIFICATE, "", Payload(), 30s));
+    }
   }
 
   Client& gateway_ = Host("sim");  // acts for superusers too
@@ -189,6 +198,21 @@ TEST_F(Delegation, TheUsersWhomAHostLosesGetNewKeys) {
   Administer("action: REVOKE principal { role: HOST name: 'gateway' }");
   EXPECT_TRUE(Ended(bobs));
   EXPECT_TRUE(Valid(admins));
+}
+
+// The revocation takes several steps if the keys of many users end, and would not cover the new certificate.
+TEST_F(Delegation, AHostRenewsNoCertificateDuringItsRevocation) {
+  Client& host = Host("gateway");
+  for (size_t i = 0; i <= DelegationTable::kPageRows; ++i) {
+    const std::string user = fmt::format("user{}", i);
+    Administer(fmt::format("action: IMPORT imports {{ name: '{}' groups: 'staff' }}", user));
+    ASSERT_EQ(Said(CheckClient(host, {user})), "");
+  }
+  std::string answer;
+  host.node.Spawn(RenewCertificate(&host, MasterAddress(), &answer));
+  Administer("action: REVOKE principal { role: HOST name: 'gateway' }");
+  world_.RunFor(1min);
+  EXPECT_THAT(answer, HasSubstr("the keys of a host's users are being replaced"));
 }
 
 TEST_F(Delegation, TokensAreLimitedListedInPagesAndPurged) {
