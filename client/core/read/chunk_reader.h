@@ -98,7 +98,7 @@ class ChunkReader {
     explicit Race(Env& e) : env(e), news(e) {}
     void OnProgress(uint64_t server) override {
       excused = progressed = env.Now();
-      if (ServerId(server) == was_silent) resumed = progressed;
+      if (ServerId(server) == doubted) resumed = progressed;
     }
     // It is no reason to keep from asking another replica.
     void OnExcusedPause(uint64_t) override { excused = env.Now(); }
@@ -116,7 +116,7 @@ class ChunkReader {
     std::optional<Mono> progressed;
     std::optional<Mono> excused;  // the same, or the last excused pause
     std::optional<Mono> alive;  // when it last waited for a server that answers probes
-    ServerId was_silent;          // so that another one was asked too
+    ServerId doubted;             // another one was asked too, without evidence that it is quicker
     std::optional<Mono> resumed;  // when its answer last made progress after all
     ServerId withdrawn;           // that other one, once its request is cancelled
     ChunkPlace place;
@@ -146,7 +146,7 @@ class ChunkReader {
   proto::ReadRequest RequestFor(const Race& race, const ReplicaPlace& replica) const;
   RaceFacts FactsOf(const Race& race, Mono end) const;
   // Records what that reason says about the newest server. False if the budget allows no further request.
-  bool PrepareToAsk(Race* race, RaceStep::Action reason, Mono now);
+  bool PrepareToAsk(Race* race, RaceStep::Action reason, const RaceFacts& facts);
   void WithdrawNeedless(Race* race);
   void CancelLosers(const Race& race);
   static Task<> RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, Mono end);

@@ -104,6 +104,7 @@ RaceFacts ChunkReader::FactsOf(const Race& race, Mono end) const {
   // A server that decodes takes long, and replaces slow inputs by itself.
   facts.timed = race.size > 0 && race.Direct(race.order.front()) && race.Direct(race.order[asked - 1]);
   facts.may_hedge = race.may_hedge;
+  facts.withdrew = static_cast<bool>(race.withdrawn);
   facts.quickest = peers_.Quickest(race.order, facts.large, facts.now);
   facts.backlog = peers_.Backlog();
   facts.predicted_here = peers_.Predicted(race.newest(), facts.large, facts.now);
@@ -111,11 +112,13 @@ RaceFacts ChunkReader::FactsOf(const Race& race, Mono end) const {
   return facts;
 }
 
-bool ChunkReader::PrepareToAsk(Race* race, RaceStep::Action reason, Mono now) {
+bool ChunkReader::PrepareToAsk(Race* race, RaceStep::Action reason, const RaceFacts& facts) {
   if (reason == RaceStep::kAskNext) return true;
+  const Mono now = facts.now;
+  const bool guess = reason == RaceStep::kAskSilent || (reason == RaceStep::kAskHedge && !facts.quickest);
+  if (guess && race->asked_at.size() == 1) race->doubted = race->newest();
   if (reason == RaceStep::kAskSilent) {
     peers_.NoteFailed(race->newest(), now);
-    if (race->asked_at.size() == 1) race->was_silent = race->newest();
     return true;
   }
   // Its latency is at least this, and later reads should know that before it answers.
@@ -141,7 +144,7 @@ Task<> ChunkReader::RunRace(std::shared_ptr<ChunkReader> self, std::shared_ptr<R
     if (step.action == RaceStep::kWait) {
       race->review_at = step.until;
       co_await race->news.WaitFor(std::min(step.until - facts.now, peer_policy::kRescueAfter));
-    } else if (self->PrepareToAsk(race.get(), step.action, facts.now)) {
+    } else if (self->PrepareToAsk(race.get(), step.action, facts)) {
       const ReplicaPlace& next = race->order[race->asked_at.size()];
       race->asked_at.push_back(facts.now);
       race->running.push_back(next.server);
@@ -216,7 +219,8 @@ void ChunkReader::WithdrawNeedless(Race* race) {
   if (now - *race->resumed >= peer_policy::kSilence || now - race->asked_at[1] < 2 * peer_policy::kSilence) return;
   if (peers_.Outstanding(second.server) > 1) return;
   race->withdrawn = second.server;
-  peers_.ClearFailed(race->was_silent, now);
+  race->may_hedge = true;
+  peers_.ClearFailed(race->doubted, now);
   channels_.Disconnect(second.endpoint);
 }
 

@@ -7,17 +7,20 @@
 namespace picket {
 namespace {
 
+// If a second server is no quicker than the first, a third one is unlikely to be.
+int Patience(const RaceFacts& race) { return race.running > 1 || race.withdrew ? peer_policy::kBusyFactor : 1; }
+
 Mono SilentAt(const RaceFacts& race) {
   // Where every replica is slow, silence is normal, and asking all of them would multiply the load.
   const Nanos usual = std::max(race.quickest.value_or(0s), race.backlog);
   const Nanos silence = std::max(2 * usual, race.coded ? peer_policy::kCodedSilence : peer_policy::kSilence);
-  return race.heard_at + (silence * (race.running > 1 ? peer_policy::kBusyFactor : 1));
+  return race.heard_at + (silence * Patience(race));
 }
 
 Mono HedgeAt(const RaceFacts& race) {
   if (!race.timed || !race.may_hedge || PICKET_MUTANT(client_read_hedge)) return Mono::max();
   const Nanos late = race.quickest ? std::max(peer_policy::kWorthChanging, *race.quickest * peer_policy::kMuchSlower)
-                                   : peer_policy::kReadTimeout;
+                                   : peer_policy::kReadTimeout * Patience(race);
   // A second request cannot overtake this client's other reads on the client's own link.
   return race.asked_at + std::max(late * race.cost, race.large ? 2 * race.backlog : 0ns);
 }

@@ -53,6 +53,18 @@ TEST(RacePolicy, HedgesWhenMuchSlowerThanTheQuickest) {
   EXPECT_EQ(NextRaceStep(race).until, race.review_at);
 }
 
+TEST(RacePolicy, WaitsLongerForAThirdServerIfTheSecondWasNoQuicker) {
+  for (const auto& [withdrew, hedge_after] : {std::pair(false, 8s), std::pair(true, 64s)}) {
+    RaceFacts race = RaceAfter(hedge_after - 1ms);
+    race.deadline = Mono::max();
+    race.heard_at = race.now;
+    race.withdrew = withdrew;
+    EXPECT_EQ(NextRaceStep(race).action, RaceStep::kWait);
+    race.now += 1ms;
+    EXPECT_EQ(NextRaceStep(race).action, RaceStep::kAskHedge);
+  }
+}
+
 TEST(RacePolicy, RescuesOnlyToAServerWithRoom) {
   RaceFacts race = RaceAfter(500ms);
   race.may_hedge = false;
