@@ -35,7 +35,8 @@ class Deployment(contextlib.ExitStack):
         self._run("picket-master", "init", "--dir=m", *(["--secure"] if secure else []))
         if secure:
             self._environment["PICKET_CREDENTIALS"] = str(self.directory / "m" / "superuser")
-        self._servers["m"] = self.spawn("m", "m", "picket-master", "--dir=m", f"--listen={self._master}")
+        self._servers["m"] = self.spawn("m", "m", "picket-master", "--dir=m", f"--listen={self._master}",
+                                        *scene.master_flags)
         self._await_live(0)
         for i in range(scene.servers):
             host = f"s{i}"
@@ -77,6 +78,9 @@ class Deployment(contextlib.ExitStack):
                 problem = str(error)
             time.sleep(0.3)
         raise RuntimeError(f"the cluster did not start within {START_SECONDS_MAX} s: {problem}")
+
+    def kill(self, host: str) -> None:
+        self._servers.pop(host).kill()
 
     def check_servers(self) -> None:
         for host, process in self._servers.items():

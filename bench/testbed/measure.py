@@ -5,17 +5,20 @@ import os
 import subprocess
 import time
 from collections.abc import Callable
+from typing import Any
 
 import host
 from programs import USER
 
 from . import baseline
 from .deployment import Deployment
-from .scenes import MIB, Row
+from .scenes import MIB, TRUNK, Row
 
 SHARE_MIN = 0.1  # slower clients are stopped, and count as failed
 GRACE_SECONDS = 120
 BASELINE_FRACTION = 0.5  # of the row's bytes
+REPAIR_CHUNK_SIZE = "16M"  # so that each server makes many copies
+REPAIR_POLL_SECONDS = 0.2
 
 
 @dataclasses.dataclass
@@ -36,7 +39,41 @@ class Runner:
         self._stored: set[str] = set()
 
     def measure(self, row: Row) -> Run:
+        if row.action == "repair":
+            return self._measure_repair(row)
         return self._measure_during_conversion(row) if row.converting_mib else self._measure(row)
+
+    def _measure_repair(self, row: Row) -> Run:
+        """The share is of the bytes that are copied, from the first copy until the last has ended."""
+        hosts = [name for name in self._topology.addresses if name != "m"]
+        for name in hosts:
+            self._topology.shape(name, TRUNK)
+        self._cluster.run("attr", "set", "--chunk-size", REPAIR_CHUNK_SIZE, "/")
+        self._prepare(dataclasses.replace(row, action="cat"))
+        for name in hosts:
+            self._topology.shape(name, 1)
+        os.sync()
+        limit = row.limit * self._topology.link_bytes_per_s
+        tcp = baseline.bytes_per_s(self._topology, row.routes, round(row.size(self._scale) * BASELINE_FRACTION))
+        self._cluster.kill("s0")
+        before = self._await_repair(lambda status: bool(status["clones"]), GRACE_SECONDS)
+        ticks, start = host.ticks(), time.monotonic()
+        after = self._await_repair(lambda status: not status["clones"] and self._cluster.is_healthy("/"),
+                                   GRACE_SECONDS + row.clients * row.size(self._scale) / limit / SHARE_MIN)
+        seconds, busy = time.monotonic() - start, host.shares_since(ticks)[0]
+        self._cluster.check_servers()
+        return Run(share=(after["bytes_copied"] - before["bytes_copied"]) / seconds / limit, tcp_share=tcp / limit,
+                   seconds=seconds, cpu_busy=busy, warnings=0,
+                   errors=[f"{after['clones_failed']} copies failed"] if after["clones_failed"] else [])
+
+    def _await_repair(self, reached: Callable[[Any], bool], seconds: float) -> Any:
+        """Returns the status of repair at that moment."""
+        deadline = time.monotonic() + seconds
+        while not reached(status := self._cluster.ask("admin", "repair", "status")):
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"repair has not begun, or not ended, within {seconds:.0f} s")
+            time.sleep(REPAIR_POLL_SECONDS)
+        return status
 
     def _measure_during_conversion(self, row: Row) -> Run:
         """The share is the clients' rate divided by their rate in the same work directly before."""

@@ -8,7 +8,7 @@ MIB = 1 << 20
 REPLICATION = 3
 TRUNK = 10  # between the servers' switch and the clients'
 
-Action = Literal["put", "cat", "get", "append"]
+Action = Literal["put", "cat", "get", "append", "repair"]
 Route = tuple[str, ...]  # the hosts that a stream passes through
 
 
@@ -48,6 +48,7 @@ class Scene:
     servers: int
     rows: list[Row]
     half_full: int = 0  # servers
+    master_flags: tuple[str, ...] = ()
 
 
 def _pipelines(clients: int, servers: int, first: int = 0) -> list[Route]:
@@ -107,6 +108,11 @@ SCENES = [
             limit=10 / REPLICATION, target=0.80, routes=_pipelines(4, 10), converting_mib=512),
         Row("conversion_read", "10 clients read during a conversion", "cat", "/read-{}", clients=10, mib=128,
             limit=TRUNK, target=0.80, routes=_downloads(10, 10), converting_mib=512),
+    ]),
+    # The flags only shorten the wait until the server is given up.
+    Scene("repair", 8, master_flags=("--suspect-after=7s", "--dead-after=10s", "--repair-grace=0s"), rows=[
+        Row("repair", "One of 8 servers is lost and repaired", "repair", "/{}", clients=8, mib=512,
+            limit=7, target=0.75, routes=[(f"s{1 + i}", f"s{1 + (i + 1) % 7}") for i in range(7)]),
     ]),
 ]
 
