@@ -1,16 +1,15 @@
 // One request of a Hadoop or WebHDFS client, as the master sees it: a user, and an id for the change it may make.
+// The operations of this folder serve the gateway and client/java, so they need nothing else of a gateway.
 // Runs on one executor.
 #pragma once
 
 #include <string>
+#include <utility>
 
-#include "client/gateway/base/context.h"
+#include "client/core/file_system.h"
 #include "client/gateway/hadoop/java_exception.h"
 
 namespace picket::gateway {
-
-struct VerifiedClient;
-using Message = google::protobuf::MessageLite;
 
 // kInvalidArgument unless `text` is UTF-8, which every string of Picket's protocol must be.
 Status CheckText(std::string_view what, std::string_view text);
@@ -28,20 +27,18 @@ Task<Status> AsStatus(Task<Result<T>> call, T* value = nullptr) {
 
 class Actor {
  public:
-  Actor(Context& shared, CallContext call) : context(shared), fs(shared.client.As(std::move(call))) {}
+  Actor(FileSystem files, bool deletes_to_trash) : fs(std::move(files)), trash(deletes_to_trash) {}
 
   const std::string& user() const { return fs.call().user; }
   const std::string& client_address() const { return fs.call().client_address; }
   // Checks the path that the request is about, and sets `path` and `request.path`.
   Status About(const std::string& text);
 
-  Context& context;
   FileSystem fs;
+  bool trash;
   proto::Conditions conditions;
   RequestInfo request{.user = user(), .host = client_address()};
   std::string path;  // as the master takes it
-
-  std::shared_ptr<const VerifiedClient> verified;  // set if a client of Hadoop RPC has authenticated
 };
 
 }  // namespace picket::gateway

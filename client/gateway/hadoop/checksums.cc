@@ -54,6 +54,11 @@ bool CrcsMatch(CrcType type, size_t unit, std::string_view crcs, std::string_vie
   return true;
 }
 
+Status CheckHasChecksum(const proto::FileStatus& file, const std::string& path) {
+  if (!file.open()) return {};
+  return Fail(Code::kConflict, "'" + path + "' is being written, and has no checksum yet");
+}
+
 Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite) {
   Md5 md5;
   uint32_t whole = 0;

@@ -22,10 +22,21 @@ void AppendCrcs(std::string_view data, size_t unit, std::span<const uint32_t> kn
 // REQUIRES: `crcs` has four bytes for each unit.
 bool CrcsMatch(CrcType type, size_t unit, std::string_view crcs, std::string_view data);
 
+// kConflict while the file is being written.
+Status CheckHasChecksum(const proto::FileStatus& file, const std::string& path);
 // The MD5 of the CRC32Cs of each 512 bytes (16 bytes), or the CRC32C of all bytes (4 bytes).
 // REQUIRES: the range begins at a multiple of 512.
 Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite);
 // The MD5 of the blocks' MD5s, which Hadoop pads with zeros to a power of two of at least 32 bytes.
 Result<std::string> FileMd5(std::string block_md5s);
+
+// The numbers that go with a FileMd5. HDFS leaves both at 0 where they make no difference.
+struct CrcLayout {
+  uint32_t unit_bytes = 0;
+  uint64_t units_per_block = 0;
+};
+inline CrcLayout CrcLayoutOf(uint64_t length, uint64_t block_size) {
+  return {length > 0 ? kCrcUnit : 0, length > block_size ? block_size / kCrcUnit : 0};
+}
 
 }  // namespace picket::gateway

@@ -80,4 +80,8 @@ Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint6
   co_return Status();
 }
 
+bool IsListedWithoutBlocks(const Error& error) {
+  return IsAbsent(error) || error.code == Code::kPermissionDenied || error.detail == ErrorDetail::kSpecialFile;
+}
+
 }  // namespace picket::gateway

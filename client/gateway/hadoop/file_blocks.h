@@ -7,6 +7,10 @@
 
 namespace picket::gateway {
 
+// A page of a listing with locations ends once it has this many blocks.
+inline constexpr uint64_t kBlocksPerListing = 4096;
+inline constexpr size_t kLocateLanes = 16;
+
 struct FileBlocks {
   static constexpr uint64_t kMaxBlocks = 32768;  // in one answer
 
@@ -27,5 +31,8 @@ struct FileBlocks {
 // Of the file at `path`. The range is extended to the first `min_blocks` blocks.
 Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint64_t length, FileBlocks* blocks,
                           uint64_t min_blocks = 0);
+// Whether a listing goes on after this error of LocateBlocks: the file has gone, is a special file, or is one that the
+// user may list but not read.
+bool IsListedWithoutBlocks(const Error& error);
 
 }  // namespace picket::gateway

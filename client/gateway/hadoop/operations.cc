@@ -46,6 +46,11 @@ Task<Status> Stat(Actor& actor, proto::FileStatus* status) {
   co_return found;
 }
 
+Task<Status> StatFile(Actor& actor, proto::FileStatus* status) {
+  PICKET_CO_TRY(co_await Stat(actor, status));
+  co_return status->type() == proto::REGULAR ? Status() : AsFileRequest(Fail(Code::kIsDirectory, ""), actor.path);
+}
+
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page) {
   PICKET_CO_TRY(CheckText("the name", start_after));
   if (actor.path == kReservedDirectory) {
@@ -119,7 +124,7 @@ Task<Result<bool>> Delete(Actor& actor, bool recursive) {
     co_return false;
   }
   auto deleted = co_await actor.fs.Remove(
-      actor.path, {.recursive = recursive, .skip_trash = !actor.context.options.trash, .conditions = actor.conditions});
+      actor.path, {.recursive = recursive, .skip_trash = !actor.trash, .conditions = actor.conditions});
   if (!deleted && !IsAbsent(deleted.error())) co_return Fail(std::move(deleted).error());
   co_return deleted.has_value();
 }
@@ -132,6 +137,39 @@ Task<Status> Truncate(Actor& actor, uint64_t length, ClientId holder) {
 Task<Status> Concat(Actor& actor, std::vector<std::string> sources) {
   for (std::string& source : sources) PICKET_CO_TRY(TranslatePath(&source));
   co_return AsFileRequest(co_await AsStatus(actor.fs.Concat(actor.path, sources, actor.conditions)), actor.path);
+}
+
+Task<Result<proto::CreateResponse>> Create(Actor& actor, ClientId holder, NewFile file) {
+  if (!file.may_create) {
+    proto::FileStatus present;
+    PICKET_CO_TRY(co_await Stat(actor, &present));
+  }
+  const CreateFileOptions options{.overwrite = file.overwrite,
+                                  .parents = file.parents,
+                                  .mode = file.mode,
+                                  .umasked_bits = file.unmasked & ~file.mode,
+                                  .replication = file.replication,
+                                  .chunk_size = ChunkSizeFor(file.block_size)};
+  co_return co_await actor.fs.CreateFor(holder, actor.path, options);
+}
+
+Task<Result<bool>> RecoverLease(Actor& actor) {
+  const auto recovered = co_await actor.fs.RecoverLease(actor.path, /*wait=*/false);
+  if (!recovered && recovered.error().code == Code::kPermissionDenied) {
+    // As in HDFS, asking about a closed file needs no write permission.
+    const auto file = co_await actor.fs.Stat(actor.path);
+    if (file && file->type() == proto::REGULAR && !file->open()) co_return true;
+  }
+  if (!recovered) co_return Fail(AsFileRequest(Fail(recovered.error()), actor.path).error());
+  // A recovery usually takes milliseconds, and HBase sleeps for 4 s if it is told that the file is still open.
+  bool closed = recovered->closed();
+  for (Nanos pause = 2ms; !closed && pause < 1s; pause *= 2) {
+    co_await actor.fs.env().Sleep(pause);
+    const auto file = co_await actor.fs.Stat(actor.path);
+    if (!file || file->inode() != recovered->status().inode()) break;
+    closed = !file->open();
+  }
+  co_return closed;
 }
 
 Capacity CapacityOf(const proto::ClusterReportResponse& report) {

@@ -1,5 +1,6 @@
-// The namespace operations that Hadoop RPC and WebHDFS share, with the results that the Hadoop FileSystem specification
-// gives them. Each acts on `actor.path`, under `actor.conditions` if it changes something. Runs on one executor.
+// The namespace operations that Hadoop RPC, WebHDFS and client/java share, with the results that the Hadoop FileSystem
+// specification gives them. Each acts on `actor.path`, under `actor.conditions` if it changes something.
+// Runs on one executor.
 #pragma once
 
 #include <string>
@@ -36,6 +37,8 @@ std::string RackPath(const std::string& rack);
 uint64_t ChunkSizeFor(uint64_t block_size);
 
 Task<Status> Stat(Actor& actor, proto::FileStatus* status);
+// kNotFound for a directory too.
+Task<Status> StatFile(Actor& actor, proto::FileStatus* status);
 // One page. The root's listing leaves out the trash, which HDFS clients do not expect there.
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page);
 Task<Status> MakeDirectories(Actor& actor, uint32_t mode, uint32_t unmasked, bool parents);
@@ -48,6 +51,20 @@ Task<Status> RenameExactly(Actor& actor, std::string to, bool overwrite);
 Task<Result<bool>> Delete(Actor& actor, bool recursive);
 Task<Status> Truncate(Actor& actor, uint64_t length, ClientId holder);
 Task<Status> Concat(Actor& actor, std::vector<std::string> sources);
+
+struct NewFile {
+  bool may_create = true;  // false: the path must exist
+  bool overwrite = false;  // the old file goes at once
+  bool parents = false;
+  uint32_t mode = 0;
+  uint32_t unmasked = 0;  // the mode before the umask
+  uint32_t replication = 0;
+  uint64_t block_size = 0;
+};
+// Opens a session that `holder` renews and closes.
+Task<Result<proto::CreateResponse>> Create(Actor& actor, ClientId holder, NewFile file);
+// Fences the file's writer. True if the file is closed by now.
+Task<Result<bool>> RecoverLease(Actor& actor);
 
 Task<Status> SetPermission(Actor& actor, uint64_t mode);
 // An empty name is left as it is.

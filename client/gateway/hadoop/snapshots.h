@@ -2,6 +2,7 @@
 // is kConflict, because HDFS keeps FileNotFoundException for the directory. Runs on one executor.
 #pragma once
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,12 @@ Task<Status> RenameSnapshot(Actor& actor, std::string name, std::string new_name
 // Each directory is followed by its created entries, and then by the deleted and renamed ones. kInvalidArgument if the
 // changes are too many for one response.
 Task<Result<std::vector<proto::SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::string from, std::string to);
+
+// As Hadoop's reports mark it.
+inline std::string_view LabelOf(const proto::SnapshotChange& change) {
+  constexpr std::array kLabels = {"M", "+", "-", "R"};
+  return kLabels.at(change.kind());
+}
 
 // A page from which Hadoop's client assembles the report. It always leads from the earlier state to the later one.
 using SnapshotDiffListing = hadoop::SnapshotDiffPageResponse::Page;

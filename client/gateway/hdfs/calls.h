@@ -6,14 +6,14 @@
 #include <string_view>
 #include <type_traits>
 
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/gateway_actor.h"
 #include "client/gateway/hdfs/hdfs_context.h"
 #include "proto/hdfs/hadoop.pb.h"
 
 namespace picket::gateway {
 
-struct RpcActor : Actor {
-  RpcActor(HdfsContext& shared, CallContext call) : Actor(shared.context, std::move(call)), hdfs(shared) {}
+struct RpcActor : GatewayActor {
+  RpcActor(HdfsContext& shared, CallContext call) : GatewayActor(shared.context, std::move(call)), hdfs(shared) {}
 
   HdfsContext& hdfs;
 };
@@ -49,7 +49,7 @@ Call TypedCall(bool mutates, auto function) {
   return {&Request::default_instance(), &Response::default_instance(), AboutRequest<Request>, run, mutates};
 }
 
-// `Who` is Actor or RpcActor.
+// `Who` is RpcActor or one of its bases.
 template <class Who, class Request, class Response>
 Call CallOf(Task<Status> (*function)(Who&, const Request&, Response*), bool mutates = false) {
   return TypedCall<Request, Response>(mutates, function);

@@ -11,7 +11,7 @@
 namespace picket::gateway {
 namespace {
 
-Task<Status> ServerDefaultsCall(Actor& actor, const hadoop::Empty&, hadoop::DefaultsResponse* response) {
+Task<Status> ServerDefaultsCall(GatewayActor& actor, const hadoop::Empty&, hadoop::DefaultsResponse* response) {
   proto::GatewaysResponse cluster;
   PICKET_CO_TRY(co_await AsStatus(actor.fs.Gateways(/*defaults_only=*/true), &cluster));
   hadoop::DefaultsResponse::Defaults* defaults = response->mutable_defaults();
@@ -59,7 +59,7 @@ Task<Status> BlockStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbe
 }
 
 // The files with a chunk that cannot be read. Java stops at the first empty page, so this goes on until it finds one.
-Task<Status> CorruptFilesCall(Actor& actor, const hadoop::PathAndText& request,
+Task<Status> CorruptFilesCall(GatewayActor& actor, const hadoop::PathAndText& request,
                               hadoop::CorruptFilesResponse* response) {
   constexpr char kLastCookie[] = "end";
   hadoop::CorruptFilesResponse::Page* out = response->mutable_page();
@@ -91,7 +91,7 @@ Task<Status> CorruptFilesCall(Actor& actor, const hadoop::PathAndText& request,
 }
 
 // The chunkservers, because they have the capacity.
-Task<Status> DatanodeReportCall(Actor& actor, const hadoop::Number& request, hadoop::NodesResponse* response) {
+Task<Status> DatanodeReportCall(GatewayActor& actor, const hadoop::Number& request, hadoop::NodesResponse* response) {
   enum Type : uint8_t { kAll = 1, kLive = 2, kDead = 3, kDecommissioning = 4, kInMaintenance = 6 };
   constexpr std::array<std::string_view, 5> kAdminStates = {"in service", "decommissioning", "decommissioned", "",
                                                             "maintenance"};

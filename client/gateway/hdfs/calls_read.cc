@@ -14,9 +14,6 @@
 namespace picket::gateway {
 namespace {
 
-// A page of a listing with locations ends once it has this many blocks.
-constexpr uint64_t kBlocksPerListing = 4096;
-constexpr size_t kLocateLanes = 16;
 constexpr uint64_t kBlocksPerOpen = 1000;
 
 // Java opens a file by asking for ten times its configured block size. It would ask for later blocks by path, and get
@@ -26,7 +23,7 @@ uint64_t BlocksForOpen(uint64_t offset, uint64_t length) {
   return opens ? kBlocksPerOpen : 0;
 }
 
-Task<Status> DescribeLocations(Actor& actor, std::string path, uint64_t offset, uint64_t length,
+Task<Status> DescribeLocations(GatewayActor& actor, std::string path, uint64_t offset, uint64_t length,
                                hadoop::LocatedBlocks* out) {
   FileBlocks file;
   PICKET_CO_TRY(co_await LocateBlocks(actor, std::move(path), offset, length, &file, BlocksForOpen(offset, length)));
@@ -47,14 +44,14 @@ Task<Status> DescribeLocations(Actor& actor, std::string path, uint64_t offset, 
   co_return Status();
 }
 
-Task<Status> GetBlockLocationsCall(Actor& actor, const hadoop::PathAndNumbers& request,
+Task<Status> GetBlockLocationsCall(GatewayActor& actor, const hadoop::PathAndNumbers& request,
                                    hadoop::LocationsResponse* response) {
   return DescribeLocations(actor, actor.path, request.first(), request.second(), response->mutable_locations());
 }
 
 // A missing path is an empty response.
 template <bool kLocated>
-Task<Status> GetFileInfoCall(Actor& actor, const PathRequest&, hadoop::StatusResponse* response) {
+Task<Status> GetFileInfoCall(GatewayActor& actor, const PathRequest&, hadoop::StatusResponse* response) {
   proto::FileStatus status;
   const Status found = co_await Stat(actor, &status);
   if (!found) co_return IsAbsent(found.error()) ? Status() : found;
@@ -64,23 +61,20 @@ Task<Status> GetFileInfoCall(Actor& actor, const PathRequest&, hadoop::StatusRes
                                        response->mutable_status()->mutable_locations());
 }
 
-// A file that has gone, a special file, or one that the user may list but not read, gets no blocks.
-Task<> LocateEntry(Actor* actor, hadoop::FileStatus* entry, Status* outcome) {
+Task<> LocateEntry(GatewayActor* actor, hadoop::FileStatus* entry, Status* outcome) {
   if (entry->type() != 2 || !*outcome) co_return;
   const std::string path = entry->name().empty() ? actor->path : actor->path + "/" + entry->name();
   hadoop::LocatedBlocks* locations = entry->mutable_locations();
   Status located = co_await DescribeLocations(*actor, path, 0, UINT64_MAX, locations);
   if (located) co_return;
-  const Error& error = located.error();
-  if (!IsAbsent(error) && error.code != Code::kPermissionDenied && error.detail != ErrorDetail::kSpecialFile) {
-    *outcome = std::move(located);
-  }
+  if (!IsListedWithoutBlocks(located.error())) *outcome = std::move(located);
   locations->set_length(entry->length());
   locations->set_under_construction(false);
   locations->set_last_complete(true);
 }
 
-Task<Status> GetListingCall(Actor& actor, const hadoop::PathAndText& request, hadoop::ListingResponse* response) {
+Task<Status> GetListingCall(GatewayActor& actor, const hadoop::PathAndText& request,
+                            hadoop::ListingResponse* response) {
   const bool located = request.flag() != 0;
   proto::ListResponse page;
   const Status listed = co_await List(actor, request.text(), &page);
@@ -107,13 +101,12 @@ Task<Status> GetListingCall(Actor& actor, const hadoop::PathAndText& request, ha
 template <bool kChunkSize>
 Task<Status> FileFactCall(Actor& actor, const PathRequest&, hadoop::Number* response) {
   proto::FileStatus status;
-  PICKET_CO_TRY(co_await Stat(actor, &status));
-  if (status.type() != proto::REGULAR) co_return AsFileRequest(Fail(Code::kIsDirectory, ""), actor.path);
+  PICKET_CO_TRY(co_await StatFile(actor, &status));
   response->set_value(kChunkSize ? status.chunk_size() : !status.open());
   co_return Status();
 }
 
-Task<Status> VisibleLengthCall(Actor& actor, const hadoop::BlockRequest& request, hadoop::Number* response) {
+Task<Status> VisibleLengthCall(GatewayActor& actor, const hadoop::BlockRequest& request, hadoop::Number* response) {
   const auto access = co_await AuthorizeBlock(actor, request.block());
   if (!access) co_return Fail(access.error());
   const auto chunks = actor.context.client.As(access->caller).chunks();

@@ -1,6 +1,4 @@
 // The calls that take, list, compare, rename and delete snapshots.
-#include <array>
-
 #include "client/gateway/hadoop/snapshots.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
@@ -10,7 +8,6 @@ namespace {
 
 Task<Status> SnapshotDiffCall(Actor& actor, const hadoop::TwoSnapshots& request,
                               hadoop::SnapshotDiffResponse* response) {
-  static constexpr std::array kLabels = {"M", "+", "-", "R"};
   const auto changes = co_await WholeSnapshotDiff(actor, request.from(), request.to());
   if (!changes) co_return Fail(changes.error());
   auto* report = response->mutable_report();
@@ -20,7 +17,7 @@ Task<Status> SnapshotDiffCall(Actor& actor, const hadoop::TwoSnapshots& request,
   for (const proto::SnapshotChange& change : *changes) {
     auto* entry = report->add_entries();
     entry->set_path(change.path());
-    entry->set_label(kLabels.at(change.kind()));
+    entry->set_label(std::string(LabelOf(change)));
     if (!change.target().empty()) entry->set_target(change.target());
   }
   co_return Status();

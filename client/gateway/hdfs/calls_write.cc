@@ -45,8 +45,8 @@ Task<Status> FindStream(Actor& actor, Result<proto::StreamName> name, bool to_gr
   co_return co_await AsStatus(to_grow ? streams::FindToGrow(&actor.fs, *name) : streams::Find(&actor.fs, *name), state);
 }
 
-void DescribeWritten(const Actor& actor, const std::string& client, const proto::StreamState& state, uint64_t offset,
-                     uint64_t length, uint64_t stamp, hadoop::LocatedBlock* out) {
+void DescribeWritten(const GatewayActor& actor, const std::string& client, const proto::StreamState& state,
+                     uint64_t offset, uint64_t length, uint64_t stamp, hadoop::LocatedBlock* out) {
   const std::string pool = Pool::ForWriter(state.status(), actor.user(), client).ToString();
   DescribeBlock(pool, offset, length, stamp, IssueBlockToken(actor, pool, AccessMode::kWrite, state.revision()), out);
 }
@@ -69,17 +69,14 @@ Task<Status> DescribeOpened(Actor& actor, const std::string& client, const auto&
 Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hadoop::StatusResponse* response) {
   PICKET_CO_TRY(co_await CheckPolicyOfNewFile(actor, request.erasure_coding()));
   PICKET_CO_TRY(CheckStoragePolicy(request.storage_policy()));
-  if ((request.flags() & kCreateFlag) == 0) {
-    proto::FileStatus present;
-    PICKET_CO_TRY(co_await Stat(actor, &present));
-  }
-  const CreateFileOptions options{.overwrite = (request.flags() & kOverwriteFlag) != 0,
-                                  .parents = request.parents(),
-                                  .mode = ModeOf(request.permission()),
-                                  .umasked_bits = ModeOf(request.unmasked()) & ~ModeOf(request.permission()),
-                                  .replication = request.replication(),
-                                  .chunk_size = ChunkSizeFor(request.block_size())};
-  const auto created = co_await actor.fs.CreateFor(HolderOf(actor.user(), request.client()), actor.path, options);
+  const NewFile file{.may_create = (request.flags() & kCreateFlag) != 0,
+                     .overwrite = (request.flags() & kOverwriteFlag) != 0,
+                     .parents = request.parents(),
+                     .mode = ModeOf(request.permission()),
+                     .unmasked = ModeOf(request.unmasked()),
+                     .replication = request.replication(),
+                     .block_size = request.block_size()};
+  const auto created = co_await Create(actor, HolderOf(actor.user(), request.client()), file);
   if (!created) co_return Fail(created.error());
   co_return co_await DescribeOpened(actor, request.client(), *created, request.block_size(),
                                     response->mutable_status());
@@ -93,7 +90,8 @@ Task<Status> AppendCall(Actor& actor, const hadoop::PathAndText& request, hadoop
   co_return co_await DescribeOpened(actor, request.text(), *opened, chunk_size, response->mutable_status());
 }
 
-Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, hadoop::BlockResponse* response) {
+Task<Status> AddBlockCall(GatewayActor& actor, const hadoop::AddBlockRequest& request,
+                          hadoop::BlockResponse* response) {
   const hadoop::Block& previous = request.previous();
   proto::StreamState state;
   PICKET_CO_TRY(co_await FindStream(actor, NameOf(actor, request.client(), previous, request.file_id()), true, &state));
@@ -113,7 +111,7 @@ Task<Status> AddBlockCall(Actor& actor, const hadoop::AddBlockRequest& request, 
   co_return Status();
 }
 
-Task<Status> AdditionalNodeCall(Actor& actor, const hadoop::AdditionalNodeRequest& request,
+Task<Status> AdditionalNodeCall(GatewayActor& actor, const hadoop::AdditionalNodeRequest& request,
                                 hadoop::BlockResponse* response) {
   if (static_cast<size_t>(request.existing_size()) + request.count() > kMaxNamedNodes) {
     co_return Fail(Code::kInvalidArgument, fmt::format("a pipeline has at most {} nodes", kMaxNamedNodes));
@@ -134,7 +132,8 @@ Task<Status> AdditionalNodeCall(Actor& actor, const hadoop::AdditionalNodeReques
   co_return Status();
 }
 
-Task<Status> UpdateBlockCall(Actor& actor, const hadoop::BlockRequest& request, hadoop::BlockResponse* response) {
+Task<Status> UpdateBlockCall(GatewayActor& actor, const hadoop::BlockRequest& request,
+                             hadoop::BlockResponse* response) {
   const hadoop::Block& block = request.block();
   auto name = NameOf(actor, request.second(), block);
   if (!name) co_return Fail(std::move(name).error());
@@ -203,27 +202,6 @@ Task<Status> RenewLeaseCall(RpcActor& actor, const hadoop::Text& request, hadoop
   co_return Status();
 }
 
-Task<Status> RecoverLeaseCall(Actor& actor, const hadoop::PathAndText& request, hadoop::Number* response) {
-  const auto recovered = co_await actor.fs.RecoverLease(actor.path, /*wait=*/false);
-  if (!recovered && recovered.error().code == Code::kPermissionDenied) {
-    // As in HDFS, asking about a closed file needs no write permission.
-    const auto file = co_await actor.fs.Stat(actor.path);
-    response->set_value(1);
-    if (file && file->type() == proto::REGULAR && !file->open()) co_return Status();
-  }
-  if (!recovered) co_return AsFileRequest(Fail(recovered.error()), actor.path);
-  // A recovery usually takes milliseconds, and HBase sleeps for 4 s if it is told that the file is still open.
-  bool closed = recovered->closed();
-  for (Nanos pause = 2ms; !closed && pause < 1s; pause *= 2) {
-    co_await actor.context.env.Sleep(pause);
-    const auto file = co_await actor.fs.Stat(actor.path);
-    if (!file || file->inode() != recovered->status().inode()) break;
-    closed = !file->open();
-  }
-  response->set_value(closed ? 1 : 0);
-  co_return Status();
-}
-
 }  // namespace
 
 void AddWriteCalls(Calls* calls) {
@@ -238,7 +216,7 @@ void AddWriteCalls(Calls* calls) {
       {"fsync", CallOf(FsyncCall)},
       {"complete", CallOf(CompleteCall, kMutates)},
       {"renewLease", CallOf(RenewLeaseCall)},
-      {"recoverLease", CallOf(RecoverLeaseCall, kMutates)},
+      {"recoverLease", CallTo(RecoverLease, kMutates)},
   });
 }
 

@@ -172,9 +172,7 @@ Task<Status> ChecksumOp(WebCall& call) {
   const auto file = co_await OpenForReading(call);
   if (!file) co_return Fail(file.error());
   if (call.Refused(&file->status)) co_return Status();
-  if (file->status.open()) {
-    co_return Fail(Code::kConflict, fmt::format("'{}' is being written, and has no checksum yet", call.actor.path));
-  }
+  PICKET_CO_TRY(CheckHasChecksum(file->status, call.actor.path));
   if (!second) co_return co_await Redirect(call);
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
@@ -192,9 +190,7 @@ Task<Status> ChecksumOp(WebCall& call) {
   }
   const auto md5 = FileMd5(std::move(block_md5s));
   if (!md5) co_return Fail(md5.error());
-  // HDFS leaves both numbers at 0 where they make no difference.
-  const uint32_t unit = file->length > 0 ? kCrcUnit : 0;
-  const uint64_t units = file->length > size ? size / kCrcUnit : 0;
+  const auto [unit, units] = CrcLayoutOf(file->length, size);
   const std::string algorithm = fmt::format("MD5-of-{}MD5-of-{}{}", units, unit, unit > 0 ? "CRC32C" : "CRC32");
   const std::string bytes = fmt::format("{:08x}{:016x}{}", unit, units, BytesToHex(*md5));
   co_return call.Answer({{"FileChecksum", {{"algorithm", algorithm}, {"bytes", bytes}, {"length", 28}}}});

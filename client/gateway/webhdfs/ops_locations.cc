@@ -10,7 +10,7 @@
 namespace picket::gateway {
 namespace {
 
-std::vector<DataNode> NodesOf(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
+std::vector<DataNode> NodesOf(const GatewayActor& actor, const FileBlocks& blocks, uint64_t index) {
   return actor.context.roster.ForRead(actor.client_address(), blocks.ChunkAt(index), blocks.status.replication());
 }
 
@@ -20,7 +20,7 @@ std::string DataAddress(const DataNode& node) {
 
 Json StorageTypesJson(size_t nodes) { return std::vector<std::string>(nodes, "DISK"); }
 
-Json BlockLocationJson(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
+Json BlockLocationJson(const GatewayActor& actor, const FileBlocks& blocks, uint64_t index) {
   std::vector<std::string> hosts, names, places;
   for (const DataNode& node : NodesOf(actor, blocks, index)) {
     hosts.push_back(node.gateway->host());
@@ -51,7 +51,7 @@ Json DataNodeJson(const DataNode& node) {
 }
 
 // WebHDFS clients never read a block by its name, so it has no real pool and an empty token.
-Json LocatedBlockJson(const Actor& actor, const FileBlocks& blocks, uint64_t index) {
+Json LocatedBlockJson(const GatewayActor& actor, const FileBlocks& blocks, uint64_t index) {
   Json nodes = JsonArray(NodesOf(actor, blocks, index), DataNodeJson);
   const size_t count = nodes.size();
   const uint64_t offset = blocks.OffsetOf(index);

@@ -30,7 +30,7 @@ std::string SubjectPath(const WebCall& call) {
 
 // Its status, if it exists.
 Task<Result<std::optional<proto::FileStatus>>> SubjectOf(WebCall& call) {
-  Actor subject(call.actor.context, call.actor.fs.call());
+  GatewayActor subject(call.actor.context, call.actor.fs.call());
   PICKET_CO_TRY(subject.About(SubjectPath(call)));
   proto::FileStatus status;
   const Status found = co_await Stat(subject, &status);
@@ -85,7 +85,7 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext cal
   auto conditions = WebConditions::Of(http.request(), url);
   if (!conditions) co_return Fail(conditions.error());
   PICKET_CO_TRY(context.roster.CheckMasterAround());
-  WebCall call{Actor(context, std::move(caller)), http, std::move(url), std::move(*conditions)};
+  WebCall call{GatewayActor(context, std::move(caller)), http, std::move(url), std::move(*conditions)};
   info->user = call.actor.user();
   info->host = call.actor.client_address();
   call.actor.request.operation = info->operation;

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/gateway_actor.h"
 #include "client/gateway/http/conditions.h"
 #include "client/gateway/http/json.h"
 #include "client/gateway/webhdfs/front_end.h"
@@ -14,7 +14,7 @@
 namespace picket::gateway {
 
 struct WebCall {
-  Actor actor;
+  GatewayActor actor;
   Exchange& http;
   Url url;
   WebConditions conditions;

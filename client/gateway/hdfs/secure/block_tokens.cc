@@ -15,7 +15,7 @@ Task<Result<BlockAccess>> AccessAsNamed(Context& context, Pool pool, std::string
 
 }  // namespace
 
-hadoop::Token IssueBlockToken(const Actor& actor, const std::string& pool, AccessMode mode, uint64_t revision) {
+hadoop::Token IssueBlockToken(const GatewayActor& actor, const std::string& pool, AccessMode mode, uint64_t revision) {
   Credential credential;
   if (actor.verified) {
     hadoop::Claims granted;
@@ -54,7 +54,7 @@ Task<Result<BlockAccess>> AuthorizeBlock(Context& context, const ByteStream& str
   co_return Fail(opens.error());
 }
 
-Task<Result<BlockAccess>> AuthorizeBlock(const Actor& actor, const hadoop::Block& block) {
+Task<Result<BlockAccess>> AuthorizeBlock(const GatewayActor& actor, const hadoop::Block& block) {
   auto pool = Pool::Of(block);
   if (!pool) co_return Fail(std::move(pool).error());
   if (!actor.verified) co_return co_await AccessAsNamed(actor.context, *pool, actor.client_address(), UINT64_MAX);

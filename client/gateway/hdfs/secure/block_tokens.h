@@ -6,13 +6,13 @@
 
 #include "client/gateway/auth/authenticator.h"
 #include "client/gateway/base/byte_stream.h"
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/gateway_actor.h"
 #include "client/gateway/hdfs/mapping.h"
 
 namespace picket::gateway {
 
 // For all blocks of the pool.
-hadoop::Token IssueBlockToken(const Actor& actor, const std::string& pool, AccessMode mode, uint64_t revision);
+hadoop::Token IssueBlockToken(const GatewayActor& actor, const std::string& pool, AccessMode mode, uint64_t revision);
 
 struct BlockAccess {
   Pool pool;
@@ -23,6 +23,6 @@ struct BlockAccess {
 Task<Result<BlockAccess>> AuthorizeBlock(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
                                          AccessMode mode);
 // For a reader's call of ClientDatanodeProtocol.
-Task<Result<BlockAccess>> AuthorizeBlock(const Actor& actor, const hadoop::Block& block);
+Task<Result<BlockAccess>> AuthorizeBlock(const GatewayActor& actor, const hadoop::Block& block);
 
 }  // namespace picket::gateway

@@ -6,7 +6,7 @@
 namespace picket::gateway {
 namespace {
 
-Status CheckAuthenticated(const Actor& actor) {
+Status CheckAuthenticated(const GatewayActor& actor) {
   if (actor.verified) return {};
   return Fail(Error(Code::kUnsupported,
                     std::string(actor.request.operation) + ": Picket does not support this without authentication")
@@ -14,7 +14,7 @@ Status CheckAuthenticated(const Actor& actor) {
 }
 
 // An unauthenticated client gets none, as from HDFS without security.
-Task<Status> GetTokenCall(Actor& actor, const hadoop::Text& request, hadoop::TokenMessage* response) {
+Task<Status> GetTokenCall(GatewayActor& actor, const hadoop::Text& request, hadoop::TokenMessage* response) {
   if (!actor.verified) co_return Status();
   PICKET_CO_TRY(CheckText("the renewer", request.value()));
   Result<std::string> renewer;
@@ -30,7 +30,7 @@ Task<Status> GetTokenCall(Actor& actor, const hadoop::Text& request, hadoop::Tok
   co_return Status();
 }
 
-Task<Status> RenewTokenCall(Actor& actor, const hadoop::TokenMessage& request, hadoop::Number* response) {
+Task<Status> RenewTokenCall(GatewayActor& actor, const hadoop::TokenMessage& request, hadoop::Number* response) {
   PICKET_CO_TRY(CheckAuthenticated(actor));
   const auto expiry_ms = co_await RenewDelegationToken(&actor.fs, request.token().identifier());
   if (!expiry_ms) co_return Fail(expiry_ms.error());
@@ -38,12 +38,12 @@ Task<Status> RenewTokenCall(Actor& actor, const hadoop::TokenMessage& request, h
   co_return Status();
 }
 
-Task<Status> CancelTokenCall(Actor& actor, const hadoop::TokenMessage& request, hadoop::Empty*) {
+Task<Status> CancelTokenCall(GatewayActor& actor, const hadoop::TokenMessage& request, hadoop::Empty*) {
   PICKET_CO_TRY(CheckAuthenticated(actor));
   co_return co_await CancelDelegationToken(&actor.fs, request.token().identifier());
 }
 
-Task<Status> DataKeyCall(Actor& actor, const hadoop::Empty&, hadoop::DataKeyResponse* response) {
+Task<Status> DataKeyCall(GatewayActor& actor, const hadoop::Empty&, hadoop::DataKeyResponse* response) {
   PICKET_CO_TRY(CheckAuthenticated(actor));
   const VerifiedClient& client = *actor.verified;
   // Go's client never replaces an expired key. Given an empty one, it uses block tokens instead.
