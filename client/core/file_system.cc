@@ -232,7 +232,7 @@ Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(proto::CreateReques
 Task<Result<proto::CreateResponse>> FileSystem::CreateFor(ClientId holder, std::string path, const CreateFileOptions& options) {
   proto::CreateRequest request = CreateRequestOf(std::move(path), options);
   request.set_holder(holder.value);
-  request.set_reserve(false);
+  request.set_reserve(holder == id());  // nobody else would get the reservation
   request.set_replace_now(true);
   return Change<proto::CreateResponse>(proto::CREATE, std::move(request));
 }

@@ -161,21 +161,25 @@ StartedClient StartClientWith(const Options& options, const std::string& directo
 StartedClient StartClient(const Options& options, Contact contact) {
   const auto settings = ResolveSettings(options);
   if (!settings) return Fail(settings.error());
-  const CredentialSearch search = FindCredentials(options, settings->master);
-  if (search.matching.size() == 1) return StartWithSettings(options, *settings, search.matching.front(), contact);
-  if (!search.matching.empty()) return TryCredentials(options, *settings, search.matching, std::nullopt);
-  if (search.others.empty()) return StartWithSettings(options, *settings, "", contact);
+  return StartClient(options, *settings, contact);
+}
+
+StartedClient StartClient(const Options& options, const FileSystemOptions& settings, Contact contact) {
+  const CredentialSearch search = FindCredentials(options, settings.master);
+  if (search.matching.size() == 1) return StartWithSettings(options, settings, search.matching.front(), contact);
+  if (!search.matching.empty()) return TryCredentials(options, settings, search.matching, std::nullopt);
+  if (search.others.empty()) return StartWithSettings(options, settings, "", contact);
 
   // The address may be another name of a cluster that the user has credentials for. Only the master can tell.
-  auto plain = StartWithSettings(options, *settings, "", Contact::kIfNeeded);
+  auto plain = StartWithSettings(options, settings, "", Contact::kIfNeeded);
   if (!plain) return plain;
   const auto hello =
       (*plain)->Run<picket::Result<proto::HelloResponse>>([](FileSystem& files) { return AskForClusterId(&files); });
   if (!hello && hello.error().code != Code::kPermissionDenied) return Fail(hello.error());
-  if (!hello) return TryCredentials(options, *settings, search.others, hello.error());
+  if (!hello) return TryCredentials(options, settings, search.others, hello.error());
   for (const std::string& directory : search.others) {
     if (directory.ends_with("/" + hello->cluster()) || IdentityIn(directory).cluster == hello->cluster()) {
-      return StartWithSettings(options, *settings, directory, contact);
+      return StartWithSettings(options, settings, directory, contact);
     }
   }
   PICKET_TRY((*plain)->Run<Status>([](FileSystem& files) { return ConnectAndFollow(&files); }));

@@ -15,7 +15,10 @@ enum class Contact : uint8_t {
 
 // kPermissionDenied for credentials that are unusable or refused. Plaintext is never tried after them.
 picket::Result<std::shared_ptr<LoopThread>> StartClient(const Options& options, Contact contact);
-// The same with exactly the credentials in `directory`, or without any if that is empty.
+// The same with settings that the caller has got from ResolveSettings, and adjusted.
+picket::Result<std::shared_ptr<LoopThread>> StartClient(const Options& options, const FileSystemOptions& settings,
+                                                        Contact contact);
+// The first one with exactly the credentials in `directory`, or without any if that is empty.
 picket::Result<std::shared_ptr<LoopThread>> StartClientWith(const Options& options, const std::string& directory,
                                                             Contact contact);
 // A loop for calls that bring their own addresses and credentials.
