@@ -56,4 +56,5 @@ install(FILES example/hello.cc example/CMakeLists.txt
 
 add_subdirectory(cli)
 add_subdirectory(gateway)
+add_subdirectory(java)
 add_subdirectory(mount)

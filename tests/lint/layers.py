@@ -32,6 +32,7 @@ _PLACES = [
     ("client/mount/fuse/", "mount_main"),
     ("client/mount/", "mount"),
     ("client/cli/", "cli"),
+    ("client/java/", "java"),
     ("client/", "client_blocking"),
     ("tests/", "tests"),
     ("bench/", "tests"),
@@ -63,6 +64,7 @@ _ALLOWED = {
     "client_api": {"client_api"},
     "client_blocking": _ROLE | {"client_core", "client_api", "client_blocking", "posix"},
     "cli": _ROLE | {"client_core", "client_api", "client_blocking", "cli", "gateway", "posix"},
+    "java": _ROLE | {"client_core", "client_api", "client_blocking", "gateway", "java", "posix"},
     "examples": {"client_api"},
     "tests": None,  # anything
 }

@@ -1,0 +1,185 @@
+// The native methods of Native.java, which states their contracts. An address is that of a shared_ptr<void> on the
+// heap; Java keeps it alive during each call, and has checked every range.
+#include <jni.h>
+#include <openssl/crypto.h>
+
+#include <array>
+#include <bit>
+#include <cstring>
+#include <exception>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "client/java/jni/input.h"
+#include "client/java/jni/jvm.h"
+#include "client/java/jni/operations.h"
+#include "client/java/jni/output.h"
+
+namespace picket::java {
+namespace {
+
+using Owner = std::shared_ptr<void>;
+
+jlong AddressOf(Owner object) { return std::bit_cast<jlong>(new Owner(std::move(object))); }
+
+template <class T>
+T& At(jlong address) {
+  return *static_cast<T*>(std::bit_cast<Owner*>(address)->get());
+}
+
+// Gives a function the signature of a native method. No C++ exception, such as bad_alloc, may unwind into the JVM.
+template <auto kFunction>
+struct Entry;
+template <class T, class... Parameters, T (*kFunction)(JNIEnv*, const JvmCall&, Parameters...)>
+struct Entry<kFunction> {
+  static T Call(JNIEnv* env, jclass natives, jobject handle, Parameters... parameters) {
+    const JvmCall call(env, natives, handle);
+    try {
+      return kFunction(env, call, parameters...);
+    } catch (const std::exception& error) {
+      call.Throw(gateway::ToJava(Error(Code::kInternal, std::string("the native client failed: ") + error.what())));
+      return T();
+    }
+  }
+};
+
+// False, with an exception, if `result` is an error.
+template <class T, class Stream>
+bool Succeeded(const JvmCall& call, const Result<T>& result, const Stream& stream) {
+  if (!result) call.Throw(stream.session().Explain(result.error(), "", stream.path()));
+  return result.has_value();
+}
+
+jbyteArray Answer(const JvmCall& call, const Session& session, const Request& request,
+                  const Result<std::string>& reply) {
+  if (reply) return call.ArrayOf(*reply);
+  call.Throw(session.Explain(reply.error(), request.operation, request.path));
+  return nullptr;
+}
+
+jlong Connect(JNIEnv* /*env*/, const JvmCall& call, jbyteArray settings) {
+  auto session = Session::Connect(Decoder(call.BytesOf(settings)), call.keep_waiting());
+  if (session) return AddressOf(std::move(*session));
+  call.Throw(gateway::ToJava(session.error()));
+  return 0;
+}
+
+jbyteArray CallSession(JNIEnv* /*env*/, const JvmCall& call, jlong address, jbyteArray bytes) {
+  const Session& session = At<Session>(address);
+  const Request request(call.BytesOf(bytes));
+  const Operation* const operation = FindOperation(request.operation);
+  if (operation == nullptr) {
+    return Answer(call, session, request, Fail(Code::kInternal, "the native client has no " + request.operation));
+  }
+  return Answer(call, session, request, session.Run(*operation, request, call.keep_waiting()));
+}
+
+template <class Stream>
+jlong NewStream(JNIEnv* /*env*/, const JvmCall& /*call*/, jlong session) {
+  return AddressOf(std::make_shared<Stream>(std::static_pointer_cast<Session>(*std::bit_cast<Owner*>(session))));
+}
+
+template <class Stream>
+jbyteArray OpenStream(JNIEnv* /*env*/, const JvmCall& call, jlong address, jbyteArray bytes) {
+  Stream& stream = At<Stream>(address);
+  const Request request(call.BytesOf(bytes));
+  return Answer(call, stream.session(), request, stream.Open(request, call.keep_waiting()));
+}
+
+// Into the array, or else into the direct buffer. Returns the number of bytes.
+jint CopyOut(JNIEnv* env, std::span<const Buffer> pieces, jbyteArray array, jobject direct, jint offset) {
+  auto* const memory = array == nullptr ? static_cast<std::byte*>(env->GetDirectBufferAddress(direct)) : nullptr;
+  jint end = offset;
+  for (const Buffer& piece : pieces) {
+    if (piece.empty()) continue;
+    const auto size = static_cast<jint>(piece.size());
+    if (array != nullptr) {
+      env->SetByteArrayRegion(array, end, size, reinterpret_cast<const jbyte*>(piece.data()));
+    } else {
+      std::memcpy(memory + end, piece.data(), piece.size());
+    }
+    end += size;
+  }
+  return end - offset;
+}
+
+jint Read(JNIEnv* env, const JvmCall& call, jlong address, jboolean sequential, jlong position, jbyteArray array,
+          jobject direct, jint offset, jint size) {
+  Input& input = At<Input>(address);
+  if (sequential == JNI_TRUE) {
+    const auto piece = input.Read(position, size, call.keep_waiting());
+    return Succeeded(call, piece, input) ? CopyOut(env, {&*piece, 1}, array, direct, offset) : 0;
+  }
+  const auto pieces = input.ReadAt(position, size, call.keep_waiting());
+  return Succeeded(call, pieces, input) ? CopyOut(env, *pieces, array, direct, offset) : 0;
+}
+
+jlong Length(JNIEnv* /*env*/, const JvmCall& call, jlong address) {
+  const Input& input = At<Input>(address);
+  const auto length = input.Length(call.keep_waiting());
+  return Succeeded(call, length, input) ? static_cast<jlong>(*length) : 0;
+}
+
+void Unbuffer(JNIEnv* /*env*/, const JvmCall& call, jlong address) {
+  Input& input = At<Input>(address);
+  Succeeded(call, input.Unbuffer(call.keep_waiting()), input);
+}
+
+void Write(JNIEnv* env, const JvmCall& call, jlong address, jbyteArray array, jint offset, jint size, jint then) {
+  Output& output = At<Output>(address);
+  const auto source = [&](size_t done, std::span<std::byte> into) {
+    env->GetByteArrayRegion(array, offset + static_cast<jint>(done), static_cast<jint>(into.size()),
+                            reinterpret_cast<jbyte*>(into.data()));
+  };
+  Succeeded(call, output.Write(size, std::cref(source), static_cast<Output::Then>(then), call.keep_waiting()), output);
+}
+
+void Free(JNIEnv* /*env*/, const JvmCall& /*call*/, jlong address) { delete std::bit_cast<Owner*>(address); }
+
+bool RegisterNatives(JNIEnv* env, jclass natives) {
+  struct Method {
+    const char* name;
+    const char* after_handle;  // the rest of its signature
+    void* function;
+  };
+  const auto methods = std::to_array<Method>({
+      {"connect", "[B)J", reinterpret_cast<void*>(Entry<Connect>::Call)},
+      {"call", "J[B)[B", reinterpret_cast<void*>(Entry<CallSession>::Call)},
+      {"newInput", "J)J", reinterpret_cast<void*>(Entry<NewStream<Input>>::Call)},
+      {"openInput", "J[B)[B", reinterpret_cast<void*>(Entry<OpenStream<Input>>::Call)},
+      {"read", "JZJ[BLjava/nio/ByteBuffer;II)I", reinterpret_cast<void*>(Entry<Read>::Call)},
+      {"length", "J)J", reinterpret_cast<void*>(Entry<Length>::Call)},
+      {"unbuffer", "J)V", reinterpret_cast<void*>(Entry<Unbuffer>::Call)},
+      {"newOutput", "J)J", reinterpret_cast<void*>(Entry<NewStream<Output>>::Call)},
+      {"openOutput", "J[B)[B", reinterpret_cast<void*>(Entry<OpenStream<Output>>::Call)},
+      {"write", "J[BIII)V", reinterpret_cast<void*>(Entry<Write>::Call)},
+      {"free", "J)V", reinterpret_cast<void*>(Entry<Free>::Call)},
+  });
+  for (const Method& method : methods) {
+    std::string name = method.name;
+    std::string signature = std::string("(Lpicket/hadoop/Handle;") + method.after_handle;
+    const JNINativeMethod native{name.data(), signature.data(), method.function};
+    if (env->RegisterNatives(natives, &native, 1) != JNI_OK) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+// A JVM exits without waiting for the clients' threads, so what they use must never be destroyed. The linker sends the
+// library's registrations of static destructors here.
+int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*library*/) asm("__wrap___cxa_atexit");
+int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*library*/) { return 0; }
+
+}  // namespace picket::java
+
+extern "C" JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void* /*reserved*/) {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // see KeepUntilExit
+  JNIEnv* env = nullptr;
+  if (vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_1_8) != JNI_OK) return JNI_ERR;
+  jclass natives = env->FindClass("picket/hadoop/Native");
+  const bool ready = natives != nullptr && picket::java::JvmCall::FindCallbacks(env, natives) &&
+                     picket::java::RegisterNatives(env, natives);
+  return ready ? JNI_VERSION_1_8 : JNI_ERR;
+}

@@ -1,0 +1,145 @@
+package picket.hadoop;
+
+import java.io.IOException;
+import java.net.URI;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileSystem;
+import org.apache.hadoop.fs.FsServerDefaults;
+import org.apache.hadoop.fs.FsStatus;
+import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.DFSUtilClient;
+import org.apache.hadoop.security.AccessControlException;
+import org.apache.hadoop.security.UserGroupInformation;
+
+/** The part of {@link PicketFileSystem} that knows the cluster and the user, and resolves paths. */
+abstract class ConnectedFileSystem extends FileSystem {
+  static final String SCHEME = "picket";
+
+  final OpenStreams streams = new OpenStreams();
+  private URI uri;
+  private Session session;
+  private volatile Path workingDirectory;
+
+  @Override
+  public void initialize(URI name, Configuration configuration) throws IOException {
+    super.initialize(name, configuration);
+    setConf(configuration);
+    uri = URI.create(SCHEME + "://" + (name.getRawAuthority() == null ? "/" : name.getRawAuthority()));
+    UserGroupInformation user = UserGroupInformation.getCurrentUser();
+    session = Session.open(uri.toString(), new Settings(uri, configuration).forSession(user.getShortUserName()));
+    // A service would otherwise lend its own rights to whoever it acts for.
+    if (user.getRealUser() != null && !session.user().equals(user.getShortUserName())) {
+      session.handle.close();
+      throw new AccessControlException(uri + ": the certificate of user " + session.user() + " cannot act for "
+          + user.getShortUserName() + "; set fs.picket.credentials to those of a host that may");
+    }
+    workingDirectory = getHomeDirectory();
+  }
+
+  /** Closes the open streams too. Calls that wait in other threads fail. */
+  @Override
+  public void close() throws IOException {
+    try {
+      super.close();  // deletes what deleteOnExit has named
+      streams.closeAll();
+    } finally {
+      if (session != null) {
+        session.handle.close();
+      }
+    }
+  }
+
+  Session session() {
+    if (session == null) {
+      throw new IllegalStateException("this file system is not initialised; get one from FileSystem.get");
+    }
+    return session;
+  }
+
+  /** The qualified path, which must belong to this file system and be valid in HDFS. */
+  Path resolve(Path path) {
+    Path qualified = makeQualified(path);
+    String name = qualified.toUri().getPath();
+    if (!DFSUtilClient.isValidName(name)) {
+      throw new IllegalArgumentException("Pathname " + name + " is not a valid DFS filename: no name in it may have a "
+          + "colon, or be . or ..");
+    }
+    return qualified;
+  }
+
+  String nameOf(Path path) {
+    return resolve(path).toUri().getPath();
+  }
+
+  Reply ask(String operation, Path path, Object... arguments) throws IOException {
+    statistics.incrementReadOps(1);
+    return session().call(operation, nameOf(path), arguments);
+  }
+
+  Reply change(String operation, Path path, Object... arguments) throws IOException {
+    statistics.incrementWriteOps(1);
+    return session().call(operation, nameOf(path), arguments);
+  }
+
+  @Override
+  public String getScheme() {
+    return SCHEME;
+  }
+
+  @Override
+  public URI getUri() {
+    return uri;
+  }
+
+  /** There are no delegation tokens to collect: certificates take their place. */
+  @Override
+  public String getCanonicalServiceName() {
+    return null;
+  }
+
+  @Override
+  public Path getHomeDirectory() {
+    String homes = getConf().get("dfs.user.home.dir.prefix", "/user");
+    return new Path(SCHEME, uri.getAuthority(), homes + "/" + session().user());
+  }
+
+  @Override
+  public Path getWorkingDirectory() {
+    return workingDirectory;
+  }
+
+  @Override
+  public void setWorkingDirectory(Path directory) {
+    workingDirectory = resolve(directory);
+  }
+
+  @Deprecated
+  @Override
+  public FsServerDefaults getServerDefaults() {
+    return session().defaults();
+  }
+
+  @Deprecated
+  @Override
+  public long getDefaultBlockSize() {
+    return getConf().getLongBytes("dfs.blocksize", session().defaults().getBlockSize());
+  }
+
+  @Deprecated
+  @Override
+  public short getDefaultReplication() {
+    return (short) getConf().getInt("dfs.replication", session().defaults().getReplication());
+  }
+
+  @Override
+  public FsStatus getStatus(Path ignored) throws IOException {
+    Reply reply = ask("getFsStats", new Path("/"));
+    return new FsStatus(reply.number(), reply.number(), reply.number());
+  }
+
+  /** Every read is up to date already. */
+  @Override
+  public void msync() throws IOException {
+    session().handle.checkOpen();
+  }
+}
