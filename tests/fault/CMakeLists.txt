@@ -14,6 +14,11 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   target_link_libraries(switchable-gateway PRIVATE picket_env_gss)
 
   file(GLOB scripts CONFIGURE_DEPENDS *_test.py */*_test.py)
+  if(PICKET_SANITIZE)
+    list(FILTER scripts EXCLUDE REGEX "_native_test[.]py$")  # the jar of client/java is not built then
+  endif()
+  # These run only with `ctest -C long`, as in tests/release.
+  set(long_suites spark_native)
   set(needs_java "^(all_clients|java_|shell_parity|spark)")
   # For tests/run --quick: one suite each for the CLI, the gateway, the mount, a group and TLS.
   set(quick_suites cli debian_clients mount_programs group_dev secure_users)
@@ -27,7 +32,11 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
     if(NOT count EQUAL 1)
       message(FATAL_ERROR "tests/fault has ${count} files named ${name}_test.py; the test fault_${name} needs one")
     endif()
-    add_test(NAME fault_${name} COMMAND ${Python3_EXECUTABLE} -X pycache_prefix=${CMAKE_BINARY_DIR}/pycache ${script})
+    if(name IN_LIST long_suites)
+      set(only CONFIGURATIONS long)
+    endif()
+    add_test(NAME fault_${name} ${only}
+             COMMAND ${Python3_EXECUTABLE} -X pycache_prefix=${CMAKE_BINARY_DIR}/pycache ${script})
     if(PICKET_SANITIZE)
       math(EXPR seconds "${seconds} * 4")
     endif()

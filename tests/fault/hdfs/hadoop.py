@@ -48,7 +48,7 @@ def compiled(source: pathlib.Path) -> pathlib.Path:
     """The directory with the classes of a Java source file, which is compiled once against Hadoop's jars."""
     classes = conda_env.CACHE / f"{source.stem}-{hashlib.sha256(source.read_bytes()).hexdigest()[:16]}"
     command = [conda_env.program("javac"), *(f"-J{flag}" for flag in QUICK_START), "-proc:none",
-               "-cp", ":".join(jars())]
+               "-Xlint:all", "-Werror", "-cp", ":".join(jars())]
     with conda_env.cache_lock():
         if not classes.exists():
             partial = tempfile.mkdtemp(dir=conda_env.CACHE)
@@ -64,13 +64,14 @@ def loopback_flags(scratch: pathlib.Path) -> list[str]:
 
 
 def java_command(source: pathlib.Path, scratch: pathlib.Path, flags: tuple[str, ...] = QUICK_START,
-                 old_hadoop: bool = False) -> list[str]:
-    """The command that runs a Java source file with Hadoop's client. Hadoop reads its *-site.xml from `scratch`."""
+                 old_hadoop: bool = False, more: tuple[pathlib.Path, ...] = ()) -> list[str]:
+    """The command that runs a Java source file with Hadoop's client, and with `more` on the class path. Hadoop reads
+    its *-site.xml from `scratch`."""
     if not (scratch / "core-site.xml").exists():
         (scratch / "core-site.xml").write_text("<configuration/>\n")
     logging = ["-Dlog4j.provider=org.apache.logging.log4j.simple.internal.SimpleProvider",
                "-Dlog4j2.simplelogLevel=WARN"]
-    classpath = ":".join([str(scratch), str(compiled(source)), *jars(old_hadoop)])
+    classpath = ":".join([str(scratch), str(compiled(source)), *jars(old_hadoop), *map(str, more)])
     return [conda_env.program("java"), *flags, *loopback_flags(scratch), *logging, "-cp", classpath, source.stem]
 
 
@@ -109,13 +110,14 @@ class JavaObject:
 
 class Jvm:
     def __init__(self, config: str | None = None, cwd: str | None = None, old_hadoop: bool = False,
-                 variables: dict[str, str] | None = None, flags: tuple[str, ...] = ()) -> None:
+                 variables: dict[str, str] | None = None, flags: tuple[str, ...] = (),
+                 more: tuple[pathlib.Path, ...] = ()) -> None:
         """`config`: a directory with *-site.xml, as `picket gateway config --dir` writes it. `old_hadoop`: 3.3."""
         self.scratch = pathlib.Path(tempfile.mkdtemp(prefix="picket-jvm-"))
         if config:
             shutil.copytree(config, self.scratch, dirs_exist_ok=True)
         command = java_command(pathlib.Path(__file__).with_name("Driver.java"), self.scratch, (*QUICK_START, *flags),
-                               old_hadoop)
+                               old_hadoop, more)
         environment = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8", "TZ": "UTC", **(variables or {})}
         with open(self.scratch / "log", "w") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
