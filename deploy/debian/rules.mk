@@ -6,6 +6,9 @@
 
 override_dh_auto_install:
 	DESTDIR=$(CURDIR)/debian/tmp cmake --install "$(PICKET_BUILD_DIR)" --prefix /usr
+ifeq ($(filter nojava,$(DEB_BUILD_PROFILES)),)
+	DESTDIR=$(CURDIR)/debian/tmp cmake --install "$(PICKET_BUILD_DIR)" --prefix /usr --component hadoop
+endif
 
 override_dh_installchangelogs:
 	dh_installchangelogs CHANGELOG.md
