@@ -13,7 +13,7 @@ import report
 import rows
 from cluster import Cluster
 from events import cpu_seconds, wait_until
-from programs import PICKET, ROOT, RUN_SECONDS_MAX, load, say
+from programs import BUILD, PICKET, ROOT, RUN_SECONDS_MAX, load, say
 from result import Result
 
 sys.path.append(str(ROOT / "tests/fault/hdfs"))
@@ -51,9 +51,9 @@ class JavaClient:
             raise RuntimeError(f"Hadoop's client failed in {workload}:\n{self._log.read_text(errors='replace')}")
         return float(answer)
 
-    def use(self, cluster: Cluster) -> None:
-        """Later work goes to this cluster."""
-        self.ask("use", cluster.hdfs, 0)
+    def use(self, cluster: Cluster, native: bool = False) -> None:
+        """Later work goes to this cluster: through a gateway, or with `native` over picket://."""
+        self.ask("use", f"picket://{cluster.master}" if native else cluster.hdfs, 0)
         self._cluster = cluster
 
     def _cpu_by_role(self) -> dict[str, float]:
@@ -78,7 +78,8 @@ class JavaClient:
 def java_client(cluster: Cluster, config: str = "", flags: tuple[str, ...] = (),
                 variables: dict[str, str] | None = None) -> Iterator[JavaClient]:
     """`config` names a folder of the cluster's directory with Hadoop's settings."""
-    command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory / config, flags), cluster.hdfs]
+    command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory / config, flags,
+                                    more=(BUILD / "client/java/picket-hadoop.jar",)), cluster.hdfs]
     log = cluster.directory / config / "java.log"
     with log.open("w") as errors, subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,

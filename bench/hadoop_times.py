@@ -1,4 +1,5 @@
-"""The hadoop rows of bench/run: the time that Hadoop's Java client takes, next to its time on an earlier build."""
+"""The hadoop rows of bench/run: the time that Hadoop's Java client takes through a gateway, next to its time over
+picket:// and on an earlier build."""
 
 import contextlib
 import dataclasses
@@ -26,6 +27,7 @@ class Row:
     workload: str
     what: str
     time_ratio_max: float  # next to release 0.2.0
+    speedup_min: float     # of picket://, next to the gateway
     operations: int = 0    # none: one large file
     directory: str = ""    # of small operations
     needs: str = ""        # the row that fills that directory
@@ -33,15 +35,17 @@ class Row:
 
 
 ROWS = (
-    Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 0.4, 3_000, "log"),
-    Row("hadoop_mkdir_8", "mkdir", "4,000 mkdirs, 8 threads", 0.75, 4_000, "names"),
-    Row("hadoop_stat_8", "stat", "getFileStatus of each, 8 threads", 0.75, 4_000, "names", "hadoop_mkdir_8"),
-    Row("hadoop_write", "write", "write 512 MiB", 0.8),
-    Row("hadoop_read_cold", "read", "read 512 MiB from the disk", 0.7, cold=True),
-    Row("hadoop_read_cached", "read", "read 512 MiB from the page cache", KEPT),
-    Row("hadoop_pread_16k_8", "read-positional", "8,000 cached reads of 16 KiB, 8 threads", 0.8, 8_000),
-    Row("hadoop_file_write_4k_8", "write-whole", "write 1,000 files of 4 KiB, 8 threads", KEPT, 1_000, "files"),
-    Row("hadoop_file_read_4k_8", "read-small", "read each, 8 threads", KEPT, 1_000, "files", "hadoop_file_write_4k_8"),
+    Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 0.4, 3, 3_000, "log"),
+    Row("hadoop_mkdir_8", "mkdir", "4,000 mkdirs, 8 threads", 0.75, 2.3, 4_000, "names"),
+    Row("hadoop_stat_8", "stat", "getFileStatus of each, 8 threads", 0.75, 2.3, 4_000, "names", "hadoop_mkdir_8"),
+    Row("hadoop_write", "write", "write 512 MiB", 0.8, 1.7),
+    Row("hadoop_read_cold", "read", "read 512 MiB from the disk", 0.7, 1.3, cold=True),
+    Row("hadoop_read_cached", "read", "read 512 MiB from the page cache", KEPT, 1.3),
+    Row("hadoop_pread_16k_8", "read-positional", "8,000 cached reads of 16 KiB, 8 threads", 0.8, 1.5, 8_000),
+    Row("hadoop_file_write_4k_8", "write-whole", "write 1,000 files of 4 KiB, 8 threads", KEPT, 1.5, 1_000,
+        "files"),
+    Row("hadoop_file_read_4k_8", "read-small", "read each, 8 threads", KEPT, 1.5, 1_000, "files",
+        "hadoop_file_write_4k_8"),
 )
 ROW_NAMES = tuple(row.name for row in ROWS)
 
@@ -55,11 +59,11 @@ def _reads_large_file(row: Row) -> bool:
     return row.workload in ("read", "read-positional")
 
 
-def _run(java: JavaClient, cluster: Cluster, row: Row, number: int) -> Run:
+def _run(java: JavaClient, cluster: Cluster, native: bool, row: Row, number: int) -> Run:
     work = rows.Gateway(row.name, row.workload, row.what, 0, row.directory, row.operations)
-    java.use(cluster)
+    java.use(cluster, native)
     if not _reads_large_file(row):
-        with gateway.prepared_path(cluster, work, f"round{number}") as path:
+        with gateway.prepared_path(cluster, work, f"{'native' if native else 'round'}{number}") as path:
             return java.run(work, path)
     cluster.write_back()
     if row.cold:
@@ -69,27 +73,29 @@ def _run(java: JavaClient, cluster: Cluster, row: Row, number: int) -> Run:
     return java.run(work, READ_FILE)
 
 
-def summarize(row: Row, runs: list[Run], previous: list[Run]) -> Result:
-    """Without runs of an earlier build, the row has no target."""
+def summarize(row: Row, runs: list[Run], native: list[Run], previous: list[Run]) -> Result:
+    """Without runs of an earlier build, only picket:// has a target."""
     def figures(of: list[Run], prefix: str) -> Run:
         seconds = [run["seconds"] for run in of]
         shares = {role: statistics.median(run["cpu_s_by_role"][role] / run["cpu_s"] for run in of)
                   for role in of[0]["cpu_s_by_role"]}
         return {f"{prefix}seconds": statistics.median(seconds), f"{prefix}seconds_range": [min(seconds), max(seconds)],
                 f"{prefix}cpu_s": statistics.median(run["cpu_s"] for run in of), f"{prefix}cpu_share": shares}
-    result = figures(runs, "")
+    result = figures(runs, "") | figures(native, "native_")
+    result["native_speedup"] = result["seconds"] / result["native_seconds"]
+    at_least = {"native_speedup": row.speedup_min}
     if not previous:
-        return Result("hadoop", row.name, row.what, result)
+        return Result("hadoop", row.name, row.what, result, at_least=at_least)
     result |= figures(previous, "previous_")
     result["time_ratio"] = result["seconds"] / result["previous_seconds"]
-    return Result("hadoop", row.name, row.what, result, at_most={"time_ratio": row.time_ratio_max})
+    return Result("hadoop", row.name, row.what, result, at_most={"time_ratio": row.time_ratio_max}, at_least=at_least)
 
 
 def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, names: Collection[str]) -> list[Result]:
-    """One JVM works on both clusters, which take turns at going first. `names` are those of --only."""
+    """One JVM does all the work, and the sides take turns at going first. `names` are those of --only."""
     wanted = _selected(names)
     builds = [BUILD, previous] if previous else [BUILD]
-    runs: dict[str, tuple[list[Run], list[Run]]] = {row.name: ([], []) for row in wanted}
+    runs: dict[str, tuple[list[Run], list[Run], list[Run]]] = {row.name: ([], [], []) for row in wanted}
     with contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(Cluster(str(build / "client/cli/picket"), parent, chunkservers=3, gateways=3,
                                                 build=build, chunkserver_quarantine="0s")) for build in builds]
@@ -97,11 +103,12 @@ def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, na
         for cluster in clusters if any(map(_reads_large_file, wanted)) else ():
             java.use(cluster)
             java.run(rows.Gateway("", "write", "", 0), READ_FILE)
+        sides = [(clusters[0], False), (clusters[0], True), *((earlier, False) for earlier in clusters[1:])]
         for number in range(1 - WARM_UP_ROUNDS, rounds + 1):
             say(f"==> hadoop: round {number} of {rounds}" if number > 0 else "==> hadoop: warming up")
             for row in (row for row in wanted if row.operations or number >= 0):
-                for side, cluster in list(enumerate(clusters))[::1 if number % 2 else -1]:
-                    run = _run(java, cluster, row, number)
+                for side, (cluster, native) in list(enumerate(sides))[::1 if number % 2 else -1]:
+                    run = _run(java, cluster, native, row, number)
                     if number > 0:
                         runs[row.name][side].append(run)
     return [summarize(row, *runs[row.name]) for row in wanted]

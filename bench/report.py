@@ -114,9 +114,10 @@ def _target(target):
     return f"{sign} {bound:.3g}"
 
 
-def _verdict(result):
-    """The two cells for a row with at most one target."""
-    return next(((_target(target), "met" if target["met"] else "MISSED") for target in result["targets"]), ("", ""))
+def _verdict(result, figure=None):
+    """The two cells for a row with at most one target, or for its target on `figure`."""
+    return next(((_target(target), "met" if target["met"] else "MISSED") for target in result["targets"]
+                 if figure in (None, target["figure"])), ("", ""))
 
 
 def aligned(lines):
@@ -150,12 +151,15 @@ def _gateway_table(results):
 
 def _hadoop_table(results):
     roles = ("jvm", "gateway", "chunkserver", "master")
-    lines = [["HADOOP'S CLIENT", "TIME", "RANGE", "EARLIER BUILD", "RATIO", "TARGET", "", "CPU: " + "/".join(roles), ""]]
+    lines = [["HADOOP'S CLIENT", "TIME", "RANGE", "EARLIER BUILD", "RATIO", "TARGET", "", "picket://", "SPEEDUP",
+              "TARGET", "", "CPU: " + "/".join(roles), ""]]
     for result in results:
         compared = "time_ratio" in result
         lines.append([result["name"], f"{result['seconds']:.3f} s", "{:.3f}..{:.3f}".format(*result["seconds_range"]),
                       f"{result['previous_seconds']:.3f} s" if compared else "",
-                      f"{result['time_ratio']:.2f} x" if compared else "", *_verdict(result),
+                      f"{result['time_ratio']:.2f} x" if compared else "", *_verdict(result, "time_ratio"),
+                      f"{result['native_seconds']:.3f} s", f"{result['native_speedup']:.2f} x",
+                      *_verdict(result, "native_speedup"),
                       " / ".join(f"{result['cpu_share'][role]:.0%}" for role in roles), result["guarantee"]])
     return aligned(lines)
 
