@@ -314,7 +314,7 @@ def table(baselines, results, machine):
 _LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "rate_ratio": "rate", "lease_ratio": "time",
            "time_ratio": "time", "unwanted_failovers": "fail-overs", "start_ratio": "time", "bytes_ratio": "space",
            "inodes": "inodes", "scan_ratio": "time", "loop_ratio": "loop", "busiest_share": "thread",
-           "lag_s": "lag"}
+           "lag_s": "lag", "native_speedup": "picket://"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 

@@ -17,6 +17,7 @@ BENCH = pathlib.Path(os.environ["PICKET_SOURCE_DIR"]) / "bench"
 sys.path.insert(0, str(BENCH))
 
 import comparisons  # noqa: E402
+import hadoop_times  # noqa: E402
 import repair  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
@@ -152,6 +153,16 @@ class Verdicts(unittest.TestCase):
         self.assertEqual([(round(each["cpu_ratio"], 6), each["missed"]) for each in results], [(2, False), (5.5, True)])
         self.assertRegex(report.table([], results, {"cpus": 2, "busy": 0, "stolen": 0, "load": 0}),
                          r"hdfs_stat_8 +11000 us \(1000..50000\) +2000 us .* 5.50 x +≤ 5 +MISSED +50% +25%")
+
+    def test_a_hadoop_row_has_a_target_for_the_native_file_system_and_one_for_the_gateway(self):
+        def runs(seconds):
+            roles = dict.fromkeys(("jvm", "gateway", "chunkserver", "master"), 1)
+            return [{"seconds": seconds, "cpu_s": 4, "cpu_s_by_role": roles}]
+        results = [hadoop_times.summarize(hadoop_times.ROWS[0], runs(6), runs(native), runs(20)) for native in (1, 3)]
+        self.assertEqual([result["missed"] for result in results], [False, True])
+        self.assertRegex(report.table([], results, {"cpus": 2, "busy": 0, "stolen": 0, "load": 0}),
+                         r"0.30 x +≤ 0.4 +met +3.000 s +2.00 x +≥ 3 +MISSED")
+        self.assertIn("hadoop_hflush_1k, picket://", report.chart(results))
 
     def test_a_failover_is_held_to_its_share_of_the_lease_and_a_soak_to_none(self):
         results = [report.summarize_failover(rows.FAILOVER[0], 0, [1, median, 60], 2) for median in (2.9, 3.1)]
