@@ -42,7 +42,7 @@ public final class NativeScenes {
 
     public boolean isInNativeCode() {
       StackTraceElement[] stack = thread.getStackTrace();
-      return stack.length > 0 && stack[0].getClassName().equals("picket.hadoop.Native");
+      return stack.length > 0 && stack[0].isNativeMethod() && stack[0].getClassName().equals("picket.hadoop.Native");
     }
 
     public void interrupt() {

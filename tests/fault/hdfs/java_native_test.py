@@ -73,6 +73,8 @@ class Native(SecureTest):
         finally:
             for pid in pids:
                 os.kill(pid, signal.SIGCONT)
+        eventually(lambda: all(server["state"] == "live" for server in self.cluster.report()["servers"]),
+                   "the chunkservers are live again")
 
     def blocked(self, call: JavaObject) -> JavaObject:
         eventually(call.isInNativeCode, "the call waits")

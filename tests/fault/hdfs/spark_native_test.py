@@ -40,7 +40,7 @@ class NativeSpark(SecureTest):
             self.assertIn(manual, script)
             script = script.replace(manual, str(here))
         path = f"{os.path.dirname(PICKET)}:{conda_env.spark_home()}/bin:{ENVIRONMENT['PATH']}"
-        environment = {**ENVIRONMENT, **spark_environment(work), "PATH": path, "HOME": person.home,
+        environment = {**ENVIRONMENT, **spark_environment(work), "PATH": path, "HOME": str(work),
                        "SPARK_CONF_DIR": str(work), "SPARK_SCALA_VERSION": "2.13"}
         with open(work / "log", "w") as log:
             job = subprocess.Popen(["bash", "-e", "-c", script], cwd=work, env=environment, stdin=subprocess.DEVNULL,
