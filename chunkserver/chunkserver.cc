@@ -269,6 +269,8 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   registrar = std::make_unique<cs::Registrar>(env, self, secret, state, store, master, verifier, std::move(options));
   heartbeat = std::make_unique<cs::Heartbeat>(env, self, state, store, leases, changes, *registrar, master, *standbys,
                                               verifier, pace, server.stats(), tasks);
+  // Otherwise the first copy in a long time would yield to clients that are long gone.
+  heartbeat->OnBeat([this] { traffic.ClientBytesPerSecond(env.Now()); });
   env.Spawn(heartbeat->Run());
 }
 

@@ -133,6 +133,7 @@ Task<Error> Heartbeat::BeatUntilLost(MasterSession session) {
 }
 
 Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* session) {
+  if (on_beat_) on_beat_();
   proto::HeartbeatRequest beat;
   beat.set_server(self_.server.value);
   beat.set_session(session->number);

@@ -4,6 +4,7 @@
 // Runs on the chunkserver's executor.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "chunkserver/control/housekeeper.h"
@@ -52,6 +53,8 @@ class Heartbeat {
     housekeeper_.Stop();
     stopping_.NotifyAll();
   }
+  // `call` runs before each beat.
+  void OnBeat(std::function<void()> call) { on_beat_ = std::move(call); }
   bool registered() const { return registered_; }
   // The code of what the master, or the way there, said last instead of an answer; empty: it answers.
   const std::string& complaint() const { return complaint_; }
@@ -88,6 +91,7 @@ class Heartbeat {
   StandbyReports& standbys_;
   TokenVerifier& verifier_;
   WritePace& pace_;
+  std::function<void()> on_beat_;
   const RpcStats& served_;
   Housekeeper housekeeper_;
   size_t change_limit_ = kFewChanges;
