@@ -170,9 +170,10 @@ Task<bool> Member::FollowUntilElected() {
 
 // For a member whose metadata are corrupt, or too old for the journal.
 std::string Member::WayOn(Code code) const {
-  const std::string wait =
-      "it is replaced by a copy from the active master, as soon as there is one; if all other masters are lost for "
-      "good, stop this one and ";
+  const std::string wait = fmt::format(
+      "it {}is replaced by a copy from the active master, as soon as there is one; if all other masters are lost for "
+      "good, stop this one and ",
+      code == Code::kCompacted ? "gets the missing changes or " : "");
   if (code == Code::kCorrupt) return wait + "restore the newest backup with 'picket-master restore'";
   return fmt::format("{}give up the later changes with 'picket-master group create --anew --accept-loss --dir {}{}'",
                      wait, ShellWord(options_.dir), options_.group.etcd_flags);
