@@ -7,6 +7,7 @@
 #include "common/rpc/server.h"
 #include "master/namespace/namespace.h"
 #include "master/watch/event_log.h"
+#include "master/watch/inode_log.h"
 
 namespace picket {
 namespace proto {
@@ -19,7 +20,7 @@ struct WatchPosition;
 class WatchService {
  public:
   WatchService(Env& env, MetaStore& store, const Namespace& names, EventLog& log)
-      : env_(env), store_(store), names_(names), log_(log) {}
+      : env_(env), store_(store), names_(names), log_(log), inodes_(store) {}
 
   void Register(RpcServer* server);
 
@@ -32,11 +33,14 @@ class WatchService {
   // cursor.
   Status Step(const proto::WatchRequest& request, std::optional<WatchPosition>* position,
               proto::WatchResponse* response);
+  // For the path kEveryInode. It does not wait for a change.
+  Task<Result<proto::WatchResponse>> WatchInodes(std::string cursor);
 
   Env& env_;
   MetaStore& store_;
   const Namespace& names_;
   EventLog& log_;
+  InodeLog inodes_;
   int64_t waiting_ = 0;  // requests
 };
 
