@@ -8,16 +8,29 @@
 #include "client/mount/operations/reads.h"
 #include "client/mount/state/interruptible.h"
 #include "client/mount/state/progress_watch.h"
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 
 namespace picket::mount {
 
 struct Mount::Parts {
-  Parts(FileSystem client, KernelCache& cache, Options settings)
-      : fs(std::move(client)), kernel(cache), options(std::move(settings)) {}
+  Parts(FileSystem client, KernelCache& kernel_cache, Options settings)
+      : fs(std::move(client)), kernel(kernel_cache), options(std::move(settings)) {}
 
+  // For a call on a node, which the kernel has found by a path.
   template <class T>
   Task<Result<T>> Run(const Caller& caller, Task<Result<T>> call, typename Interruptible<T>::Undo undo = {}) {
+    return RunInterruptibly(caller, NotingStale(caller.pid, std::move(call)), std::move(undo));
+  }
+  template <class T>
+  Task<Result<T>> NotingStale(uint32_t pid, Task<Result<T>> call) {
+    auto result = co_await std::move(call);
+    if (!result && IsFenced(result.error().code) && !PICKET_MUTANT(mount_proof_after_stale)) cache.NoteStale(pid);
+    co_return result;
+  }
+  template <class T>
+  Task<Result<T>> RunInterruptibly(const Caller& caller, Task<Result<T>> call,
+                                   typename Interruptible<T>::Undo undo = {}) {
     if (!root_found) call = AfterFindingRoot(caller.user, std::move(call));
     return Interruptible<T>::Run(env, caller.interrupt, std::move(call), std::move(undo));
   }
@@ -36,7 +49,7 @@ struct Mount::Parts {
   auto RunOnHandle(const Caller& caller, HandleId id, Start start) -> decltype(start(HandleRef())) {
     auto handle = handles.Get(id);
     if (!handle) return Failed<typename decltype(start(HandleRef()))::value_type>(std::move(handle).error());
-    return Run(caller, start(std::move(*handle)));
+    return RunInterruptibly(caller, start(std::move(*handle)));
   }
   template <class R>
   static Task<R> Failed(Error error) {
@@ -61,17 +74,18 @@ struct Mount::Parts {
   NodeTable nodes{env, kernel, options};
   Handles handles{nodes};
   Fence fence{env, kernel, options, counters, attachment, nodes, handles};
-  Revalidation revalidation{env, kernel, attachment, nodes};
+  MetadataCache cache{env, kernel, options, attachment, nodes};
+  Revalidation revalidation{env, kernel, attachment, nodes, cache};
   Sessions sessions{env, options, counters, attachment, nodes, fence, revalidation};
   CloseGroups close_groups{env};
   Writes writes{env, options, counters, nodes, fence, revalidation, sessions, close_groups};
   Reads reads{env, options, counters, attachment, handles, fence, revalidation, writes};
   OpenFileReports reports{env, attachment, nodes, handles, revalidation};
   Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports};
-  Names names{env, options, attachment, nodes, fence, revalidation};
+  Names names{env, options, attachment, nodes, fence, cache, revalidation};
   Files files{env, options, attachment, nodes, handles, fence, revalidation, sessions, writes, locks, names};
-  Directories directories{env, options, attachment, nodes, handles};
-  Metadata metadata{env, attachment, nodes, handles, fence, revalidation, writes};
+  Directories directories{env, options, cache, nodes, handles};
+  Metadata metadata{env, attachment, nodes, handles, fence, cache, revalidation, writes};
 };
 
 Mount::Mount(const FileSystem& fs, KernelCache& kernel, Options options)
@@ -234,7 +248,8 @@ Task<Result<std::vector<Buffer>>> Mount::Read(Caller caller, HandleId handle, ui
 Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags) {
   const auto handle = handles.Get(id);
   if (!handle) co_return Fail(handle.error());
-  const Status written = co_await Run(caller, writes.Write(caller, *handle, offset, std::move(bytes), flags));
+  const Status written =
+      co_await RunInterruptibly(caller, writes.Write(caller, *handle, offset, std::move(bytes), flags));
   if (!written && !flags.from_cache && !(*handle)->direct_io) revalidation.DropRefusedWrite((*handle)->node.ref());
   co_return written;
 }

@@ -9,6 +9,13 @@
 
 namespace picket::mount {
 
+// What a thread wants of the path that it is looking up.
+enum class Intent : uint8_t {
+  kProbe,        // only to examine it, as stat(2) and access(2) do
+  kOther,        // or it cannot be told
+  kNotYetKnown,  // the thread has not begun to wait
+};
+
 struct Options {
   std::string root = "/";   // the directory of the cluster that is mounted
   std::string mount_point;  // for display
@@ -35,6 +42,8 @@ struct Options {
   std::function<uint32_t(uint32_t process)> parent_of = {};
   // Whether a process has a descriptor with that st_ino. Null: none has. It is called as seldom as `parent_of`.
   std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
+  // Null: kOther. It is called only for a name that is known to be missing, while the thread's call is unanswered.
+  std::function<Intent(uint32_t pid)> intent_of = {};
 };
 
 }  // namespace picket::mount

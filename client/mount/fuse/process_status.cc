@@ -1,8 +1,10 @@
 #include "client/mount/fuse/process_status.h"
 
 #include <fcntl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <csignal>
@@ -45,6 +47,19 @@ uint64_t NumberAfter(std::string_view text, std::string_view label, int base) {
 constexpr uint64_t kEndingSignals =
     1U << (SIGKILL - 1) | 1U << (SIGINT - 1) | 1U << (SIGTERM - 1) | 1U << (SIGHUP - 1) | 1U << (SIGQUIT - 1);
 
+// None of these numbers is an open, an exec or a change of a name in the 32-bit interfaces of x86-64 and arm64.
+constexpr std::array kProbingCalls = {
+#ifdef SYS_lstat
+    SYS_stat,       SYS_lstat,    SYS_access,
+#endif
+#ifdef SYS_newfstatat
+    SYS_newfstatat,
+#endif
+#ifdef SYS_faccessat2
+    SYS_faccessat2,
+#endif
+    SYS_statx,      SYS_faccessat};
+
 // Empty if it cannot be read.
 std::string ReadProcFile(const std::string& path) {
   const posix::UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -85,6 +100,20 @@ bool HasInodeOpen(uint32_t process, uint64_t inode) {
     if (NumberAfter(ReadProcFile(descriptor->path()), "\nino:\t", 10) == inode) return true;
   }
   return false;
+}
+
+bool MayReadIntents() {
+  const std::string release = ReadProcFile("/proc/sys/kernel/osrelease");
+  const std::pair version(NumberAfter(release, "", 10), NumberAfter(release, ".", 10));
+  const uint64_t yama = NumberAfter(ReadProcFile("/proc/sys/kernel/yama/ptrace_scope"), "", 10);
+  return ProcIsOwn() && version >= std::pair<uint64_t, uint64_t>(5, 7) && yama <= (::geteuid() == 0 ? 2U : 0U);
+}
+
+mount::Intent ReadIntent(uint32_t thread) {
+  const std::string call = ReadProcFile("/proc/" + std::to_string(thread) + "/syscall");
+  if (call.starts_with("running")) return mount::Intent::kNotYetKnown;
+  const auto number = static_cast<int>(NumberAfter(call, "", 10));
+  return std::ranges::count(kProbingCalls, number) > 0 ? mount::Intent::kProbe : mount::Intent::kOther;
 }
 
 }  // namespace picket::fuse

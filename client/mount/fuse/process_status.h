@@ -1,11 +1,13 @@
 // What /proc says about a calling thread, beyond the IDs that come with each FUSE request.
 //
-// Only /proc/PID/status is read. Other files there, such as `stat`, take locks that a thread holds while it waits for
-// the mount in execve(2).
+// Most files there, such as `stat`, take a lock that a thread holds while it waits for the mount in execve(2). `status`
+// does not.
 #pragma once
 
 #include <cstdint>
 #include <vector>
+
+#include "client/mount/options.h"
 
 namespace picket::fuse {
 
@@ -24,5 +26,11 @@ ProcessStatus ReadProcessStatus(uint32_t thread);
 // Whether the process has a descriptor with that st_ino, on any file system. It sends no request to one. False if this
 // process may not look, and before Linux 5.14.
 bool HasInodeOpen(uint32_t process, uint64_t inode);
+
+// False before Linux 5.7, where execve(2) holds that lock during its lookups too, and if Yama would refuse and log each
+// attempt.
+bool MayReadIntents();
+// By the thread's system call. REQUIRES: MayReadIntents, and the thread's lookup is unanswered.
+mount::Intent ReadIntent(uint32_t thread);
 
 }  // namespace picket::fuse

@@ -11,7 +11,7 @@ namespace picket::mount {
 Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
-  const auto listing = std::make_shared<Listing>(*node, caller.user);
+  const auto listing = std::make_shared<Listing>(*node, Caller{.user = caller.user, .pid = caller.pid});
   const Status loaded = co_await Load(listing, "", kFirstPageEntries);
   if (!loaded) co_return FailOfNode(loaded.error());
   const HandleId handle = handles_.NewId();
@@ -27,13 +27,10 @@ int Directories::Listing::IndexAfter(const std::string& name) const {
 }
 
 Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t limit) {
-  const Mono asked = env_.Now();
   const uint64_t entry_changes = listing->node->entry_changes;
-  Result<proto::ListResponse> page;
-  if (!listing->node->removed) {
-    const Client client = attachment_.As(listing->user);
-    page = co_await client->List(listing->node->Path(), after, limit);
-  }
+  Answer<proto::ListResponse> answer{{}, env_.Now()};
+  if (!listing->node->removed) answer = co_await cache_.List(listing->opener, listing->node, after, limit);
+  Result<proto::ListResponse>& page = answer.value;
   if (!page) co_return Fail(std::move(page).error());
   if (page->is_file()) co_return Refuse(std::errc::not_a_directory, "it is a file");
   DropPage(*listing);
@@ -41,7 +38,7 @@ Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t l
   cached_entries_ += static_cast<size_t>(listing->entries.size());
   listing->after = std::move(after);
   listing->more = page->more() && !listing->entries.empty();
-  listing->asked = asked;
+  listing->as_of = answer.as_of;
   listing->entry_changes = entry_changes;
   co_return Status();
 }
@@ -91,7 +88,7 @@ void Directories::DropPage(Listing& listing) {
 }
 
 bool Directories::IsFresh(const Listing& listing) const {
-  return listing.entry_changes == listing.node->entry_changes && env_.Now() - listing.asked < options_.cache_timeout;
+  return listing.entry_changes == listing.node->entry_changes && env_.Now() - listing.as_of < options_.cache_timeout;
 }
 
 DirectoryEntry Directories::Dots(const Listing& listing, uint64_t offset) const {
@@ -135,7 +132,7 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
     const proto::FileStatus& status = listing->entries[index];
     const std::string& name = status.name();
     if (!fits(name)) break;
-    Entry entry = enters ? nodes_.EntryOf(*parent, *nodes_.Enter(parent, name, status, listing->asked))
+    Entry entry = enters ? nodes_.EntryOf(*parent, *nodes_.Enter(parent, name, status, listing->as_of))
                          : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
     offset = listing->offsets.Add(offset, *std::exchange(previous, &name), name);
     entries.push_back({name, offset, std::move(entry)});

@@ -9,6 +9,7 @@
 
 #include "client/mount/state/handles.h"
 #include "client/mount/state/listing_offsets.h"
+#include "client/mount/state/metadata_cache.h"
 
 namespace picket::mount {
 
@@ -16,8 +17,8 @@ class Directories {
  public:
   using Fits = std::function<bool(const std::string& name)>;
 
-  Directories(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Handles& handles)
-      : env_(env), options_(options), attachment_(attachment), nodes_(nodes), handles_(handles) {}
+  Directories(Env& env, const Options& options, MetadataCache& cache, NodeTable& nodes, Handles& handles)
+      : env_(env), options_(options), cache_(cache), nodes_(nodes), handles_(handles) {}
 
   Task<Result<HandleId>> Open(Caller caller, NodeId node);
   Task<Result<std::vector<DirectoryEntry>>> Read(Caller caller, HandleId id, uint64_t offset, bool plus, Fits fits);
@@ -29,14 +30,14 @@ class Directories {
 
   struct Listing {
     NodeRef node;
-    UserRef user;
+    Caller opener;
     ListingOffsets offsets = {};
     bool begun = false;  // offset 0 is then a rewind
     // The page.
     std::optional<std::string> after = {};  // unset: there is none
     google::protobuf::RepeatedPtrField<proto::FileStatus> entries = {};
     bool more = false;
-    Mono asked = {};
+    Mono as_of = {};
     uint64_t entry_changes = 0;  // of the node, when the page was asked for
 
     // Whether the page has what follows that name, which may be nothing.
@@ -62,7 +63,7 @@ class Directories {
 
   Env& env_;
   const Options& options_;
-  Attachment& attachment_;
+  MetadataCache& cache_;
   NodeTable& nodes_;
   Handles& handles_;
   std::map<HandleId, std::shared_ptr<Listing>> open_;

@@ -55,7 +55,7 @@ Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
   const NodeRef& node = *found;
   const bool expired = env_.Now() >= node->valid_until && !PICKET_MUTANT(mount_attributes_expire);
   if ((expired || node->written_elsewhere()) && (!node->removed || node->kept())) {
-    const Status fetched = co_await revalidation_.Fetch(caller.user, node);
+    const Status fetched = co_await revalidation_.Renew(caller, node);
     // fstat(2) needs no rights.
     const bool open = node->active && node->active->handles > 0;
     // A file that was replaced right after its lookup still has the attributes that the lookup found.
@@ -151,12 +151,12 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
-  const Client client = attachment_.As(caller.user);
-  Status allowed = co_await client->Access((*node)->Path(), rights);
+  Status allowed = co_await cache_.Access(caller, *node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
   if (!allowed && allowed.error().code == Code::kNotFound && !(*node)->names.empty()) {
     const Node::Name name = (*node)->names.back();
     if (const auto parent = nodes_.Get(name.parent)) {
+      const Client client = attachment_.As(caller.user);
       allowed = co_await client->Access((*parent)->PathOf(name.name), rights);
     }
   }

@@ -10,13 +10,14 @@ namespace picket::mount {
 
 class Metadata {
  public:
-  Metadata(Env& env, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence,
+  Metadata(Env& env, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence, MetadataCache& cache,
            Revalidation& revalidation, Writes& writes)
       : env_(env),
         attachment_(attachment),
         nodes_(nodes),
         handles_(handles),
         fence_(fence),
+        cache_(cache),
         revalidation_(revalidation),
         writes_(writes) {}
 
@@ -43,6 +44,7 @@ class Metadata {
   NodeTable& nodes_;
   Handles& handles_;
   Fence& fence_;
+  MetadataCache& cache_;
   Revalidation& revalidation_;
   Writes& writes_;
 };

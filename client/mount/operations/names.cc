@@ -69,9 +69,7 @@ Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string n
   if (!parent) co_return Fail(parent.error());
   if (!IsUtf8(name)) co_return Fail(Code::kNotFound, "no name is invalid UTF-8");
   PICKET_CO_TRY(CheckEntryName(name));
-  const Client client = attachment_.As(caller.user);
-  const Mono asked = env_.Now();
-  auto status = co_await client->Stat((*parent)->PathOf(name));
+  auto [status, as_of] = co_await cache_.Lookup(caller, *parent, name);
   if (!status) {
     if (status.error().code == Code::kNotFound) nodes_.DropName(**parent, name);
     // Linux 6.1 takes any failure for the end of the name: it would detach the mounts below a directory, and break
@@ -85,7 +83,7 @@ Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string n
     co_return nodes_.EntryOf(**parent, *known);
   }
   if (const NodeRef known = nodes_.OfInode(status->inode())) std::ignore = fence_.Check(known);
-  const NodeRef node = nodes_.Enter(*parent, name, std::move(*status), asked);
+  const NodeRef node = nodes_.Enter(*parent, name, std::move(*status), as_of);
   if (node->written_elsewhere()) co_await revalidation_.Measure(caller.user, node);
   co_return nodes_.EntryOf(**parent, *node);
 }

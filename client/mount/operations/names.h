@@ -13,13 +13,14 @@ Status CheckEntryName(const std::string& name);
 
 class Names {
  public:
-  Names(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Fence& fence,
+  Names(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Fence& fence, MetadataCache& cache,
         Revalidation& revalidation)
       : env_(env),
         options_(options),
         attachment_(attachment),
         nodes_(nodes),
         fence_(fence),
+        cache_(cache),
         revalidation_(revalidation) {}
 
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
@@ -64,6 +65,7 @@ class Names {
   Attachment& attachment_;
   NodeTable& nodes_;
   Fence& fence_;
+  MetadataCache& cache_;
   Revalidation& revalidation_;
   Signal removal_ended_{env_};
 };

@@ -327,6 +327,7 @@ Task<Status> Writes::CommitInTurn(NodeRef node, bool close) {
   if (session->mtime_ns == 0) {
     // A close takes 0 for the present time.
     auto status = co_await session->client->SetTime(node->Path(), 0);
+    nodes_.cache_period().NoteOwnChange();
     if (status) nodes_.Update(*node, std::move(*status), asked);
   }
   co_return Status();

@@ -25,6 +25,10 @@ class CachePeriod {
     if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
   }
 
+  // The master has answered a change or a lock of this mount. No known answer may hide it, or what preceded it.
+  void NoteOwnChange() { last_own_change_ = env_.Now(); }
+  Mono last_own_change() const { return last_own_change_; }
+
  private:
   static constexpr Nanos kSuspension = 10s;
   static constexpr Nanos kKernelSlack = 30ms;  // it counts in ticks, and from when it gets the answer
@@ -35,6 +39,7 @@ class CachePeriod {
   const Nanos timeout_;
   Mono suspended_since_;
   Mono suspended_until_;
+  Mono last_own_change_;
 };
 
 }  // namespace picket::mount

@@ -80,6 +80,7 @@ class Fence {
       if (!attachment_.Holds(client)) continue;
       if constexpr (requires { request.holder(); }) request.set_holder(client->id().value);
       auto answer = co_await client->Change<Response>(method, request);
+      nodes_.cache_period().NoteOwnChange();
       if (used != nullptr) *used = client;
       if (answer || !co_await ShouldRepeat(client, answer.error())) co_return answer;
     }

@@ -16,6 +16,8 @@
 
 namespace picket::mount {
 
+inline constexpr std::string_view kSnapshotDirectory = ".snapshot";
+
 // The write session that this mount holds on a file.
 struct Session {
   Client client;  // of its first writer
@@ -112,6 +114,8 @@ struct Node {
   std::vector<Name> names;                                            // as last seen, the latest last
   std::unique_ptr<std::unordered_map<std::string, NodeId>> children;  // the inverse of `names`
   uint64_t entry_changes = 0;  // of a directory: counts this mount's changes of its entries
+  Mono listed;                 // when a page of it was last read
+  Mono name_valid_until;       // in the kernel's cache
   std::list<NodeId>::iterator use;
 
   proto::FileStatus status;

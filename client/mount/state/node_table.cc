@@ -7,8 +7,6 @@
 namespace picket::mount {
 namespace {
 
-constexpr std::string_view kSnapshotDirectory = ".snapshot";
-
 // The kernel checks cached names against mode bits and local groups, but the master may judge a user differently.
 bool SearchDependsOnMaster(const proto::FileStatus& directory) {
   return directory.extended_acl() || (directory.mode() >> 3 & 1) != (directory.mode() & 1);
@@ -86,6 +84,7 @@ Entry NodeTable::EntryOf(const Node& parent, Node& node) const {
   Entry entry{.node = node.id, .attributes = ReportAttributes(node, env_.Now())};
   const bool shared = options_.several_users && SearchDependsOnMaster(parent.status);
   if (!shared) entry.valid_for = entry.attributes.valid_for;
+  node.name_valid_until = env_.Now() + entry.valid_for;
   // A listing has only the sealed length of an open file.
   if (node.written_elsewhere()) entry.attributes.valid_for = Nanos(0);
   return entry;

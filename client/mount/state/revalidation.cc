@@ -7,10 +7,8 @@
 
 namespace picket::mount {
 
-Task<Status> Revalidation::Fetch(UserRef user, NodeRef node) {
-  const Client client = attachment_.As(user);
-  const Mono asked = env_.Now();
-  auto status = co_await client->Stat(node->Path());
+Task<Status> Revalidation::Adopt(UserRef user, NodeRef node, Task<Answer<proto::FileStatus>> question) {
+  auto [status, as_of] = co_await std::move(question);
   const bool open = node->active && node->active->handles > 0;
   if (!status && (open || status.error().code == Code::kNotFound) && !node->in_snapshot()) {
     // A file may be readable although its path is not: in the trash, replaced, or below a closed directory.
@@ -21,7 +19,7 @@ Task<Status> Revalidation::Fetch(UserRef user, NodeRef node) {
   if (status->inode() != node->key.first || status->as_of() != node->status.as_of()) {
     co_return Stale("the snapshot has been replaced");
   }
-  nodes_.Update(*node, std::move(*status), asked);
+  nodes_.Update(*node, std::move(*status), as_of);
   if (node->written_elsewhere()) co_await Measure(std::move(user), node);
   co_return Status();
 }

@@ -2,20 +2,21 @@
 #pragma once
 
 #include "client/mount/state/fence.h"
+#include "client/mount/state/metadata_cache.h"
 
 namespace picket::mount {
 
-inline constexpr uint32_t kReadRight = 4;
-inline constexpr uint32_t kWriteRight = 2;
-inline constexpr uint32_t kExecuteRight = 1;
-
 class Revalidation {
  public:
-  Revalidation(Env& env, KernelCache& kernel, Attachment& attachment, NodeTable& nodes)
-      : env_(env), kernel_(kernel), attachment_(attachment), nodes_(nodes) {}
+  Revalidation(Env& env, KernelCache& kernel, Attachment& attachment, NodeTable& nodes, MetadataCache& cache)
+      : env_(env), kernel_(kernel), attachment_(attachment), nodes_(nodes), cache_(cache) {}
 
   // Asks for the node's status. ESTALE if its file is gone.
-  Task<Status> Fetch(UserRef user, NodeRef node);
+  Task<Status> Fetch(const UserRef& user, const NodeRef& node) { return Adopt(user, node, cache_.AskStat(user, node)); }
+  // The same, but a known answer will do.
+  Task<Status> Renew(const Caller& caller, const NodeRef& node) {
+    return Adopt(caller.user, node, cache_.Stat(caller, node));
+  }
   // Also finds a file that was removed, during its read grace. It needs the right to read.
   Task<Result<proto::GetFileResponse>> AskByInode(UserRef user, NodeRef node);
   // Asks a replica for the length of a file that another client is writing. A failure leaves the known length.
@@ -33,10 +34,13 @@ class Revalidation {
   Task<Status> CheckRights(UserRef user, NodeRef node, uint32_t rights);
 
  private:
+  Task<Status> Adopt(UserRef user, NodeRef node, Task<Answer<proto::FileStatus>> question);
+
   Env& env_;
   KernelCache& kernel_;
   Attachment& attachment_;
   NodeTable& nodes_;
+  MetadataCache& cache_;
 };
 
 }  // namespace picket::mount
