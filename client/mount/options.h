@@ -42,7 +42,7 @@ struct Options {
   std::function<uint32_t(uint32_t process)> parent_of = {};
   // Whether a process has a descriptor with that st_ino. Null: none has. It is called as seldom as `parent_of`.
   std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
-  // Null: kOther. It is called only for a name that is known to be missing, while the thread's call is unanswered.
+  // Null: kOther. It is called only for a name whose answer is known, while the thread's call is unanswered.
   std::function<Intent(uint32_t pid)> intent_of = {};
 };
 

@@ -10,6 +10,12 @@ bool IsLiveName(const Node& parent, const std::string& name) {
   return !parent.in_snapshot() && name != kSnapshotDirectory;
 }
 
+// Whether an open that finds this goes on to ask the master for the name (Files::Prepare). With any other answer it
+// could miss a file that was just closed.
+bool IsCheckedByOpen(const Result<proto::FileStatus>& entry) {
+  return entry && entry->type() == proto::REGULAR && !entry->has_special() && entry->link_count() <= 1;
+}
+
 }  // namespace
 
 template <class T, class Find>
@@ -30,7 +36,7 @@ bool MetadataCache::IsWorthPolling(const Node& node) const {
 }
 
 Task<bool> MetadataCache::OnlyProbes(Caller caller) {
-  if (PICKET_MUTANT(mount_open_asks_missing)) co_return true;
+  if (PICKET_MUTANT(mount_answers_for_probes)) co_return true;
   for (int attempt = 0; attempt < kIntentAttempts && options_.intent_of && CheckWanted(caller); ++attempt) {
     const Intent intent = options_.intent_of(caller.pid);
     if (intent != Intent::kNotYetKnown) co_return intent == Intent::kProbe;
@@ -45,15 +51,19 @@ Task<std::optional<Answer<proto::FileStatus>>> MetadataCache::FindName(Caller ca
   const NodeRef cached = nodes_.Child(*parent, name);
   if (!IsLiveName(*parent, name) || (cached && env_.Now() < cached->name_valid_until)) co_return std::nullopt;
   const uint64_t directory = parent->key.first;
-  // An open that finds a name goes on to ask the master. One that finds none would miss a file that was just closed.
-  bool may_be_missing = IsWorthPolling(*parent) && answers_.IsMissing(caller.user, directory, name);
-  if (may_be_missing) may_be_missing = co_await OnlyProbes(caller);
   const auto find = [&]() -> std::optional<Result<proto::FileStatus>> {
     if (auto status = answers_.FindEntry(caller.user, directory, name)) return std::move(*status);
-    if (!may_be_missing || !answers_.IsMissing(caller.user, directory, name)) return std::nullopt;
+    if (!IsWorthPolling(*parent) || !answers_.IsMissing(caller.user, directory, name)) return std::nullopt;
     return Result<proto::FileStatus>(Fail(Code::kNotFound, "the name does not exist"));
   };
-  co_return co_await Proven<proto::FileStatus>(caller, find);
+  const auto known = find();
+  if (!known) co_return std::nullopt;
+  const bool needs_probe = !IsCheckedByOpen(*known);
+  if (needs_probe && !co_await OnlyProbes(caller)) co_return std::nullopt;
+  auto answer = co_await Proven<proto::FileStatus>(caller, find);
+  // Another call may have replaced it meanwhile.
+  if (answer && !needs_probe && !IsCheckedByOpen(answer->value)) answer.reset();
+  co_return answer;
 }
 
 Task<Answer<proto::FileStatus>> MetadataCache::Lookup(Caller caller, NodeRef parent, std::string name) {
