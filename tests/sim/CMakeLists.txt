@@ -34,7 +34,7 @@ set_target_properties(sim_ageing PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # Mounts, driven by a model of the kernel.
 sim_sources(mount mount)
-picket_test(sim_mount SOURCES ${mount_tests} cluster/scene.cc LINK picket_sim_cluster)
+picket_test(sim_mount SOURCES ${mount_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
 
 # Clusters whose links or disks are the bottleneck.
 sim_sources(network network)

@@ -1,0 +1,299 @@
+// What a mount answers without asking the master, and that no such answer hides a change (I480 to I483).
+#include <fmt/format.h>
+
+#include "client/core/acl.h"
+#include "proto/links.pb.h"
+#include "proto/snapshot.pb.h"
+#include "proto/watch.pb.h"
+#include "tests/sim/mount/mount_scene.h"
+
+namespace picket::sim {
+namespace {
+
+using mount::kRootNode;
+
+class MountCache : public MountScene {
+ protected:
+  // Any other thread opens what it looks up.
+  static constexpr uint32_t kProber = 0;
+
+  MountCache() {
+    EXPECT_TRUE(Do(fs_->Mkdir("/m/d", false, 0777)) && Do(fs_->Mkdir("/m/d/e", false, 0777)));
+    Write("/m/d/f", "first");
+    Write("/m/d/e/g", "first");
+    MountB({});
+    for (const auto method : {proto::STAT, proto::LIST, proto::ACCESS, proto::WATCH}) Capture(method);
+  }
+
+  // Its change stream has begun on return.
+  void MountB(mount::Options options) {
+    options.intent_of = [](uint32_t pid) { return pid == kProber ? mount::Intent::kProbe : mount::Intent::kOther; };
+    Mount(b_, std::move(options));
+    Must(b_, b_->Resolve({}, "d"));
+    world_.RunFor(2s);
+  }
+  void Write(const std::string& path, const std::string& bytes) {
+    EXPECT_TRUE(Do(fs_->WriteFile(path, Buffer::Copy(bytes), {.overwrite = true})));
+  }
+
+  // What stat(2) and access(2) show.
+  std::string Examine(const Machine& machine, const std::string& path, const mount::Caller& caller = {}) {
+    const auto node = On(machine, machine->Resolve(caller, path));
+    if (!node) return Outcome(node);
+    const auto seen = On(machine, machine.mount().GetAttributes(caller, *node));
+    if (!seen) return Outcome(seen);
+    return fmt::format("{:x} {:o} {} {} {} {} {} {}", seen->inode, seen->mode, seen->links, seen->owner, seen->size,
+                       seen->mtime_ns, seen->ctime_ns, Try(machine, machine.mount().Access(caller, *node, 4)));
+  }
+  std::string Listing(const Machine& machine, const std::string& path, const mount::Caller& caller = {}) {
+    const auto node = On(machine, machine->Resolve(caller, path));
+    if (!node) return Outcome(node);
+    const auto handle = On(machine, machine.mount().OpenDirectory(caller, *node));
+    if (!handle) return Outcome(handle);
+    const auto all = [](const std::string&) { return true; };
+    std::string text;
+    for (uint64_t offset = 2;;) {
+      const auto entries = Must(machine, machine.mount().ReadDirectory(caller, *handle, offset, false, all));
+      if (entries.empty()) break;
+      for (const auto& entry : entries) text += fmt::format("{}:{:o} ", entry.name, entry.entry.attributes.mode);
+      offset = entries.back().next_offset;
+    }
+    machine.mount().ReleaseDirectory(*handle);
+    return text;
+  }
+  std::string View(const Machine& machine) {
+    std::string text;
+    for (const char* path : {"d/f", "d/e/g", "d/new", "d/e", "d", "d/moved/g", "d/.snapshot/s/f"}) {
+      text += fmt::format("{}: {}\n", path, Examine(machine, path));
+    }
+    for (const char* path : {"d", "d/e"}) text += Listing(machine, path) + "\n";
+    return text;
+  }
+  // A lookup that the kernel's cache does not serve.
+  std::string Look(const std::string& name, const mount::Caller& caller = {}, mount::NodeId parent = kRootNode) {
+    const auto entry = On(b_, b_.mount().Lookup(caller, parent, name));
+    return entry ? fmt::format("{:o}", entry->attributes.mode) : Outcome(entry);
+  }
+  // Since the last call, without polls.
+  size_t Questions() {
+    return TakeCaptured(proto::STAT).size() + TakeCaptured(proto::LIST).size() + TakeCaptured(proto::ACCESS).size();
+  }
+  size_t Polls() { return TakeCaptured(proto::WATCH).size(); }
+
+  // A second after each change, `b` must show the same as a mount that caches nothing.
+  void ExpectEveryChangeToShow() {
+    Mount(a_, {.cache_timeout = 0s});
+    std::string before = View(b_);
+    const auto expect = [&](const std::string& what, const auto& outcome) {
+      ASSERT_EQ(Outcome(outcome), "ok") << what;
+      world_.RunFor(1s);
+      const std::string seen = View(b_);
+      EXPECT_EQ(seen, View(a_)) << what;
+      EXPECT_NE(seen, std::exchange(before, seen)) << what;
+      world_.RunFor(1s);
+      EXPECT_EQ(View(b_), seen) << what;
+    };
+    expect("mode", Do(fs_->SetMode("/m/d/f", 0600)));
+    expect("owner", Do(fs_->SetOwner("/m/d/f", "ann", "")));
+    expect("attribute", Do(fs_->SetXattr("/m/d/f", "user.a", "b", std::nullopt, {})));
+    expect("truncation", Do(fs_->Truncate("/m/d/f", 2, {})));
+    proto::LinkRequest link;
+    link.set_existing("/m/d/f");
+    link.set_path("/outside");
+    expect("link outside", Do(fs_->Change<proto::NewNameResponse>(proto::LINK, link)));
+    expect("mode by that link", Do(fs_->SetMode("/outside", 0644)));
+    expect("end of that link", Do(fs_->Remove("/outside", false, true)));
+    const File log = Open(a_, "d/f", {.write = true, .append = true});
+    for (int i = 0; i < 2; ++i) {
+      Must(a_, a_->Write(log, 0, "more"));
+      expect("open file", On(a_, a_.mount().Fsync({}, log.opened.handle)));
+    }
+    Must(a_, a_->Write(log, 0, "last"));
+    expect("close", On(a_, a_->Close(log)));
+    expect("creation", Do(fs_->WriteFile("/m/d/new", Buffer::Copy("new"), {})));
+    expect("replacement", Do(fs_->Rename("/m/d/new", "/m/d/f", true)));
+    expect("trash", Do(fs_->Remove("/m/d/f", false, false)));
+    expect("creation anew", Do(fs_->WriteFile("/m/d/f", Buffer::Copy("again"), {})));
+    expect("directory's name", Do(fs_->Rename("/m/d/e", "/m/d/moved", false)));
+    expect("old name", Do(fs_->Rename("/m/d/moved", "/m/d/e", false)));
+    expect("directory's mode", Do(fs_->SetMode("/m/d/e", 0744)));
+    expect("mode above the mount", Do(fs_->SetMode("/", 0700)));
+    expect("old mode", Do(fs_->SetMode("/", 0755)));
+    const proto::Acl acl = ParseAclText("user:ann:---", true).value();
+    expect("ACL above the mount", Do(CallAcl(fs_.get(), "/", proto::AclRequest::MODIFY, acl)));
+    expect("old ACL", Do(CallAcl(fs_.get(), "/", proto::AclRequest::REMOVE_ALL)));
+    expect("tree", Do(fs_->Remove("/m/d/e", true, true)));
+    proto::SnapshotRequest snapshot;
+    snapshot.set_path("/m/d");
+    snapshot.set_name("s");
+    for (const auto action : {proto::SnapshotRequest::CREATE, proto::SnapshotRequest::REMOVE}) {
+      snapshot.set_action(action);
+      expect("snapshot", Do(fs_->Snapshot(snapshot)));
+    }
+  }
+};
+
+TEST_F(MountCache, RepeatedWorkCostsOnePollAndAnIdleMountNone) {
+  for (int i = 0; i < 300; ++i) ASSERT_TRUE(Do(fs_->Mkdir(fmt::format("/m/d/e/{}", i), false, 0755)));
+  const auto work = [this] {
+    std::string text = Listing(b_, "d/e");
+    for (const char* path : {"", "d/f", "d/e/g", "d/e/7", "d/none"}) text += Examine(b_, path);
+    return text;
+  };
+  const std::string first = work();
+  world_.RunFor(2s);
+  work();
+  EXPECT_GT(Questions() + Polls(), 0U);
+  Write("/elsewhere", "x");
+  world_.RunFor(10min);
+  EXPECT_EQ(Questions() + Polls(), 0U);
+  EXPECT_EQ(work(), first);
+  EXPECT_EQ(Questions(), 0U);
+  EXPECT_EQ(Polls(), 1U);
+}
+
+TEST_F(MountCache, EveryChangeShowsWithinASecond) { ExpectEveryChangeToShow(); }
+
+TEST_F(MountCache, TheBoundChangesNoResult) {
+  MountB({.max_nodes = 4});
+  ExpectEveryChangeToShow();
+}
+
+TEST_F(MountCache, AMasterWithoutTheWatchLeavesTheExpiry) {
+  AlterRequests<proto::WatchRequest>(proto::WATCH, [](auto& request, Message&) { request.set_path("at:?"); });
+  const Nanos begun = world_.now();
+  ExpectEveryChangeToShow();
+  EXPECT_LE(Polls(), static_cast<size_t>(1 + (world_.now() - begun) / 10s));
+}
+
+TEST_F(MountCache, ALateStreamProvesNothing) {
+  EXPECT_EQ(Look("d"), "777");
+  LoseRequests(proto::WATCH, "", SIZE_MAX);
+  for (const uint32_t mode : {0775, 0755}) {
+    ASSERT_TRUE(Do(fs_->SetMode("/m/d", mode)));
+    world_.RunFor(1s);
+    const Nanos begun = world_.now();
+    EXPECT_EQ(Look("d"), fmt::format("{:o}", mode));
+    EXPECT_LT(world_.now() - begun, mode == 0775 ? 1100ms : 100ms);
+  }
+  NothingIsLostAnyMore();
+  world_.RunFor(1min);
+  EXPECT_EQ(Look("d"), "755");
+  world_.RunFor(2s);
+  Questions();
+  EXPECT_EQ(Look("d"), "755");
+  EXPECT_EQ(Questions(), 0U);
+}
+
+TEST_F(MountCache, NothingOutlastsAGapInTheStream) {
+  Write("/m/other", "x");
+  for (const uint32_t mode : {0775, 0755}) {
+    EXPECT_NE(Look("d") + Look("other"), "");
+    ASSERT_TRUE(Do(fs_->SetMode("/m/d", mode)));
+    if (mode == 0775) Reboot(master());
+    // More changes than the master keeps.
+    for (int i = 0; mode == 0755 && i < 2100; ++i) ASSERT_TRUE(Do(fs_->Mkdir(fmt::format("/{}", i), false, 0755)));
+    for (const char* name : {"other", "other", "d"}) {
+      world_.RunFor(2s);
+      EXPECT_EQ(Look(name), fmt::format("{:o}", Do(fs_->Stat(std::string("/m/") + name))->mode()));
+    }
+  }
+}
+
+TEST_F(MountCache, AnAnswerThatAPollHasOvertakenIsNotKept) {
+  EXPECT_EQ(Look("d"), "777");
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/late", false, 0777)));
+  const proto::FileStatus old = Do(fs_->Stat("/m/late")).value();
+  // The repeated request gets the answer to the first, as if that had been delayed.
+  LoseAnswers(proto::STAT, "");
+  const auto late = Begin(b_, b_.mount().Lookup({}, kRootNode, "late"));
+  world_.RunFor(1s);
+  ASSERT_TRUE(Do(fs_->SetMode("/m/late", 0700)));
+  EXPECT_EQ(Look("d"), "777");
+  AlterAnswers<proto::StatResponse>(proto::STAT, [&old](auto& answer, Message&) { *answer.mutable_status() = old; });
+  ASSERT_EQ(Await(late).value().attributes.mode, 0777U);
+  NothingIsLostAnyMore();
+  world_.RunFor(1s);
+  EXPECT_EQ(Look("late"), "700");
+}
+
+TEST_F(MountCache, ItsOwnChangesShowAtOnce) {
+  Write("/m/f", "x");
+  for (int i = 0; i < 3; ++i) {
+    world_.RunFor(2s);
+    EXPECT_NE(Look("f"), "NOT_FOUND");
+  }
+  Must(b_, b_.mount().Unlink({}, kRootNode, "f"));
+  EXPECT_EQ(Look("f"), "NOT_FOUND");
+}
+
+TEST_F(MountCache, ANewThreadAndARepeatedListingSeeChangesAtOnce) {
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Listing(b_, "d/e"), Listing(a_, "d/e"));
+  ASSERT_TRUE(Do(fs_->Remove("/m/d/e/g", false, true)));
+  EXPECT_EQ(Listing(b_, "d/e"), "");
+  ASSERT_TRUE(Do(fs_->SetMode("/m/d/e", 0700)));
+  EXPECT_EQ(Listing(b_, "d/e", {.pid = 5}), "PERMISSION_DENIED");
+  EXPECT_NE(Listing(b_, "d"), "");
+  ASSERT_TRUE(Do(fs_->Rename("/m/d/e", "/m/e", false)));
+  Must(b_, b_.mount().Access({}, kRootNode, 4));
+  ASSERT_TRUE(Do(fs_->SetMode("/m", 0711)));
+  EXPECT_EQ(Try(b_, b_.mount().Access({.pid = 6}, kRootNode, 4)), "PERMISSION_DENIED");
+}
+
+TEST_F(MountCache, APollDropsTheKernelsAttributes) {
+  const File file = Open(b_, "d/f", kRead);
+  EXPECT_EQ(Must(b_, b_->Read(file, 0, 100)), "first");
+  ASSERT_TRUE(Do(fs_->SetMode("/m/d/f", 0666)));
+  Put(a_, "d/f", "longer than before");
+  for (const uint32_t pid : {5, 6}) Must(b_, b_.mount().Access({.pid = pid}, kRootNode, 4));
+  EXPECT_EQ(Must(b_, b_->Read(file, 0, 100)), "longer than before");
+}
+
+TEST_F(MountCache, AnOpenFindsAFileThatWasMissingAMomentAgo) {
+  const mount::Caller opener{.pid = 7};
+  for (const mount::Caller& caller : {mount::Caller(), opener, opener}) EXPECT_EQ(Look("f", caller), "NOT_FOUND");
+  Questions();
+  EXPECT_EQ(Look("f"), "NOT_FOUND");
+  EXPECT_EQ(Questions(), 0U);
+  Put(a_, "f", "closed");
+  EXPECT_EQ(Get(b_, "f"), "closed");
+}
+
+TEST_F(MountCache, AnOpenFindsAFileInADirectoryThatWasJustReplaced) {
+  EXPECT_EQ(Get(b_, "d/e/g"), "first");
+  world_.RunFor(2s);
+  EXPECT_EQ(Get(b_, "d/f"), "first");  // the same thread now has a recent poll
+  ASSERT_TRUE(Do(fs_->Rename("/m/d/e", "/m/d/old", false)) && Do(fs_->Mkdir("/m/d/e", false, 0777)));
+  Write("/m/d/e/g", "second");
+  EXPECT_EQ(Get(b_, "d/e/g"), "second");
+}
+
+TEST_F(MountCache, AnOpenFindsTheFileThatHasJustReplacedAnother) {
+  // The kernel caches no name in such a directory, so each open looks it up.
+  ASSERT_TRUE(Do(fs_->SetMode("/m", 0767)));
+  MountB({.several_users = true});
+  Write("/m/f", "old");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Get(b_, "f"), "old");
+  Write("/m/f", "new");
+  EXPECT_EQ(Get(b_, "f"), "new");
+}
+
+TEST_F(MountCache, NoUserGetsAnothersAnswers) {
+  ASSERT_TRUE(Do(fs_->SetOwner("/m/d", "bob", "bob")) && Do(fs_->SetMode("/m/d", 0710)));
+  MountB({.several_users = true});
+  const mount::Caller bob{std::make_shared<mount::User>("bob", "bob")};
+  const mount::Caller eve{std::make_shared<mount::User>("eve", "eve")};
+  const mount::NodeId directory = Must(b_, b_->Resolve(bob, "d"));
+  const auto tries = [&](const mount::Caller& caller) {
+    return std::vector{Look("f", caller, directory), Look("none", caller, directory),
+                       Try(b_, b_.mount().OpenDirectory(caller, directory)),
+                       Try(b_, b_.mount().Access(caller, directory, 1))};
+  };
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(tries(bob), testing::Each(testing::Ne("PERMISSION_DENIED")));
+    EXPECT_THAT(tries(eve), testing::Each("PERMISSION_DENIED"));
+  }
+}
+
+}  // namespace
+}  // namespace picket::sim
