@@ -110,6 +110,7 @@ Task<Status> Mount::Start() {
   const Status found = co_await p.FindRoot(&p.fs);
   // A host need not be allowed to act for the user who mounts. The first caller who may see the root finds it then.
   if (!found && !(p.options.several_users && found.error().code == Code::kPermissionDenied)) co_return found;
+  if (found) p.cache.Start();
   if (!p.options.read_only) PICKET_CO_TRY(co_await p.attachment.Ensure());
   p.env.Spawn(p.reports.Run());
   co_return Status();

@@ -33,8 +33,12 @@ Task<bool> ChangeStream::CatchUp(UserRef user, Mono needed) {
 
 bool ChangeStream::Covers(const UserRef& user, uint64_t position) {
   if (!cursor_.empty()) return position == position_ || PICKET_MUTANT(mount_answer_overtaken);
-  if (options_.cache_timeout > 0ns && !polling_since_ && env_.Now() >= paused_until_) StartPoll(user);
+  Begin(user);
   return false;
+}
+
+void ChangeStream::Begin(const UserRef& user) {
+  if (options_.cache_timeout > 0ns && !polling_since_ && env_.Now() >= paused_until_) StartPoll(user);
 }
 
 void ChangeStream::StartPoll(const UserRef& user) {

@@ -23,6 +23,8 @@ class ChangeStream {
                KnownAnswers& answers)
       : env_(env), kernel_(kernel), options_(options), attachment_(attachment), nodes_(nodes), answers_(answers) {}
 
+  // Asks for a cursor in the background. No answer is kept until there is one.
+  void Begin(const UserRef& user);
   // The known answers lack no change from before this time.
   Mono proven() const { return proven_; }
   // The time that must be proven before that thread may use them.
@@ -34,7 +36,7 @@ class ChangeStream {
 
   // To be taken before a request is sent, and given to Covers with its answer.
   uint64_t position() const { return position_; }
-  // Whether a later poll will report every change after that answer. If the stream has not begun, it begins it.
+  // Whether a later poll will report every change after that answer. It begins a lost stream anew.
   bool Covers(const UserRef& user, uint64_t position);
 
  private:

@@ -120,7 +120,9 @@ KnownAnswers::Record& KnownAnswers::AddStatus(const UserRef& user, const proto::
     return record;
   }
   record.status = status.SerializeAsString();
-  if (record.status_serial == 0) record.status_serial = ++serial_;
+  // A file that is found under its new name before any poll must not keep the old one.
+  const bool changed = std::exchange(record.mod_revision, status.mod_revision()) != status.mod_revision();
+  if (changed || record.status_serial == 0) record.status_serial = ++serial_;
   return record;
 }
 

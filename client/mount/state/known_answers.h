@@ -66,6 +66,7 @@ class KnownAnswers {
     uint64_t serial = 0;
     std::string status;          // serialized, which takes a quarter of the memory
     uint64_t status_serial = 0;  // 0: there is no status
+    uint64_t mod_revision = 0;   // of the status
     uint64_t rights_era = 0;     // of `allowed` and Directory::missing
     uint32_t allowed = 0;        // bit N: the master has granted the rights N; bit 0: the user can reach the inode
     uint64_t items = 0;

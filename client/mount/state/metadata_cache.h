@@ -24,6 +24,8 @@ class MetadataCache {
         answers_(2 * std::min(options.max_nodes, UINT64_MAX / 2)),
         stream_(env, kernel, options, attachment, nodes, answers_) {}
 
+  void Start() { stream_.Begin(nullptr); }
+
   Task<Answer<proto::FileStatus>> Lookup(Caller caller, NodeRef parent, std::string name);
   Task<Answer<proto::FileStatus>> Stat(Caller caller, NodeRef node);
   // The same, always from the master.
