@@ -4,6 +4,7 @@ import errno
 import os
 import pathlib
 import tempfile
+import time
 
 from harness import eventually
 from mount.mount_case import QUICK, MountTest, free_port, main, metrics
@@ -24,6 +25,17 @@ class Caches(MountTest):
         (mounts[0] / "new").write_bytes(b"SAME N")
         (mounts[0] / "new").replace(mounts[0] / "log")
         self.assertEqual((mounts[1] / "log").read_bytes(), b"SAME N")
+
+    def test_a_name_that_was_missing_opens_at_once_and_shows_within_a_second(self):
+        first, second = self.mount(), self.mount()
+        for number in range(5):
+            self.assertFalse(any((second / f"opened{number}").exists() for _ in range(10)))
+            (first / f"opened{number}").write_bytes(b"closed")
+            self.assertEqual((second / f"opened{number}").read_bytes(), b"closed")
+        self.assertFalse(any((second / "examined").exists() for _ in range(10)))
+        (first / "examined").touch()
+        time.sleep(1)
+        self.assertTrue((second / "examined").exists())
 
     def test_a_refused_write_leaves_nothing_in_the_page_cache(self):
         first, second = self.mount(), self.mount()
