@@ -3,6 +3,7 @@
 Both run with their default options. A row that reads begins with a new mount, so the client has nothing cached.
 MooseFS answers fsync while the bytes are still in its servers' page cache. So for both stores, a synced row ends when
 the file system below the servers has been synced.
+In the rows mount_2ms_*, a relay adds 2 ms to each round trip between the mount and its master.
 """
 
 import dataclasses
@@ -14,15 +15,19 @@ import time
 import types
 from collections.abc import Callable
 
+import delay_relay
 import trees
 from cluster import Cluster
-from peer_stores import MooseFs, Store
+from peer_stores import ADDRESS, MooseFs, Store
 from programs import PICKET, load
 from seaweed import Run, metered
 
 LARGE_BYTES = 256 << 20
 TREE_FILES = 1000
 TINY_DIVISOR = 32
+ROUND_TRIP_S = 0.002
+EXPIRY_S = 2  # after which neither store's kernel caches are valid
+MOOSEFS_PORT = 9421
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +41,8 @@ class Row:
     operations: int = 1
     synced: bool = False
     reads: bool = False  # what an earlier row with the same place has made
+    far: bool = False  # from the master
+    again: bool = False  # the program's second run is measured
 
 
 ROWS = (
@@ -51,20 +58,28 @@ ROWS = (
     Row("mount_mkdir", "mounted-mkdir", "names", 0.7, operations=500),
     Row("mount_untar", "tar", "untar", 0.7, operations=TREE_FILES),
     Row("mount_git_clone", "git", "clone", 0.7, operations=TREE_FILES),
+    Row("mount_2ms_small_read", "mounted-read-small", "small", 1, clients=8, operations=1000, reads=True, far=True),
+    Row("mount_2ms_ls_l", "ls", "small", 1, operations=1000, reads=True, far=True),
+    Row("mount_2ms_ls_lr_again", "ls-tree", "untar", 1, operations=TREE_FILES, reads=True, far=True, again=True),
+    Row("mount_2ms_git_status_again", "status", "clone", 1, operations=TREE_FILES, reads=True, far=True, again=True),
 )
 
 
 class PicketMount(Store):
+    far = False
+
     def __init__(self, directory: pathlib.Path, cluster: Cluster) -> None:
         super().__init__(directory)
         self.cluster = cluster
+        host, _, port = cluster.master.rpartition(":")
+        self.far_master = f"{host}:{delay_relay.start(host, int(port), ROUND_TRIP_S)}"
         cluster.run("mkdir", "/r3")
         self.mount()
 
     def mount(self) -> None:
         # As mfsmount does by default, it serves all users, so the kernel checks permissions.
-        self.client = self.spawn("mount", PICKET, "--master", self.cluster.master, "mount", "--foreground",
-                                 "-o", "allow_other", self.mount_point)
+        self.client = self.spawn("mount", PICKET, "--master", self.far_master if self.far else self.cluster.master,
+                                 "mount", "--foreground", "-o", "allow_other", self.mount_point)
         self.eventually("the mount is there", lambda: self.is_mounted(self.mount_point))
 
     def unmount(self) -> None:
@@ -73,19 +88,26 @@ class PicketMount(Store):
 
 
 class MountRuns:
-    def __init__(self, store: Store, servers: Callable[[], list[int]], inputs: pathlib.Path, divisor: int) -> None:
+    def __init__(self, store: "PicketMount | MooseFsMount", servers: Callable[[], list[int]], inputs: pathlib.Path,
+                 divisor: int) -> None:
         self.store, self.servers, self.inputs, self.divisor = store, servers, inputs, divisor
 
     def run(self, row: Row, place: str) -> Run:
-        if row.reads:
+        if row.reads or row.far != self.store.far:
+            self.store.far = row.far
             self.store.remount()
         path = self.store.path(3) / f"mount-{place}"
         path.mkdir(exist_ok=True)
         operations = max(row.operations // self.divisor, 1)
         programs: dict[str, list[object]] = {
             "ls": ["ls", "-l", path],
+            "ls-tree": ["ls", "-lR", path],
+            "status": ["git", "-C", path, "status"],
             "tar": ["tar", "-xf", self.inputs / "tree.tar", "-C", path],
             "git": ["git", "clone", "--quiet", f"file://{self.inputs / 'tree'}", path]}
+        if row.again:
+            self.store.run(*programs[row.workload])
+            time.sleep(EXPIRY_S / self.divisor)
         if row.workload in programs:
             return metered(programs[row.workload], self.servers(), operations)
         servers = types.SimpleNamespace(master="", directory=self.store.directory, pids=self.servers())
@@ -100,6 +122,17 @@ class MountRuns:
 
 
 class MooseFsMount(MooseFs):
+    far = False
+
+    def __init__(self, directory: str) -> None:
+        super().__init__(directory)
+        self.far_port = delay_relay.start(ADDRESS, MOOSEFS_PORT, ROUND_TRIP_S)
+
+    def mount(self) -> None:
+        self.client = self.spawn("mount", "mfsmount", "-f", self.mount_point, "-H", ADDRESS,
+                                 "-P", self.far_port if self.far else MOOSEFS_PORT)
+        self.eventually("the mount is there", lambda: self.is_mounted(self.mount_point))
+
     @classmethod
     def missing(cls) -> list[str]:
         return [*super().missing(), *([] if shutil.which("git") else ["git"])]
