@@ -339,6 +339,7 @@ DevResult<> Cluster::StopAll(const std::vector<Member>& members, bool* in_time) 
       say_(fmt::format("{} stops, pid {}", member.name, status.process.pid));
       running.push_back(status.process);
     }
+    if (running.empty()) continue;
     waits_for_(fmt::format("every {} in {} to stop", role, layout_.directory()));
     if (role != "etcd") {
       *in_time = StopProcesses(running, kStopGrace) && *in_time;
