@@ -317,9 +317,9 @@ Task<Status> CloneService::Fill(CopyPtr copy) {
     if (!copy->fetching) PICKET_CO_TRY(co_await Ask(copy, copy->length));
     auto frame = co_await Receive(copy);
     if (!frame) co_return Fail(std::move(frame).error());
-    // The next frame is fetched, or computed, while this one is written.
+    // A build reads and computes its next frame while this one is written.
     const uint64_t next = copy->length + copy->FrameSize(copy->length);
-    if (!copy->salvager && next < copy->order.length()) PICKET_CO_TRY(co_await Ask(copy, next));
+    if (copy->build && next < copy->order.length()) PICKET_CO_TRY(co_await Ask(copy, next));
     if (env_.Buggify("clone_lingers")) (void)co_await copy->stop.WaitFor(2s);
     PICKET_CO_TRY(co_await Put(copy, std::move(*frame)));
     copy->OnProgress(0);
