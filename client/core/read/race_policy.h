@@ -24,7 +24,7 @@ struct RaceFacts {
   int cost = 1;        // how many pieces the next server would read to answer
   bool timed = false;  // the newest request is for stored bytes, so its latency is comparable
   bool may_hedge = false;
-  bool withdrew = false;          // a second request, whose server was no quicker
+  bool withdrew = false;          // a second request was cancelled, because its server was no quicker
   std::optional<Nanos> quickest;  // these four are from the PeerTable
   Nanos backlog{};
   std::optional<Nanos> predicted_here;
