@@ -100,6 +100,10 @@ enum class ErrorDetail : uint8_t {
   kDecodeMismatch = 19,   // kCorrupt: decoded bytes differ from the checksum that predates the coding
   kTooFewFragments = 20,  // kUnavailable: fewer than k fragments of a coded chunk can be read
   kCodingOutdated = 21,   // kSuperseded: the chunk was changed, opened or shared while it was being coded
+  kNoBucket = 30,         // kNotFound: the bucket of an S3 request is not a directory
+  kNoUpload = 31,         // kNotFound: the key has no multipart upload with that ID
+  kSourceChanged = 32,    // kConflict: the condition on the source of a copy, or on a part, does not hold
+  kTooManyUploads = 33,   // kNoSpace: the user has the greatest number of multipart uploads
   kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
   kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
 };

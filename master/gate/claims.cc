@@ -21,6 +21,7 @@
 #include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
+#include "proto/objects.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/quarantine.pb.h"
 #include "proto/quota.pb.h"
@@ -65,7 +66,7 @@ struct CallerSetter {
   template <class Request>
   void Set(Request* request) const {
     if constexpr (AnyOf<Request, proto::MkdirRequest, proto::MkdirManyRequest, proto::CreateRequest, proto::OpenRequest,
-                        proto::MakeNodeRequest>) {
+                        proto::MakeNodeRequest, proto::UploadRequest>) {
       SetOwner(request->mutable_owner());
       SetGroup(request->mutable_group());
     } else if constexpr (AnyOf<Request, proto::DeleteRequest>) {
