@@ -1,6 +1,18 @@
 #include "common/env/fs.h"
 
+#include <algorithm>
+
 namespace picket {
+
+Task<Status> File::PunchHole(uint64_t offset, uint64_t size) {
+  const Buffer zeros = Buffer::Zeros(std::min<uint64_t>(size, 1 << 20));
+  for (uint64_t done = 0; done < size; done += zeros.size()) {
+    PICKET_CO_TRY(co_await WriteAt(offset + done, zeros.Slice(0, std::min<uint64_t>(zeros.size(), size - done))));
+  }
+  co_return Status();
+}
+
+Task<Status> File::AllocateRange(uint64_t /*offset*/, uint64_t /*size*/) { co_return Status(); }
 
 std::string EnclosingDirectory(const std::string& path) {
   const size_t slash = path.rfind('/');

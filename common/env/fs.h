@@ -35,6 +35,11 @@ class File {
   // Reserves space without changing the size (FALLOC_FL_KEEP_SIZE). A hint where unsupported.
   virtual Task<Status> Reserve(uint64_t size) = 0;
   virtual Task<Result<uint64_t>> Size() = 0;
+  // Like WriteAt of so many zeros, but frees their space where the file system has holes.
+  // REQUIRES: no other operation changes the size meanwhile.
+  virtual Task<Status> PunchHole(uint64_t offset, uint64_t size);
+  // Allocates the holes in a range of the file, so that a later write finds space. A hint where unsupported.
+  virtual Task<Status> AllocateRange(uint64_t offset, uint64_t size);
   // A hint: begin writing these bytes back. Never blocks, never fails.
   virtual void StartWriteback(uint64_t offset, uint64_t size) = 0;
 };

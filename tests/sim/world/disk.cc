@@ -273,6 +273,21 @@ Status SimDisk::Reserve(Inode& inode, uint64_t size) {
   return {};
 }
 
+Status SimDisk::PunchHole(Inode& inode, uint64_t offset, uint64_t size) {
+  PICKET_TRY(Enter(true, faults.fail_writes, "fallocate"));
+  if (faults.full_overwrites) return Fail(Code::kNoSpace, "no space left on the device");
+  std::erase_if(bad_sectors_, [&](const auto& sector) { return sector.first.get() == &inode && sector.second - offset < size; });
+  inode.PunchHole(offset, size);
+  return {};
+}
+
+Status SimDisk::AllocateRange(Inode& inode, uint64_t offset, uint64_t size) {
+  PICKET_TRY(Enter(true, faults.fail_writes, "fallocate"));
+  PICKET_TRY(NeedPages(inode.NewPages(offset, size)));
+  inode.AllocateRange(offset, size);
+  return {};
+}
+
 Status SimDisk::SyncInode(Inode& inode, bool with_names) {
   if (auto entered = Enter(true, faults.fail_syncs || faults.fail_writes, "fdatasync"); !entered) {
     if (!node_.dying()) inode.FailSync();

@@ -75,6 +75,8 @@ class SimDisk {
   Status Write(Inode& inode, uint64_t offset, std::span<const std::byte> data);
   Status Truncate(Inode& inode, uint64_t size);
   Status Reserve(Inode& inode, uint64_t size);
+  Status PunchHole(Inode& inode, uint64_t offset, uint64_t size);
+  Status AllocateRange(Inode& inode, uint64_t offset, uint64_t size);
   Status SyncInode(Inode& inode, bool with_names);
   // Every file and name.
   Status SyncAll();

@@ -86,6 +86,20 @@ Task<Status> SimFile::Reserve(uint64_t size) {
   co_return node_.disk().Reserve(*inode, size);
 }
 
+Task<Status> SimFile::PunchHole(uint64_t offset, uint64_t size) {
+  if (!writable_) co_return Fail(Code::kIoError, "fallocate: the file is open for reading only");
+  if (size == 0 || offset % Inode::kPage != 0 || size % Inode::kPage != 0) co_return co_await File::PunchHole(offset, size);
+  const InodePtr inode = inode_;
+  co_await node_.Sleep(node_.disk().AccessTime(0));
+  co_return node_.disk().PunchHole(*inode, offset, size);
+}
+
+Task<Status> SimFile::AllocateRange(uint64_t offset, uint64_t size) {
+  const InodePtr inode = inode_;
+  co_await node_.Sleep(node_.disk().AccessTime(0));
+  co_return node_.disk().AllocateRange(*inode, offset, size);
+}
+
 Task<Result<uint64_t>> SimFile::Size() {
   const InodePtr inode = inode_;
   co_await node_.Sleep(node_.disk().AccessTime(0));

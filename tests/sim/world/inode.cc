@@ -40,7 +40,11 @@ void Inode::Cut(Image* image, uint64_t size) {
 }
 
 void Inode::CopySector(Image* to, const Image& from, uint64_t page, int sector) {
-  if (page >= from.size() || !from[page]) return;
+  if (page >= from.size() || !from[page]) {
+    if (page >= to->size() || !(*to)[page]) return;
+    std::memset(Writable(to, page).data() + static_cast<size_t>(sector) * kSector, 0, kSector);
+    return;
+  }
   std::memcpy(Writable(to, page).data() + static_cast<size_t>(sector) * kSector,
               from[page]->data() + static_cast<size_t>(sector) * kSector, kSector);
 }
@@ -53,8 +57,8 @@ void Inode::SharePage(Image* to, const Image& from, uint64_t page) {
 
 uint64_t Inode::NewPages(uint64_t offset, size_t size) const {
   uint64_t n = 0;
-  for (uint64_t page = std::max(offset / kPage, reserved_pages_); page < PagesOf(offset + size); ++page) {
-    if (page >= current_.size() || !current_[page]) ++n;
+  for (uint64_t page = offset / kPage; page < PagesOf(offset + size); ++page) {
+    if (!Reserved(page) && (page >= current_.size() || !current_[page])) ++n;
   }
   return n;
 }
@@ -119,8 +123,28 @@ void Inode::Truncate(uint64_t size) {
 }
 
 void Inode::Reserve(uint64_t size) {
+  reserved_from_ = 0;
   reserved_pages_ = std::max(reserved_pages_, PagesOf(size));
   Recharge();
+}
+
+void Inode::PunchHole(uint64_t offset, uint64_t size) {
+  const uint64_t end = PagesOf(offset + size);
+  if (current_.size() < end) current_.resize(end);
+  for (; reserved_from_ < std::min(end, reserved_pages_); ++reserved_from_) {
+    if (!current_[reserved_from_]) --charged_;
+  }
+  for (uint64_t page = offset / kPage; page < end; ++page) {
+    if (current_[page]) --charged_;
+    current_[page].reset();
+    if (page < durable_.size() && durable_[page]) dirty_[page] = SectorBits(0, kPage);
+  }
+  size_ = std::max(size_, offset + size);
+}
+
+void Inode::AllocateRange(uint64_t offset, uint64_t size) {
+  charged_ += NewPages(offset, size);
+  for (uint64_t page = offset / kPage; page < PagesOf(offset + size); ++page) Writable(&current_, page);
 }
 
 void Inode::Sync() {
@@ -175,6 +199,10 @@ void Inode::LosePower(double sector_survival, Rng& rng) {
 
 void Inode::FlipBit(uint64_t offset, uint8_t bit) {
   const uint64_t page = offset / kPage;
+  if (page < current_.size() && !current_[page]) {  // in a hole
+    AllocateRange(offset, 1);
+    Writable(&durable_, page);
+  }
   for (Image* image : {&current_, &durable_}) {
     if (page >= image->size() || !(*image)[page]) continue;
     Writable(image, page)[offset % kPage] ^= static_cast<std::byte>(1u << (bit % 8));
@@ -182,7 +210,11 @@ void Inode::FlipBit(uint64_t offset, uint8_t bit) {
 }
 
 void Inode::Recharge() {
-  charged_ = reserved_pages_;
+  reserved_from_ = std::min(reserved_from_, reserved_pages_);
+  charged_ = reserved_pages_ - reserved_from_;
+  for (uint64_t page = 0; page < std::min<uint64_t>(reserved_from_, current_.size()); ++page) {
+    if (current_[page]) ++charged_;
+  }
   for (uint64_t page = reserved_pages_; page < current_.size(); ++page) {
     if (current_[page]) ++charged_;
   }

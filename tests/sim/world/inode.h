@@ -39,6 +39,9 @@ class Inode {
   void Write(uint64_t offset, std::span<const std::byte> data, double writeback_chance, Rng& rng);
   void Truncate(uint64_t size);
   void Reserve(uint64_t size);
+  // REQUIRES: whole pages. Until a sync, a power loss keeps or loses each sector of the hole.
+  void PunchHole(uint64_t offset, uint64_t size);
+  void AllocateRange(uint64_t offset, uint64_t size);
   void Sync();
   void FailSync();
   // Each dirty page of the range becomes durable, or not.
@@ -54,6 +57,7 @@ class Inode {
   static void Cut(Image* image, uint64_t size);
   static void CopySector(Image* to, const Image& from, uint64_t page, int sector);
   static void SharePage(Image* to, const Image& from, uint64_t page);
+  bool Reserved(uint64_t page) const { return page >= reserved_from_ && page < reserved_pages_; }
   void Recharge();
 
   const bool directory_;
@@ -63,6 +67,7 @@ class Inode {
   uint64_t durable_size_ = 0;
   std::map<uint64_t, uint8_t> dirty_;      // page -> bits of its dirty sectors
   std::optional<uint64_t> shrunk_to_;      // least size set since the last sync
+  uint64_t reserved_from_ = 0;             // a hole ends the reservation of the pages before it
   uint64_t reserved_pages_ = 0;
   uint64_t charged_ = 0;
 };

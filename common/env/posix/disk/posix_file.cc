@@ -99,12 +99,29 @@ Task<Status> PosixFile::Truncate(uint64_t size) {
   });
 }
 
-Task<Status> PosixFile::Reserve(uint64_t size) {
-  return OnWorker([handle = handle_, size]() -> Status {
-    if (size == 0 || ::fallocate(handle->fd.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)) == 0) return {};
+Task<Status> PosixFile::Reserve(uint64_t size) { return AllocateRange(0, size); }
+
+Task<Status> PosixFile::AllocateRange(uint64_t offset, uint64_t size) {
+  return OnWorker([handle = handle_, from = static_cast<off_t>(offset), size]() -> Status {
+    if (size == 0 || ::fallocate(handle->fd.get(), FALLOC_FL_KEEP_SIZE, from, static_cast<off_t>(size)) == 0) return {};
     if (errno == EOPNOTSUPP || errno == ENOSYS || errno == EINTR) return {};
     return Fail(handle->Failed(errno, "reserve space for"));
   });
+}
+
+Task<Status> PosixFile::PunchHole(uint64_t offset, uint64_t size) {
+  if (size == 0) co_return Status();
+  auto punch = [handle = handle_, from = static_cast<off_t>(offset), bytes = static_cast<off_t>(size)] {
+    const int fd = handle->fd.get();
+    struct stat st;
+    if (::fstat(fd, &st) != 0) return false;
+    // The size comes first, because ext4 does not free space that is reserved beyond it.
+    if (st.st_size < from + bytes && ::ftruncate(fd, from + bytes) != 0) return false;
+    return ::fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, from, bytes) == 0;
+  };
+  if (co_await workers_.Run<bool>(std::move(punch))) co_return Status();
+  // The file system has no holes, or no room to split an extent. A write meets any other error again.
+  co_return co_await File::PunchHole(offset, size);
 }
 
 Task<Result<uint64_t>> PosixFile::Size() {

@@ -25,6 +25,8 @@ class PosixFile final : public File {
   Task<Status> Truncate(uint64_t size) override;
   Task<Status> Reserve(uint64_t size) override;
   Task<Result<uint64_t>> Size() override;
+  Task<Status> PunchHole(uint64_t offset, uint64_t size) override;
+  Task<Status> AllocateRange(uint64_t offset, uint64_t size) override;
   void StartWriteback(uint64_t offset, uint64_t size) override;
 
   int fd() const { return handle_->fd.get(); }
