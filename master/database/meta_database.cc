@@ -236,7 +236,10 @@ Status MetaDatabase::Commit(const Write& write, bool sync) {
   leveldb::WriteOptions options;
   options.sync = sync;
   const leveldb::Status s = impl_->db->Write(options, write.batch_.get());
-  if (s.ok()) return {};
+  if (s.ok()) {
+    if (persisted()) impl_->compactor->NoteRemovals(*write.batch_);
+    return {};
+  }
   Error error = FromLevelDb(s, "writing the metadata");
   // What the system could not sync it may have forgotten: then nothing is known, whatever the reason.
   if (impl_->sums.lost_a_sync() && error.code != Code::kCorrupt) error.code = Code::kIoError;

@@ -1,27 +1,23 @@
 // Makes LevelDB drop the removed rows of a key range. Until then, each scan that reaches the range steps over all of
-// them.
+// them. A range is named by a scan that was slow, or found from a sample of the removals before any scan reaches it.
 //
 // It works on a thread of its own, so that commits do not wait, and for at most a quarter of the time. Thread-safe.
 #pragma once
 
-#include <leveldb/comparator.h>
 #include <leveldb/db.h>
 #include <leveldb/env.h>
+#include <leveldb/write_batch.h>
 
 #include <condition_variable>
-#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
 
-namespace picket {
+#include "master/database/removed_runs.h"
 
-// LevelDB's own order of keys, under its name. It counts the comparisons of each thread, which shows how many removed
-// rows a scan has passed, whatever else the machine is doing.
-const leveldb::Comparator* CountingComparator();
-uint64_t ComparisonsOfThisThread();
+namespace picket {
 
 class RangeCompactor {
  public:
@@ -32,17 +28,24 @@ class RangeCompactor {
 
   // Replaces a range of the same table that still waits. A scan that is slow there will ask again.
   void Request(std::string begin, std::string end);
+  // For each write, after it was applied.
+  void NoteRemovals(const leveldb::WriteBatch& write);
 
  private:
   struct Shared {
     std::mutex mutex;
     std::condition_variable changed;
     leveldb::DB* db = nullptr;  // null: it is being closed
-    std::map<char, std::pair<std::string, std::string>> ranges;
+    std::map<char, KeyRange> ranges;
+    RemovedRuns removed;
     bool has_thread = false;
-    bool compacting = false;
+    bool uses_db = false;
   };
   using Start = std::pair<leveldb::Env*, std::shared_ptr<Shared>>;
+  // REQUIRES: the mutex is held, also for the next two, which release it while they use the database.
+  void Wake();
+  static void CompactNext(Shared* shared, char* last_table, std::unique_lock<std::mutex>* lock);
+  static void SearchRuns(Shared* shared, std::unique_lock<std::mutex>* lock);
   static void Work(void* argument);
 
   leveldb::Env* const env_;

@@ -13,8 +13,6 @@ constexpr Nanos kClockCheck = 1min;  // the wall clock may jump
 // Deletions that follow each other are taken apart together: a look at the queue passes all that was deleted from it
 // lately, since LevelDB keeps that for a while, and each step is a sync.
 constexpr Nanos kGatherFor = 200ms;
-// The last look into a directory, file or queue passes over all its removed rows that LevelDB still has.
-constexpr size_t kRowsPerCompaction = 50'000;
 
 // In small pages, because the row of a file with many names is expensive to read.
 Status ReadChildren(const Namespace& names, InodeId directory, std::string after, size_t limit,
@@ -102,7 +100,6 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   }
   // Only a full step leaves a hint, so that no row stays behind it when the clock has been set back.
   grace_after_ = expired.size() == kMaxPartsPerStep ? rows->back().key : "";
-  if (!grace_after_.empty()) CompactIfMany(&removed_graces_, expired.size(), std::string(keys::kGrace), grace_after_);
   for (Entry& file : expired) purge_.AddUnreadable(&batch, std::move(file));
   if (!batch.empty()) PICKET_TRY(store_.Stage(std::move(batch)));
   return next;
@@ -137,9 +134,6 @@ Task<Result<bool>> Reclaimer::Step() {
   }
   caught_up_ = left > 0 && queued->size() < kMaxPartsPerStep &&
                std::ranges::all_of(parts, [](const Part& part) { return part.children.empty(); });
-  if (const auto ended = static_cast<size_t>(std::ranges::count_if(parts, &Part::last)); ended > 0) {
-    CompactIfMany(&removed_queued_, ended, std::string(keys::kPurge), queue_after_);
-  }
   for (Part& part : parts) Take(&batch, std::move(part));
   auto committed = co_await store_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
@@ -149,22 +143,12 @@ Task<Result<bool>> Reclaimer::Step() {
 
 void Reclaimer::MoveHints(const Part& part) {
   if (!part.children.empty()) {
-    if (std::exchange(directory_, part.entry.id) != part.entry.id) removed_names_ = 0;
+    directory_ = part.entry.id;
     child_after_ = part.children.back().inode.name();
-    CompactIfMany(&removed_names_, part.children.size(), keys::Dentry(directory_, ""),
-                  keys::Dentry(directory_, child_after_));
   } else if (!part.last && !part.chunks.empty()) {
-    if (std::exchange(file_, part.entry.id) != part.entry.id) removed_places_ = 0;
+    file_ = part.entry.id;
     next_index_ = part.chunks.back().record.index() + 1;
-    CompactIfMany(&removed_places_, part.chunks.size(), keys::FileChunks(file_), keys::FileChunk(file_, next_index_));
   }
-}
-
-void Reclaimer::CompactIfMany(size_t* removed, size_t rows, std::string begin, std::string end) {
-  *removed += rows;
-  if (*removed < kRowsPerCompaction) return;
-  *removed = 0;
-  store_.CompactSoon(std::move(begin), std::move(end));
 }
 
 Result<BackgroundTasks::Backlog> Reclaimer::MeasureBacklog() const {

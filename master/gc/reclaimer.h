@@ -57,8 +57,6 @@ class Reclaimer {
   Result<std::optional<Nanos>> QueueExpired();
   Result<Part> Read(Entry entry, size_t limit) const;
   void MoveHints(const Part& part);
-  // Adds `rows` to `*removed`. Once those are many, has the range compacted in which they were.
-  void CompactIfMany(size_t* removed, size_t rows, std::string begin, std::string end);
   void Take(Batch* batch, Part part);
 
   Env& env_;
@@ -74,14 +72,10 @@ class Reclaimer {
   // anything is called empty, so these are hints only.
   std::string queue_after_;
   std::string grace_after_;
-  size_t removed_queued_ = 0;  // since the queue was last compacted
-  size_t removed_graces_ = 0;  // likewise
   InodeId directory_;
   std::string child_after_;
-  size_t removed_names_ = 0;  // of directory_, since it was last compacted
   InodeId file_;
   uint64_t next_index_ = 0;
-  size_t removed_places_ = 0;  // of file_, likewise
   Mono resumed_;            // when it began, or last waited for the master to take changes
   bool caught_up_ = false;  // the last step took all that there was
   uint64_t steps_ = 0;      // that were committed
