@@ -19,28 +19,38 @@ SharingFiles::SharingFiles(Env& env, const Namespace& names, const ChunkTable& c
   chunks.store().AddHook(BatchHook::kObserver, [this](const Batch* batch) {
     if (!files_of_.empty()) Observe(*batch);
   });
-  chunks.store().OnFailure([this] {
-    for (auto& [chunk, sharers] : files_of_) sharers.current = false;
-  });
+  chunks.store().OnFailure([this] { files_of_.clear(); });  // each file is noted again in its next round
 }
 
-// SharedChunks writes the count whenever a file lets go of a chunk, even if a snapshot inherits the reference.
+// A file that lets go of a chunk no longer counts among its known references. The store still has the old row here.
 void SharingFiles::Observe(const Batch& batch) {
   for (const Batch::Row& row : batch.rows()) {
-    if (!row.key.starts_with(keys::kShares)) continue;
-    const auto found = files_of_.find(ChunkId(keys::LastNumber(row.key)));
-    if (found != files_of_.end()) found->second.current = false;
+    if (!row.key.starts_with(keys::kFileChunks)) continue;
+    const InodeId file(keys::NumberBeforeLast(row.key));
+    if (!files_.contains(file)) continue;
+    const auto read = chunks_.store().Get(row.key);
+    if (!read) {
+      files_of_.clear();
+    } else if (const std::optional<std::string>& before = *read; before && before != row.value) {
+      Drop(file, ChunkId(keys::DecodeU64(*before)));
+    }
   }
 }
 
+void SharingFiles::Drop(InodeId file, ChunkId chunk) {
+  Sharers& known = files_of_[chunk];
+  known.erase(file);
+  if (known.empty()) files_of_.erase(chunk);
+}
+
 Status SharingFiles::Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const {
-  for (auto it = sharers->wanted.begin(); it != sharers->wanted.end();) {
-    if (sharers->wanted.size() < references) return {};
+  for (auto it = sharers->begin(); it != sharers->end();) {
+    if (sharers->size() < references) return {};
     const auto place = chunks_.At(it->first, chunk.record.index());
     if (!place) return Fail(place.error());
     const ChunkRow there = place->value_or(ChunkRow());
     if (there.id != chunk.id) {
-      it = sharers->wanted.erase(it);
+      it = sharers->erase(it);
       continue;
     }
     const auto entry = names_.Get(it->first);
@@ -49,22 +59,20 @@ Status SharingFiles::Reread(const ChunkRow& chunk, uint64_t references, Sharers*
     if (!wanted) return Fail(wanted.error());
     (it++)->second = *wanted;
   }
-  sharers->current = true;
   return {};
 }
 
 Result<uint32_t> SharingFiles::Agree(InodeId file, uint32_t wanted, const ChunkRow& chunk, uint64_t references,
                                      size_t* cost) {
   files_[file].chunks.insert(chunk.id);
-  Sharers& sharers = files_of_[chunk.id];
-  std::map<InodeId, uint32_t>& known = sharers.wanted;
+  Sharers& known = files_of_[chunk.id];
   known[file] = wanted;
   if (PICKET_MUTANT(shared_goal_agreed)) references = 1;
   const uint32_t present = chunk.record.replication();
   if (known.size() < references) return present;
-  const bool reread = known.size() <= kSharersAlwaysRead || !sharers.current;
+  const bool reread = known.size() <= kSharersAlwaysRead;
   *cost += reread ? known.size() : known.size() / kSharersPerRead;
-  if (reread) PICKET_TRY(Reread(chunk, references, &sharers));
+  if (reread) PICKET_TRY(Reread(chunk, references, &known));
   if (known.size() < references) return present;
   const uint32_t highest = std::ranges::max(std::views::values(known));
   if (highest == present) return present;
@@ -98,11 +106,7 @@ void SharingFiles::Forget(InodeId file) {
   const auto gone = files_.extract(file);
   if (!gone) return;
   queue_.erase({gone.mapped().attempts, file});
-  for (const ChunkId chunk : gone.mapped().chunks) {
-    std::map<InodeId, uint32_t>& known = files_of_[chunk].wanted;
-    known.erase(file);
-    if (known.empty()) files_of_.erase(chunk);
-  }
+  for (const ChunkId chunk : gone.mapped().chunks) Drop(file, chunk);
 }
 
 Task<Result<std::vector<ChunkRow>>> SharingFiles::SharedWithCopies(InodeId file) const {

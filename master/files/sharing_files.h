@@ -43,11 +43,9 @@ class SharingFiles {
     bool gathered = false;
     unsigned attempts = 0;
   };
-  struct Sharers {
-    std::map<InodeId, uint32_t> wanted;  // the factor of each file
-    bool current = true;                 // no file has let go of the chunk since it was noted or read
-  };
+  using Sharers = std::map<InodeId, uint32_t>;  // the factor that each file wants
   void Observe(const Batch& batch);
+  void Drop(InodeId file, ChunkId chunk);
   // Drops the files that no longer have the chunk. Stops when fewer than `references` are left.
   Status Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const;
   Task<Result<std::vector<ChunkRow>>> SharedWithCopies(InodeId file) const;

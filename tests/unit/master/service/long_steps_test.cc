@@ -123,7 +123,7 @@ TEST_F(LongSteps, AReadingFollowsReferencesSyncMarksPlacesAndSnapshots) {
   Restart();  // the store must not outlive the watch
 }
 
-TEST_F(LongSteps, ManySharersAreReadAgainOnlyAfterOneHasLetGo) {
+TEST_F(LongSteps, ManySharersAreNotReadAgainAndOneThatLetsGoNoLongerCounts) {
   constexpr uint64_t kFiles = 300;
   const ChunkRow chunk = half().chunks.OfFile(PutChunks("/f", 1), 0, 1).value().front();
   const uint32_t present = chunk.record.replication();
@@ -137,9 +137,13 @@ TEST_F(LongSteps, ManySharersAreReadAgainOnlyAfterOneHasLetGo) {
   EXPECT_EQ(agree(0, present + 1), present + 2);
   EXPECT_LT(cost, kFiles / 4);
 
-  CommitRemovalOf(keys::Shares(chunk.id));
-  EXPECT_EQ(agree(0, present + 1), present);
-  EXPECT_GE(cost, kFiles);
+  Batch batch;
+  batch.Put(keys::FileChunk(InodeId(1007), 0), keys::EncodeU64(chunk.id.value));
+  ASSERT_TRUE(OnMaster(half().store.Commit(std::move(batch))));
+  CommitRemovalOf(keys::FileChunk(InodeId(1007), 0));
+  EXPECT_EQ(agree(0, present + 1), present) << "one reference is unknown now";
+  EXPECT_EQ(agree(kFiles, present + 1), present + 1);
+  EXPECT_LT(cost, kFiles / 4);
   Restart();  // the store must not outlive `sharing`
 }
 
