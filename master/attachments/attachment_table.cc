@@ -38,8 +38,12 @@ AttachmentTable::AttachmentTable(Env& env, MetaStore& store, AnswerTable& answer
     : env_(env), store_(store), sessions_(sessions), log_(log), ended_(env) {
   answers.SetAttachments(this);
   sessions.SetAttachments(this);
-  store_.OnFailure([this] {
-    if (auto loaded = LoadAtOnce(this); !loaded) PICKET_LOG(env_, kError, "attachments: {}", loaded.error().ToString());
+  store_.OnUndone(std::string(keys::kAttachments), "attachments", [this](std::string_view key) -> Status {
+    all_.erase(keys::LastNumber(key));
+    auto stored = store_.GetAs<record::Attachment>(key);
+    if (!stored) return Fail(stored.error());
+    if (std::optional<record::Attachment>& row = *stored) all_[keys::LastNumber(key)] = {std::move(*row), env_.Now()};
+    return {};
   });
 }
 

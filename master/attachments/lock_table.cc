@@ -5,17 +5,26 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
-#include "common/obs/log.h"
 #include "master/store/keys.h"
 #include "master/txn/load_rows.h"
-#include "proto/attachment_records.pb.h"
 
 namespace picket {
 
 RangeLockTable::RangeLockTable(Env& env, MetaStore& store) : store_(store), released_(env) {
-  store_.OnFailure([this, &env] {
-    if (auto loaded = LoadAtOnce(this); !loaded) PICKET_LOG(env, kError, "range locks: {}", loaded.error().ToString());
+  store_.OnUndone(std::string(keys::kRangeLocks), "range locks", [this](std::string_view key) -> Status {
+    released_.NoteUnknown();
+    const auto row = store_.GetAs<record::RangeLocks>(key);
+    if (!row) return Fail(row.error());
+    KeepRow(key, row->value_or(record::RangeLocks()));
+    return {};
   });
+}
+
+void RangeLockTable::KeepRow(std::string_view key, const record::RangeLocks& row) {
+  const uint64_t attachment = keys::LastNumber(key);
+  std::vector<LockedRange> locks;
+  for (const proto::RangeLock& lock : row.locks()) locks.push_back(FromProto(lock, attachment));
+  Keep({InodeId(keys::NumberBeforeLast(key)), attachment}, std::move(locks));
 }
 
 Result<bool> RangeLockTable::LoadPage(std::string* after) {
@@ -26,12 +35,7 @@ Result<bool> RangeLockTable::LoadPage(std::string* after) {
   }
   released_.NoteUnknown();
   if (PICKET_MUTANT(range_locks_durable)) return false;
-  const auto keep = [this](std::string_view key, const auto& row) {
-    const uint64_t attachment = keys::LastNumber(key);
-    std::vector<LockedRange> locks;
-    for (const proto::RangeLock& lock : row.locks()) locks.push_back(FromProto(lock, attachment));
-    Keep({InodeId(keys::NumberBeforeLast(key)), attachment}, std::move(locks));
-  };
+  const auto keep = [this](std::string_view key, const auto& row) { KeepRow(key, row); };
   return LoadRows<record::RangeLocks>(store_, keys::kRangeLocks, "range locks", after, keep);
 }
 

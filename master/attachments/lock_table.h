@@ -13,6 +13,7 @@
 #include "master/attachments/lock_ranges.h"
 #include "master/attachments/released_locks.h"
 #include "master/store/meta_store.h"
+#include "proto/attachment_records.pb.h"
 
 namespace picket {
 
@@ -48,6 +49,7 @@ class RangeLockTable {
     std::set<InodeId> files;
     size_t locks = 0;
   };
+  void KeepRow(std::string_view key, const record::RangeLocks& row);
   void Keep(Key key, std::vector<LockedRange> locks);
   void Put(Batch* batch, Key key, std::vector<LockedRange> locks);
 

@@ -1,12 +1,9 @@
-// Reads SessionTable's rows: all of them at an activation, and the recently changed ones after a failed commit.
-#include "common/obs/log.h"
+// Reads SessionTable's rows: all of them at an activation, and the changed ones after a failed commit.
 #include "master/files/session_table.h"
 #include "master/store/keys.h"
 #include "master/txn/load_rows.h"
 
 namespace picket {
-
-Status SessionTable::Load() { return LoadAtOnce(this); }
 
 Result<bool> SessionTable::LoadPage(std::string* after) {
   if (after->empty()) {
@@ -35,32 +32,10 @@ Result<bool> SessionTable::LoadPage(std::string* after) {
   return LoadRows<record::LockDelay>(store_, keys::kLockDelays, "lock-delays", after, keep_delay);
 }
 
-// The durable revision moves only between steps, so at a rotation all of `changed_` have been staged.
-void SessionTable::NoteChanged(InodeId inode) {
-  if (store_.durable_revision() > changed_before_revision_ && !store_.out_of_room()) {
-    changed_before_.swap(changed_);
-    changed_.clear();
-    changed_before_revision_ = store_.revision();
-  }
-  if (changed_.empty() || changed_.back() != inode) changed_.push_back(inode);
-}
-
-void SessionTable::RereadChanged() {
-  std::set<InodeId> files(changed_.begin(), changed_.end());
-  files.insert(changed_before_.begin(), changed_before_.end());
-  // Erased first, so that a read that fails leaves no session that is not durable.
-  for (const InodeId inode : files) {
-    Erase(inode);
-    delays_.erase(inode);
-  }
-  for (const InodeId inode : files) {
-    if (const Status read = Reread(inode); !read)
-      PICKET_LOG(env_, kError, "write sessions: {}", read.error().ToString());
-  }
-  RenewAll();
-}
-
 Status SessionTable::Reread(InodeId inode) {
+  // Erased first, so that a read that fails leaves no session that is not durable.
+  Erase(inode);
+  delays_.erase(inode);
   const auto session = store_.GetAs<record::Session>(keys::Session(inode));
   if (!session) return Fail(session.error());
   if (const std::optional<record::Session>& row = *session) KeepRow(inode, *row);

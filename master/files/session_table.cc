@@ -99,7 +99,11 @@ record::Session ToRecord(const SessionTable::Session& s) {
 
 SessionTable::SessionTable(Env& env, MetaStore& store, Options options, FencingLog* log)
     : env_(env), store_(store), options_(options), log_(log) {
-  store_.OnFailure([this] { RereadChanged(); });
+  for (const std::string_view table : {keys::kSessions, keys::kLockDelays}) {
+    store_.OnUndone(std::string(table), "write sessions",
+                    [this](std::string_view key) { return Reread(InodeId(keys::LastNumber(key))); });
+  }
+  store_.OnFailure([this] { RenewAll(); });
 }
 
 void SessionTable::KeepRow(InodeId inode, const record::Session& row) {
@@ -147,7 +151,7 @@ bool SessionTable::Session::IsOf(std::string_view writer_id) const {
 std::optional<SessionTable::Session> SessionTable::Find(InodeId inode) const {
   auto it = sessions_.find(inode);
   if (it == sessions_.end()) return std::nullopt;
-  return it->second;
+  return WithRenewal(it->second);
 }
 
 const SessionTable::Holder* SessionTable::FindHolder(InodeId inode, ClientId client) const {
@@ -160,7 +164,9 @@ const SessionTable::Holder* SessionTable::FindHolder(InodeId inode, ClientId cli
 
 std::vector<SessionTable::Session> SessionTable::List(InodeId after, size_t limit) const {
   std::vector<Session> out;
-  for (auto it = sessions_.upper_bound(after); it != sessions_.end() && out.size() < limit; ++it) out.push_back(it->second);
+  for (auto it = sessions_.upper_bound(after); it != sessions_.end() && out.size() < limit; ++it) {
+    out.push_back(WithRenewal(it->second));
+  }
   return out;
 }
 
@@ -195,7 +201,6 @@ void SessionTable::RecordGrant(const Session& session, ClientId holder) const {
 
 void SessionTable::Put(Batch* batch, const Session& session) {
   batch->Put(keys::Session(session.inode), ToRecord(session));
-  NoteChanged(session.inode);
   Keep(session);
 }
 
@@ -398,7 +403,6 @@ void SessionTable::Drop(Batch* batch, InodeId inode, bool delayed) {
   EndSilentAttachment(batch, it->second);
   if (delayed) Delay(batch, it->second);
   Erase(inode);
-  NoteChanged(inode);
   batch->Remove(keys::Session(inode));
 }
 
@@ -424,14 +428,12 @@ void SessionTable::Delay(Batch* batch, const Session& session) {
   r.set_delay_ms(InMillis(session.lock_delay));
   r.set_generation(session.generation.value);
   batch->Put(keys::LockDelay(session.inode), r);
-  NoteChanged(session.inode);
   delays_[session.inode] = Delayed{session.lock_delay, env_.Now()};
 }
 
 void SessionTable::Forget(Batch* batch, InodeId inode) {
   Drop(batch, inode);
   if (delays_.erase(inode) == 0) return;
-  NoteChanged(inode);
   batch->Remove(keys::LockDelay(inode));
 }
 
@@ -441,7 +443,6 @@ InodeId SessionTable::RemoveEndedDelays(Batch* batch, InodeId after) {
     after = (it++)->first;
     if (LockDelayLeft(after) > Nanos(0)) continue;
     delays_.erase(after);
-    NoteChanged(after);
     batch->Remove(keys::LockDelay(after));
   }
   return it == delays_.end() ? InodeId() : after;
@@ -544,15 +545,18 @@ bool SessionTable::Renew(InodeId inode, Generation generation, ClientId holder) 
 bool SessionTable::RequestEviction(InodeId inode) {
   const auto it = sessions_.find(inode);
   if (it == sessions_.end()) return false;
-  it->second.evict = PastSoftLimit(it->second);
+  it->second.evict = PastSoftLimit(WithRenewal(it->second));
   return it->second.evict || it->second.recovering;
 }
 
 void SessionTable::RenewAll() {
   if (attachments_ != nullptr) attachments_->RenewAll();
-  for (auto& [inode, session] : sessions_) {
-    for (Holder& holder : session.holders) holder.renewed = env_.Now();
-  }
+  all_renewed_ = env_.Now();
+}
+
+SessionTable::Session SessionTable::WithRenewal(Session session) const {
+  for (Holder& holder : session.holders) holder.renewed = std::max(holder.renewed, all_renewed_);
+  return session;
 }
 
 void SessionTable::Overdue::Count(const Session& session, Limit which, Mono now) {
@@ -567,7 +571,9 @@ SessionTable::Overdue SessionTable::Expired(Limit which) const {
   if (sessions_.size() > kMaxCountedOnDemand) return which == Limit::kSoft ? past_soft_limit_ : past_hard_limit_;
   const Mono now = env_.Now();
   Overdue overdue;
-  for (const auto& [inode, session] : sessions_) overdue.Count(session, which, now);
+  for (const auto& [inode, session] : sessions_) {
+    if (PastSoftLimit(session)) overdue.Count(WithRenewal(session), which, now);
+  }
   return overdue;
 }
 

@@ -49,9 +49,7 @@ class SessionTable {
   // `log`, if any, is told of grants, takeovers and refusals.
   SessionTable(Env& env, MetaStore& store, Options options, FencingLog* log = nullptr);
 
-  // After MetaStore::Open: reads every session and lock-delay.
-  Status Load();
-  // The same in steps; see load_rows.h.
+  // After MetaStore::Open: reads every session and lock-delay; see load_rows.h.
   Result<bool> LoadPage(std::string* after);
   void SetAttachments(AttachmentFence* attachments) { attachments_ = attachments; }
   void SetLocks(const LockFence* locks) { locks_ = locks; }
@@ -259,10 +257,9 @@ class SessionTable {
   void RecordGrant(const Session& session, ClientId holder) const;
   std::string ReadReplaced(InodeId inode) const;
   void KeepRow(InodeId inode, const record::Session& row);
-  // For every change to a session or lock-delay. REQUIRES: its batch is staged in the same step.
-  void NoteChanged(InodeId inode);
   Status Reread(InodeId inode);
-  void RereadChanged();
+  // The session with the last RenewAll applied, as Find and List return it.
+  Session WithRenewal(Session session) const;
   void Put(Batch* batch, const Session& session);
   void Keep(const Session& session);
   void Erase(InodeId inode);
@@ -284,10 +281,7 @@ class SessionTable {
   std::set<std::pair<std::string, InodeId>> under_path_;
   std::set<std::pair<std::string, InodeId>> of_locked_path_;
   std::map<InodeId, Delayed> delays_;
-  // Two generations of changed files. All earlier changes are durable.
-  std::vector<InodeId> changed_;
-  std::vector<InodeId> changed_before_;
-  uint64_t changed_before_revision_ = 0;  // no batch of those has a higher one
+  Mono all_renewed_ = Mono::min();  // the last RenewAll
   Overdue past_soft_limit_;
   Overdue past_hard_limit_;
   EndReasons ends_;

@@ -20,19 +20,31 @@ std::string Principals::InvitationKey(std::string_view hash) {
   return std::string(keys::kSecurity) + 'i' + std::string(hash);
 }
 
-Status Principals::Load() {
-  Principals loaded(store_);
-  PICKET_TRY(LoadAtOnce(&loaded));
-  all_ = std::move(loaded.all_);
-  state_ = std::move(loaded.state_);
+void Principals::RereadAfterFailures() {
+  for (const std::string& rows : {StateKey(), PrincipalRows()}) {
+    store_.OnUndone(rows, "users", [this](std::string_view key) { return Reread(key); });
+  }
+}
+
+Status Principals::Reread(std::string_view key) {
+  if (key == StateKey()) {
+    const auto state = store_.GetAs<proto::SecurityState>(key);
+    if (!state) return Fail(state.error());
+    state_ = state->value_or(proto::SecurityState());
+    return {};
+  }
+  auto stored = store_.GetAs<proto::Principal>(key);
+  if (!stored) return Fail(stored.error());
+  key.remove_prefix(PrincipalRows().size());
+  const Key name(RoleOf(static_cast<proto::Principal::Role>(key.front())), key.substr(1));
+  all_.erase(name);
+  if (std::optional<proto::Principal>& principal = *stored) all_.emplace(name, std::move(*principal));
   return {};
 }
 
 Result<bool> Principals::LoadPage(std::string* after) {
   if (after->empty()) {
-    const auto state = store_.GetAs<proto::SecurityState>(StateKey());
-    if (!state) return Fail(state.error());
-    state_ = state->value_or(proto::SecurityState());
+    PICKET_TRY(Reread(StateKey()));
     all_.clear();
   }
   const auto keep = [this](std::string_view, const proto::Principal& principal) {

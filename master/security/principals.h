@@ -28,10 +28,10 @@ class Principals {
   static std::string PrincipalRows();
   static std::string InvitationKey(std::string_view hash);
 
-  // Reads the rows. They are all kept in memory. Changes nothing if it fails.
-  Status Load();
-  // The same in steps; see load_rows.h.
+  // Reads the rows, which are all kept in memory; see load_rows.h.
   Result<bool> LoadPage(std::string* after);
+  // Undoes in memory what a failed commit would have changed. From then on, this must live as long as the store.
+  void RereadAfterFailures();
   // Null if there is none. Valid until the next suspension. Sees what is staged.
   const proto::Principal* Find(Role role, const std::string& name) const;
   const std::map<Key, proto::Principal>& all() const { return all_; }
@@ -55,6 +55,9 @@ class Principals {
   void ForgetPlaintext() { plaintext_.clear(); }
 
  private:
+  // Reads the state or one principal again. Changes nothing if it fails.
+  Status Reread(std::string_view key);
+
   MetaStore& store_;
   std::map<Key, proto::Principal> all_;
   proto::SecurityState state_;

@@ -41,10 +41,7 @@ SecurityAdmin::SecurityAdmin(Env& env, MetaStore& store, const SecurityView& vie
                 {.commit = [this](proto::SecurityState state) { return Commit(Batch(), {}, std::move(state)); },
                  .waiting_for = [this] { return WaitingFor(); },
                  .members = options_.members}) {
-  store_.OnFailure([this] {
-    if (const Status loaded = principals_.Load(); !loaded)
-      PICKET_LOG(env_, kError, "users: {}", loaded.error().ToString());
-  });
+  principals_.RereadAfterFailures();
 }
 
 Task<Status> SecurityAdmin::Load() {

@@ -261,6 +261,21 @@ void MetaStore::AddHook(BatchHook position, std::function<void(Batch*)> hook) {
 void MetaStore::OnDurable(std::function<void(JournalEntry)> observer) { impl_->on_durable = std::move(observer); }
 void MetaStore::OnFailure(Fn fn) { impl_->on_failure.push_back(std::move(fn)); }
 
+void MetaStore::OnUndone(std::string prefix, std::string what, std::function<Status(std::string_view)> reread) {
+  const std::set<std::string>& keys = impl_->undone[std::move(prefix)];
+  OnFailure([this, &keys, what = std::move(what), reread = std::move(reread)] {
+    for (const std::string& key : keys) {
+      if (const Status read = reread(key); !read) PICKET_LOG(impl_->env, kError, "{}: {}", what, read.error().ToString());
+    }
+  });
+}
+
+void MetaStore::Impl::NoteUndone(const std::string& key) {
+  for (auto& [prefix, keys] : undone) {
+    if (key.starts_with(prefix)) keys.insert(key);
+  }
+}
+
 Status MetaStore::CheckReadable() const {
   const Impl& m = *impl_;
   if (m.damage) return Fail(*m.damage);
@@ -350,14 +365,10 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
     }
   }
   rows_touched += steps + 1;
-  if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow) {
-    CompactSoon(from, disk.valid() ? std::string(disk.key()) : "\xff");
+  if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow && CheckWritable()) {
+    impl_->database->CompactSoon(from, disk.valid() ? std::string(disk.key()) : "\xff");
   }
   return disk.status();
-}
-
-void MetaStore::CompactSoon(std::string begin, std::string end) {
-  if (CheckReadable() && CheckWritable()) impl_->database->CompactSoon(std::move(begin), std::move(end));
 }
 
 Status MetaStore::CheckWritable() const {
@@ -405,6 +416,7 @@ Task<Status> MetaStore::OpenAgain() {
   m.failure.reset();
   m.out_of_room = false;
   for (Fn& fn : m.on_failure) fn();
+  for (auto& [prefix, keys] : m.undone) keys.clear();
   co_return Status();
 }
 
@@ -420,6 +432,9 @@ void MetaStore::Impl::Note(std::string_view key, const std::optional<std::string
 
 Result<uint64_t> MetaStore::Stage(Batch batch) {
   Impl& m = *impl_;
+  if (m.out_of_room) {  // the caller may have changed its table in memory already
+    for (const Batch::Row& row : batch.rows()) m.NoteUndone(row.key);
+  }
   PICKET_TRY(CheckStageable());
   for (const auto& [position, hook] : m.hooks) hook(&batch);
   const size_t group_bytes = m.journal != nullptr ? kJournalGroupBytes : kGroupBytes;
@@ -528,6 +543,9 @@ void MetaStore::Impl::Failed(Error error) {
                            : Error(Code::kUnavailable, "whether the change is durable is unknown: " + cause)
                                  .WithNextStep("restart the master when its disk is well; then repeat the request");
   failure = std::move(lost);
+  for (const CommitGroup& group : pending) {
+    for (const auto& [key, value] : group.rows) NoteUndone(key);
+  }
   pending.clear();
   rows.Clear();
   staged = durable;

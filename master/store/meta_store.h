@@ -143,6 +143,9 @@ class MetaStore {
   // Runs `fn` when a commit fails, after what was staged is dropped, and when the store goes on after that: for tables
   // that keep something of their rows in memory and must read it anew. `fn` must stay callable as long as the store.
   void OnFailure(Fn fn);
+  // For a table that is too large to read again in one step. At the same moments, `reread` gets each key with that
+  // prefix that a dropped or refused batch would have changed. Its errors are logged under the name `what`.
+  void OnUndone(std::string prefix, std::string what, std::function<Status(std::string_view key)> reread);
   // `observer` gets each entry of the log when it has become durable. It replaces an earlier one.
   void OnDurable(std::function<void(JournalEntry)> observer);
   void AddHook(BatchHook position, std::function<void(Batch*)> hook);
@@ -175,8 +178,6 @@ class MetaStore {
   // Calls `read` until it has run without a wait for the disk. A View or Get that would wait fails instead; another
   // thread loads that row, and `read` is called again. So `read` must change nothing, and only its last run counts.
   Task<> ReadWithoutWaiting(std::function<void()> read);
-  // For a range in which many rows were removed. A scan that was slow because of such rows calls it itself.
-  void CompactSoon(std::string begin, std::string end);
 
   // kCorrupt when damaged, kUnavailable while it is opened again.
   Status CheckReadable() const;

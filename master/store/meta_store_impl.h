@@ -59,6 +59,7 @@ struct MetaStore::Impl {
   void WakeDurable();
   void Committed();
   void Failed(Error error);
+  void NoteUndone(const std::string& key);
   // With a journal (meta_store_journal.cc).
   Task<> JournalLoop();
   void Journalled(JournalEntry entry);
@@ -80,6 +81,7 @@ struct MetaStore::Impl {
   std::optional<Error> full;     // what is to be begun is refused with it
   std::optional<Error> damage;   // everything is
   std::vector<Fn> on_failure;
+  std::map<std::string, std::set<std::string>> undone;  // the keys for OnUndone, by its prefix
   std::function<void(JournalEntry)> on_durable;
   std::multimap<BatchHook, std::function<void(Batch*)>> hooks;
   bool committing = false;

@@ -31,16 +31,6 @@ Result<bool> LoadRows(MetaStore& store, std::string_view table, std::string_view
   return rows->size() == kRowsLoadedAtOnce;
 }
 
-// For a table that is in use, and so must never be seen incomplete.
-template <class Table>
-Status LoadAtOnce(Table* table) {
-  for (std::string after;;) {
-    const Result<bool> more = table->LoadPage(&after);
-    if (!more) return Fail(more.error());
-    if (!*more) return {};
-  }
-}
-
 // Yields between pages, so that a new master keeps renewing its lease. REQUIRES: nothing uses the table yet.
 template <class Table>
 Task<Status> LoadInSteps(Env* env, Table* table) {

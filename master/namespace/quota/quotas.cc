@@ -41,13 +41,15 @@ Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
       trash_due_(env),
       account_wanted_(env) {
   store_.AddHook(BatchHook::kQuotas, [this](Batch* batch) { Account(batch); });
-  store_.OnFailure([this] {
-    std::string after;
-    Table table;
-    Status loaded = LoadPage(&after, &table);
-    while (loaded && !after.empty()) loaded = LoadPage(&after, &table);
-    if (!loaded) PICKET_LOG(env_, kError, "quotas: {}", loaded.error().ToString());
+  store_.OnUndone(std::string(keys::kQuotas), "quotas", [this](std::string_view key) -> Status {
+    auto stored = store_.GetAs<record::Quota>(key);
+    if (!stored) return Fail(stored.error());
+    const InodeId directory(keys::LastNumber(key));
+    quotas_.erase(directory);
+    if (*stored) quotas_.emplace(directory, std::move(**stored));
+    return {};
   });
+  store_.OnFailure([this] { ForgetDerived(); });
 }
 
 void Quotas::NoteNewLayout() {
@@ -63,12 +65,16 @@ Task<Status> Quotas::Load() {
   }
 }
 
-Status Quotas::LoadPage(std::string* after, Table* loaded) {
+void Quotas::ForgetDerived() {
   adjustments_.Invalidate();
   NoteNewLayout();
   admitted_.clear();
   unreleased_.clear();
   for (TreeCount* count : counts_) count->Restart();
+}
+
+Status Quotas::LoadPage(std::string* after, Table* loaded) {
+  ForgetDerived();
   auto rows = store_.Scan(keys::kQuotas, *after, kLoadedAtOnce);
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {

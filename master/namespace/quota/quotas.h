@@ -180,6 +180,8 @@ class Quotas {
   using Table = std::map<InodeId, record::Quota>;
   // Adds to `loaded`. At the end, that becomes the table of quotas and `*after` is empty.
   Status LoadPage(std::string* after, Table* loaded);
+  // Drops what was computed from rows that may have changed without a batch.
+  void ForgetDerived();
   void NoteNewLayout();
   // See UsageOf. Starts CatchUp if it is needed.
   Status CheckKnown(InodeId quota) const;

@@ -20,37 +20,40 @@ constexpr size_t kMaxChunksExamined = 1024;  // of one file, for one check
 RetainedUsage::RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapshots& snapshots)
     : env_(env), store_(store), quotas_(quotas), snapshots_(snapshots), table_(quotas) {
   store_.AddHook(BatchHook::kRetainedUsage, [this](Batch* batch) { Account(batch); });
+  store_.OnUndone(keys::Counter(keys::kRetained), "usage of snapshots", [this](std::string_view key) -> Status {
+    const auto row = store_.Get(key);
+    if (!row) return Fail(row.error());
+    return KeepRow(key, row->value_or(""));
+  });
   store_.OnFailure([this] {
-    std::string after;
-    Status loaded = LoadPage(&after);
-    while (loaded && !after.empty()) loaded = LoadPage(&after);
-    if (!loaded) PICKET_LOG(env_, kError, "usage of snapshots: {}", loaded.error().ToString());
+    recount_.reset();
+    RequestRecount();
   });
 }
 
 Task<Status> RetainedUsage::Load() {
+  recount_.reset();
+  table_.Clear();
   for (std::string after;; co_await env_.Sleep(Nanos(0))) {
-    PICKET_CO_TRY(LoadPage(&after));
-    if (after.empty()) co_return Status();
+    const auto rows = store_.Scan(keys::Counter(keys::kRetained), after, Quotas::kLoadedAtOnce);
+    if (!rows) co_return Fail(rows.error());
+    for (const MetaRow& row : *rows) PICKET_CO_TRY(KeepRow(row.key, row.value));
+    if (rows->size() < Quotas::kLoadedAtOnce) break;
+    after = rows->back().key;
   }
+  RequestRecount();
+  co_return Status();
 }
 
-Status RetainedUsage::LoadPage(std::string* after) {
-  recount_.reset();
-  const auto rows = store_.Scan(keys::Counter(keys::kRetained), *after, Quotas::kLoadedAtOnce);
-  if (!rows) return Fail(rows.error());
-  if (after->empty()) table_.Clear();
-  *after = rows->size() == Quotas::kLoadedAtOnce ? rows->back().key : "";
-  for (const MetaRow& row : *rows) {
-    record::Quota use;
-    if (!use.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the usage of snapshots does not parse");
-    Charge charge;
-    for (size_t at = keys::Counter(keys::kRetained).size(); at + 8 <= row.key.size(); at += 8) {
-      charge.places.emplace(LoadBigEndian64(row.key.data() + at));
-    }
-    table_.Set(charge, {use.names(), use.bytes()});
+Status RetainedUsage::KeepRow(std::string_view key, const std::string& value) {
+  record::Quota use;
+  if (!use.ParseFromString(value)) return Fail(Code::kCorrupt, "the usage of snapshots does not parse");
+  Charge charge;
+  for (size_t at = keys::Counter(keys::kRetained).size(); at + 8 <= key.size(); at += 8) {
+    charge.places.emplace(LoadBigEndian64(key.data() + at));
   }
-  if (after->empty()) RequestRecount();
+  table_.ForgetSums();
+  table_.Set(charge, {use.names(), use.bytes()});
   return {};
 }
 
@@ -87,12 +90,9 @@ Result<std::set<InodeId>> RetainedUsage::PlacesOf(std::string_view key) const {
 }
 
 Result<uint64_t> RetainedUsage::ShownBytes(InodeId file, uint64_t stored_bytes, InodeId quota) const {
-  const auto rows = store_.Scan(keys::FileChunks(file), "", kMaxChunksExamined);
+  const auto rows = UnshownPlaces(file, "", quota);
   if (!rows) return Fail(rows.error());
-  for (std::map<uint64_t, bool> known; const MetaRow& row : *rows) {
-    const auto shown = IsChunkShownIn(row.key, quota, &known);
-    if (!shown) return Fail(shown.error());
-    if (*shown) continue;
+  for (const MetaRow& row : *rows) {
     const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(row.value))));
     if (!chunk) return Fail(chunk.error());
     if (*chunk) stored_bytes -= std::min(stored_bytes, (*chunk)->length());
@@ -102,21 +102,46 @@ Result<uint64_t> RetainedUsage::ShownBytes(InodeId file, uint64_t stored_bytes, 
 
 Result<bool> RetainedUsage::IsShownIn(std::string_view key, InodeId quota) const {
   if (snapshots_.all().empty()) return false;
-  auto places = PlacesOf(key);
+  return Covers(quota, PlacesOf(key));
+}
+
+Result<bool> RetainedUsage::Covers(InodeId quota, Result<std::set<InodeId>> places) const {
   if (!places) return Fail(places.error());
   const auto charged = table_.QuotasOf({std::move(*places)});
   if (!charged) return Fail(charged.error());
   return charged->contains(quota);
 }
 
-Result<bool> RetainedUsage::IsChunkShownIn(std::string_view key, InodeId quota, std::map<uint64_t, bool>* known) const {
-  if (snapshots_.all().empty()) return false;
-  const auto image = snapshots_.NewestImage(key);
-  if (!image) return Fail(image.error());
-  if (const auto found = known->find(*image); found != known->end()) return found->second;
-  auto shown = IsShownIn(key, quota);
-  if (shown) known->emplace(*image, *shown);
-  return shown;
+// A binary search that tries the newest snapshot first, since that usually shows the file.
+Result<uint64_t> RetainedUsage::NewestShowing(InodeId file, InodeId quota) const {
+  std::vector<uint64_t> revisions{0};
+  for (const auto& [as_of, snapshot] : snapshots_.all()) revisions.push_back(as_of);
+  size_t low = 0;
+  size_t high = revisions.size() - 1;
+  for (size_t middle = high; low < high; middle = (low + high + 1) / 2) {
+    const auto shown = Covers(quota, PlacesOf(keys::Inode(file), revisions[middle], revisions[high] + 1));
+    if (!shown) return Fail(shown.error());
+    if (*shown) {
+      low = middle;
+    } else {
+      high = middle - 1;
+    }
+  }
+  return revisions[low];
+}
+
+Result<std::vector<MetaRow>> RetainedUsage::UnshownPlaces(InodeId file, std::string_view after, InodeId quota) const {
+  const auto newest = NewestShowing(file, quota);
+  if (!newest) return Fail(newest.error());
+  auto places = store_.Scan(keys::FileChunks(file), after, kMaxChunksExamined);
+  if (!places || *newest == 0) return places;
+  std::vector<MetaRow> changed;
+  for (MetaRow& place : *places) {
+    const auto since = store_.Scan(keys::Images(place.key), keys::Image(place.key, *newest), 1);
+    if (!since) return Fail(since.error());
+    if (!since->empty()) changed.push_back(std::move(place));
+  }
+  return changed;
 }
 
 Result<uint64_t> RetainedUsage::BytesOf(std::string_view place) const {
@@ -137,14 +162,10 @@ Result<QuotaUse> RetainedUsage::FreedBy(InodeId id, const record::Inode& inode, 
 }
 
 Result<uint64_t> RetainedUsage::UnretainedBytes(InodeId file, std::optional<uint64_t> index, InodeId quota) const {
-  const auto places =
-      store_.Scan(keys::FileChunks(file), index ? keys::FileChunk(file, *index) : "", kMaxChunksExamined);
+  const auto places = UnshownPlaces(file, index ? keys::FileChunk(file, *index) : "", quota);
   if (!places) return Fail(places.error());
   uint64_t sum = 0;
-  for (std::map<uint64_t, bool> known; const MetaRow& place : *places) {
-    const auto shown = IsChunkShownIn(place.key, quota, &known);
-    if (!shown) return Fail(shown.error());
-    if (*shown) continue;
+  for (const MetaRow& place : *places) {
     const auto bytes = BytesOf(place.value);
     if (!bytes) return Fail(bytes.error());
     sum += *bytes;

@@ -67,14 +67,17 @@ class RetainedUsage {
     std::string last_inode;  // an inode counts once, however many images it has
   };
 
-  // Begins anew if `*after` is empty, and leaves it empty at the end.
-  Status LoadPage(std::string* after);
+  // Puts a stored row into the table. An empty value removes it.
+  Status KeepRow(std::string_view key, const std::string& value);
   void Account(Batch* batch);
   Status AccountRow(const std::string& key, Table* added);
   // Whether a snapshot shows the present row at a place that the quota covers.
   Result<bool> IsShownIn(std::string_view key, InodeId quota) const;
-  // The same for the chunks of one file, whose answer depends only on their newest image. `known` keeps it by that.
-  Result<bool> IsChunkShownIn(std::string_view key, InodeId quota, std::map<uint64_t, bool>* known) const;
+  Result<bool> Covers(InodeId quota, Result<std::set<InodeId>> places) const;
+  // The revision of the newest snapshot that shows the file at such a place; 0 if none does.
+  Result<uint64_t> NewestShowing(InodeId file, InodeId quota) const;
+  // Of the file's first rows in keys::kFileChunks after that key, those that no snapshot shows there.
+  Result<std::vector<MetaRow>> UnshownPlaces(InodeId file, std::string_view after, InodeId quota) const;
   // `place` is the value of a row of keys::kFileChunks.
   Result<uint64_t> BytesOf(std::string_view place) const;
   void Store(Batch* batch, const Charge& charge, QuotaUse use);

@@ -31,6 +31,7 @@
 #include "master/store/keys.h"
 #include "master/store/meta_store.h"
 #include "master/txn/answer_table.h"
+#include "master/txn/load_rows.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
 
@@ -110,7 +111,7 @@ struct MetadataHalf {
   Task<Status> Open() {
     PICKET_CO_TRY(co_await store.Open());
     PICKET_CO_TRY(co_await names.Open());
-    PICKET_CO_TRY(sessions.Load());
+    PICKET_CO_TRY(co_await LoadInSteps(&env, &sessions));
     service.Register(&server);
     open.Register(&server);
     truncate.Register(&server);

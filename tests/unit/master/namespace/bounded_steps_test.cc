@@ -1,6 +1,7 @@
 // Snapshots and quotas among more rows than one step may read (I462).
 #include <fmt/format.h>
 
+#include "common/base/rows_touched.h"
 #include "master/namespace/tree_walk.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -181,6 +182,41 @@ TEST_F(NamespaceSteps, ManyQuotasAreLoadedAndListed) {
   world.AllowRowsPerStep(kAllowedRows);
   Restart();
   EXPECT_EQ(Usage("/q").value().quotas_size(), static_cast<int>(kAllowedRows + 1));
+}
+
+TEST_F(NamespaceSteps, AFailedCommitRereadsOnlyTheChangedQuotas) {
+  constexpr size_t kQuotas = 400;
+  ASSERT_TRUE(Mkdir("/q"));
+  LimitAll(AddMany("/q", kQuotas, kDirectoryInode), 10);
+  world.RunFor(1s);
+  world.AllowRowsPerStep(kQuotas - 1);
+  node.disk().faults.fail_syncs = true;
+  EXPECT_EQ(CodeOf(Mkdir("/q/m0/d")), Code::kUnavailable);
+  EXPECT_EQ(half().names.quotas().all().at(At("/q/m0").id).names(), 1U);
+  EXPECT_EQ(half().names.quotas().all().size(), kQuotas);
+  node.disk().faults.fail_syncs = false;
+  world.AllowRowsPerStep(UINT64_MAX);
+  Restart();
+}
+
+// The file gets a chunk before each snapshot, and is outside the directory for the later ones.
+TEST_F(NamespaceSteps, AQuotaCheckReadsAFewRowsForEachChunkAmongManySnapshots) {
+  constexpr uint64_t kSnapshots = 100;
+  constexpr uint64_t kShown = 37;
+  ASSERT_TRUE(Mkdir("/q"));
+  LimitAll({At("/q")}, 10);
+  const auto created = Create("/q/f").value();
+  ASSERT_TRUE(Close(created));
+  const InodeId file(created.status().inode());
+  const uint64_t length = created.status().chunk_size();
+  for (uint64_t i = 0; i < kSnapshots; ++i) {
+    if (i == kShown) ASSERT_TRUE(Rename("/q/f", "/f"));
+    AddChunk(file, /*sealed=*/true, length);
+    ASSERT_TRUE(Take("/q", std::to_string(i)));
+  }
+  const uint64_t before = rows_touched;
+  EXPECT_EQ(half().names.retained().ShownBytes(file, kSnapshots * length, At("/q").id).value(), kShown * length);
+  EXPECT_LT(rows_touched - before, 6 * kSnapshots);
 }
 
 TEST_F(NamespaceSteps, WhatSnapshotsRetainInManyQuotasIsSummed) {
