@@ -59,6 +59,7 @@ _EXEMPT = {
     ("master/database/deferred_env.h", "thread"),
     ("master/database/range_compactor.cc", "thread"),
     ("master/database/range_compactor.h", "thread"),
+    ("master/database/removed_runs.cc", "thread"),
     ("master/database/table_sums.cc", "thread"),
     ("master/database/table_sums.h", "thread"),
 }

@@ -90,7 +90,8 @@ _WORLD_HEADERS_ALLOWED = {"master/database/deferred_env.h", "master/database/ran
 
 _LEVELDB_ALLOWED = re.compile(
     r"^(?:master/database/meta_database\.cc"
-    r"|master/database/(?:acknowledged_file|deferred_env|leveldb_support|range_compactor|recovery_files|table_sums)"
+    r"|master/database/(?:acknowledged_file|deferred_env|leveldb_support|range_compactor|recovery_files"
+    r"|removed_runs|table_sums)"
     r"\.(?:h|cc)"
     r"|common/env/posix/.*|tests/.*|bench/.*)$")
 
