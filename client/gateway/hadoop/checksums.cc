@@ -1,5 +1,6 @@
 #include "client/gateway/hadoop/checksums.h"
 
+#include <fmt/format.h>
 #include <isa-l/crc.h>
 #include <openssl/evp.h>
 
@@ -7,6 +8,7 @@
 #include <bit>
 #include <memory>
 
+#include "client/gateway/hadoop/file_blocks.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 
@@ -29,6 +31,14 @@ class Md5 {
   std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> state_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
   bool good_ = state_ != nullptr && EVP_DigestInit_ex(state_.get(), EVP_md5(), nullptr) == 1;
 };
+
+// Hadoop pads the blocks' MD5s with zeros to a power of two of at least 32 bytes.
+Result<std::string> FileMd5(std::string block_md5s) {
+  block_md5s.resize(std::bit_ceil(std::max<size_t>(block_md5s.size(), 32)));
+  Md5 md5;
+  md5.Add(block_md5s);
+  return md5.Finish();
+}
 
 }  // namespace
 
@@ -79,11 +89,22 @@ Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite) {
   co_return crcs;
 }
 
-Result<std::string> FileMd5(std::string block_md5s) {
-  block_md5s.resize(std::bit_ceil(std::max<size_t>(block_md5s.size(), 32)));
-  Md5 md5;
-  md5.Add(block_md5s);
-  return md5.Finish();
+Task<Result<FileChecksum>> ComputeFileChecksum(std::string path, uint64_t length, uint64_t block_size, bool composite,
+                                               std::function<PieceStream(PieceStream::Range)> read) {
+  if (length / block_size > FileBlocks::kMaxBlocks) {
+    co_return Fail(Code::kUnsupported, fmt::format("'{}' has more than {} blocks", path, FileBlocks::kMaxBlocks));
+  }
+  const uint64_t step = composite ? length : block_size;
+  std::string sums;
+  for (uint64_t begin = 0; begin < length; begin += step) {
+    PieceStream range = read({begin, std::min(begin + step, length)});
+    const auto sum = co_await BlockChecksum(&range, composite);
+    if (!sum) co_return Fail(sum.error());
+    sums += *sum;
+  }
+  const auto whole = composite ? Result<std::string>(sums) : FileMd5(sums);
+  if (!whole) co_return Fail(whole.error());
+  co_return FileChecksum{*whole, length > 0 ? kCrcUnit : 0, length > block_size ? block_size / kCrcUnit : 0};
 }
 
 }  // namespace picket::gateway

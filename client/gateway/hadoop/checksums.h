@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,16 +28,15 @@ Status CheckHasChecksum(const proto::FileStatus& file, const std::string& path);
 // The MD5 of the CRC32Cs of each 512 bytes (16 bytes), or the CRC32C of all bytes (4 bytes).
 // REQUIRES: the range begins at a multiple of 512.
 Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite);
-// The MD5 of the blocks' MD5s, which Hadoop pads with zeros to a power of two of at least 32 bytes.
-Result<std::string> FileMd5(std::string block_md5s);
 
-// The numbers that go with a FileMd5. HDFS leaves both at 0 where they make no difference.
-struct CrcLayout {
+struct FileChecksum {
+  std::string sum;  // an MD5 of the blocks' MD5s; if composite, one CRC32C, or nothing for no bytes
+  // HDFS leaves both at 0 where they make no difference.
   uint32_t unit_bytes = 0;
   uint64_t units_per_block = 0;
 };
-inline CrcLayout CrcLayoutOf(uint64_t length, uint64_t block_size) {
-  return {length > 0 ? kCrcUnit : 0, length > block_size ? block_size / kCrcUnit : 0};
-}
+// Of the first `length` bytes of a file, which `read` fetches. kUnsupported beyond FileBlocks::kMaxBlocks.
+Task<Result<FileChecksum>> ComputeFileChecksum(std::string path, uint64_t length, uint64_t block_size, bool composite,
+                                               std::function<PieceStream(PieceStream::Range)> read);
 
 }  // namespace picket::gateway

@@ -176,23 +176,13 @@ Task<Status> ChecksumOp(WebCall& call) {
   if (!second) co_return co_await Redirect(call);
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
-  const uint64_t size = file->status.chunk_size();
-  if (file->length / size > FileBlocks::kMaxBlocks) {
-    co_return Fail(Code::kUnsupported,
-                   fmt::format("'{}' has more than {} blocks", call.actor.path, FileBlocks::kMaxBlocks));
-  }
-  std::string block_md5s;
-  for (uint64_t begin = 0; begin < file->length; begin += size) {
-    PieceStream range = ReaderOf(call, file->status, begin, std::min(begin + size, file->length));
-    const auto md5 = co_await BlockChecksum(&range, false);
-    if (!md5) co_return Fail(WhileReading(call, md5.error()));
-    block_md5s += *md5;
-  }
-  const auto md5 = FileMd5(std::move(block_md5s));
-  if (!md5) co_return Fail(md5.error());
-  const auto [unit, units] = CrcLayoutOf(file->length, size);
+  const auto read = [&](PieceStream::Range range) { return ReaderOf(call, file->status, range.begin, range.end); };
+  const auto checksum =
+      co_await ComputeFileChecksum(call.actor.path, file->length, file->status.chunk_size(), /*composite=*/false, read);
+  if (!checksum) co_return Fail(WhileReading(call, checksum.error()));
+  const auto& [md5, unit, units] = *checksum;
   const std::string algorithm = fmt::format("MD5-of-{}MD5-of-{}{}", units, unit, unit > 0 ? "CRC32C" : "CRC32");
-  const std::string bytes = fmt::format("{:08x}{:016x}{}", unit, units, BytesToHex(*md5));
+  const std::string bytes = fmt::format("{:08x}{:016x}{}", unit, units, BytesToHex(md5));
   co_return call.Answer({{"FileChecksum", {{"algorithm", algorithm}, {"bytes", bytes}, {"length", 28}}}});
 }
 

@@ -115,7 +115,7 @@ Task<Status> GetSnapshotDiff(Actor& actor, Decoder& arguments, Encoder& reply) {
   co_return Status();
 }
 
-// Of the file's first bytes. The composite kind is one CRC over all blocks.
+// Of the file's first bytes.
 Task<Status> GetFileChecksum(Actor& actor, Decoder& arguments, Encoder& reply) {
   const auto wanted = arguments.Take<uint64_t>();
   const auto composite = arguments.Take<bool>();
@@ -123,20 +123,14 @@ Task<Status> GetFileChecksum(Actor& actor, Decoder& arguments, Encoder& reply) {
   if (!opened) co_return gateway::AsFileRequest(Fail(opened.error()), actor.path);
   const proto::FileStatus& file = (*opened)->status();
   PICKET_CO_TRY(gateway::CheckHasChecksum(file, actor.path));
+  const auto read = [&](PieceStream::Range range) {
+    return PieceStream(actor.fs.env(), range, file.chunk_size(), {PieceStream::kMaxBytes}, actor.fs.chunks(),
+                       FileView(file));
+  };
   const uint64_t length = std::min(wanted, file.length());
-  const uint64_t step = composite ? length : file.chunk_size();
-  std::string sums;
-  for (uint64_t begin = 0; begin < length; begin += step) {
-    PieceStream range(actor.fs.env(), {begin, std::min(begin + step, length)}, file.chunk_size(),
-                      {PieceStream::kMaxBytes}, actor.fs.chunks(), FileView(file));
-    const auto sum = co_await gateway::BlockChecksum(&range, composite);
-    if (!sum) co_return Fail(sum.error());
-    sums += *sum;
-  }
-  const auto whole = composite ? Result<std::string>(sums) : gateway::FileMd5(sums);
-  if (!whole) co_return Fail(whole.error());
-  const gateway::CrcLayout layout = gateway::CrcLayoutOf(length, file.chunk_size());
-  reply.Put(layout.unit_bytes, layout.units_per_block, *whole);
+  const auto checksum = co_await gateway::ComputeFileChecksum(actor.path, length, file.chunk_size(), composite, read);
+  if (!checksum) co_return Fail(checksum.error());
+  reply.Put(checksum->unit_bytes, checksum->units_per_block, checksum->sum);
   co_return Status();
 }
 
