@@ -32,11 +32,11 @@ import org.apache.hadoop.util.Progressable;
  */
 public final class PicketFs extends DelegateToFileSystem {
   public PicketFs(URI uri, Configuration configuration) throws IOException, URISyntaxException {
-    super(uri, new PicketFileSystem(), configuration, PicketFileSystem.SCHEME, false);
+    super(uri, new BasicPicketFileSystem(), configuration, BasicPicketFileSystem.SCHEME, false);
   }
 
-  private PicketFileSystem files() {
-    return (PicketFileSystem) fsImpl;
+  private BasicPicketFileSystem files() {
+    return (BasicPicketFileSystem) fsImpl;
   }
 
   @Override
