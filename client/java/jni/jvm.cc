@@ -5,6 +5,7 @@ namespace {
 
 // Set once, before any native method is registered.
 jmethodID check_waiting = nullptr;
+jmethodID copy_buffer = nullptr;
 jmethodID throw_exception = nullptr;
 
 }  // namespace
@@ -12,6 +13,8 @@ jmethodID throw_exception = nullptr;
 bool JvmCall::FindCallbacks(JNIEnv* env, jclass natives) {
   check_waiting = env->GetStaticMethodID(natives, "checkWaiting", "(Lpicket/hadoop/Handle;)V");
   if (check_waiting == nullptr) return false;
+  copy_buffer = env->GetStaticMethodID(natives, "copy", "(Ljava/nio/ByteBuffer;Ljava/nio/ByteBuffer;I)V");
+  if (copy_buffer == nullptr) return false;
   throw_exception = env->GetStaticMethodID(natives, "throwException", "([B[B)V");
   return throw_exception != nullptr;
 }
@@ -35,6 +38,15 @@ jbyteArray JvmCall::ArrayOf(std::string_view bytes) const {
   jbyteArray array = env_->NewByteArray(size);
   if (array != nullptr) env_->SetByteArrayRegion(array, 0, size, reinterpret_cast<const jbyte*>(bytes.data()));
   return array;
+}
+
+bool JvmCall::CopyInto(jobject direct, jint offset, const Buffer& bytes) const {
+  jobject from = env_->NewDirectByteBuffer(bytes.data(), static_cast<jlong>(bytes.size()));
+  if (from == nullptr) return false;
+  env_->CallStaticVoidMethod(natives_, copy_buffer, from, direct, offset);
+  const bool copied = env_->ExceptionCheck() == JNI_FALSE;
+  env_->DeleteLocalRef(from);
+  return copied;
 }
 
 void JvmCall::Throw(const gateway::JavaException& exception) const {

@@ -25,6 +25,8 @@ class JvmCall {
   std::string BytesOf(jbyteArray array) const;
   // Null, with an exception, if the JVM has no memory for it.
   jbyteArray ArrayOf(std::string_view bytes) const;
+  // False, with an exception, if the direct ByteBuffer cannot take them.
+  bool CopyInto(jobject direct, jint offset, const Buffer& bytes) const;
   // Does nothing if an exception is pending, which is then the true cause.
   void Throw(const gateway::JavaException& exception) const;
 

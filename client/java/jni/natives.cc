@@ -5,7 +5,6 @@
 
 #include <array>
 #include <bit>
-#include <cstring>
 #include <exception>
 #include <memory>
 #include <span>
@@ -88,16 +87,16 @@ jbyteArray OpenStream(JNIEnv* /*env*/, const JvmCall& call, jlong address, jbyte
 }
 
 // Into the array, or else into the direct buffer. Returns the number of bytes.
-jint CopyOut(JNIEnv* env, std::span<const Buffer> pieces, jbyteArray array, jobject direct, jint offset) {
-  auto* const memory = array == nullptr ? static_cast<std::byte*>(env->GetDirectBufferAddress(direct)) : nullptr;
+jint CopyOut(JNIEnv* env, const JvmCall& call, std::span<const Buffer> pieces, jbyteArray array, jobject direct,
+             jint offset) {
   jint end = offset;
   for (const Buffer& piece : pieces) {
     if (piece.empty()) continue;
     const auto size = static_cast<jint>(piece.size());
     if (array != nullptr) {
       env->SetByteArrayRegion(array, end, size, reinterpret_cast<const jbyte*>(piece.data()));
-    } else {
-      std::memcpy(memory + end, piece.data(), piece.size());
+    } else if (!call.CopyInto(direct, end, piece)) {
+      return 0;
     }
     end += size;
   }
@@ -109,10 +108,10 @@ jint Read(JNIEnv* env, const JvmCall& call, jlong address, jboolean sequential, 
   Input& input = At<Input>(address);
   if (sequential == JNI_TRUE) {
     const auto piece = input.Read(position, size, call.keep_waiting());
-    return Succeeded(call, piece, input) ? CopyOut(env, {&*piece, 1}, array, direct, offset) : 0;
+    return Succeeded(call, piece, input) ? CopyOut(env, call, {&*piece, 1}, array, direct, offset) : 0;
   }
   const auto pieces = input.ReadAt(position, size, call.keep_waiting());
-  return Succeeded(call, pieces, input) ? CopyOut(env, *pieces, array, direct, offset) : 0;
+  return Succeeded(call, pieces, input) ? CopyOut(env, call, *pieces, array, direct, offset) : 0;
 }
 
 jlong Length(JNIEnv* /*env*/, const JvmCall& call, jlong address) {

@@ -1,6 +1,7 @@
 #include "client/java/jni/output.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "client/core/streams.h"
@@ -45,19 +46,20 @@ Task<Status> PublishLength(FileSystem* files, const FileWriter& writer) {
 }  // namespace
 
 Task<Status> Output::OpenFile(std::shared_ptr<File> file, gateway::Actor& actor, Decoder& arguments, Encoder& reply) {
+  const auto turn = co_await file->turns.emplace(actor.fs.env()).Lock();
   const auto sync = arguments.Take<bool>();
   auto opening = actor.request.operation == "append" ? AppendToFile(actor, sync) : CreateFile(actor, arguments, sync);
   auto writer = co_await std::move(opening);
   if (!writer) co_return Fail(writer.error());
   file->files.emplace(actor.fs);
   file->writer = std::move(*writer);
-  file->turns.emplace(actor.fs.env());
   reply.Put(file->writer->status().length());
   co_return Status();
 }
 
 Task<Status> Output::Send(std::shared_ptr<File> file, Buffer packet, Then then) {
   const auto turn = co_await file->turns->Lock();
+  if (!file->writer) co_return Status();  // the close of an open that has failed
   FileWriter& writer = *file->writer;
   PICKET_CO_TRY(co_await writer.Write(std::move(packet)));
   switch (then) {
@@ -78,7 +80,7 @@ Task<Status> Output::Send(std::shared_ptr<File> file, Buffer packet, Then then) 
 
 Result<std::string> Output::Open(const Request& request, const KeepWaiting& keep_waiting) {
   path_ = request.path;
-  auto reply = session_->Run(std::bind_front(OpenFile, file_.get()), request, keep_waiting);
+  auto reply = session_->Run(std::bind_front(OpenFile, file_.get()), request, OrElseClose(keep_waiting));
   if (reply) end_ = Decoder(*reply).Take<uint64_t>();
   return reply;
 }
@@ -87,6 +89,14 @@ Status Output::Pass(Then then, const KeepWaiting& keep_waiting) {
   Buffer packet = std::exchange(packet_, Buffer()).Slice(0, std::exchange(filled_, 0));
   const auto send = [&](FileSystem&) { return Send(file_.get(), std::move(packet), then); };
   return RunInterruptibly<void>(session_->loop(), keep_waiting, send, then == Then::kNothing ? &passed_at_ : nullptr);
+}
+
+KeepWaiting Output::OrElseClose(const KeepWaiting& keep_waiting) {
+  return [this, &keep_waiting] {
+    if (keep_waiting()) return true;
+    std::ignore = Pass(Then::kClose, [] { return false; });
+    return false;
+  };
 }
 
 Status Output::Write(size_t size, const Source& source, Then then, const KeepWaiting& keep_waiting) {
@@ -99,7 +109,7 @@ Status Output::Write(size_t size, const Source& source, Then then, const KeepWai
     done += part;
     filled_ += part;
     end_ += part;
-    if (part == room) PICKET_TRY(Pass(Then::kNothing, keep_waiting));
+    if (part == room) PICKET_TRY(Pass(Then::kNothing, then == Then::kClose ? OrElseClose(keep_waiting) : keep_waiting));
   }
   return then == Then::kNothing ? Status() : Pass(then, keep_waiting);
 }

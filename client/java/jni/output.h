@@ -38,6 +38,8 @@ class Output {
   static Task<Status> OpenFile(std::shared_ptr<File> file, gateway::Actor& actor, Decoder& arguments, Encoder& reply);
   static Task<Status> Send(std::shared_ptr<File> file, Buffer packet, Then then);
   Status Pass(Then then, const KeepWaiting& keep_waiting);
+  // For a wait after which Java cannot close the file. If it is given up, a close is queued behind its call.
+  KeepWaiting OrElseClose(const KeepWaiting& keep_waiting);
 
   const std::shared_ptr<Session> session_;
   const LoopState<File> file_{&session_->loop()};

@@ -2,11 +2,13 @@
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.lang.reflect.InvocationTargetException;
 import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -63,6 +65,10 @@ public final class NativeScenes {
 
   public static Background startStatus(FileSystem files, Path path) {
     return new Background(() -> files.getFileStatus(path));
+  }
+
+  public static Background startAppend(FileSystem files, Path path) {
+    return new Background(() -> files.append(path));
   }
 
   public static Background startRead(FSDataInputStream in) {
@@ -135,6 +141,19 @@ public final class NativeScenes {
 
   public static void readReadOnly(FSDataInputStream in) throws IOException {
     in.read(0, ByteBuffer.allocateDirect(1).asReadOnlyBuffer());
+  }
+
+  /** Into the mapping of a local file that has been truncated since. */
+  public static void readIntoLostMemory(FSDataInputStream in) throws IOException {
+    try (RandomAccessFile file = new RandomAccessFile("mapped", "rw")) {
+      ByteBuffer mapped = file.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, 8192);
+      file.setLength(0);
+      in.read(0, mapped);
+    }
+  }
+
+  public static int readOnce(FSDataInputStream in, long position, int size) throws IOException {
+    return in.read(position, new byte[size], 0, size);
   }
 
   public static List<byte[]> readVectored(FSDataInputStream in, long[] offsets, int size, boolean direct)

@@ -4,8 +4,10 @@ import contextlib
 import os
 import pathlib
 import random
+import shutil
 import signal
 import subprocess
+import unittest
 from collections.abc import Iterator
 from typing import Any
 
@@ -105,6 +107,36 @@ class Native(SecureTest):
         self.raises("EOFException", self.scenes.readVectored, stream, [len(DATA) - 1], 2, True)
         self.raises("EOFException", stream.seek, len(DATA) + 1)
 
+    def test_a_positional_read_is_short_only_at_the_end(self) -> None:
+        self.ann.ok("put", "-", f"{self.home}/f", stdin=bytes(9 << 20))
+        self.assertEqual(self.scenes.readOnce(self.files.open("f"), 1, 10 << 20), (9 << 20) - 1)
+
+    def test_a_read_into_memory_that_has_gone_throws(self) -> None:
+        self.put("f", DATA[:9000])
+        self.raises("InternalError", self.scenes.readIntoLostMemory, self.files.open("f"))
+
+    @unittest.skipUnless(shutil.which("micromamba"), "micromamba is not on the PATH, so Hadoop 3.3 cannot be installed")
+    def test_hadoop_3_3(self) -> None:
+        # The verifier loads classes that no call needs.
+        jvm = self.enterContext(hadoop.Jvm(old_hadoop=True, flags=("-XX:+BytecodeVerificationRemote",),
+                                           more=(native_jar.JAR,)))
+        self.assertRegex(jvm.java_class("org.apache.hadoop.util.VersionInfo").getVersion(), r"^3\.3\.")
+        self.assertTrue(jvm.file_system("file:///").exists("/"))
+        files = jvm.file_system(self.uri, "", {"fs.picket.credentials": self.ann.credentials,
+                                               "fs.AbstractFileSystem.picket.impl": "picket.hadoop.PicketFs"})
+        path = f"{self.home}/f"
+        out = files.create(path)
+        out.write(DATA)
+        out.hsync()
+        eventually(lambda: files.recoverLease(path), "the file is closed")
+        context = jvm.java_class("org.apache.hadoop.fs.FileContext").getFileContext(self.uri, files.getConf())
+        self.assert_bytes(context.open(path).readAllBytes(), DATA)
+        self.assertEqual([len(entry.getBlockLocations()) for entry in files.listLocatedStatus(self.home)], [3])
+        self.assertEqual(files.getFileChecksum(path).toString(), self.hdfs.getFileChecksum(path).toString())
+        self.raises("FileAlreadyExistsException", files.mkdirs, path)
+        recoverable = [each.hasPathCapability("/", "fs.capability.lease.recoverable") for each in (files, self.files)]
+        self.assertEqual(recoverable, [False, True])
+
     def test_block_locations_and_checksums(self) -> None:
         self.put("f", DATA)
         self.put("empty")
@@ -116,6 +148,8 @@ class Native(SecureTest):
         self.assertEqual(described(self.files.getFileBlockLocations("f", CHUNK, 1)), expected[1:2])
         self.assertEqual([described(entry.getBlockLocations()) for entry in self.files.listLocatedStatus(".")],
                          [[], expected])
+        self.cluster.ok("cp", f"{self.home}/f", "/in-the-root")
+        self.assertEqual([len(entry.getBlockLocations()) for entry in self.files.listFiles("/", False)], [3])
         for name in ("f", "empty"):
             self.assertEqual(self.files.getFileChecksum(name).toString(), self.hdfs.getFileChecksum(name).toString())
         shown = [self.jvm.shell("-Ddfs.checksum.combine.mode=COMPOSITE_CRC", "-D", "fs.picket.credentials="
@@ -281,13 +315,20 @@ class Native(SecureTest):
         out.write(b"in time")
         out.hflush()
         self.assertTrue(job.mkdirs("staging"))
+        self.put("empty")
         lock.communicate(b"\n", timeout=60)
         self.ann.ok("lock", f"{self.home}/lock", "--", "true")
 
+        self.files.create("successor")
         out.write(b", late")
         for call, *arguments in ((out.hflush,), (out.close,), (job.rename, "staging", "result"), (job.create, "new"),
-                                 (job.delete, "part", False)):
-            with self.assertRaisesRegex(hadoop.JavaError, "STALE_"):
+                                 (job.delete, "part", False), (job.create, "part"), (job.append, "part"),
+                                 (job.truncate, "part", 1), (job.concat, "empty", ["part"]), (job.mkdirs, "new"),
+                                 (job.setPermission, "part", "600"), (job.setTimes, "part", 1, 1),
+                                 (job.setReplication, "part", 1), (job.setXAttr, "part", "user.a", b""),
+                                 (self.scenes.modifyAcl, job, "part", "user:bob:r--"), (job.createSnapshot, ".", "s"),
+                                 (job.recoverLease, "successor")):
+            with self.subTest(arguments=arguments), self.assertRaisesRegex(hadoop.JavaError, "STALE_"):
                 call(*arguments)
         self.assertEqual(job.open("part").readAllBytes(), b"in time")
         self.assertTrue(self.files.rename("staging", "result"), "a file system without the sequencer is not fenced")
@@ -309,6 +350,8 @@ class Native(SecureTest):
                 ("IndexOutOfBoundsException", stream.read, b"x", 1, 1),
                 ("IndexOutOfBoundsException", out.write, b"x", -1, 1),
                 ("IndexOutOfBoundsException", out.write, bytes(10_000), 1, 2**31 - 1),
+                ("EOFException", self.scenes.readVectored, stream, [-1], 1, True),
+                ("IllegalArgumentException", self.scenes.readVectored, stream, [0], -1, True),
                 ("ReadOnlyBufferException", self.scenes.readReadOnly, stream),
                 ("IllegalArgumentException", self.scenes.readVectored, stream, [0, 1], 2, True)):
             with self.subTest(arguments=str(arguments)[:60]):
@@ -357,6 +400,25 @@ class Native(SecureTest):
             call = self.blocked(self.scenes.startStatus(alone, "f"))
             alone.close()
             self.assertIn("Filesystem closed", self.raises("IOException", call.result).message)
+
+    def test_an_interrupted_append_does_not_keep_the_file(self) -> None:
+        self.put("f", b"kept")
+        version = self.cluster.ok("stat", "--json", f"{self.home}/f").out
+        with self.frozen("master"):
+            call = self.blocked(self.scenes.startAppend(self.files, "f"))
+            call.interrupt()
+            self.raises("InterruptedIOException", call.result)
+        eventually(lambda: self.cluster.ok("stat", "--json", f"{self.home}/f").out != version, "the file was opened")
+        eventually(lambda: self.files.isFileClosed("f"), "the file is closed")
+        self.assert_content(f"{self.home}/f", b"kept")
+
+    def test_a_close_saves_the_streams_before_it_deletes_on_exit(self) -> None:
+        job = self.connect(trash="false")
+        for name in ("kept", "temporary"):
+            job.create(name).write(b"abc")
+        job.deleteOnExit("temporary")
+        job.close()
+        self.assertEqual((self.files.open("kept").readAllBytes(), self.files.exists("temporary")), (b"abc", False))
 
     def test_a_close_during_reads_and_writes(self) -> None:
         self.put("f", DATA)

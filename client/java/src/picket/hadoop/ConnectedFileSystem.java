@@ -1,5 +1,6 @@
 package picket.hadoop;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.net.URI;
 import org.apache.hadoop.conf.Configuration;
@@ -36,16 +37,13 @@ abstract class ConnectedFileSystem extends FileSystem {
     workingDirectory = getHomeDirectory();
   }
 
-  /** Closes the open streams too. Calls that wait in other threads fail. */
+  /** Closes the open streams first, as HDFS does. Other calls that wait in other threads fail. */
   @Override
   public void close() throws IOException {
-    try {
-      super.close();  // deletes what deleteOnExit has named
+    Handle connection = session == null ? null : session.handle;
+    Closeable deleteOnExit = super::close;
+    try (connection; deleteOnExit) {
       streams.closeAll();
-    } finally {
-      if (session != null) {
-        session.handle.close();
-      }
     }
   }
 
@@ -59,16 +57,23 @@ abstract class ConnectedFileSystem extends FileSystem {
   /** The qualified path, which must belong to this file system and be valid in HDFS. */
   Path resolve(Path path) {
     Path qualified = makeQualified(path);
-    String name = qualified.toUri().getPath();
+    validName(qualified);
+    return qualified;
+  }
+
+  /** The path within the cluster. Qualifying would build and parse a URI, which an absolute path does not need. */
+  String nameOf(Path path) {
+    checkPath(path);
+    return validName(path.isUriPathAbsolute() ? path : makeQualified(path));
+  }
+
+  private static String validName(Path absolute) {
+    String name = absolute.toUri().getPath();
     if (!DFSUtilClient.isValidName(name)) {
       throw new IllegalArgumentException("Pathname " + name + " is not a valid DFS filename: no name in it may have a "
           + "colon, or be . or ..");
     }
-    return qualified;
-  }
-
-  String nameOf(Path path) {
-    return resolve(path).toUri().getPath();
+    return name;
   }
 
   Reply ask(String operation, Path path, Object... arguments) throws IOException {

@@ -54,6 +54,11 @@ final class Native {
     }
   }
 
+  /** Only Java's own copy turns memory that has gone, such as that of a truncated mapped file, into an exception. */
+  private static void copy(ByteBuffer from, ByteBuffer direct, int offset) {
+    direct.duplicate().position(offset).put(from);
+  }
+
   /** As with HDFS, a class that the client lacks, or that is no IOException, stays inside a RemoteException. */
   private static void throwException(byte[] className, byte[] message) throws IOException {
     RemoteException remote =

@@ -104,19 +104,24 @@ final class PicketInputStream extends FSInputStream
     if (at < 0) {
       throw new EOFException("position is negative: " + at + " in " + this);
     }
-    int count = into.hasRemaining() ? file.read(at, into, false) : 0;
-    statistics.incrementBytesRead(Math.max(count, 0));
-    return count;
+    // As with HDFS, only the end of the file makes it short.
+    int total = 0;
+    while (into.hasRemaining()) {
+      int count = file.read(at + total, into, false);
+      if (count < 0) {
+        return total > 0 ? total : -1;
+      }
+      total += count;
+      statistics.incrementBytesRead(count);
+    }
+    return total;
   }
 
   @Override
   public void readFully(long at, ByteBuffer into) throws IOException {
-    for (long next = at; into.hasRemaining();) {
-      int count = read(next, into);
-      if (count < 0) {
-        throw new EOFException(FSExceptionMessages.EOF_IN_READ_FULLY + " " + this + " has no byte at " + next);
-      }
-      next += count;
+    long end = at + Math.max(read(at, into), 0);
+    if (into.hasRemaining()) {
+      throw new EOFException(FSExceptionMessages.EOF_IN_READ_FULLY + " " + this + " has no byte at " + end);
     }
   }
 

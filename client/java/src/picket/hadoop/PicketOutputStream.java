@@ -11,7 +11,7 @@ import org.apache.hadoop.fs.Syncable;
 import org.apache.hadoop.fs.impl.StoreImplementationUtils;
 
 /**
- * Thread-safe. As with HDFS, {@code flush} promises nothing.
+ * Thread-safe. As with HDFS, {@code flush} promises nothing, and {@code close} waits for a running call.
  *
  * <p>A call that fails may have taken a part of its bytes, so every later one fails too. The file then has a prefix of
  * what was written, and {@code close} still releases it if it can.
@@ -29,7 +29,7 @@ final class PicketOutputStream extends OutputStream implements Syncable, StreamC
   private final Then sync;
   private final byte[] buffer = new byte[BUFFER_BYTES];
   private int buffered;
-  private IOException failure;
+  private Throwable failure;
 
   /** {@code request} creates or appends to the file. */
   PicketOutputStream(Session session, Path path, byte[] request, OpenStreams streams, boolean hsyncUpdatesLength)
@@ -121,7 +121,7 @@ final class PicketOutputStream extends OutputStream implements Syncable, StreamC
         Native.write(handle, output, bytes, offset, size, then.ordinal());
         return null;
       });
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException | Error e) {
       failure = e;
       throw e;
     }
