@@ -1,4 +1,4 @@
-"""The conda-forge environments that provide Hadoop's jars, Spark, a JDK, rclone, fsspec, python-hdfs and delta-rs.
+"""The conda-forge environments that provide Hadoop's jars, Spark, a JDK, S3 clients and Python's data tools.
 
 Run as a program, this module installs those that are missing in build/hdfs-clients/. It exits with 1 if that fails,
 and with 77 without micromamba. Tests only look the environments up; they download nothing.
@@ -96,6 +96,10 @@ CLIENTS = Environment("conda", "Hadoop, Spark and the other clients", (
 # For the jars of Hadoop 3.3.4.
 OLD_HADOOP = Environment("conda-hadoop-3.3", "Hadoop 3.3", ("--no-deps", "--no-pyc", "python=3.11", "pyspark=3.5.5"))
 DELTA = Environment("conda-delta", "delta-rs", ("--no-pyc", "python=3.12", "deltalake=1.5.0"))
+DATA_TOOLS = Environment("conda-data", "the S3 clients and Python's data tools", (
+    "--no-pyc", "python=3.12", "boto3=1.43.107", "awscli=2.34.24", "pyarrow=24.0.0", "python-duckdb=1.5.1",
+    "duckdb-extension-httpfs=1.5.1", "deltalake=1.5.0", "fsspec=2026.9.0", "pandas=3.0.6", "polars=1.44.2",
+    "dask-core=2026.8.0", "pytest", "requests"))
 
 
 def skip_reason() -> str:
@@ -166,7 +170,7 @@ def spark_home() -> pathlib.Path:
 
 def main() -> None:
     if shutil.which("micromamba"):
-        wanted = [OLD_HADOOP, DELTA] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS, OLD_HADOOP, DELTA]
+        wanted = ([] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS]) + [OLD_HADOOP, DELTA, DATA_TOOLS]
         try:
             with cache_lock():
                 for environment in wanted:
