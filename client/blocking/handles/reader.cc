@@ -6,6 +6,7 @@
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
 #include "client/core/read/coded_chunk.h"
+#include "common/env/sync.h"
 
 namespace picket::client {
 namespace {
@@ -18,10 +19,54 @@ picket::Error WithPathOfCodedFile(picket::Error error, const std::string& path) 
 
 }  // namespace
 
+// A sequential read that may outlive the Poll that began it, and the reader too.
+struct BlockingReader::PendingRead {
+  explicit PendingRead(Env& env) : done(env) {}
+
+  static Task<> Complete(std::shared_ptr<PendingRead> self, FileReader* file) {
+    self->result.emplace(co_await file->Read());
+    self->done.NotifyAll();
+  }
+
+  Signal done;
+  std::optional<picket::Result<Buffer>> result;
+  std::unique_ptr<FileReader> kept_alive;
+};
+
 BlockingReader::BlockingReader(std::shared_ptr<LoopThread> loop, std::unique_ptr<FileReader> file, std::string path)
     : loop_(std::move(loop)), file_(std::move(file)), status_(Public(file_->status(), std::move(path))) {}
 
-BlockingReader::~BlockingReader() { loop_->Dispose(std::move(file_)); }
+BlockingReader::~BlockingReader() {
+  if (pending_) {
+    pending_->kept_alive = std::move(file_);
+    loop_->Dispose(std::make_unique<std::shared_ptr<PendingRead>>(std::move(pending_)));
+  } else {
+    loop_->Dispose(std::move(file_));
+  }
+}
+
+Task<bool> BlockingReader::PollOnLoop(Env* env, Nanos timeout) {
+  if (!pending_) {
+    pending_ = std::make_shared<PendingRead>(*env);
+    env->Spawn(PendingRead::Complete(pending_, file_.get()));
+  }
+  if (!pending_->result) co_await pending_->done.WaitFor(timeout);
+  if (!pending_->result) co_return false;
+  polled_ = std::move(pending_->result);
+  pending_.reset();
+  co_return true;
+}
+
+bool BlockingReader::Poll(uint32_t timeout_ms) {
+  if (!piece_.empty() || polled_) return true;
+  return loop_->RunPiece<bool>(
+      &fetched_at_, [&](FileSystem& files) { return PollOnLoop(&files.env(), std::chrono::milliseconds(timeout_ms)); });
+}
+
+std::optional<picket::Result<Buffer>> BlockingReader::TakePolled() {
+  while (pending_) Poll(UINT32_MAX);
+  return std::exchange(polled_, std::nullopt);
+}
 
 Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) {
   size_t done = 0;
@@ -42,7 +87,9 @@ Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) 
 
 Result<> BlockingReader::Fetch() {
   if (!piece_.empty()) return {};
-  auto bytes = loop_->RunPiece<picket::Result<Buffer>>(&fetched_at_, [this](FileSystem&) { return file_->Read(); });
+  auto polled = TakePolled();
+  const auto read = [this](FileSystem&) { return file_->Read(); };
+  auto bytes = polled ? std::move(*polled) : loop_->RunPiece<picket::Result<Buffer>>(&fetched_at_, read);
   if (!bytes) return PublicFailure(WithPathOfCodedFile(bytes.error(), status_.path));
   piece_ = std::move(*bytes);
   return {};
@@ -72,6 +119,7 @@ Result<PlacedBuffer> BlockingReader::NextStriped(size_t chunks) {
 }
 
 Result<> BlockingReader::Seek(uint64_t offset) {
+  TakePolled();
   piece_ = Buffer();
   struct SeekTask {
     static Task<Status> Run(FileReader* file, uint64_t to) {

@@ -20,7 +20,8 @@ class BlockingReader final : public Reader {
   Result<> Seek(uint64_t offset) override;
   Result<uint64_t> Length() override;
   const FileStatus& status() const override { return status_; }
-  // FileReader::ReadStriped, for `picket get`. REQUIRES: Read has left no part of a piece.
+  bool Poll(uint32_t timeout_ms) override;
+  // FileReader::ReadStriped, for `picket get`. REQUIRES: Read and Poll have left no part of a piece.
   Result<PlacedBuffer> NextStriped(size_t chunks);
 
  private:
@@ -30,12 +31,19 @@ class BlockingReader final : public Reader {
   // Makes sure that piece_ has bytes, unless the file ends here.
   Result<> Fetch();
 
+  struct PendingRead;
+  Task<bool> PollOnLoop(Env* env, Nanos timeout);
+  // The result of the read that Poll began, if any; waits for it.
+  std::optional<picket::Result<Buffer>> TakePolled();
+
   const std::shared_ptr<LoopThread> loop_;
   std::unique_ptr<FileReader> file_;
   const FileStatus status_;
   Buffer piece_;           // of the sequential position, what has not been given out yet
   Buffer given_;           // by Next
   std::optional<Mono> fetched_at_;
+  std::shared_ptr<PendingRead> pending_;
+  std::optional<picket::Result<Buffer>> polled_;
 };
 
 }  // namespace picket::client

@@ -239,6 +239,9 @@ class Reader {
   // Readable length now (asks a replica when the file is being written).
   virtual Result<uint64_t> Length() = 0;
   virtual const FileStatus& status() const = 0;
+  // Waits up to `timeout_ms` for the next sequential bytes. True: the next Read or Next returns at once, with bytes,
+  // the end or an error. False: the read continues in the background, and Read, Next and Seek would wait for it.
+  virtual bool Poll(uint32_t /*timeout_ms*/) { return true; }
 };
 
 struct ListPage {
