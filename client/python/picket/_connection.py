@@ -1,0 +1,104 @@
+"""The library's objects belong to one process. This module replaces or refuses them after fork() and pickling."""
+
+import atexit
+import os
+import threading
+import weakref
+from typing import Any, Generic, NamedTuple, TypeVar
+
+from . import _native
+
+T = TypeVar("T")
+
+
+class Options(NamedTuple):
+    master: str
+    config_file: str
+    credentials: str
+    user: str
+    connect_timeout_ms: int
+    timeout_ms: int
+    encrypt: bool
+    inherit_locks: bool
+
+
+def dev_config_file() -> str:
+    """That of `picket dev up` if nothing else names a cluster, as in client/cli/shell/context.cc."""
+    if os.getenv("PICKET_MASTER") or os.getenv("PICKET_CONFIG") or os.path.exists(
+            os.path.expanduser("~/.config/picket/client.toml")):
+        return ""
+    directory = os.getenv("PICKET_DEV_DIR") or os.path.expanduser("~/.local/share/picket/dev")
+    file = os.path.join(directory, "client.toml")
+    return file if os.path.exists(file) else ""
+
+
+class Connection:
+    """A native client, or with `outer` its view under one more lock, which is made on first use in each process."""
+
+    def __init__(self, options: Options, outer: "Connection | None" = None, sequencer: str = "") -> None:
+        self.options = options
+        self._outer = outer
+        self.sequencers: tuple[str, ...] = (*outer.sequencers, sequencer) if outer else ()
+        self.reset()
+        _connections.add(weakref.ref(self, _connections.discard))
+
+    def reset(self) -> None:
+        self._lock = threading.Lock()
+        self._native: _native.Client | None = None
+
+    def get(self) -> _native.Client:
+        """May block."""
+        with self._lock:
+            native = self._native
+            if native is None and self._outer:
+                native = self._outer.get().under_lock(self.sequencers[-1])
+            elif native is None:
+                native = _native.connect(self.options)
+                # Copies must find the same cluster, whatever their environment says.
+                self.options = self.options._replace(master=native.master())
+            self._native = native
+            return native
+
+    def unfenced(self) -> "Connection":
+        return self._outer.unfenced() if self._outer else self
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Connection, (self.options, self._outer, *self.sequencers[-1:])
+
+
+class Handle(Generic[T]):
+    """A native object that only the process that opened it may use, until it is closed."""
+
+    def __init__(self, native: T, path: str) -> None:
+        self._native: T | None = native
+        self._path = path
+        self._process = os.getpid()
+
+    def is_inherited(self) -> bool:
+        return self._process != os.getpid()
+
+    def get(self) -> T:
+        if (native := self._native) is None:
+            raise ValueError(f"{self._path}: I/O operation on closed file")
+        if self.is_inherited():
+            raise ValueError(f"{self._path} was opened before fork() and belongs to the parent; open it in the child")
+        return native
+
+    def take(self) -> T | None:
+        """Closes the handle. Returns the object if it is this caller's job to finish it."""
+        native, self._native = self._native, None
+        return None if self.is_inherited() else native
+
+
+# Not a WeakSet, which cannot be copied while other threads add to it.
+_connections: set[weakref.ref[Connection]] = set()
+
+
+def _reset_all() -> None:
+    for reference in _connections.copy():
+        if connection := reference():
+            connection.reset()
+
+
+os.register_at_fork(after_in_child=_reset_all)
+atexit.register(_reset_all)  # ends the threads of idle clients

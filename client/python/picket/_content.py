@@ -1,0 +1,150 @@
+"""The calls of Client that read and write files."""
+
+import io
+import shutil
+import warnings
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, Literal, overload
+
+from . import _native
+from ._arguments import Bytes, CreateOptions, Path, as_bytes, as_path, as_paths, unsigned, version
+from ._calls import call, call_with_callback
+from ._connection import Handle
+from ._namespace import NamespaceCalls, status_or_error
+from .errors import InvalidArgumentError, PicketError, PicketWarning, checked, translate
+from .reader import Reader
+from .records import RecordAppender, iterate_records
+from .values import FileStatus, Record
+from .writer import TextWriter, Upload, Writer
+
+_SMALL_FILE_BYTES = 1 << 20
+_MODES = {kind + form for kind in "rwxa" for form in ("", "b", "t")}
+
+
+class ContentCalls(NamespaceCalls):
+    @overload
+    def open(self, path: Path, mode: Literal["rb"]) -> Reader:
+        ...
+
+    @overload
+    def open(self, path: Path, mode: Literal["wb", "xb", "ab"], *, parents: bool = ..., replication: int = ...,
+             sync: bool = ..., if_version: int | None = ...) -> Writer:
+        ...
+
+    @overload
+    def open(self, path: Path, mode: Literal["r", "w", "x", "a"] = ..., **options: Any) -> io.TextIOWrapper:
+        ...
+
+    @overload
+    def open(self, path: Path, mode: str, **options: Any) -> Any:
+        ...
+
+    def open(self, path: Path, mode: str = "r", *, encoding: str | None = None,  # type: ignore[misc]
+             errors: str | None = None, newline: str | None = None, parents: bool = False, replication: int = 0,
+             sync: bool = True, if_version: int | None = None) -> Any:
+        """Opens a file as the built-in open() does, in mode r, w, x or a. Text is UTF-8 by default.
+
+        In modes w and x the content appears atomically when the file is closed; see Writer. For writing, `parents`
+        creates missing directories, `replication` overrides the directory's, sync=False lets close() return before
+        the data is on disk, and `if_version` raises ConflictError unless the file still has that FileStatus.version.
+        """
+        name, connection = as_path(path), self._connection
+        if mode not in _MODES:
+            raise ValueError(f"{name}: the mode {mode!r} is not supported; use r, w, x or a, optionally with b")
+        if "b" not in mode:
+            io.TextIOWrapper(io.BytesIO(), encoding or "utf-8", errors, newline)  # checks them before any change
+        elif (encoding, errors, newline) != (None, None, None):
+            raise ValueError(f"{name}: a binary mode takes no encoding, errors or newline")
+        if "r" in mode:
+            if if_version is not None:
+                raise ValueError(f"{name}: if_version is for writing; a Reader has status.version")
+            reader = Reader(connection, name)
+            return reader if "b" in mode else io.TextIOWrapper(reader, encoding or "utf-8", errors, newline)
+        options = CreateOptions("w" in mode, parents, unsigned("replication", replication, 32), sync,
+                                version(if_version))
+        writer = Writer(call(lambda: Upload(connection, name, options, "a" in mode), undo=Upload.discard))
+        return writer if "b" in mode else TextWriter(writer, encoding, errors, newline)
+
+    def read_bytes(self, path: Path) -> bytes:
+        """The content of a file of any size."""
+        result, = self.read_many([path], max_bytes=_SMALL_FILE_BYTES)
+        if isinstance(result, bytes):
+            return result
+        if not isinstance(result, InvalidArgumentError):
+            raise result
+        with self.open(path, "rb") as file:
+            return file.read()
+
+    def read_many(self, paths: Iterable[Path], *, max_bytes: int = 64 << 20) -> list[bytes | PicketError]:
+        """The content or an error for each of many small files. A file over `max_bytes` is an error."""
+        batch, limit = as_paths(paths), unsigned("max_bytes", max_bytes)
+        return [translate(result) if isinstance(result, _native.Failure) else result
+                for result in self._call(lambda native: native.read_files(batch, limit))]
+
+    def write_bytes(self, path: Path, data: Bytes, *, overwrite: bool = True, parents: bool = False,
+                    if_version: int | None = None) -> None:
+        """Creates or replaces a file, which is durable on return. The options are those of `open`."""
+        if memoryview(data).nbytes > _SMALL_FILE_BYTES:
+            with self.open(path, "wb" if overwrite else "xb", parents=parents, if_version=if_version) as file:
+                file.write(data)
+            return
+        result, = self._write_files({path: data}, CreateOptions(overwrite, parents, if_version=version(if_version)))
+        if isinstance(result, PicketError):
+            raise result
+
+    def write_many(self, files: Mapping[Any, Bytes], *, overwrite: bool = True,
+                   parents: bool = False) -> list[FileStatus | PicketError]:
+        """Writes many small files, given by their paths, with shared syncs. Returns a status or an error for each."""
+        return self._write_files(files, CreateOptions(overwrite, parents))
+
+    def _options_for(self, paths: list[str], options: CreateOptions) -> list[CreateOptions]:
+        if not options.overwrite:
+            return [options] * len(paths)
+        # Without the old mode, a replacement can only lose permissions.
+        return [options.replacing(old.mode if isinstance(old, FileStatus) else None) for old in self.stat_many(paths)]
+
+    def _write_files(self, files: Mapping[Any, Bytes], options: CreateOptions) -> list[FileStatus | PicketError]:
+        paths = as_paths(files)
+        batch = list(zip(paths, map(as_bytes, files.values()), self._options_for(paths, options)))
+        results = self._call(lambda native: native.write_files(batch))
+        for warning in sorted({warning for _, of_file in results for warning in of_file}):
+            warnings.warn(warning, PicketWarning, stacklevel=3)
+        return [status_or_error(status) for status, _ in results]
+
+    def copy(self, source: Path, target: Path, *, parents: bool = False) -> None:
+        """Copies a file to the exact path `target`, without moving data if the two can share their chunks."""
+        options, = self._options_for([as_path(target)], CreateOptions(parents=parents))
+        shared, = self._call(lambda native: native.reflink_files([(as_path(source), as_path(target), options)]))
+        if checked(shared) is None:
+            with self.open(source, "rb") as reader, self.open(target, "wb", parents=parents) as writer:
+                shutil.copyfileobj(reader, writer, _SMALL_FILE_BYTES)
+
+    def update(self, path: Path, change: Callable[[bytes | None], Bytes | None]) -> bytes | None:
+        """Replaces a file of up to 64 MiB by `change(content)` without losing a concurrent update.
+
+        `change` gets None for a missing file, and returns None to change nothing. It runs in the calling thread, and
+        again after each conflict. Returns the resulting content.
+        """
+        name, connection = as_path(path), self._connection
+        content = None
+
+        def attempt(old: bytes | None) -> bytes | None:
+            nonlocal content
+            new = change(old)
+            content = old if new is None else as_bytes(new)
+            return None if new is None else content
+
+        call_with_callback(lambda callback: connection.get().update(name, callback), attempt)
+        return content
+
+    def append_records(self, path: Path, *, parents: bool = False) -> RecordAppender:
+        """Joins the appenders of a file of records, which is created if it is missing."""
+        name, options = as_path(path), (True, CreateOptions(parents=parents), True, None)
+        return RecordAppender(
+            self._call(lambda native: native.append_records(name, options), undo=_native.RecordAppender.close), name)
+
+    def read_records(self, path: Path, offset: int = 0) -> Iterator[Record]:
+        """Iterates over the records of a file, from the one at `offset`."""
+        reader = self._call(lambda native: native.read_records(as_path(path)))
+        call(lambda: reader.seek(unsigned("offset", offset)))
+        return iterate_records(Handle(reader, as_path(path)))

@@ -1,0 +1,114 @@
+"""Every error of the cluster is a PicketError, and also the matching built-in subclass of OSError."""
+
+import errno
+import io
+from typing import TypeVar
+
+from . import _native
+
+T = TypeVar("T")
+
+
+class PicketWarning(RuntimeWarning):
+    """A file has fewer replicas than requested, or was never closed."""
+
+
+class PicketError(OSError):
+    """`code` is the protocol's name of the error, such as "STALE_LOCK"."""
+
+    code = ""
+
+
+class FencedError(PicketError):
+    """The lock or the write lease has ended. Every later change through this object fails too."""
+
+
+class ConflictError(PicketError):
+    """A condition such as `if_version` does not hold."""
+
+
+class LeaseHeldError(PicketError, BlockingIOError):
+    """Another client holds the lock, or is writing the file."""
+
+
+class UnavailableError(PicketError, ConnectionError):
+    """The master or enough chunkservers cannot be reached. A change may have taken effect."""
+
+
+class DeadlineError(PicketError, TimeoutError):
+    """The operation timed out. A change may have taken effect."""
+
+
+class CorruptError(PicketError):
+    """No replica has data that matches its checksums."""
+
+
+class CursorExpiredError(PicketError):
+    """The events after a watch's cursor are no longer known. Start a new watch, and list the path again."""
+
+
+class InvalidArgumentError(PicketError, ValueError):
+    """A path or an option is not valid."""
+
+
+class NotFoundError(PicketError, FileNotFoundError):
+    """The path does not exist."""
+
+
+class AlreadyExistsError(PicketError, FileExistsError):
+    """The path exists."""
+
+
+class NotDirectoryError(PicketError, NotADirectoryError):
+    """A file is where a directory is needed."""
+
+
+class IsDirectoryError(PicketError, IsADirectoryError):
+    """A directory is where a file is needed."""
+
+
+class PermissionDeniedError(PicketError, PermissionError):
+    """The user lacks a permission, or the credentials were refused."""
+
+
+class UnsupportedError(PicketError, io.UnsupportedOperation):
+    """The cluster cannot do this, usually because its release is too old."""
+
+
+# By ErrorKindName of the C++ library.
+_KINDS: dict[str, tuple[type[PicketError], int]] = {
+    "invalid argument": (InvalidArgumentError, errno.EINVAL),
+    "not found": (NotFoundError, errno.ENOENT),
+    "already exists": (AlreadyExistsError, errno.EEXIST),
+    "not empty": (PicketError, errno.ENOTEMPTY),
+    "not a directory": (NotDirectoryError, errno.ENOTDIR),
+    "is a directory": (IsDirectoryError, errno.EISDIR),
+    "permission denied": (PermissionDeniedError, errno.EACCES),
+    "conflict": (ConflictError, errno.ECANCELED),
+    "fenced": (FencedError, errno.ESTALE),
+    "lease held": (LeaseHeldError, errno.EAGAIN),
+    "unavailable": (UnavailableError, errno.ENOTCONN),
+    "timeout": (DeadlineError, errno.ETIMEDOUT),
+    "no space": (PicketError, errno.ENOSPC),
+    "corrupt": (CorruptError, errno.EIO),
+    "unsupported": (UnsupportedError, errno.ENOTSUP),
+    "cursor expired": (CursorExpiredError, errno.ESTALE),
+}
+
+
+def make_error(kind: str, code: str, text: str) -> PicketError:
+    error_class, number = _KINDS.get(kind, (PicketError, errno.EIO))
+    error = error_class(errno.EDQUOT if code == "QUOTA_EXCEEDED" else number, text)
+    error.code = code
+    return error
+
+
+def translate(failure: _native.Failure) -> PicketError:
+    return make_error(*failure.args[0])
+
+
+def checked(result: T | _native.Failure) -> T:
+    """One result of a batch; raises it if it is an error."""
+    if isinstance(result, _native.Failure):
+        raise translate(result)
+    return result

@@ -1,0 +1,58 @@
+"""What calls return. native/convert.h fills the fields in this order."""
+
+import dataclasses
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class FileStatus:
+    """A file or a directory. While a file is open for writing, `size` counts only its sealed chunks."""
+
+    path: str
+    is_dir: bool
+    size: int
+    mode: int  # permission bits
+    owner: str
+    group: str
+    mtime_ns: int
+    inode: int
+    version: int  # for `if_version`
+    replication: int
+    is_open: bool
+    is_special: bool  # a symbolic link, FIFO, socket or device
+    link_target: str
+
+    @property
+    def name(self) -> str:
+        """The last component of the path."""
+        return self.path.rpartition("/")[2]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Record:
+    """A record, with the offset that appending it returned."""
+
+    offset: int
+    data: bytes
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Snapshot:
+    """A snapshot of `path`, which can be read at the path `content`."""
+
+    path: str
+    name: str
+    content: str
+    time_ns: int
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Event:
+    """A change. `kind` is create, close, truncate, attributes, rename or delete; new kinds may be added."""
+
+    kind: str
+    path: str
+    to: str  # of a rename
+    is_dir: bool
+    size: int
+    time_ns: int
+    cursor: str  # resumes a watch after this event

@@ -1,0 +1,235 @@
+"""Files that are open for writing.
+
+The master hides a replacement until it is closed, but shows a new file at once and keeps what a dead writer has sent.
+So a new file is written under a temporary name, and renamed when it is complete.
+"""
+
+import atexit
+import errno
+import io
+import os
+import posixpath
+import threading
+import warnings
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+from . import _native
+from ._arguments import CreateOptions
+from ._calls import call, clean_up
+from ._connection import Connection, Handle
+from .errors import PicketError, PicketWarning, translate
+from .values import FileStatus
+
+_NO_SPACE = memoryview(b"")
+
+
+def temporary_name(path: str) -> str:
+    """In the same directory, so that the file gets its defaults, ACL and quota."""
+    return posixpath.join(posixpath.dirname(path), f".picket-{os.urandom(12).hex()}.tmp")
+
+
+class Upload:
+    """The blocking steps of writing one file. Its lock makes `discard` wait for a step that was interrupted."""
+
+    def __init__(self, connection: Connection, path: str, options: CreateOptions, append: bool) -> None:
+        self.path, self.appends, self.start = path, append, 0
+        self._connection, self._overwrite = connection, options.overwrite
+        self._temporary = ""
+        self._lock = threading.Lock()
+        client = connection.get()
+        if append:
+            self.native = client.append(path, (True, options, options.sync, options.if_version))
+            self.start = FileStatus(*client.stat(path)).size
+            return
+        try:
+            options = options.replacing(FileStatus(*client.stat(path)).mode)
+        except _native.Failure as failure:
+            if not isinstance(translate(failure), FileNotFoundError):
+                raise
+            if options.if_version is None:
+                self._temporary = temporary_name(path)
+        try:
+            self.native = client.create(self._temporary or path, options)
+        except _native.Failure as failure:
+            raise self._with_final_name(failure) from None
+
+    def _with_final_name(self, failure: _native.Failure) -> _native.Failure:
+        kind, code, text = failure.args[0]
+        return _native.Failure((kind, code, text.replace(self._temporary or self.path, self.path)))
+
+    def send(self, size: int, then: Callable[[_native.Writer], object] | None) -> None:
+        with self._lock:
+            try:
+                self.native.advance(size)
+                if then:
+                    then(self.native)
+            except _native.Failure as failure:
+                raise self._with_final_name(failure) from None
+
+    def publish(self, native: _native.Writer) -> None:
+        native.close()
+        if self._temporary:
+            self._connection.get().rename(self._temporary, self.path, self._overwrite, (None,))
+
+    def discard(self, unsent: int = 0) -> None:
+        if self.appends:
+            return self.send(unsent, self.publish)
+        with self._lock:
+            try:
+                self.native.abandon()
+            except _native.Failure:
+                if self._temporary:  # no other client uses this name, so it needs no fence
+                    self._connection.unfenced().get().remove(self._temporary, (False, True, None))
+
+
+class Writer(io.BufferedIOBase):
+    """A binary file that is written from start to end, and published by `close`.
+
+    It is discarded if an exception leaves its `with` block, if a write fails or is interrupted, or if it is never
+    closed. In mode "a", what was written stays.
+    """
+
+    def __init__(self, upload: Upload) -> None:
+        self.name, self.mode = upload.path, "ab" if upload.appends else "wb"
+        self._handle = Handle(upload, upload.path)
+        self._lock = threading.RLock()
+        self._position = upload.start
+        self._space, self._unsent = _NO_SPACE, 0  # the library's next packet, and how much of it is filled
+        self._failure: PicketError | None = None
+        self._closed = False
+        _writers.add(weakref.ref(self, _writers.discard))
+
+    @property
+    def closed(self) -> bool:
+        return self._closed
+
+    def writable(self) -> bool:
+        return True
+
+    def tell(self) -> int:
+        self._handle.get()
+        return self._position
+
+    def _upload(self) -> Upload:
+        upload = self._handle.get()
+        if self._failure:
+            raise self._failure
+        return upload
+
+    def _fail(self, cause: BaseException) -> None:
+        self._failure = cause if isinstance(cause, PicketError) else PicketError(
+            errno.ECANCELED, f"{self.name}: an earlier write was interrupted; open the file again")
+
+    def _send(self, then: Callable[[_native.Writer], object] | None = None) -> None:
+        self._handle.get()  # a child may have inherited the lock while it was held
+        with self._lock:
+            upload = self._upload()
+            try:
+                size, self._space, self._unsent = self._unsent, _NO_SPACE, 0
+                call(lambda: upload.send(size, then))
+            except BaseException as error:
+                self._fail(error)
+                raise
+
+    def write(self, data: Any) -> int:
+        """Takes all of a bytes-like object. It is sent in the background, so a later call may report its failure."""
+        view = memoryview(data)
+        rest = view.cast("B") if view.nbytes else _NO_SPACE
+        self._handle.get()
+        with self._lock:
+            upload = self._upload()
+            try:
+                while rest:
+                    self._space = self._space or upload.native.space()
+                    count = min(len(rest), len(self._space) - self._unsent)
+                    self._space[self._unsent:self._unsent + count] = rest[:count]
+                    self._unsent += count
+                    rest = rest[count:]
+                    if self._unsent == len(self._space):
+                        self._send()
+                self._position += view.nbytes
+            except BaseException as error:
+                self._fail(error)
+                raise
+        return view.nbytes
+
+    def flush(self) -> None:
+        """In mode "a", waits until readers see everything written so far. Other files appear only at `close`."""
+        if self._upload().appends:
+            self._send(_native.Writer.flush)
+
+    def sync(self) -> None:
+        """Waits until everything written so far is on the disks of all replicas."""
+        self._send(_native.Writer.sync)
+
+    def close(self) -> None:
+        """Publishes the file. It is durable on return, unless it was opened with sync=False."""
+        if self._handle.is_inherited():
+            return self.discard()
+        with self._lock:
+            if self._closed:
+                return
+            try:
+                upload = self._upload()
+                self._send(upload.publish)
+            except BaseException:
+                self.discard()
+                raise
+            self._closed = True
+            self._handle.take()
+        for warning in upload.native.warnings():
+            warnings.warn(f"{self.name}: {warning}", PicketWarning, stacklevel=2)
+
+    def discard(self) -> None:
+        """Closes the file without publishing it. A file that it was to replace stays as it is."""
+        self._closed = True
+        if upload := self._handle.take():
+            self._discard(upload)
+
+    def _discard(self, upload: Upload) -> None:
+        with self._lock:
+            unsent, self._space, self._unsent = self._unsent, _NO_SPACE, 0
+        clean_up(lambda: upload.discard(unsent))
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        if error_type:
+            self.discard()
+        self.close()
+
+    def __del__(self) -> None:
+        if not self._closed and not self._handle.is_inherited():
+            self.discard()
+            outcome = "its last bytes may be missing" if self.mode == "ab" else "it is discarded"
+            warnings.warn(f"{self.name} was never closed, so {outcome}; use `with` or close()", PicketWarning)
+
+
+class TextWriter(io.TextIOWrapper):
+    """A Writer for text, which is published and discarded in the same way."""
+
+    def __init__(self, writer: Writer, encoding: str | None, errors: str | None, newline: str | None) -> None:
+        # TextIOWrapper asks only a seekable file for its position, which decides on a byte order mark.
+        vars(writer)["seekable"] = lambda: True
+        super().__init__(writer, encoding or "utf-8", errors, newline, write_through=True)  # type: ignore[arg-type]
+        del vars(writer)["seekable"]
+        self._writer = writer
+
+    def close(self) -> None:
+        self._writer.close()
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        self._writer.__exit__(error_type)
+
+    def __del__(self) -> None:
+        """Leaves an unclosed file to Writer.__del__."""
+
+
+_writers: set[weakref.ref[Writer]] = set()
+
+
+@atexit.register
+def _discard_unclosed() -> None:
+    """Workers no longer run when the interpreter destroys the remaining objects."""
+    if unclosed := [writer for reference in _writers.copy() if (writer := reference()) and not writer.closed]:
+        clean_up(lambda: list(map(Writer.__del__, unclosed)))

@@ -1,0 +1,219 @@
+"""The Python package's calls, on a secure cluster that it has to find by itself."""
+
+import array
+import concurrent.futures
+import errno
+import gzip
+import io
+import pathlib
+import pickle
+import random
+import threading
+import zipfile
+
+from harness import MIB, eventually, main
+from process_cases import ProcessCases
+from python_case import PythonTest, picket
+from security.secure_case import SecureCluster
+
+LARGE = random.Random(1).randbytes(5 * MIB + 123)
+
+
+class Api(ProcessCases, PythonTest):
+    cluster_class = SecureCluster
+
+    def holds_only(self, *names):
+        eventually(lambda: self.client.listdir(self.dir) == list(names), f"the directory holds {names}")
+
+    def test_reads_and_seeks_agree_with_a_local_file(self):
+        self.client.write_bytes(pathlib.PurePosixPath(self.path), LARGE)
+        self.assertTrue(self.client.read_bytes(self.path) == self.cluster.ok("cat", self.path).raw == LARGE)
+
+        def compare(seed):
+            choice, local = random.Random(seed), io.BytesIO(LARGE)
+            with self.client.open(self.path, "rb") as file:
+                self.assertIsInstance(file, io.BufferedReader)
+                for _ in range(100):
+                    size = choice.choice((0, 1, 5000, 70_000, MIB + 1))
+                    offset = choice.randrange(len(LARGE))
+                    step = choice.choice((
+                        lambda f: f.read(size), lambda f: f.read(size), lambda f: f.readline(),
+                        lambda f: (f.readinto(into := bytearray(size)), into),
+                        lambda f: f.seek(offset), lambda f: f.seek(9 - size, io.SEEK_END)))
+                    self.assertTrue((step(file), file.tell()) == (step(local), local.tell()))
+                self.assertTrue(file.read() == local.read())
+            self.assertRaises(ValueError, file.read)
+        compare(0)
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            list(pool.map(compare, (1, 2)))
+
+    def test_the_standard_library_takes_its_files(self):
+        with self.client.open(self.path, "wb") as file, zipfile.ZipFile(file, "w") as archive:
+            archive.writestr("member", "text")
+        with self.client.open(self.path, "rb") as file:
+            self.assertEqual(zipfile.ZipFile(file).read("member"), b"text")
+        with self.client.open(self.path, "wb") as file, gzip.open(file, "wb") as packed:
+            packed.write(b"text")
+        self.assertEqual(gzip.decompress(self.client.read_bytes(self.path)), b"text")
+        with self.client.open(self.path, "wb") as file:
+            self.assertEqual(file.write(array.array("q", [1, 2])), 16)
+
+    def test_text(self):
+        for encoding in (None, "utf-16", "utf-8-sig"):
+            for mode in "wa":
+                with self.client.open(self.path, mode, encoding=encoding) as file:
+                    print("größe", file=file)
+            self.assertEqual(self.client.read_bytes(self.path), "größe\ngröße\n".encode(encoding or "utf-8"))
+            with self.client.open(self.path, encoding=encoding) as file:
+                self.assertEqual(list(file), ["größe\n"] * 2)
+
+    def test_an_exception_publishes_nothing(self):
+        self.client.write_bytes(self.path, b"old")
+        for name in ("file", "new"):
+            for mode, data in (("wb", LARGE), ("w", "text")):
+                with self.assertRaises(KeyError), self.client.open(f"{self.dir}/{name}", mode) as file:
+                    file.write(data)
+                    file.flush()
+                    self.assertFalse(self.client.exists(f"{self.dir}/new"))
+                    raise KeyError
+                with self.assertWarnsRegex(picket.PicketWarning, "never closed"):
+                    self.client.open(f"{self.dir}/{name}", mode).write(data)
+        self.holds_only("file")
+        self.assertEqual(self.client.read_bytes(self.path), b"old")
+
+    def test_an_append_shows_after_flush_and_stays_after_an_exception(self):
+        self.client.write_bytes(self.path, b"one")
+        with self.assertRaises(KeyError), self.client.open(self.path, "ab") as file:
+            self.assertEqual(file.tell(), 3)
+            file.write(b"two")
+            file.flush()
+            with self.client.open(self.path, "rb") as reader:
+                self.assertEqual(reader.read(), b"onetwo")
+                file.write(b"3")
+                file.sync()
+                self.assertEqual(reader.read(), b"3")
+            file.write(b"4")
+            raise KeyError
+        eventually(lambda: self.client.read_bytes(self.path) == b"onetwo34", "the last byte arrives")
+
+    def test_one_of_two_exclusive_creations_wins(self):
+        with self.assertRaises(FileExistsError), self.client.open(self.path, "xb") as late:
+            late.write(b"late")
+            self.client.write_bytes(self.path, b"first", overwrite=False)
+        self.assertRaises(FileExistsError, self.client.open, self.path, "x")
+        self.holds_only("file")
+        self.assertEqual(self.client.read_bytes(self.path), b"first")
+
+    def test_a_replacement_keeps_the_mode_and_checks_the_version(self):
+        self.client.write_bytes(self.path, b"")
+        self.client.chmod(self.path, 0o770)
+        for data in (b"small", LARGE):
+            version = self.client.stat(self.path).version
+            self.client.write_bytes(self.path, data, if_version=version)
+            self.assertRaises(picket.ConflictError, self.client.write_bytes, self.path, data, if_version=version)
+            self.assertRaises(picket.ConflictError, self.client.remove, self.path, if_version=version)
+            self.assertEqual(self.client.stat(self.path).mode, 0o770)
+
+    def test_errors(self):
+        client = self.client
+        client.write_bytes(self.path, b"kept")
+        for expected, number, function, *arguments in (
+                (FileNotFoundError, errno.ENOENT, client.open, f"{self.dir}/missing"),
+                (FileNotFoundError, errno.ENOENT, client.open, f"{self.dir}/missing/file", "w"),
+                (FileExistsError, errno.EEXIST, client.mkdir, self.dir),
+                (IsADirectoryError, errno.EISDIR, client.read_bytes, self.dir),
+                (IsADirectoryError, errno.EISDIR, client.open, self.dir, "w"),
+                (NotADirectoryError, errno.ENOTDIR, client.listdir, self.path),
+                (OSError, errno.ENOTEMPTY, client.remove, self.dir)):
+            with self.subTest(function.__name__, arguments=arguments):
+                with self.assertRaises(expected) as caught:
+                    function(*arguments)
+                error = pickle.loads(pickle.dumps(caught.exception))
+                self.assertIsInstance(error, picket.PicketError)
+                self.assertEqual((error.errno, bool(error.code)), (number, True))
+                self.assertIn(self.dir, str(error))
+        self.assertRaisesRegex(ValueError, "use r, w, x or a", client.open, self.path, "w+")
+        self.assertRaisesRegex(ValueError, "NUL byte", client.remove, f"{self.path}\0")
+        self.assertRaises(LookupError, client.open, self.path, "w", encoding="none")
+        self.assertRaises(TypeError, client.write_bytes, self.path, 5)
+        self.assertRaises(TypeError, client.stat_many, self.path)
+        self.assertRaisesRegex(ValueError, "ttl is -1", client.lock, self.path, ttl=-1)
+        self.assertEqual(client.read_bytes(self.path), b"kept")
+        client.close()
+        self.assertRaisesRegex(ValueError, "closed", client.stat, "/")
+
+    def test_batches_and_a_listing_of_several_pages(self):
+        names = [f"{number:04}" for number in range(2100)]
+        self.assertTrue(all(made.is_dir for made in self.client.mkdir_many(f"{self.dir}/{name}" for name in names)))
+        self.assertEqual(self.client.listdir(self.dir), names)
+        files = {self.path: bytearray(b"\xff"), f"{self.dir}/no/parent": b""}
+        written, status, read = (batch(files) for batch in (
+            self.client.write_many, self.client.stat_many, self.client.read_many))
+        self.assertEqual((written[0].size, status[0].name, read[0]), (1, "file", b"\xff"))
+        for results in (written, status, read):
+            self.assertIsInstance(results[1], FileNotFoundError)
+
+    def test_records(self):
+        records = [b"%d" % number for number in range(1500)]
+        with self.client.append_records(self.path) as log:
+            offsets = [log.append(records[0], sync=True), *log.append_many(records[1:])]
+            self.assertRaises(ValueError, log.append, LARGE)
+        expected = [picket.Record(*pair) for pair in sorted(zip(offsets, records))]
+        self.assertEqual(list(self.client.read_records(self.path)), expected)
+        self.assertEqual(list(self.client.read_records(self.path, expected[-2].offset)), expected[-2:])
+
+    def test_update(self):
+        def count():
+            caller = threading.get_ident()
+
+            def increment(old):
+                self.assertEqual(threading.get_ident(), caller)
+                return b"%d" % (int(old or b"0") + 1)
+            self.assertRaises(ZeroDivisionError, self.client.update, self.path, lambda _: 1 / 0)
+            return [int(self.client.update(self.path, increment)) for _ in range(5)]
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            other = pool.submit(count)
+            self.assertEqual(sorted(count() + other.result()), list(range(1, 11)))
+        self.assertEqual(self.client.update(self.path, lambda _: None), b"10")
+
+    def test_watch(self):
+        watch = self.client.watch(self.dir)
+        self.client.mkdir(self.path)
+        self.client.rename(self.path, f"{self.dir}/moved")
+        self.assertEqual(next(watch).kind, "create")
+        rest = self.client.watch(self.dir, cursor=watch.cursor, timeout=0)
+        self.assertEqual([(e.kind, e.path, e.to) for e in rest], [("rename", self.path, f"{self.dir}/moved")])
+
+    def test_snapshots(self):
+        self.client.write_bytes(self.path, b"old")
+        snapshot = self.client.snapshot(self.dir, "before")
+        self.client.write_bytes(self.path, b"new")
+        self.assertEqual(self.client.snapshots(self.dir), [snapshot])
+        self.client.copy(f"{snapshot.content}/file", self.path)
+        self.client.remove_snapshot(self.dir, "before")
+        self.assertEqual((self.client.read_bytes(self.path), self.client.snapshots(self.dir)), (b"old", []))
+
+    def test_every_change_under_an_ended_lock_is_refused(self):
+        lock, new = f"{self.dir}/lock", f"{self.dir}/new"
+        with self.client.lock(lock) as held:
+            held.write_bytes(self.path, b"kept")
+            self.assertRaises(picket.LeaseHeldError, self.client.lock, lock, timeout=0)
+            self.assertTrue(self.client.check_sequencer(held.sequencer))
+            writer = held.open(new, "wb")
+            writer.write(LARGE)
+        self.assertRaises(picket.FencedError, writer.close)
+        self.assertFalse(self.client.check_sequencer(held.sequencer))
+        for view in (held, pickle.loads(pickle.dumps(held))):
+            for change, *arguments in (
+                    (view.write_bytes, new, b"x"), (view.open, new, "w"), (view.open, self.path, "a"),
+                    (view.mkdir, new), (view.rename, self.path, new), (view.copy, self.path, new),
+                    (view.remove, self.path), (view.update, self.path, lambda _: b"x"), (view.chmod, self.path, 0),
+                    (view.utime, self.path), (view.append_records, new), (view.snapshot, self.dir)):
+                with self.subTest(change.__name__):
+                    self.assertRaisesRegex(picket.FencedError, "STALE_LOCK", change, *arguments)
+            self.assertEqual(view.read_bytes(self.path), b"kept")
+        self.holds_only("file", "lock")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,145 @@
+"""picket:// in fsspec and in the tools that use it. The cluster has no gateway."""
+
+import os
+import pickle
+import subprocess
+import sys
+from unittest import mock
+
+from harness import main
+from hdfs import conda_env
+from python_case import HERE, PythonTest, picket
+
+conda_env.require()
+conda_env.DATA_TOOLS.find()
+
+import dask.dataframe  # noqa: E402
+import duckdb  # noqa: E402
+import fsspec  # noqa: E402
+import pandas  # noqa: E402
+import polars  # noqa: E402
+import pyarrow.dataset  # noqa: E402
+import pyarrow.parquet  # noqa: E402
+
+COLUMNS = {"number": list(range(30_000)), "part": [0, 1, 2] * 10_000}
+FRAME = pandas.DataFrame(COLUMNS)
+
+
+class Fsspec(PythonTest):
+    def setUp(self):
+        super().setUp()
+        self.fs = fsspec.filesystem("picket")
+        self.url = f"picket://{self.path}"
+        self.urls = self.url, f"picket://{self.client.master}{self.dir}/with master"
+
+    def same_rows(self, frame):
+        self.assertTrue(frame.sort_values("number").to_dict("list") == COLUMNS, frame)
+
+    def test_fsspecs_own_suite(self):
+        done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=short",
+                               f"--basetemp={self.scratch}/pytest", HERE / "fsspec_suite.py"],
+                              capture_output=True, text=True, timeout=500)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertNotIn("skipped", done.stdout)
+        print(done.stdout.splitlines()[-1])
+
+    def test_pandas(self):
+        for url in self.urls:
+            FRAME.to_parquet(url)
+            self.same_rows(pandas.read_parquet(url))
+            FRAME.to_csv(url + ".csv.gz", index=False)
+            self.same_rows(pandas.read_csv(url + ".csv.gz"))
+            FRAME.to_parquet(url + ".parts", partition_cols=["part"])
+            self.same_rows(pandas.read_parquet(url + ".parts"))
+
+    def test_pyarrow(self):
+        pyarrow.parquet.write_table(pyarrow.table(COLUMNS), self.url, filesystem=self.fs, row_group_size=1000)
+        self.same_rows(pyarrow.parquet.read_table(self.url, filesystem=self.fs).to_pandas())
+        self.same_rows(pyarrow.parquet.read_table(f"fsspec+{self.url}").to_pandas())
+        self.same_rows(pyarrow.dataset.dataset(self.dir, filesystem=self.fs).to_table().to_pandas())
+
+    def test_polars(self):
+        with self.fs.open(self.url, "wb") as file:
+            polars.DataFrame(COLUMNS).write_parquet(file)
+        with self.fs.open(self.url) as file:
+            self.same_rows(polars.scan_parquet(file).collect().to_pandas())
+        self.same_rows(polars.read_parquet(self.url, use_pyarrow=True).to_pandas())
+        dataset = pyarrow.dataset.dataset(self.path, filesystem=self.fs)
+        self.same_rows(polars.scan_pyarrow_dataset(dataset).collect().to_pandas())
+        FRAME.to_csv(self.url, index=False)
+        self.same_rows(polars.read_csv(self.url).to_pandas())
+
+    def test_dask(self):
+        for url in self.urls:
+            parts = dask.dataframe.from_pandas(FRAME, npartitions=3)
+            parts.to_parquet(url)
+            self.same_rows(dask.dataframe.read_parquet(url).compute())
+            parts.to_csv(f"{url}-*.csv", index=False)
+            self.same_rows(dask.dataframe.read_csv(f"{url}-*.csv", blocksize=30_000).compute())
+
+    def test_duckdb(self):
+        with duckdb.connect(config={"autoinstall_known_extensions": False, "autoload_known_extensions": False}) as sql:
+            sql.register_filesystem(self.fs)
+            sql.register("frame", FRAME)
+            for url in self.urls:
+                for kind in ("parquet", "parquet", "csv"):
+                    sql.execute(f"COPY frame TO '{url}.{kind}'")
+                    self.same_rows(sql.execute(f"FROM '{url}*.{kind}'").df())
+            sql.execute(f"COPY frame TO '{self.url}' (FORMAT parquet, PARTITION_BY part)")
+            self.same_rows(sql.execute(f"FROM '{self.url}/*/*.parquet'").df())
+
+    def test_storage_options_carry_a_lock(self):
+        with self.client.lock(f"{self.dir}/lock") as held:
+            for url in self.urls:
+                FRAME.to_parquet(url, storage_options=held.storage_options)
+            copy = pickle.dumps(fsspec.filesystem("picket", **held.storage_options))
+        self.assertRaises(picket.FencedError, FRAME[:1].to_parquet, self.url, storage_options=held.storage_options)
+        self.assertRaises(picket.FencedError, pickle.loads(copy).rm, self.url)
+        self.same_rows(pandas.read_parquet(self.url))
+
+    def test_exceptions_and_transactions(self):
+        with self.fs.transaction:
+            self.fs.pipe_file(self.url, b"older")
+            self.fs.pipe_file(self.url, b"old")
+            self.assertFalse(self.fs.exists(self.url))
+        with self.assertRaises(KeyError), self.fs.open(self.url, "w") as file:
+            file.write("new")
+            raise KeyError
+        with self.assertRaises(KeyError), self.fs.transaction:
+            FRAME.to_csv(self.url)
+            FRAME.to_parquet(self.url)
+            raise KeyError
+        self.assertEqual(self.fs.cat(f"{self.dir}/*"), {self.path: b"old"})
+
+    def test_ranges_and_the_size_of_a_growing_file(self):
+        data = os.urandom(100)
+        with self.fs.open(self.url, "ab") as file:
+            file.write(data)
+            file.flush()
+            self.assertEqual(self.fs.size(self.url), 100)
+        for start, end in ((5, 9), (-7, None), (None, -3), (9, 5), (90, 200), (200, None)):
+            self.assertEqual(self.fs.cat_file(self.url, start, end), data[start:end])
+
+    def test_moves(self):
+        self.fs.pipe_file(self.url, b"data")
+        inode = self.client.stat(self.path).inode
+        self.fs.touch(self.url, truncate=False)
+        self.fs.mv(self.url, self.path)
+        self.assertRaises(ValueError, self.fs.mv, f"{self.dir}/*", self.dir)
+        self.fs.mv(self.url, f"{self.dir}/a/")
+        self.assertEqual(self.client.stat(f"{self.dir}/a/file").inode, inode)
+        self.fs.mv(f"{self.dir}/a/*", f"{self.dir}/b/")
+        self.assertEqual(self.fs.cat(self.fs.find(self.dir)), {f"{self.dir}/b/file": b"data"})
+
+    def test_a_url_of_another_master_is_refused(self):
+        self.assertRaisesRegex(ValueError, "names the master", self.fs.rm, f"picket://127.0.0.1:1{self.dir}")
+        self.assertTrue(self.fs.isdir(self.dir))
+
+    def test_an_outage_is_not_an_empty_directory(self):
+        with mock.patch.object(self.fs.client, "_call", side_effect=picket.UnavailableError()):
+            for question in (self.fs.exists, self.fs.isfile, self.fs.isdir, lambda path: list(self.fs.walk(path))):
+                self.assertRaises(picket.UnavailableError, question, self.dir)
+
+
+if __name__ == "__main__":
+    main()
