@@ -6,6 +6,7 @@
 
 override_dh_auto_install:
 	DESTDIR=$(CURDIR)/debian/tmp cmake --install "$(PICKET_BUILD_DIR)" --prefix /usr
+	DESTDIR=$(CURDIR)/debian/tmp cmake --install "$(PICKET_BUILD_DIR)" --prefix /usr --component python
 ifeq ($(filter nojava,$(DEB_BUILD_PROFILES)),)
 	DESTDIR=$(CURDIR)/debian/tmp cmake --install "$(PICKET_BUILD_DIR)" --prefix /usr --component hadoop
 endif
@@ -32,6 +33,10 @@ override_dh_installsystemd:
 # Debian 12 wants the units in /lib and the mount helpers in /sbin. Debian 13 wants them under /usr, and has this command.
 execute_before_dh_installdeb:
 	if command -v dh_movetousr >/dev/null; then dh_movetousr; fi
+
+# Not `--with python3`, which would also change the scripts of picket-torture.
+execute_after_dh_perl:
+	dh_python3 --package=python3-picket
 
 # dwz cannot read clang's DWARF 5.
 override_dh_dwz:
