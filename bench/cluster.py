@@ -51,6 +51,7 @@ class Cluster:
         status = json.loads(up.stdout)
         self.master = status["master"]
         self.hdfs = status.get("hdfs")
+        self.webhdfs = status.get("webhdfs")
         self.processes = status["processes"]
         self.pids = [process["pid"] for process in self.processes]
 

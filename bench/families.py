@@ -14,6 +14,7 @@ import group
 import group_cluster
 import hadoop_times
 import packing
+import python_rows
 import repair
 import report
 import rows
@@ -91,6 +92,9 @@ FAMILIES = (
     Family("hadoop", "its times, and those of picket://; with --previous, next to an earlier build's",
            lambda o: hadoop_times.measure(o.dir, o.rounds, o.previous, o.selected), missing=gateway.missing,
            targets=("picket-gateway", "picket-hadoop"), row_names=hadoop_times.ROW_NAMES),
+    Family("python", "the Python package next to the library, and Parquet next to WebHDFS",
+           lambda o: python_rows.measure(o.dir, o.rounds, o.selected), missing=python_rows.missing,
+           targets=("picket-gateway", "picket-python"), row_names=tuple(row.name for row in python_rows.ROWS)),
     Family("tls", "clusters with TLS", lambda o: tls.measure(o.dir, o.rounds, o.previous)),
     Family("threads", "the event loops' CPU with I/O threads and without", lambda o: threads.measure(o.dir, o.rounds),
            targets=("picket-gateway",)),

@@ -98,7 +98,7 @@ def run_native(cluster: Cluster, row: rows.Gateway, path: str) -> Run:
 
 
 @contextlib.contextmanager
-def prepared_path(cluster: Cluster, row: rows.Gateway, owner: str) -> Iterator[str]:
+def prepared_path(cluster: Cluster, row: rows.Gateway | rows.Bulk, owner: str) -> Iterator[str]:
     """The path for one run. A large file is deleted afterwards, so that freeing it is charged to no run."""
     cluster.write_back()
     if row.workload == "read":
@@ -111,6 +111,7 @@ def prepared_path(cluster: Cluster, row: rows.Gateway, owner: str) -> Iterator[s
         cluster.run("rm", "-skipTrash", LARGE_FILE)
         wait_until(lambda: not any(replica.exists() for replica in replicas), "its replicas are deleted", 120)
     else:
+        assert isinstance(row, rows.Gateway)
         yield f"/bench/{owner}/{row.directory}"
 
 
