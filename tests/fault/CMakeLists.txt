@@ -16,6 +16,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   file(GLOB scripts CONFIGURE_DEPENDS *_test.py */*_test.py)
   if(PICKET_SANITIZE)
     list(FILTER scripts EXCLUDE REGEX "_native_test[.]py$")  # the jar of client/java is not built then
+    list(FILTER scripts EXCLUDE REGEX "/python_[a-z]+_test[.]py$")  # nor is client/python
   endif()
   # These run only with `ctest -C long`, as in tests/release.
   set(long_suites spark_native)

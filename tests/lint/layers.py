@@ -33,6 +33,7 @@ _PLACES = [
     ("client/mount/", "mount"),
     ("client/cli/", "cli"),
     ("client/java/", "java"),
+    ("client/python/", "python"),
     ("client/", "client_blocking"),
     ("tests/", "tests"),
     ("bench/", "tests"),
@@ -65,6 +66,7 @@ _ALLOWED = {
     "client_blocking": _ROLE | {"client_core", "client_api", "client_blocking", "posix"},
     "cli": _ROLE | {"client_core", "client_api", "client_blocking", "cli", "gateway", "posix"},
     "java": _ROLE | {"client_core", "client_api", "client_blocking", "gateway", "java", "posix"},
+    "python": {"client_api", "python"},
     "examples": {"client_api"},
     "tests": None,  # anything
 }
