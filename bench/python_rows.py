@@ -32,7 +32,7 @@ def _python(cluster: Cluster, *arguments: object) -> gateway.Run:
     command = [(PACKAGE / "interpreter").read_text(), ROOT / "bench/python_load.py", *arguments, "--master",
                cluster.master, "--user", cluster.user, "--directory", cluster.directory, "--server-pids", *cluster.pids]
     variables = {"PYTHONPATH": str(PACKAGE / "site"), "PYTHONPYCACHEPREFIX": str(PACKAGE / "pycache"),
-                 "no_proxy": "*", "AWS_EC2_METADATA_DISABLED": "true"}
+                 "PYTHONDONTWRITEBYTECODE": "", "no_proxy": "*", "AWS_EC2_METADATA_DISABLED": "true"}
     done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX,
                           env=cluster.environment | variables)
     if done.returncode != 0:

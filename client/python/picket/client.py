@@ -19,7 +19,8 @@ class Client(ContentCalls):
     It finds the cluster and the credentials as the `picket` command does, unless `master` ("host:port", or a group's
     addresses with commas), `config_file` or the directory `credentials` is given. `user` counts only without a user's
     credentials. Times are in seconds; `timeout` limits one operation with its retries. `encrypt` encrypts file content
-    even if a secure cluster does not demand it. With `inherit_locks`, a surrounding `picket lock` fences all changes.
+    even if a secure cluster does not demand it. With `inherit_locks`, a surrounding `picket lock` fences all changes,
+    in every process that inherits its environment.
     """
 
     def __init__(self, master: str | None = None, *, config_file: Path | None = None, credentials: Path | None = None,

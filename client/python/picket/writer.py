@@ -27,7 +27,7 @@ _NO_SPACE = memoryview(b"")
 
 def temporary_name(path: str) -> str:
     """In the same directory, so that the file gets its defaults, ACL and quota."""
-    return posixpath.join(posixpath.dirname(path), f".picket-{os.urandom(12).hex()}.tmp")
+    return posixpath.join(posixpath.dirname(path.rstrip("/")), f".picket-{os.urandom(12).hex()}.tmp")
 
 
 class Upload:

@@ -5,6 +5,7 @@ import concurrent.futures
 import errno
 import gzip
 import io
+import os
 import pathlib
 import pickle
 import random
@@ -203,7 +204,10 @@ class Api(ProcessCases, PythonTest):
             writer.write(LARGE)
         self.assertRaises(picket.FencedError, writer.close)
         self.assertFalse(self.client.check_sequencer(held.sequencer))
-        for view in (held, pickle.loads(pickle.dumps(held))):
+        os.environ["PICKET_FENCE"] = held.sequencer  # as inside `picket lock`
+        inside = picket.Client(connect_timeout=60)
+        del os.environ["PICKET_FENCE"]
+        for view in (held, pickle.loads(pickle.dumps(held)), inside):
             for change, *arguments in (
                     (view.write_bytes, new, b"x"), (view.open, new, "w"), (view.open, self.path, "a"),
                     (view.mkdir, new), (view.rename, self.path, new), (view.copy, self.path, new),

@@ -17,7 +17,7 @@ if not os.environ.get("PYTHON_HAS_PICKET"):
         sys.exit(f"ERROR: {BUILT} has no package; run deploy/install-deps, configure, and build picket-python")
     interpreter = (BUILT / "interpreter").read_text()
     os.execve(interpreter, [interpreter, *sys.argv], os.environ | {
-        "PYTHON_HAS_PICKET": "1", "PYTHONPATH": f"{BUILT / 'site'}:{HERE.parent}",
+        "PYTHON_HAS_PICKET": "1", "PYTHONPATH": f"{BUILT / 'site'}:{HERE.parent}", "PYTHONDONTWRITEBYTECODE": "",
         "PYTHONPYCACHEPREFIX": str(BUILT / "pycache"), "AWS_EC2_METADATA_DISABLED": "true"})
 
 import picket  # noqa: E402
