@@ -32,6 +32,10 @@ class LoopThread {
   // REQUIRES: no caller is inside Run; not called on the loop.
   ~LoopThread();
   LoopThread(const LoopThread&) = delete;
+  // Does nothing in a forked child, which lacks the thread and shares the parent's sockets and epoll instance.
+  static void Delete(LoopThread* loop) {
+    if (!loop->forked()) delete loop;
+  }
 
   // Any thread but one that runs the loop. Calls `make` on the loop, runs the task it returns, blocks until its result.
   template <class T, class Make>

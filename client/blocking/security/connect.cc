@@ -146,7 +146,7 @@ StartedClient TryCredentials(const Options& options, const FileSystemOptions& se
 
 StartedClient StartLoop(FileSystemOptions settings, const WaitMonitor::Report& on_wait, size_t io_threads) {
   try {
-    return std::make_shared<LoopThread>(std::move(settings), on_wait, io_threads);
+    return std::shared_ptr<LoopThread>(new LoopThread(std::move(settings), on_wait, io_threads), LoopThread::Delete);
   } catch (const std::exception& e) {
     return Fail(Code::kUnavailable, std::string("the client cannot start its thread: ") + e.what());
   }

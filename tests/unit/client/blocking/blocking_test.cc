@@ -389,7 +389,7 @@ TEST_F(BlockingTest, AForkedProcessDoesNotSpeakForItsParent) {
   ASSERT_TRUE((*writer)->Write("two "));
   EXPECT_EXIT(client->Stat("/forked"), testing::KilledBySignal(SIGABRT), "after fork");
   EXPECT_EXIT((*writer)->Flush(), testing::KilledBySignal(SIGABRT), "after fork");
-  EXPECT_EXIT({ writer->reset(); _exit(0); }, testing::ExitedWithCode(0), "");
+  EXPECT_EXIT({ alarm(60); writer->reset(); client.reset(); _exit(0); }, testing::ExitedWithCode(0), "");
   ASSERT_TRUE((*writer)->Write("three"));
   ASSERT_TRUE((*writer)->Close());
   EXPECT_EQ(Get(**client->Open("/forked")), "one two three");
