@@ -9,6 +9,7 @@
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
 #include "master/replication/repair_plan.h"
+#include "master/store/keys.h"
 
 namespace picket {
 namespace {
@@ -467,9 +468,10 @@ Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, 
 Result<bool> FsckService::BelongsTo(ChunkId id, const record::Chunk& record, InodeId file) const {
   if (record.inode() == file.value) return true;
   // Otherwise it can only be shared with a copy, which puts it among the first chunks.
-  const auto first = chunks_.OfFile(file, 0, ChunkTable::kMaxSharedChunks);
-  if (!first) return Fail(first.error());
-  return std::ranges::find(*first, id, &ChunkRow::id) != first->end();
+  bool found = false;
+  const auto compare = [&](std::string_view, std::string_view place) { found = found || keys::DecodeU64(place) == id.value; };
+  PICKET_TRY(store_.Scan(keys::FileChunks(file), "", ChunkTable::kMaxSharedChunks, compare));
+  return found;
 }
 
 Result<proto::FsckResponse> FsckService::GiveUp(const proto::FsckRequest& request, Batch* batch) {
