@@ -44,6 +44,7 @@ struct FileSystem::Shared {
   ChunkPuts puts{env, sessions->channels(), master->peers};
   // By serialised caller. With one client ID for all, a user's slow mutation would hold up the others' (MutationIds).
   std::map<std::string, std::tuple<decltype(master_), decltype(records_), decltype(chunks_)>> users;
+  std::set<int> features;  // of the active master; its format keeps older ones out
 };
 
 FileSystem::FileSystem(Env& env, FileSystemOptions options)
@@ -74,6 +75,22 @@ FileSystem::FileSystem(std::shared_ptr<Shared> shared, CallContext call)
 }
 
 Task<Status> FileSystem::Connect() { return master_->FirstContact(Deadline()); }
+
+Task<Status> FileSystem::RequireFeature(proto::HelloResponse::Feature feature, const char* what) {
+  if (shared_->features.contains(feature)) co_return Status();
+  const Mono deadline = Deadline();
+  auto hello = co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
+  while (hello && hello->has_not_active()) {
+    if (env_.Now() >= deadline) co_return Fail(Code::kUnavailable, hello->not_active().message());
+    PICKET_CO_TRY(co_await Stat("/"));  // waits for an active one
+    hello = co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
+  }
+  if (!hello) co_return Fail(hello.error());
+  shared_->features.insert(hello->features().begin(), hello->features().end());
+  if (shared_->features.contains(feature)) co_return Status();
+  co_return Fail(Error(Code::kUnsupported, "the master at " + master_->endpoint().ToString() + " is too old to " + what)
+                     .WithNextStep("upgrade the master"));
+}
 
 // ---- names -----------------------------------------------------------------------------------------
 

@@ -172,6 +172,8 @@ class FileSystem {
   // First contact. kUnavailable within connect_timeout when nobody answers; every other operation
   // makes it by itself when it has not happened yet.
   Task<Status> Connect();
+  // kUnsupported, saying that the master cannot do `what`, unless the active one has the feature. Success is remembered.
+  Task<Status> RequireFeature(proto::HelloResponse::Feature feature, const char* what);
 
   Task<Result<proto::FileStatus>> Stat(std::string path);
   // kPermissionDenied unless the user has all of `rights`: 4 read, 2 write, 1 execute.
@@ -291,12 +293,15 @@ class FileSystem {
   Task<Result<proto::GatewaysResponse>> Gateways(bool defaults_only = false);
 
  private:
+  friend class Bucket;
   struct Shared;
   FileSystem(std::shared_ptr<Shared> shared, CallContext call);
   proto::OpenRequest OpenRequestOf(std::string path, proto::SessionMode mode, const AppendFileOptions& options) const;
   proto::CreateRequest CreateRequestOf(std::string path, const CreateFileOptions& options) const;
   // `failed`: a server that the file's chunks had better avoid.
   Task<Result<std::unique_ptr<FileWriter>>> Create(proto::CreateRequest request, bool sync, ServerId failed);
+  Task<Result<proto::FileStatus>> WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
+                                                 std::vector<std::string>* warnings);
   // Nothing: the file was not made, and never will be by this. `failed` is set when its bytes could not be put: to the
   // server that is to blame, if any is.
   Task<Result<std::optional<proto::FileStatus>>> PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,

@@ -123,17 +123,22 @@ Task<> FileSystem::WriteFiles(size_t count, std::function<Result<WholeFile>(size
 
 Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer bytes, CreateFileOptions options,
                                                       std::vector<std::string>* warnings) {
-  proto::CreateRequest request = CreateRequestOf(std::move(path), options);
+  return WriteRequested(CreateRequestOf(std::move(path), options), std::move(bytes), options.sync, warnings);
+}
+
+Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
+                                                           std::vector<std::string>* warnings) {
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
-  if (!bytes.empty() && bytes.size() <= kMaxPacketSize && options.session.writer_id.empty()) {
-    auto put = co_await PutWhole(request, bytes, options.sync, &failed, warnings);
+  if (!bytes.empty() && bytes.size() <= kMaxPacketSize && request.writer_id().empty()) {
+    auto put = co_await PutWhole(request, bytes, sync, &failed, warnings);
     if (!put) co_return Fail(std::move(put).error());
     if (*put) co_return std::move(**put);
   }
   request.set_reserve(!failed);
-  auto writer = co_await Create(std::move(request), options.sync, failed.value_or(ServerId()));
+  auto writer = co_await Create(request, sync, failed.value_or(ServerId()));
   if (!writer) co_return Fail(std::move(writer).error());
+  if (request.has_content_tag()) (*writer)->set_content_tag(request.content_tag());
   auto closed = co_await WriteAndClose(writer->get(), std::move(bytes));
   if (warnings != nullptr) *warnings = (*writer)->warnings();
   co_return closed;

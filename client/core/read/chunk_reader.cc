@@ -93,9 +93,10 @@ void ChunkReader::Remember(const proto::GetFileResponse& file) {
   for (auto& place : PlacesOf(file)) cache_.Put(user_, FileView(file.status()), std::move(place));
 }
 
-Task<Result<proto::FileStatus>> ChunkReader::Open(std::string path, Mono deadline) {
+Task<Result<proto::FileStatus>> ChunkReader::Open(std::string path, Mono deadline, const proto::S3Origin* from_s3) {
   proto::GetFileRequest request = LocateRequest(InodeId(), 0, kLocatePage);
   request.set_path(std::move(path));
+  if (from_s3 != nullptr) *request.mutable_from_s3() = *from_s3;
   const auto bytes = co_await master_->ReadBytes(proto::GET_FILE, request, deadline);
   if (!bytes) co_return Fail(bytes.error());
   proto::GetFileResponse& opened = shared_->opened;

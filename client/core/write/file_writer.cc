@@ -11,6 +11,7 @@ Task<Status> FileWriter::Write(Buffer data) { return WriteSession::Write(session
 Task<Status> FileWriter::Flush() { return WriteSession::Flush(session_); }
 Task<Status> FileWriter::Sync() { return WriteSession::Sync(session_); }
 Task<Result<proto::FileStatus>> FileWriter::Close() { return WriteSession::Close(session_); }
+void FileWriter::set_content_tag(proto::ContentTag tag) { session_->set_content_tag(std::move(tag)); }
 Task<Status> FileWriter::Abandon() { return WriteSession::Abandon(session_); }
 
 uint64_t FileWriter::bytes_written() const { return session_->written(); }

@@ -35,6 +35,8 @@ class FileWriter {
   // Flush, seal, and close at the master. Success: the master has the sealed length of every chunk, and
   // an overwrite has taken the old file's name.
   Task<Result<proto::FileStatus>> Close();
+  // For the close of a file from Bucket::Create.
+  void set_content_tag(proto::ContentTag tag);
   // Gives the file up: its name (of a new file) and chunks go. Also after a failed write.
   Task<Status> Abandon();
 

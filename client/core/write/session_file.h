@@ -63,6 +63,7 @@ struct SessionFile {
   bool finishing = false;   // the closing request is on its way: its answer decides
   std::optional<Error> error;
   std::optional<proto::FileStatus> closed;
+  std::optional<proto::ContentTag> content_tag = {};  // goes with the close
 
   InodeId inode() const { return InodeId(opened.status.inode()); }
   Generation generation() const { return Generation(opened.generation); }

@@ -41,6 +41,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   void Start();
   // The writer has gone: everything stops, the session is left to its lease.
   void Detach() { file_.Detach(); }
+  void set_content_tag(proto::ContentTag tag) { file_.content_tag = std::move(tag); }
 
   static Task<Status> Write(std::shared_ptr<WriteSession> self, Buffer data);
   static Task<Status> Flush(std::shared_ptr<WriteSession> self);
