@@ -17,6 +17,10 @@ proto::ServerReport ReportOf(const Server& server, Liveness liveness, Duty duty,
   out.set_free_bytes(server.space.free_bytes());
   out.set_replica_count(server.space.replica_count());
   out.set_replica_bytes(server.space.replica_bytes());
+  // Servers report the lengths of their replicas, but holes take no space.
+  if (out.total_bytes() > out.free_bytes()) {
+    out.set_replica_bytes(std::min(out.replica_bytes(), out.total_bytes() - out.free_bytes()));
+  }
   out.set_last_heartbeat_ms_ago((now - server.heard) / 1ms);
   out.set_software(server.software);
   out.set_epoch_mark(server.epoch_mark);
