@@ -4,6 +4,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/methods.h"
+#include "master/admin/chunk_size_support.h"
 #include "master/audit/request_audit.h"
 #include "master/gate/claims.h"
 #include "master/group/group_service.h"
@@ -152,6 +153,7 @@ Status Master::Serve() {
   const ArchiveBarrier archived = [&p] { return p.archiver.AwaitArchived(kArchivePatience); };
   if (!PICKET_MUTANT(purge_after_archive)) p.heartbeats.SetArchiveBarrier(archived);
   p.quarantine.SetArchiveBarrier(archived);
+  p.files.SetWholeMibCheck([&p] { return CheckServersTakeWholeMib(p.servers, p.known, p.gateways); });
   RegisterHandlers();
   if (base_->member == nullptr) {  // a member of a group has a hook of its own
     p.chunk_service.SetLocationHook([&p](const ChunkRow& chunk, proto::ChunkLocation* location) -> Status {
@@ -211,6 +213,7 @@ void Master::Parts::StartBackgroundTasks(Env& env) {
   const std::string expiring = "trash expiry";
   spawn_reporting(expiring, trash, &Trash::ExpireLoop);
   backlogs.Watch(expiring, [this] { return trash.MeasureBacklog(); });
+  spawn_reporting("multipart upload expiry", upload_expiry, &UploadExpiry::Run);
   spawn_reporting("event expiry", events, &EventLog::Run);
   spawn_reporting("the change of replication factors", goals, &GoalChanges::Run);
   const std::string sweeping = "the snapshot sweep";
@@ -250,6 +253,7 @@ void Master::RegisterHandlers() {
   Parts& p = *parts_;
   p.file_service.Register(&p.server);
   p.whole_files.Register(&p.server);
+  p.objects.Register(&p.server);
   p.open_service.Register(&p.server);
   p.truncate.Register(&p.server);
   p.concat.Register(&p.server);

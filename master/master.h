@@ -51,6 +51,8 @@ struct MasterOptions {
   uint32_t default_replication = 3;
   uint32_t min_write_replicas = 2;       // of files with a higher goal; a write goes on with that many
   uint64_t default_chunk_size = 64 << 20;
+  uint64_t max_uploads_per_user = 10'000;  // multipart uploads of the S3 interface
+  Nanos upload_idle_limit = 7 * 24h;
 
   double safemode_threshold = 0.999;     // of the chunks that must exist, until which a start is not over
   Nanos safemode_extension = 30s;        // and so much longer

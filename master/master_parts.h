@@ -64,6 +64,8 @@
 #include "master/machines/machine_service.h"
 #include "master/master.h"
 #include "master/namespace/namespace.h"
+#include "master/objects/object_service.h"
+#include "master/objects/upload_expiry.h"
 #include "master/recovery/lease_service.h"
 #include "master/recovery/recovery.h"
 #include "master/replication/balancer.h"
@@ -336,6 +338,9 @@ struct Master::Parts {
                      FileOptions(o, &env, &servers, &reserved, &chunks)),
         whole_files(store, serving, Changes(store, answers, serving), names, files, file_service, reserved, commit_seal,
                     sessions, chunks, shared_chunks, view),
+        objects(env, store, Changes(store, answers, serving), names, sessions, files, o.max_uploads_per_user),
+        upload_expiry(env, store, sessions, files.uploads(), o.upload_idle_limit,
+                      [this] { return !serving.Check() || serving.quiet() || restore.adopting(); }),
         open_service(env, store, Changes(store, answers, serving), names, sessions, files, chunks,
                      OpenOptions(o, &env, &servers, &recoverer, &view, &keys, &copier)),
         truncate(
@@ -525,6 +530,8 @@ struct Master::Parts {
   CodingService coding_service;
   FileService file_service;
   WholeFiles whole_files;
+  ObjectService objects;
+  UploadExpiry upload_expiry;
   OpenService open_service;
   TruncateService truncate;
   Concat concat;

@@ -152,6 +152,7 @@ Task<Status> Fleet::Register(Server* server) {
   complete.set_rack("rack-" + std::to_string(server->index % 40));
   complete.set_software("picket-fleet");
   complete.set_takes_fragments(true);
+  complete.set_takes_whole_mib(true);
   *complete.mutable_space() = SpaceOf();
   auto registered =
       co_await server->master->Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, complete, kCallTimeout);

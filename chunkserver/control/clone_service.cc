@@ -25,6 +25,7 @@ proto::CloneReplicaRequest OrderOfBuild(const proto::BuildFragmentRequest& reque
   if (request.output() == proto::BuildFragmentRequest::CHUNK) {
     order.set_of_chunk(request.of().chunk());
     order.set_of_version(request.of().version());
+    if (request.chunk_size() != 0) order.set_chunk_size(request.chunk_size());
   }
   return order;
 }

@@ -48,6 +48,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   complete.set_software(PICKET_VERSION);
   complete.set_security(options_.security_number());
   complete.set_takes_fragments(true);
+  complete.set_takes_whole_mib(true);
   // The mark as it was: the master judges by it whether its metadata is the newest (F12).
   const EpochMark mark = state_.mark();
   complete.mutable_mark()->mutable_epoch()->set_number(mark.epoch.number);

@@ -19,6 +19,7 @@
 #include <string_view>
 
 #include "common/base/block.h"
+#include "common/base/chunk_size.h"
 #include "common/base/error.h"
 #include "common/base/ids.h"
 
@@ -117,10 +118,6 @@ inline constexpr size_t kProgressSize = 32;
 
 constexpr uint64_t TableBytes(uint64_t chunk_size) {
   return (BlocksIn(chunk_size) * 4 + kSlotSize - 1) / kSlotSize * kSlotSize;
-}
-// A power of two from kMinChunkSize to kMaxChunkSize.
-constexpr bool ValidChunkSize(uint64_t size) {
-  return size >= kMinChunkSize && size <= kMaxChunkSize && (size & (size - 1)) == 0;
 }
 
 }  // namespace picket::cs

@@ -12,6 +12,7 @@ inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& maste
                                                              bool leaving, Mono deadline) {
   proto::GatewaysRequest request;
   *request.mutable_self() = self;
+  request.mutable_self()->set_takes_whole_mib(true);
   request.set_known_version(known_version);
   request.set_software(PICKET_VERSION);
   request.set_clock_offset_ms(clock_offset_ms);

@@ -1,4 +1,4 @@
-// A directory as a bucket of objects: the calls behind the S3 interface (docs/protocol/objects.md).
+// A directory as a bucket of objects: the calls behind the S3 interface (docs/protocol/namespace.md).
 //
 // A key is a path below the bucket, and ends with "/" if it means a directory. The caller has checked that it has no
 // empty, "." or ".." component. Every change is durable on return, and is made under the sequencers of the FileSystem.
@@ -90,8 +90,8 @@ class Bucket {
   Task<Result<KeyPage<proto::Upload>>> ListUploads(KeyQuery query);
   // Ask GetUpload first. The limit may be kMaxUploadParts.
   Task<Result<KeyPage<UploadedPart>>> ListParts(std::string key, std::string id, uint32_t after_number, uint32_t limit);
-  // Publishes the parts, as ListParts gave them, and ends the upload `tag.upload_id`. ErrorDetail::kSourceChanged if one
-  // has been replaced since. No status: nothing was done; copy them with Create, and close that with the same tag.
+  // Publishes the parts, as ListParts gave them, and ends the upload `tag.upload_id`. ErrorDetail::kSourceChanged if
+  // one has been replaced since. No status: nothing was done; copy them with Create, and close that with the same tag.
   Task<FileSystem::Reflinked> CompleteUpload(ObjectWrite write, std::vector<UploadedPart> parts, proto::ContentTag tag);
 
  private:

@@ -10,7 +10,7 @@
 namespace picket {
 namespace {
 
-// The master bounds the work of each request, so a page can take several. One entry beyond it tells that more follow.
+// The master bounds the size of each response, so a page can take several. One entry beyond it tells that more follow.
 template <proto::Method kMethod, class Item>
 Task<Result<KeyPage<Item>>> FillKeyPage(FileSystem* files, std::string path, KeyQuery query) {
   constexpr bool kOfUploads = std::same_as<Item, proto::Upload>;
@@ -26,9 +26,7 @@ Task<Result<KeyPage<Item>>> FillKeyPage(FileSystem* files, std::string path, Key
     auto response = co_await files->Ask<typename proto::Messages<kMethod>::Response>(kMethod, request);
     if (!response) co_return Fail(std::move(response).error());
     for (Item& entry : *response->mutable_entries()) page.entries.push_back(std::move(entry));
-    if (response->cursor().empty()) break;
-    request.set_cursor(response->cursor());
-    if (page.entries.empty()) continue;
+    if (!response->more() || response->entries().empty()) break;
     request.set_start_after(page.entries.back().key());
     if constexpr (kOfUploads) request.set_start_after_id(page.entries.back().id());
   }

@@ -6,6 +6,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/leases/attempt.h"
+#include "master/namespace/content_tag.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -175,6 +176,7 @@ Status ChunkAdopter::CutAfter(Batch* batch, const record::Chunk& last, Entry* fi
     file->inode.set_stored_bytes(file->inode.stored_bytes() - chunk.record.length());
     t_.chunks.TurnToGarbage(batch, chunk.id, chunk.record);
   }
+  DropContentTag(&file->inode);
   file->inode.set_length((last.index() * file->inode.chunk_size()) + last.length());
   file->inode.set_chunk_count(last.index() + 1);
   return {};

@@ -123,7 +123,7 @@ Task<Status> LeftoverAdopter::RestoreMissing(Work* work) {
     const auto place = in_.chunks.At(file, inode->inode.chunk_count() - 1);
     if (!place) co_return Fail(place.error());
     ChunkRow last = place->value_or(ChunkRow());
-    if (!last.id || IsMissing(last) || last.record.length() == last.record.chunk_size()) continue;
+    if (!last.id || IsMissing(last) || last.record.length() == inode->inode.chunk_size()) continue;
     last.record.set_inode(file.value);
     last.record.set_index(inode->inode.chunk_count() - 1);
     PICKET_CO_TRY(co_await ReplaceBySuccessor(work, std::move(last), candidates));

@@ -257,6 +257,7 @@ Result<bool> ChunkTable::CutLastChunks(Batch* batch, InodeId id, record::Inode* 
     file->set_stored_bytes(file->stored_bytes() - chunk.record.length());
     TurnToGarbage(batch, chunk.id, std::move(chunk.record));
   }
+  DropContentTag(file);
   file->set_chunk_count(*count);
   file->set_length(std::min(file->length(), from * file->chunk_size()));
   return true;

@@ -24,6 +24,7 @@
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/snapshots/snapshots.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
@@ -37,6 +38,7 @@ struct ChunkRow {
 
 // The file's end and its stored bytes as a seal at `length` leaves them. `before`: the open chunk's record.
 inline void NoteSealedLength(record::Inode* file, const record::Chunk& before, uint64_t length) {
+  DropContentTag(file);
   file->set_stored_bytes(file->stored_bytes() - before.length() + length);
   file->set_length(std::max(file->length(), before.index() * file->chunk_size() + length));
 }
@@ -92,7 +94,7 @@ class ChunkTable {
   Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index, uint64_t* rest) const;
   static constexpr size_t kChunksSearchedAtOnce = 1024;
   // COPY_FILE declines a source with more chunks, so only a coded chunk of one file can have a higher index.
-  static constexpr size_t kMaxSharedChunks = 4096;
+  static constexpr size_t kMaxSharedChunks = 10'000;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).
   Status CheckOwn(ChunkId id, const record::Chunk& record) const;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <bit>
+
 #include <utility>
 
 #include "master/files/file_limits.h"
@@ -59,6 +61,9 @@ Status ChangeDefaults(const proto::SetAttributesRequest& change, const Path& pat
                     .WithNextStep("set them of its directory; a file keeps the chunk size it was made with"));
   }
   PICKET_TRY(CheckWishes(change.replication(), change.chunk_size()));
+  if (std::popcount(change.chunk_size()) > 1) {
+    return Fail(Code::kInvalidArgument, fmt::format("the default chunk size {} is not a power of two", change.chunk_size()));
+  }
   if (change.trash_retention_ms() > kMaxTrashRetentionMs) {
     return Fail(Code::kInvalidArgument, fmt::format("the trash keeps files for at most {} days",
                                                     kMaxTrashRetentionMs / (24h / 1ms)));

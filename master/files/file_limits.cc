@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <bit>
-
+#include "common/base/chunk_size.h"
 #include "master/files/trash.h"
 
 namespace picket {
@@ -30,9 +29,9 @@ Status CheckLayout(uint32_t replication, uint64_t chunk_size) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("the replication {} is not between 1 and {}", replication, kMaxReplication));
   }
-  if (std::has_single_bit(chunk_size) && chunk_size >= kMinChunkSize && chunk_size <= kMaxChunkSize) return {};
-  return Fail(Code::kInvalidArgument, fmt::format("the chunk size {} is not a power of two from {} to {}", chunk_size,
-                                                  kMinChunkSize, kMaxChunkSize));
+  if (ValidChunkSize(chunk_size)) return {};
+  return Fail(Code::kInvalidArgument, fmt::format("the chunk size {} is not a whole number of MiB from {} to {}",
+                                                  chunk_size, kMinChunkSize, kMaxChunkSize));
 }
 
 Status CheckWishes(uint32_t replication, uint64_t chunk_size) {

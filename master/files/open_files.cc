@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <set>
 #include <utility>
 
@@ -11,8 +12,12 @@
 #include "master/chunks/chunk_table.h"
 #include "master/files/describe_holder.h"
 #include "master/files/directory_defaults.h"
+#include "master/files/file_limits.h"
+#include "master/files/pruning.h"
+#include "master/files/trash.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/store/keys.h"
@@ -106,7 +111,7 @@ Result<std::vector<Entry>> OpenFiles::Leftovers(const SessionTable::Spec& writer
 }
 
 Status OpenFiles::CheckFits(const CreateSpec& spec, const Resolved& at, const Site& site) const {
-  if (names_.quotas().all().empty()) return {};
+  if (names_.quotas().all().empty() || spec.charged_already) return {};
   constexpr uint64_t kBeyondAnyFile = uint64_t{1} << 56;  // so that the product does not overflow
   const uint64_t size = PICKET_MUTANT(quota_known_size) ? 0 : std::min(spec.expected_bytes, kBeyondAnyFile);
   const Entry* replaced = at.target_or_null();
@@ -137,7 +142,10 @@ Result<FileLayout> OpenFiles::LayoutOf(const CreateSpec& spec, const Entry& dire
   const auto policy = PolicyAt(names_, directory);
   if (!policy) return Fail(policy.error());
   if (layout.replication == 0) layout.replication = policy->replication.value_or(spec.default_replication);
-  if (layout.chunk_size == 0) layout.chunk_size = policy->chunk_size.value_or(spec.default_chunk_size);
+  if (layout.chunk_size == 0) {
+    layout.chunk_size = std::max(policy->chunk_size.value_or(spec.default_chunk_size),
+                                 std::bit_ceil(std::min(spec.min_chunk_size, kMaxChunkSize)));
+  }
   return layout;
 }
 
@@ -161,6 +169,7 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec, Resolved* at) 
   }
   const auto layout = LayoutOf(spec, *at->directory);
   if (!layout) return Fail(layout.error());
+  if (std::popcount(layout->chunk_size) > 1) PICKET_TRY(CheckWholeMib());
   Site site{std::move(leftovers), *layout};
   PICKET_TRY(CheckFits(spec, *at, site));
   return site;
@@ -169,15 +178,12 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec, Resolved* at) 
 Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spec, Resolved* at) {
   auto site = Survey(spec, at);
   if (!site) return Fail(site.error());
-  if (at->target && !spec.replace_now && site->leftovers.empty()) {
+  const bool pending = (at->target && !spec.replace_now) || (spec.bucket_depth != 0 && !PICKET_MUTANT(s3_pending));
+  if (pending && site->leftovers.empty()) {
     PICKET_TRY(QuotaLimits(names_).CheckOverwrite(at->directory->id));
   }
-  if (at->blocked || !spec.parents) PICKET_TRY(at->CheckParent());
-  if (!at->has_parent()) {
-    auto made = names_.MakeDirectory(batch, at, true, names_.OwnershipOfParents(spec.as, spec.parents_mode, *at->directory), 1);
-    if (!made) return Fail(made.error());
-    at->directory = std::move(*made);
-  }
+  const InodeId existing = at->directory->id;
+  PICKET_TRY(MakeParents(batch, spec, at));
   Entry& directory = *at->directory;
 
   // Nothing can fail from here on: the batch and what is in memory change together. What goes first: the
@@ -191,7 +197,6 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   created.entry = NewFile(batch, directory, spec);
   SessionTable::Spec session = spec.session;
   session.inode = created.entry.id;
-  const bool pending = at->target && !spec.replace_now;
   if (pending) session.replaces = keys::Dentry(directory.id, at->path.name());
   created.session = sessions_.Open(batch, session);
   record::Inode& inode = created.entry.inode;
@@ -203,6 +208,10 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
     inode.set_replaces(directory.id.value);
     inode.set_replaces_name(std::string(at->path.name()));
     KeepConditions(spec.conditions, &inode);
+    inode.set_bucket_depth(spec.bucket_depth);
+    // Quotas cannot look up parents that this batch creates. It replaces this by the nearest quota.
+    if (existing != directory.id && !names_.quotas().all().empty()) inode.set_charged(existing.value);
+    if (directory.inode.implicit() && !directory.by_s3) names_.PutInode(batch, &directory);
     names_.PutInode(batch, &created.entry);
   } else {
     SwapIn(batch, &directory, at->path.name(), std::move(at->target), &created.entry);
@@ -211,9 +220,28 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   return created;
 }
 
+Status OpenFiles::MakeParents(Batch* batch, const CreateSpec& spec, Resolved* at) {
+  if (at->blocked || !spec.parents) PICKET_TRY(at->CheckParent());
+  if (!at->has_parent()) {
+    auto made = names_.MakeDirectory(batch, at, true, names_.OwnershipOfParents(spec.as, spec.parents_mode, *at->directory), 1);
+    if (!made) return Fail(made.error());
+    at->directory = std::move(*made);
+  }
+  return {};
+}
+
+UploadTable OpenFiles::uploads() const { return {chunks_.store(), names_, purge_}; }
+
+Result<bool> OpenFiles::TakeContentTag(const proto::ContentTag& tag, Entry* file) {
+  if (file->inode.bucket_depth() == 0 || tag.ByteSizeLong() == 0) return false;
+  PICKET_TRY(CheckContentTag(tag));
+  *file->inode.mutable_content_tag() = tag;
+  return true;
+}
+
 Entry OpenFiles::NewFile(Batch* batch, const Entry& directory, const CreateSpec& spec, InodeId id) {
   Entry file = names_.NewInodeIn(batch, directory, kFileInode, spec.as, id);
-  if (spec.xattrs) {
+  if (spec.xattrs && !spec.xattrs->xattrs().empty()) {
     batch->Put(keys::Xattrs(file.id), *spec.xattrs);
     file.inode.set_has_xattrs(true);
   }
@@ -257,11 +285,13 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, Even
   std::optional<Path> directory_path;
   std::optional<Entry> directory;
   std::optional<Entry> present;
+  std::optional<StoredUpload> completed;
+  const bool from_s3 = entry.inode.bucket_depth() != 0;
   if (entry.inode.replaces() != 0) {
     const InodeId parent(entry.inode.replaces());
     auto path = names_.PathOf(parent);
     if (!path) return Fail(path.error());
-    if (!*path) {
+    if (!*path || (from_s3 && Trash::Contains(**path))) {
       return Fail(Error(Code::kNotFound, fmt::format("the directory of file {} ({}) was deleted while it was written",
                                                      ToString(entry.id), Quoted(entry.inode.replaces_name())))
                       .WithNextStep("abandon the file and write it elsewhere"));
@@ -274,6 +304,12 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, Even
       return Fail(Error(Code::kIsDirectory, fmt::format("the name {} of file {} became a directory while it was written",
                                                         Quoted(entry.inode.replaces_name()), ToString(entry.id)))
                       .WithNextStep("abandon the file and write it elsewhere"));
+    }
+    if (const std::string& id = entry.inode.content_tag().upload_id(); !id.empty()) {
+      auto upload = uploads().FindToRemove((*path)->Child(entry.inode.replaces_name()), id,
+                                           sessions_.Find(entry.id)->holders[0].user);
+      if (!upload) return Fail(WithoutHiddenPath(upload.error(), names_, sessions_, entry, **path));
+      completed = std::move(*upload);
     }
     Status allowed = *old ? CheckMayReplace(entry.id, *found, **old) : Status();
     if (allowed && !PICKET_MUTANT(conditions_swap)) {
@@ -299,6 +335,9 @@ Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, Even
   entry.inode.clear_replaces();
   entry.inode.clear_replaces_name();
   ForgetConditions(&entry.inode);
+  entry.inode.clear_bucket_depth();
+  directory->by_s3 = from_s3;
+  if (completed) uploads().Remove(batch, *completed, &*directory);
   const uint32_t flags = present ? kEventOverwrite : 0;
   SwapIn(batch, &*directory, name, std::move(present), &entry);
   NoteEventIn(batch, EventKind::kCreate, entry, directory_path->names(), flags);
@@ -327,9 +366,12 @@ Status OpenFiles::Abandon(Batch* batch, InodeId inode, Generation generation, Cl
     PICKET_TRY(NoteEventOf(names_, batch, EventKind::kDelete, *entry));
     names_.Touch(batch, &*directory);
   }
+  Pruning pruning(names_, sessions_, purge_);
+  if (entry->inode.bucket_depth() != 0) PICKET_TRY(pruning.PlanForPending(*entry));
   const std::string why = holder == kRecoveryHolder ? "the overwrite was abandoned: " + sessions_.Find(inode)->reason
                                                     : "its writer abandoned it";
   purge_.Add(batch, std::move(*entry), why);
+  pruning.Apply(batch);
   return {};
 }
 

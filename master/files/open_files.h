@@ -7,14 +7,18 @@
 // 2. A logical writer that comes back gives up what its old self was making under the same name, in the
 //    batch of the new Create: the old self finds its file gone.
 // 3. Only the session that made a file may abandon it.
+// 4. A file of the S3 interface is pending even if its name is free (I570).
 // Runs on the master's executor; every change goes into the caller's batch (namespace.h, 3).
 #pragma once
 
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "master/files/file_layout.h"
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
+#include "master/files/upload_table.h"
 #include "master/namespace/conditions.h"
 #include "master/namespace/namespace.h"
 
@@ -44,6 +48,9 @@ class OpenFiles {
     uint64_t default_chunk_size = 0;
     int64_t mtime_ns = 0;       // 0 = now
     uint64_t expected_bytes = 0;  // its size, if known: it must fit into the quotas
+    bool charged_already = false;  // its batch frees as much in the same quotas
+    uint64_t min_chunk_size = 0;  // see CreateRequest
+    uint32_t bucket_depth = 0;    // not 0: from the S3 interface
     std::optional<record::Xattrs> xattrs;
     proto::Conditions conditions;
     SessionTable::Spec session;  // checked by the caller; `inode` is filled in
@@ -63,6 +70,11 @@ class OpenFiles {
   // kIsDirectory. kQuotaExceeded.
   Result<Created> Create(Batch* batch, const CreateSpec& spec, Resolved* at);
 
+  // Checks that the parent exists, or creates it if the spec allows. It is the last thing in a change that may fail.
+  Status MakeParents(Batch* batch, const CreateSpec& spec, Resolved* at);
+
+  // Before Close. It is ignored unless the file is a pending one of the S3 interface. Returns whether it was taken.
+  static Result<bool> TakeContentTag(const proto::ContentTag& tag, Entry* file);
   // Closes the session and, for a pending overwrite, swaps it in. `entry` is the inode as this batch
   // leaves it (chunk_count and length included); mtime_ns 0 = now. The caller has checked the writer
   // and that every chunk is sealed. kNotFound / kIsDirectory when the name to swap is gone for good;
@@ -95,6 +107,11 @@ class OpenFiles {
   // As clients see it.
   proto::FileStatus StatusOf(const Entry& entry) const;
   bool IsSnapshottable(InodeId directory) const { return names_.snapshots().snapshottable().contains(directory); }
+  UploadTable uploads() const;
+
+  // Whether all servers support chunk sizes that are not powers of two.
+  Status CheckWholeMib() const { return check_whole_mib_ ? check_whole_mib_() : Status(); }
+  void SetWholeMibCheck(std::function<Status()> check) { check_whole_mib_ = std::move(check); }
 
  private:
   // The spec's replication and chunk size, or what the directories say.
@@ -112,6 +129,7 @@ class OpenFiles {
   SessionTable& sessions_;
   PurgeQueue& purge_;
   ChunkTable& chunks_;
+  std::function<Status()> check_whole_mib_;
 };
 
 }  // namespace picket

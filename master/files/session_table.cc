@@ -104,7 +104,7 @@ SessionTable::SessionTable(Env& env, MetaStore& store, Options options, FencingL
 
 void SessionTable::KeepRow(InodeId inode, const record::Session& row) {
   Session session = FromRecord(inode, row, env_.Now());
-  if (session.created && !row.writer_id().empty()) session.replaces = ReadReplaced(inode);
+  if (session.created) session.replaces = ReadReplaced(inode);
   Keep(session);
 }
 
@@ -244,6 +244,15 @@ std::set<InodeId> SessionTable::MayReplace(InodeId directory, std::string_view n
   return files;
 }
 
+bool SessionTable::HasPendingIn(InodeId directory, InodeId except) const {
+  for (const std::string& prefix : {keys::Dentry(directory, ""), std::string(kUnknownName)}) {
+    auto it = of_replaced_.lower_bound({prefix, InodeId()});
+    if (it != of_replaced_.end() && it->second == except) ++it;
+    if (it != of_replaced_.end() && it->first.starts_with(prefix)) return true;
+  }
+  return false;
+}
+
 SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
   PICKET_CHECK(!sessions_.contains(spec.inode));
   Session session;
@@ -260,7 +269,7 @@ SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
   session.lock = spec.lock;
   session.lock_delay = Millis(spec.lock_delay_ms != 0 ? spec.lock_delay_ms : options_.lock_delay_ms);
   session.created = spec.created;
-  if (!spec.writer_id.empty()) session.replaces = spec.replaces;
+  session.replaces = spec.replaces;
   Bind(spec, &session);
   EndMovedLocks(batch, spec);
   if (LockDelayLeft(spec.inode) == Nanos(0) && delays_.erase(spec.inode) > 0) batch->Remove(keys::LockDelay(spec.inode));

@@ -93,7 +93,7 @@ class SessionTable {
     std::vector<ChunkId> suspended_chunks;
     uint64_t attachment = 0;      // of the mount that opened it; 0 = none
     std::vector<record::SessionLock> locks;
-    std::string replaces;  // of a logical writer's pending overwrite: the keys::Dentry that it will take; not stored
+    std::string replaces;  // of a pending file: the keys::Dentry that it will take; not stored
 
     ClientId holder() const { return holders.empty() ? ClientId() : holders[0].client; }
     Mono renewed() const;         // the newest of all holders
@@ -187,8 +187,10 @@ class SessionTable {
   void Forget(Batch* batch, InodeId inode);
   // Examines a page of the lock-delays of files above `after`. Returns the `after` of the next page; 0 if none follows.
   InodeId RemoveEndedDelays(Batch* batch, InodeId after);
-  // Open files, among which are all pending overwrites of that name by logical writers.
+  // Open files, among which are all pending overwrites of that name.
   std::set<InodeId> MayReplace(InodeId directory, std::string_view name) const;
+  // Whether a file other than `except` may get a name in the directory when it is closed.
+  bool HasPendingIn(InodeId directory, InodeId except) const;
   // The file whose session was opened with that generation; 0 if there is none.
   InodeId OfFirstGeneration(Generation generation) const;
   // The exclusive sessions of that client on inodes above `after`, in their order, at most `limit`.

@@ -42,6 +42,8 @@ constexpr int NumberInStatus(int number_in_row) {
     case From::kStoredBytesFieldNumber: return To::kStoredBytesFieldNumber;
     case From::kParentFieldNumber:
     case From::kAclFieldNumber:
+    case From::kContentTagFieldNumber:
+    case From::kImplicitFieldNumber:
     case From::kHasXattrsFieldNumber: return kNotShown;
     default: return kRare;
   }

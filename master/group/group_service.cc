@@ -15,6 +15,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.add_features(proto::HelloResponse::ATTACHMENTS);
   response.add_features(proto::HelloResponse::CODING);
   response.add_features(proto::HelloResponse::LOCK_FENCE);
+  response.add_features(proto::HelloResponse::OBJECTS);
   return response;
 }
 

@@ -1,6 +1,8 @@
 #include "master/leases/attempt.h"
 
 #include "common/base/mutation.h"
+#include "master/namespace/content_tag.h"
+#include "master/store/keys.h"
 
 namespace picket {
 
@@ -117,6 +119,12 @@ Task<Result<Attempt>> Attempts::Mint(Attempt attempt, record::Chunk record, bool
   record.set_minted(attempt.to.value);
   Batch batch;
   if (reopen && record.sealed()) {
+    auto file = store_.GetAs<record::Inode>(keys::Inode(attempt.writer.inode));
+    if (!file) co_return Fail(file.error());
+    if (*file && (*file)->has_content_tag()) {
+      DropContentTag(&**file);
+      batch.Put(keys::Inode(attempt.writer.inode), **file);
+    }
     record.set_generation(attempt.writer.generation.value);
     sessions_.AddOpenChunk(&batch, attempt.writer.inode, attempt.writer.chunk);
   }

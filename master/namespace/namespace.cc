@@ -196,6 +196,8 @@ Result<Entry> Namespace::MakeDirectory(Batch* batch, Resolved* at, bool parents,
     if (depth + 1 < path.names().size()) made.inode.set_mode(made.inode.mode() | 0300);
     const bool last = depth + 1 + names_to_come >= path.names().size();
     made.inode.set_subdirectories(last ? 0 : 1);
+    made.by_s3 = at->directory->by_s3;
+    made.inode.set_implicit(made.by_s3);
     Link(batch, std::exchange(directory, made.id), path.names()[depth], &made);
     NoteEventIn(batch, EventKind::kCreate, made, std::span(path.names()).first(depth));
     if (last) return made;
@@ -286,6 +288,7 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, Resolved old_place, R
 }
 
 void Namespace::PutInode(Batch* batch, Entry* entry, bool keep_ctime) const {
+  if (!entry->by_s3 && !PICKET_MUTANT(s3_implicit_cleared)) entry->inode.clear_implicit();
   entry->inode.set_mod_revision(store_.next_revision());
   if (!keep_ctime && !PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
   PutUnchanged(batch, *entry);

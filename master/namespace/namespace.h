@@ -43,6 +43,7 @@ struct Entry {
   bool snapshots = false;   // the directory of the snapshots of directory `id`, which has no inode of its own
   int name_index = 0;       // 0: the first name, which quotas charge
   bool anonymous = false;   // it was given by its ID alone, so its status has no name
+  bool by_s3 = false;       // the S3 interface changes this directory: it stays implicit, and new ones in it are
   bool is_directory() const { return inode.type() == kDirectoryInode; }
   bool is_file() const { return inode.type() == kFileInode; }
 };

@@ -19,6 +19,7 @@ proto::ServerReport RowOf(const Server& server) {
   row.mutable_hop()->set_port(server.endpoint.port);
   row.set_rack(server.rack);
   row.set_software(server.software);
+  row.set_takes_whole_mib(server.takes_whole_mib);
   return row;
 }
 

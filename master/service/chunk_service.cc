@@ -12,6 +12,7 @@
 #include "master/namespace/access/visibility.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/namespace/special_files.h"
+#include "master/service/object_attributes.h"
 
 namespace picket {
 namespace {
@@ -81,7 +82,7 @@ Result<std::optional<ChunkRow>> ChunkToReopen(const Namespace& names, SessionTab
   const record::Chunk& chunk = (*row)->record;
   const auto file = names.Get(writer.inode);
   if (!file) return Fail(file.error());
-  if (chunk.length() < chunk.chunk_size()) PICKET_TRY(QuotaLimits(names).CheckReopen(*file, chunk.index()));
+  if (chunk.length() < file->inode.chunk_size()) PICKET_TRY(QuotaLimits(names).CheckReopen(*file, chunk.index()));
   return row;
 }
 
@@ -216,6 +217,9 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     }
     const auto session = file->as_of == kNow ? sessions_.Find(file->id) : std::nullopt;
     *response.mutable_status() = StatusWithSession(*file, session);
+    if (request.has_from_s3() && !request.path().empty()) {
+      PICKET_CO_TRY(DescribeObject(store_, names_, caller, *file, response.mutable_status()));
+    }
     if (file->as_of == kNow && Namespace::IsDetached(file->inode)) response.mutable_status()->set_link_count(0);
     if (verified_by_inode) {  // the caller may be unable to list the directory
       response.mutable_status()->clear_name();

@@ -14,6 +14,7 @@
 #include "master/files/session_access.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/set_id.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
 
@@ -189,6 +190,7 @@ Result<proto::ConcatResponse> Concat::Change(const proto::ConcatRequest& request
   for (Entry& directory : plan->directories) names_.Touch(batch, &directory);
   record::Inode& end = plan->target.inode;
   ClearSetIdOnWrite(SessionUserOf(names_, request.caller()), &end);
+  DropContentTag(&end);
   for (Source& source : plan->sources) {
     const uint64_t base = (end.length() + end.chunk_size() - 1) / end.chunk_size();
     for (ChunkRow& chunk : source.chunks) {

@@ -233,8 +233,9 @@ Result<proto::MkdirResponse> FileService::Mkdir(const proto::MkdirRequest& reque
   PICKET_TRY(CheckOutsideTrash(at->path));
   const auto as = Namespace::Ownership::Of(request, request.mode());
   PICKET_TRY(CheckOwnership(as));
-  PICKET_TRY(files_.CheckConditionsAt(request.conditions(), *at));
-  auto made = names_.MakeDirectory(batch, &*at, request.parents(), as);
+  if (!request.has_from_s3()) PICKET_TRY(files_.CheckConditionsAt(request.conditions(), *at));
+  auto made = request.has_from_s3() ? PutDirectoryObject(request, &*at, batch)
+                                    : names_.MakeDirectory(batch, &*at, request.parents(), as);
   if (!made) return Fail(made.error());
   proto::MkdirResponse response;
   *response.mutable_status() = files_.StatusOf(*made);
@@ -295,6 +296,16 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   spec.mtime_ns = request.mtime_ns();
   if (request.overwrite() && request.keep_attributes()) {
     PICKET_TRY(KeepReplacedAttributes(names_, store_, request.caller(), at.target, &spec));
+  }
+  spec.min_chunk_size = request.min_chunk_size();
+  spec.bucket_depth = request.from_s3().bucket_depth();
+  if (request.has_from_s3() && (!spec.overwrite || spec.replace_now || !request.writer_id().empty())) {
+    return Fail(Code::kInvalidArgument, "an object is written as an overwrite, without replace_now or a writer ID");
+  }
+  if (spec.xattrs || !request.object_attributes().empty()) {
+    auto xattrs = WithObjectAttributes(spec.xattrs.value_or(record::Xattrs()), request.object_attributes(), at.path);
+    if (!xattrs) return Fail(xattrs.error());
+    spec.xattrs = std::move(*xattrs);
   }
   return spec;
 }
@@ -379,6 +390,11 @@ Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& re
                     .WithTokens(request.only_inode(), entry->id.value));
   }
   PICKET_TRY(CheckType(*at, request.only_type()));
+  return request.has_from_s3() ? DeleteObject(request, &*at, batch) : DeleteEntry(request, &*at, batch);
+}
+
+Result<proto::DeleteResponse> FileService::DeleteEntry(const proto::DeleteRequest& request, Resolved* at, Batch* batch) {
+  std::optional<Entry>& entry = at->target;
   if (entry->is_directory() && !request.recursive()) {
     auto empty = names_.IsEmpty(entry->id);
     if (!empty) return Fail(empty.error());
@@ -460,10 +476,13 @@ Result<proto::CloseResponse> FileService::Close(const proto::CloseRequest& reque
   PICKET_TRY(files_.CheckAlone(id));
   PICKET_TRY(files_.CheckAllSealed(*entry));
   PICKET_TRY(files_.CheckQuotaAtClose(*entry));
+  const auto tagged = OpenFiles::TakeContentTag(request.content_tag(), &*entry);
+  if (!tagged) return Fail(tagged.error());
   auto closed = files_.Close(batch, std::move(*entry), request.mtime_ns());
   if (!closed) return Fail(closed.error());
   proto::CloseResponse response;
   *response.mutable_status() = files_.StatusOf(*closed);
+  if (*tagged) *response.mutable_status()->mutable_content_tag() = request.content_tag();
   HideUnlistedName(names_, request.caller(), *closed, response.mutable_status());
   return response;
 }
@@ -487,7 +506,9 @@ Status FileService::AppendStatus(const proto::StatRequest& request, int number, 
   if (!at) return Fail(at.error());
   PICKET_TRY(at->CheckExists());
   if (!at->target) return statuses_.Append(at->id, at->path.name(), number, message);
-  AppendField(number, statuses_.Of(*at->target).SerializeAsString(), message);
+  proto::FileStatus status = statuses_.Of(*at->target);
+  if (request.has_from_s3()) PICKET_TRY(DescribeObject(store_, names_, request.caller(), *at->target, &status));
+  AppendField(number, status.SerializeAsString(), message);
   return {};
 }
 

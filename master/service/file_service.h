@@ -20,6 +20,7 @@
 #include "master/namespace/access/removal_check.h"
 #include "master/namespace/namespace.h"
 #include "master/service/link_service.h"
+#include "master/service/object_attributes.h"
 #include "master/txn/answer_table.h"
 #include "master/txn/change.h"
 #include "master/txn/durable_queue.h"
@@ -93,6 +94,13 @@ class FileService {
   Result<proto::SetAttributesResponse> SetAttributes(const proto::SetAttributesRequest& request, Batch* batch);
   Result<proto::CloseResponse> Close(const proto::CloseRequest& request, Batch* batch);
   Result<proto::AbandonResponse> Abandon(const proto::AbandonRequest& request, Batch* batch);
+
+  // The rest of Delete, when the target has passed the request's conditions.
+  Result<proto::DeleteResponse> DeleteEntry(const proto::DeleteRequest& request, Resolved* at, Batch* batch);
+  // With from_s3 (file_service_objects.cc).
+  Result<proto::DeleteResponse> DeleteObject(const proto::DeleteRequest& request, Resolved* at, Batch* batch);
+  Result<Entry> PutDirectoryObject(const proto::MkdirRequest& request, Resolved* at, Batch* batch);
+  Status RewriteDirectoryObject(Resolved* at, bool implicit, const ObjectAttributeList& attributes, Batch* batch);
 
   // These return the response as it is sent.
   Result<std::string> Stat(const proto::StatRequest& request);

@@ -152,8 +152,8 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
     auto shared = chunks_.SharedOf(entry.id, std::max(FirstWritable(request, entry.inode), searched->below), &rest);
     if (!shared) return Fail(shared.error());
     // An appender goes on in a new chunk after a full one, so decoding that would be wasted.
-    std::erase_if(*shared, [&request](const ChunkRow& chunk) {
-      return OnlyAppends(request) && chunk.record.has_coding() && chunk.record.length() == chunk.record.chunk_size();
+    std::erase_if(*shared, [&](const ChunkRow& chunk) {
+      return OnlyAppends(request) && chunk.record.has_coding() && chunk.record.length() == entry.inode.chunk_size();
     });
     if (!shared->empty()) return Step{.entry = std::move(entry), .shared = std::move(*shared)};
     if (rest != 0) {

@@ -10,6 +10,7 @@
 #include "master/files/session_claim.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/set_id.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/service/open_service.h"
 #include "master/write/add_chunk.h"
@@ -55,6 +56,7 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
   if (cuts_a_chunk && check_not_lost_) PICKET_TRY(check_not_lost_(step.entry.id, request.length() / inode.chunk_size()));
   PICKET_TRY(QuotaLimits(names_).CheckTruncation(step.entry, request.length()));
   ClearSetIdOnWrite(spec.user, &inode);
+  DropContentTag(&inode);
   sessions_.NoteEnd(step.entry.id, claim->reason + ", to truncate the file");
   sessions_.Drop(&step.batch, step.entry.id, !claim->own_writer);
   SessionTable::Spec own = spec;

@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "master/coding/policy.h"
 #include "master/namespace/access/access.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/events.h"
 #include "master/store/keys.h"
 
@@ -34,14 +35,27 @@ void WholeFiles::Register(RpcServer* server) {
   server->Handle<proto::COPY_FILE>([this](auto request, Mono) { return CopyOne(std::move(request)); });
 }
 
-Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request, Resolved* at) const {
+Result<WholeFiles::Plan> WholeFiles::Judge(const proto::CreateRequest& request, Resolved* at, bool charged_already) const {
   auto spec = creates_.SpecOf(request, *at);
   if (!spec) return Fail(spec.error());
   if (!request.writer_id().empty()) return Fail(GoTheOrdinaryWay("a logical writer needs a write session"));
-  auto site = files_.Survey(*spec, at);
+  spec->charged_already = charged_already;
+  Plan plan{std::move(*spec), {}};
+  if (request.has_from_s3() && request.has_content_tag()) {
+    PICKET_TRY(CheckContentTag(request.content_tag()));
+    plan.tag = request.content_tag();
+  }
+  if (plan.tag && !plan.tag->upload_id().empty()) {
+    auto upload = files_.uploads().FindToRemove(at->path, plan.tag->upload_id(), plan.spec.session.user);
+    if (!upload) return Fail(upload.error());
+    plan.completed = std::move(*upload);
+  }
+  auto site = files_.Survey(plan.spec, at);
   if (!site) return Fail(site.error());
-  if (!at->has_parent()) return Fail(GoTheOrdinaryWay(at->path.Parent().Quoted() + " is no directory"));
-  return Plan{std::move(*spec), site->layout};
+  const bool makes_parents = request.has_from_s3() && request.parents() && !at->blocked;
+  if (!at->has_parent() && !makes_parents) return Fail(GoTheOrdinaryWay(at->path.Parent().Quoted() + " is no directory"));
+  plan.layout = site->layout;
+  return plan;
 }
 
 proto::ReserveFileResponse WholeFiles::Reserve(const proto::CreateRequest& request, ReservedChunks::Placed* last) {
@@ -76,6 +90,7 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
     return Fail(GoTheOrdinaryWay("chunk " + ToString(id) + " was reserved with another goal or chunk size"));
   }
   PICKET_TRY(seals_.CheckPut(request.sealed(), *chunk));
+  PICKET_TRY(files_.MakeParents(batch, plan->spec, &*at));
 
   // Nothing can fail from here on.
   Entry file = files_.NewFile(batch, *at->directory, plan->spec, InodeId(chunk->inode()));
@@ -94,21 +109,26 @@ Result<bool> WholeFiles::IsSynced(ChunkId chunk) const {
 
 bool WholeFiles::MayShare(const CheckedChunk& chunk, const record::Inode& source) const {
   const record::Chunk& record = chunk.row.record;
-  if (!record.sealed() || record.minted() != record.current() || record.integrity()) return false;
-  if (record.replication() != source.replication() && !record.has_coding()) return false;
+  if (!SharedChunks::IsSettled(record, source.replication())) return false;
   // A copy is as durable, and has as many replicas, as one that was written.
   return chunk.passed && view_.RedundancyOf(chunk.row.id, record).MeetsGoal(&Redundancy::live);
 }
 
-Result<std::vector<CheckedChunk>> WholeFiles::Shareable(const proto::CopyFileRequest& request, CopyBudget* budget) {
+Result<std::vector<CheckedChunk>> WholeFiles::Shareable(const proto::CopyFileRequest& request, CopyBudget* budget,
+                                                        record::Inode* source_row) {
   const std::vector<CheckedChunk> none;
   proto::GetFileRequest read;
   read.set_path(request.source());
   *read.mutable_caller() = request.caller();
-  const auto source = TargetOf(PICKET_MUTANT(copy_needs_read) ? names_.Resolve(nullptr, read.path(), Purpose::kRead)
-                                                              : CheckAccess(names_, read));
-  if (!source || source->as_of != kNow) return none;
-  const record::Inode& file = source->inode;
+  const auto at = PICKET_MUTANT(copy_needs_read) ? names_.Resolve(nullptr, read.path(), Purpose::kRead)
+                                                 : CheckAccess(names_, read);
+  if (!at || at->path.IsInSnapshot()) return none;
+  if (Status same = files_.CheckConditionsAt(request.source_conditions(), *at); !same && !PICKET_MUTANT(s3_copy_pinned)) {
+    return Fail(std::move(same.error()).WithDetail(ErrorDetail::kSourceChanged));
+  }
+  const std::optional<Entry>& source = at->target;
+  if (!source) return none;
+  const record::Inode& file = *source_row = source->inode;
   if (!source->is_file() || file.chunk_count() > ChunkTable::kMaxSharedChunks) return none;
   if (sessions_.IsOpen(source->id) && !PICKET_MUTANT(copy_closed)) return none;
   const proto::CreateRequest& create = request.create();
@@ -129,7 +149,6 @@ Result<std::vector<CheckedChunk>> WholeFiles::Shareable(const proto::CopyFileReq
   uint64_t stored = 0;
   for (uint64_t index = 0; CheckedChunk & chunk : chunks) {
     if (chunk.row.record.index() != index++ || !MayShare(chunk, file)) return none;
-    chunk.row.record.set_replication(file.replication());  // a coded chunk may have another file's
     stored += chunk.row.record.length();
   }
   if (stored != file.length()) return none;  // it has holes
@@ -137,6 +156,7 @@ Result<std::vector<CheckedChunk>> WholeFiles::Shareable(const proto::CopyFileReq
 }
 
 Task<Result<proto::CommitFileResponse>> WholeFiles::CopyOne(proto::CopyFileRequest request) {
+  if (!request.parts().empty()) co_return co_await CompleteUpload(std::move(request));
   CopyBudget budget;
   const std::function<Result<proto::CommitFileResponse>(const proto::CopyFileRequest&, Batch*)> copy =
       [this, &budget](const proto::CopyFileRequest& r, Batch* batch) { return Copy(r, batch, &budget); };
@@ -154,43 +174,58 @@ Result<proto::CommitFileResponse> WholeFiles::Copy(const proto::CopyFileRequest&
   *create.mutable_caller() = request.caller();
   auto at = CheckAccess(names_, create);
   if (!at) return Fail(at.error());
-  const auto shareable = Shareable(request, budget);
+  record::Inode source;
+  const auto shareable = Shareable(request, budget, &source);
   if (!shareable) return Fail(shareable.error());
   // No refusal but a response, which is remembered: the client goes another way, so a late duplicate must do nothing.
   if (shareable->empty()) return proto::CommitFileResponse();
-  const record::Chunk& last = shareable->back().row.record;
-  const uint64_t length = last.index() * last.chunk_size() + last.length();
-  create.set_replication(last.replication());
-  create.set_chunk_size(last.chunk_size());
-  create.set_expected_bytes(length);
+  if (!create.has_from_s3()) {
+    create.set_replication(source.replication());
+    create.set_chunk_size(source.chunk_size());
+  } else if (!create.has_content_tag() && source.has_content_tag()) {
+    *create.mutable_content_tag() = source.content_tag();
+    create.mutable_content_tag()->clear_upload_id();
+  }
+  create.set_expected_bytes(source.length());
   auto plan = Judge(create, &*at);
   if (!plan && plan.error().code == Code::kSuperseded) return proto::CommitFileResponse();
   if (!plan) return Fail(plan.error());
+  // An object gets the factor that a write would give it.
+  if (plan->layout.replication != source.replication()) return proto::CommitFileResponse();
   const auto applied = PolicyAt(names_, *at->directory);
   if (!applied) return Fail(applied.error());
   if (!FitsPolicy(*shareable, applied->coding)) return proto::CommitFileResponse();
+  PICKET_TRY(files_.MakeParents(batch, plan->spec, &*at));
   const InodeId id = names_.NewId();
 
   // Nothing can fail from here on.
   SharedChunks::Share(batch, *shareable, id);
-  Entry file = files_.NewFile(batch, *at->directory, plan->spec, id);
+  return LinkShared(batch, *plan, &*at, id, source);
+}
+
+proto::CommitFileResponse WholeFiles::LinkShared(Batch* batch, const Plan& plan, Resolved* at, InodeId id,
+                                                 const record::Inode& content) {
+  Entry file = files_.NewFile(batch, *at->directory, plan.spec, id);
   file.inode.set_generation(sessions_.NewGeneration(id).value);
-  file.inode.set_replication(last.replication());
-  file.inode.set_chunk_size(last.chunk_size());
-  file.inode.set_chunk_count(shareable->size());
-  file.inode.set_length(length);
-  file.inode.set_stored_bytes(length);
-  return Link(batch, *plan, &*at, std::move(file));
+  file.inode.set_replication(content.replication());
+  file.inode.set_chunk_size(content.chunk_size());
+  file.inode.set_chunk_count(content.chunk_count());
+  file.inode.set_length(content.length());
+  file.inode.set_stored_bytes(content.length());
+  return Link(batch, plan, at, std::move(file));
 }
 
 proto::CommitFileResponse WholeFiles::Link(Batch* batch, const Plan& plan, Resolved* at, Entry file) {
   if (plan.spec.mtime_ns != 0) file.inode.set_mtime_ns(plan.spec.mtime_ns);
+  if (plan.tag) *file.inode.mutable_content_tag() = *plan.tag;
+  if (plan.completed) files_.uploads().Remove(batch, *plan.completed, &*at->directory);
   const uint32_t flags = at->target ? kEventOverwrite : 0;
   files_.SwapIn(batch, &*at->directory, at->path.name(), std::move(at->target), &file);
   NoteEvent(batch, EventOf(EventKind::kCreate, file, flags), at->path);
   NoteEvent(batch, EventOf(EventKind::kClose, file), at->path);
   proto::CommitFileResponse response;
   *response.mutable_status() = files_.StatusOf(file);
+  if (plan.tag) *response.mutable_status()->mutable_content_tag() = *plan.tag;
   return response;
 }
 

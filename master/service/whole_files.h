@@ -24,6 +24,8 @@
 
 namespace picket {
 
+class PartAssembly;
+
 class WholeFiles {
  public:
   WholeFiles(MetaStore& store, const Serving& serving, Changes changes, Namespace& names, OpenFiles& files,
@@ -38,6 +40,7 @@ class WholeFiles {
         reserved_(reserved),
         seals_(seals),
         sessions_(sessions),
+        chunks_(chunks),
         shared_(shared),
         view_(view),
         watch_(chunks) {}
@@ -65,8 +68,10 @@ class WholeFiles {
   struct Plan {
     OpenFiles::CreateSpec spec;
     FileLayout layout;
+    std::optional<proto::ContentTag> tag = {};
+    std::optional<StoredUpload> completed = {};
   };
-  Result<Plan> Judge(const proto::CreateRequest& request, Resolved* at) const;
+  Result<Plan> Judge(const proto::CreateRequest& request, Resolved* at, bool charged_already = false) const;
   // `taken`: the record that its chunk had while it was reserved.
   Result<proto::CommitFileResponse> Make(const proto::CommitFileRequest& request, Batch* batch,
                                          std::optional<record::Chunk>* taken);
@@ -78,7 +83,8 @@ class WholeFiles {
     std::shared_ptr<ChunkReading> reading;  // of the sources; begun by the first copy
   };
   // The chunks of the source, if the caller may read it and a copy may share all of them; else none.
-  Result<std::vector<CheckedChunk>> Shareable(const proto::CopyFileRequest& request, CopyBudget* budget);
+  Result<std::vector<CheckedChunk>> Shareable(const proto::CopyFileRequest& request, CopyBudget* budget,
+                                              record::Inode* source_row);
   Result<bool> IsSynced(ChunkId chunk) const;
   bool MayShare(const CheckedChunk& chunk, const record::Inode& source) const;
   Result<proto::CommitFileResponse> Copy(const proto::CopyFileRequest& request, Batch* batch, CopyBudget* budget);
@@ -86,6 +92,15 @@ class WholeFiles {
   Task<Result<proto::CommitFileResponse>> CopyOne(proto::CopyFileRequest request);
   // Gives the new file, which has its content, its time and its name.
   proto::CommitFileResponse Link(Batch* batch, const Plan& plan, Resolved* at, Entry file);
+  // The same for a file whose chunks the batch has shared. It gets the length and layout of `content`.
+  proto::CommitFileResponse LinkShared(Batch* batch, const Plan& plan, Resolved* at, InodeId id,
+                                       const record::Inode& content);
+
+  // COPY_FILE with parts (whole_files_parts.cc).
+  Task<Result<proto::CommitFileResponse>> CompleteUpload(proto::CopyFileRequest request);
+  Result<StoredUpload> UploadOf(const proto::CreateRequest& create) const;
+  Result<proto::CommitFileResponse> PublishParts(proto::CreateRequest create, const StoredUpload& upload,
+                                                 PartAssembly* parts, Batch* batch);
 
   MetaStore& store_;
   const Serving& serving_;
@@ -96,6 +111,7 @@ class WholeFiles {
   ReservedChunks& reserved_;
   CommitSeal& seals_;
   SessionTable& sessions_;
+  const ChunkTable& chunks_;
   const SharedChunks& shared_;
   const ChunkView& view_;
   ChunkWatch watch_;

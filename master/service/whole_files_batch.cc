@@ -47,10 +47,12 @@ Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequ
   }
   std::vector<Changes::Made> copies;
   CopyBudget budget;
+  bool one_by_one = false;
   const auto copy = [this, &budget](const auto& request, Batch* rows) { return Copy(request, rows, &budget); };
   for (proto::CopyFileRequest& request : *batch.mutable_copies()) {
     TakeIdentity(batch, &request);
-    if (budget.postponed) continue;
+    one_by_one = one_by_one || budget.postponed || !request.parts().empty();
+    if (one_by_one) continue;
     const bool repeated = changes_.InProgress(request.mutation());
     Changes::Made made = repeated ? StillInProgress() : changes_.Make(request, proto::COPY_FILE, copy);
     if (!budget.postponed) copies.push_back(std::move(made));

@@ -9,6 +9,7 @@
 #include "common/base/utf8.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/events.h"
+#include "master/service/object_attributes.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -47,6 +48,18 @@ Status CheckXattrName(std::string_view name) {
                   .WithNextStep("begin its name with 'user.'"));
 }
 
+Status CheckXattrLimits(const Path& path, const record::Xattrs& xattrs) {
+  size_t bytes = 0;
+  for (const auto& xattr : xattrs.xattrs()) bytes += xattr.name().size() + xattr.value().size();
+  const bool fits = xattrs.xattrs_size() <= XattrService::kMaxXattrs && bytes <= XattrService::kMaxBytes;
+  if (fits || PICKET_MUTANT(xattr_bounds)) return {};
+  return Fail(Error(Code::kInvalidArgument,
+                    fmt::format("{} would have {} attributes of {} bytes; the limits are {} and {}", path.Quoted(),
+                                xattrs.xattrs_size(), bytes, XattrService::kMaxXattrs, XattrService::kMaxBytes))
+                  .WithDetail(ErrorDetail::kTooLarge)
+                  .WithNextStep("remove some (picket setfattr -x), or keep it in a file"));
+}
+
 void XattrService::Register(RpcServer* server) {
   server->Handle<proto::XATTR>([this](auto request, Mono) { return Run(std::move(request)); });
 }
@@ -63,18 +76,11 @@ Task<Result<proto::XattrResponse>> XattrService::Run(proto::XattrRequest request
   co_return got;
 }
 
-Result<record::Xattrs> XattrService::Of(const Entry& entry) const {
-  if (!entry.inode.has_xattrs()) return record::Xattrs();
-  auto row = GetAs<record::Xattrs>(store_, keys::Xattrs(entry.id), entry.as_of);
-  if (!row) return Fail(row.error());
-  return *row ? std::move(**row) : record::Xattrs();
-}
-
 Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& request) const {
   const auto at = files_.OrInGrace(CheckAccess(names_, request), request.caller(), request.path());
   if (!at) return Fail(at.error());
   PICKET_TRY(at->CheckExists());
-  auto present = Of(*at->target);
+  auto present = XattrsOf(store_, *at->target);
   if (!present) return Fail(present.error());
   const std::string& name = request.xattr().name();
   PICKET_TRY(CheckXattrUser(names_, request.caller(), at->path, name));
@@ -100,7 +106,7 @@ Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& req
   PICKET_TRY(CheckXattrUser(names_, request.caller(), path, name));
   PICKET_TRY(files_.CheckTarget(request.conditions(), *resolved));
   std::optional<Entry>& entry = resolved->target;
-  auto present = Of(*entry);
+  auto present = XattrsOf(store_, *entry);
   if (!present) return Fail(present.error());
   auto* all = present->mutable_xattrs();
   const auto at = std::ranges::lower_bound(*all, name, {}, [](const auto& xattr) -> const std::string& { return xattr.name(); });
@@ -121,21 +127,8 @@ Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& req
     added->set_value(request.xattr().value());
     std::rotate(all->begin() + place, all->end() - 1, all->end());
   }
-  size_t bytes = 0;
-  for (const auto& xattr : *all) bytes += xattr.name().size() + xattr.value().size();
-  const bool fits = all->size() <= kMaxXattrs && bytes <= kMaxBytes;
-  if (!fits && request.action() == proto::XattrRequest::SET && !PICKET_MUTANT(xattr_bounds)) {
-    return Fail(Error(Code::kInvalidArgument, fmt::format("{} would have {} attributes of {} bytes; the limits are {} and {}",
-                                                          path.Quoted(), all->size(), bytes, kMaxXattrs, kMaxBytes))
-                    .WithDetail(ErrorDetail::kTooLarge)
-                    .WithNextStep("remove some (picket setfattr -x), or keep it in a file"));
-  }
-  if (all->empty()) {
-    batch->Remove(keys::Xattrs(entry->id));
-  } else {
-    batch->Put(keys::Xattrs(entry->id), *present);
-  }
-  entry->inode.set_has_xattrs(!all->empty());
+  if (request.action() == proto::XattrRequest::SET) PICKET_TRY(CheckXattrLimits(path, *present));
+  PutXattrs(batch, *present, &*entry);
   names_.PutInode(batch, &*entry);
   const bool removed = request.action() == proto::XattrRequest::REMOVE;
   NamespaceEvent event = EventOf(EventKind::kAttributes, *entry, removed ? kEventXattrRemoved : kEventXattrSet);

@@ -16,6 +16,8 @@ namespace picket {
 // "user.", "trusted." or "raw.", and something: 1 to 255 bytes of UTF-8 without NUL. kInvalidArgument;
 // kUnsupported for other namespaces.
 Status CheckXattrName(std::string_view name);
+// ErrorDetail::kTooLarge.
+Status CheckXattrLimits(const Path& path, const record::Xattrs& xattrs);
 
 class XattrService {
  public:
@@ -32,7 +34,6 @@ class XattrService {
   Task<Result<proto::XattrResponse>> Run(proto::XattrRequest request);
   Result<proto::XattrResponse> Get(const proto::XattrRequest& request) const;
   Result<proto::XattrResponse> Change(const proto::XattrRequest& request, Batch* batch);
-  Result<record::Xattrs> Of(const Entry& entry) const;
 
   MetaStore& store_;
   const Changes changes_;

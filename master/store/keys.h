@@ -47,6 +47,8 @@ inline constexpr std::string_view kSchedules = "S";    // directory → Snapshot
 inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty
 inline constexpr std::string_view kGateways = "W";     // RPC address → KnownGateway (gateways.proto)
 inline constexpr std::string_view kQuotaTrash = "T";   // quota, trashed_at_ns, inode → empty
+inline constexpr std::string_view kUploads = "U";      // path of the target, NUL, upload ID → Upload
+inline constexpr std::string_view kUploadCounts = "V";  // user → rows in kUploads (EncodeU64)
 
 // In the table of counters: an operator adopted, and the next activation has this number.
 inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";

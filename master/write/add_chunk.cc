@@ -9,6 +9,7 @@
 #include "master/files/session_access.h"
 #include "master/leases/grant_plan.h"
 #include "master/namespace/access/access.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/quota/quota_limits.h"
 #include "master/servers/cluster_full.h"
 #include "master/store/keys.h"
@@ -370,6 +371,7 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
     member->set_incarnation(c.incarnation.value);
   }
   file->inode.set_chunk_count(std::max(file->inode.chunk_count(), request.index() + 1));
+  DropContentTag(&file->inode);
   proto::WriteGrant grant = giver_.ToGrant(attempt.writer, record, 0);
   Batch batch;
   chunks_.Put(&batch, attempt.writer.chunk, record);

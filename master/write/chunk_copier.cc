@@ -300,11 +300,15 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   }
   auto holders = HoldersOf(subject, **original, wanted, dead);
   if (!holders) co_return Fail(holders.error());
+  const auto owner = shared ? names_.Get(subject.file) : Entry();
+  if (!owner) co_return Fail(owner.error());
   const ChunkId id = chunks_.NewId();
   const std::shared_ptr<void> making = chunks_.BeginMaking(id);
   const Version version = chunks_.NextVersion(record::Chunk());
   record::Chunk copy = **original;
   if (!PICKET_MUTANT(decoded_is_replicated)) copy.clear_coding();
+  // The chunks of a completed upload have the capacity of their parts.
+  if (shared && !PICKET_MUTANT(s3_copy_chunk_size)) copy.set_chunk_size(owner->inode.chunk_size());
   if (!shared) {
     copy.set_inode(kKeptInode.value);
     copy.set_index(id.value);
@@ -459,6 +463,7 @@ Task<Status> ChunkCopier::DecodeAt(JobPtr job, Holder holder, ChunkRow coded, Ch
   }
   request.set_output(proto::BuildFragmentRequest::CHUNK);
   request.set_chunk(to.value);
+  if (!PICKET_MUTANT(s3_decoded_chunk_size)) request.set_chunk_size(copy.chunk_size());
   request.set_inode(copy.inode());
   request.set_version(copy.current());
   request.set_generation(copy.generation());

@@ -136,6 +136,8 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
     Seal(batch, request, before.record, &inode);
   }
   proto::CommitSealResponse response;
+  const auto tagged = request.close() ? OpenFiles::TakeContentTag(request.content_tag(), &*file) : Result<bool>(false);
+  if (!tagged) return Fail(tagged.error());
   if (request.close()) {
     PICKET_TRY(files_.CheckAllSealed(*file, /*but=*/changes ? chunk : ChunkId()));
     PICKET_TRY(files_.CheckQuotaAtClose(*file));
@@ -148,6 +150,7 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
     names_.PutInode(batch, &*file);
   }
   *response.mutable_status() = files_.StatusOf(*file);
+  if (*tagged) *response.mutable_status()->mutable_content_tag() = request.content_tag();
   HideUnlistedName(names_, request.caller(), *file, response.mutable_status());
   return response;
 }

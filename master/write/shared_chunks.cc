@@ -41,6 +41,21 @@ void SharedChunks::Share(Batch* batch, const std::vector<CheckedChunk>& chunks, 
   }
 }
 
+void SharedChunks::ShareAndHandOver(Batch* batch, const ChunkTable& table, const CheckedChunk& chunk, InodeId file,
+                                    uint64_t index) {
+  batch->Put(keys::Shares(chunk.row.id), keys::EncodeU64(std::max<uint64_t>(chunk.references, 1) + 1));
+  if (chunk.references > 0) batch->Remove(keys::FileChunk(kKeptInode, chunk.row.id.value));
+  record::Chunk record = chunk.row.record;
+  record.set_inode(file.value);
+  record.set_index(index);
+  table.Put(batch, chunk.row.id, record);
+}
+
+bool SharedChunks::IsSettled(const record::Chunk& record, uint32_t replication) {
+  if (!record.sealed() || record.minted() != record.current() || record.integrity()) return false;
+  return record.replication() == replication || record.has_coding();
+}
+
 void SharedChunks::Settle(Batch* batch) const {
   // TurnToGarbage puts the row for each reference that goes. Snapshots removes it again for each that an image
   // inherits.

@@ -56,6 +56,10 @@ picket_test(sim_attachments SOURCES ${attachments_tests} cluster/scene.cc group/
 sim_sources(coding coding)
 picket_test(sim_coding SOURCES ${coding_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
 
+# The master's part of the S3 interface.
+sim_sources(s3 s3)
+picket_test(sim_s3 SOURCES ${s3_tests} cluster/scene.cc coding/scene.cc LINK picket_sim_cluster)
+
 sim_sources(disaster disaster)
 picket_test(sim_disaster SOURCES ${disaster_tests} LINK picket_sim_cluster)
 

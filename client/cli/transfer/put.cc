@@ -143,7 +143,7 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
       .Number("-t,--threads", options.threads, 1, 64,
               "Copy up to N large files, or batches of small ones, at once (default: 4)")
       .Number("--replication", options.replication, 1, 16, "Replication factor")
-      .Bytes("--chunk-size", options.chunk_size, "Chunk (block) size: a power of two from 1M to 1G")
+      .Bytes("--chunk-size", options.chunk_size, "Chunk (block) size: whole MiB from 1M to 1G")
       .Flag("-l", lazy, move ? "As in hdfs: one replica" : "As in hdfs: one replica, and --no-sync");
   if (!move) {
     AddRecursive(arguments);

@@ -7,6 +7,7 @@
 
 #include "client/core/links.h"
 #include "client/gateway/hadoop/operations.h"
+#include "common/base/chunk_size.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/printable.h"
@@ -49,7 +50,7 @@ Result<Pool> Pool::Of(const hadoop::Block& block) {
   Pool pool;
   std::string_view text = block.pool();
   if (TakeHex(&text, &pool.file.inode.value) && TakeHex(&text, &pool.file.as_of) && TakeHex(&text, &pool.chunk_size) &&
-      pool.file.inode && pool.chunk_size != 0 && ChunkSizeFor(pool.chunk_size) == pool.chunk_size &&
+      pool.file.inode && ValidChunkSize(pool.chunk_size) &&
       block.id() < kMaxBlockOffset && block.length() < kMaxBlockOffset) {
     pool.user = text;
     return pool;

@@ -105,7 +105,7 @@ struct CreateOptions {
   bool overwrite = false;          // the old content stays readable until Close swaps it
   bool parents = false;            // make missing directories
   uint32_t replication = 0;        // 0: the cluster's default
-  uint64_t chunk_size = 0;         // bytes, a power of two from 1 MiB to 1 GiB; 0: the cluster's default
+  uint64_t chunk_size = 0;         // bytes, a multiple of 1 MiB, up to 1 GiB; 0: the cluster's default
   std::optional<uint32_t> mode = {};  // permission bits; unset: what the process's umask leaves of 0666
   int64_t mtime_ns = 0;            // 0: now, at close
   bool sync_on_close = true;       // Close returns only when every replica is durable

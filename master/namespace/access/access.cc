@@ -10,12 +10,14 @@
 #include "master/namespace/access/acl.h"
 #include "master/namespace/access/set_id.h"
 #include "master/namespace/access/visibility.h"
+#include "master/namespace/buckets.h"
 #include "master/namespace/special_files.h"
 #include "proto/acl.pb.h"
 #include "proto/coding.pb.h"
 #include "proto/links.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
+#include "proto/objects.pb.h"
 #include "proto/quota.pb.h"
 #include "proto/snapshot.pb.h"
 #include "proto/xattr.pb.h"
@@ -38,11 +40,22 @@ class Judge {
     return judge;
   }
 
+  // The same, for a request that may come from the S3 interface.
+  Judge For(const auto& request) const { return request.has_from_s3() ? InBucket(request.from_s3()) : *this; }
+  Judge InBucket(const proto::S3Origin& origin) const {
+    Judge judge = *this;
+    judge.origin_ = &origin;
+    return judge;
+  }
+
   bool superuser() const { return superuser_; }
 
   // Resolves the path, and applies `rule` to the result unless the caller is a superuser.
   Result<Resolved> At(std::string_view path, Purpose purpose, const auto& rule) const {
     auto at = names_.Resolve(&caller_, path, purpose, reveals_);
+    if (at && origin_ != nullptr) {
+      if (const Status entered = EnterBucket(*origin_, &*at); !entered) at = Fail(entered.error());
+    }
     if (!at || superuser_) return at;
     if (const Status allowed = std::invoke(rule, About(*at), *at); !allowed) at = Fail(allowed.error());
     return at;
@@ -84,6 +97,18 @@ class Judge {
   Status MayCreate(const Entry& directory, const auto& request) const {
     PICKET_TRY(MayMake(directory));
     return MayBe(request.owner(), request.group());
+  }
+  Status MayOverwrite(const Resolved& at, const auto& request) const {
+    if (!at.target) return MayCreate(*at.directory, request);
+    PICKET_TRY(MayWrite(*at.target));
+    PICKET_TRY(MayRemove(at));
+    return MayBe(request.owner(), request.group());
+  }
+  Status MayChangeXattrs(const Entry& entry) const {
+    if (entry.is_directory() && IsStickyFor(entry.inode, caller_.user())) {
+      return Owns(entry, "change the extended attributes of a directory with the sticky bit");
+    }
+    return MayWrite(entry);
   }
   // The name goes away, or means something else.
   Status MayRemove(const Resolved& at) const {
@@ -143,6 +168,7 @@ class Judge {
   const bool superuser_;
   const Reveals reveals_;
   const Resolved* at_ = nullptr;
+  const proto::S3Origin* origin_ = nullptr;
 };
 
 Result<Resolved> WithContent(Result<Resolved> at) {
@@ -209,9 +235,10 @@ Status CheckSticky(const Namespace& names, const proto::Caller& caller, const En
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& request) {
   const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    if (at.target && request.has_from_s3()) return judge.MayChangeXattrs(*at.target);
     return at.target ? Status() : judge.MayCreate(*at.directory, request);
   };
-  return Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kLive, rule);
+  return Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kLive, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request) {
@@ -224,12 +251,17 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyReque
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request) {
   const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
-    if (!at.target || !request.overwrite()) return judge.MayCreate(*at.directory, request);
-    PICKET_TRY(judge.MayWrite(*at.target));
-    PICKET_TRY(judge.MayRemove(at));
-    return judge.MayBe(request.owner(), request.group());
+    return request.overwrite() ? judge.MayOverwrite(at, request) : judge.MayCreate(*at.directory, request);
   };
-  return Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kLive, rule);
+  return Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kLive, rule);
+}
+
+// UploadTable::Find checks the owner of an upload that exists.
+Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) {
+    return request.action() == proto::UploadRequest::BEGIN ? judge.MayOverwrite(at, request) : Status();
+  };
+  return Judge(names, request.caller()).InBucket(request.from_s3()).At(request.path(), Purpose::kLive, rule);
 }
 
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::RenameRequest& request) {
@@ -260,7 +292,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::DeleteRequest&
     return request.user().empty() ? Status() : judge.MayBe(request.user(), "");
   };
   const Reveals reveals = request.recursive() ? Reveals::kPaths : Reveals::kLastName;
-  return Judge(names, request.caller(), reveals).At(request.path(), Purpose::kLive, rule);
+  return Judge(names, request.caller(), reveals).For(request).At(request.path(), Purpose::kLive, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeRequest& request) {
@@ -328,6 +360,10 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SetAttributesR
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& request) {
+  if (request.has_from_s3()) {
+    const auto rule = [](const Judge& judge, const Entry& entry) { return entry.is_file() ? judge.MayRead(entry) : Status(); };
+    return Judge(names, request.caller()).For(request).AtTarget(request.path(), Purpose::kRead, rule);
+  }
   return names.Resolve(&request.caller(), request.path(), Purpose::kId, Reveals::kNothing);
 }
 
@@ -356,11 +392,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SummaryRequest
 Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& request) {
   const bool reads = request.action() == proto::XattrRequest::GET;
   const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
-    if (reads) return judge.MayRead(entry);
-    if (entry.is_directory() && IsStickyFor(entry.inode, request.caller().user())) {
-      return judge.Owns(entry, "change the extended attributes of a directory with the sticky bit");
-    }
-    return judge.MayWrite(entry);
+    return reads ? judge.MayRead(entry) : judge.MayChangeXattrs(entry);
   };
   return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kLive, rule);
 }
@@ -439,7 +471,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::GetFileRequest
     return entry.is_directory() || judge.OwnsByInode(entry) ? Status() : judge.MayRead(entry);
   };
   const Judge judge(names, request.caller(), Reveals::kNothing);
-  if (!request.path().empty()) return WithContent(judge.AtTarget(request.path(), Purpose::kRead, rule));
+  if (!request.path().empty()) return WithContent(judge.For(request).AtTarget(request.path(), Purpose::kRead, rule));
   if (judge.superuser()) return {};
   auto file = names.Get(InodeId(request.inode()), request.as_of());
   if (file && request.caller().attachment() != 0 && request.caller().user() == file->inode.owner()) return {};

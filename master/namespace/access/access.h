@@ -60,6 +60,7 @@ class ScrubRequest;
 class ServerAdminRequest;
 class SnapshotRequest;
 class StatFileSystemRequest;
+class UploadRequest;
 class XattrRequest;
 }  // namespace proto
 
@@ -77,6 +78,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeRequest& request);
+Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest& request);
 // The existing file first.
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::LinkRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatFileSystemRequest& request);

@@ -265,10 +265,12 @@ Status Quotas::ReadChanged(Batch* batch, Changed* changed) const {
 Status Quotas::SetCharged(InodeId id, Change* change) const {
   const std::optional<record::Inode>& before = change->before;
   record::Inode& after = *change->after;
+  // A new pending file names the nearest directory that existed before its batch.
+  const uint64_t existing = after.charged() != 0 ? after.charged() : after.replaces();
   after.clear_charged();
   if ((after.parent() != 0 && !after.trashed()) || PICKET_MUTANT(quota_charged)) return {};
   if (Namespace::IsDetached(after) && (after.type() == kFileInode || (before && before->released()))) return {};
-  const auto nearest = Nearest(before ? NextOf(*before) : after.replaces());
+  const auto nearest = Nearest(before ? NextOf(*before) : existing);
   if (!nearest) return Fail(nearest.error());
   after.set_charged(*nearest);
   const bool newly_trashed = after.trashed() && before && !before->trashed();

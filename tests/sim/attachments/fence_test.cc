@@ -216,7 +216,8 @@ TEST_F(AttachmentsInAGroup, AFailOverKeepsThemAndCountsAsARenewal) {
   EXPECT_EQ(b.Lock(file), "held");
   const auto hello = b.Do(b.fs->master().channel().Hello(5s)).value();
   EXPECT_THAT(hello.features(), testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS,
-                                                     proto::HelloResponse::CODING, proto::HelloResponse::LOCK_FENCE));
+                                                     proto::HelloResponse::CODING, proto::HelloResponse::LOCK_FENCE,
+                                                     proto::HelloResponse::OBJECTS));
 
   world_.RunFor(TestMount::kSoft);
   EXPECT_EQ(b.Lock(file), "OK");

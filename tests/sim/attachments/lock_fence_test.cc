@@ -265,7 +265,7 @@ TEST_F(UnderALock, ALockOfAnotherClusterIsLeftOutButMakesNoView) {
 
 TEST_F(UnderALock, AnOlderMasterGivesNoView) {
   AlterAnswers<proto::HelloResponse>(proto::HELLO,
-                                     [](auto& hello, Message&) { hello.mutable_features()->RemoveLast(); });
+                                     [](auto& hello, Message&) { hello.clear_features(); });
   EXPECT_EQ(Outcome(Do(fs_->UnderLock(SequencerText(lock_->sequencer())))), "UNSUPPORTED");
 }
 

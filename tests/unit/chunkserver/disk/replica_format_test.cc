@@ -74,7 +74,7 @@ TEST(ReplicaFormat, ContradictoryLengthsAreRefused) {
   s.durable_length = s.length + 1;
   EXPECT_FALSE(DecodeSlot(EncodeSlot(s)));
   s = Sample();
-  s.chunk_size = 3 << 20;
+  s.chunk_size = 3 << 19;
   EXPECT_FALSE(DecodeSlot(EncodeSlot(s)));
 }
 
