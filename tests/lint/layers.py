@@ -98,8 +98,8 @@ _LEVELDB_ALLOWED = re.compile(
 # component's root may include all of them.
 FOLDERS = {
     "master/": ("database store txn events namespace servers chunks fragments files leases write recovery gc "
-                "replication coding attachments service health watch security gate admin archive disaster status audit etcd "
-                "group machines").split(),
+                "replication coding attachments service objects health watch security gate admin archive disaster "
+                "status audit etcd group machines").split(),
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth http hadoop hdfs webhdfs console".split(),
