@@ -172,6 +172,7 @@ Result<std::vector<GatewayInfo>> AdminCalls::Gateways() {
     gateways.push_back({address(from.rpc_port()), address(from.data_port()), address(from.http_port()), from.rack(),
                         from.tls(), !from.hadoop_off() || from.sasl(), from.ip(), !from.hadoop_off(), from.sasl(),
                         from.kerberos_principal()});
+    if (from.s3_port() != 0) gateways.back().s3_url = (from.tls() ? "https://" : "http://") + address(from.s3_port());
   }
   return gateways;
 }

@@ -72,7 +72,7 @@ Status GatewayList::Announce(const proto::GatewaysRequest& request) {
   }
   proto::GatewayInfo info = request.self();
   if (!IsGatewayHost(info.host()) || !IsGatewayHost(info.ip()) || !IsGatewayPort(info.rpc_port()) ||
-      !IsGatewayPort(info.data_port()) || !IsGatewayPort(info.http_port())) {
+      !IsGatewayPort(info.data_port()) || !IsGatewayPort(info.http_port()) || info.s3_port() > UINT16_MAX) {
     return Fail(
         Error(Code::kInvalidArgument, fmt::format("gateway {} has no valid host and ports", Quoted(info.host())))
             .WithNextStep("set its `advertise` to a host name or an IP address"));

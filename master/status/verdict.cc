@@ -61,16 +61,22 @@ void JudgeMaster(const ClusterFacts& facts, CheckResults& results) {
 }
 
 void JudgeGateways(const ClusterFacts& facts, CheckResults& results) {
+  uint64_t with_s3 = 0;
   for (const proto::KnownGateway& gateway : facts.gateways) {
-    if (gateway.state() == proto::KnownGateway::RUNNING) continue;
+    if (gateway.state() == proto::KnownGateway::RUNNING) {
+      if (gateway.info().s3_port() != 0) ++with_s3;
+      continue;
+    }
     results.Report("gateways",
                    fmt::format("gateway {} {} {} ago", GatewayAddress(gateway.info()).ToString(),
                                gateway.state() == proto::KnownGateway::STOPPED ? "was stopped" : "went silent",
                                RoughDuration(Nanos(facts.now_ns - gateway.since_ns()))));
   }
   const uint64_t running = facts.gateways.size() - results["gateways"].failures();
-  results["gateways"].set_summary(facts.gateways.empty() ? "the cluster has no gateway"
-                                                         : CountOf(running, "gateway is", "gateways are") + " running");
+  const std::string s3 = with_s3 == 0 ? "" : fmt::format(", {} with S3", with_s3);
+  results["gateways"].set_summary(facts.gateways.empty()
+                                      ? "the cluster has no gateway"
+                                      : CountOf(running, "gateway is", "gateways are") + " running" + s3);
 }
 
 void JudgeCertificates(const ClusterFacts& facts, CheckResults& results) {

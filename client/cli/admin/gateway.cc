@@ -19,17 +19,18 @@ namespace {
 
 void ListGateways(Context& context, const std::vector<client::GatewayInfo>& gateways) {
   Json list = Json::array();
-  Table table({{"HDFS"}, {"WEBHDFS"}, {"DATA TRANSFER"}, {"RACK"}});
+  Table table({{"HDFS"}, {"WEBHDFS"}, {"DATA TRANSFER"}, {"RACK"}, {"S3"}});
   for (const client::GatewayInfo& gateway : gateways) {
     const std::string hdfs = "hdfs://" + gateway.rpc_address;
     const std::string webhdfs = (gateway.tls ? "https://" : "http://") + gateway.http_address;
     list.push_back({{"hdfs", gateway.simple ? Json(hdfs) : Json()},
                     {"webhdfs", webhdfs},
                     {"data_address", gateway.hadoop ? Json(gateway.data_address) : Json()},
-                    {"rack", gateway.rack}});
+                    {"rack", gateway.rack},
+                    {"s3", gateway.s3_url.empty() ? Json() : Json(gateway.s3_url)}});
     if (gateway.tokens) list.back()["secure_hdfs"] = hdfs;
     table.Add({gateway.hadoop ? hdfs : "off", webhdfs, gateway.hadoop ? gateway.data_address : "off",
-               context.out.Name(gateway.rack)});
+               context.out.Name(gateway.rack), gateway.s3_url.empty() ? "off" : gateway.s3_url});
   }
   if (context.options.json) {
     context.out.PrintJson({{"gateways", std::move(list)}});

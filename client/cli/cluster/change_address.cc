@@ -75,7 +75,7 @@ class ServerMove {
   // The settings that have the former address, or an IP address that the machine has lost.
   std::map<std::string, std::string> MovedAddresses() const {
     std::map<std::string, std::string> settings;
-    for (const std::string key : {"listen", "advertise", "data", "http"}) {
+    for (const std::string key : {"listen", "advertise", "data", "http", "s3"}) {
       const auto at = ParseEndpoint(server_.Value(key), from_.port);
       if (!at || at->host == "0.0.0.0" || at->host == "::") continue;
       const bool lost = pki::IsIpAddress(at->host) && !OwnIpOf(at->host);

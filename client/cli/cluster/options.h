@@ -25,7 +25,8 @@ struct SetupOptions {
   // etcd's own ports, 2379 and 2380, are taken by the service that Debian's package starts.
   std::map<std::string, uint16_t> ports = {{"master", 7400},    {"chunkserver", 7401},  {"etcd", 7402},
                                            {"etcd-peer", 7403}, {"master-http", 9400},  {"chunkserver-http", 9401},
-                                           {"gateway", 8020},   {"gateway-data", 9866}, {"gateway-http", 9870}};
+                                           {"gateway", 8020},   {"gateway-data", 9866}, {"gateway-http", 9870},
+                                           {"gateway-s3", 9878}};
   std::map<std::string, std::map<std::string, std::string>> settings;  // by role and key, as typed
   RestoreSource restore;
   uint32_t timeout_ms = 180'000;

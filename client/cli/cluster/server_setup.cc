@@ -5,6 +5,7 @@
 
 #include <cstring>
 
+#include "client/cli/cluster/config_edit.h"
 #include "client/cli/cluster/network.h"
 #include "client/cli/launch/process.h"
 #include "common/base/text_input.h"
@@ -87,9 +88,14 @@ void ServerSetup::SetAddresses() {
   if (running && !configured_) {
     machine_->plan.Refuse(kExitConflict, service_.unit, "is running, but " + config_path() + " is missing; stop it");
   }
-  for (const std::string key : {"listen", "data", "http"}) {
+  for (const std::string key : {"listen", "data", "http", "s3"}) {
     const std::string name = key == "listen" ? role_ : fmt::format("{}-{}", role_, key);
     if (!machine_->options.ports.contains(name)) continue;
+    if (key == "s3" && machine_->options.settings[role_].contains(key)) continue;
+    if (key == "s3" && configured_ && !values_.contains(key)) {
+      PlanAddedPort(key, name);
+      continue;
+    }
     const Endpoint wanted = machine_->At(name);
     const std::string advertised = Value(Value("advertise").empty() ? key : "advertise");
     const bool moved = key == "listen" && ParseEndpoint(advertised, wanted.port).value_or(Endpoint()) != wanted;
@@ -97,6 +103,25 @@ void ServerSetup::SetAddresses() {
     if (const auto at = ParseEndpoint(Value(key), wanted.port); at && !running)
       CheckPortFree(*machine_, name, at->port);
   }
+}
+
+// For a port that the release which wrote the file did not have. It gets the host of `http`, and so reaches no further.
+// The server has run without it, so an obstacle is only a warning.
+void ServerSetup::PlanAddedPort(const std::string& key, const std::string& name) {
+  SetupPlan& plan = machine_->plan;
+  const std::string path = config_path();
+  const uint16_t port = machine_->At(name).port;
+  const Endpoint at(ParseEndpoint(Value("http"), port).value_or(Endpoint("127.0.0.1", port)).host, port);
+  if (const int error = TryToListen(Endpoint(OwnIpOf(at.host).value_or(at.host), port)); error != 0) {
+    return plan.Warn(at.ToString(),
+                     fmt::format("{}, so {} stays off; free the port, or choose another with --port {}=N",
+                                 strerror(error), key, name));
+  }
+  const auto text = WithSettings(FileText(path), {{key, TomlQuote(at.ToString())}}, path);
+  if (!text) return plan.Warn(path, text.error().text);
+  plan.Add(fmt::format("Add the setting {} to {}", key, path), [path, text] { return ReplaceFile(path, *text); });
+  if (service_.IsRunning())
+    plan.Warn(service_.unit, fmt::format("listens on {} after its next restart", at.ToString()));
 }
 
 std::string ServerSetup::Render() const {

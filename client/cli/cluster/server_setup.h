@@ -1,5 +1,5 @@
 // The checks and steps that all three servers have: program, configuration file, ports, start and health.
-// A configuration file that exists is not changed here, and its values count.
+// A configuration file that exists keeps its values, and they count.
 #pragma once
 
 #include <map>
@@ -40,6 +40,7 @@ class ServerSetup {
  private:
   void SetToml(const std::string& key, const std::string& toml, Mismatch mismatch);
   void SetAddresses();
+  void PlanAddedPort(const std::string& key, const std::string& name);
   std::string Render() const;
 
   Machine* machine_;

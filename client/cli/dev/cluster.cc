@@ -193,7 +193,9 @@ DevResult<> Cluster::MakeDirectory() {
 // servers that run and look for a master at its old port are stopped, to be started with the new one.
 DevResult<> Cluster::ChoosePorts(State* state) {
   std::set<uint16_t> taken;
-  for (const Member& member : state->members) taken.insert({member.port, member.http_port, member.data_port});
+  for (const Member& member : state->members) {
+    taken.insert({member.port, member.http_port, member.data_port, member.s3_port});
+  }
   const auto keep_or_choose = [&taken](uint16_t* port) -> DevResult<> {
     if (*port != 0 && IsPortFreeSoon(*port)) return {};
     const auto chosen = ChoosePort(taken);
@@ -216,6 +218,7 @@ DevResult<> Cluster::ChoosePorts(State* state) {
     std::vector<uint16_t*> ports{&member.port};
     if (!member.is_etcd()) ports.push_back(&member.http_port);
     if (member.has_data_port() && !fixed_peer_port) ports.push_back(&member.data_port);
+    if (member.is_gateway()) ports.push_back(&member.s3_port);
     for (uint16_t* port : ports) {
       if (auto chosen = keep_or_choose(port); !chosen) return chosen;
     }

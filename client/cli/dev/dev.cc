@@ -63,6 +63,15 @@ bool ServesHadoop(const dev::Layout& layout) {
   return state && (!state->secure || !state->settings["gateway"]["hadoop_users"].empty());
 }
 
+// Null if there is no gateway, or it does not serve S3.
+Json S3UrlOf(const Cluster& cluster, const dev::Member* gateway) {
+  auto state = dev::LoadState(cluster.layout());
+  if (!state || gateway == nullptr || gateway->s3_port == 0) return Json();
+  const auto& settings = state->settings["gateway"];
+  const std::string address = settings.contains("s3") ? settings.at("s3") : gateway->s3_address();
+  return address.empty() ? Json() : Json((state->secure ? "https://" : "http://") + address);
+}
+
 void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vector<MemberStatus>& members) {
   const dev::Member* gateway = FirstGateway(members);
   if (cluster.IsSecure()) {
@@ -79,6 +88,9 @@ void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vect
     context.out.Print("HDFS clients connect to hdfs://{}, WebHDFS clients to http://{}\n", gateway->address(),
                       gateway->http_address());
     context.out.Print("The console is at http://{}/\n", gateway->http_address());
+  }
+  if (const Json s3 = S3UrlOf(cluster, gateway); !s3.is_null()) {
+    context.out.Print("S3 clients connect to {}, with the settings from picket s3 key create\n", s3.get<std::string>());
   }
 }
 
@@ -105,6 +117,7 @@ int PrintStatus(Context& context, const Cluster& cluster) {
       if (status.member.is_gateway()) {
         processes.back()["data"] = nullptr;
         processes.back()["data_address"] = status.member.data_address();
+        processes.back()["s3"] = S3UrlOf(cluster, &status.member);
       }
       if (status.member.role == "master") processes.back()["active"] = active.contains(status.member.name);
       if (status.member.is_etcd()) processes.back()["peer_address"] = status.member.data_address();
@@ -116,6 +129,7 @@ int PrintStatus(Context& context, const Cluster& cluster) {
                            {"hdfs", gateway != nullptr && ServesHadoop(cluster.layout()) ? Json("hdfs://" + gateway->address()) : Json()},
                            {"secure_hdfs", gateway != nullptr && secure ? Json("hdfs://" + gateway->address()) : Json()},
                            {"webhdfs", gateway != nullptr ? Json(scheme + gateway->http_address()) : Json()},
+                           {"s3", S3UrlOf(cluster, gateway)},
                            {"client_config", cluster.layout().client_config()},
                            {"secure", secure},
                            {"credentials", secure ? Json(cluster.layout().credentials()) : Json()},

@@ -46,6 +46,7 @@ std::string ServerConfig(const Layout& layout, const State& state, const Member&
   toml::table table;
   if (member.is_gateway()) {
     Set(table, "data", member.data_address());
+    if (member.s3_port != 0) Set(table, "s3", member.s3_address());
     if (state.secure) Set(table, "credentials", layout.data(member.name));
   } else {
     Set(table, "dir", layout.data(member.name));

@@ -81,7 +81,8 @@ DevResult<State> LoadState(const Layout& layout) {
   State state;
   for (const auto& member : json["members"]) {
     state.members.push_back({member.value("name", ""), member.value("role", ""), member.value("port", uint16_t{0}),
-                             member.value("http_port", uint16_t{0}), member.value("data_port", uint16_t{0})});
+                             member.value("http_port", uint16_t{0}), member.value("data_port", uint16_t{0}),
+                             member.value("s3_port", uint16_t{0})});
   }
   state.settings = json.value("settings", decltype(state.settings){});
   state.group_created = json.value("group_created", false);
@@ -97,6 +98,7 @@ DevResult<> SaveState(const Layout& layout, const State& state) {
     json["members"].push_back(
         {{"name", member.name}, {"role", member.role}, {"port", member.port}, {"http_port", member.http_port}});
     if (member.has_data_port()) json["members"].back()["data_port"] = member.data_port;
+    if (member.is_gateway()) json["members"].back()["s3_port"] = member.s3_port;
   }
   json["settings"] = state.settings;
   if (state.is_group()) json["group_created"] = state.group_created;

@@ -18,6 +18,7 @@ struct Member {
   uint16_t port = 0;
   uint16_t http_port = 0;  // of /metrics and /healthz; 0: it was started without
   uint16_t data_port = 0;  // of a gateway's data transfer protocol, or the peer port of etcd
+  uint16_t s3_port = 0;    // of a gateway; 0 while one that an earlier release started is running
 
   bool is_gateway() const { return role == "gateway"; }
   bool is_etcd() const { return role == "etcd"; }
@@ -25,6 +26,7 @@ struct Member {
   std::string address() const { return "127.0.0.1:" + std::to_string(port); }
   std::string http_address() const { return "127.0.0.1:" + std::to_string(http_port); }
   std::string data_address() const { return "127.0.0.1:" + std::to_string(data_port); }
+  std::string s3_address() const { return "127.0.0.1:" + std::to_string(s3_port); }
 };
 
 struct State {

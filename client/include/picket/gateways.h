@@ -1,4 +1,4 @@
-// The gateways through which HDFS and WebHDFS clients use a cluster.
+// The gateways through which HDFS, WebHDFS and S3 clients use a cluster.
 #pragma once
 
 #include <string>
@@ -19,6 +19,8 @@ struct GatewayInfo {
   bool simple = true;                   // by naming a user; on a secure cluster, only from hadoop_networks
   bool tokens = false;                  // by a delegation token
   std::string kerberos_principal = {};  // by a ticket for this principal; empty without Kerberos
+
+  std::string s3_url = {};  // such as "https://node1:9878"; empty if S3 is off
 };
 
 }  // namespace picket::client
