@@ -13,7 +13,8 @@ Task<Result<proto::CheckCredentialResponse>> CheckCredential(FileSystem* fs, pro
 }  // namespace
 
 Task<Result<proto::DelegationResponse>> CallDelegation(FileSystem* fs, proto::DelegationRequest request) {
-  const bool changes = request.action() != proto::DelegationRequest::LIST;
+  const bool changes = request.action() != proto::DelegationRequest::LIST &&
+                       request.action() != proto::DelegationRequest::LIST_ACCESS_KEYS;
   co_return co_await fs->ChangeIf<proto::DelegationResponse>(changes, proto::DELEGATION, request);
 }
 
@@ -59,6 +60,13 @@ Task<Result<proto::CheckCredentialResponse>> CheckGatewayClient(FileSystem* fs, 
   request.set_real_user(client.real_user);
   request.set_client_address(client.client_address);
   request.set_authentication(client.authentication);
+  return CheckCredential(fs, std::move(request), deadline);
+}
+
+Task<Result<proto::CheckCredentialResponse>> CheckAccessKey(FileSystem* fs, std::string id, Mono deadline) {
+  proto::CheckCredentialRequest request;
+  request.set_identifier(std::move(id));
+  request.set_access_key(true);
   return CheckCredential(fs, std::move(request), deadline);
 }
 

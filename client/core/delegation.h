@@ -27,5 +27,7 @@ Task<Result<proto::CheckCredentialResponse>> CheckDelegationToken(FileSystem* fs
 // The master would accept requests in this context. ErrorDetail::kProxyDenied if its real user lacks the grant.
 Task<Result<proto::CheckCredentialResponse>> CheckGatewayClient(FileSystem* fs, const CallContext& client,
                                                                 Mono deadline);
+// The access key is in force, and the host may act for its owner. Returns its secret instead of the user key.
+Task<Result<proto::CheckCredentialResponse>> CheckAccessKey(FileSystem* fs, std::string id, Mono deadline);
 
 }  // namespace picket

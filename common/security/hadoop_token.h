@@ -30,7 +30,7 @@ struct HadoopToken {
 Error InvalidToken(std::string message);
 
 // A password of one purpose is useless for another.
-enum class TokenPurpose : uint8_t { kDelegation = 1, kBlock = 2, kDataKey = 3, kRedirect = 4 };
+enum class TokenPurpose : uint8_t { kDelegation = 1, kBlock = 2, kDataKey = 3, kRedirect = 4, kAccessKey = 5 };
 // 32 bytes.
 std::string TokenPassword(std::string_view user_key, TokenPurpose purpose, std::string_view identifier);
 // Compares in constant time.

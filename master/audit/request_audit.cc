@@ -74,6 +74,8 @@ std::string_view AuthenticationName(proto::Caller::Authentication authentication
       return "block_token";
     case proto::Caller::TICKET:
       return "ticket";
+    case proto::Caller::ACCESS_KEY:
+      return "access_key";
     default:
       return "unknown";
   }

@@ -20,7 +20,7 @@ constexpr Nanos kTokenPurgePeriod = 1min;
 constexpr Nanos kTokenPurgePause = 100ms;  // between two pages
 
 Error TokensNeedTls() {
-  return Error(Code::kUnsupported, "this cluster does not use TLS, so its clients need no tokens")
+  return Error(Code::kUnsupported, "this cluster does not use TLS, so its clients need no tokens or access keys")
       .WithNextStep("see 'picket admin security enable'");
 }
 
@@ -45,7 +45,8 @@ DelegationService::DelegationService(Env& env, MetaStore& store, Changes changes
       secret_(secret),
       principals_(principals),
       options_(options),
-      table_(env, store, principals) {}
+      table_(env, store, principals),
+      access_keys_(env, store, secret, principals, options.max_per_user) {}
 
 void DelegationService::Register(RpcServer* server) {
   server->HandleWhole<proto::DELEGATION>([this](RpcRequest request) { return Serve(std::move(request)); });
@@ -56,9 +57,15 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
   if (raw.identity == nullptr) co_return Fail(TokensNeedTls());
   const auto& request = raw.As<Request>();
   PICKET_CO_TRY(CheckMayManageTokens(request.caller()));
+  const bool issues_key = request.action() == Request::ISSUE_ACCESS_KEY;
+  // A key that a host obtained for a proxy user or through a superuser would outlast the grant.
+  if (issues_key && raw.identity->role != Role::kUser && !PICKET_MUTANT(access_key_issuer)) {
+    co_return Fail(Error(Code::kPermissionDenied, "a host cannot create access keys")
+                       .WithNextStep("log in as a user with 'picket login'"));
+  }
   Result<Response> response;
-  if (request.action() == Request::LIST) {
-    response = List(request);
+  if (request.action() == Request::LIST || request.action() == Request::LIST_ACCESS_KEYS) {
+    response = List(request, request.action() == Request::LIST ? &table_ : &access_keys_.table());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
   } else {
     response = co_await changes_.Run<Request, Response>(request, proto::DELEGATION,
@@ -66,6 +73,7 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
   }
   if (!response) co_return Fail(response.error());
   if (request.action() == Request::ISSUE) PICKET_CO_TRY(AddPassword(request.caller(), &*response));
+  if (issues_key) PICKET_CO_TRY(AddSecretAccessKey(request, &*response));
   co_return RpcReply(response->SerializeAsString(), Payload());
 }
 
@@ -80,19 +88,26 @@ Status DelegationService::AddPassword(const proto::Caller& caller, Response* res
   PICKET_TRY(table_.FindByIdentifier(identifier));
   const auto salt = table_.EnsureSalt(token.owner());
   if (!salt) return Fail(salt.error());
-  response->set_password(TokenPassword(UserKey(*salt), TokenPurpose::kDelegation, identifier));
+  response->set_password(TokenPassword(DeriveUserKey(secret_, *salt), TokenPurpose::kDelegation, identifier));
   return {};
 }
 
-std::string DelegationService::UserKey(const proto::UserSalt& salt) const {
-  return HmacSha256(HmacSha256(secret_.key, "picket user keys"), salt.salt());
+// The response may be a remembered one, for which the caller no longer has the right.
+Status DelegationService::AddSecretAccessKey(const Request& request, Response* response) {
+  const auto user = NamedUser(request);
+  if (!user) return Fail(user.error());
+  if (response->token().owner() != *user) return Fail(Code::kConflict, "this mutation ID was used for another request");
+  const auto secret = access_keys_.SecretOf(response->token().access_key_id());
+  if (!secret) return Fail(secret.error());
+  response->set_password(*secret);
+  return {};
 }
 
 Result<std::string> DelegationService::NamedUser(const Request& request) const {
   const proto::Caller& caller = request.caller();
   const std::string& user = request.user().empty() ? caller.user() : request.user();
   if ((request.all_users() || user != caller.user()) && !caller.superuser() && !PICKET_MUTANT(delegation_own_user)) {
-    return Fail(Error(Code::kPermissionDenied, "only a superuser may list or cancel the tokens of other users")
+    return Fail(Error(Code::kPermissionDenied, "only a superuser may manage the tokens and access keys of other users")
                     .WithNextStep("see who you are with 'picket whoami'"));
   }
   if (principals_.Find(Role::kUser, user) != nullptr) return user;
@@ -107,10 +122,10 @@ Result<proto::DelegationToken> DelegationService::NamedToken(const Request& requ
   return Fail(Error(Code::kNotFound, token.error().message).WithNextStep("see 'picket token ls'"));
 }
 
-Result<proto::DelegationResponse> DelegationService::List(const Request& request) {
+Result<proto::DelegationResponse> DelegationService::List(const Request& request, DelegationTable* table) {
   const auto user = NamedUser(request);
   if (!user) return Fail(user.error());
-  const auto page = table_.ReadPage(request.all_users() ? "" : *user, request.cursor());
+  const auto page = table->ReadPage(request.all_users() ? "" : *user, request.cursor());
   if (!page) return Fail(page.error());
   Response response;
   response.set_revision(store_.revision());
@@ -134,9 +149,18 @@ Result<proto::DelegationResponse> DelegationService::Change(const Request& reque
     case Request::CANCEL_ALL: {
       const auto user = NamedUser(request);
       if (!user) return Fail(user.error());
-      DelegationTable::RemoveSalt(batch, *user);
+      DelegationTable::RemoveSalt(batch, DelegationTable::Kind::kTokens, *user);
       return Response();
     }
+    case Request::ISSUE_ACCESS_KEY: {
+      const auto user = NamedUser(request);
+      if (!user) return Fail(user.error());
+      token = access_keys_.Issue(*user, request, batch);
+      break;
+    }
+    case Request::CANCEL_ACCESS_KEY:
+      token = access_keys_.Cancel(request, batch);
+      break;
     default:
       return Fail(Error(Code::kUnsupported, "this master does not know that action").WithNextStep("upgrade it"));
   }
@@ -165,7 +189,8 @@ Result<proto::DelegationToken> DelegationService::Issue(const Request& request, 
   token.set_issued_ms(table_.NowMs());
   token.set_max_expires_ms(token.issued_ms() + lifetime / 1ms);
   token.set_expires_ms(token.issued_ms() + valid / 1ms);
-  PICKET_TRY(table_.Add(batch, &token, options_.max_per_user));
+  PICKET_TRY(table_.Allocate(batch, &token, options_.max_per_user));
+  table_.Put(batch, token);
   return token;
 }
 
@@ -179,7 +204,7 @@ Result<proto::DelegationToken> DelegationService::Renew(const Request& request, 
   }
   const int64_t renewed_ms = table_.NowMs() + options_.renew_interval / 1ms;
   token->set_expires_ms(std::clamp(renewed_ms, token->expires_ms(), token->max_expires_ms()));
-  DelegationTable::Update(batch, *token);
+  table_.Put(batch, *token);
   return token;
 }
 
@@ -212,6 +237,7 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
   if (host == nullptr || host->revoked()) {  // since the gate admitted the request
     return Fail(Code::kPermissionDenied, fmt::format("host '{}' has been revoked", Printable(peer.name)));
   }
+  if (request.access_key()) return CheckAccessKey(*host, request.identifier());
   proto::CheckCredentialResponse response;
   proto::Caller client;
   if (request.has_identifier()) {
@@ -230,8 +256,24 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
   if (!PICKET_MUTANT(delegation_key_of_host)) PICKET_TRY(EffectiveUser(principals_, *host, client));
   const auto salt = table_.EnsureSalt(client.user());
   if (!salt) return Fail(salt.error());
-  response.set_user_key(UserKey(*salt));
+  response.set_user_key(DeriveUserKey(secret_, *salt));
   response.set_key_id(salt->key_id());
+  response.set_now_ms(table_.NowMs());
+  return response;
+}
+
+Result<proto::CheckCredentialResponse> DelegationService::CheckAccessKey(const proto::Principal& host,
+                                                                         std::string_view id) {
+  const auto key = access_keys_.Find(id);
+  if (!key) return Fail(key.error());
+  proto::Caller client;
+  client.set_user(key->owner());
+  if (!PICKET_MUTANT(access_key_of_host)) PICKET_TRY(EffectiveUser(principals_, host, client));
+  const auto secret = access_keys_.SecretOf(id);
+  if (!secret) return Fail(secret.error());
+  proto::CheckCredentialResponse response;
+  *response.mutable_token() = *key;
+  response.set_secret_access_key(*secret);
   response.set_now_ms(table_.NowMs());
   return response;
 }
@@ -240,17 +282,22 @@ Task<> DelegationService::PurgeLoop(BackgroundTasks::Reporter reporter) {
   for (;;) {
     co_await env_.Sleep(kTokenPurgePeriod);
     if (principals_.state().mode() == proto::SecurityState::OFF || !store_.CheckWritable()) continue;
-    const Status purged = co_await reporter.Step(Purge());
+    const Status purged = co_await reporter.Step(PurgeAll());
     if (!purged) PICKET_LOG(env_, kWarning, "purging delegation tokens: {}", purged.error().ToString());
   }
 }
 
-Task<Status> DelegationService::Purge() {
+Task<Status> DelegationService::PurgeAll() {
+  PICKET_CO_TRY(co_await Purge(&table_));
+  co_return co_await Purge(&access_keys_.table());
+}
+
+Task<Status> DelegationService::Purge(DelegationTable* table) {
   for (std::string cursor;; co_await env_.Sleep(kTokenPurgePause)) {
-    const auto page = table_.ReadPage("", cursor);
+    const auto page = table->ReadPage("", cursor);
     if (!page) co_return Fail(page.error());
     Batch batch;
-    PICKET_CO_TRY(table_.Remove(&batch, page->ended));
+    PICKET_CO_TRY(table->Remove(&batch, page->ended));
     if (!batch.empty()) PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
     cursor = page->cursor;
     if (cursor.empty()) co_return Status();

@@ -1,10 +1,11 @@
-// Serves DELEGATION and CHECK_CREDENTIAL (I280 to I284), and purges tokens that have ended.
+// Serves DELEGATION and CHECK_CREDENTIAL (I280 to I284), and purges tokens and access keys that have ended.
 // Runs on the master's executor.
 #pragma once
 
 #include "common/identity/cluster_secret.h"
 #include "common/obs/background_tasks.h"
 #include "common/rpc/server.h"
+#include "master/security/access_keys.h"
 #include "master/security/delegation_table.h"
 #include "master/security/principals.h"
 #include "master/txn/change.h"
@@ -29,7 +30,7 @@ class DelegationService {
   using Response = proto::DelegationResponse;
 
   Task<Result<RpcReply>> Serve(RpcRequest raw);
-  Result<Response> List(const Request& request);
+  Result<Response> List(const Request& request, DelegationTable* table);
   Result<Response> Change(const Request& request, Batch* batch);
   Result<proto::DelegationToken> Issue(const Request& request, Batch* batch);
   Result<proto::DelegationToken> Renew(const Request& request, Batch* batch);
@@ -37,12 +38,14 @@ class DelegationService {
   Result<proto::DelegationToken> NamedToken(const Request& request);
   Result<std::string> NamedUser(const Request& request) const;
   Status AddPassword(const proto::Caller& caller, Response* response);
+  Status AddSecretAccessKey(const Request& request, Response* response);
 
   Task<Result<RpcReply>> ServeCheck(RpcRequest raw);
   Result<proto::CheckCredentialResponse> Check(const PeerIdentity& peer, const proto::CheckCredentialRequest& request);
-  std::string UserKey(const proto::UserSalt& salt) const;
+  Result<proto::CheckCredentialResponse> CheckAccessKey(const proto::Principal& host, std::string_view id);
 
-  Task<Status> Purge();
+  Task<Status> PurgeAll();
+  Task<Status> Purge(DelegationTable* table);
 
   Env& env_;
   MetaStore& store_;
@@ -51,6 +54,7 @@ class DelegationService {
   const Principals& principals_;
   const Options options_;
   DelegationTable table_;
+  AccessKeys access_keys_;
 };
 
 }  // namespace picket

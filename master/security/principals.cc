@@ -62,7 +62,8 @@ Result<uint64_t> Principals::Stage(Batch batch, const std::vector<proto::Princip
     // I284. Hosts that may not act for superusers may know the key of a new one.
     const proto::Principal* const known = Find(Role::kUser, principal.name());
     const bool promoted = known != nullptr && !known->superuser() && principal.superuser();
-    if (principal.revoked() || promoted) DelegationTable::RemoveSalt(&batch, principal.name());
+    if (!principal.revoked() && !promoted) continue;
+    for (const auto kind : DelegationTable::kAllKinds) DelegationTable::RemoveSalt(&batch, kind, principal.name());
   }
   if (state) {
     state->set_number(uint64_t{store_.epoch().number} << 32 | ++last_state_);

@@ -3,25 +3,11 @@
 #include <set>
 
 #include "client/blocking/error_map.h"
-#include "client/blocking/security/connect.h"
-#include "client/blocking/text_checks.h"
-#include "client/core/delegation.h"
+#include "client/blocking/security/delegation_calls.h"
+#include "common/security/hadoop_token.h"
 
 namespace picket::client {
 namespace {
-
-using DelegationResult = picket::Result<proto::DelegationResponse>;
-
-DelegationResult SendDelegation(LoopThread* loop, const proto::DelegationRequest& request) {
-  PICKET_TRY(CheckText("user", request.user(), kMaxPrincipalBytes));
-  return loop->Run<DelegationResult>([&request](FileSystem& files) { return CallDelegation(&files, request); });
-}
-
-DelegationResult SendDelegation(const Options& options, const proto::DelegationRequest& request) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return Fail(loop.error());
-  return SendDelegation(loop->get(), request);
-}
 
 TokenInfo PublicTokenInfo(const proto::DelegationToken& token) {
   constexpr int64_t kNanosPerMilli = 1'000'000;
@@ -74,18 +60,10 @@ Result<std::string> TokenFile(std::string_view url_string, const TokenFileOption
 }
 
 Result<std::vector<TokenInfo>> ListTokens(const Options& options, std::string_view user) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  proto::DelegationRequest request;
-  request.set_all_users(user == "*");
-  if (!request.all_users()) request.set_user(std::string(user));
+  const auto rows = ListDelegations(options, proto::DelegationRequest::LIST, user);
+  if (!rows) return PublicFailure(rows.error());
   std::vector<TokenInfo> tokens;
-  do {
-    const auto page = SendDelegation(loop->get(), request);
-    if (!page) return PublicFailure(page.error());
-    for (const proto::DelegationToken& token : page->tokens()) tokens.push_back(PublicTokenInfo(token));
-    request.set_cursor(page->cursor());
-  } while (!request.cursor().empty());
+  for (const proto::DelegationToken& row : *rows) tokens.push_back(PublicTokenInfo(row));
   return tokens;
 }
 

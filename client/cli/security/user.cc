@@ -208,7 +208,7 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
       .Flag("--imported", who.imported, "Let picket user import update and revoke the user")
       .Flag("--no-imported", options.no_imported, "Make picket user import leave the user alone")
       .Texts("--serial", options.serials, "N", "Revoke only this certificate")
-      .Flag("--keep-tokens", change.keep_tokens, "With --role host: do not cancel the tokens of the users it loses")
+      .Flag("--keep-tokens", change.keep_tokens, "With --role host: the users it loses keep their tokens and S3 keys")
       .Number("--min-uid", options.min_uid, 0, UINT32_MAX, "Ignore accounts with a lower user ID")
       .Flag("--prune", options.import.prune, "Revoke imported users who are no longer listed")
       .Flag("--dry-run", options.import.dry_run, "Only print what would change")

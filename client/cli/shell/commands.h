@@ -90,6 +90,7 @@ int RunMirror(Context& context, const std::vector<std::string>& args);
 int RunTail(Context& context, const std::vector<std::string>& args);
 int RunTest(Context& context, const std::vector<std::string>& args);
 int RunText(Context& context, const std::vector<std::string>& args);
+int RunS3(Context& context, const std::vector<std::string>& args);
 int RunToken(Context& context, const std::vector<std::string>& args);
 int RunTouch(Context& context, const std::vector<std::string>& args);
 int RunTouchz(Context& context, const std::vector<std::string>& args);

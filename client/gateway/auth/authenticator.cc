@@ -10,6 +10,7 @@
 #include "common/base/printable.h"
 #include "common/identity/cluster_secret.h"
 #include "common/obs/log.h"
+#include "common/security/access_key.h"
 
 namespace picket::gateway {
 namespace {
@@ -89,15 +90,8 @@ void Authenticator::MakeRoom() {
   if (checks_.size() > kMaxCached / 2) checks_.clear();
 }
 
-Task<Result<VerifiedClient>> Authenticator::AskMaster(VerifiedClient client, std::string token) {
+Task<Result<std::shared_ptr<Authenticator::MasterCheck>>> Authenticator::CachedCheck(std::string key, SendCheck send) {
   Env& env = context_.env;
-  const CallContext& caller = client.caller;
-  // With the key ID, a credential under a new key is never compared with the cached old one. Only a proxy user's grant
-  // depends on the address. A delegation identifier begins with a zero byte, and names have no '/'.
-  const std::string key = !token.empty() ? token
-                                         : fmt::format("{}/{}/{}/{}/{}", static_cast<int>(caller.authentication),
-                                                       client.claims.key_id(), caller.user, caller.real_user,
-                                                       caller.real_user.empty() ? "" : caller.client_address);
   const auto found = checks_.find(key);
   std::shared_ptr<MasterCheck> check = found == checks_.end() ? nullptr : found->second;
   if (!check || (check->valid_until <= env.Now() && !PICKET_MUTANT(gateway_check_expires))) {
@@ -106,19 +100,46 @@ Task<Result<VerifiedClient>> Authenticator::AskMaster(VerifiedClient client, std
     check = checks_[key] = std::make_shared<MasterCheck>(env);
     FileSystem fs = context_.client.As({});
     const Mono deadline = env.Now() + context_.options.operation_timeout;
-    check->answer = co_await (token.empty() ? CheckGatewayClient(&fs, caller, deadline)
-                                            : CheckDelegationToken(&fs, token, deadline));
+    check->answer = co_await send(&fs, deadline);
     check->valid_until = env.Now() + kRecheckAfter;
     if (!*check->answer) checks_.erase(key);
     check->answered.NotifyAll();
   }
   while (!check->answer) co_await check->answered.Wait();
-  const auto& answer = *check->answer;
-  if (!answer) co_return Fail(FailedCheck(answer.error()));
+  if (!*check->answer) co_return Fail(FailedCheck(check->answer->error()));
+  co_return check;
+}
+
+Task<Result<AccessKey>> Authenticator::FindAccessKey(std::string id, std::string address) {
+  PICKET_CO_TRY(ParseAccessKeyId(id));  // so it differs from the cache keys of AskMaster
+  const auto check =
+      co_await CachedCheck(id, [&id](FileSystem* fs, Mono deadline) { return CheckAccessKey(fs, id, deadline); });
+  if (!check) co_return Fail(check.error());
+  const proto::CheckCredentialResponse& answer = **(*check)->answer;
+  CallContext caller{.user = answer.token().owner(),
+                     .client_address = std::move(address),
+                     .authentication = proto::Caller::ACCESS_KEY,
+                     .token_number = answer.token().number()};
+  co_return AccessKey{std::move(caller), answer.secret_access_key()};
+}
+
+Task<Result<VerifiedClient>> Authenticator::AskMaster(VerifiedClient client, std::string token) {
+  const CallContext& caller = client.caller;
+  // With the key ID, a credential under a new key is never compared with the cached old one. Only a proxy user's grant
+  // depends on the address. A delegation identifier begins with a zero byte, and names have no '/'.
+  const std::string key = !token.empty() ? token
+                                         : fmt::format("{}/{}/{}/{}/{}", static_cast<int>(caller.authentication),
+                                                       client.claims.key_id(), caller.user, caller.real_user,
+                                                       caller.real_user.empty() ? "" : caller.client_address);
+  const auto check = co_await CachedCheck(key, [&caller, &token](FileSystem* fs, Mono deadline) {
+    return token.empty() ? CheckGatewayClient(fs, caller, deadline) : CheckDelegationToken(fs, token, deadline);
+  });
+  if (!check) co_return Fail(check.error());
+  const auto& answer = *(*check)->answer;
   client.user_key = answer->user_key();
   client.key_id = answer->key_id();
   client.master_time_ms = answer->now_ms();
-  client.valid_until = check->valid_until;
+  client.valid_until = (*check)->valid_until;
   co_return client;
 }
 

@@ -1,10 +1,11 @@
-// Verifies the clients of all three ports with the master, and issues the credentials that the master does not store.
+// Verifies the clients of all ports with the master, and issues the credentials that the master does not store.
 //
 // I288  A block token or a ticket opens one file in one mode.
 // I289  A client is served only on an answer of the master that is at most kRecheckAfter old.
 // A bad credential is ErrorDetail::kInvalidToken; an unreachable master is kUnavailable. Runs on one executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -41,6 +42,12 @@ struct VerifiedClient {
   Status CheckOpens(std::string_view object, AccessMode mode) const;
 };
 
+// The owner of an S3 access key. A request may act as `caller` only once its signature is verified with `secret`.
+struct AccessKey {
+  CallContext caller;
+  std::string secret;
+};
+
 // What an identifier says, which nothing has verified yet.
 Result<VerifiedClient> ParseCredential(const Credential& credential);
 // The error for a credential whose password is not the right one.
@@ -60,6 +67,9 @@ class Authenticator {
   // For a `user` who has authenticated by Kerberos or a certificate. `do_as` is another user to act for, or empty.
   Task<Result<VerifiedClient>> Admit(std::string user, std::string do_as, proto::Caller::Authentication method,
                                      std::string address);
+
+  // kPermissionDenied without a detail if this gateway may not act for the key's owner.
+  Task<Result<AccessKey>> FindAccessKey(std::string id, std::string address);
 
   // The user of a Kerberos principal, by the gateway's auth_to_local.
   Result<std::string> UserOf(std::string_view principal) const;
@@ -82,6 +92,10 @@ class Authenticator {
     Mono valid_until = Mono::max();
   };
 
+  using SendCheck = std::function<Task<Result<proto::CheckCredentialResponse>>(FileSystem* fs, Mono deadline)>;
+
+  // The successful check that is cached under `key`, or else a new one.
+  Task<Result<std::shared_ptr<MasterCheck>>> CachedCheck(std::string key, SendCheck send);
   Task<Result<VerifiedClient>> Resolve(Credential credential, std::string address);
   // Adds the master's answer to `client`: about a delegation token, or about its caller if `token` is empty.
   Task<Result<VerifiedClient>> AskMaster(VerifiedClient client, std::string token = {});

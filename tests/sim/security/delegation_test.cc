@@ -1,4 +1,4 @@
-// Delegation tokens, user keys and proxy users at the master (I280 to I285).
+// Delegation tokens, access keys, user keys and proxy users at the master (I280 to I285).
 #include "client/core/delegation.h"
 
 #include <gmock/gmock.h>
@@ -54,6 +54,19 @@ class Delegation : public SecureScene {
   bool Ended(const HadoopToken& token) {
     return DetailOf(Check(gateway_, token.identifier)) == ErrorDetail::kInvalidToken;
   }
+  proto::DelegationResponse IssueKey(Client& as, const std::string& fields = "") {
+    return Call(as, "action: ISSUE_ACCESS_KEY " + fields).value();
+  }
+  Result<proto::CheckCredentialResponse> CheckKey(Client& host, const std::string& id) {
+    return Do(host, CheckAccessKey(host.fs.get(), id, host.node.Now() + 1min));
+  }
+  bool Valid(const proto::DelegationResponse& key) {
+    const auto checked = CheckKey(gateway_, key.token().access_key_id());
+    return checked && checked->secret_access_key() == key.password() && checked->user_key().empty();
+  }
+  bool Ended(const proto::DelegationResponse& key) {
+    return DetailOf(CheckKey(gateway_, key.token().access_key_id())) == ErrorDetail::kInvalidToken;
+  }
   void Administer(const std::string& request) {
     EXPECT_EQ(Said(Ask<proto::SecurityAdminResponse>(admin_, proto::SECURITY_ADMIN,
                                                      FromText<proto::SecurityAdminRequest>(request))),
@@ -87,9 +100,10 @@ class Delegation : public SecureScene {
 
 TEST_F(Delegation, OnlyACertificateOrKerberosManagesTokens) {
   const HadoopToken token = Issue(ann_, "ann");
-  for (const auto method :
-       {proto::Caller::SIMPLE, proto::Caller::TOKEN, proto::Caller::BLOCK_TOKEN, proto::Caller::TICKET}) {
-    for (const char* action : {"LIST", "ISSUE", "RENEW", "CANCEL", "CANCEL_ALL"}) {
+  for (const auto method : {proto::Caller::SIMPLE, proto::Caller::TOKEN, proto::Caller::BLOCK_TOKEN,
+                            proto::Caller::TICKET, proto::Caller::ACCESS_KEY}) {
+    for (const char* action :
+         {"LIST", "ISSUE", "RENEW", "CANCEL", "CANCEL_ALL", "LIST_ACCESS_KEYS", "CANCEL_ACCESS_KEY"}) {
       EXPECT_THAT(Said(CallThrough(gateway_, {.user = "ann", .authentication = method},
                                    fmt::format("action: {} number: 1", action))),
                   HasSubstr("cannot get or manage"));
@@ -244,6 +258,61 @@ TEST_F(Delegation, TokensAreLimitedListedInPagesAndPurged) {
   EXPECT_EQ(fill(), 509U);
 }
 
+TEST_F(Delegation, AnAccessKeyLastsUntilItsExpiryAndIsNoToken) {
+  const auto lasting = IssueKey(ann_);
+  const auto brief = IssueKey(ann_, "lifetime_ms: 3600000");
+  EXPECT_NE(lasting.password(), brief.password());
+  EXPECT_TRUE(Valid(brief));
+  EXPECT_EQ(DetailOf(Check(gateway_, EncodeTokenIdentifier(lasting.token()))), ErrorDetail::kInvalidToken);
+  EXPECT_EQ(Call(ann_, "action: LIST").value().tokens_size(), 0);
+  EXPECT_EQ(Said(Call(ann_, "action: CANCEL_ALL")), "");
+  cluster_.master().JumpWall(24h * 8);
+  world_.RunFor(70s);  // a purge
+  EXPECT_TRUE(Ended(brief));
+  EXPECT_TRUE(Valid(lasting));
+  EXPECT_EQ(Call(ann_, "action: LIST_ACCESS_KEYS").value().tokens_size(), 1);
+  for (const char* request : {"lifetime_ms: 18446744073709551615", "comment: 'a\\nb'"}) {
+    EXPECT_EQ(CodeOf(Call(ann_, std::string("action: ISSUE_ACCESS_KEY ") + request)), "INVALID_ARGUMENT");
+  }
+}
+
+TEST_F(Delegation, AnAccessKeyIsOnlyForItsOwnerAndTheOwnersHosts) {
+  const auto key = IssueKey(admin_, "user: 'ann'");
+  const std::string& id = key.token().access_key_id();
+  for (size_t i = 0; i < id.size(); ++i) {
+    std::string other = id;
+    other[i] = id[i] == '0' ? '1' : '0';
+    EXPECT_EQ(DetailOf(CheckKey(gateway_, other)), ErrorDetail::kInvalidToken) << other;
+  }
+  EXPECT_EQ(CodeOf(CheckKey(Host("bobs-gateway"), id)), kDenied);
+  EXPECT_EQ(CodeOf(CheckKey(ann_, id)), kDenied);
+  const CallContext kerberos{.user = "ann", .authentication = proto::Caller::KERBEROS};
+  EXPECT_EQ(CodeOf(CallThrough(gateway_, kerberos, "action: ISSUE_ACCESS_KEY")), kDenied);
+  EXPECT_EQ(CodeOf(Call(bob_, "action: ISSUE_ACCESS_KEY user: 'ann'")), kDenied);
+  EXPECT_EQ(CodeOf(Call(bob_, "action: LIST_ACCESS_KEYS user: 'ann'")), kDenied);
+  const std::string remove = "action: CANCEL_ACCESS_KEY access_key_id: '" + id + "'";
+  EXPECT_EQ(CodeOf(Call(bob_, remove)), kDenied);
+  EXPECT_TRUE(Valid(key));
+  EXPECT_EQ(Said(Call(ann_, remove)), "");
+  EXPECT_TRUE(Ended(key));
+  EXPECT_EQ(CodeOf(Call(ann_, remove)), "NOT_FOUND");
+}
+
+TEST_F(Delegation, AccessKeysEndWhenOthersMayKnowTheirSecrets) {
+  const auto bobs = IssueKey(bob_);
+  for (const char* change : {"MODIFY principal { role: HOST name: 'gateway' } change { acts_for { names: 'bob' } }",
+                             "MODIFY principal { role: USER name: 'ann' } change { superuser: true }",
+                             "REVOKE principal { role: USER name: 'ann' }"}) {
+    const auto key = IssueKey(ann_);
+    EXPECT_TRUE(Valid(key));
+    Administer(std::string("action: ") + change);
+    EXPECT_TRUE(Ended(key)) << change;
+  }
+  EXPECT_EQ(CodeOf(Call(admin_, "action: ISSUE_ACCESS_KEY user: 'ann'")), kDenied);
+  Administer("action: REVOKE principal { role: HOST name: 'bobs-gateway' } keep_tokens: true");
+  EXPECT_TRUE(Valid(bobs));
+}
+
 TEST_F(Delegation, AProxyUserActsOnlyWithinItsGrant) {
   const auto denied = [this](const CallContext& call) {
     return DetailOf(StatThroughGateway(call)) == ErrorDetail::kProxyDenied &&
@@ -321,7 +390,8 @@ TEST_F(DelegationInGroup, AKeyLeavesOnlyWhenItsSaltIsDurable) {
 
 TEST_F(DelegationInGroup, AnOutageIsNoInvalidTokenButARollbackEndsAll) {
   const HadoopToken token = Issue(ann_);
-  world_.RunFor(10s);  // its row reaches the disk
+  const auto access_key = IssueKey(ann_);
+  world_.RunFor(10s);  // their rows reach the disk
   Node& survivor = cluster_.master();
   for (Node* master : cluster_.masters()) cluster_.Stop(*master);
   const auto unanswered = Check(gateway_, token.identifier);
@@ -333,6 +403,7 @@ TEST_F(DelegationInGroup, AnOutageIsNoInvalidTokenButARollbackEndsAll) {
   world_.RunFor(20s);
   EXPECT_THAT(Said(Check(gateway_, token.identifier)), HasSubstr("cancelled with all"));
   EXPECT_TRUE(Valid(Issue(ann_)));
+  EXPECT_TRUE(Valid(access_key)) << "access keys survive, as certificates do";
 }
 
 TEST_F(DelegationInGroup, NoSecretIsStoredOrLogged) {
@@ -342,6 +413,7 @@ TEST_F(DelegationInGroup, NoSecretIsStoredOrLogged) {
   });
   world_.mutable_config().log_level = LogLevel::kDebug;
   const HadoopToken token = Issue(ann_, "the-renewer");
+  const std::string secret_access_key = IssueKey(ann_).password();
   const std::string key = Check(gateway_, token.identifier).value().user_key();
   ASSERT_EQ(Said(Do(admin_, BackupMetadata(&admin_.node, {.master = cluster_.master_endpoint()}, "/backup", false))),
             "");
@@ -353,7 +425,7 @@ TEST_F(DelegationInGroup, NoSecretIsStoredOrLogged) {
   }
   for (const std::string& bytes : places) EXPECT_TRUE(bytes.contains("the-renewer")) << "the search can see rows";
   places.insert(places.end(), world_.log().begin(), world_.log().end());
-  for (const std::string& secret : {key, token.password}) {
+  for (const std::string& secret : {key, token.password, secret_access_key}) {
     for (const std::string& bytes : places) EXPECT_FALSE(bytes.contains(secret) || bytes.contains(Printable(secret)));
   }
 }

@@ -1,0 +1,45 @@
+#include "client/blocking/security/delegation_calls.h"
+
+#include "client/blocking/security/connect.h"
+#include "client/blocking/text_checks.h"
+#include "client/core/delegation.h"
+
+namespace picket::client {
+namespace {
+
+using DelegationResult = picket::Result<proto::DelegationResponse>;
+
+DelegationResult RunDelegation(LoopThread* loop, const proto::DelegationRequest& request) {
+  PICKET_TRY(CheckText("user", request.user(), kMaxPrincipalBytes));
+  PICKET_TRY(CheckText("comment", request.comment(), kMaxPrincipalBytes));
+  return loop->Run<DelegationResult>([&request](FileSystem& files) { return CallDelegation(&files, request); });
+}
+
+}  // namespace
+
+DelegationResult SendDelegation(const Options& options, const proto::DelegationRequest& request) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return Fail(loop.error());
+  return RunDelegation(loop->get(), request);
+}
+
+picket::Result<std::vector<proto::DelegationToken>> ListDelegations(const Options& options,
+                                                                    proto::DelegationRequest::Action action,
+                                                                    std::string_view user) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return Fail(loop.error());
+  proto::DelegationRequest request;
+  request.set_action(action);
+  request.set_all_users(user == "*");
+  if (!request.all_users()) request.set_user(std::string(user));
+  std::vector<proto::DelegationToken> rows;
+  do {
+    const auto page = RunDelegation(loop->get(), request);
+    if (!page) return Fail(page.error());
+    rows.insert(rows.end(), page->tokens().begin(), page->tokens().end());
+    request.set_cursor(page->cursor());
+  } while (!request.cursor().empty());
+  return rows;
+}
+
+}  // namespace picket::client

@@ -1,0 +1,43 @@
+// Access keys, with which S3 clients authenticate at the gateways of a secure cluster. See docs/s3.md.
+// The calls are kUnsupported without TLS, and with a master of release 0.3.0 or earlier.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "picket/client.h"
+
+namespace picket::client {
+
+struct AccessKeyInfo {
+  std::string id;
+  uint32_t number = 0;  // `token` in the audit log
+  std::string owner;
+  std::string comment;
+  int64_t created_ns = 0;  // since the Unix epoch
+  int64_t expires_ns = 0;  // 0: never
+};
+
+struct AccessKeyOptions {
+  std::string user = {};     // empty: the caller. Only a superuser may name another.
+  std::string comment = {};  // printable, at most 255 bytes
+  uint64_t lifetime_ms = 0;  // 0: unlimited
+};
+
+struct IssuedAccessKey {
+  AccessKeyInfo info;
+  std::string secret;  // no other call returns it
+};
+// Needs a user's certificate. The key is durable on return.
+Result<IssuedAccessKey> CreateAccessKey(const Options& options = {}, const AccessKeyOptions& key = {});
+
+// The keys in force, by owner and number. An empty user is the caller, and "*" stands for all. Only a superuser may
+// name others.
+Result<std::vector<AccessKeyInfo>> ListAccessKeys(const Options& options = {}, std::string_view user = {});
+
+// For the owner and superusers. kNotFound unless the key is in force. Gateways accept it for up to 5 more seconds.
+Result<AccessKeyInfo> RemoveAccessKey(const Options& options, std::string_view id);
+
+}  // namespace picket::client
