@@ -1,0 +1,1 @@
+"""An S3 client, and a workload of racing conditional PUTs."""
