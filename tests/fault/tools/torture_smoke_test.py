@@ -102,6 +102,7 @@ class Smoke(unittest.TestCase):
             if hdfs["pipeline_recoveries"] > 0:
                 break
         self.assertEqual(hdfs["gateways"], 3)
+        self.assertIn('"s3_winners_checked"', done.stdout)
         self.assertGreater(hdfs["pipeline_recoveries"], 0)
         self.assertGreater(hdfs["longest_stall"]["seconds"], 0)
         self.nothing_left()

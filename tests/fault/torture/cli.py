@@ -59,7 +59,7 @@ def parser():
                      help=f"with fewer, no file is erasure-coded [{coding.CHUNKSERVERS_MIN}]")
     run.add_argument("--clients", type=int, default=CLIENTS, metavar="N", help=f"[{CLIENTS}]")
     run.add_argument("--gateways", type=int, metavar="N",
-                     help=f"with an HDFS client that uses them [{GATEWAYS} if picket-gateway is found, else 0]")
+                     help=f"with an HDFS and an S3 client [{GATEWAYS} if picket-gateway is found, else 0]")
     run.add_argument("--mounts", type=int, metavar="N",
                      help=f"each with a client that locks and writes files in it [{MOUNTS} with FUSE and namespaces, else 0]")
     run.add_argument("--secure", action="store_true", help="a cluster that requires TLS and certificates")

@@ -21,6 +21,7 @@ PACKAGE_PARENT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RACKS = 3
 START_SECONDS = 60
 ASK_SECONDS = 60
+S3_TIMEOUT_SECONDS_MAX = 10
 # To the servers: the mutation point that a build with them switches off, and the switch for I/O threads.
 PASSED_ON = ("PICKET_MUTANT", "PICKET_FORCE_IO_THREADS")
 DISK_BYTES = 768 << 20  # the small file system of one chunkserver
@@ -67,6 +68,8 @@ class Cluster:
         self.final = self._worker("final", "final", options.clients + 1, root="/torture")
         self.gateways = [self._gateway(f"gw{i + 1}") for i in range(options.gateways)]
         self.hdfs_clients = [self._hdfs_client("h1", "h1")] if self.gateways else []
+        serves_s3 = self.gateways and "s3" in setting_names(programs["picket-gateway"])
+        self.s3_clients = [self._s3_client()] if serves_s3 else []
         self.coding_clients = [self._coding_client()] if options.chunkservers >= coding.CHUNKSERVERS_MIN else []
         self.mounts = Mounts(self, options.mounts, {"PICKET_MASTER": self.master_list, **self._login})
         self.finals = [self.final, *([self._hdfs_client("h-final", "final", "--final")] if self.gateways else []),
@@ -83,7 +86,7 @@ class Cluster:
 
     @property
     def clients(self):
-        return [*self.workers, *self.hdfs_clients, *self.coding_clients, *self.mounts.clients]
+        return [*self.workers, *self.hdfs_clients, *self.s3_clients, *self.coding_clients, *self.mounts.clients]
 
     @property
     def nodes(self):
@@ -130,8 +133,9 @@ class Cluster:
         program = self.programs["picket-gateway"]
         node = self.make_node(name, "gateway", [program, "--config", self.path("config", f"{name}.toml")],
                           {key: os.environ[key] for key in PASSED_ON if key in os.environ})
-        host, ports = node.address.partition(":")[0] or HOST, [free_port() for _ in range(3)]
+        host, ports = node.address.partition(":")[0] or HOST, [free_port() for _ in range(4)]
         node.listen = node.address = f"{host}:{ports[0]}"
+        node.s3_address = f"{host}:{ports[3]}"
         self._configure(node, settings.gateway(host, ports, self.master_list, setting_names(program))
                         + (settings.secure_gateway(host, self.credentials(name), superuser()) if self._login else ""))
         return node
@@ -147,6 +151,24 @@ class Cluster:
         node.workload = "hdfs"
         node.history = history
         return node
+
+    def _s3_client(self):
+        os.makedirs(self.path("history", "s3"), exist_ok=True)
+        history = self.path("history", "s3", "o1.jsonl")
+        node = self.make_node("o1", "s3-client", [
+            sys.executable, "-B", "-m", "torture.s3.worker", "--history", history, "--seed", str(self.options.seed),
+            "--gateways", ",".join(gateway.s3_address for gateway in self.gateways),
+            "--key", self.path("kept", "s3-key.json"), "--timeout", str(min(self.lease_s, S3_TIMEOUT_SECONDS_MAX))],
+            {"PYTHONPATH": PACKAGE_PARENT})
+        node.workload = "s3"
+        node.history = history
+        return node
+
+    def _save_access_key(self):
+        code, key = self.picket("s3", "key", "create", "--json")
+        with open(os.open(self.path("kept", "s3-key.json"), os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
+            file.write(key)
+        return code == 0
 
     def _coding_client(self):
         os.makedirs(self.path("history", "coding"), exist_ok=True)
@@ -182,7 +204,8 @@ class Cluster:
         if self._login and not first.starts:
             first.start()
         for node in self.gateways if self._login else []:
-            self.enrol(node.name, "--role=host", "--acts-for", superuser(), "--superuser")
+            self.enrol(node.name, "--role=host", "--acts-for", superuser(), "--superuser",
+                       "--names", node.address.partition(":")[0])
         if self.options.small_disk:
             self._mount_small_disk(self.chunkservers[-1])
         for number, node in enumerate(self.chunkservers):
@@ -193,6 +216,8 @@ class Cluster:
             if not node.starts:
                 node.start()
         self.wait_registered()
+        if self.s3_clients:
+            self._insist(self._save_access_key, "the S3 client got no access key")
 
     def start_mounts(self):
         self.mounts.start()

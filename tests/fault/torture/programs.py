@@ -70,7 +70,7 @@ def output(*command, seconds=20):
 
 def setting_names(server_program):
     """The keys that a server's configuration knows."""
-    return set(re.findall(r"^(?:# )?([a-z_]+) = ", output(server_program, "--sample-config"), re.MULTILINE))
+    return set(re.findall(r"^(?:# )?([a-z0-9_]+) = ", output(server_program, "--sample-config"), re.MULTILINE))
 
 
 def workloads(worker_program):

@@ -59,5 +59,5 @@ def secure_gateway(host, credentials, user):
 
 def gateway(host, ports, masters, known):
     """Deleted files skip the trash, so that disk use stays bounded with any timers."""
-    addresses = {key: f"{host}:{port}" for key, port in zip(("listen", "data", "http"), ports)}
+    addresses = {key: f"{host}:{port}" for key, port in zip(("listen", "data", "http", "s3"), ports)}
     return render({"master": masters, **addresses}, known) + "trash = false\n"
