@@ -298,7 +298,16 @@ class ServersBesideAMaster(SetupCase):
         second.kill("picket-gateway")
         (second.root / "var/lib/picket/gateway/known_masters").unlink(missing_ok=True)
         second.run("join", f"--master={second.address}", "--timeout=30s", stdin=text)
-        self.assertIn(second.address, self.admin("gateway", "ls").out)
+        self.assertIn(f"https://{second.address}:9878", self.admin("gateway", "ls").out)
+
+        # A file of a release without S3 gets the setting, and one that turns S3 off is kept.
+        config = second.root / "etc/picket/gateway.toml"
+        old = config.read_text().replace(f's3 = "{second.address}:9878"\n', "")
+        for setting, url in (("", f"https://{second.address}:9879"), ('s3 = ""\n', None)):
+            second.kill("picket-gateway")
+            config.write_text(old + setting)
+            second.run("join", f"--master={second.address}", "--port=gateway-s3=9879", stdin=text)
+            self.assertEqual(self.admin("gateway", "ls", "--json").json["gateways"][0]["s3"], url)
 
 
 class Growth(SetupCase):

@@ -1,0 +1,122 @@
+"""S3 over TLS, on a secure group of masters with two users."""
+
+import interpreter  # noqa: F401 (must be first)
+
+import json
+import pathlib
+import random
+from typing import Any
+
+import client_cases
+import fencing_cases
+from group.group_case import require_etcd
+from harness import EXIT_NOT_FOUND, MIB, eventually, main
+from security.secure_case import EXIT_PERMISSION, Person, SecureCluster
+
+
+class SecureGroup(SecureCluster):
+    def __init__(self, directory: str, chunkservers: int, **settings: Any) -> None:
+        super().__init__(directory, chunkservers, **settings)
+        self.settings += ["--masters=2", f"--set=master.audit_log={directory}/audit.log"]
+
+
+class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
+    cluster_class = SecureGroup
+
+    @classmethod
+    def make_owner(cls) -> Person:
+        cls.cluster.ok("chmod", "1777", "/")
+        ann, cls.bob = Person(cls.scratch), Person(cls.scratch)
+        for name, person in (("ann", ann), ("bob", cls.bob)):
+            person.ok("login", stdin=cls.cluster.ok("user", "add", name).raw)
+        return ann
+
+    def test_a_second_user_gets_nothing(self) -> None:
+        bucket = {"Bucket": self.bucket}
+        secret = {**bucket, "Key": "secret"}
+        etag = self.s3.put_object(**secret, Body=b"secret")["ETag"]
+        upload = {**secret, "UploadId": self.s3.create_multipart_upload(**secret)["UploadId"]}
+        parts = [{"PartNumber": 1, "ETag": self.s3.upload_part(**upload, PartNumber=1, Body=b"part")["ETag"]}]
+        bob = self.connect(self.bob.ok("s3", "key", "create", "--json").json)
+        bob.create_bucket(Bucket="bobs")
+        own = {"Bucket": "bobs", "Key": "k"}
+        bob.put_object(**own)
+        own_upload = {**own, "UploadId": bob.create_multipart_upload(**own)["UploadId"]}
+        on_content = [
+            (bob.get_object, secret), (bob.head_object, secret), (bob.get_object, {**secret, "IfNoneMatch": etag}),
+            (bob.get_object_attributes, {**secret, "ObjectAttributes": ["ETag"]}), (bob.get_object_tagging, secret),
+            (bob.put_object_tagging, {**secret, "Tagging": {"TagSet": [{"Key": "a", "Value": "b"}]}}),
+            (bob.put_object, secret), (bob.delete_object, secret), (bob.delete_bucket, bucket),
+            (bob.copy_object, {**own, "CopySource": secret}), (bob.copy_object, {**secret, "CopySource": own}),
+            (bob.upload_part_copy, {**own_upload, "PartNumber": 1, "CopySource": secret}),
+            (bob.create_multipart_upload, secret), (bob.list_parts, upload), (bob.abort_multipart_upload, upload),
+            (bob.upload_part, {**upload, "PartNumber": 1}),
+            (bob.complete_multipart_upload, {**upload, "MultipartUpload": {"Parts": parts}})]
+        on_names = [(bob.head_bucket, bucket), (bob.list_objects, bucket), (bob.list_objects_v2, bucket),
+                    (bob.list_object_versions, bucket), (bob.list_multipart_uploads, bucket),
+                    (bob.get_object_acl, secret), (bob.get_object, {**bucket, "Key": "absent"})]
+
+        def check(case: str, calls: list[Any]) -> None:
+            for call, arguments in calls:
+                with self.subTest(case, call=call.__name__, **arguments), self.refused("AccessDenied", "403"):
+                    call(**arguments)
+            self.assertEqual(self.fetch(bob.generate_presigned_url("get_object", secret))[0], 403)
+
+        check("a new bucket", on_content + on_names)
+        self.owner.ok("chmod", "600", f"/{self.bucket}/secret")
+        self.owner.ok("setfacl", "-m", "user:bob:r-x", f"/{self.bucket}")
+        check("a private file in a shared bucket", on_content)
+        self.assertNotIn("Deleted", bob.delete_objects(**bucket, Delete={"Objects": [{"Key": "secret"}]}))
+        self.assertEqual(self.etags(), {"secret": etag})
+        self.assertEqual(self.s3.list_parts(**upload)["Parts"][0]["ETag"], parts[0]["ETag"])
+        self.owner.ok("setfacl", "-m", "user:bob:r--", f"/{self.bucket}/secret")
+        self.assertEqual(bob.get_object(**secret)["Body"].read(), b"secret")
+
+    def test_a_request_needs_the_secret(self) -> None:
+        for field, code in (("secret_access_key", "SignatureDoesNotMatch"), ("access_key_id", "InvalidAccessKeyId")):
+            with self.refused(code):
+                self.connect({**self.key, field: "ann"}).put_object(Bucket=self.bucket, Key="k")
+        for client in (self.s3, self.connect(signature_version="s3v4")):
+            url = client.generate_presigned_url("get_object", {"Bucket": self.bucket, "Key": "one"})
+            self.assertEqual(self.fetch(url)[0], 404)
+            self.assertEqual(self.fetch(url.replace("/one?", "/two?"))[0], 403)
+            self.assertEqual(self.fetch(url, "PUT", b"x")[0], 403)
+        self.assertEqual(self.etags(), {})
+
+    def test_a_key_is_listed_audited_and_removed(self) -> None:
+        key = self.cluster.ok("s3", "key", "create", "--user=ann", "--comment=jobs", "--lifetime=30d", "--json").json
+        key_id = key["access_key_id"]
+        listed = self.owner.ok("s3", "key", "ls", "--json").json["keys"][-1]
+        self.assertEqual(listed, {name: key[name] for name in listed if name != "secret_access_key"})
+        self.assertRegex(self.cluster.ok("s3", "key", "ls", "--all").out, rf"{key_id} .* ann .* jobs\n")
+        self.assertNotIn(key_id, self.bob.ok("s3", "key", "ls").out)
+        self.bob.run("s3", "key", "rm", key_id, code=EXIT_PERMISSION)
+        url = self.connect(key).generate_presigned_url("put_object", {"Bucket": self.bucket, "Key": "audited"})
+        self.assertEqual(self.fetch(url, "PUT", b"x")[0], 200)
+        self.owner.ok("s3", "key", "rm", key_id)
+        self.owner.run("s3", "key", "rm", key_id, code=EXIT_NOT_FOUND)
+        eventually(lambda: b"InvalidAccessKeyId" in self.fetch(url, "PUT", b"x")[1], "the gateway refuses the key")
+
+        def logs(pattern: str) -> str:
+            return "".join(file.read_text() for file in pathlib.Path(self.cluster.directory).rglob(pattern))
+
+        lines = eventually(lambda: [line for line in logs("audit.log").splitlines() if "/audited" in line], "an audit")
+        entry = json.loads(lines[0])
+        self.assertEqual((entry["user"], entry["auth"], entry["token"]), ("ann", "access_key", key["number"]))
+        for text in (key["secret_access_key"], "Signature="):
+            self.assertNotIn(text, logs("logs/*.log") + logs("audit.log"))
+
+    def test_a_put_continues_through_a_fail_over(self) -> None:
+        content = random.randbytes(6 * MIB)
+        relay, put = self.held_put("k", content)
+        self.cluster.ok("admin", "failover")
+        self.assertEqual(self.etags(), {})
+        relay.release()
+        etag = put.result()["ETag"]
+        self.assertEqual(self.etags(), {"k": etag})
+        self.assert_object("k", content)
+
+
+if __name__ == "__main__":
+    require_etcd()
+    main()
